@@ -18,7 +18,7 @@ import tempfile
 
 HERE = pathlib.Path(__file__).parent
 # Which policy belongs to a receipt.
-POLICY_OF = {"example": "example", "post-quantum": "post-quantum", "recent": "recent"}
+POLICY_OF = {name: name for name in ("example", "post-quantum", "recent", "lone-member", "last-date")}
 PRINTABLE = bytes(range(32, 127)) + b"\n\t\r"
 # What the verdicts are compared by. The reason is for people and differs between the programs.
 MEMBERS = ("valid", "checked", "failed", "attestor", "name_signed", "index", "log_size", "origin", "batch_time", "cosigners")

@@ -14,6 +14,8 @@ tests:
       - {series: 'jurat_member_lag{instance="a",member="b"}', values: 0x90}
       - {series: 'jurat_evidence_files{instance="a"}', values: 0x90}
       - {series: 'jurat_bad_entries_total{instance="a"}', values: 0x90}
+      - {series: 'jurat_links_total{instance="a",event="incompatible"}', values: 0x90}
+      - {series: 'jurat_links_total{instance="a",event="other_network"}', values: 0x90}
       - {series: 'jurat_build_info{job="jurat",instance="a",version="0.1.0"}', values: 1x90}
       - {series: 'jurat_build_info{job="jurat",instance="b",version="0.1.0"}', values: 1x90}
     promql_expr_test:
@@ -33,10 +35,36 @@ tests:
       - {series: 'jurat_mirror_last_success_seconds{instance="b",log="x"}', values: 0x90}
       - {series: 'jurat_bad_entries_total{instance="b"}', values: 0+1x90}
       - {series: 'jurat_passed_on_total{instance="b",outcome="unverified"}', values: 0+1x90}
+      - {series: 'jurat_links_total{instance="b",event="incompatible"}', values: 0+1x90}
+      - {series: 'jurat_links_total{instance="b",event="other_network"}', values: 0+1x90}
       - {series: 'jurat_build_info{job="jurat",instance="a",version="0.1.0"}', values: 1x90}
       - {series: 'jurat_build_info{job="jurat",instance="b",version="0.2.0"}', values: 1x90}
     promql_expr_test:
-      # All twelve.
+      # All fourteen.
       - expr: count(count by (alertname) (ALERTS{alertstate="firing"}))
         eval_time: 90m
-        exp_samples: [{labels: '{}', value: 12}]
+        exp_samples: [{labels: '{}', value: 14}]
+
+  - name: a busy log is a few entries ahead of its cosignatures at every scrape
+    interval: 1m
+    input_series:
+      - {series: 'jurat_log_size{instance="a"}', values: 10+5000x20}
+      - {series: 'jurat_certified_size{instance="a"}', values: 0+5000x20}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 20m, exp_samples: []}
+
+  - name: a single bad message raises an alert, which ends
+    interval: 1m
+    input_series:
+      - {series: 'jurat_consensus_refused_total{instance="a",reason="BadSignature"}', values: _x20 1x30}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="JuratFaultyMember"})', eval_time: 25m, exp_samples: [{labels: '{}', value: 1}]}
+      - {expr: ALERTS, eval_time: 40m, exp_samples: []}
+
+  - name: one scraped node shows that another member runs another version
+    interval: 1m
+    input_series:
+      - {series: 'jurat_build_info{job="jurat",instance="a",version="0.1.0"}', values: 1x90}
+      - {series: 'jurat_member_build{job="jurat",instance="a",member="b",version="0.2.0"}', values: 1x90}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="JuratVersionsDiffer"})', eval_time: 90m, exp_samples: [{labels: '{}', value: 1}]}

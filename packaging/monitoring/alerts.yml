@@ -19,7 +19,8 @@ groups:
           description: Entries are kept and ordered when enough members are back. Bring members back.
 
       - alert: JuratNotCertified
-        expr: jurat_certified_size < jurat_log_size
+        # A busy log always has some new entries that are not cosigned yet.
+        expr: jurat_certified_size < jurat_log_size offset 1m
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -72,9 +73,14 @@ groups:
           description: No source of the log has agreed with the copy for an hour.
 
       - alert: JuratFaultyMember
+        # A reason has no series before its first message, so increase() alone would miss that one.
         expr: >-
           increase(jurat_bad_entries_total[10m]) > 0
           or sum without (reason) (increase(jurat_consensus_refused_total{reason=~"BadSignature|BadCertificate|BadBatch|OtherCouncil"}[10m])) > 0
+          or sum without (reason) (
+            jurat_consensus_refused_total{reason=~"BadSignature|BadCertificate|BadBatch|OtherCouncil"}
+            unless last_over_time(jurat_consensus_refused_total[1h] offset 10m)
+          ) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} refused what no correct member sends"
@@ -88,9 +94,24 @@ groups:
           description: The follower's log names the node.
 
       - alert: JuratVersionsDiffer
-        expr: count(count by (version) (jurat_build_info{job="jurat"})) > 1
+        # Most organisations scrape only their own node, which reports the versions of the others.
+        expr: count(count by (version) (jurat_build_info{job="jurat"} or jurat_member_build{job="jurat"})) > 1
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: The nodes run different versions
-          description: Finish the upgrade. Members of different versions may not understand each other.
+          description: Finish the upgrade. Until then, members speak the older version's protocol.
+
+      - alert: JuratIncompatibleMember
+        expr: increase(jurat_links_total{event="incompatible"}[10m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} and another member run programs that can't talk"
+          description: "'jurat status' at either of them says which program to upgrade."
+
+      - alert: JuratOtherNetwork
+        expr: increase(jurat_links_total{event="other_network"}[10m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} and another member have different genesis files"
+          description: "'jurat status' at either of them names both networks and says what to do."

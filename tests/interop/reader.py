@@ -160,7 +160,8 @@ class Checkpoint:
         self.cosigners = self.check_cosigners(policy, signatures)
 
     def batch_time(self, extensions):
-        need(len(extensions) == 3, f"extension lines: {extensions}")
+        # Only logs that never took an attestation by another digest say the last.
+        need(len(extensions) == 3 or extensions[3:] == ["jurat.digests sha256"], f"extension lines: {extensions}")
         batch = re.fullmatch(r"jurat\.batch (\d+) (\d+) (\d+)", extensions[0])
         registry = re.fullmatch(r"jurat\.registry (\S+)", extensions[1])
         need(batch and registry, f"extension lines: {extensions}")

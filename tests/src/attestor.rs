@@ -1,4 +1,4 @@
-//! Who attests in the suites: keys from names, envelopes without a file in between.
+//! Attestors for the suites. Their keys follow from their names, and their envelopes need no files.
 
 use jurat_crypto::{Digest, KeyName, SignatureType, SigningKey, Vkey};
 use jurat_log::{Attestation, Entry, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
@@ -11,7 +11,7 @@ pub struct Attestor {
 }
 
 impl Attestor {
-    /// The attestor of a name.
+    /// Returns the attestor with this name.
     #[must_use]
     pub fn named(name: &str) -> Self {
         let seed = Digest::of(name.as_bytes());
@@ -30,7 +30,7 @@ impl Attestor {
         &self.key
     }
 
-    /// Attests a file of this name, whose content is its name.
+    /// Attests a file with this name, whose content is its name.
     #[must_use]
     pub fn attest(&self, file: &str) -> Attestation {
         let subject = Subject::file(file, &Digest::of(file.as_bytes()));
@@ -45,7 +45,7 @@ impl Attestor {
     }
 }
 
-/// The leaf hash of an attestation's entry, in hex.
+/// Returns the leaf hash of an attestation's entry, in hex.
 #[must_use]
 pub fn leaf_hash(attestation: &Attestation) -> String {
     Entry::Attestation(attestation.clone()).leaf_hash().to_string()

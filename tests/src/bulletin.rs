@@ -4,20 +4,20 @@ use std::time::UNIX_EPOCH;
 
 use jurat_bulletin::{Bulletin, Effort, Posting, Rules, Topic, TopicId, UnixSeconds};
 
-/// The topic of a description.
+/// Returns the topic of a description.
 #[must_use]
 pub fn topic(description: &str) -> TopicId {
     Topic::new(description.as_bytes().to_vec()).id()
 }
 
-/// The second that this machine's clock shows.
+/// Returns the time of this machine's clock, in seconds.
 #[must_use]
 pub fn unix_seconds() -> u32 {
     let since = UNIX_EPOCH.elapsed().expect("a clock after 1970");
     u32::try_from(since.as_secs()).expect("a clock before 2106")
 }
 
-/// A posting of some time, encoded.
+/// Returns an encoded posting with this time, with its work done.
 #[must_use]
 pub fn stamped_posting(rules: &Rules, topic: TopicId, time: u32, content: &[u8], effort: u32) -> Vec<u8> {
     let bulletin = Bulletin::new(topic, UnixSeconds(time), 0, content.to_vec()).expect("it is short enough");

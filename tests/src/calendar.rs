@@ -1,6 +1,6 @@
-//! A calendar that is off, for real processes.
+//! A wrong calendar for real processes.
 //!
-//! Linux only: a small library that is loaded before all others stands in for the system's clock.
+//! This works only on Linux: a small library that is loaded before all others replaces the system's clock.
 
 use std::{
     path::PathBuf,
@@ -11,28 +11,28 @@ use std::{
 
 use crate::process::finish;
 
-/// How far the calendar of some processes is from this machine's. Their other clocks are right.
+/// The difference between the calendar of some processes and this machine's. Their other clocks are right.
 #[derive(Debug, Clone, Copy)]
 pub struct Calendar {
-    /// Seconds ahead; behind if negative.
+    /// Seconds by which the calendar is ahead; negative if it is behind.
     pub ahead: i64,
 }
 
 impl Calendar {
-    /// One that shows this time now, in seconds since the Unix epoch, and goes on from there.
+    /// Returns a calendar that shows this time now, in seconds since the Unix epoch, and goes on from there.
     #[must_use]
     pub fn showing(unix_seconds: u64) -> Self {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).as_ref().map_or(0, Duration::as_secs);
         Self { ahead: unix_seconds.cast_signed() - now.cast_signed() }
     }
 
-    /// Gives it to a process that is about to start, and to all that it starts.
+    /// Sets the calendar of a process that is about to start, and of all processes that it starts.
     pub fn give(self, command: &mut Command) {
         command.env("LD_PRELOAD", library()).env("CALENDAR_AHEAD", self.ahead.to_string());
     }
 }
 
-/// Compiled once, next to the running test.
+/// Compiles the library once, next to the running test.
 fn library() -> &'static PathBuf {
     static LIBRARY: OnceLock<PathBuf> = OnceLock::new();
     LIBRARY.get_or_init(|| {
@@ -43,7 +43,7 @@ fn library() -> &'static PathBuf {
         rustc.args(["--edition=2024", "--crate-type=cdylib", "-Cpanic=abort", "-Copt-level=2", "-o"]);
         rustc.arg(&built).arg(concat!(env!("CARGO_MANIFEST_DIR"), "/preload/calendar.rs"));
         assert_eq!(finish(rustc).code, Some(0), "rustc can't build the calendar");
-        // Other suites may be loading it.
+        // Other suites may be loading the library, so it is replaced in one step.
         std::fs::rename(built, &library).expect("a library");
         library
     })

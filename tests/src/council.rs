@@ -21,14 +21,14 @@ use crate::{
     http::Http,
     openmetrics::parse_openmetrics,
     ports::Ports,
-    process::{Node, jurat},
+    process::{Node, binary, jurat},
     wait::{until, until_true},
 };
 
-/// Lines of each node's log that are shown when a test fails.
+/// Number of lines of each node's log that are shown when a test fails.
 const LAST_LINES: usize = 40;
 
-/// A council of four and its processes. They end with this value, and their directory goes.
+/// A council of four with its processes. Dropping it ends them and removes their directory.
 #[derive(Debug)]
 pub struct Council {
     dir: TempDir,
@@ -40,25 +40,25 @@ pub struct Council {
     nodes: Vec<Mutex<Option<Node>>>,
 }
 
-/// A member, as `jurat council new` tells of it.
+/// A member, as described by `jurat council new`.
 #[derive(Debug, Clone)]
 pub struct Member {
     /// Its name.
     pub name: String,
     /// Its directory.
     pub dir: PathBuf,
-    /// Where it serves HTTP.
+    /// The address where it serves HTTP.
     pub http: SocketAddr,
-    /// Where it listens for links.
+    /// The address where it listens for links.
     pub peer: SocketAddr,
 }
 
-/// Where a member's node runs.
+/// The place where a member's node runs.
 #[derive(Debug, Clone)]
 pub struct Place {
-    /// Where it listens.
+    /// The address where the node listens.
     pub address: IpAddr,
-    /// A command that runs the node's, such as `nsenter` with its arguments, in the same process.
+    /// A command with arguments that runs the node in its own process, such as `nsenter`.
     pub under: Vec<String>,
 }
 
@@ -69,14 +69,14 @@ impl Default for Place {
 }
 
 impl Council {
-    /// Founds a council of four on loopback; nothing runs yet.
+    /// Founds a council of four on loopback, without starting it.
     #[must_use]
     pub fn found() -> Self {
         Self::found_at(vec![Place::default(); 4])
     }
 
-    /// Founds a council of four on loopback, with a fifth who wants to join: it has a directory and a
-    /// key of its own. Nothing runs yet.
+    /// Founds a council of four on loopback, with a fifth node that wants to join and has a directory and a key
+    /// of its own. Nothing is started.
     #[must_use]
     pub fn found_with_newcomer() -> Self {
         let mut council = Self::found();
@@ -102,7 +102,7 @@ impl Council {
         council
     }
 
-    /// Gives a newcomer the council's history.
+    /// Writes the council's history into a newcomer's directory.
     pub fn give_history(&self, member: usize, json: &str) {
         fs::write(self.members[member].dir.join("council.json"), json).expect("a file");
     }
@@ -140,8 +140,8 @@ impl Council {
         }
     }
 
-    /// A council that was saved elsewhere: `put` writes its directory, as `jurat council new` makes it. Its
-    /// members listened on eight ports from `base`; here they get free ones. Nothing runs yet.
+    /// Restores a saved council: `put` writes its directory, as made by `jurat council new`. Its members
+    /// listened on eight ports from `base`; here they get free ones. Nothing is started.
     #[must_use]
     pub fn saved(base: u16, put: impl FnOnce(&Path)) -> Self {
         let dir = tempfile::Builder::new().prefix("jurat-test-").tempdir().expect("a directory");
@@ -210,7 +210,7 @@ impl Council {
         Policy::parse(&fs::read(&self.policy).expect("a policy file")).expect("a policy")
     }
 
-    /// The members, by place.
+    /// The members, by index.
     #[must_use]
     pub fn members(&self) -> &[Member] {
         &self.members
@@ -223,7 +223,7 @@ impl Council {
         serde_json::from_slice::<Genesis>(&genesis).expect("a genesis").network()
     }
 
-    /// A member's secret.
+    /// Returns a member's seed.
     #[must_use]
     pub fn seed(&self, member: usize) -> Seed {
         match key_file::read(&self.members[member].dir.join("node.key"), None) {
@@ -232,7 +232,7 @@ impl Council {
         }
     }
 
-    /// A member's HTTP interface.
+    /// Returns a client for a member's HTTP interface.
     #[must_use]
     pub fn http(&self, member: usize) -> Http {
         Http::new(self.members[member].http)
@@ -251,9 +251,15 @@ impl Council {
 
     /// Starts a member's node with more arguments or another environment.
     pub fn run_with(&self, member: usize, change: impl FnOnce(&mut Command)) {
+        self.run_build(binary(), member, change);
+    }
+
+    /// Starts a member's node with another build of `jurat`.
+    pub fn run_build(&self, build: &Path, member: usize, change: impl FnOnce(&mut Command)) {
         let mut node = self.node(member);
         assert!(node.is_none(), "{} runs", self.members[member].name);
-        *node = Some(Node::start(
+        *node = Some(Node::start_build(
+            build,
             &self.places[member].under,
             &self.members[member].dir,
             &self.log_path(member),
@@ -261,67 +267,79 @@ impl Council {
         ));
     }
 
-    /// SIGKILL.
+    /// Kills a member's node with SIGKILL.
     pub fn kill(&self, member: usize) {
         self.take(member).kill();
     }
 
-    /// SIGTERM; how the node ended.
+    /// Stops a member's node with SIGTERM. Returns its exit status.
     pub fn stop(&self, member: usize) -> ExitStatus {
         self.take(member).stop()
     }
 
-    /// Waits until a node ends by itself; how it did.
+    /// Waits until a node ends by itself. Returns its exit status.
     pub fn wait_for_end(&self, member: usize) -> ExitStatus {
         self.take(member).wait()
     }
 
-    /// The process of a running node.
+    /// Returns the process id of a running node.
     #[must_use]
     pub fn pid(&self, member: usize) -> Pid {
         self.node(member).as_ref().expect("it runs").pid()
     }
 
-    /// SIGSTOP.
+    /// Pauses a member's node with SIGSTOP.
     pub fn pause(&self, member: usize) {
         self.node(member).as_ref().expect("it runs").pause();
     }
 
-    /// SIGCONT.
+    /// Resumes a member's node with SIGCONT.
     pub fn resume(&self, member: usize) {
         self.node(member).as_ref().expect("it runs").resume();
     }
 
-    /// What a node logged so far, all its runs together.
+    /// Returns a node's log, from all of its runs together.
     #[must_use]
     pub fn log(&self, member: usize) -> String {
         fs::read_to_string(self.log_path(member)).unwrap_or_default()
     }
 
-    /// A node's status, if it answers.
+    /// Returns a node's status, if it answers.
     #[must_use]
     pub fn status(&self, member: usize) -> Option<Value> {
         let answer = self.http(member).get("/status").ok()?;
         (answer.status == 200).then(|| answer.json())
     }
 
-    /// The place of the primary, as a node sees it.
+    /// Returns the index of the primary, according to a node.
     #[must_use]
     pub fn primary(&self, asked: usize) -> usize {
         let status = self.status(asked).expect("a status");
         self.members.iter().position(|member| status["primary"] == member.name.as_str()).expect("a member")
     }
 
-    /// A metric of a node, such as `jurat_links_total{event="stranger"}`.
+    /// Returns a metric of a node, such as `jurat_links_total{event="stranger"}`. Those of messages and gates
+    /// are read as its owner.
     #[must_use]
     pub fn metric(&self, member: usize, name: &str) -> u64 {
-        let answer = self.http(member).get("/metrics").expect("metrics");
-        let mut samples = parse_openmetrics(answer.text()).into_iter();
-        let found = samples.find(|(sample, _)| sample == name);
-        found.unwrap_or_else(|| panic!("no {name} in {}", answer.text())).1.parse().expect("a count")
+        let is_private = ["jurat_mail", "jurat_message", "jurat_gate", "jurat_private"];
+        let text = if is_private.iter().any(|start| name.starts_with(start)) {
+            self.private_metrics(member)
+        } else {
+            self.http(member).get("/metrics").expect("metrics").text().to_owned()
+        };
+        let found = parse_openmetrics(&text).into_iter().find(|(sample, _)| sample == name);
+        found.unwrap_or_else(|| panic!("no {name} in {text}")).1.parse().expect("a count")
     }
 
-    /// Waits until each running node has a link to each other.
+    /// Returns the metrics that only a node's owner can read.
+    #[must_use]
+    pub fn private_metrics(&self, member: usize) -> String {
+        let shown = jurat(["dm", "metrics", path(&self.members[member].dir)]);
+        shown.success().stdout.clone()
+    }
+
+    /// Waits until all running nodes have links to each other.
     pub fn until_connected(&self) {
         let running: Vec<usize> = self.running();
         for member in &running {
@@ -334,8 +352,8 @@ impl Council {
         }
     }
 
-    /// Waits until all running nodes have one log of at least `size` entries, all of it certified and
-    /// nothing waiting; its size.
+    /// Waits until all running nodes have the same log of at least `size` entries, completely certified and
+    /// with nothing waiting. Returns its size.
     pub fn until_same_log(&self, size: u64) -> u64 {
         until("one log on all nodes", || {
             let running = self.running();
@@ -357,8 +375,8 @@ impl Council {
         })
     }
 
-    /// Waits until all running nodes serve the same tiles and entries, byte for byte, for a log of
-    /// `size` entries; gives them by path.
+    /// Waits until all running nodes serve the same tiles and entries, byte for byte, for a log of `size`
+    /// entries. Returns them by path.
     pub fn same_tiles(&self, size: u64) -> BTreeMap<String, Vec<u8>> {
         let size = jurat_log::TreeSize::new(size).expect("a size");
         let coords = jurat_log::TileCoord::tree_tiles(size).chain(jurat_log::TileCoord::entry_tiles(size));
@@ -374,13 +392,13 @@ impl Council {
         tiles
     }
 
-    /// The places of the nodes that run.
+    /// Returns the indices of the running nodes.
     #[must_use]
     pub fn running(&self) -> Vec<usize> {
         (0..self.members.len()).filter(|member| self.node(*member).is_some()).collect()
     }
 
-    /// Fails if a node ended that should run.
+    /// Fails if a node ended that should be running.
     #[track_caller]
     pub fn check(&self, member: usize) {
         let mut node = self.node(member);
@@ -409,7 +427,7 @@ impl Council {
         self.dir.path().join("logs").join(format!("{}.log", self.members[member].name))
     }
 
-    #[expect(clippy::print_stderr, reason = "what a failed test has to say")]
+    #[expect(clippy::print_stderr, reason = "a failed test prints its logs")]
     fn show_logs(&self) {
         for (place, member) in self.members.iter().enumerate() {
             let log = self.log(place);
@@ -427,14 +445,14 @@ impl Drop for Council {
         if thread::panicking() {
             self.show_logs();
         }
-        // Before their directory goes.
+        // Stop the nodes before their directory is removed.
         for node in &mut self.nodes {
             drop(node.get_mut().unwrap_or_else(PoisonError::into_inner).take());
         }
     }
 }
 
-/// Gives members that were founded on loopback the addresses of their places.
+/// Moves members that were founded on loopback to the addresses of their places.
 fn move_to(members: &mut [Member], places: &[Place]) {
     let mut moved = Vec::new();
     for (member, place) in members.iter_mut().zip(places) {
@@ -452,7 +470,7 @@ fn move_to(members: &mut [Member], places: &[Place]) {
     }
 }
 
-/// A path as an argument.
+/// Returns a path as an argument.
 #[must_use]
 pub fn path(path: &Path) -> &str {
     path.to_str().expect("UTF-8")

@@ -1,4 +1,4 @@
-//! A member that keeps whatever it is told, and may say anything.
+//! A member that records everything it receives, and can send anything.
 
 use std::{
     net::{Shutdown, TcpStream},
@@ -19,17 +19,17 @@ use crate::{
     unix_seconds,
 };
 
-/// How often it says that it is there; a link on which nothing is said for five seconds is dead.
+/// Time between two signs of life. A link without any for five seconds is dead.
 const STILL_THERE: Duration = Duration::from_millis(500);
 
-/// A link to a node, with the key of a member that was stopped.
+/// A link to a node, with the key of a stopped member.
 pub struct Eavesdropper {
     link: Arc<Mutex<Link>>,
     heard: Arc<Mutex<Vec<Vec<u8>>>>,
 }
 
 impl Eavesdropper {
-    /// Dials a node as `member`, and joins those among whom bulletins are spread.
+    /// Dials a node as `member`, and joins the members among which bulletins are spread.
     pub fn at(council: &Council, node: usize, member: usize) -> Self {
         let stream = TcpStream::connect(council.members()[node].peer).expect("the node listens");
         let link = Initiator::new(council.seed(member), council.network()).dial(stream).expect("a link");
@@ -53,7 +53,7 @@ impl Eavesdropper {
         own
     }
 
-    /// Says something about bulletins.
+    /// Sends a message about bulletins.
     pub fn say(&self, message: &BulletinMessage) {
         self.send(&codec::encode(&Frame::Bulletins(message.clone())));
     }
@@ -63,12 +63,12 @@ impl Eavesdropper {
         self.link.lock().expect("no thread panics").send_frame(frame).expect("the link is up");
     }
 
-    /// All frames that were heard.
+    /// Returns all received frames.
     pub fn heard(&self) -> Vec<Vec<u8>> {
         self.heard.lock().expect("no thread panics").clone()
     }
 
-    /// What was heard about bulletins.
+    /// Returns all received messages about bulletins.
     pub fn bulletins(&self) -> Vec<BulletinMessage> {
         let frames = self.heard().into_iter().map(|frame| codec::decode(&frame).expect("a frame"));
         frames

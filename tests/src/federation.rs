@@ -1,4 +1,4 @@
-//! Federations that act in the suites: keys from names, operations without a file in between.
+//! Federations for the suites. Their keys follow from their names, and their operations need no files.
 
 use jurat_crypto::{Digest, KeyUse, NetworkId, SigningKey};
 use jurat_trust::{
@@ -18,7 +18,8 @@ pub struct Federation {
 }
 
 impl Federation {
-    /// The founding federation of a council's member: its node's link key is its admin key.
+    /// Returns the founding federation of a council's member. Its admin key is the link key of the member's
+    /// node.
     #[must_use]
     pub fn founder(council: &Council, member: usize) -> Self {
         let name = format!("fed:{}", council.members()[member].name);
@@ -26,7 +27,7 @@ impl Federation {
         Self { admin, ..Self::named(council, &name) }
     }
 
-    /// A federation that is yet to register; its keys follow from its name.
+    /// Returns a federation that is not registered yet. Its keys follow from its name.
     #[must_use]
     pub fn named(council: &Council, name: &str) -> Self {
         let key =
@@ -48,32 +49,32 @@ impl Federation {
         &self.admin
     }
 
-    /// Its one team, once it is registered.
+    /// The id of its only team, once it is registered.
     #[must_use]
     pub fn team(&self) -> TeamId {
         TeamId::new("board").expect("an id")
     }
 
-    /// That team, to be added.
+    /// Returns the team as it is added or registered.
     #[must_use]
     pub fn new_team(&self) -> NewTeam {
         let keys = KeySet::new([self.team.verifying_key()], 1).expect("a key");
         NewTeam { id: self.team(), keys }
     }
 
-    /// An operation, signed by its admin.
+    /// Returns an operation signed by the admin.
     #[must_use]
     pub fn asks(&self, sequence: u64, act: Act) -> Vec<u8> {
         self.signed(sequence, act, &[&self.admin])
     }
 
-    /// An operation, signed by its admin and its team.
+    /// Returns an operation signed by the admin and the team.
     #[must_use]
     pub fn decides(&self, sequence: u64, act: Act) -> Vec<u8> {
         self.signed(sequence, act, &[&self.admin, &self.team])
     }
 
-    /// An operation, signed by whoever.
+    /// Returns an operation signed by any keys.
     #[must_use]
     pub fn signed(&self, sequence: u64, act: Act, keys: &[&SigningKey]) -> Vec<u8> {
         let operation = Operation { federation: self.id.clone(), sequence, act };
@@ -84,7 +85,7 @@ impl Federation {
         signed.encode()
     }
 
-    /// Its registration.
+    /// Returns the operation that registers the federation.
     #[must_use]
     pub fn registration(&self) -> Vec<u8> {
         let settings = Settings::new(Name::new(self.id.as_str()).expect("a name"));
@@ -96,7 +97,7 @@ impl Federation {
         self.decides(1, Act::Register(registration))
     }
 
-    /// Trust in another, as much as a witness needs.
+    /// Returns the operation that establishes trust in another federation, with the score that a witness needs.
     #[must_use]
     pub fn trusts(&self, sequence: u64, other: &Self) -> Vec<u8> {
         let (target, score) = (other.id.clone(), Score::new(4_000).expect("a score"));

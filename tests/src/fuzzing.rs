@@ -1,11 +1,11 @@
 //! The bodies of the fuzz targets.
 //!
-//! Each has three callers: the fuzzer (`tests/fuzz`), and a property test and the replay of the
-//! corpus (`tests/suites/fuzz_corpus.rs`), which run with every `cargo xtask test`. A body takes any
-//! bytes and panics if something is wrong: whatever decodes must be written again with the same
-//! bytes, whatever is checked must not be forged, and nothing may panic, loop or take memory out of
-//! proportion.
+//! Each has three callers: the fuzzer (`tests/fuzz`), and a property test and the replay of the corpus
+//! (`tests/suites/fuzz_corpus.rs`), which run with every `cargo xtask test`. A body accepts any bytes and
+//! panics if something is wrong: a decoded value must be encoded to the same bytes, a verified one must not be
+//! forged, and nothing may panic, loop or take an excessive amount of memory.
 
+mod answers;
 mod bulletins;
 mod codec;
 mod compat;
@@ -17,6 +17,7 @@ mod fixtures;
 mod forge;
 mod gates;
 mod gossip;
+mod gossip_node;
 mod journal;
 mod keys;
 mod member;
@@ -36,7 +37,7 @@ use std::panic::{catch_unwind, resume_unwind};
 
 use fixtures::seed;
 
-/// A valid input to begin with, and its name in the corpus.
+/// A valid input to start from, with its name in the corpus.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Seed {
     /// The file's name.
@@ -45,37 +46,37 @@ pub struct Seed {
     pub bytes: Vec<u8>,
 }
 
-/// Something that takes bytes from outside.
+/// A fuzz target: code that handles bytes from outside.
 #[derive(Clone, Copy, Debug)]
 pub struct Target {
     /// The target's name: that of its program, and of its folder in the corpus.
     pub name: &'static str,
-    /// Panics if something is wrong. Gives nothing for an input that is refused.
+    /// The body, which panics if something is wrong. It returns `None` for a refused input.
     pub body: fn(&[u8]) -> Option<()>,
-    /// What the corpus begins with.
+    /// Returns the first inputs of the corpus.
     pub seeds: fn() -> Vec<Seed>,
-    /// How much memory the body may hold at once.
+    /// The limit on the memory that the body may use at once.
     pub memory: Memory,
 }
 
-/// A bound on memory for an input of some length.
+/// A limit on memory that depends on the length of the input.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Memory {
-    /// Bytes, whatever the input.
+    /// Number of bytes for any input.
     pub fixed: u64,
-    /// Bytes for each byte of the input.
+    /// Number of additional bytes for each byte of the input.
     pub per_byte: u64,
 }
 
-/// For decoders: what they give out takes a few times the input, and serde trusts a length that is
-/// not there yet with 1 MiB for each list around it.
+/// The limit for decoders. Their results take a few times the size of the input, and serde trusts an announced
+/// length with 1 MiB for each enclosing list.
 const DECODER: Memory = Memory { fixed: 4 << 20, per_byte: 64 };
 
-/// For what a node reads back from its own disk: the codec believes the length of a text up to its
-/// limit of 16 MiB before it reads it.
+/// The limit for data that a node reads from its own disk. The codec believes the length of a text, up to its
+/// limit of 16 MiB, before it reads the text.
 const OWN_DISK: Memory = Memory { fixed: 20 << 20, per_byte: 64 };
 
-/// For state machines that take a whole history.
+/// The limit for state machines that process a whole history.
 const MACHINE: Memory = Memory { fixed: 16 << 20, per_byte: 4096 };
 
 /// All targets.
@@ -187,6 +188,8 @@ pub const TARGETS: &[Target] = &[
         seeds: compat::gossip_message_seeds,
         memory: DECODER,
     },
+    Target { name: "answers", body: answers::answers, seeds: answers::answers_seeds, memory: DECODER },
+    Target { name: "phrase", body: answers::phrase, seeds: answers::phrase_seeds, memory: DECODER },
     Target { name: "letter", body: sealing::letter, seeds: sealing::letter_seeds, memory: DECODER },
     Target { name: "prekey", body: sealing::prekey, seeds: sealing::prekey_seeds, memory: DECODER },
     Target {
@@ -203,6 +206,13 @@ pub const TARGETS: &[Target] = &[
         memory: DECODER,
     },
     Target { name: "peer_file", body: gossip::peer_file, seeds: gossip::peer_file_seeds, memory: DECODER },
+    Target { name: "beacon", body: gossip_node::beacon, seeds: gossip_node::beacon_seeds, memory: DECODER },
+    Target {
+        name: "gossip_node",
+        body: gossip_node::gossip_node,
+        seeds: gossip_node::gossip_node_seeds,
+        memory: MACHINE,
+    },
     Target {
         name: "bootstrap_manifest",
         body: gossip::manifest,
@@ -251,10 +261,10 @@ pub const TARGETS: &[Target] = &[
 ];
 
 impl Target {
-    /// Runs the body and bounds its memory.
+    /// Runs the body and checks its use of memory.
     pub fn run(&self, input: &[u8]) {
         let mut outcome = Ok(None);
-        // The counter does not survive a panic, so it ends before the panic goes on.
+        // The counter does not survive a panic, so counting ends before the panic continues.
         let used = allocation_counter::measure(|| outcome = catch_unwind(|| (self.body)(input))).bytes_max;
         if let Err(panic) = outcome {
             resume_unwind(panic);
@@ -288,7 +298,7 @@ mod tests {
         planted(|_| vec![1_u8; 1 << 20].pop().map(drop)).run(b"x");
         let greedy = planted(|_| vec![1_u8; 8 << 20].pop().map(drop));
         assert!(catch_unwind(|| greedy.run(b"x")).is_err());
-        // The same is fine for an input that is long enough.
+        // The same use of memory is fine for a longer input.
         greedy.run(&b"long".repeat(1 << 15));
     }
 

@@ -1,4 +1,4 @@
-//! A plain HTTP/1.1 client: one request, one connection, every byte of it in the suites' hands.
+//! A plain HTTP/1.1 client with one connection for each request. The suites control every byte of it.
 
 use std::{
     io::{self, Read, Write},
@@ -8,41 +8,41 @@ use std::{
 
 use serde_json::Value;
 
-/// No answer takes longer, the node's own deadlines included.
+/// Maximum time for an answer, longer than the node's own deadlines.
 const TIMEOUT: Duration = Duration::from_mins(1);
 
-/// Where a node answers, and how long it may be silent.
+/// A client for one node, with the time for which the node may be silent.
 #[derive(Debug, Clone, Copy)]
 pub struct Http {
     address: SocketAddr,
     timeout: Duration,
 }
 
-/// What it answered.
+/// The answer to a request.
 #[derive(Debug, Clone)]
 pub struct Answer {
     /// The status.
     pub status: u16,
-    /// The header fields, names in lower case.
+    /// The header fields, with names in lower case.
     pub headers: Vec<(String, String)>,
     /// The body.
     pub body: Vec<u8>,
 }
 
 impl Http {
-    /// A client of the node at this address.
+    /// Creates a client for the node at this address.
     #[must_use]
     pub const fn new(address: SocketAddr) -> Self {
         Self { address, timeout: TIMEOUT }
     }
 
-    /// The same with less patience.
+    /// Returns the client with another time limit.
     #[must_use]
     pub const fn within(self, timeout: Duration) -> Self {
         Self { timeout, ..self }
     }
 
-    /// `GET path`.
+    /// Sends `GET path`.
     pub fn get(self, path: &str) -> io::Result<Answer> {
         self.exchange(
             &format!("GET {path} HTTP/1.1\r\nHost: {}\r\nConnection: close\r\n\r\n", self.address),
@@ -50,7 +50,7 @@ impl Http {
         )
     }
 
-    /// `POST path` with a body.
+    /// Sends `POST path` with a body.
     pub fn post(self, path: &str, content_type: &str, body: &[u8]) -> io::Result<Answer> {
         let head = format!(
             "POST {path} HTTP/1.1\r\nHost: {}\r\nConnection: close\r\nContent-Type: {content_type}\r\n\
@@ -61,7 +61,7 @@ impl Http {
         self.exchange(&head, body)
     }
 
-    /// A connection on which anything can be sent.
+    /// Opens a connection on which anything can be sent.
     pub fn connect(self) -> io::Result<TcpStream> {
         let stream = TcpStream::connect_timeout(&self.address, self.timeout)?;
         stream.set_read_timeout(Some(self.timeout))?;
@@ -73,7 +73,7 @@ impl Http {
     fn exchange(self, head: &str, body: &[u8]) -> io::Result<Answer> {
         let mut stream = self.connect()?;
         stream.write_all(head.as_bytes())?;
-        // A node may answer before it has read everything, and close.
+        // A node may answer and close before it has read everything.
         let _ = stream.write_all(body);
         let mut answer = Vec::new();
         match stream.read_to_end(&mut answer) {
@@ -84,7 +84,7 @@ impl Http {
 }
 
 impl Answer {
-    /// Takes an answer apart that ends with the connection.
+    /// Parses an answer that ends with the connection.
     pub fn parse(bytes: &[u8]) -> io::Result<Self> {
         let bad = |what: &str| io::Error::new(io::ErrorKind::InvalidData, what.to_owned());
         let end = bytes.windows(4).position(|four| four == b"\r\n\r\n").ok_or_else(|| bad("no header"))?;
@@ -106,7 +106,7 @@ impl Answer {
         }
     }
 
-    /// A header field.
+    /// Returns a header field.
     #[must_use]
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
@@ -135,7 +135,7 @@ impl Answer {
     }
 }
 
-/// Lines of JSON.
+/// Parses lines of JSON.
 #[must_use]
 #[track_caller]
 pub fn json_lines(text: &str) -> Vec<Value> {

@@ -1,6 +1,6 @@
-//! What the suites share: harnesses for real processes, and the bodies of the fuzz targets.
+//! Shared code of the suites: harnesses for real processes, and the bodies of the fuzz targets.
 //!
-//! The suites themselves lie in `suites/`, the fuzz targets that call the bodies in `fuzz/`.
+//! The suites themselves are in `suites/`, and the fuzz targets that call the bodies in `fuzz/`.
 
 #![expect(clippy::expect_used, clippy::panic, reason = "a harness fails a test by panicking")]
 
@@ -36,6 +36,6 @@ pub use load::{Load, Promises};
 pub use message::{MessageWriter, message_terms};
 pub use openmetrics::{Sample, parse_openmetrics};
 pub use ports::Ports;
-pub use process::{Finished, Node, Process, binary, command, finish, jurat, jurat_in};
+pub use process::{Finished, Node, Process, binary, command, finish, jurat, jurat_in, other_jurat};
 pub use tiled_log::{ATTESTED, TILED_ORIGIN, TiledLog, tiled_policy};
 pub use wait::{PATIENCE, until, until_true};

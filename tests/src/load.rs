@@ -16,7 +16,7 @@ use jurat_pbft::Epoch;
 
 use crate::{Attestor, Council, leaf_hash, rfc6962, wait::until_true};
 
-/// How long a client waits for one node before it asks the next: some are stopped, and say nothing.
+/// Time that a client waits for one node before it asks the next: stopped nodes don't answer.
 const IMPATIENCE: Duration = Duration::from_secs(5);
 
 /// A council under load.
@@ -28,7 +28,7 @@ pub struct Load {
     clients: Vec<JoinHandle<Vec<Answered>>>,
 }
 
-/// When a client got a receipt, and where.
+/// A receipt that a client got: the member, and the times of submission and answer.
 #[derive(Debug, Clone, Copy)]
 struct Served {
     member: usize,
@@ -36,27 +36,27 @@ struct Served {
     answered: Instant,
 }
 
-/// What a client was promised.
+/// The answer that a client got for a file.
 #[derive(Debug)]
 struct Answered {
     file: String,
     leaf: String,
-    /// The index and the receipt; without them the node only said that it took the entry.
+    /// The index and the receipt. Without them the node only confirmed that it accepted the entry.
     receipt: Option<(u64, String)>,
 }
 
-/// What all clients were promised.
+/// The answers that all clients got, which the council must keep.
 #[derive(Debug)]
 pub struct Promises(Vec<Answered>);
 
 impl Load {
-    /// Starts clients, each with a file at a time. Every other one does not wait for receipts.
+    /// Starts clients, each with one file at a time. Every other client does not wait for receipts.
     #[must_use]
     pub fn start(council: &Arc<Council>, clients: usize) -> Self {
         Self::start_paced(council, clients, Duration::ZERO)
     }
 
-    /// The same with a pause after each answer.
+    /// Like [`start`](Self::start), with a pause after each answer.
     #[must_use]
     pub fn start_paced(council: &Arc<Council>, clients: usize, pause: Duration) -> Self {
         let (stop, answered) = (Arc::<AtomicBool>::default(), Arc::<AtomicUsize>::default());
@@ -75,29 +75,29 @@ impl Load {
         Self { clients: (0..clients).map(start).collect(), stop, answered, receipts }
     }
 
-    /// How many files were answered for.
+    /// Number of files with an answer.
     #[must_use]
     pub fn answered(&self) -> usize {
         self.answered.load(Ordering::Relaxed)
     }
 
-    /// Waits until this many more files were answered for.
+    /// Waits until this many more files have an answer.
     #[track_caller]
     pub fn until_more(&self, files: usize) {
         let goal = self.answered() + files;
         until_true("the council to go on", || self.answered() >= goal);
     }
 
-    /// The members that gave a receipt for something that was submitted after this moment.
+    /// Returns the members that gave a receipt for a submission after this moment.
     #[must_use]
     pub fn serving_since(&self, moment: Instant) -> BTreeSet<usize> {
-        // A client has one file at a time: receipts of that age are among the last.
+        // A client has one file at a time, so such recent receipts are among the last.
         let recent = lock(&self.receipts);
         let recent = recent.iter().rev().take_while(|served| served.answered > moment);
         recent.filter(|served| served.submitted > moment).map(|served| served.member).collect()
     }
 
-    /// The longest time without any receipt between two moments.
+    /// Returns the longest time without any receipt between two moments.
     #[must_use]
     pub fn longest_silence(&self, from: Instant, to: Instant) -> Duration {
         let receipts = lock(&self.receipts);
@@ -111,7 +111,7 @@ impl Load {
         longest
     }
 
-    /// Ends the load.
+    /// Ends the load. Returns all answers.
     #[must_use]
     pub fn stop(mut self) -> Promises {
         self.stop.store(true, Ordering::Relaxed);
@@ -121,7 +121,7 @@ impl Load {
 }
 
 impl Drop for Load {
-    /// Clients hold the council; it can only show its logs and end its nodes once they are gone.
+    /// Clients hold the council, which can only show its logs and end its nodes once they are gone.
     fn drop(&mut self) {
         self.stop.store(true, Ordering::Relaxed);
         for client in self.clients.drain(..) {
@@ -150,15 +150,15 @@ impl Client {
         let waits = self.number.is_multiple_of(2);
         let path = if waits { "/api/v1/attestations?wait=receipt" } else { "/api/v1/attestations" };
         let members = self.council.members().len();
-        // A member of its own that it asks first, so that one that hangs holds up few clients; those
-        // that wait for receipts are spread over all members, as the others are.
+        // Each client first asks a member of its own, so that a member that hangs delays few clients. Those
+        // that wait for receipts are spread over all members, and so are the others.
         let home = (self.number + self.number / members) % members;
         let mut promises = Vec::new();
         for number in 0.. {
             let file = format!("client {} file {number}", self.number);
             let attestation = attestor.attest(&file);
             let envelope = attestation.to_envelope();
-            // The same entry, until some node answers for it.
+            // Submit the same entry until some node answers.
             let mut asked = home;
             let (submitted, answer) = loop {
                 if self.stop.load(Ordering::Relaxed) {
@@ -169,7 +169,7 @@ impl Client {
                 match http.post(path, "application/json", envelope.as_bytes()) {
                     Ok(answer) if matches!(answer.status, 200 | 202) => break (submitted, answer),
                     Ok(answer) => assert_eq!(answer.status, 503, "{}", answer.text()),
-                    // Down, or killed in the middle of its answer.
+                    // The node is down, or was killed in the middle of its answer.
                     Err(_) => thread::sleep(Duration::from_millis(20)),
                 }
                 asked = (asked + 1) % members;
@@ -180,7 +180,7 @@ impl Client {
             let receipt = waits.then(|| (body["index"].as_u64().expect("an index"), text("receipt")));
             if waits {
                 let mut receipts = lock(&self.receipts);
-                // Under the lock, so that they lie in the order of time.
+                // The time is taken under the lock, so that the receipts are in order.
                 receipts.push(Served { member: asked, submitted, answered: Instant::now() });
             }
             promises.push(Answered { file, leaf: text("leaf_hash"), receipt });
@@ -192,26 +192,26 @@ impl Client {
 }
 
 impl Promises {
-    /// How many files were answered for.
+    /// Number of files with an answer.
     #[must_use]
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// How many of them were given receipts.
+    /// Number of files with a receipt.
     #[must_use]
     pub fn receipts(&self) -> usize {
         self.0.iter().filter(|answered| answered.receipt.is_some()).count()
     }
 
-    /// Whether none was.
+    /// Returns true if no file has an answer.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// All that was promised holds: every node has the same log, byte for byte; every file that was
-    /// answered for is in it, once; every receipt verifies and names that place.
+    /// Checks that all answers hold: every node has the same log, byte for byte; every file with an answer is
+    /// in it, once; every receipt verifies and names that place.
     #[track_caller]
     pub fn hold(&self, council: &Council) {
         assert_eq!(council.running().len(), council.members().len(), "all nodes are to be compared");
@@ -219,8 +219,8 @@ impl Promises {
         self.hold_by(council, |_| (Epoch(0), policy.clone()));
     }
 
-    /// The same for the nodes that run, each receipt by the policy of its epoch. Gives the epochs of
-    /// which there are receipts.
+    /// Like [`hold`](Self::hold), but only for the running nodes, and with the policy of each receipt's epoch.
+    /// Returns the epochs of all receipts.
     #[track_caller]
     pub fn hold_by(&self, council: &Council, policy_of: impl Fn(&str) -> (Epoch, Policy)) -> BTreeSet<Epoch> {
         let mut epochs = BTreeSet::new();
@@ -243,7 +243,7 @@ impl Promises {
     }
 }
 
-/// The log that all nodes serve alike, by leaf hash; its root is that of their status.
+/// Reads the log that all nodes serve alike, by leaf hash, and checks its root against their status.
 fn read_log(council: &Council, size: u64) -> BTreeMap<String, u64> {
     let tiles = council.same_tiles(size);
     let tree_size = TreeSize::new(size).expect("a size");

@@ -1,4 +1,4 @@
-//! Messages of anybody to a node, made by hand.
+//! Messages from non-members to a node, made by hand.
 
 use data_encoding::HEXLOWER;
 use jurat_bulletin::{Effort, Message, Rules, UnixSeconds};
@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::{Council, unix_seconds, until};
 
-/// What a node says to whoever wants to write to it, once it has published a prekey.
+/// Returns a node's terms for writing to it, once it has published a prekey.
 pub fn message_terms(council: &Council, member: usize) -> Value {
     until("a prekey", || {
         let answer = council.http(member).get("/api/v1/messages").map_err(|error| error.to_string())?;
@@ -16,19 +16,19 @@ pub fn message_terms(council: &Council, member: usize) -> Value {
     })
 }
 
-/// Somebody who writes to one node, in any way they like.
+/// A non-member who can write anything to one node.
 #[derive(Debug)]
 pub struct MessageWriter {
     /// The network's rules.
     pub rules: Rules,
     /// The node's address.
     pub to: [u8; 32],
-    /// What is to be sealed to.
+    /// The prekey for sealing messages to the node.
     pub prekey: SealingPublicKey,
 }
 
 impl MessageWriter {
-    /// Asks a node what it takes to write to it.
+    /// Asks a node for its terms.
     #[must_use]
     pub fn new(council: &Council, member: usize) -> Self {
         let terms = message_terms(council, member);
@@ -39,13 +39,13 @@ impl MessageWriter {
         Self { rules, to: *signed.owner().as_bytes(), prekey }
     }
 
-    /// The key that signs.
+    /// The signing key of the writer.
     #[must_use]
     pub fn key() -> SigningKey {
         SigningKey::from_seed(&[5; 32])
     }
 
-    /// A letter to the node, by whomever and for whatever key.
+    /// Returns a letter to the node, by any author and sealed to any key.
     #[must_use]
     pub fn sealed(&self, key: &SigningKey, to: &SealingPublicKey, text: &str) -> Vec<u8> {
         let created = unix_seconds();
@@ -56,14 +56,14 @@ impl MessageWriter {
         seal(&letter, key, std::slice::from_ref(to), &context, &mut entropy).expect("a letter")
     }
 
-    /// A good message of now without its stamp.
+    /// Returns a valid message without its stamp.
     #[must_use]
     pub fn message(&self, text: &str) -> Message {
         let body = self.sealed(&Self::key(), &self.prekey, text);
         Message::sign(&Self::key(), self.to, UnixSeconds(unix_seconds()), body, &self.rules)
     }
 
-    /// A message with its work done, encoded.
+    /// Returns an encoded message with its work done.
     #[must_use]
     pub fn stamped(&self, message: Message, effort: u32) -> Vec<u8> {
         let effort = Effort::new(effort);

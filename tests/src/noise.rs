@@ -1,5 +1,5 @@
-//! The dialling end of a link: Noise XX as revision 34 of its specification and `docs/formats.md`
-//! have it, with nothing of the node's own code. Any byte can be made wrong.
+//! The dialling end of a link: Noise XX by revision 34 of its specification and `docs/formats.md`, without any
+//! of the node's own code. Any byte can be made wrong.
 
 use std::{
     io::{self, Read, Write},
@@ -18,22 +18,27 @@ use x25519_dalek::{PublicKey, StaticSecret};
 const PROTOCOL: &[u8; 32] = b"Noise_XX_25519_ChaChaPoly_SHA256";
 const STATIC_KEY: Domain = Domain::new("jurat/v1/link/static-key");
 
-/// What an initiator says of itself.
+/// The hello of a node that only speaks version 1 of the protocol.
+const HELLO: &[u8] = b"jurat\n\0\x01\0\x01\x04test";
+
+/// The identity and claims of an initiator.
 #[derive(Debug)]
 pub struct Initiator {
-    /// Whose keys it has.
+    /// The seed of its keys.
     pub seed: Seed,
     /// The network in its prologue.
     pub network: NetworkId,
-    /// The network for which it vouches for its static key.
+    /// The network in the signature on its static key.
     pub vouches_for: NetworkId,
+    /// Its first frame.
+    pub hello: Vec<u8>,
 }
 
-/// A handshake message from the other end could not be read.
+/// An error: a handshake message from the other end could not be read.
 #[derive(Debug)]
 pub struct Refused;
 
-/// The symmetric state.
+/// The symmetric state of a handshake.
 struct State {
     hash: [u8; 32],
     chaining: [u8; 32],
@@ -41,13 +46,13 @@ struct State {
     nonce: u64,
 }
 
-/// A handshake of which the first message is sent and the second is not read.
+/// A handshake whose first message was sent and whose second was not read yet.
 pub struct Handshake {
     state: State,
     ephemeral: StaticSecret,
 }
 
-/// An established link's sending half.
+/// The sending half of an established link.
 pub struct Link {
     /// The connection.
     pub stream: TcpStream,
@@ -56,22 +61,22 @@ pub struct Link {
     hears_with: [u8; 32],
 }
 
-/// An established link's receiving half.
+/// The receiving half of an established link.
 pub struct Hearing {
     stream: TcpStream,
     key: [u8; 32],
     nonce: u64,
-    /// The stream of frames, as far as it came and was not taken.
+    /// Received bytes of the stream of frames that were not returned yet.
     plain: Vec<u8>,
 }
 
 impl Initiator {
-    /// A member of the network, or somebody who would like to be.
+    /// Creates an initiator with valid claims. It need not be a member of the network.
     pub fn new(seed: Seed, network: NetworkId) -> Self {
-        Self { seed, network, vouches_for: network }
+        Self { seed, network, vouches_for: network, hello: HELLO.to_vec() }
     }
 
-    /// The first message, with its length.
+    /// Returns the first message, with its length.
     pub fn begin(&self) -> (Handshake, Vec<u8>) {
         let mut state = State { hash: *PROTOCOL, chaining: *PROTOCOL, key: None, nonce: 0 };
         state.mix_hash(&[b"jurat/v1/link\n".as_slice(), self.network.0.as_bytes()].concat());
@@ -83,7 +88,7 @@ impl Initiator {
         (Handshake { state, ephemeral }, framed(public.as_bytes()))
     }
 
-    /// The third message, with its length, and the keys to send and to hear with.
+    /// Returns the third message, with its length, and the keys for sending and receiving.
     pub fn finish(&self, handshake: Handshake, second: &[u8]) -> Result<(Vec<u8>, [[u8; 32]; 2]), Refused> {
         let Handshake { mut state, ephemeral } = handshake;
         let theirs: [u8; 32] = second[..32].try_into().expect("32 bytes");
@@ -106,14 +111,17 @@ impl Initiator {
         Ok((framed(&third), [sends, hears]))
     }
 
-    /// The whole handshake.
+    /// Does the whole handshake.
     pub fn dial(&self, mut stream: TcpStream) -> Result<Link, Refused> {
         let (handshake, first) = self.begin();
         stream.write_all(&first).expect("a first message goes out");
         let second = read_message(&mut stream).expect("a second message");
         let (third, [key, hears_with]) = self.finish(handshake, &second)?;
         stream.write_all(&third).expect("a third message goes out");
-        Ok(Link { stream, key, nonce: 0, hears_with })
+        let mut link = Link { stream, key, nonce: 0, hears_with };
+        // A non-member finds the connection closed.
+        let _ = link.send_frame(&self.hello);
+        Ok(link)
     }
 }
 
@@ -167,15 +175,17 @@ impl Link {
         plain.chunks(60_000).try_for_each(|part| self.send(part))
     }
 
-    /// What the other end says on this link, from its first word on.
+    /// Returns the receiving half of the link, after the hello of the other end.
     pub fn hearing(&self) -> io::Result<Hearing> {
         let stream = self.stream.try_clone()?;
-        Ok(Hearing { stream, key: self.hears_with, nonce: 0, plain: Vec::new() })
+        let mut hearing = Hearing { stream, key: self.hears_with, nonce: 0, plain: Vec::new() };
+        assert!(hearing.next_frame()?.starts_with(b"jurat\n"), "a hello comes first");
+        Ok(hearing)
     }
 }
 
 impl Hearing {
-    /// The next frame, as soon as it is there; an error once the link has ended.
+    /// Waits for the next frame. Returns an error once the link has ended.
     pub fn next_frame(&mut self) -> io::Result<Vec<u8>> {
         loop {
             if let Some((length, rest)) = self.plain.split_first_chunk()
@@ -193,7 +203,7 @@ impl Hearing {
     }
 }
 
-/// The next message, without its length.
+/// Reads the next message, without its length.
 pub fn read_message(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
     let mut length = [0; 2];
     stream.read_exact(&mut length)?;
@@ -206,7 +216,7 @@ fn framed(message: &[u8]) -> Vec<u8> {
     [&u16::try_from(message.len()).expect("a message fits").to_be_bytes(), message].concat()
 }
 
-/// Noise's HKDF with two outputs is that of RFC 5869 with no info.
+/// Noise's HKDF with two outputs is that of RFC 5869 without info.
 fn expand(chaining: &[u8; 32], input: &[u8]) -> ([u8; 32], [u8; 32]) {
     let mut out = [0; 64];
     Hkdf::<Sha256>::new(Some(chaining), input).expand(&[], &mut out).expect("64 bytes are two blocks");

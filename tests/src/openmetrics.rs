@@ -1,10 +1,10 @@
-//! The text form of metrics, read strictly.
+//! A strict parser for the text format of metrics.
 
-/// A sample: its name with labels, and its value, which is a number; both as they are written.
+/// A sample: the name with its labels, and the value, which is a number; both as text.
 pub type Sample = (String, String);
 
-/// The samples of an OpenMetrics text, if it is one: each after the type of its family, names and
-/// labels well-formed, counters ending in `_total`, none twice, the end marked.
+/// Parses an OpenMetrics text strictly: each sample must follow the type of its family, names and labels must
+/// be well-formed, counters end in `_total`, no sample comes twice, and the end is marked.
 #[must_use]
 #[track_caller]
 pub fn parse_openmetrics(text: &str) -> Vec<Sample> {
@@ -23,7 +23,7 @@ pub fn parse_openmetrics(text: &str) -> Vec<Sample> {
     samples
 }
 
-/// The family, by name and type, that the following samples belong to.
+/// Returns the family, by name and type, to which the following samples belong.
 fn parse_comment<'a>(comment: &'a str, family: (&'a str, &'a str)) -> Option<(&'a str, &'a str)> {
     let (keyword, rest) = comment.split_once(' ')?;
     let (name, rest) = rest.split_once(' ')?;

@@ -15,14 +15,14 @@ use serde_json::Value;
 
 use crate::{http::json_lines, wait::until};
 
-/// The binary under test: `JURAT_BIN`, or one that is built once from this checkout.
+/// Returns the program under test: `JURAT_BIN`, or one that is built once from this checkout.
 #[must_use]
 pub fn binary() -> &'static Path {
     static BINARY: OnceLock<PathBuf> = OnceLock::new();
     BINARY.get_or_init(|| std::env::var_os("JURAT_BIN").map_or_else(build, PathBuf::from))
 }
 
-/// Builds next to the running test: in its target directory, with its profile.
+/// Builds the program next to the running test: in its target directory, with its profile.
 fn build() -> PathBuf {
     let test = std::env::current_exe().expect("a test knows where it is");
     let profile = test.ancestors().nth(2).expect("tests lie in <target>/<profile>/deps");
@@ -37,15 +37,15 @@ fn build() -> PathBuf {
     profile.join("jurat")
 }
 
-/// `jurat` with nothing in its environment that would configure it.
+/// Returns a command for `jurat`, without any environment variables that would configure it.
 #[must_use]
 pub fn command() -> Command {
-    command_under(&[])
+    command_of(binary(), &[])
 }
 
-/// The same as the last argument of another command, if there is one.
-fn command_under(under: &[String]) -> Command {
-    let mut words = under.iter().map(OsStr::new).chain([binary().as_os_str()]);
+/// Returns a command for a build of `jurat`, run by another command if there is one.
+fn command_of(build: &Path, under: &[String]) -> Command {
+    let mut words = under.iter().map(OsStr::new).chain([build.as_os_str()]);
     let mut command = Command::new(words.next().unwrap_or_default());
     command.args(words);
     for (name, _) in std::env::vars_os() {
@@ -53,15 +53,15 @@ fn command_under(under: &[String]) -> Command {
             command.env_remove(name);
         }
     }
-    // The user's own defaults would be taken for what a test typed.
+    // A test must not get the user's own defaults.
     command.env("JURAT_CONFIG", "/dev/null").stdin(Stdio::null());
     command
 }
 
-/// A command that ended.
+/// The result of a finished command.
 #[derive(Debug)]
 pub struct Finished {
-    /// The exit code, if no signal ended it.
+    /// The exit code; `None` if a signal ended it.
     pub code: Option<i32>,
     /// Standard output.
     pub stdout: String,
@@ -70,14 +70,14 @@ pub struct Finished {
 }
 
 impl Finished {
-    /// Standard output as lines of JSON.
+    /// Parses standard output as lines of JSON.
     #[must_use]
     #[track_caller]
     pub fn json_lines(&self) -> Vec<Value> {
         json_lines(&self.stdout)
     }
 
-    /// The only line of JSON on standard output.
+    /// Parses the only line of JSON on standard output.
     #[must_use]
     #[track_caller]
     pub fn json(&self) -> Value {
@@ -85,7 +85,7 @@ impl Finished {
         value
     }
 
-    /// The same, if the command succeeded.
+    /// Fails if the command did not succeed.
     #[track_caller]
     pub fn success(&self) -> &Self {
         assert_eq!(self.code, Some(0), "{self:?}");
@@ -107,6 +107,14 @@ pub fn jurat<A: AsRef<OsStr>>(arguments: impl IntoIterator<Item = A>) -> Finishe
     jurat_in(&std::env::temp_dir(), arguments)
 }
 
+/// Runs another build of `jurat` with these arguments.
+#[track_caller]
+pub fn other_jurat<A: AsRef<OsStr>>(build: &Path, arguments: impl IntoIterator<Item = A>) -> Finished {
+    let mut command = command_of(build, &[]);
+    command.args(arguments).current_dir(std::env::temp_dir());
+    finish(command)
+}
+
 /// Runs a command to its end.
 #[track_caller]
 pub fn finish(mut command: Command) -> Finished {
@@ -126,23 +134,23 @@ fn read(from: Option<impl Read + Send + 'static>) -> thread::JoinHandle<String> 
     })
 }
 
-/// A child that dies with the value.
+/// A child process that is killed when the value is dropped.
 #[derive(Debug)]
 pub struct Process(pub Child);
 
 impl Process {
-    /// Its id.
+    /// The process id.
     #[must_use]
     pub fn pid(&self) -> Pid {
         Pid::from_child(&self.0)
     }
 
-    /// Sends a signal. The child is not reaped before it is waited for, so its id is its own.
+    /// Sends a signal. The child's id can't be reused, since the child is not reaped until it is waited for.
     pub fn signal(&self, signal: Signal) {
         kill_process(self.pid(), signal).expect("the process is there");
     }
 
-    /// Waits until it ended.
+    /// Waits until the process has ended.
     #[track_caller]
     pub fn wait(&mut self) -> ExitStatus {
         until("a process to end", || match self.0.try_wait() {
@@ -151,7 +159,7 @@ impl Process {
         })
     }
 
-    /// Whether it has not ended.
+    /// Returns true if the process has not ended.
     pub fn is_running(&mut self) -> bool {
         matches!(self.0.try_wait(), Ok(None))
     }
@@ -159,13 +167,13 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // A child that is gone already is what is wanted.
+        // This fails if the child is already gone, as it should be.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
 }
 
-/// A running node. It ends with this value, and with the test's process however that ends.
+/// A running node. It ends when the value is dropped, and also with the test's process, however that ends.
 #[derive(Debug)]
 pub struct Node {
     process: Process,
@@ -173,57 +181,70 @@ pub struct Node {
 }
 
 impl Node {
-    /// `jurat run DIR` under another command, if there is one; its log appended to a file.
+    /// Runs `jurat run DIR`, under another command if there is one, and appends its log to a file.
     pub fn start(under: &[String], dir: &Path, log: &Path, change: impl FnOnce(&mut Command)) -> Self {
+        Self::start_build(binary(), under, dir, log, change)
+    }
+
+    /// Like [`start`](Self::start), with another build of `jurat`.
+    pub fn start_build(
+        build: &Path,
+        under: &[String],
+        dir: &Path,
+        log: &Path,
+        change: impl FnOnce(&mut Command),
+    ) -> Self {
         let output = File::options().create(true).append(true).open(log).expect("a log can be written");
-        let mut command = command_under(under);
+        let mut command = command_of(build, under);
         // The pipe closes when this process dies, whatever kills it, and the node stops.
         command.arg("run").arg(dir).arg("--stop-with-stdin").stdin(Stdio::piped());
         command.stdout(Stdio::null()).stderr(output);
+        // A message costs an attempt or two instead of seconds, unless a test is about the price.
+        command.env("JURAT_MAIL_EFFORT", "1");
         change(&mut command);
         Self { process: Process(command.spawn().expect("a node starts")), log: log.to_owned() }
     }
 
-    /// Its process.
+    /// The process id.
     #[must_use]
     pub fn pid(&self) -> Pid {
         self.process.pid()
     }
 
-    /// SIGKILL, and waits until it is gone.
+    /// Kills the node with SIGKILL, and waits until it is gone.
     pub fn kill(mut self) {
         self.process.signal(Signal::KILL);
         self.process.wait();
     }
 
-    /// SIGTERM, and waits until it ended.
+    /// Stops the node with SIGTERM, and waits until it has ended.
     pub fn stop(mut self) -> ExitStatus {
         self.process.signal(Signal::TERM);
         self.process.wait()
     }
 
-    /// SIGSTOP: it lives and does nothing.
+    /// Pauses the node with SIGSTOP.
     pub fn pause(&self) {
         self.process.signal(Signal::STOP);
     }
 
-    /// SIGCONT.
+    /// Resumes the node with SIGCONT.
     pub fn resume(&self) {
         self.process.signal(Signal::CONT);
     }
 
-    /// Waits until it ends by itself.
+    /// Waits until the node ends by itself.
     #[track_caller]
     pub fn wait(mut self) -> ExitStatus {
         self.process.wait()
     }
 
-    /// Whether it has not ended.
+    /// Returns true if the node has not ended.
     pub fn is_running(&mut self) -> bool {
         self.process.is_running()
     }
 
-    /// What it logged, all runs together.
+    /// Returns the node's log, from all of its runs together.
     #[must_use]
     pub fn log(&self) -> String {
         fs::read_to_string(&self.log).unwrap_or_default()

@@ -1,14 +1,15 @@
-//! The tree of RFC 6962, section 2.1, word for word and as slow as that is: it checks the fast one.
+//! The tree of RFC 6962, section 2.1, implemented literally. It is slow, and used to check the fast one.
 
 use jurat_crypto::Digest;
 
-/// The hash of an entry as a leaf.
+/// Returns the hash of an entry as a leaf.
 #[must_use]
 pub fn leaf(entry: &[u8]) -> Digest {
     Digest::of_parts(&[&[0], entry])
 }
 
-/// The root over leaf hashes. Over hashes of complete subtrees of one size it is that of their tree.
+/// Returns the root over leaf hashes. Given the hashes of complete subtrees of one size, it returns the root of
+/// their tree.
 #[must_use]
 pub fn root(leaves: &[Digest]) -> Digest {
     match leaves {

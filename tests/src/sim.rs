@@ -1,15 +1,16 @@
 //! Whole councils in virtual time: one thread, one seed, one history.
 //!
-//! The nodes are the shipped ones, from the core down to the journal and the log on a simulated
-//! disk; links, clocks, clients and traitors are played. First comes trouble, then calm: as long as
-//! there is trouble nothing may go wrong, and once it is over everything must be done in time.
-//! `cargo xtask sim` runs it.
+//! The nodes are the shipped ones, from the core down to the journal and the log on a simulated disk; links,
+//! clocks, clients and traitors are simulated. First there is trouble, then calm. Nothing may go wrong during
+//! the trouble, and everything must be done in time once it is over. `cargo xtask sim` runs it.
 
+mod bytes;
 mod clients;
 mod conspiracy;
 mod dice;
 mod effects;
 mod invariants;
+mod letters;
 mod links;
 mod mail;
 mod operations;
@@ -25,6 +26,7 @@ mod shrink;
 mod trace;
 mod treason;
 mod trouble;
+mod verified;
 mod world;
 
 pub use invariants::Violation;
@@ -35,8 +37,12 @@ pub use seen::Seen;
 pub use shrink::shrink;
 pub use world::Outcome;
 
-/// Plays a plan; `trace` asks for something to read.
+/// Plays a plan. With `trace`, the outcome has a readable account of the history.
 #[must_use]
 pub fn play(plan: Plan, trace: bool) -> Outcome {
-    world::World::play(plan, trace)
+    if plan.scenario == Scenario::Letters {
+        letters::play(plan, trace)
+    } else {
+        world::World::play(plan, trace)
+    }
 }

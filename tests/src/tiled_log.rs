@@ -1,4 +1,4 @@
-//! A log of somebody else's as C2SP tlog-tiles has it, in memory and as files.
+//! A log of another operator in the layout of C2SP tlog-tiles, in memory and as files.
 
 use std::{
     collections::BTreeMap,
@@ -17,7 +17,7 @@ pub const TILED_ORIGIN: &str = "log.example/other";
 /// The history in which each hundredth entry, from 7 on, attests the file `file <index>`.
 pub const ATTESTED: &str = "attested";
 
-/// A log, as its server has it.
+/// A log, with the files of its server.
 #[derive(Clone, Debug)]
 pub struct TiledLog {
     /// The files, by path.
@@ -35,7 +35,7 @@ fn name() -> KeyName {
 }
 
 impl TiledLog {
-    /// A log of so many entries; another history has other entries from the first one on.
+    /// Creates a log of `leaves` entries. Another history has other entries from the first one on.
     #[must_use]
     pub fn new(leaves: u64, history: &'static str) -> Self {
         let mut log = Self { files: BTreeMap::new(), history, edge: RightEdge::new() };
@@ -43,7 +43,7 @@ impl TiledLog {
         log
     }
 
-    /// Adds entries, up to so many.
+    /// Adds entries, up to `leaves` in all.
     pub fn grow(&mut self, leaves: u64) {
         let (old, new) = (self.edge.size(), TreeSize::new(leaves).expect("it is so"));
         let entry = |index| entry(self.history, index);
@@ -75,7 +75,7 @@ impl TiledLog {
         fs::write(dir.join("checkpoint"), &self.files["checkpoint"]).expect("it is so");
     }
 
-    /// Checks that no file of a copy is anything but the log's, and none that it needs is missing.
+    /// Checks that all files of a copy belong to the log, and that no required one is missing.
     #[track_caller]
     pub fn assert_copied(&self, copy: &Path, leaves: u64) {
         let size = TreeSize::new(leaves).expect("it is so");
@@ -85,8 +85,8 @@ impl TiledLog {
         self.assert_true(copy);
     }
 
-    /// Checks that no file of a copy is anything but the log's: a part of it for partial tiles. How
-    /// many there are.
+    /// Checks that all files of a copy belong to the log; a partial tile must be a part of the log's. Returns
+    /// their number.
     #[track_caller]
     pub fn assert_true(&self, copy: &Path) -> usize {
         let mut count = 0;
@@ -117,7 +117,7 @@ fn files_below(dir: &Path) -> Vec<PathBuf> {
     names.flat_map(|name| below(name.expect("it is so").path())).collect()
 }
 
-/// The policy that accepts the log, in a file.
+/// Writes the policy that accepts the log to a file.
 #[must_use]
 pub fn tiled_policy(dir: &Path) -> PathBuf {
     let path = dir.join("other.policy");

@@ -1,23 +1,24 @@
-//! Waiting for a condition with a deadline. No suite waits for a fixed time.
+//! Waits for conditions, with a deadline. No suite waits for a fixed time.
 
 use std::{
     thread,
     time::{Duration, Instant},
 };
 
-/// Far more than anything takes on a busy machine: only a failure waits this long.
+/// Time limit for a condition. It is much longer than anything takes on a busy machine, so only a failure waits
+/// this long.
 pub const PATIENCE: Duration = Duration::from_secs(90);
 
-/// How often a condition is looked at.
+/// Time between two checks of a condition.
 const LOOK: Duration = Duration::from_millis(20);
 
-/// Looks until there is a value, and returns it.
+/// Repeats a check until it has a value, and returns that.
 #[track_caller]
 pub fn until<T>(what: &str, look: impl FnMut() -> Result<T, String>) -> T {
     until_within(PATIENCE, what, look)
 }
 
-/// [`until`] with another patience.
+/// Like [`until`], with another time limit.
 #[track_caller]
 pub(crate) fn until_within<T>(
     patience: Duration,
@@ -36,7 +37,7 @@ pub(crate) fn until_within<T>(
     }
 }
 
-/// [`until`] for conditions without a value.
+/// Like [`until`], for conditions without a value.
 #[track_caller]
 pub fn until_true(what: &str, mut look: impl FnMut() -> bool) {
     until(what, || if look() { Ok(()) } else { Err("it is not so".into()) });

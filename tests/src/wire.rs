@@ -1,4 +1,4 @@
-//! Listening in: every byte on the links of a council, and every file on its disks.
+//! Eavesdropping on a council: every byte on its links, and every file on its disks.
 
 use std::{
     fs,
@@ -13,16 +13,16 @@ use data_encoding::{BASE64, HEXLOWER};
 
 use crate::Council;
 
-/// A connection between two nodes, listened in to.
+/// A connection between two nodes that records everything.
 #[derive(Debug)]
 pub struct Wire {
     address: String,
-    /// What who dialled said, and what they heard.
+    /// The bytes sent by the dialling end, and those sent to it.
     said: [Arc<Mutex<Vec<u8>>>; 2],
 }
 
 impl Wire {
-    /// Passes connections on to another address, and keeps every byte of both directions.
+    /// Passes connections on to another address, and records every byte in both directions.
     fn to(peer: String) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
         let address = listener.local_addr().expect("it is bound").to_string();
@@ -49,15 +49,15 @@ impl Wire {
         Self { address, said }
     }
 
-    /// What was said so far, by who dialled and by who was dialled.
+    /// Returns the bytes sent so far by the dialling end, and by the other.
     #[must_use]
     pub fn bytes(&self) -> [Vec<u8>; 2] {
         self.said.clone().map(|said| said.lock().expect("no thread panics").clone())
     }
 }
 
-/// Four nodes of which each link goes over a wire that is listened in to; the first is that from node 1
-/// to node 2.
+/// Starts four nodes whose links all pass through recorded wires. The first wire is the one from node 1 to node
+/// 2.
 #[must_use]
 pub fn overheard() -> (Council, Vec<Wire>) {
     let council = Council::found();
@@ -78,10 +78,10 @@ pub fn overheard() -> (Council, Vec<Wire>) {
     (council, wires)
 }
 
-/// Whether bytes hold a text, as it is, in hexadecimal, or in base64, however it is aligned there.
+/// Returns true if bytes contain a text: unchanged, in hexadecimal, or in base64 at any alignment.
 #[must_use]
 pub fn holds(bytes: &[u8], text: &str) -> bool {
-    // Whatever stands before and after changes the characters at both ends.
+    // The bytes before and after the text change the characters at both ends.
     let encoded = (0..3).map(|shift| BASE64.encode(&[&vec![0; shift], text.as_bytes()].concat()));
     let inside =
         encoded.filter_map(|encoded| Some(encoded.get(4..encoded.len().checked_sub(4)?)?.to_owned()));
@@ -90,7 +90,7 @@ pub fn holds(bytes: &[u8], text: &str) -> bool {
     parts.into_iter().any(|part| bytes.windows(part.len()).any(|found| found == part.as_bytes()))
 }
 
-/// Looks at every file below a directory.
+/// Calls a function with every file below a directory.
 pub fn files(dir: &Path, look: &mut impl FnMut(&Path, &[u8])) {
     for entry in fs::read_dir(dir).expect("a directory") {
         let path = entry.expect("an entry").path();

@@ -19,10 +19,10 @@ use jurat::{
     runtime::StoredLedger,
 };
 use jurat_crypto::{NetworkId, Seed};
-use jurat_log::{Entry, Note, Origin};
+use jurat_log::{Cosignature, Entry, Note, NoteSignature, Origin};
 use jurat_pbft::{BatchTime, Now, Recipient, ReplicaId};
 use jurat_store::{DataDir, LogStore, MemFs};
-use jurat_tests::{Attestor, Calendar, Council, Http, jurat, noise::Initiator, path, until_true};
+use jurat_tests::{Attestor, Calendar, Council, Http, Place, jurat, noise::Initiator, path, until_true};
 
 const MINUTES_10: i64 = 600_000;
 const SECONDS_20: i64 = 20_000;
@@ -269,6 +269,35 @@ fn a_council_that_was_ahead_starts_with_the_right_time() {
     let doctor = jurat(["doctor", path(&council.members()[0].dir)]);
     assert!(doctor.success().stdout.contains(SAID), "{doctor:?}");
     assert!(council.log(0).contains(SAID));
+}
+
+/// A dated cosignature says that nothing larger was signed by then, whatever became of the clock since.
+#[test]
+fn a_tree_that_was_cosigned_on_request_while_the_clock_was_ahead_has_no_later_date_than_the_next() {
+    let council = Council::found_at(vec![Place::default()]);
+    let run = |ahead| {
+        council.run_with(0, |command| Calendar { ahead }.give(command));
+        council.until_answers(0);
+    };
+    let date_on_request = || {
+        let note = council.http(0).get("/checkpoint").unwrap();
+        let request = format!("old 0\n\n{}", note.text());
+        let answer = council.http(0).post("/add-checkpoint", "text/plain", request.as_bytes()).unwrap();
+        let lines = NoteSignature::parse_lines(answer.text()).unwrap();
+        Cosignature::from_bytes(lines[0].bytes()).unwrap().time().value()
+    };
+    run(0);
+    attest(&council.http(0), "one");
+    assert!(council.stop(0).success());
+    run(600);
+    let ahead = date_on_request();
+    // What was promised is on the disk by now.
+    council.kill(0);
+    run(0);
+    attest(&council.http(0), "two");
+    let (_, next) = dates(&council);
+    assert!(next.len() == 1 && next.values().all(|date| *date >= ahead), "{next:?} after {ahead}");
+    assert!(date_on_request() >= ahead);
 }
 
 /// A real node, and two members that say by their clocks that its own is off: at least one is honest.

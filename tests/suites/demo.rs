@@ -48,8 +48,8 @@ impl Stage {
     }
 
     /// A demonstration that goes on until it is stopped, once it has said where its council is.
-    fn keep(&self) -> (Process, Value) {
-        let mut command = self.demo(&["--keep", "--json"]);
+    fn keep(&self, files: &[&str]) -> (Process, Value) {
+        let mut command = self.demo(&[&["--keep", "--json"][..], files].concat());
         command.stdout(Stdio::piped()).stderr(Stdio::null());
         let mut process = Process(command.spawn().unwrap());
         let mut line = String::new();
@@ -138,16 +138,43 @@ fn files_that_are_named_are_attested() {
     stage.assert_nothing_is_left();
 }
 
+/// Receipts of another council lie beside the files already, and stay good.
+#[test]
+fn a_second_demonstration_works_and_takes_nothing_from_the_first() {
+    let stage = Stage::new();
+    fs::write(stage.here().join("one"), "one").unwrap();
+    stage.run(&["one"]).success();
+    let first = fs::read(stage.here().join("jurat-demo.policy")).unwrap();
+    stage.run(&["one"]).success();
+    let verify = |policy: &str| jurat_in(&stage.here(), ["verify", "one", "--policy", policy]);
+    verify("jurat-demo.policy").success();
+    let is_first = |name: &&String| fs::read(stage.here().join(name)).unwrap() == first;
+    verify(names(&stage.here()).iter().find(is_first).unwrap()).success();
+}
+
+#[test]
+fn a_demonstration_that_nobody_sees_ends_with_3() {
+    for arguments in [&["--keep", "--json"][..], &[]] {
+        let stage = Stage::new();
+        let mut demo = stage.demo(arguments);
+        demo.stdout(fs::File::options().write(true).open("/dev/full").unwrap()).stderr(Stdio::null());
+        assert_eq!(Process(demo.spawn().unwrap()).wait().code(), Some(3));
+        stage.assert_nothing_is_left();
+    }
+}
+
 #[test]
 fn a_council_that_is_kept_works_until_it_is_stopped() {
     for signal in [Signal::TERM, Signal::INT] {
         let stage = Stage::new();
-        let (mut demo, council) = stage.keep();
+        fs::write(stage.here().join("first"), "attested at once").unwrap();
+        let (mut demo, council) = stage.keep(&["first"]);
         assert!(council["origin"].is_string());
         let members = council["members"].as_array().unwrap();
         assert_eq!(members.len(), 4);
         assert_eq!(stage.nodes().len(), 4);
         let policy = council["policy"].as_str().unwrap();
+        jurat(["verify", path(&stage.here().join("first")), "--policy", policy]).success();
         let (key, file) = (stage.here().join("key"), stage.here().join("file"));
         fs::write(&file, "attested").unwrap();
         jurat(["keygen", "--name", "ana", "-o", path(&key)]).success();
@@ -206,7 +233,7 @@ fn an_interrupted_demonstration_cleans_up() {
 #[test]
 fn nodes_do_not_outlive_a_demonstration_that_is_killed() {
     let stage = Stage::new();
-    let (mut demo, _) = stage.keep();
+    let (mut demo, _) = stage.keep(&[]);
     assert_eq!(stage.nodes().len(), 4);
     demo.signal(Signal::KILL);
     demo.wait();

@@ -18,7 +18,7 @@ use jurat_pbft::{
     BatchDigest, Checkpoint, Council as Voters, Evidence, Message, Phase, ReplicaId, Sequence, Signed,
     StateDigest, Statement, View, Vote,
 };
-use jurat_tests::{Council, Finished, jurat, noise::Initiator, path, until_true};
+use jurat_tests::{Council, Finished, command, jurat, noise::Initiator, path, until_true};
 
 /// Who hears it, and whose key lies.
 const NODE: usize = 0;
@@ -213,6 +213,13 @@ fn evidence_that_is_handed_in_quarantines_a_federation() {
     let mut forged = evidence.clone();
     *forged.last_mut().unwrap() ^= 1;
     refused(&forged, "does not convict a member");
+    fs::write(&file, &evidence).unwrap();
+    let (mut unread, signed) = (command(), council.dir().join("accuses.json"));
+    unread.args(["evidence", "submit", path(&file), "--as", &accuser, "--key", &key, "--node", &url]);
+    unread.args(["--sign-only", path(&signed)]);
+    unread.stdout(fs::File::options().write(true).open("/dev/full").unwrap());
+    assert_eq!(unread.status().unwrap().code(), Some(3));
+    assert!(signed.exists());
     let taken = submit(&evidence).success().json();
     refused(&evidence, &format!("federation {accused} is quarantined"));
 

@@ -164,7 +164,7 @@ fn leaf(file: usize) -> String {
 }
 
 #[test]
-fn fsck_finds_what_is_damaged() {
+fn fsck_finds_and_repairs_what_is_damaged() {
     let council = Council::start();
     assert_eq!(attest(&council, 0..ENTRIES).json_lines().len(), ENTRIES);
     council.until_same_log(ENTRIES as u64);
@@ -190,13 +190,70 @@ fn fsck_finds_what_is_damaged() {
         assert_eq!(found.code, Some(1), "{name}: {found:?}");
         let report = found.json();
         let findings = report["findings"].as_array().unwrap();
-        // A changed entry shows in everything that is made of it, and not in its bundle.
-        let named = |f: &Value| f["path"].as_str().unwrap().ends_with(name);
-        let of_entry = |f: &Value| f["problem"].as_str().unwrap().starts_with("entry 0, with hash");
-        assert!(findings.iter().any(|f| named(f) || of_entry(f)), "{report}");
-        fs::write(&path, &before).unwrap();
+        assert!(
+            matches!(&findings[..], [only] if only["path"].as_str().unwrap().ends_with(name)),
+            "{report}"
+        );
+        if name.ends_with("000") {
+            assert_named(&dir, &[name, "--repair"]);
+        }
+        // Hashes can be computed again, and entries can't.
+        assert_eq!(repair(&dir, &[]).code, Some(name.contains("entries").into()));
+        repair(&dir, &[&council.url(1)]).success();
+        assert_eq!(fs::read(&path).unwrap(), before);
+        let aside = format!("data/damaged/{}.1", name["data/log/".len()..].replace('/', "-"));
+        assert_eq!(fs::read(dir.join(aside)).unwrap(), damaged);
     }
-    fsck(&dir).success();
+
+    // The whole log is gone, and the first source has wrong files.
+    let (liar, bundle) = (council.dir().join("liar"), "tile/entries/000");
+    fs::rename(dir.join("data/log"), &liar).unwrap();
+    for name in [bundle, "tile/0/000", "tile/0/001.p/44"] {
+        let mut bytes = fs::read(liar.join(name)).unwrap();
+        bytes[17] ^= 1;
+        fs::write(liar.join(name), bytes).unwrap();
+    }
+    let refused = repair(&dir, &[path(&liar)]);
+    assert_eq!((refused.code, &refused.json()["repaired"]), (Some(1), &Value::from(0)));
+    let report = repair(&dir, &[path(&liar), &council.url(2)]).success().json();
+    assert_eq!((&report["root"], report["source_problems"].as_array().unwrap().len()), (&root, 1));
+
+    // Only the database's checksums cover the text of a checkpoint when the node starts.
+    let index = dir.join("data/index.redb");
+    let whole = fs::read(&index).unwrap();
+    let mut damaged = whole.clone();
+    for (at, _) in whole.windows(5).enumerate().filter(|(_, text)| *text == "\n— ".as_bytes()) {
+        damaged[at + 4] ^= 1;
+    }
+    fs::write(&index, &damaged).unwrap();
+    assert_named(&dir, &["index.redb", "must not be used again"]);
+    let refused = repair(&dir, &[&council.url(1)]);
+    assert!(refused.code == Some(1) && refused.stderr.contains("can't be repaired"), "{refused:?}");
+    assert!(fs::read(&index).unwrap() == damaged, "the index was changed");
+    fs::write(&index, whole).unwrap();
+
+    // A start doesn't read old bundles, but a request does.
+    fs::copy(liar.join(bundle), dir.join("data/log").join(bundle)).unwrap();
     council.run(0);
     council.until_connected();
+    assert_eq!(log(&council, &["entry", "0", "--log", &council.url(0)]).code, Some(3));
+    assert!(council.log(0).lines().any(|line| line.contains(bundle) && line.contains("--repair")));
+}
+
+fn repair(dir: &Path, sources: &[&str]) -> Finished {
+    let from = sources.iter().flat_map(|source| ["--from", *source]);
+    jurat(["log", "fsck", path(dir), "--json", "--repair"].into_iter().chain(from))
+}
+
+/// Both `doctor` and `run --check` fail with these words.
+#[track_caller]
+fn assert_named(dir: &Path, told: &[&str]) {
+    let (doctor, checked) = (jurat(["doctor", path(dir)]), jurat(["run", path(dir), "--check"]));
+    assert_eq!((doctor.code, checked.code), (Some(1), Some(3)), "{doctor:?} {checked:?}");
+    for told in told {
+        assert!(
+            doctor.stdout.contains(told) && checked.stderr.contains(told),
+            "{told} in {doctor:?} {checked:?}"
+        );
+    }
 }

@@ -248,13 +248,13 @@ fn approved_proposals_bring_a_member_in_and_out() {
     let add = propose(&council, 1, &founders[..3], &Action::CouncilAdd(node.into()));
     let by = |epoch, what, proposal| CouncilChange::new(Epoch(epoch), what).by_proposal(proposal);
     let joins_by = |proposal| by(0, joins(&council, 0), proposal);
-    assert_refused(&submit(&council, 1, &joins_by(add)), "is no approved one for this change");
+    assert_refused(&submit(&council, 1, &joins_by(add)), "is not approved, or is for another change");
     approve(1, add, &founders[..3]);
     // For this node only, and by this proposal only.
     let leaves = |proposal| by(0, MembershipChange::Remove(ReplicaId(3)), proposal);
-    assert_refused(&submit(&council, 1, &leaves(add)), "is no approved one for this change");
+    assert_refused(&submit(&council, 1, &leaves(add)), "is not approved, or is for another change");
     let unknown = ProposalId(Digest::of(b"another"));
-    assert_refused(&submit(&council, 1, &joins_by(unknown)), "is no approved one for this change");
+    assert_refused(&submit(&council, 1, &joins_by(unknown)), "is not approved, or is for another change");
     let answer = submit(&council, 1, &joins_by(add));
     assert_eq!(answer.status, 200, "{}", answer.text());
     until_is(&council, NEW, "member", 1);
@@ -335,7 +335,7 @@ fn operators_change_the_council_with_commands() {
     let [peer, http] = [1, 0].map(|port| format!("127.0.0.1:{}", ports.base() + port));
     let founder = path(&council.members()[0].dir).to_owned();
     let join = ["council", "join", path(&paper), "--name", "paper", "--council", &founder, "--peer", &peer];
-    let joins = jurat(join.iter().chain(&["--http", &http, "--json"])).success().json();
+    let joins = jurat(join.iter().chain(&["--http", &format!("http://{http}"), "--json"])).success().json();
     let change = joins["change"].as_str().unwrap().to_owned();
     let sign = |change: &str, member: &std::path::Path| {
         jurat(["council", "sign", change, path(member), "--json"]).success().json()
@@ -354,6 +354,14 @@ fn operators_change_the_council_with_commands() {
     let _newcomer = Node::start(&[], &paper, &at("paper.log"), |_| {});
     let url = format!("http://{http}");
     until_true("the newcomer's receipt", || attest("second", &url).code == Some(0));
+    // A founder's directory knows where all of them are, and so does the doctor.
+    until_true("a policy with all URLs", || {
+        let policy = jurat(["council", "policy", &founder]).success().stdout.clone();
+        (0..4).map(|member| council.url(member)).chain([url.clone()]).all(|member| policy.contains(&member))
+    });
+    until_true("the doctor to find the newcomer", || {
+        jurat(["doctor", &founder]).stdout.contains("paper is connected")
+    });
 
     let leave = at("leave.change");
     let leaves = ["council", "leave", "--member", "node-1", "--council", &node, "-o", path(&leave)];
@@ -379,6 +387,9 @@ fn operators_change_the_council_with_commands() {
     for name in ["first", "second", "third"] {
         assert_eq!(verify(name, &with_history), Some(0), "{name}");
     }
+    let words = shown["words"].as_array().unwrap().iter().map(|word| word.as_str().unwrap());
+    let words = words.collect::<Vec<_>>().join(" ");
+    assert_eq!(verify("first", &["--council", path(&history), "--network", &words]), Some(0));
     assert_eq!(verify("third", &["--policy", path(council.policy_path())]), Some(1));
     let other = network.replace(|digit: char| digit.is_ascii_digit(), "0");
     assert_ne!(verify("first", &["--council", path(&history), "--network", &other]), Some(0));

@@ -4,11 +4,16 @@
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
 use std::{
-    fs,
+    env, fs,
     path::{Path, PathBuf},
+    thread,
+    time::Instant,
 };
 
-use jurat_tests::{Council, Node, Place, Ports, jurat, path, until};
+use jurat_tests::{Attestor, Council, Http, Node, Place, Ports, jurat, parse_openmetrics, path, until};
+
+/// Where attestations are submitted.
+const SUBMIT: &str = "/api/v1/attestations";
 
 /// A council, a node that wants to be a member of it, and somebody who attests files all the time.
 struct Scene {
@@ -87,6 +92,34 @@ impl Scene {
         assert!(refused.stderr.contains("Submit to a member"), "{refused:?}");
     }
 
+    /// Has many files attested that nobody waits for, a thousand a request.
+    fn fill(&mut self, entries: usize) {
+        let files: Vec<usize> = (0..entries).collect();
+        thread::scope(|scope| {
+            for (member, files) in files.chunks(entries.div_ceil(2)).enumerate() {
+                let http = self.council.http(member);
+                scope.spawn(move || {
+                    let attestor = Attestor::named("lab.example/filling");
+                    for files in files.chunks(1000) {
+                        let envelope =
+                            |file: &usize| attestor.attest(&format!("file-{file}")).to_envelope() + "\n";
+                        let lines: String = files.iter().map(envelope).collect();
+                        until("the node to take them", || {
+                            let answer = http.post(SUBMIT, "application/x-ndjson", lines.as_bytes());
+                            let answer = answer.map_err(|error| error.to_string())?;
+                            if answer.status < 300 { Ok(()) } else { Err(answer.text().to_owned()) }
+                        });
+                    }
+                });
+            }
+        });
+        until("all to be in the log", || {
+            let status = self.council.status(0).ok_or("no answer")?;
+            let size = status["log_size"].as_u64().unwrap_or_default();
+            if size >= entries as u64 { Ok(()) } else { Err(size.to_string()) }
+        });
+    }
+
     /// Every receipt verifies with the council's history alone.
     fn assert_receipts_hold(&self) {
         let (network, history) =
@@ -150,6 +183,7 @@ fn replace_a_dead_member(members: usize) {
     }
     let _newcomer = scene.start_newcomer();
     (0..dead - 1).for_each(|member| scene.council.run(member));
+    scene.council.until_answers(0);
     scene.attest(&nodes[0]);
     let through_newcomer = scene.newcomer_url();
     scene.attest(&through_newcomer);
@@ -172,6 +206,54 @@ fn a_dead_member_of_four_is_replaced() {
 #[test]
 fn a_dead_member_of_seven_is_replaced() {
     replace_a_dead_member(7);
+}
+
+/// A newcomer copies the log from the members that are left. It is killed on the way, and goes on where it was.
+/// `JURAT_COPIED_ENTRIES=1000000` measures how long a log of that size takes.
+#[test]
+#[expect(clippy::print_stdout, reason = "it measures, too")]
+fn a_newcomer_copies_a_long_log() {
+    let entries = env::var("JURAT_COPIED_ENTRIES").map_or(30_000, |entries| entries.parse().unwrap());
+    let mut scene = Scene::new(4);
+    let started = Instant::now();
+    scene.fill(entries);
+    println!("{entries} entries ordered in {:?}", started.elapsed());
+    scene.council.kill(3);
+    let change = scene.request(&["replace", "--member", "node-4"], &[0, 1, 2]);
+    jurat(["council", "submit", &change, "--node", &scene.council.url(0)]).success();
+
+    let started = Instant::now();
+    let newcomer = scene.start_newcomer();
+    let http = Http::new(([127, 0, 0, 1], scene.ports.base()).into());
+    let metric = |name: &str| {
+        let metrics = http.get("/metrics").ok()?;
+        let found = parse_openmetrics(metrics.text()).into_iter().find(|(sample, _)| sample == name);
+        found?.1.parse::<u64>().ok()
+    };
+    let until_copied = |share: usize| {
+        until("the newcomer to have copied entries", || {
+            let size = metric("jurat_log_size").ok_or("no answer")?;
+            if size >= (entries / share) as u64 { Ok(()) } else { Err(size.to_string()) }
+        });
+    };
+    until_copied(10);
+    let before = metric("jurat_received_bytes_total").unwrap();
+    newcomer.kill();
+    let _newcomer = scene.start_newcomer();
+    until_copied(1);
+    let took = started.elapsed();
+    scene.until_newcomer_is_member();
+    let received = metric("jurat_received_bytes_total").unwrap();
+    // All bundles of 256 entries have about the same size.
+    let bundle = scene.council.http(0).get("/tile/entries/001").unwrap().body;
+    let log = (bundle.len() * entries / 256) as u64;
+    println!(
+        "copied {log} bytes of entries in {took:?}; received {before} bytes, and {received} after the kill"
+    );
+    // On a busy machine some answers are late, and their batches are requested twice.
+    assert!(received < log * 3 / 2, "{received} bytes received for {log}");
+    scene.attest(&scene.newcomer_url());
+    scene.assert_receipts_hold();
 }
 
 /// With one of four down, a fifth that is not there yet would stop the council.
@@ -215,7 +297,7 @@ fn mistakes_are_told_and_change_nothing() {
     };
     told("leave --member node-4 --council NODE -o DIR.change", 1, "with 'jurat council replace'");
     told(&replace("3", "press"), 2, "the members are node-1, node-2, node-3, node-4");
-    told(&replace("node-4", "node-4"), 1, "the newcomer needs another");
+    told(&replace("node-4", "node-4"), 1, "choose another for the newcomer");
     told(&replace("node-4", "none"), 1, "choose another");
     assert!(!other.exists());
 

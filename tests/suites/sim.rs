@@ -60,7 +60,10 @@ fn assert_that_all_hold(plans: &[Plan]) -> Seen {
 
 #[test]
 fn some_hundred_histories_hold() {
-    let plans: Vec<Plan> = (0..SEEDS).map(|seed| Plan::draw(seed, Scenario::of_seed(seed))).collect();
+    // Few seeds are about letters, whose histories take long.
+    let letters = (0..2).map(|seed| Plan::draw(seed, Scenario::Letters).with_long_absence());
+    let plans: Vec<Plan> =
+        (0..SEEDS).map(|seed| Plan::draw(seed, Scenario::of_seed(seed))).chain(letters).collect();
     let seen = assert_that_all_hold(&plans);
     assert_eq!(seen.missing(), Vec::<&str>::new(), "{seen}");
 }
@@ -97,7 +100,7 @@ fn the_same_seed_gives_the_same_history() {
 fn symptom(plant: Plant) -> (Scenario, &'static str) {
     match plant {
         Plant::LyingDisk | Plant::EmptyRotation => (Scenario::Crashes, "sound"),
-        Plant::ForgottenJournal => (Scenario::Crashes, "votes"),
+        Plant::ForgottenJournal => (Scenario::Disks, "votes"),
         Plant::HastyVotes => (Scenario::Crashes, "conviction"),
         Plant::ForgottenEntries => (Scenario::Calm, "once"),
         Plant::OtherOrder | Plant::UnmarkedRefusals => (Scenario::Calm, "consistency"),
@@ -116,6 +119,8 @@ fn symptom(plant: Plant) -> (Scenario, &'static str) {
         Plant::TooManyTraitors => (Scenario::Calm, "agreement"),
         Plant::ForgottenCouncil => (Scenario::Membership, "sound"),
         Plant::FormerCosigner => (Scenario::Membership, "lines"),
+        Plant::ForgottenLetters | Plant::HastyFilings => (Scenario::Letters, "told"),
+        Plant::ForgottenFilings => (Scenario::Letters, "once"),
     }
 }
 

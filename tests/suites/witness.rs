@@ -56,6 +56,10 @@ impl OtherLog {
     }
 
     fn request(&self, old: u64, new: u64) -> String {
+        self.request_for(old, new, &self.checkpoint(new))
+    }
+
+    fn request_for(&self, old: u64, new: u64, checkpoint: &Note) -> String {
         let proof = match old {
             0 => ConsistencyProof::default(),
             old => {
@@ -63,7 +67,7 @@ impl OtherLog {
                 ConsistencyProof::generate(&self.tree, old, new).unwrap()
             }
         };
-        self.body(old, &proof, &self.checkpoint(new))
+        self.body(old, &proof, checkpoint)
     }
 
     #[expect(clippy::unused_self, reason = "reads as a request of this log")]
@@ -207,6 +211,33 @@ fn answers_are_those_of_the_specification() {
     assert_eq!(ask(http, &log.request(12, 13)).status, 404);
     jurat(["witness", "trust", &dir, &log.vkey().to_string()]).success();
     assert_eq!(ask(http, &log.request(0, 13)).status, 409, "what was cosigned is remembered");
+}
+
+/// Councils that run an earlier program show one member's signature, and have had their log cosigned by it.
+#[test]
+fn a_log_that_one_member_signed_goes_on_until_more_do() {
+    let council = Council::start();
+    let dir = path(&council.members()[0].dir).to_owned();
+    let log = OtherLog::new("log.example/earlier", "", 20);
+    let keys: Vec<SigningKey> = (1..=4).map(|member| SigningKey::from_seed(&[member; 32])).collect();
+    let trust = |key: &SigningKey| {
+        let vkey = Vkey::new(log.name(), SignatureType::Ed25519, key.verifying_key());
+        jurat(["witness", "trust", &dir, &vkey.to_string()]).success();
+    };
+    let ask = |old, new, signers: &[SigningKey]| {
+        let text = log.checkpoint(new).text().clone();
+        let mut note = Note::new(text.clone(), text.sign(log.name(), &signers[0]));
+        for key in signers {
+            note.add(text.sign(log.name(), key)).unwrap();
+        }
+        ask(council.http(0), &log.request_for(old, new, &note)).status
+    };
+    trust(&keys[0]);
+    assert_eq!(ask(0, 1, &keys[..1]), 200);
+    keys[1..].iter().for_each(trust);
+    assert_eq!(ask(1, 2, &keys[..1]), 200);
+    assert_eq!(ask(2, 3, &keys[..2]), 200);
+    assert_eq!(ask(3, 4, &keys[..1]), 403);
 }
 
 /// Lets a member of another council witness this one's log, and writes a policy that asks for both of its keys.

@@ -1,8 +1,8 @@
-//! Command lines that print as a person would type them.
+//! Command lines that are printed as a person would type them.
 
 use std::{fmt, process::Command};
 
-/// A program with its arguments and what is set in its environment.
+/// A program with its arguments and environment variables.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct CommandLine {
     environment: Vec<(String, String)>,
@@ -10,24 +10,24 @@ pub(crate) struct CommandLine {
 }
 
 impl CommandLine {
-    /// The words of a line without quotes or variables.
+    /// Creates a command line from words without quotes or variables.
     pub(crate) fn new(line: &str) -> Self {
         Self { environment: Vec::new(), words: line.split_whitespace().map(Into::into).collect() }
     }
 
-    /// Sets a variable.
+    /// Sets an environment variable.
     pub(crate) fn env(mut self, name: &str, value: impl Into<String>) -> Self {
         self.environment.push((name.into(), value.into()));
         self
     }
 
-    /// Adds arguments as they stand.
+    /// Adds arguments without splitting them.
     pub(crate) fn args(mut self, arguments: &[String]) -> Self {
         self.words.extend_from_slice(arguments);
         self
     }
 
-    /// The program and its arguments.
+    /// Returns the program and its arguments.
     pub(crate) fn words(&self) -> &[String] {
         &self.words
     }
@@ -37,7 +37,7 @@ impl CommandLine {
         process.envs(self.environment.iter().map(|(name, value)| (name, value)));
     }
 
-    /// Whether the line can be run and succeeds, silently.
+    /// Runs the line without output. Returns true if it succeeds.
     pub(crate) fn succeeds(&self) -> bool {
         let Some((program, arguments)) = self.words.split_first() else { return false };
         Command::new(program).args(arguments).output().is_ok_and(|output| output.status.success())
@@ -54,7 +54,7 @@ impl fmt::Display for CommandLine {
     }
 }
 
-/// A word as a shell reads it.
+/// Quotes a word for a shell if necessary.
 fn quote(word: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_./=:,+@%".contains(c);
     if !word.is_empty() && word.chars().all(plain) {

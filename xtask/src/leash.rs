@@ -1,8 +1,8 @@
-//! Children that die with this program, however it ends.
+//! Child processes that are killed when this program ends, for whatever reason.
 //!
-//! A step runs in a process group of its own, under a second instance of this program that holds
-//! the read end of a pipe. When the first one ends, by SIGKILL or otherwise, the pipe closes and
-//! the whole group is killed: cargo, the tests, and the nodes that they started.
+//! A step runs in a process group of its own, under a second instance of this program that holds the read end
+//! of a pipe. When the first instance ends, by SIGKILL or otherwise, the pipe closes and the whole group is
+//! killed: cargo, the tests, and the nodes that they started.
 
 use std::{
     io::{self, Read},
@@ -18,10 +18,10 @@ use crate::command::CommandLine;
 /// First argument of the second instance.
 pub(crate) const WORD: &str = "--leashed";
 
-/// How a step ended.
+/// The result of a step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Ended {
-    /// With this exit code; none if it was killed.
+    /// It exited with this code; `None` if it was killed.
     Exited(Option<i32>),
     /// It was killed because it took too long.
     TimedOut,
@@ -50,12 +50,12 @@ fn wait(child: &mut Child, mut leash: Option<ChildStdin>, deadline: Instant) -> 
     }
 }
 
-/// The second instance: runs the words as a command and ends as that does.
+/// Runs as the second instance: executes the words as a command and returns its exit code.
 pub(crate) fn run_leashed(words: &[String]) -> ExitCode {
     thread::spawn(|| {
-        // Nothing is ever written: reading ends when the pipe closes.
+        // Nothing is ever written to the pipe, so reading ends when it closes.
         let _ = io::stdin().read_to_end(&mut Vec::new());
-        // Process 0 stands for the own group. Without `unsafe`, only a shell can send the signal.
+        // Process 0 stands for this process group. Without `unsafe`, only a shell can send the signal.
         let _ = Command::new("sh").args(["-c", "kill -KILL 0"]).status();
     });
     let Some((program, arguments)) = words.split_first() else { return ExitCode::from(2) };

@@ -1,7 +1,7 @@
-//! The one door to building, testing and measuring: `cargo xtask`.
+//! The single entry point for building, testing and measuring: `cargo xtask`.
 //!
-//! CI calls what a person calls. Every step prints its command, all steps run though one fails,
-//! and a table at the end says what failed and with which line to repeat it.
+//! CI runs the same tasks as developers. Every step prints its command. All steps run even if one fails. A
+//! table at the end lists the failed steps, with the lines that repeat them.
 
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "a program for people at a terminal")]
 
@@ -11,12 +11,13 @@ mod steps;
 mod tasks;
 mod tidy;
 mod tools;
+mod upgrade;
 
 use std::{path::Path, process::ExitCode};
 
 use tasks::{Run, TASKS};
 
-/// The checkout that this program was built in.
+/// Returns the checkout in which this program was built.
 fn root() -> &'static Path {
     let own = Path::new(env!("CARGO_MANIFEST_DIR"));
     own.parent().unwrap_or(own)

@@ -1,7 +1,10 @@
-//! Steps: each a command line with a name, all run, then summed up.
+//! Steps of a task. Each is a command line with a name. All are run and then summarized.
 
 use std::{
     fmt,
+    num::NonZero,
+    sync::atomic::{AtomicUsize, Ordering},
+    thread,
     time::{Duration, Instant},
 };
 
@@ -11,7 +14,7 @@ use crate::{
     root,
 };
 
-/// No step takes this long on a slow machine; one that does hangs.
+/// Time limit for a step. Even on a slow machine, a step that takes longer hangs.
 const LIMIT: Duration = Duration::from_mins(30);
 
 /// A command line with a name.
@@ -19,32 +22,61 @@ const LIMIT: Duration = Duration::from_mins(30);
 pub(crate) struct Step {
     pub(crate) name: String,
     pub(crate) line: CommandLine,
+    /// Whether it keeps one core busy, and needs nothing of its neighbours that say the same.
+    is_single: bool,
 }
 
 impl Step {
     pub(crate) fn new(name: impl Into<String>, line: CommandLine) -> Self {
-        Self { name: name.into(), line }
+        Self { name: name.into(), line, is_single: false }
+    }
+
+    /// A step that keeps only one core busy: such neighbours run at once, one on each core.
+    pub(crate) fn on_one_core(self) -> Self {
+        Self { is_single: true, ..self }
+    }
+
+    fn run(&self) -> Outcome<'_> {
+        eprintln!("\n> {}", self.line);
+        let start = Instant::now();
+        let verdict = verdict(leash::run(&self.line, root(), LIMIT));
+        Outcome { step: self, verdict, took: start.elapsed() }
     }
 }
 
-/// How a step went.
+/// The result of a step, for the summary.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Verdict {
     Passed,
     Failed(String),
 }
 
-/// Runs all steps, prints what happened, and tells whether all passed.
+/// Runs all steps and prints a summary. Returns true if all steps passed.
 pub(crate) fn run(steps: &[Step]) -> bool {
+    let start = Instant::now();
     let mut outcomes = Vec::new();
-    for step in steps {
-        eprintln!("\n> {}", step.line);
-        let start = Instant::now();
-        let verdict = verdict(leash::run(&step.line, root(), LIMIT));
-        outcomes.push(Outcome { step, verdict, took: start.elapsed() });
+    for group in steps.chunk_by(|a, b| a.is_single && b.is_single) {
+        outcomes.extend(on_all_cores(group, Step::run));
     }
-    eprint!("\n{}", Summary(&outcomes));
+    eprint!("\n{}", Summary { outcomes: &outcomes, took: start.elapsed() });
     outcomes.iter().all(Outcome::passed)
+}
+
+/// Does something to each item, on as many cores as there are, and gives what came of it in the items' order.
+fn on_all_cores<'a, T: Sync, R: Send>(items: &'a [T], act: impl Fn(&'a T) -> R + Sync) -> Vec<R> {
+    let next = AtomicUsize::new(0);
+    let act_on_some = || {
+        let numbers = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
+        numbers.map_while(|number| Some((number, act(items.get(number)?)))).collect::<Vec<_>>()
+    };
+    let cores = thread::available_parallelism().map_or(1, NonZero::get).min(items.len());
+    let mut done: Vec<_> = thread::scope(|scope| {
+        let others: Vec<_> = (1..cores).map(|_| scope.spawn(act_on_some)).collect();
+        let own = act_on_some();
+        own.into_iter().chain(others.into_iter().filter_map(|other| other.join().ok()).flatten()).collect()
+    });
+    done.sort_by_key(|(number, _)| *number);
+    done.into_iter().map(|(_, done)| done).collect()
 }
 
 fn verdict(ended: std::io::Result<Ended>) -> Verdict {
@@ -69,25 +101,29 @@ impl Outcome<'_> {
     }
 }
 
-/// The table of times and verdicts, and the lines that repeat what failed.
-struct Summary<'a>(&'a [Outcome<'a>]);
+/// The table of times and results, and the lines that repeat the failed steps.
+struct Summary<'a> {
+    outcomes: &'a [Outcome<'a>],
+    /// Wall time of the whole run.
+    took: Duration,
+}
 
 impl fmt::Display for Summary<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let width = self.0.iter().map(|outcome| outcome.step.name.len()).max().unwrap_or(0);
+        let width = self.outcomes.iter().map(|outcome| outcome.step.name.len()).max().unwrap_or(0);
         let row = |f: &mut fmt::Formatter<'_>, name: &str, took: Duration, verdict: &str| {
             writeln!(f, "{name:<width$} {:>8.1} s  {verdict}", took.as_secs_f64())
         };
-        for outcome in self.0 {
+        for outcome in self.outcomes {
             let verdict = match &outcome.verdict {
                 Verdict::Passed => "ok",
                 Verdict::Failed(reason) => reason,
             };
             row(f, &outcome.step.name, outcome.took, verdict)?;
         }
-        let failed: Vec<_> = self.0.iter().filter(|outcome| !outcome.passed()).collect();
+        let failed: Vec<_> = self.outcomes.iter().filter(|outcome| !outcome.passed()).collect();
         let total = if failed.is_empty() { "all passed".into() } else { format!("{} failed", failed.len()) };
-        row(f, "total", self.0.iter().map(|outcome| outcome.took).sum(), &total)?;
+        row(f, "total", self.took, &total)?;
         if !failed.is_empty() {
             writeln!(f, "\nto repeat what failed:")?;
         }
@@ -114,7 +150,18 @@ total       3.0 s  1 failed
 to repeat what failed:
   cargo clippy
 ";
-        assert_eq!(Summary(&outcomes).to_string(), expected);
+        let summary = Summary { outcomes: &outcomes, took: Duration::from_secs(3) };
+        assert_eq!(summary.to_string(), expected);
+    }
+
+    #[test]
+    fn items_done_at_once_keep_their_order() {
+        let numbers: Vec<u64> = (0..50).collect();
+        let doubled = on_all_cores(&numbers, |number| {
+            thread::sleep(Duration::from_micros(50 * (number % 3)));
+            2 * number
+        });
+        assert!(doubled.into_iter().eq(numbers.iter().map(|number| 2 * number)));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The tasks: what each is called, what it does, and the steps it is made of.
+//! The tasks, with their names, descriptions and steps.
 
 use std::{fs, path::PathBuf};
 
@@ -7,9 +7,10 @@ use crate::{
     root,
     steps::Step,
     tools::{CARGO_DENY, CARGO_FUZZ, CHROMIUM, CXX, DEBOOTSTRAP, IPROUTE, NODE_JS, PROMTOOL, TOR, Tool},
+    upgrade::build_first,
 };
 
-/// Something to ask of `cargo xtask`.
+/// A task of `cargo xtask`.
 pub(crate) struct Task {
     pub(crate) name: &'static str,
     pub(crate) arguments: &'static str,
@@ -17,11 +18,11 @@ pub(crate) struct Task {
     pub(crate) run: Run,
 }
 
-/// How a task is done.
+/// The implementation of a task.
 pub(crate) enum Run {
-    /// By these steps, given the task's arguments.
+    /// Steps, created from the task's arguments.
     Steps(fn(&[String]) -> Result<Vec<Step>, String>),
-    /// In this process.
+    /// A check that runs in this process.
     Tidy,
 }
 
@@ -49,6 +50,12 @@ pub(crate) const TASKS: &[Task] = &[
         arguments: "",
         about: "foreign implementations: securesystemslib on envelopes, a reader of the log and a simple peer in Python, Tor",
         run: Run::Steps(interop),
+    },
+    Task {
+        name: "upgrade",
+        arguments: "",
+        about: "an earlier build and this one in a single council, upgraded member by member under load",
+        run: Run::Steps(upgrade),
     },
     Task {
         name: "packages",
@@ -83,13 +90,13 @@ pub(crate) const TASKS: &[Task] = &[
     Task { name: "tidy", arguments: "", about: "the house rules that no linter knows", run: Run::Tidy },
     Task {
         name: "bench",
-        arguments: "[NAME] [ARGUMENT]...",
-        about: "the benchmarks in tests/bench",
+        arguments: "[--quick] [--commit] [NAME]...",
+        about: "the benchmarks in tests/bench, beside the committed figures; --quick for an answer within minutes",
         run: Run::Steps(bench),
     },
 ];
 
-/// Seconds that `ci` fuzzes each target, and `fuzz` if not told otherwise.
+/// Number of seconds for which `ci` fuzzes each target, and the default of `fuzz`.
 const CI_FUZZ_SECONDS: u32 = 6;
 const FUZZ_SECONDS: u32 = 60;
 
@@ -99,14 +106,15 @@ fn test(arguments: &[String]) -> Result<Vec<Step>, String> {
         step("format", "cargo fmt --all --check"),
         step("format of fuzz targets", "cargo fmt --check --manifest-path tests/fuzz/Cargo.toml"),
         step("format of benchmarks", "cargo fmt --check --manifest-path tests/bench/Cargo.toml"),
+        step("format of ordering", "cargo fmt --check --manifest-path tests/bench/ordering/Cargo.toml"),
         step("tidy", "cargo xtask tidy"),
         step("lints", "cargo clippy --workspace --all-targets -- --deny warnings"),
         Step::new(
             "documentation",
             CommandLine::new("cargo doc --workspace --no-deps").env("RUSTDOCFLAGS", "--deny warnings"),
         ),
-        // One build of everything, so that the program under test is made of the crates that the
-        // tests are linked with, and nothing is compiled twice.
+        // Build everything at once, so that nothing is compiled twice and the tested program consists of the
+        // same crates that the tests are linked with.
         step("build", "cargo build --workspace --all-targets"),
         Step::new("tests", with_binary("cargo test --workspace --no-fail-fast")),
     ])
@@ -115,16 +123,17 @@ fn test(arguments: &[String]) -> Result<Vec<Step>, String> {
 fn ci(arguments: &[String]) -> Result<Vec<Step>, String> {
     none(arguments)?;
     let mut steps = install(&[CARGO_DENY]);
-    // Advisories change without the project changing, and need the network: `cargo deny check
-    // advisories` is for a person or a nightly job.
+    // Advisories change independently of the project, and checking them needs the network. So `cargo deny
+    // check advisories` is left to people and nightly jobs.
     steps.push(step("dependency policy", "cargo deny --all-features check bans licenses sources"));
-    // Each crate as others get it from a registry: only what is in its folder, and built from that.
-    steps.push(step(
-        "packages",
-        "cargo package --workspace --exclude jurat-tests --exclude xtask --allow-dirty",
-    ));
-    // A workspace of its own, which no other step builds.
+    steps.push(step("crates", &format!("packaging/crates.sh {}", target_dir().display())));
+    // The benchmarks are a workspace of their own, which no other step builds.
     steps.push(step("benchmarks", "cargo clippy --manifest-path tests/bench/Cargo.toml -- --deny warnings"));
+    match upgrade(&[]) {
+        Ok(more) => steps.extend(more),
+        // This happens if only the last commit was cloned.
+        Err(reason) => eprintln!("skipped: {reason}"),
+    }
     steps.extend(interop(&[])?);
     steps.extend(packages(&[])?);
     steps.extend(package(&["--debug".into()])?);
@@ -153,7 +162,7 @@ fn integration(arguments: &[String]) -> Result<Vec<Step>, String> {
 
 fn interop(arguments: &[String]) -> Result<Vec<Step>, String> {
     none(arguments)?;
-    // Apart from what else is installed: nothing else may depend on it.
+    // Use a separate environment, so that the tests don't depend on other installed packages.
     let python = "target/interop/bin/python";
     let mut steps = install(&[TOR]);
     steps.extend([
@@ -166,13 +175,23 @@ fn interop(arguments: &[String]) -> Result<Vec<Step>, String> {
             ),
         ),
         step("DSSE", &format!("{python} tests/interop/dsse.py {}", binary().display())),
-        // In CI the suite may not be skipped; here it may not either.
+        // In CI the suite fails instead of skipping tests, and so it should here.
         Step::new("programs of others", with_binary("cargo test --workspace --test interop").env("CI", "1")),
     ]);
     Ok(steps)
 }
 
-/// Thousands of altered receipts get their verdicts from `jurat verify`; the other implementations have to agree.
+fn upgrade(arguments: &[String]) -> Result<Vec<Step>, String> {
+    none(arguments)?;
+    let (mut steps, first) = build_first(&target_dir())?;
+    steps.push(step("build", "cargo build --workspace --all-targets"));
+    let suite = with_binary("cargo test --workspace --test upgrade").env("JURAT_FIRST_BUILD", first);
+    steps.push(Step::new("upgrade", suite));
+    Ok(steps)
+}
+
+/// Takes the verdicts of `jurat verify` on thousands of altered receipts. The other implementations have to
+/// agree with them.
 fn packages(arguments: &[String]) -> Result<Vec<Step>, String> {
     none(arguments)?;
     let python = "target/interop/bin/python";
@@ -205,7 +224,7 @@ fn packages(arguments: &[String]) -> Result<Vec<Step>, String> {
     Ok(steps)
 }
 
-/// What people install, and its monitoring.
+/// Builds the packages that people install, and checks the monitoring files.
 fn package(arguments: &[String]) -> Result<Vec<Step>, String> {
     let (build, folder) = match arguments {
         [] => ("cargo build --release --package jurat", "release"),
@@ -219,15 +238,19 @@ fn package(arguments: &[String]) -> Result<Vec<Step>, String> {
         step("alerts", "promtool test rules packaging/monitoring/alerts.test.yml"),
         step("build", build),
         step("package", &pack),
+        step("unit and container file", &format!("packaging/check.sh {}", program.display())),
     ]);
     Ok(steps)
 }
 
-/// Not a release build: most of the time goes into signatures, which are optimised all the same, and
-/// what overflows is noticed.
+/// Doesn't use a release build: most of the time is spent on signatures, which are optimized in any case, and
+/// overflows are detected.
 #[expect(clippy::unnecessary_wraps, reason = "all tasks have one signature")]
 fn sim(arguments: &[String]) -> Result<Vec<Step>, String> {
-    let line = CommandLine::new("cargo run --package jurat-tests --bin sim --");
+    let optimized = "--config profile.dev.lto=false --config profile.dev.package.jurat-tests.opt-level=2 \
+                     --config profile.dev.package.jurat-tests.debug-assertions=false \
+                     --config profile.dev.package.jurat-exchange.opt-level=2";
+    let line = CommandLine::new(&format!("cargo run {optimized} --package jurat-tests --bin sim --"));
     Ok(vec![Step::new("simulation", line.args(arguments))])
 }
 
@@ -245,8 +268,8 @@ fn fuzz(arguments: &[String]) -> Result<Vec<Step>, String> {
     fuzz_steps(target, seconds)
 }
 
-/// One build, then a run of each target. What the fuzzer finds beyond the committed corpus stays
-/// in a directory that is not committed.
+/// One build, followed by a run of each target. New inputs found by the fuzzer go to a directory that is not
+/// committed.
 fn fuzz_steps(target: Option<&str>, seconds: u32) -> Result<Vec<Step>, String> {
     let mut targets = fuzz_targets()?;
     if let Some(target) = target {
@@ -265,7 +288,7 @@ fn fuzz_steps(target: Option<&str>, seconds: u32) -> Result<Vec<Step>, String> {
             "cargo fuzz run --fuzz-dir tests/fuzz --sanitizer none {target} {found} tests/fuzz/corpus/{target} \
              -- -max_total_time={seconds} -timeout=10 -rss_limit_mb=1024 -verbosity=0"
         );
-        steps.push(step(&format!("fuzz {target}"), &line));
+        steps.push(step(&format!("fuzz {target}"), &line).on_one_core());
     }
     Ok(steps)
 }
@@ -281,8 +304,8 @@ fn fuzz_targets() -> Result<Vec<String>, String> {
     Ok(names)
 }
 
-/// With the profile that nodes are installed with, since it measures, too; the short run, which measures
-/// nothing that counts, with what the tests were built with.
+/// Uses the release profile of installed nodes, since it also measures. The short run has no meaningful
+/// measurements, and uses the build of the tests.
 #[expect(clippy::unnecessary_wraps, reason = "the program itself knows its arguments")]
 fn chaos(arguments: &[String]) -> Result<Vec<Step>, String> {
     let is_smoke = arguments.iter().any(|argument| argument == "--smoke");
@@ -304,11 +327,25 @@ fn chaos(arguments: &[String]) -> Result<Vec<Step>, String> {
 
 #[expect(clippy::unnecessary_wraps, reason = "all tasks have one signature")]
 fn bench(arguments: &[String]) -> Result<Vec<Step>, String> {
-    let line = CommandLine::new("cargo run --release --manifest-path tests/bench/Cargo.toml --");
-    Ok(vec![
-        step("build", "cargo build --release --package jurat"),
-        Step::new("bench", with_release_binary(line.args(arguments))),
-    ])
+    // Use the target directory of the project's own build, so that most shared crates are built only once.
+    let target = target_dir().display().to_string();
+    let run = |folder| {
+        CommandLine::new(&format!(
+            "cargo run --release --target-dir {target} --manifest-path {folder}/Cargo.toml --"
+        ))
+    };
+    let (flags, names): (Vec<_>, Vec<_>) = arguments.iter().cloned().partition(|word| word.starts_with("--"));
+    // This one runs only by name: its peers need a C compiler, and take ten minutes to build.
+    let (consensus, others): (Vec<_>, Vec<_>) = names.into_iter().partition(|name| name == "consensus");
+    let mut steps = Vec::new();
+    if consensus.is_empty() || !others.is_empty() {
+        steps.push(step("build", "cargo build --release --package jurat"));
+        steps.push(Step::new("bench", with_release_binary(run("tests/bench").args(&flags).args(&others))));
+    }
+    if !consensus.is_empty() {
+        steps.push(Step::new("consensus", run("tests/bench/ordering").args(&flags)));
+    }
+    Ok(steps)
 }
 
 fn step(name: &str, line: &str) -> Step {
@@ -323,27 +360,27 @@ fn none(arguments: &[String]) -> Result<(), String> {
     if arguments.is_empty() { Ok(()) } else { Err("no arguments are taken".into()) }
 }
 
-/// A line that runs the integration suites with [`binary`].
+/// Creates a line that runs the integration suites with [`binary`].
 fn with_binary(line: &str) -> CommandLine {
     CommandLine::new(line).env("JURAT_BIN", binary().display().to_string())
 }
 
-/// A line that runs nodes as they are installed.
+/// Creates a line that runs nodes of the release build.
 fn with_release_binary(line: CommandLine) -> CommandLine {
     line.env("JURAT_BIN", target_dir().join("release/jurat").display().to_string())
 }
 
-/// Where packages are made.
+/// Returns the directory of built packages.
 fn package_dir() -> PathBuf {
     target_dir().join("package")
 }
 
-/// Where this build puts what it makes.
+/// Returns the target directory of this build.
 fn target_dir() -> PathBuf {
     binary().ancestors().nth(2).map(PathBuf::from).unwrap_or_default()
 }
 
-/// The `jurat` that lies beside this program.
+/// Returns the path of the `jurat` program next to this one.
 fn binary() -> PathBuf {
     std::env::current_exe().unwrap_or_default().with_file_name("jurat")
 }

@@ -1,4 +1,4 @@
-//! The house rules that no linter knows, each a function over the files of the checkout.
+//! House rules that no linter checks. Each is a function over the files of the checkout.
 
 mod crates;
 mod fuzzing;
@@ -10,11 +10,11 @@ use std::{fmt, path::Path};
 
 use repository::Repository;
 
-/// Something that breaks a rule.
+/// A violation of a rule.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct Finding {
     path: String,
-    /// Counted from 1; 0 stands for the whole file.
+    /// The line, counted from 1; 0 stands for the whole file.
     line: usize,
     message: String,
 }
@@ -46,7 +46,7 @@ const RULES: &[fn(&Repository) -> Vec<Finding>] = &[
     fuzzing::decoders_are_fuzzed,
 ];
 
-/// Applies all rules to a checkout, prints what breaks them, and tells whether nothing does.
+/// Applies all rules to a checkout and prints the violations. Returns true if there are none.
 pub(crate) fn run(root: &Path) -> bool {
     let findings = match Repository::read(root) {
         Ok(repository) => check(&repository),

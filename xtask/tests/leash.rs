@@ -1,4 +1,4 @@
-//! No child outlives the program that started it.
+//! Child processes don't outlive the program that started them.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -10,7 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// A leashed shell with a child of its own, and that child's id.
+/// Starts a leashed shell with a child process, and returns the child's id.
 fn leashed() -> (Child, String) {
     let mut shell = Command::new(env!("CARGO_BIN_EXE_xtask"))
         .args(["--leashed", "sh", "-c", "sleep 600 & echo $!; wait"])

@@ -1,11 +1,11 @@
-//! The board: the bulletins that a node keeps, and for whom.
+//! The board: the bulletins that a node keeps, and the subscribers to their topics.
 //!
-//! Everything that comes, from the node's own users, from peers, or from its own disk after a start,
-//! passes the one check in [`Board::check`], the cheap questions first: a flood of bad bulletins
-//! costs its sender more than the node.
+//! Every bulletin, whether from the node's own users, from peers, or from its own disk after a start, passes
+//! the one check in [`Board::check`], the cheap questions first: a flood of bad bulletins costs its sender more
+//! than the node.
 //!
-//! An accepted bulletin is to be made durable before it is delivered or passed on. A crash in
-//! between loses nothing: the bulletin is read back, or comes again from a peer.
+//! Make an accepted bulletin durable before it is delivered or passed on. A crash in between loses nothing: the
+//! bulletin is read back, or comes again from a peer.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -19,74 +19,74 @@ use crate::{
     Bulletin, BulletinError, ContentId, Effort, Header, Load, Posting, Rules, TopicId, UnixSeconds,
     posting::{split, subject},
     price,
-    price::TRUST_DISCOUNT,
+    price::{TRUST_DISCOUNT, length_rise},
     promise::{self, Promise},
     rules::{NotNow, timely},
 };
 
-/// How much a board holds.
+/// Limits on the contents of a board.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct BoardLimits {
-    /// Bulletins of one topic.
+    /// Maximum number of bulletins of one topic.
     pub per_topic: usize,
-    /// Bulletins in all.
+    /// Maximum number of bulletins in all.
     pub bulletins: usize,
-    /// Bytes of content in all.
+    /// Maximum size of all contents together, in bytes.
     pub bytes: usize,
-    /// Subscriptions in all.
+    /// Maximum number of subscriptions in all.
     pub subscriptions: usize,
 }
 
 impl Default for BoardLimits {
-    /// 4 096 of a topic, 65 536 in all, 256 MiB, 16 384 subscriptions.
+    /// 4 096 bulletins of a topic, 65 536 in all, 256 MiB, 16 384 subscriptions.
     fn default() -> Self {
         Self { per_topic: 4096, bulletins: 65_536, bytes: 256 << 20, subscriptions: 16_384 }
     }
 }
 
-/// Why a bulletin is not taken. Nothing was stored.
+/// The reason for refusing a bulletin. Nothing was stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// The bytes are not a bulletin, or its content is not its own.
+    /// The bytes are not a bulletin, or the content does not belong to the header.
     #[error(transparent)]
     Bulletin(#[from] BulletinError),
-    /// Its life is over.
+    /// The bulletin has expired.
     #[error("the bulletin of {time} has expired")]
     Expired {
-        /// Its time.
+        /// Time of the bulletin.
         time: u32,
     },
-    /// Its time is too far ahead.
+    /// The bulletin's time is too far ahead.
     #[error("the bulletin's time {time} is too far ahead")]
     Future {
-        /// Its time.
+        /// Time of the bulletin.
         time: u32,
     },
-    /// This content is on this topic already, whatever time and stamp it came with now.
+    /// This content is already on this topic, whatever time and stamp it came with now.
     #[error("the topic has this content already")]
     Duplicate,
-    /// It promises less work than is asked for.
+    /// The bulletin promises less work than the price.
     #[error(
         "the bulletin promises effort {promised}, {asked} is asked for; it may be less in {retry_after} seconds"
     )]
     Cheap {
-        /// What it promises.
+        /// The promised effort.
         promised: u32,
         /// The price.
         asked: u32,
         /// Seconds until the topic is less crowded; 0 if that would not help.
         retry_after: u32,
     },
-    /// There is no room.
+    /// There is no room for the bulletin.
     #[error("there is no room for the bulletin, try again in {retry_after} seconds")]
     Full {
         /// Seconds until the next bulletin expires.
         retry_after: u32,
     },
-    /// It is a sealed letter, which does not go where everybody reads.
+    /// The bulletin is a sealed letter, which must not go where everybody reads.
     #[error("the bulletin is a sealed letter; those go over links between members only")]
     Private,
-    /// The network's function has solutions and this has none, or the other way round.
+    /// The network's function has solutions and this bulletin has none, or the other way round.
     #[error(transparent)]
     Solution(#[from] SolutionError),
     /// The promised work was not done.
@@ -95,7 +95,7 @@ pub enum Refusal {
 }
 
 impl Refusal {
-    /// The reason's name, for counting.
+    /// The name of the reason, for counters.
     #[must_use]
     pub const fn reason(&self) -> &'static str {
         match self {
@@ -115,44 +115,44 @@ impl Refusal {
     }
 }
 
-/// Where a bulletin comes from, and so what it must have cost.
+/// The origin of a bulletin, which decides the price that it must have paid.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Origin {
-    /// From a user of this node or from a peer, in whom the node has so much trust, 0 to 10 000.
+    /// A user of this node or a peer.
     Sender {
-        /// The trust.
+        /// The node's trust in the sender, from 0 to 10 000.
         trust: u16,
     },
-    /// From the node's own disk. It was paid for at the price of its time, which is not known any
-    /// more: the lowest there can have been is asked for.
+    /// The node's own disk. The bulletin was paid for at the price of its time, which is no longer known, so it
+    /// must have paid the lowest price there can have been.
     Disk,
 }
 
-/// Whoever wants to hear of a topic: an open stream, a command, a handler in the node.
+/// A subscriber to topics: an open stream, a command, a handler in the node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Subscriber(pub u64);
 
-/// A bulletin that was taken.
+/// An accepted bulletin.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Accepted {
-    /// Where it is.
+    /// The bulletin's place on the board.
     pub key: BulletinKey,
-    /// Who wants to hear of it, once it is durable.
+    /// The subscribers to notify once the bulletin is durable.
     pub subscribers: Vec<Subscriber>,
 }
 
-/// Names a bulletin on a board; in the order in which a topic is read.
+/// Identifies a bulletin on a board. Keys sort in the order in which a topic is read.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct BulletinKey {
-    /// Its topic.
+    /// Topic of the bulletin.
     pub topic: TopicId,
-    /// Its time.
+    /// Time of the bulletin.
     pub time: UnixSeconds,
-    /// Its content.
+    /// Digest of the bulletin's content.
     pub content: ContentId,
 }
 
-/// There is no room for a subscription.
+/// An error: there is no room for a subscription.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("there are {0} subscriptions already; close one, or raise the limit")]
 pub struct TooManySubscriptions(pub usize);
@@ -161,9 +161,11 @@ pub struct TooManySubscriptions(pub usize);
 #[derive(Debug)]
 pub struct Board {
     rules: Rules,
+    /// Cost of a bulletin where nothing is crowded.
+    least: Effort,
     limits: BoardLimits,
     topics: BTreeMap<TopicId, Shelf>,
-    /// All bulletins, the next to expire first.
+    /// All bulletins, sorted by expiry.
     by_time: BTreeSet<(UnixSeconds, TopicId, ContentId)>,
     bytes: usize,
     subscribers: BTreeSet<(TopicId, Subscriber)>,
@@ -178,11 +180,12 @@ struct Shelf {
 }
 
 impl Board {
-    /// An empty board.
+    /// Creates an empty board.
     #[must_use]
     pub const fn new(rules: Rules, limits: BoardLimits) -> Self {
         Self {
             rules,
+            least: rules.work.bulletins,
             limits,
             topics: BTreeMap::new(),
             by_time: BTreeSet::new(),
@@ -192,9 +195,21 @@ impl Board {
         }
     }
 
-    /// Takes a posting's bytes, or says why not. A refusal is counted and changes nothing else.
+    /// Sets the cost of a bulletin where nothing is crowded, in place of the network's.
+    pub const fn ask_at_least(&mut self, least: Effort) {
+        self.least = least;
+    }
+
+    /// Cost of a bulletin where nothing is crowded.
+    #[must_use]
+    pub const fn least(&self) -> Effort {
+        self.least
+    }
+
+    /// Accepts a posting from its bytes, or returns the reason for refusing it. A refusal is counted and
+    /// changes nothing else.
     ///
-    /// What has expired counts until [`Board::expire`] drops it.
+    /// Expired bulletins count until [`Board::expire`] drops them.
     pub fn receive(&mut self, now: UnixSeconds, bytes: &[u8], origin: Origin) -> Result<Accepted, Refusal> {
         match self.check(now, bytes, origin) {
             Ok(posting) => Ok(self.insert(posting)),
@@ -205,8 +220,8 @@ impl Board {
         }
     }
 
-    /// Everything that must hold before a posting is taken: nothing is hashed until all that can be
-    /// read off has been.
+    /// Checks everything that must hold before a posting is accepted. Nothing is hashed until all checks that
+    /// need no hash have passed.
     pub fn check(&self, now: UnixSeconds, bytes: &[u8], origin: Origin) -> Result<Posting, Refusal> {
         let (Promise { effort, solution }, bytes) = split(bytes)?;
         let (header, content) = Header::split(bytes)?;
@@ -227,23 +242,25 @@ impl Board {
         if let Some(retry_after) = self.full(now, &header.topic, content.len()) {
             return Err(Refusal::Full { retry_after });
         }
+        let (rule, longer) = (self.rules.work.rule, length_rise(content.len()));
         let asked = match origin {
-            Origin::Sender { trust } => self.price(&header.topic, trust),
-            Origin::Disk => self.rules.work.bulletins.halved(self.rules.work.rule, TRUST_DISCOUNT),
+            Origin::Sender { trust } => self.price(&header.topic, trust).doubled(rule, longer),
+            Origin::Disk => self.least.min(self.rules.work.bulletins).halved(rule, TRUST_DISCOUNT),
         };
         if effort < asked {
-            let crowded = asked > price(self.rules.work.bulletins, self.rules.work.rule, &[], 0);
+            let crowded = asked > self.least.doubled(rule, longer);
             let retry_after = if crowded { self.relief(now, &header.topic) } else { 0 };
             return Err(Refusal::Cheap { promised: effort.amount(), asked: asked.amount(), retry_after });
         }
         if !subject(&header, effort, &self.rules).is_stamped(header.nonce, solution, &self.rules.work) {
             return Err(Refusal::NoWork);
         }
-        // Last, since it can be a thousand times as long as the header.
+        // This comes last, since the content can be a thousand times as long as the header.
         Ok(Posting { effort, solution, bulletin: Bulletin::decode(bytes)? })
     }
 
-    /// The effort that a bulletin of this topic must promise now.
+    /// Returns the effort that a bulletin of this topic must promise now. A bulletin of more than
+    /// [`PAID_BYTES`](crate::PAID_BYTES) pays [`length_rise`] more.
     #[must_use]
     pub fn price(&self, topic: &TopicId, trust: u16) -> Effort {
         let loads = [
@@ -251,10 +268,11 @@ impl Board {
             Load { used: self.by_time.len(), quota: self.limits.bulletins },
             Load { used: self.bytes, quota: self.limits.bytes },
         ];
-        price(self.rules.work.bulletins, self.rules.work.rule, &loads, trust)
+        price(self.least, self.rules.work.rule, &loads, trust)
     }
 
-    /// Drops what is expired at `now`, and says what that was, so that it can go from the disk.
+    /// Drops the bulletins that have expired at `now`, and returns their keys, so that they can be removed from
+    /// the disk.
     pub fn expire(&mut self, now: UnixSeconds) -> Vec<BulletinKey> {
         let mut expired = Vec::new();
         while let Some((time, topic, content)) = self.by_time.first().copied() {
@@ -276,26 +294,26 @@ impl Board {
         expired
     }
 
-    /// When [`Board::expire`] next has something to do.
+    /// Time at which [`Board::expire`] next has something to do.
     #[must_use]
     pub fn next_wakeup(&self) -> Option<UnixSeconds> {
         self.by_time.first().map(|(time, ..)| UnixSeconds(self.end(*time).saturating_add(1)))
     }
 
-    /// The topics that have bulletins, and how many, in the order of their ids after `after`.
+    /// Returns the topics that have bulletins, with their numbers, in the order of their ids after `after`.
     pub fn list(&self, after: Option<TopicId>, limit: usize) -> impl Iterator<Item = (TopicId, usize)> {
         let start = after.map_or(Bound::Unbounded, Bound::Excluded);
         let topics = self.topics.range((start, Bound::Unbounded)).take(limit);
         topics.map(|(topic, shelf)| (*topic, shelf.by_time.len()))
     }
 
-    /// One bulletin.
+    /// Returns a bulletin.
     #[must_use]
     pub fn retrieve(&self, key: &BulletinKey) -> Option<&Posting> {
         self.topics.get(&key.topic)?.by_time.get(&(key.time, key.content))
     }
 
-    /// The bulletins of a topic by time, those after `after`, at most `limit`.
+    /// Returns the bulletins of a topic after `after`, sorted by time, at most `limit`.
     pub fn query(
         &self,
         topic: &TopicId,
@@ -310,7 +328,7 @@ impl Board {
             .map(|(_, p)| p)
     }
 
-    /// From now on `subscriber` hears of a topic.
+    /// Subscribes `subscriber` to a topic.
     pub fn subscribe(&mut self, topic: TopicId, subscriber: Subscriber) -> Result<(), TooManySubscriptions> {
         if self.subscribers.len() >= self.limits.subscriptions
             && !self.subscribers.contains(&(topic, subscriber))
@@ -321,24 +339,24 @@ impl Board {
         Ok(())
     }
 
-    /// `subscriber` hears of a topic no more.
+    /// Ends a subscription.
     pub fn unsubscribe(&mut self, topic: TopicId, subscriber: Subscriber) {
         self.subscribers.remove(&(topic, subscriber));
     }
 
-    /// How many bulletins were refused, by [`Refusal::reason`].
+    /// Number of refused bulletins, by [`Refusal::reason`].
     #[must_use]
     pub const fn refused(&self) -> &BTreeMap<&'static str, u64> {
         &self.refused
     }
 
-    /// How many bulletins there are.
+    /// Number of bulletins.
     #[must_use]
     pub fn len(&self) -> usize {
         self.by_time.len()
     }
 
-    /// Whether there are none.
+    /// Returns true if there are no bulletins.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.by_time.is_empty()
@@ -359,7 +377,7 @@ impl Board {
         }
     }
 
-    /// Seconds until there is room; none if there is.
+    /// Returns the seconds until there is room, or `None` if there is room now.
     fn full(&self, now: UnixSeconds, topic: &TopicId, length: usize) -> Option<u32> {
         if self.shelf_len(topic) >= self.limits.per_topic {
             return Some(self.relief(now, topic));
@@ -369,7 +387,7 @@ impl Board {
         full.then(|| next.saturating_sub(now.0))
     }
 
-    /// Seconds until the next bulletin of a topic expires.
+    /// Returns the seconds until the next bulletin of a topic expires.
     fn relief(&self, now: UnixSeconds, topic: &TopicId) -> u32 {
         let first = self.topics.get(topic).and_then(|shelf| shelf.by_time.first_key_value());
         first.map_or(0, |((time, _), _)| self.end(*time).saturating_add(1).saturating_sub(now.0))
@@ -379,7 +397,7 @@ impl Board {
         self.topics.get(topic).map_or(0, |shelf| shelf.by_time.len())
     }
 
-    /// The last second in which a bulletin of `time` counts.
+    /// Returns the last second in which a bulletin of `time` counts.
     const fn end(&self, time: UnixSeconds) -> u32 {
         time.0.saturating_add(self.rules.bulletin_life)
     }

@@ -6,9 +6,9 @@ use jurat_crypto::{Digest, EquihashLengthError};
 
 use crate::TopicId;
 
-/// Bytes of the header: topic id 32, content id 32, timestamp 4, nonce 4 (both big-endian).
+/// Size of the header, in bytes: topic id 32, content id 32, timestamp 4, nonce 4 (both big-endian).
 pub const HEADER_BYTES: usize = 72;
-/// The most content that a bulletin carries by default.
+/// Maximum size of a bulletin's content by default, in bytes.
 pub const MAX_CONTENT_BYTES: usize = 64 * 1024;
 
 /// The digest of a bulletin's content.
@@ -19,45 +19,45 @@ pub struct ContentId(pub Digest);
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct UnixSeconds(pub u32);
 
-/// What a bulletin says about its content, readable without hashing anything.
+/// The header of a bulletin, readable without hashing anything.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Header {
-    /// The topic it is posted to.
+    /// Topic of the bulletin.
     pub topic: TopicId,
-    /// The digest of its content.
+    /// The digest of the content.
     pub content_id: ContentId,
-    /// When its author says it was posted.
+    /// Time of posting, according to the author.
     pub time: UnixSeconds,
-    /// The nonce of its stamp. Any value, 0 and those above 2^31 included.
+    /// The nonce of the stamp. Any value is valid, including 0 and those above 2^31.
     pub nonce: u32,
 }
 
-/// A bulletin whose content belongs to its header.
+/// A bulletin whose content matches its header.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Bulletin {
     header: Header,
     content: Vec<u8>,
 }
 
-/// Why bytes are not a bulletin.
+/// An error reading or making a bulletin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum BulletinError {
-    /// Shorter than a header.
+    /// The bytes are shorter than a header.
     #[error("a bulletin has at least {HEADER_BYTES} bytes, this one has {0}")]
     Truncated(usize),
-    /// More content than allowed.
+    /// The content is longer than allowed.
     #[error("a bulletin carries at most {MAX_CONTENT_BYTES} bytes, this one carries {0}")]
     TooLong(usize),
     /// The content is not the one that the header names.
     #[error("the content does not belong to the header")]
     WrongContent,
-    /// Ahead of it is what should be a solution.
+    /// The bytes before the bulletin should be a solution and are not.
     #[error(transparent)]
     Solution(#[from] EquihashLengthError),
 }
 
 impl Header {
-    /// Splits bytes into header and content, without asking whether they belong together.
+    /// Splits bytes into header and content, without checking that they belong together.
     pub fn split(bytes: &[u8]) -> Result<(Self, &[u8]), BulletinError> {
         let truncated = BulletinError::Truncated(bytes.len());
         let (topic, rest) = bytes.split_first_chunk::<32>().ok_or(truncated)?;
@@ -76,7 +76,7 @@ impl Header {
         Ok((header, content))
     }
 
-    /// The header's bytes.
+    /// Encodes the header.
     #[must_use]
     pub fn encode(&self) -> [u8; HEADER_BYTES] {
         let mut header = [0; HEADER_BYTES];
@@ -89,7 +89,7 @@ impl Header {
 }
 
 impl Bulletin {
-    /// Posts `content` to a topic. The nonce is the header's room for proof of work.
+    /// Creates a bulletin with `content` for a topic. The nonce is the header's room for proof of work.
     pub fn new(
         topic: TopicId,
         time: UnixSeconds,
@@ -106,14 +106,14 @@ impl Bulletin {
     /// Reads a bulletin and checks that its content belongs to it.
     pub fn decode(bytes: &[u8]) -> Result<Self, BulletinError> {
         let (header, content) = Header::split(bytes)?;
-        // Hashed before it is copied: what does not belong costs no memory.
+        // Hash before copying: content that does not belong costs no memory.
         if Digest::of(content) != header.content_id.0 {
             return Err(BulletinError::WrongContent);
         }
         Ok(Self { header, content: content.to_vec() })
     }
 
-    /// The same bulletin with another nonce.
+    /// Returns the bulletin with another nonce.
     #[must_use]
     pub fn with_nonce(self, nonce: u32) -> Self {
         Self { header: Header { nonce, ..self.header }, ..self }
@@ -125,25 +125,25 @@ impl Bulletin {
         &self.header
     }
 
-    /// Header and content.
+    /// Encodes header and content.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         [&self.header.encode(), self.content.as_slice()].concat()
     }
 
-    /// The topic it is posted to.
+    /// The topic of the bulletin.
     #[must_use]
     pub const fn topic(&self) -> TopicId {
         self.header.topic
     }
 
-    /// The digest of its content.
+    /// The digest of the content.
     #[must_use]
     pub const fn content_id(&self) -> ContentId {
         self.header.content_id
     }
 
-    /// When its author says it was posted.
+    /// Time of posting, according to the author.
     #[must_use]
     pub const fn time(&self) -> UnixSeconds {
         self.header.time
@@ -155,7 +155,7 @@ impl Bulletin {
         self.header.nonce
     }
 
-    /// What it says.
+    /// The content.
     #[must_use]
     pub fn content(&self) -> &[u8] {
         &self.content

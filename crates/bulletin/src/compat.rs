@@ -1,31 +1,36 @@
 //! The layouts of the Python node `gossip` (k98kurz), for bridges and comparisons.
 //!
-//! Its bulletins have the same bytes as Jurat's, but their work is done over the header alone, which
-//! no network, effort or author is part of. Its messages are signed without their time, so they can
-//! be replayed with a new one and new work; their bodies are NaCl sealed boxes, which this module carries and does
-//! not open. Never take either for Jurat's own.
+//! Its bulletins have the same bytes as Jurat's, but their work is done over the header alone, which does not
+//! include the network, the effort or the author. Its messages are signed without their time, so they can be
+//! replayed with a new one and new work; their bodies are NaCl sealed boxes. Never accept either as Jurat's
+//! own.
+
+mod sealed_box;
 
 use alloc::vec::Vec;
 
 use jurat_crypto::{
-    CodeSize, Digest, Hashcash, NoncePlaceError, NonceSearch, NonceWidth, Signature, SigningKey, TapeHash,
-    VerifyError, VerifyingKey, ZeroBits, leading_zero_bits,
+    CodeSize, Digest, Hashcash, NoncePlaceError, NonceSearch, NonceWidth, OpenError, Signature, SigningKey,
+    TapeHash, VerifyError, VerifyingKey, ZeroBits, leading_zero_bits,
 };
+use zeroize::Zeroizing;
+
+pub use sealed_box::{SEALED_BOX_OVERHEAD, open_box, seal_box};
 
 use crate::{Bulletin, MESSAGE_HEADER_BYTES, UnixSeconds};
 
-/// The function that its stamps are made with.
+/// The function for the stamps of that node.
 pub const HASHCASH: TapeHash = TapeHash::V1(CodeSize::DEFAULT_V3);
-/// Where the nonce lies in what is hashed, of bulletins and messages alike.
+/// Position of the nonce in the hashed bytes, for bulletins and messages alike.
 const NONCE: usize = 68;
 
-/// The zero bits of a bulletin's stamp.
+/// Returns the number of zero bits of a bulletin's stamp.
 #[must_use]
 pub fn bulletin_work(bulletin: &Bulletin) -> ZeroBits {
     leading_zero_bits(&HASHCASH.digest(&bulletin.header().encode()))
 }
 
-/// The search for a bulletin's nonce.
+/// Returns the search for a bulletin's nonce.
 pub fn bulletin_search(
     bulletin: &Bulletin,
     bits: ZeroBits,
@@ -45,23 +50,28 @@ pub struct GossipMessage {
     pub dst: [u8; 32],
     /// The sender's Ed25519 key.
     pub src: [u8; 32],
-    /// When it says it was sent. Not signed.
+    /// Time of sending, according to the sender. It is not signed.
     pub time: UnixSeconds,
     /// The nonce of its stamp.
     pub nonce: u32,
-    /// Over src, dst and ciphertext.
+    /// The signature over src, dst and ciphertext.
     pub signature: Signature,
     /// A NaCl sealed box for the receiver.
     pub ciphertext: Vec<u8>,
 }
 
 impl GossipMessage {
-    /// Signs a sealed box.
+    /// Signs a sealed box for `dst`.
     #[must_use]
     pub fn sign(key: &SigningKey, dst: [u8; 32], time: UnixSeconds, ciphertext: Vec<u8>) -> Self {
         let src = *key.verifying_key().as_bytes();
         let signature = key.sign(&[src.as_slice(), &dst, &ciphertext].concat());
         Self { dst, src, time, nonce: 0, signature, ciphertext }
+    }
+
+    /// Opens the sealed box with the receiver's key.
+    pub fn open(&self, key: &SigningKey) -> Result<Zeroizing<Vec<u8>>, OpenError> {
+        open_box(&self.ciphertext, key)
     }
 
     /// Checks the signature.
@@ -70,7 +80,7 @@ impl GossipMessage {
         key.verify(&[self.src.as_slice(), &self.dst, &self.ciphertext].concat(), &self.signature)
     }
 
-    /// Reads a message; none if the bytes end too early.
+    /// Decodes a message. Returns `None` if the bytes end too early.
     #[must_use]
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let (dst, rest) = bytes.split_first_chunk::<32>()?;
@@ -88,7 +98,7 @@ impl GossipMessage {
         })
     }
 
-    /// The message's bytes.
+    /// Encodes the message.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(MESSAGE_HEADER_BYTES + self.ciphertext.len());
@@ -101,7 +111,7 @@ impl GossipMessage {
         bytes
     }
 
-    /// What the work is done over, with the ciphertext after it: src, dst, time, nonce.
+    /// The header over which the work is done, followed by the ciphertext: src, dst, time, nonce.
     #[must_use]
     pub fn header(&self) -> [u8; 72] {
         let mut header = [0; 72];
@@ -112,7 +122,7 @@ impl GossipMessage {
         header
     }
 
-    /// The digest of its stamp.
+    /// Returns the digest of the message's stamp.
     #[must_use]
     pub fn work(&self) -> Digest {
         HASHCASH.digest(&self.stamped())
@@ -122,7 +132,7 @@ impl GossipMessage {
         [&self.header(), self.ciphertext.as_slice()].concat()
     }
 
-    /// The search for its nonce.
+    /// Returns the search for the message's nonce.
     pub fn search(&self, bits: ZeroBits) -> Result<NonceSearch<TapeHash>, NoncePlaceError> {
         search(self.stamped(), bits)
     }

@@ -14,6 +14,7 @@ mod private;
 mod promise;
 mod replay;
 mod rules;
+mod signed_post;
 mod topic;
 mod work;
 
@@ -26,12 +27,13 @@ pub use bulletin::{
 pub use mailbox::{Delivery, MAIL_LIFE, MAX_WAITING, MailRefusal, Mailboxes, SenderToken, WaitingMail};
 pub use message::{Inbox, MESSAGE_HEADER_BYTES, Message, MessageRefusal, Received};
 pub use posting::Posting;
-pub use price::{Load, MAX_RISE, TRUST_DISCOUNT, TRUSTED, price};
+pub use price::{Load, MAX_RISE, PAID_BYTES, TRUST_DISCOUNT, TRUSTED, length_rise, price};
 pub use private::{
     Authors, Freshness, MAX_PAYLOAD_BYTES, MAX_SEQUENCES, PRIVATE_LIFE, PrivateEvent, PrivatePayload,
     PrivateRefusal, PrivateRules, SequenceDomain, mail_payload, sign_private,
 };
 pub use replay::{ReplayError, ReplayMemory};
 pub use rules::Rules;
+pub use signed_post::{MAX_SIGNED_TEXT_BYTES, NotSigned, SignedPost};
 pub use topic::{DeliveryCode, Topic, TopicId};
 pub use work::{Effort, EffortRule, StampSubject, WorkDone, WorkRules};

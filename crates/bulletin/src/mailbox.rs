@@ -1,7 +1,8 @@
-//! Mailboxes: sealed letters that wait for someone who is offline. For first contact, not a store.
+//! Mailboxes: sealed letters waiting for a recipient who is offline. They are for first contact and are not a
+//! store.
 //!
-//! All times are ordered times, from the log or the event, never the clock of whoever runs this: a
-//! restart that replays the same events ends in the same state.
+//! All times are ordered times, from the log or the event, never from the local clock: a restart that replays
+//! the same events ends in the same state.
 
 use alloc::{collections::BTreeMap, vec::Vec};
 
@@ -9,18 +10,18 @@ use jurat_crypto::{Digest, NetworkId, VerifyingKey};
 
 use crate::{PrivateEvent, PrivatePayload, ReplayError, ReplayMemory, UnixSeconds};
 
-/// Letters that wait for one recipient.
+/// Maximum number of letters waiting for one recipient.
 pub const MAX_WAITING: usize = 2;
-/// How long a letter waits, in seconds.
+/// Time for which a letter waits, in seconds.
 pub const MAIL_LIFE: u32 = 3600;
 
-/// Names a pair of sender and recipient. Derived, never chosen, so the same event gives the same one
-/// wherever and however often it is delivered.
+/// Identifies a pair of sender and recipient. It is derived, never chosen, so the same event gives the same
+/// token wherever and however often it is delivered.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct SenderToken(Digest);
 
 impl SenderToken {
-    /// The digest of "jurat/v1/sender-token", network, sender and recipient.
+    /// Derives the token: the digest of "jurat/v1/sender-token", network, sender and recipient.
     #[must_use]
     pub fn derive(network: NetworkId, sender: &VerifyingKey, recipient: &[u8; 32]) -> Self {
         let parts =
@@ -29,80 +30,80 @@ impl SenderToken {
     }
 }
 
-/// A letter that waits.
+/// A waiting letter.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct WaitingMail {
-    /// The event that brought it.
+    /// The id of the event that brought the letter.
     pub id: Digest,
-    /// The pair that it belongs to.
+    /// The token of its sender and recipient.
     pub token: SenderToken,
-    /// Its last second.
+    /// The last second in which it waits.
     pub until: UnixSeconds,
     /// The sealed letter.
     pub ciphertext: Vec<u8>,
 }
 
-/// Why mail is not spooled.
+/// The reason for refusing mail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum MailRefusal {
     /// The event is not mail.
     #[error("the private event is a post to a gate, not mail")]
     NotMail,
-    /// It waited its time before it came.
+    /// The mail had expired before it came.
     #[error("the mail of {time} has expired")]
     Expired {
-        /// Its time.
+        /// Time of the mail.
         time: u32,
     },
-    /// The sender has a letter waiting there.
+    /// A letter from this sender to this recipient is already waiting.
     #[error("a letter to this recipient is waiting already, until {until}")]
     PairWaiting {
-        /// The last second of the one that waits.
+        /// The last second in which that letter waits.
         until: u32,
     },
     /// The recipient's mailbox is full.
     #[error("the recipient's mailbox is full until {until}")]
     Full {
-        /// The last second of the letter that is the next to expire.
+        /// The last second of the letter that expires next.
         until: u32,
     },
     /// There are too many mailboxes.
     #[error("there is no room for more mail until {until}")]
     NoRoom {
-        /// When there is room.
+        /// Time at which there is room.
         until: u32,
     },
 }
 
-/// What became of a piece of mail.
+/// The result of delivering mail.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Delivery {
-    /// It waits now.
+    /// The letter is waiting.
     Spooled,
-    /// It was delivered before: nothing changed.
+    /// The mail was delivered before: nothing changed.
     Again,
 }
 
-/// The mailboxes that a node keeps for others.
+/// The mailboxes that a node keeps for offline recipients.
 #[derive(Debug)]
 pub struct Mailboxes {
     network: NetworkId,
     /// The highest ordered time so far.
     time: UnixSeconds,
     waiting: BTreeMap<[u8; 32], Vec<WaitingMail>>,
-    /// Events that were delivered, whether their letters still wait or were fetched.
+    /// Delivered events, whether their letters are still waiting or were fetched.
     delivered: ReplayMemory,
 }
 
 impl Mailboxes {
-    /// Mailboxes for at most `capacity` letters an hour.
+    /// Creates mailboxes for at most `capacity` letters an hour.
     #[must_use]
     pub const fn new(network: NetworkId, capacity: usize) -> Self {
         let delivered = ReplayMemory::new(capacity);
         Self { network, time: UnixSeconds(0), waiting: BTreeMap::new(), delivered }
     }
 
-    /// Spools a checked event that was ordered at `ordered`. Delivering it again changes nothing.
+    /// Stores the letter of a checked event that was ordered at `ordered`. Delivering it again changes nothing.
     pub fn deliver(&mut self, event: &PrivateEvent, ordered: UnixSeconds) -> Result<Delivery, MailRefusal> {
         let PrivatePayload::Mail { recipient, ciphertext, .. } = &event.payload else {
             return Err(MailRefusal::NotMail);
@@ -126,7 +127,7 @@ impl Mailboxes {
             let until = waiting.iter().map(|mail| mail.until.0).min().unwrap_or_default();
             return Err(MailRefusal::Full { until });
         }
-        // There was room a moment ago.
+        // The checks above have made sure that there is room.
         let noted = self.delivered.note(self.time, event.commitment, until);
         noted.map_err(|_| MailRefusal::NoRoom { until: until.0 })?;
         let mail = WaitingMail { id: event.commitment, token, until, ciphertext: ciphertext.clone() };
@@ -134,13 +135,14 @@ impl Mailboxes {
         Ok(Delivery::Spooled)
     }
 
-    /// What waits for a recipient who has proved who they are. Nobody else is to learn even how much.
+    /// Returns the letters waiting for a recipient. Call this only for one who has proved their identity:
+    /// nobody else may learn even the number of letters.
     #[must_use]
     pub fn waiting(&self, recipient: &VerifyingKey) -> &[WaitingMail] {
         self.waiting.get(recipient.as_bytes()).map_or(&[], Vec::as_slice)
     }
 
-    /// The recipient has a letter and needs it no more. The event stays delivered.
+    /// Removes a letter that its recipient has received. The event stays delivered.
     pub fn acknowledge(&mut self, recipient: &VerifyingKey, id: &Digest) {
         if let Some(waiting) = self.waiting.get_mut(recipient.as_bytes()) {
             waiting.retain(|mail| mail.id != *id);
@@ -150,7 +152,7 @@ impl Mailboxes {
         }
     }
 
-    /// Ordered time has reached `ordered`: letters whose hour is over are dropped.
+    /// Advances ordered time to `ordered`, and drops letters whose hour is over.
     pub fn advance(&mut self, ordered: UnixSeconds) {
         if ordered > self.time {
             self.time = ordered;

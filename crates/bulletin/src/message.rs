@@ -6,9 +6,9 @@
 //! body      = a sealed letter to one key of dst, written by src, of the context (network, dst, epoch 0)
 //! ```
 //!
-//! dst and src are Ed25519 keys. On the wire the promised effort goes first, and with it the solution where
-//! the network's function is Equihash; the stamp covers dst as its audience, and src, signature and body
-//! as its content.
+//! dst and src are Ed25519 keys. On the wire the promised effort comes first, with the solution if the
+//! network's function is Equihash. The stamp covers dst as its audience, and src, signature and body as its
+//! content.
 
 use alloc::{collections::BTreeMap, vec::Vec};
 
@@ -26,21 +26,21 @@ use crate::{
 
 const MESSAGE: Domain = Domain::new("jurat/v1/message");
 
-/// Bytes before a message's body.
+/// Size of the fields before a message's body, in bytes.
 pub const MESSAGE_HEADER_BYTES: usize = 32 + 32 + 4 + 4 + 64;
 
-/// A message as it came, or as it is sent.
+/// A message, received or to be sent.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Message {
     /// The receiver's key.
     pub dst: [u8; 32],
     /// The sender's key.
     pub src: [u8; 32],
-    /// When it was sent.
+    /// Time of sending.
     pub time: UnixSeconds,
     /// The nonce of its stamp.
     pub nonce: u32,
-    /// The solution of its stamp, where the network's function is Equihash.
+    /// The solution of its stamp, if the network's function is Equihash.
     pub solution: Option<EquihashSolution>,
     /// The sender's signature.
     pub signature: Signature,
@@ -48,44 +48,44 @@ pub struct Message {
     pub body: Vec<u8>,
 }
 
-/// Why a message is dropped. The last three read alike, so that no sender learns which it was; only
-/// the receiver's own counters tell them apart.
+/// The reason for dropping a message. The last three have the same text, so that no sender learns which it was;
+/// only the receiver's own counters tell them apart.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum MessageRefusal {
-    /// Shorter than header and effort.
+    /// The bytes are shorter than an effort and a header.
     #[error("a message has at least {bytes} bytes, this one has {0}", bytes = EFFORT_BYTES + MESSAGE_HEADER_BYTES)]
     Truncated(usize),
     /// The body is too long.
     #[error("a message's body has at most {MAX_SEALED_BYTES} bytes, this one has {0}")]
     TooLong(usize),
-    /// It is for someone else.
+    /// The message is for another node.
     #[error("the message is addressed to another node")]
     NotForUs,
-    /// Its life is over.
+    /// The message has expired.
     #[error("the message of {time} has expired")]
     Expired {
-        /// Its time.
+        /// Time of the message.
         time: u32,
     },
-    /// Its time is too far ahead.
+    /// The message's time is too far ahead.
     #[error("the message's time {time} is too far ahead")]
     Future {
-        /// Its time.
+        /// Time of the message.
         time: u32,
     },
-    /// It promises less work than this connection asks for.
+    /// The message promises less work than this connection asks for.
     #[error("the message promises effort {promised}, {asked} is asked for")]
     Cheap {
-        /// What it promises.
+        /// The promised effort.
         promised: u32,
-        /// What is asked for.
+        /// The required effort.
         asked: u32,
     },
-    /// The body is not even shaped like a sealed letter, or like one to several keys.
-    #[error("the message is not sealed to one key")]
+    /// The body is not shaped like a sealed letter to exactly one key.
+    #[error("the message must be sealed to exactly one key")]
     NotSealed,
-    /// It came before.
-    #[error("the message came before")]
+    /// The message came before.
+    #[error("the message was received before")]
     Replayed,
     /// There are too many messages to remember them all.
     #[error("too many messages, try again in {retry_after} seconds")]
@@ -93,28 +93,28 @@ pub enum MessageRefusal {
         /// Seconds until there is room.
         retry_after: u32,
     },
-    /// Ahead of it is what should be a solution.
+    /// The bytes before the message should be a solution and are not.
     #[error(transparent)]
     SolutionLength(#[from] EquihashLengthError),
-    /// The network's function has solutions and this has none, or the other way round.
+    /// The network's function has solutions and this message has none, or the other way round.
     #[error(transparent)]
     Solution(#[from] SolutionError),
     /// The promised work was not done.
     #[error("the message's stamp does not show the work that it promises")]
     NoWork,
-    /// The sender's key is not one, or did not sign this.
+    /// The sender's key is invalid, or did not sign this message.
     #[error("the message was not accepted")]
     Signature,
-    /// The body does not open, or is over by its own word.
+    /// The body does not open, or has expired by its own time.
     #[error("the message was not accepted")]
     Sealed,
-    /// The letter was written by someone else than the message's sender.
+    /// The author of the letter is not the sender of the message.
     #[error("the message was not accepted")]
     Author,
 }
 
 impl MessageRefusal {
-    /// The reason's name, for counting.
+    /// The name of the reason, for counters.
     #[must_use]
     pub const fn reason(&self) -> &'static str {
         match self {
@@ -144,13 +144,13 @@ impl From<OpenError> for MessageRefusal {
 }
 
 impl Message {
-    /// The context in which letters to a node are sealed.
+    /// The context for sealing letters to a node.
     #[must_use]
     pub fn context(rules: &Rules, dst: &[u8; 32]) -> SealContext {
         SealContext { network: rules.network, topic: Digest::from_bytes(*dst), epoch: 0 }
     }
 
-    /// Signs a sealed letter to `dst`, for which no work is done yet.
+    /// Signs a sealed letter to `dst`. Its work still has to be done.
     #[must_use]
     pub fn sign(key: &SigningKey, dst: [u8; 32], time: UnixSeconds, body: Vec<u8>, rules: &Rules) -> Self {
         let src = *key.verifying_key().as_bytes();
@@ -158,13 +158,20 @@ impl Message {
         Self { dst, src, time, nonce: 0, solution: None, signature, body }
     }
 
-    /// The same with the work done.
+    /// Returns the message with a stamp.
     #[must_use]
     pub fn stamped(self, stamp: &WorkDone) -> Self {
         Self { nonce: nonce_of(stamp), solution: stamp.proof, ..self }
     }
 
-    /// What the stamp is for.
+    /// Returns the receiver's key of an encoded message, so that others can pass it on.
+    #[must_use]
+    pub fn receiver_of(bytes: &[u8]) -> Option<[u8; 32]> {
+        let (_, message) = Promise::split(bytes)?.ok()?;
+        Fields::split(message).map(|fields| *fields.dst)
+    }
+
+    /// The subject that the stamp is bound to.
     #[must_use]
     pub fn subject(&self, effort: Effort, rules: &Rules) -> StampSubject {
         StampSubject {
@@ -176,7 +183,7 @@ impl Message {
         }
     }
 
-    /// The effort (u32) and, if there is one, the solution, as before a bulletin; then the message.
+    /// Encodes the effort (u32), the solution if there is one, as before a bulletin, and the message.
     #[must_use]
     pub fn encode(&self, effort: Effort) -> Vec<u8> {
         let promise = Promise { effort, solution: self.solution }.encode();
@@ -191,7 +198,7 @@ fn signed(src: &[u8; 32], dst: &[u8; 32], time: UnixSeconds, body: &[u8]) -> Vec
     [src.as_slice(), dst, &time.0.to_be_bytes(), body].concat()
 }
 
-/// A message's fields where they lie.
+/// The fields of an encoded message, borrowed.
 struct Fields<'a> {
     dst: &'a [u8; 32],
     src: &'a [u8; 32],
@@ -213,42 +220,45 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// A message that arrived.
+/// A message that was accepted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Received {
-    /// Names it: the digest of sender, signature and body, whatever the stamp.
+    /// Identifies the message: the digest of sender, signature and body, whatever the stamp.
     pub id: Digest,
-    /// When it was sent, as its sender says.
+    /// Time of sending, according to the sender.
     pub time: UnixSeconds,
-    /// The letter as it came, sealed.
+    /// The sealed letter as it came.
     pub body: Vec<u8>,
-    /// The letter, and who wrote that and sent this.
+    /// The opened letter. Its author is the sender of the message.
     pub opened: Opened,
 }
 
-/// What a node asks of the messages that reach it.
+/// Checks and opens the messages to a node.
 #[derive(Debug)]
 pub struct Inbox {
     rules: Rules,
+    /// Cost of a message where nothing is crowded.
+    least: Effort,
     address: [u8; 32],
     seen: ReplayMemory,
     refused: BTreeMap<&'static str, u64>,
 }
 
 impl Inbox {
-    /// The inbox of the node with key `address`, which remembers at most `capacity` messages at once.
+    /// Creates the inbox of the node with the key `address`. It remembers at most `capacity` messages at once.
     #[must_use]
     pub const fn new(rules: Rules, address: &VerifyingKey, capacity: usize) -> Self {
         let address = *address.as_bytes();
-        Self { rules, address, seen: ReplayMemory::new(capacity), refused: BTreeMap::new() }
+        let least = rules.work.messages;
+        Self { rules, least, address, seen: ReplayMemory::new(capacity), refused: BTreeMap::new() }
     }
 
-    /// Opens a message, or says why it is dropped. A refusal is counted and changes nothing else, but that
-    /// of a message whose work was done and whose sender signed it: its stamp is spent, or opening
-    /// letters in vain would cost a flood nothing.
+    /// Opens a message, or returns the reason for dropping it. A refusal is counted and changes nothing else,
+    /// unless the work was done and the sender signed the message: then its stamp is spent, or a flood of
+    /// letters that don't open would cost nothing.
     ///
-    /// `asked` is the effort that this connection asks for; `keys` are the node's sealing keys, the
-    /// likeliest first.
+    /// `asked` is the effort that this connection asks for; `keys` are the node's sealing keys, the likeliest
+    /// first.
     pub fn receive<'k>(
         &mut self,
         now: UnixSeconds,
@@ -263,8 +273,8 @@ impl Inbox {
         received
     }
 
-    /// Opens a message that was received before and stored. Its time and what its stamp promises are not
-    /// judged again.
+    /// Opens a message that was received before and stored. Its time and its promised effort are not checked
+    /// again.
     pub fn restore<'k>(
         &mut self,
         now: UnixSeconds,
@@ -274,28 +284,40 @@ impl Inbox {
         self.check(now, bytes, None, keys)
     }
 
-    /// Remembers a message of before that is there no more, so that it is not taken again until its life
-    /// is over.
+    /// Remembers an earlier message that is no longer stored, so that it is not accepted again until it
+    /// expires.
     pub fn remember(&mut self, now: UnixSeconds, id: Digest, until: UnixSeconds) {
-        // Once is enough, and no more are stored than were remembered before.
+        // Noting it once is enough, and no more are stored than were remembered before.
         let _ = self.seen.note(now, id, until);
     }
 
-    /// Until when a message of this time could come again.
+    /// Returns the last second in which a message of this time could come again.
     #[must_use]
     pub const fn end_of(&self, time: UnixSeconds) -> UnixSeconds {
         UnixSeconds(time.0.saturating_add(self.rules.message_life))
     }
 
-    /// The effort to ask of a connection now: strangers can fill the memory of messages, and where the
-    /// opened ones wait. `trust` is the receiver's trust in the other end, 0 to 10 000.
+    /// Sets the cost of a message where nothing is crowded, in place of the network's.
+    pub const fn ask_at_least(&mut self, least: Effort) {
+        self.least = least;
+    }
+
+    /// Cost of a message where nothing is crowded.
+    #[must_use]
+    pub const fn least(&self) -> Effort {
+        self.least
+    }
+
+    /// Returns the effort to ask of a connection now. It rises with the memory of messages and with `waiting`,
+    /// the place where opened ones wait, since strangers can fill both. `trust` is the receiver's trust in the
+    /// other end, 0 to 10 000.
     #[must_use]
     pub fn price(&self, waiting: Load, trust: u16) -> Effort {
         let memory = Load { used: self.seen.len(), quota: self.seen.capacity() };
-        price(self.rules.work.messages, self.rules.work.rule, &[memory, waiting], trust)
+        price(self.least, self.rules.work.rule, &[memory, waiting], trust)
     }
 
-    /// How many messages were refused, by [`MessageRefusal::reason`].
+    /// Number of refused messages, by [`MessageRefusal::reason`].
     #[must_use]
     pub const fn refused(&self) -> &BTreeMap<&'static str, u64> {
         &self.refused
@@ -331,8 +353,8 @@ impl Inbox {
         if recipients_of(fields.body) != Some(1) {
             return Err(MessageRefusal::NotSealed);
         }
-        // The signature is part of it, so a message that is signed anew is another one; but then the
-        // letter inside is not by whoever signed.
+        // The signature is part of the id, so a message that is signed anew is another one; but then the author
+        // of the letter inside is not the signer.
         let content = Digest::of_parts(&[fields.src, fields.signature, fields.body]);
         self.seen.check(now, &content).map_err(|error| match error {
             ReplayError::Seen => MessageRefusal::Replayed,
@@ -354,7 +376,7 @@ impl Inbox {
         let statement = signed(fields.src, fields.dst, fields.time, fields.body);
         let signature = Signature::from_bytes(*fields.signature);
         MESSAGE.verify(&src, rules.network, &statement, &signature).map_err(|_| MessageRefusal::Signature)?;
-        // There was room a moment ago.
+        // The check above has made sure that there is room.
         let end = self.end_of(fields.time);
         self.seen.note(now, content, end).map_err(|_| MessageRefusal::Replayed)?;
         let context = Message::context(&rules, fields.dst);

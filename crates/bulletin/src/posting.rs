@@ -1,4 +1,4 @@
-//! Postings: bulletins with the work that they cost, as they are passed on and kept.
+//! Postings: bulletins with their stamps, as they are passed on and stored.
 
 use alloc::vec::Vec;
 
@@ -9,32 +9,33 @@ use crate::{
     work::nonce_of,
 };
 
-/// A bulletin with the effort that its stamp promises, and with what shows it beside the nonce.
+/// A bulletin with the effort that its stamp promises, and with the solution if the nonce alone does not show
+/// the work.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Posting {
     /// The promised effort.
     pub effort: Effort,
-    /// The solution, where the network's function is Equihash.
+    /// The solution, if the network's function is Equihash.
     pub solution: Option<EquihashSolution>,
     /// The bulletin.
     pub bulletin: Bulletin,
 }
 
 impl Posting {
-    /// A bulletin for which no work is done yet.
+    /// Creates a posting whose work still has to be done.
     #[must_use]
     pub const fn new(effort: Effort, bulletin: Bulletin) -> Self {
         Self { effort, solution: None, bulletin }
     }
 
-    /// The same with the work done.
+    /// Returns the posting with a stamp.
     #[must_use]
     pub fn stamped(self, stamp: &WorkDone) -> Self {
         let bulletin = self.bulletin.with_nonce(nonce_of(stamp));
         Self { solution: stamp.proof, bulletin, ..self }
     }
 
-    /// The effort (u32, big-endian), then the bulletin. With a solution the effort's highest bit is
+    /// Encodes the effort (u32, big-endian), then the bulletin. With a solution, the effort's highest bit is
     /// set, and the solution's length (1) and the solution come between the two.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
@@ -42,37 +43,38 @@ impl Posting {
         [promise.encode(), self.bulletin.encode()].concat()
     }
 
-    /// Reads a posting whose content belongs to it. Whether its work was done, [`Board::check`](crate::Board::check) says.
+    /// Reads a posting and checks that its content belongs to it. [`Board::check`](crate::Board::check) checks
+    /// its work.
     pub fn decode(bytes: &[u8]) -> Result<Self, BulletinError> {
         let (Promise { effort, solution }, bulletin) = split(bytes)?;
         Ok(Self { effort, solution, bulletin: Bulletin::decode(bulletin)? })
     }
 
-    /// The header of a posting, which need not be one any further.
+    /// Reads only the header of a posting. The rest need not be valid.
     pub fn header_of(bytes: &[u8]) -> Result<Header, BulletinError> {
         let (_, bulletin) = split(bytes)?;
         Header::split(bulletin.get(..HEADER_BYTES).unwrap_or(bulletin)).map(|(header, _)| header)
     }
 
-    /// Whether the promised work was done.
+    /// Returns true if the promised work was done.
     #[must_use]
     pub fn is_stamped(&self, rules: &Rules) -> bool {
         self.subject(rules).is_stamped(self.bulletin.nonce(), self.solution, &rules.work)
     }
 
-    /// What the stamp is for.
+    /// The subject that the stamp is bound to.
     #[must_use]
     pub fn subject(&self, rules: &Rules) -> StampSubject {
         subject(self.bulletin.header(), self.effort, rules)
     }
 }
 
-/// A posting's promise, and the bytes of its bulletin.
+/// Splits a posting into its promise and the bytes of its bulletin.
 pub(crate) fn split(bytes: &[u8]) -> Result<(Promise, &[u8]), BulletinError> {
     Ok(Promise::split(bytes).ok_or(BulletinError::Truncated(0))??)
 }
 
-/// What the stamp of a posting with this header is for.
+/// The subject for the stamp of a posting with this header.
 pub(crate) fn subject(header: &Header, effort: Effort, rules: &Rules) -> StampSubject {
     StampSubject {
         network: rules.network,

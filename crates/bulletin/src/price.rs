@@ -1,25 +1,37 @@
-//! What is asked for: more work where it is crowded, less from those who are trusted.
+//! Prices of bulletins and messages: more work where it is crowded, less from trusted senders.
 
 use crate::{Effort, EffortRule};
 
-/// Trust in a sender, in ten-thousandths, from which on they pay less.
+/// Trust in a sender from which on they pay less, in ten-thousandths.
 pub const TRUSTED: u16 = 6_000;
-/// What trust takes off, in halvings.
+/// Discount for trusted senders, in halvings.
 pub const TRUST_DISCOUNT: u32 = 3;
-/// What a full quota adds, in doublings.
+/// Extra cost at a full quota, in doublings.
 pub const MAX_RISE: u32 = 8;
 
-/// How much of a quota is used.
+/// Size of the content that one bulletin's price pays for, in bytes.
+pub const PAID_BYTES: usize = 8 * 1024;
+
+/// Returns the extra cost of a long bulletin, in doublings: it takes the room of several. It is never more than
+/// the discount for trust, so that a member which passes on a bulletin that an older version accepted for less
+/// is not refused.
+#[must_use]
+pub fn length_rise(bytes: usize) -> u32 {
+    let rise = bytes.div_ceil(PAID_BYTES).max(1).next_power_of_two().ilog2();
+    if rise > TRUST_DISCOUNT { TRUST_DISCOUNT } else { rise }
+}
+
+/// The use of a quota.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Load {
-    /// What is in use.
+    /// The amount in use.
     pub used: usize,
-    /// What may be.
+    /// The maximum amount.
     pub quota: usize,
 }
 
 impl Load {
-    /// Doublings of the price: none up to half the quota, then evenly up to [`MAX_RISE`].
+    /// Returns the doublings of the price: none up to half the quota, then evenly up to [`MAX_RISE`].
     fn rise(self) -> u32 {
         let beyond = (2 * self.used as u128).saturating_sub(self.quota as u128);
         let rise = beyond * u128::from(MAX_RISE) / (self.quota as u128).max(1);
@@ -27,9 +39,9 @@ impl Load {
     }
 }
 
-/// The effort asked for now.
+/// Returns the effort to ask for now.
 ///
-/// `trust` is the receiver's trust in whoever passes the stamp on, 0 to 10 000.
+/// `trust` is the receiver's trust in the sender of the stamp, 0 to 10 000.
 #[must_use]
 pub fn price(base: Effort, rule: EffortRule, loads: &[Load], trust: u16) -> Effort {
     let rise = loads.iter().map(|load| load.rise()).max().unwrap_or(0);
@@ -58,6 +70,12 @@ mod tests {
             price(Effort::new(7), EffortRule::ZeroBits, &[Load { used: 0, quota: 0 }], 0),
             Effort::new(7)
         );
+    }
+
+    #[test]
+    fn a_long_bulletin_pays_for_the_room_that_it_takes() {
+        let lengths = [0, 1, 8_192, 8_193, 16_384, 16_385, 32_769, crate::MAX_CONTENT_BYTES, usize::MAX / 2];
+        assert_eq!(lengths.map(length_rise), [0, 0, 0, 1, 1, 2, 3, 3, 3]);
     }
 
     proptest! {

@@ -1,13 +1,14 @@
-//! Private events: mail for someone offline and posts to gates, readable at the two ends only.
+//! Private events: mail for an offline recipient and posts to gates, readable only by their authors and
+//! readers.
 //!
 //! ```text
 //! event     = author (32) || sequence (u64) || time (u32) || signature (64) || payload
 //! signature = under jurat/v1/private-event, by author, over sequence || time || payload
 //! ```
 //!
-//! The payload is JSON with a closed list of fields. What is readable, or would travel in the open, is
-//! refused before anything is stored, by one function, [`PrivateRules::check`], whether the event is
-//! made here, comes from a peer, or is read back from the disk.
+//! The payload is JSON with a closed list of fields. An event that can be read by anyone, or would travel in
+//! the open, is refused before anything is stored. One function, [`PrivateRules::check`], does this for events
+//! made here, from a peer, or read back from the disk.
 
 use alloc::{
     collections::BTreeMap,
@@ -26,30 +27,30 @@ use crate::{
 
 const PRIVATE_EVENT: Domain = Domain::new("jurat/v1/private-event");
 
-/// What the tag of an ordered event is hashed with.
+/// The label in the hash of an ordered event's tag.
 const ORDER_TAG_LABEL: &[u8] = b"jurat/v1/order-tag\n";
-/// Bytes before an event's payload.
+/// Size of the fields before an event's payload, in bytes.
 const HEADER_BYTES: usize = 32 + 8 + 4 + 64;
-/// The most bytes of a payload.
+/// Maximum size of a payload, in bytes.
 pub const MAX_PAYLOAD_BYTES: usize = 96 * 1024;
-/// How long a private event lives, in seconds.
+/// Life of a private event, in seconds.
 pub const PRIVATE_LIFE: u32 = 3600;
-/// The most authors and targets whose sequences are remembered.
+/// Maximum number of remembered sequences, one for each author and domain.
 pub const MAX_SEQUENCES: usize = 65_536;
 
-/// Fields that some client might fill with what it should have sealed.
+/// Fields in which a client might put text that it should have sealed.
 const PLAINTEXT_FIELDS: [&str; 4] = ["message", "plaintext", "_local_plaintext", "_local_reply_to"];
 
-/// What an event's payload says in the open: as little as it takes to deliver it.
+/// The readable part of an event: as little as it takes to deliver it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum PrivatePayload {
-    /// Mail: a sealed letter for whoever has this key.
+    /// Mail: a sealed letter for the owner of a key.
     Mail {
         /// The recipient's key.
         recipient: [u8; 32],
         /// The sealed letter.
         ciphertext: Vec<u8>,
-        /// There if the event asks to be ordered: 32 random bytes, which salt its commitment.
+        /// 32 random bytes that salt the event's commitment, if the event asks to be ordered.
         salt: Option<Digest>,
     },
     /// A post to a gate.
@@ -58,13 +59,13 @@ pub enum PrivatePayload {
         gate: Digest,
         /// The epoch of its keys.
         epoch: u64,
-        /// How the ciphertext is to be read, such as `mls1`.
+        /// The format of the ciphertext, such as `mls1`.
         format: String,
-        /// What only members can open.
+        /// The ciphertext, which only members can open.
         ciphertext: Vec<u8>,
         /// The ciphertext's nonce.
         nonce: Vec<u8>,
-        /// Who posted, in a form that only members can resolve.
+        /// A reference to the author that only members can resolve.
         sender_ref: Digest,
     },
 }
@@ -89,57 +90,57 @@ enum Fields {
     },
 }
 
-/// Why a private event is refused. Nothing was stored.
+/// The reason for refusing a private event. Nothing was stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum PrivateRefusal {
-    /// Shorter than its header.
+    /// The bytes are shorter than a header.
     #[error("a private event has at least {HEADER_BYTES} bytes, this one has {0}")]
     Truncated(usize),
     /// The payload is too long.
     #[error("a private payload has at most {MAX_PAYLOAD_BYTES} bytes, this one has {0}")]
     TooLong(usize),
-    /// The payload has a field that shows what should be sealed.
+    /// The payload has a field with text that should be sealed.
     #[error("the payload has the plaintext field {0:?}; seal it instead")]
     Plaintext(&'static str),
-    /// The payload does not have exactly the fields that it must have.
+    /// The payload does not have exactly the fields of its kind.
     #[error("the payload does not have exactly the fields of its kind")]
     Schema,
-    /// The ciphertext is text that anyone can read, or not sealed at all.
+    /// The ciphertext is readable text, or is not sealed at all.
     #[error("the ciphertext is not sealed")]
     Readable,
-    /// There is no transport lock, or one that lets it travel in the open.
+    /// The transport lock is missing, or allows the event to travel in the open.
     #[error("the transport lock is missing or too weak for its kind")]
     TransportLock,
-    /// Its life is over.
+    /// The event has expired.
     #[error("the private event of {time} has expired")]
     Expired {
-        /// Its time.
+        /// Time of the event.
         time: u32,
     },
-    /// Its time is too far ahead.
+    /// The event's time is too far ahead.
     #[error("the private event's time {time} is too far ahead")]
     Future {
-        /// Its time.
+        /// Time of the event.
         time: u32,
     },
-    /// Its sequence was used, or is older than one that was.
+    /// The event's sequence is not above the last one of its author.
     #[error("the sequence {sequence} is not above {last}, the author's last one here")]
     Replayed {
         /// The event's sequence.
         sequence: u64,
-        /// The last one.
+        /// The author's last sequence.
         last: u64,
     },
-    /// Too many authors have sequences.
+    /// Too many sequences are remembered.
     #[error("too many authors, try again in {PRIVATE_LIFE} seconds")]
     Full,
-    /// The author is unknown, revoked, or did not sign this.
+    /// The author is unknown, revoked, or did not sign this event.
     #[error("the private event was not accepted")]
     Author,
 }
 
 impl PrivateRefusal {
-    /// The reason's name, for counting.
+    /// The name of the reason, for counters.
     #[must_use]
     pub const fn reason(&self) -> &'static str {
         match self {
@@ -158,17 +159,18 @@ impl PrivateRefusal {
     }
 }
 
-/// A sequence domain: mail and each gate count by themselves, so that one never blocks another.
+/// A domain in which sequences are counted. Mail and each gate have their own, so that one never blocks
+/// another.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum SequenceDomain {
-    /// Mail, to whomever.
+    /// Mail, to any recipient.
     Mail,
     /// Posts to one gate.
     Gate(Digest),
 }
 
 impl PrivatePayload {
-    /// Reads and judges a payload.
+    /// Parses and checks a payload.
     pub fn parse(payload: &[u8]) -> Result<Self, PrivateRefusal> {
         if payload.len() > MAX_PAYLOAD_BYTES {
             return Err(PrivateRefusal::TooLong(payload.len()));
@@ -187,7 +189,7 @@ impl PrivatePayload {
             }
             Fields::Post { gate, epoch, format, ciphertext, nonce, sender_ref, transport_lock } => {
                 lock(transport_lock.as_deref(), &["private", "private_strong", "rns", "onion"])?;
-                // A field that held anything else would be a place to write in.
+                // A field with any other content could carry readable text.
                 if format != "mls1" {
                     return Err(PrivateRefusal::Schema);
                 }
@@ -200,8 +202,8 @@ impl PrivatePayload {
         }
     }
 
-    /// If it asks to be ordered: the tag of its entry in the log, which nobody can tell from a random one
-    /// who does not have the event.
+    /// Returns the tag of the event's entry in the log, if the event asks to be ordered. Without the event,
+    /// nobody can tell the tag from a random one.
     #[must_use]
     pub fn order_tag(&self) -> Option<Digest> {
         match self {
@@ -210,7 +212,7 @@ impl PrivatePayload {
         }
     }
 
-    /// What its sequence is counted in.
+    /// The domain in which the event's sequence is counted.
     #[must_use]
     pub const fn domain(&self) -> SequenceDomain {
         match self {
@@ -220,8 +222,8 @@ impl PrivatePayload {
     }
 }
 
-/// Why a payload does not parse. A plaintext field has a reason of its own, since it means that some
-/// client leaks.
+/// Returns the reason why a payload does not parse. A plaintext field has a reason of its own, since it means
+/// that some client leaks.
 fn fault(payload: &[u8]) -> PrivateRefusal {
     let object: serde_json::Map<String, serde_json::Value> =
         serde_json::from_slice(payload).unwrap_or_default();
@@ -237,7 +239,7 @@ fn digest(text: &str) -> Result<Digest, PrivateRefusal> {
     text.parse().map_err(|_| PrivateRefusal::Schema)
 }
 
-/// The bytes of a ciphertext, unless they are text.
+/// Decodes a ciphertext, unless it is readable text.
 fn unreadable(ciphertext: &str) -> Result<Vec<u8>, PrivateRefusal> {
     let bytes = BASE64.decode(ciphertext.as_bytes()).map_err(|_| PrivateRefusal::Readable)?;
     // 16 random bytes are valid text without control characters about once in a hundred million.
@@ -249,34 +251,34 @@ fn unreadable(ciphertext: &str) -> Result<Vec<u8>, PrivateRefusal> {
 /// A private event that passed every check.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PrivateEvent {
-    /// Who signed it.
+    /// The author, who signed it.
     pub author: VerifyingKey,
-    /// Its place among the author's events of the same [`SequenceDomain`].
+    /// Its number among the author's events of the same [`SequenceDomain`].
     pub sequence: u64,
-    /// When.
+    /// Time of signing, according to the author.
     pub time: UnixSeconds,
-    /// What it says in the open.
+    /// The readable part.
     pub payload: PrivatePayload,
-    /// The digest of its bytes: what an entry of the log commits to.
+    /// The digest of the event's bytes, to which an entry of the log commits.
     pub commitment: Digest,
 }
 
-/// Who may write: the registry's answer.
+/// The registry of authors.
 pub trait Authors {
-    /// Whether this key belongs to an author and is not revoked.
+    /// Returns true if this key belongs to an author and is not revoked.
     fn may_write(&self, author: &VerifyingKey) -> bool;
 }
 
-/// Whether an event's time is judged by the clock.
+/// The check of an event's time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Freshness {
-    /// It is new: it must be timely at this moment.
+    /// The event is new: it must be timely at this moment.
     At(UnixSeconds),
-    /// It is read back in a full validation, after it was timely once.
+    /// The event is read back from storage. It was timely once, so its time is not checked.
     Stored,
 }
 
-/// The checks of private events, and the sequences that they have reached.
+/// Checks private events, and remembers the last sequence of each author.
 #[derive(Debug)]
 pub struct PrivateRules {
     network: NetworkId,
@@ -285,13 +287,13 @@ pub struct PrivateRules {
 }
 
 impl PrivateRules {
-    /// Rules of a network in which clocks are at most `ahead` seconds ahead.
+    /// Creates the rules of a network in which clocks are at most `ahead` seconds ahead.
     #[must_use]
     pub const fn new(network: NetworkId, ahead: u32) -> Self {
         Self { network, ahead, sequences: BTreeMap::new() }
     }
 
-    /// Checks an event, the cheap questions first. Changes nothing.
+    /// Checks an event, the cheap questions first. This changes nothing.
     pub fn check(
         &self,
         bytes: &[u8],
@@ -330,14 +332,14 @@ impl PrivateRules {
         Ok(PrivateEvent { author, sequence, time, payload: parsed, commitment: Digest::of(bytes) })
     }
 
-    /// Notes that a checked event was taken: its sequence, and those before it, are used.
+    /// Records that a checked event was accepted: its sequence, and those before it, are used.
     pub fn note(&mut self, event: &PrivateEvent) {
         let last = self.sequences.entry((*event.author.as_bytes(), event.payload.domain())).or_default();
         *last = event.sequence.max(*last);
     }
 }
 
-/// Signs a payload that passes the checks; sequences begin at 1.
+/// Signs a payload if it passes the checks. Sequences begin at 1.
 pub fn sign_private(
     key: &SigningKey,
     network: NetworkId,
@@ -358,7 +360,8 @@ pub fn sign_private(
     .concat())
 }
 
-/// The payload of mail, ready to be signed; with a salt, which must be random, it asks to be ordered.
+/// Returns the payload of mail, ready to be signed. With a salt, which must be random, the event asks to be
+/// ordered.
 #[must_use]
 pub fn mail_payload(recipient: &VerifyingKey, ciphertext: &[u8], salt: Option<&Digest>) -> Vec<u8> {
     let mut payload = serde_json::json!({

@@ -1,12 +1,13 @@
-//! What goes ahead of a bulletin or message: the effort that its stamp promises, and the solution
-//! that shows it where a nonce alone does not.
+//! The promise before a bulletin or message: the effort of its stamp, and the solution that shows it where a
+//! nonce alone does not.
 //!
 //! ```text
 //! promise = effort (u32), less than 2^31                                of tapehash
 //!         | 2^31 + effort (u32) || length (1), which is 17 || solution (17)    of Equihash
 //! ```
 //!
-//! Either can be read without knowing the network, so that one in the wrong place is refused as that.
+//! Either form can be read without knowing the network, so that one in the wrong network is refused for that
+//! reason.
 
 use alloc::vec::Vec;
 
@@ -14,10 +15,10 @@ use jurat_crypto::{EquihashLengthError, EquihashSolution, SolutionError};
 
 use crate::Effort;
 
-/// Bytes of the effort.
+/// Size of an effort, in bytes.
 pub(crate) const EFFORT_BYTES: usize = 4;
 
-/// The bit that says that a solution follows. Efforts do without it.
+/// The bit that is set if a solution follows. Efforts are below it.
 const SOLUTION: u32 = 1 << 31;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -38,7 +39,7 @@ impl Promise {
         }
     }
 
-    /// Splits a promise from what follows it. None if there are not even the bytes of an effort.
+    /// Splits a promise from the bytes after it. Returns `None` if there are fewer bytes than an effort has.
     pub(crate) fn split(bytes: &[u8]) -> Option<Result<(Self, &[u8]), EquihashLengthError>> {
         let (effort, rest) = bytes.split_first_chunk::<EFFORT_BYTES>()?;
         let word = u32::from_be_bytes(*effort);
@@ -101,7 +102,7 @@ mod tests {
             let mut other = bytes.clone();
             other[4] = length;
             let refused = EquihashLengthError { actual: length.into() };
-            // However much follows, and what is there could be a solution.
+            // This holds however much follows, even if a solution could be in there.
             assert_eq!(Promise::split(&other), Some(Err(refused)));
             other.resize(300, 0);
             assert_eq!(Promise::split(&other), Some(Err(refused)));

@@ -1,4 +1,4 @@
-//! A bounded memory of what was seen, each thing until it is too old to be accepted anyway.
+//! A bounded memory of accepted items. Each is remembered until it is too old to be accepted again.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 
@@ -6,7 +6,7 @@ use jurat_crypto::Digest;
 
 use crate::UnixSeconds;
 
-/// What was seen and is not over yet.
+/// Remembers the ids of items that have been seen and have not expired.
 #[derive(Debug)]
 pub struct ReplayMemory {
     seen: BTreeMap<Digest, UnixSeconds>,
@@ -14,28 +14,28 @@ pub struct ReplayMemory {
     capacity: usize,
 }
 
-/// Why something can't be noted as new.
+/// The reason why an item can't be noted as new.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ReplayError {
-    /// It was seen before.
+    /// The item was seen before.
     #[error("seen before")]
     Seen,
-    /// The memory is full. Forgetting something would let it be replayed, so nothing new is taken.
+    /// The memory is full. Forgetting an item would let it be replayed, so no new one is accepted.
     #[error("the memory of what was seen is full until {until}")]
     Full {
-        /// When something in it is over, in seconds since the Unix epoch.
+        /// Time at which the next item expires, in seconds since the Unix epoch.
         until: u32,
     },
 }
 
 impl ReplayMemory {
-    /// An empty memory for at most `capacity` things.
+    /// Creates an empty memory for at most `capacity` items.
     #[must_use]
     pub const fn new(capacity: usize) -> Self {
         Self { seen: BTreeMap::new(), by_end: BTreeSet::new(), capacity }
     }
 
-    /// Whether something is new and there is room for it. Changes nothing but what is over.
+    /// Checks that an item is new and that there is room for it. This only removes expired items.
     pub fn check(&mut self, now: UnixSeconds, id: &Digest) -> Result<(), ReplayError> {
         self.forget(now);
         if self.seen.contains_key(id) {
@@ -48,7 +48,7 @@ impl ReplayMemory {
         }
     }
 
-    /// Notes something new until `end`, that second included.
+    /// Remembers a new item until `end`, including that second.
     pub fn note(&mut self, now: UnixSeconds, id: Digest, end: UnixSeconds) -> Result<(), ReplayError> {
         self.check(now, &id)?;
         self.seen.insert(id, end);
@@ -56,19 +56,19 @@ impl ReplayMemory {
         Ok(())
     }
 
-    /// How many things are remembered.
+    /// Number of remembered items.
     #[must_use]
     pub fn len(&self) -> usize {
         self.seen.len()
     }
 
-    /// Whether nothing is remembered.
+    /// Returns true if nothing is remembered.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.seen.is_empty()
     }
 
-    /// How many may be.
+    /// Maximum number of remembered items.
     #[must_use]
     pub const fn capacity(&self) -> usize {
         self.capacity

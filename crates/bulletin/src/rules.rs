@@ -1,42 +1,43 @@
-//! What a network's nodes agree on about bulletins and messages.
+//! Rules for bulletins and messages that all nodes of a network share.
 
 use jurat_crypto::NetworkId;
 
 use crate::{UnixSeconds, WorkRules};
 
-/// Fixed by the network's genesis; the defaults are those of the design.
+/// The rules of a network, fixed by its genesis.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Rules {
     /// The network.
     pub network: NetworkId,
-    /// What work is asked for.
+    /// The rules for work.
     pub work: WorkRules,
-    /// How long a bulletin lives, in seconds.
+    /// Life of a bulletin, in seconds.
     pub bulletin_life: u32,
-    /// How long a message is accepted, in seconds.
+    /// Time for which a message is accepted, in seconds.
     pub message_life: u32,
-    /// How far ahead of the receiver's clock a time may be, in seconds.
+    /// Maximum time by which a timestamp may be ahead of the receiver's clock, in seconds.
     pub ahead: u32,
 }
 
 impl Rules {
-    /// An hour for bulletins, five minutes for messages, two minutes for clocks that are off.
+    /// Returns the default rules: an hour for bulletins, five minutes for messages, and two minutes for clocks
+    /// that are off.
     #[must_use]
     pub fn new(network: NetworkId) -> Self {
         Self { network, work: WorkRules::default(), bulletin_life: 3600, message_life: 300, ahead: 120 }
     }
 }
 
-/// A time that is not now.
+/// The reason why a time is not acceptable now.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum NotNow {
-    /// It is over.
+    /// The time is too long ago.
     Expired,
-    /// It has not begun.
+    /// The time is too far ahead.
     Future,
 }
 
-/// Whether something of `time` that lives for `life` seconds counts at `now`.
+/// Checks that an item of `time` with a life of `life` seconds is valid at `now`.
 pub(crate) fn timely(now: UnixSeconds, time: UnixSeconds, life: u32, ahead: u32) -> Result<(), NotNow> {
     if time.0.saturating_add(life) < now.0 {
         Err(NotNow::Expired)

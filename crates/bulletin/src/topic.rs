@@ -1,4 +1,4 @@
-//! Topics: what bulletins are about, named by the digest of a descriptor.
+//! Topics of bulletins, identified by the digest of a descriptor.
 
 use alloc::vec::Vec;
 
@@ -8,8 +8,8 @@ use jurat_crypto::{Digest, VerifyingKey};
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct TopicId(pub Digest);
 
-/// Eight random bytes that lead to a node's own topic. Whoever changes theirs leaves the old topic,
-/// and everyone who harvested it, behind.
+/// Eight random bytes that are part of a node's own topic. A node that changes them leaves the old topic
+/// behind, and with it everyone who harvested it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct DeliveryCode(pub [u8; 8]);
 
@@ -21,32 +21,32 @@ pub struct Topic {
 }
 
 impl Topic {
-    /// The topic of a descriptor.
+    /// Creates the topic of a descriptor.
     #[must_use]
     pub fn new(descriptor: Vec<u8>) -> Self {
         let id = TopicId(Digest::of(&descriptor));
         Self { descriptor, id }
     }
 
-    /// The channel on which every node announces itself.
+    /// The topic on which all nodes announce themselves.
     #[must_use]
     pub fn beacon() -> Self {
         Self::new(b"node beacon channel".to_vec())
     }
 
-    /// The topic on which a node is reached: delivery code, then the node's public key.
+    /// The topic for reaching a node: delivery code, then the node's public key.
     #[must_use]
     pub fn of_node(code: DeliveryCode, node: &VerifyingKey) -> Self {
         Self::new([code.0.as_slice(), node.as_bytes()].concat())
     }
 
-    /// What defines the topic.
+    /// The descriptor, which defines the topic.
     #[must_use]
     pub fn descriptor(&self) -> &[u8] {
         &self.descriptor
     }
 
-    /// The topic's name in bulletins.
+    /// The topic's id in bulletins.
     #[must_use]
     pub const fn id(&self) -> TopicId {
         self.id

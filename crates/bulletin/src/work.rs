@@ -1,4 +1,4 @@
-//! Stamps: the work that a bulletin or message carries, and what it is bound to.
+//! Stamps: the work for a bulletin or message, and the subject that it is bound to.
 
 use jurat_crypto::{
     CodeSize, Difficulty, Digest, EquihashSolution, LinearDifficulty, NetworkId, NoncePlaceError,
@@ -7,12 +7,12 @@ use jurat_crypto::{
 
 use crate::UnixSeconds;
 
-/// How a network counts effort.
+/// The unit in which a network counts effort.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum EffortRule {
-    /// In leading zero bits: one more is twice the work.
+    /// Leading zero bits: one more is twice the work.
     ZeroBits,
-    /// In attempts; with Equihash in solutions, of which an attempt finds two on average.
+    /// Attempts; with Equihash, solutions, of which an attempt finds two on average.
     Linear,
 }
 
@@ -21,10 +21,10 @@ pub enum EffortRule {
 pub struct Effort(u32);
 
 impl Effort {
-    /// The most that can be promised.
+    /// The highest effort that can be promised.
     pub const MAX: Self = Self(u32::MAX >> 1);
 
-    /// An amount of work; more than [`Effort::MAX`] counts as that.
+    /// Creates an effort. An amount above [`Effort::MAX`] is reduced to it.
     #[must_use]
     pub const fn new(amount: u32) -> Self {
         if amount <= Self::MAX.0 { Self(amount) } else { Self::MAX }
@@ -36,7 +36,7 @@ impl Effort {
         self.0
     }
 
-    /// This effort, doubled so many times.
+    /// Returns this effort, doubled `times` times.
     #[must_use]
     pub fn doubled(self, rule: EffortRule, times: u32) -> Self {
         Self::new(match rule {
@@ -45,7 +45,7 @@ impl Effort {
         })
     }
 
-    /// This effort, halved so many times.
+    /// Returns this effort, halved `times` times.
     #[must_use]
     pub fn halved(self, rule: EffortRule, times: u32) -> Self {
         Self(match rule {
@@ -55,16 +55,16 @@ impl Effort {
     }
 }
 
-/// What a network's genesis says about work.
+/// A network's rules for work, fixed by its genesis.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct WorkRules {
-    /// The function.
+    /// The proof-of-work function.
     pub function: WorkFunction,
-    /// How effort is counted.
+    /// The unit of effort.
     pub rule: EffortRule,
-    /// What a bulletin costs where nothing is crowded.
+    /// Cost of a bulletin where nothing is crowded.
     pub bulletins: Effort,
-    /// What a message costs where nothing is crowded.
+    /// Cost of a message where nothing is crowded.
     pub messages: Effort,
 }
 
@@ -81,9 +81,29 @@ impl Default for WorkRules {
 }
 
 impl WorkRules {
+    /// Returns the cost of a message if the node's owner sets none: the network's or, if that is more, a few
+    /// seconds of one processor. Filling an inbox costs thousands of times as much.
+    #[must_use]
+    pub fn message_price(&self) -> Effort {
+        let bits = match self.function {
+            // 400 solutions a second.
+            WorkFunction::Equihash => 10,
+            // 35 000 attempts a second with the default program; longer ones, and longer tapes, take longer.
+            WorkFunction::Tape(_) => {
+                let code = self.function.code_size().map_or(1, |size| size.bytes() / 64);
+                let tape = self.function.tape_size().map_or(1, |size| size.multiplier() / 2);
+                17_u32.saturating_sub(code.max(tape).max(1).ilog2())
+            }
+        };
+        self.messages.max(Effort::new(match self.rule {
+            EffortRule::ZeroBits => bits,
+            EffortRule::Linear => 1 << bits,
+        }))
+    }
+
     fn difficulty(&self, effort: Effort) -> Difficulty {
         match self.rule {
-            // Beyond 256 bits nothing is ever enough.
+            // No digest has more than 256 zero bits, so more effort is never reached.
             EffortRule::ZeroBits => u16::try_from(effort.0)
                 .ok()
                 .and_then(|bits| ZeroBits::new(bits).ok())
@@ -93,35 +113,35 @@ impl WorkRules {
     }
 }
 
-/// What work is done for. None of it can be changed afterwards.
+/// The subject of a stamp. None of it can be changed once the work is done.
 ///
-/// The effort is part of it, or a stamp that met more by luck could be sold as more work than was
-/// meant; the network is, or one network's stamps would be good in all.
+/// The effort is part of it, or a stamp that met more by luck could be sold as more work than was meant. The
+/// network is part of it, or one network's stamps would be good in all.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct StampSubject {
     /// The network.
     pub network: NetworkId,
-    /// Whom it reaches: a topic's id, or a node's key.
+    /// The audience: a topic's id, or a node's key.
     pub audience: [u8; 32],
-    /// The digest of what is said.
+    /// The digest of the content.
     pub content: Digest,
-    /// When.
+    /// Time of the bulletin or message.
     pub time: UnixSeconds,
-    /// How much work was promised.
+    /// The promised effort.
     pub effort: Effort,
 }
 
 /// A stamp that was found: its nonce is below 2^32, and its proof is Equihash's solution.
 pub type WorkDone = Stamp<Option<EquihashSolution>>;
 
-/// Bytes that a stamp's work is done over.
+/// Size of the hashed bytes.
 const PREIMAGE_BYTES: usize = 4 + 4 + 32 + 32 + 32 + 4;
 
 impl StampSubject {
-    /// Nonce (u32), effort (u32), network (32), audience (32), content (32), time (u32).
+    /// Encodes the bytes to hash: nonce (u32), effort (u32), network (32), audience (32), content (32), time
+    /// (u32).
     ///
-    /// The nonce comes first, so that no state of a hash function can be kept from one attempt to the
-    /// next.
+    /// The nonce comes first, so that no state of a hash function can be kept from one attempt to the next.
     fn preimage(&self, nonce: u32) -> [u8; PREIMAGE_BYTES] {
         let mut bytes = [0; PREIMAGE_BYTES];
         bytes[..4].copy_from_slice(&nonce.to_be_bytes());
@@ -133,13 +153,13 @@ impl StampSubject {
         bytes
     }
 
-    /// The search for a nonce. If all 2^32 fail, take another time.
+    /// Returns the search for a nonce. If all 2^32 fail, take another time.
     pub fn search(&self, rules: &WorkRules) -> Result<NonceSearch<WorkFunction>, NoncePlaceError> {
         let difficulty = rules.difficulty(self.effort);
         NonceSearch::new(rules.function, difficulty, self.preimage(0).to_vec(), 0, NonceWidth::Four)
     }
 
-    /// Whether the promised work was done. Costs a hash, or of Equihash the check of a solution.
+    /// Returns true if the promised work was done. This costs a hash or, for Equihash, the check of a solution.
     #[must_use]
     pub fn is_stamped(&self, nonce: u32, solution: Option<EquihashSolution>, rules: &WorkRules) -> bool {
         let digest = rules.function.check(&self.preimage(nonce), &solution);
@@ -147,9 +167,9 @@ impl StampSubject {
     }
 }
 
-/// The nonce of a stamp as a header has it.
+/// Returns the nonce of a stamp as a header stores it.
 pub(crate) fn nonce_of(stamp: &WorkDone) -> u32 {
-    // The search is over four bytes.
+    // The search only tries nonces of four bytes.
     u32::try_from(stamp.nonce).unwrap_or(u32::MAX)
 }
 
@@ -202,7 +222,7 @@ mod tests {
             let stamp = subject.search(&rules).unwrap().try_attempts(0..100).unwrap();
             let nonce = nonce_of(&stamp);
             assert!(subject.is_stamped(nonce, stamp.proof, &rules));
-            // Another puzzle has other solutions, whatever the difficulty.
+            // Another puzzle has other solutions, at any difficulty.
             assert!(others(subject).iter().all(|other| !other.is_stamped(nonce, stamp.proof, &rules)));
             assert!(!subject.is_stamped(nonce.wrapping_add(1), stamp.proof, &rules));
             assert!(!subject.is_stamped(nonce, None, &rules));
@@ -218,6 +238,18 @@ mod tests {
         let (nonce, solution) = (0..100).find_map(solved).unwrap();
         assert!(rules.function.check(&subject.preimage(nonce), &solution).is_some());
         assert!(!subject.is_stamped(nonce, solution, &rules), "a chance of 1 in 2^24");
+    }
+
+    #[test]
+    fn a_message_costs_seconds_unless_the_network_asks_for_more() {
+        let price = |rules: WorkRules| rules.message_price().amount();
+        let tape = WorkRules::default();
+        assert_eq!([price(tape), price(equihash(EffortRule::ZeroBits))], [17, 10]);
+        assert_eq!(price(WorkRules { rule: EffortRule::Linear, ..tape }), 1 << 17);
+        assert_eq!(price(WorkRules { messages: Effort(20), ..tape }), 20);
+        // This program is 1 024 times as long.
+        let long = TapeHash::V1(CodeSize::new(65_536).unwrap());
+        assert_eq!(price(WorkRules { function: long.into(), ..tape }), 7);
     }
 
     #[test]

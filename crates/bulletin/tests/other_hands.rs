@@ -1,4 +1,4 @@
-//! Messages in hands that they were not meant for: addressed, signed or sealed anew.
+//! Messages that reach the wrong hands, and are addressed, signed or sealed anew there.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -16,7 +16,7 @@ fn rules() -> Rules {
     Rules { work, ..Rules::new(NetworkId(Digest::of(b"network"))) }
 }
 
-/// Somebody with a key that signs and one that opens.
+/// A person with a signing key and a sealing key.
 fn person(i: u8) -> (SigningKey, SealingKey) {
     (SigningKey::from_seed(&[i; 32]), SealingKey::from_bytes(&[i; 32]))
 }
@@ -36,7 +36,7 @@ fn context(recipient: u8) -> SealContext {
     Message::context(&rules(), address(recipient).as_bytes())
 }
 
-/// Does the work, so that only what a test is about can be the reason of a refusal.
+/// Does the work, so that only the subject of a test can be the reason of a refusal.
 fn stamped(message: Message) -> Vec<u8> {
     let mut search = message.subject(EFFORT, &rules()).search(&rules().work).unwrap();
     let stamp = search.try_attempts(0..1 << 24).unwrap();
@@ -47,8 +47,8 @@ fn signed(author: u8, to: u8, body: Vec<u8>) -> Message {
     Message::sign(&person(author).0, *address(to).as_bytes(), UnixSeconds(NOW), body, &rules())
 }
 
-/// What becomes of a message in the inbox of person `i`, how often that was counted, and whether it is
-/// remembered.
+/// Receives a message in the inbox of person `i`, and checks that a refusal is counted once. Only a message
+/// whose letter was opened in vain is remembered.
 fn received(i: u8, bytes: &[u8]) -> Result<(), MessageRefusal> {
     let mut inbox = Inbox::new(rules(), &address(i), 1);
     let opened = inbox.receive(UnixSeconds(NOW), bytes, EFFORT, [person(i).1].iter()).map(|_| ());
@@ -66,13 +66,13 @@ fn a_message_is_good_where_it_was_sent_and_nowhere_else() {
     let captured = signed(1, 2, sealed(1, 2, &context(2)));
     assert_eq!(received(2, &stamped(captured.clone())), Ok(()));
     assert_eq!(received(3, &stamped(captured.clone())), Err(MessageRefusal::NotForUs));
-    // Addressed to another, with new work: the signature covers the address.
+    // Addressed to someone else, with new work: the signature covers the address.
     let readdressed = Message { dst: *address(3).as_bytes(), ..captured.clone() };
     assert_eq!(received(3, &stamped(readdressed)), Err(MessageRefusal::Signature));
-    // Even its own author can't pass the same letter on: it is sealed for one.
+    // Even its author can't pass the same letter on, because it is sealed to one recipient.
     let passed_on = signed(1, 3, captured.body.clone());
     assert_eq!(received(3, &stamped(passed_on)), Err(MessageRefusal::Sealed));
-    // Signed again by another.
+    // Signed again by someone else.
     assert_eq!(received(2, &stamped(signed(4, 2, captured.body))), Err(MessageRefusal::Author));
 }
 

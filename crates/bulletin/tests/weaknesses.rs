@@ -49,7 +49,7 @@ fn message_by(author: &SigningKey, body: Vec<u8>) -> Message {
     Message::sign(author, *bob().verifying_key().as_bytes(), UnixSeconds(NOW), body, &rules())
 }
 
-/// Does the work, so that only what a test is about can be the reason of a refusal.
+/// Does the work, so that only the subject of a test can be the reason of a refusal.
 fn stamped(message: Message, effort: Effort) -> Vec<u8> {
     let mut search = message.subject(effort, &rules()).search(&rules().work).unwrap();
     let stamp = search.try_attempts(0..1 << 24).unwrap();
@@ -88,7 +88,7 @@ fn there_are_eleven() {
     assert_eq!(vectors["observed_weaknesses"].as_object().unwrap().len(), 11);
 }
 
-/// 1. What the other node does right: old times are dropped. So they are here.
+/// 1. The other node is right to drop old times, and so does Jurat.
 #[test]
 fn an_old_message_is_dropped() {
     let bytes = stamped(captured(), EFFORT);
@@ -169,7 +169,7 @@ fn a_nonce_of_zero_stays_zero() {
     assert_eq!(board.retrieve(&accepted.key).unwrap().bulletin.nonce(), 0);
 }
 
-/// 9. Nonces above 2^31, up to the last one.
+/// 9. Nonces above 2^31, up to the last one, are valid.
 #[test]
 fn nonces_are_unsigned() {
     for first in [1 << 31, 0xffff_fff0] {
@@ -179,7 +179,7 @@ fn nonces_are_unsigned() {
     for nonce in [0x7fff_ffff, 0x8000_0000, u32::MAX] {
         let bulletin = posting(NOW, 0).bulletin.with_nonce(nonce);
         assert_eq!(Bulletin::decode(&bulletin.encode()).unwrap().nonce(), nonce);
-        // One content in eight has its work done by just this nonce; no other content is taken with it.
+        // One content in eight has its work done by this very nonce. No other content is accepted with it.
         let mut taken = 0;
         for content in 0..64_u8 {
             let bulletin =
@@ -202,14 +202,14 @@ fn an_expired_bulletin_is_refused() {
     assert_eq!(board().receive(UnixSeconds(NOW + 3601), &bytes, STRANGER), expired);
 }
 
-/// 11. What a connection asks for is asked of what comes in.
+/// 11. The effort that a connection asks for is enforced.
 #[test]
 fn a_connections_difficulty_is_enforced() {
     let bytes = stamped(captured(), EFFORT);
     let key = [SealingKey::from_bytes(&[2; 32])];
     let received = inbox().receive(UnixSeconds(NOW), &bytes, Effort::new(12), key.iter());
     assert_eq!(received, Err(MessageRefusal::Cheap { promised: 3, asked: 12 }));
-    // To promise more is to do more: the effort is part of what the work is over.
+    // Promising more means doing more: the work covers the effort.
     let mut boasting = bytes;
     boasting[3] = 12;
     let received = inbox().receive(UnixSeconds(NOW), &boasting, Effort::new(12), key.iter());

@@ -2,10 +2,11 @@
 
 mod envelopes;
 mod place;
+mod receipts;
 mod selection;
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     fs,
     panic::resume_unwind,
     path::{Path, PathBuf},
@@ -17,31 +18,33 @@ use std::{
 use clap::Args;
 use hyper::body::Bytes;
 use jurat_client::key_file;
-use jurat_crypto::{KeyName, SecretKey, SignatureType, SigningKey, Vkey};
+use jurat_crypto::{Digest, KeyName, SecretKey, SignatureType, SigningKey, Vkey};
 use jurat_log::{
-    Attestation, Entry, Policy, STATEMENT_PAYLOAD_TYPE, Statement, Subject, validate_attestation,
+    Attestation, Checkpoint, EndorsementError, Note, Policy, STATEMENT_PAYLOAD_TYPE, Statement, Subject,
+    TreeSize, validate_attestation,
 };
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use super::{
     Failure,
-    client::{Client, LoggedReceipt, Problem},
+    client::Client,
     files::{self, RECEIPT_SUFFIX, directory_of, receipt_path},
     names,
     output::Output,
     passphrase::PassphraseArguments,
 };
-use place::{Kept, Place};
+use place::Place;
+pub(super) use place::{check_receipt_place, write_receipt};
 use selection::Selection;
 
-/// What an attestation says if nothing else is asked for: the attestor vouches for these files.
+/// The default predicate type: the attestor vouches for these files.
 const DEFAULT_PREDICATE_TYPE: &str = "urn:jurat:attestation:v1";
-/// Attestations sent at once, and their bytes.
+/// Maximum number of attestations sent in one request.
 const LINES_AT_ONCE: usize = 2048;
+/// Maximum size of the attestations sent in one request, in bytes.
 const BYTES_AT_ONCE: usize = 8 << 20;
-/// Receipts written at once. Each waits for the disk, which takes many in the time of one.
-const WRITERS: usize = 64;
-/// Longer than a node waits, so that it is the node that says why there is no receipt.
+/// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no
+/// receipt.
 const TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Attest files: sign, have them ordered and logged, write the receipts
@@ -52,7 +55,8 @@ const TIMEOUT: Duration = Duration::from_mins(1);
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat attest report.pdf --key ana.key --node http://127.0.0.1:8100\n\
     writes the receipt to report.pdf.jurat, which 'jurat verify' checks offline. A second attestor or log\n\
-    gets report.pdf.KEYID.jurat. Attesting again keeps cosignatures that were added to a receipt.\n\n\
+    gets report.pdf.KEYID.jurat. Attesting again changes a receipt only with --policy, and then keeps the\n\
+    cosignatures that were added to it.\n\n\
     PUBLIC FOR EVER: file names, digests, predicate, attestor. --no-names leaves the file names out.")]
 pub(super) struct Arguments {
     /// Files to attest; with -r also directories
@@ -61,14 +65,14 @@ pub(super) struct Arguments {
     /// Attest every file in the directories except receipts, links, hidden files and secret keys
     #[arg(short, long)]
     recursive: bool,
-    /// The attestor's key file; with --dsse the vkey of who signed, if the envelope names it in another way
-    #[arg(long, value_name = "FILE", required_unless_present = "dsse")]
+    /// The attestor's key file; with --dsse the signer's vkey, if the envelope names it in another way
+    #[arg(short = 'k', long, value_name = "FILE", required_unless_present = "dsse")]
     key: Option<PathBuf>,
     /// The node to submit to, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL", required_unless_present = "print_dsse")]
     node: Option<String>,
     /// Where the receipt goes; for several files, a directory [default: beside each file]
-    #[arg(short, long, value_name = "PATH", conflicts_with = "print_dsse")]
+    #[arg(short, long, alias = "output", value_name = "PATH", conflicts_with = "print_dsse")]
     out: Option<PathBuf>,
     /// Attest the digests alone: the names of the files stay private
     #[arg(long, conflicts_with = "dsse")]
@@ -80,7 +84,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "JSON")]
     predicate: Option<String>,
     /// Check the receipts against this policy before writing them
-    #[arg(long, value_name = "FILE")]
+    #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
     /// Show the DSSE envelopes that would be sent, one a line, and send nothing
     #[arg(long)]
@@ -119,7 +123,7 @@ impl Failures {
     }
 }
 
-/// An attestation on its way, and where its receipt goes.
+/// An attestation to be submitted, and the place of its receipt.
 struct Prepared {
     file: PathBuf,
     place: Place,
@@ -133,7 +137,7 @@ pub(super) struct Attested {
     pub(super) file: PathBuf,
     #[serde(serialize_with = "names::serialize")]
     pub(super) receipt: PathBuf,
-    /// Where the receipt of the file's earlier content was moved.
+    /// The new place of the receipt for the file's earlier content.
     #[serde(skip_serializing_if = "Option::is_none", serialize_with = "names::serialize_optional")]
     earlier_receipt: Option<PathBuf>,
     pub(super) index: u64,
@@ -143,21 +147,13 @@ pub(super) struct Attested {
     pub(super) cosigners: Vec<String>,
 }
 
-/// A line of the node's answer.
-#[derive(Debug, Deserialize)]
-#[serde(untagged)]
-enum Line {
-    Receipt(LoggedReceipt),
-    Refused { error: Problem },
-}
-
-/// Who attests.
+/// The name and key of an attestor.
 pub(super) struct Attestor {
     name: KeyName,
     key: SigningKey,
 }
 
-/// What an attestor says of files.
+/// The claim that an attestor makes about files.
 #[derive(Clone, Copy)]
 struct Claim<'a> {
     predicate_type: &'a str,
@@ -177,7 +173,7 @@ impl Attestor {
         Vkey::new(self.name.clone(), SignatureType::Ed25519, self.key.verifying_key())
     }
 
-    /// An attestation of one file: an in-toto statement about its SHA-256 digest.
+    /// Attests one file with an in-toto statement about its SHA-256 digest.
     fn attest(&self, file: &Path, claim: Claim<'_>) -> Result<Attestation, Failure> {
         let digest = files::digest(file)?;
         let subject = if claim.with_names {
@@ -216,18 +212,44 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
              --no-names leaves the file names out",
         );
     }
+    if let Some(policy) = policy.as_ref().filter(|_| !prepared.is_empty()) {
+        check_log(&client, policy)?;
+    }
     submit_all(&client, &prepared, policy.as_ref(), &mut failures)?;
     failures.outcome()
 }
 
-/// Whether somebody has attested in one of these directories before, and so knows what that means.
+/// Checks that the node's log satisfies the policy before anything becomes public: otherwise its receipts would
+/// be worth nothing here.
+fn check_log(client: &Client, policy: &Policy) -> Result<(), Failure> {
+    let answer = super::runtime()?.block_on(client.get("/checkpoint"))?;
+    // Nodes of earlier versions have no checkpoint while their log is empty.
+    let Ok(checkpoint) = answer.success() else { return Ok(()) };
+    let wrong = |error: &dyn std::fmt::Display| {
+        Failure::False(format!("the node's log does not satisfy the policy: {error}; nothing was sent"))
+    };
+    let note = Note::parse(&checkpoint).map_err(|error| wrong(&error))?;
+    match policy.check(&note) {
+        // Nobody cosigns an empty log.
+        Err(EndorsementError::NoQuorum { .. })
+            if Checkpoint::parse(note.text())
+                .is_ok_and(|checkpoint| checkpoint.size() == TreeSize::EMPTY) =>
+        {
+            Ok(())
+        }
+        verdict => verdict.map(|_| ()).map_err(|error| wrong(&error)),
+    }
+}
+
+/// Returns true if there are receipts in one of these directories: then somebody has attested there before, and
+/// knows the consequences.
 fn have_receipts(prepared: &[Prepared]) -> bool {
     let directories: BTreeSet<&Path> = prepared.iter().map(|prepared| directory_of(&prepared.file)).collect();
     let mut names = directories.into_iter().filter_map(|dir| fs::read_dir(dir).ok()).flatten().flatten();
     names.any(|entry| entry.path().extension().is_some_and(|extension| extension == RECEIPT_SUFFIX))
 }
 
-/// Envelopes made elsewhere, and where their receipts go.
+/// Reads envelopes made elsewhere, and chooses the places of their receipts.
 fn read_envelopes(path: &Path, arguments: &Arguments) -> Result<Vec<Prepared>, Failure> {
     let attestor = arguments.key.as_deref().map(envelopes::attestor).transpose()?;
     let attestations = envelopes::read(path, attestor.as_ref())?;
@@ -237,26 +259,29 @@ fn read_envelopes(path: &Path, arguments: &Arguments) -> Result<Vec<Prepared>, F
     }
     let dir = arguments.out.as_deref().unwrap_or(directory_of(path));
     make_directory(arguments.out.as_deref())?;
-    let mut taken = BTreeSet::new();
+    // The receipts of several statements about one file get names beside each other.
+    let mut taken = BTreeMap::new();
     let prepared = attestations.into_iter().zip(1..).map(|(attestation, number)| {
         let numbered = || format!("{}.{number}", path.file_name().unwrap_or_default().to_string_lossy());
-        let name = subject_name(&attestation).filter(|name| taken.insert(name.clone()));
+        let mut is_free = |name: &String, digest| *taken.entry(name.clone()).or_insert(digest) == digest;
+        let name = subject_name(&attestation).filter(|(name, digest)| is_free(name, *digest));
+        let name = name.map(|(name, _)| name);
         let file = dir.join(name.unwrap_or_else(numbered));
         Prepared { place: Place::beside(&file), file, attestation }
     });
     Ok(prepared.collect())
 }
 
-/// What the one file of a statement is called, if a file here can have that name.
-fn subject_name(attestation: &Attestation) -> Option<String> {
+/// Returns the name and digest of a statement's only file, if a file here can have that name.
+fn subject_name(attestation: &Attestation) -> Option<(String, Option<Digest>)> {
     let statement = validate_attestation(attestation).ok()?;
     let [subject] = statement.subjects() else { return None };
     let name = Path::new(subject.name()?).file_name()?.to_str()?;
     let is_plain = !name.starts_with('.') && !name.chars().any(|c| c.is_control() || "/\\:".contains(c));
-    is_plain.then(|| name.to_owned())
+    is_plain.then(|| (name.to_owned(), subject.sha256()))
 }
 
-/// The place that `-o` names for one receipt: a file, or a directory for `NAME.jurat`.
+/// Returns the place that `-o` gives for one receipt: a file, or a directory for `NAME.jurat`.
 fn place_of(out: &Path, file: &Path) -> Place {
     if out.is_dir() {
         Place::beside(&out.join(file.file_name().unwrap_or_default()))
@@ -314,7 +339,7 @@ fn prepare(arguments: &Arguments, failures: &mut Failures) -> Result<Vec<Prepare
         };
         let attestation = match attestor.attest(&file, claim) {
             Ok(attestation) => attestation,
-            // The file can't be read; anything else is true of all of them.
+            // This file can't be read. Any other failure concerns all files.
             Err(failure @ Failure::Unreachable(_)) => {
                 failures.note(failure);
                 continue;
@@ -327,7 +352,7 @@ fn prepare(arguments: &Arguments, failures: &mut Failures) -> Result<Vec<Prepare
     Ok(prepared)
 }
 
-/// Has all of them ordered, and writes the receipts of some while the next are on their way.
+/// Submits all attestations, and writes the receipts of some while the next are on their way.
 fn submit_all(
     client: &Client,
     prepared: &[Prepared],
@@ -341,7 +366,7 @@ fn submit_all(
         let progress = &bar;
         let writer = scope.spawn(move || {
             for (chunk, answer) in answered {
-                for outcome in take_receipts(chunk, &lines_of(&answer), policy) {
+                for outcome in receipts::take(chunk, &lines_of(&answer), policy) {
                     progress.suspend(|| match outcome {
                         Ok(attested) => output.result(&attested, || describe(&attested)),
                         Err(failure) => failures.note(failure),
@@ -356,7 +381,7 @@ fn submit_all(
             let (chunk, body) = take_chunk(rest);
             sent = runtime.block_on(submit(client, chunk.len(), body)).map(|answer| {
                 rest = &rest[chunk.len()..];
-                // The writer ends after this, or has panicked, which is told below.
+                // Sending fails only if the writer has ended or panicked, which is reported below.
                 let _ = answers.send((chunk, answer));
             });
         }
@@ -371,7 +396,7 @@ fn submit_all(
     })
 }
 
-/// The node's answer about so many attestations.
+/// Submits attestations and returns the node's answer.
 async fn submit(client: &Client, count: usize, body: Vec<u8>) -> Result<Bytes, Failure> {
     let answer = client.post("/api/v1/attestations?wait=receipt", "application/x-ndjson", body).await?;
     let answer = answer.success()?;
@@ -382,25 +407,8 @@ async fn submit(client: &Client, count: usize, body: Vec<u8>) -> Result<Bytes, F
 }
 
 fn lines_of(answer: &[u8]) -> Vec<&[u8]> {
-    answer.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()).collect()
-}
-
-/// Checks and writes receipts, many at a time; how each came out.
-fn take_receipts(
-    chunk: &[Prepared],
-    lines: &[&[u8]],
-    policy: Option<&Policy>,
-) -> Vec<Result<Attested, Failure>> {
-    let share = chunk.len().div_ceil(WRITERS).max(1);
-    let take = |(prepared, line): (&Prepared, &&[u8])| take_receipt(prepared, line, policy);
-    thread::scope(|scope| {
-        let shares = chunk.chunks(share).zip(lines.chunks(share));
-        let writers: Vec<_> = shares
-            .map(|(files, lines)| scope.spawn(move || files.iter().zip(lines).map(take).collect::<Vec<_>>()))
-            .collect();
-        let outcomes = writers.into_iter().map(thread::ScopedJoinHandle::join);
-        outcomes.flat_map(|outcomes| outcomes.unwrap_or_else(|panic| resume_unwind(panic))).collect()
-    })
+    let lines = str::from_utf8(answer).unwrap_or_default().lines();
+    lines.filter(|line| !line.is_empty()).map(str::as_bytes).collect()
 }
 
 fn take_chunk(rest: &[Prepared]) -> (&[Prepared], Vec<u8>) {
@@ -431,41 +439,12 @@ fn describe(attested: &Attested) -> String {
     )
 }
 
-/// Checks that the answer is a receipt of what was sent, and writes it.
-fn take_receipt(prepared: &Prepared, line: &[u8], policy: Option<&Policy>) -> Result<Attested, Failure> {
-    let file = prepared.file.display();
-    let line: Line = serde_json::from_slice(line).map_err(|error| {
-        Failure::Unreachable(format!("{file}: the node's answer makes no sense: {error}"))
-    })?;
-    let line = match line {
-        Line::Receipt(line) => line,
-        Line::Refused { error } => return Err(Failure::from(error).about(&file)),
-    };
-    let leaf = Entry::Attestation(prepared.attestation.clone()).leaf_hash();
-    line.check(&leaf, policy).map_err(|reason| Failure::False(format!("{file}: {reason}")))?;
-    let kept = prepared.place.keep(&prepared.attestation, &line.receipt, policy);
-    let Kept { path: receipt, earlier: earlier_receipt } = kept.map_err(|failure| {
-        let how = format!("it is entry {} of the log; attest it again to get the receipt", line.index);
-        failure.map(|message| format!("{message}; {how}"))
-    })?;
-    Ok(Attested {
-        file: prepared.file.clone(),
-        receipt,
-        earlier_receipt,
-        index: line.index,
-        leaf_hash: line.leaf_hash,
-        log_size: line.log_size,
-        batch_time: line.batch_time,
-        cosigners: line.cosigners,
-    })
-}
-
 impl Failure {
     fn about(self, what: &dyn std::fmt::Display) -> Self {
         self.map(|message| format!("{what}: {message}"))
     }
 
-    /// The same failure with another message.
+    /// Returns the same kind of failure with another message.
     pub(super) fn map(self, change: impl FnOnce(String) -> String) -> Self {
         match self {
             Self::False(message) => Self::False(change(message)),
@@ -475,7 +454,7 @@ impl Failure {
     }
 }
 
-/// Attests one file and writes its receipt; what the demonstration does.
+/// Attests one file and writes its receipt, for the demonstration.
 pub(super) async fn attest_one(
     client: &Client,
     attestor: &Attestor,
@@ -486,5 +465,6 @@ pub(super) async fn attest_one(
     let prepared = Prepared { file: file.into(), place: Place::beside(file), attestation };
     let body = prepared.attestation.to_envelope().into_bytes();
     let answer = client.post("/api/v1/attestations?wait=receipt", "application/json", body).await?;
-    take_receipt(&prepared, &answer.success()?, None)
+    let mut outcomes = receipts::take(&[prepared], &[&answer.success()?], None);
+    outcomes.pop().unwrap_or_else(|| Err(Failure::Unreachable("the node gave no answer".into())))
 }

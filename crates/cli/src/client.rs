@@ -1,4 +1,4 @@
-//! A node's refusals as failures of a command.
+//! Conversion of a node's refusals to failures of a command.
 
 pub(super) use jurat_client::{Client, LoggedReceipt, Problem};
 

@@ -33,7 +33,7 @@ pub(super) struct ReportArguments {
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat collusion show fed:lab --node http://127.0.0.1:8100")]
 pub(super) struct ShowArguments {
-    /// Whose partners
+    /// The federation whose partners to show
     #[arg(value_parser = federation_id)]
     federation: FederationId,
     #[command(flatten)]
@@ -49,7 +49,7 @@ pub(super) struct RiskArguments {
     /// The proposal's id, or its beginning
     #[arg(value_parser = TypedProposal::new)]
     proposal: TypedProposal,
-    /// Who would approve it
+    /// The federation that would approve it
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id)]
     approver: FederationId,
     #[command(flatten)]
@@ -120,7 +120,7 @@ fn row(partner: &PartnerReport) -> [String; 8] {
     ]
 }
 
-/// A risk in words.
+/// Describes a risk in words.
 pub(super) fn describe_risk(risk: &RiskAnswer) -> String {
     let approver = &risk.approver;
     match (risk.risk.as_str(), risk.ratio) {

@@ -3,6 +3,7 @@
 mod accept;
 mod agreement;
 mod change_file;
+mod former_data;
 mod found;
 mod join;
 mod leave;
@@ -11,12 +12,14 @@ mod new;
 mod node_files;
 mod policy;
 mod prepare;
+mod reachable;
 mod replace;
 mod show;
 mod sign;
 mod source;
 mod spoken_id;
 mod submit;
+mod typed_places;
 mod work;
 
 use clap::Subcommand;
@@ -24,6 +27,7 @@ use clap::Subcommand;
 pub(super) use change_file::read_request;
 pub(super) use new::{Founded, FoundedMember, found_alone, found_at, ports};
 pub(super) use source::{fetch as fetch_history, read_history, read_pinned_history};
+pub(super) use spoken_id::TypedNetwork;
 
 use super::{Failure, output::Output};
 

@@ -1,5 +1,5 @@
-//! Defaults for node, policy, keys and federation, from the environment or one file. They count as typed
-//! wherever a command takes them and the user gave no other value.
+//! Defaults for node, policy, keys and federation, from the environment or one file. They are added to the
+//! typed arguments of each command that takes them, unless the user gave another value.
 
 use std::{
     collections::BTreeMap,
@@ -17,9 +17,9 @@ use super::{Failure, files, public_key::PublicKey};
 
 const MAX_BYTES: usize = 64 << 10;
 
-/// Commands that a node can help, and that are used where there is no network.
+/// Commands that use a node if there is one, but must also work without a network.
 const WORK_OFFLINE: &[&str] = &["operation sign", "operation show"];
-/// Commands that can't do without a policy.
+/// Commands that require a policy.
 const NEED_POLICY: &[&str] = &["verify", "log export", "log import", "registry replay", "witness ask"];
 
 /// The user's file, `config.toml`. Paths are relative to it.
@@ -28,30 +28,30 @@ const NEED_POLICY: &[&str] = &["verify", "log export", "log import", "registry r
 pub(super) struct Defaults {
     node: Option<String>,
     policy: Option<PathBuf>,
-    /// Signs attestations.
+    /// The key that signs attestations.
     attestor_key: Option<PathBuf>,
     federation: Option<String>,
     team: Option<String>,
-    /// Sign what the federation asks of the registry.
+    /// The keys that sign the federation's operations.
     pub(super) federation_keys: Vec<PathBuf>,
     /// Public keys with their owners' names, as vkeys or in files.
     known_keys: Vec<PathBuf>,
 }
 
-/// Names that are shown beside keys, by the keys in hex.
+/// Names shown beside keys, by the keys in hex.
 #[derive(Debug, Default)]
 pub(super) struct KeyNames(BTreeMap<String, KeyName>);
 
 impl KeyNames {
-    /// Those that the user knows. A key that can't be read has no name.
+    /// Reads the names known to the user. A key that can't be read has no name.
     pub(super) fn read() -> Self {
         let Defaults { known_keys, federation_keys, attestor_key, .. } = Defaults::read().unwrap_or_default();
         let keys = known_keys.iter().chain(&federation_keys).chain(&attestor_key);
-        let keys = keys.filter_map(|path| PublicKey::read(&path.to_string_lossy()).ok());
+        let keys = keys.filter_map(|path| PublicKey::read(path).ok());
         Self(keys.filter_map(|key| Some((HEXLOWER.encode(key.key.as_bytes()), key.name?))).collect())
     }
 
-    /// A key in hex, with its owner's name if that is known.
+    /// Returns a key in hex, with its owner's name if that is known.
     pub(super) fn beside(&self, key: &str) -> String {
         self.0.get(key).map_or_else(|| key.to_owned(), |name| format!("{key}  {name}"))
     }
@@ -90,7 +90,7 @@ impl Defaults {
             *file = beside(path, file);
         }
         for key in known_keys {
-            // It may be written out.
+            // The key may be written out instead of being a file.
             let file = beside(path, key);
             if file.exists() {
                 *key = file;
@@ -99,7 +99,7 @@ impl Defaults {
         Ok(defaults)
     }
 
-    /// Adds the defaults that the typed command takes.
+    /// Adds the defaults that the typed command accepts.
     pub(super) fn complete(&self, root: &Command, mut typed: Vec<OsString>) -> Vec<OsString> {
         let end = typed.iter().position(|word| word == "--").unwrap_or(typed.len());
         let added = self.missing(root, &typed[..end]);
@@ -143,7 +143,7 @@ impl Defaults {
     }
 }
 
-/// A file that the configuration names.
+/// Resolves a file named in the configuration.
 fn beside(config: &Path, file: &Path) -> PathBuf {
     match (file.strip_prefix("~"), env::home_dir()) {
         (Ok(below), Some(home)) => home.join(below),
@@ -151,7 +151,7 @@ fn beside(config: &Path, file: &Path) -> PathBuf {
     }
 }
 
-/// The command that was typed, and its words.
+/// Returns the typed command, and its words.
 fn command_of<'a>(root: &'a Command, typed: &[OsString]) -> (&'a Command, String) {
     let (mut command, mut path) = (root, Vec::new());
     for word in typed.iter().skip(1).filter(|word| !word.to_string_lossy().starts_with('-')) {
@@ -162,7 +162,7 @@ fn command_of<'a>(root: &'a Command, typed: &[OsString]) -> (&'a Command, String
     (command, path.join(" "))
 }
 
-/// Where the user's file is, and whether it was named.
+/// Returns the path of the user's file, and true if the environment names it.
 fn config_path() -> Option<(PathBuf, bool)> {
     let set = |name| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     if let Some(path) = set("JURAT_CONFIG") {

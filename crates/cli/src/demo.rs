@@ -1,4 +1,4 @@
-//! `jurat demo`: the whole thing in front of your eyes.
+//! `jurat demo`: a complete demonstration on this machine.
 
 mod nodes;
 
@@ -19,8 +19,7 @@ use super::{
     attest::{Attested, Attestor, attest_one},
     client::Client,
     council::{self, Founded},
-    files::{self, receipt_path},
-    keygen,
+    files, keygen, names,
     output::Output,
     run::interrupted,
     status, verify,
@@ -40,17 +39,17 @@ pub(super) struct Arguments {
     keep: bool,
 }
 
-/// How long anything may take before the demonstration gives up.
+/// Time limit for each step of the demonstration.
 const PATIENCE: Duration = Duration::from_secs(20);
 const TIMEOUT: Duration = Duration::from_secs(15);
-/// How often a council is founded until its nodes have the ports that were free.
+/// Number of attempts to found a council whose nodes get the ports that were free.
 const ATTEMPTS: usize = 3;
 const POLICY: &str = "jurat-demo.policy";
 const README: &str = include_str!("demo/project.md");
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     super::runtime()?.block_on(async {
-        // Before there is anything that a signal could leave behind.
+        // Listen for signals before there is anything that one could leave behind.
         let interrupted = interrupted();
         let dir = tempfile::Builder::new().prefix("jurat-demo-").tempdir().map_err(Failure::unreachable)?;
         let mut nodes = Nodes::default();
@@ -65,11 +64,20 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         if outcome.is_err()
             && let Some(logs) = nodes::last_words(dir.path())
         {
-            output.complain(&logs);
+            logs.lines().for_each(|line| output.complain(line));
         }
         dir.close().map_err(Failure::unreachable)?;
         outcome
     })
+}
+
+/// Prints where the council is, and leaves it running until a node ends or somebody interrupts it.
+async fn keep(council: &Founded, dir: &TempDir, nodes: &mut Nodes, output: Output) -> Result<(), Failure> {
+    output.result(council, || keep_summary(council, dir.path()));
+    output.written()?;
+    loop {
+        nodes.watch().await?;
+    }
 }
 
 async fn play(
@@ -82,12 +90,8 @@ async fn play(
     let say = |text: String| output.say(&format!("{:>5.1} s  {text}", began.elapsed().as_secs_f64()));
     let (council, clients) = ready(dir, nodes).await?;
     say(format!("four nodes run: {}", addresses(&council)));
-    if arguments.keep {
-        output.result(&council, || keep_summary(&council, dir.path()));
-        output.written()?;
-        loop {
-            nodes.watch().await?;
-        }
+    if arguments.keep && arguments.files.is_empty() {
+        return keep(&council, dir, nodes, output).await;
     }
 
     let (secret, vkey) = keygen::generate(KeyName::new("demo.example/you").map_err(Failure::unreachable)?)?;
@@ -95,6 +99,10 @@ async fn play(
     let files = files_to_attest(&arguments.files)?;
     let policy_path = PathBuf::from(POLICY);
     let policy_text = files::read_bounded(&council.policy, jurat_log::MAX_POLICY_BYTES, "policy")?;
+    // Receipts of an earlier demonstration prove nothing without its policy.
+    if policy_path.is_file() {
+        files::set_aside(&policy_path, output)?;
+    }
     files::write_whole(&policy_path, &policy_text)?;
 
     let mut attested = Vec::new();
@@ -106,15 +114,18 @@ async fn play(
         fastest = fastest.min(took);
         say(format!(
             "{} attested at node-1: entry {}, cosigned by {}, receipt after {} ms",
-            file.display(),
+            names::shown(file),
             receipt.index,
             receipt.cosigners.join(" "),
             took.as_millis()
         ));
         attested.push(receipt);
     }
-    check_offline(&files, &policy_path, &vkey)?;
+    check_offline(&attested, &policy_path, &vkey)?;
     say(format!("verified offline with {POLICY} alone"));
+    if arguments.keep {
+        return keep(&council, dir, nodes, output).await;
+    }
 
     let primary = status::fetch(&clients[1]).await?.primary;
     let victim = council.members.iter().position(|member| member.name == primary).unwrap_or(0);
@@ -130,7 +141,7 @@ async fn play(
         second.cosigners.join(" "),
         failover.as_millis()
     ));
-    check_offline(std::slice::from_ref(&policy_path), &policy_path, &vkey)?;
+    check_offline(std::slice::from_ref(&second), &policy_path, &vkey)?;
 
     nodes.start(&council, victim)?;
     let target = status::fetch(&clients[survivor]).await?;
@@ -148,8 +159,8 @@ async fn play(
     Ok(())
 }
 
-/// Founds the council and starts its nodes. Somebody else may have listened on a port that was free a moment
-/// ago; then there is another council.
+/// Founds the council and starts its nodes. If another program has taken a port that was free a moment ago, a
+/// new council is founded.
 async fn ready(dir: &TempDir, nodes: &mut Nodes) -> Result<(Founded, Vec<Client>), Failure> {
     let council_dir = dir.path().join("council");
     for attempt in 1.. {
@@ -189,25 +200,27 @@ fn files_to_attest(files: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
     if readme.exists() {
         return Ok(vec![readme]);
     }
-    // Started elsewhere: the project's README comes with the program.
+    // Outside the project's directory, use the copy of its README in the program.
     let own = PathBuf::from("jurat-demo-README.md");
     files::write_whole(&own, README.as_bytes())?;
     Ok(vec![own])
 }
 
-fn check_offline(files: &[PathBuf], policy: &Path, attestor: &jurat_crypto::Vkey) -> Result<(), Failure> {
+fn check_offline(attested: &[Attested], policy: &Path, attestor: &jurat_crypto::Vkey) -> Result<(), Failure> {
     let policy = files::read_policy(policy)?;
-    for file in files {
-        let verified = verify::verify(file, &receipt_path(file), &policy)?;
-        let verified = verified.map_err(|failed| Failure::False(format!("{}: {failed}", file.display())))?;
+    // Receipts of other logs may lie beside the files, those of earlier demonstrations too.
+    for Attested { file, receipt, .. } in attested {
+        let verified = verify::verify(file, receipt, &policy)?;
+        let verified =
+            verified.map_err(|failed| Failure::False(format!("{}: {failed}", names::shown(file))))?;
         if verified.attestor != *attestor {
-            return Err(Failure::False(format!("{}: attested by {}", file.display(), verified.attestor)));
+            return Err(Failure::False(format!("{}: attested by {}", names::shown(file), verified.attestor)));
         }
     }
     Ok(())
 }
 
-/// Waits until all nodes have one log.
+/// Waits until all nodes have the same log.
 async fn same_head(nodes: &mut Nodes, clients: &[Client]) -> Result<Status, Failure> {
     let deadline = Instant::now() + PATIENCE;
     loop {
@@ -246,12 +259,12 @@ fn summary(
     for receipt in attested {
         text += &format!(
             "receipt   {}  entry {}, cosigned by {}\n",
-            receipt.receipt.display(),
+            names::shown(&receipt.receipt),
             receipt.index,
             receipt.cosigners.join(" ")
         );
     }
-    let files: Vec<String> = files.iter().map(|file| file.display().to_string()).collect();
+    let files: Vec<String> = files.iter().map(|file| names::shown(file)).collect();
     text + &format!(
         "policy    {POLICY}\n\nThe council is gone; the receipts hold without it:\n  jurat verify {} --policy {POLICY}",
         files.join(" ")
@@ -268,8 +281,8 @@ fn keep_summary(council: &Founded, dir: &Path) -> String {
         "policy {}\nlogs and data {}\n\ntry in another terminal:\n  jurat keygen --name you.example -o you.key\n  \
          jurat attest README.md --key you.key --node {node}\n  jurat verify README.md --policy {}\n  \
          jurat status --node {node}\n\nCtrl-C stops the council and removes its directory",
-        council.policy.display(),
-        dir.display(),
-        council.policy.display()
+        names::shown(&council.policy),
+        names::shown(dir),
+        names::shown(&council.policy)
     )
 }

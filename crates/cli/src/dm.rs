@@ -1,8 +1,15 @@
 //! `jurat dm`
 
 mod address;
+mod answer;
+mod content;
+mod erase;
+mod fetch;
 mod inbox;
+mod metrics;
 mod send;
+mod sent;
+mod words;
 mod write;
 
 use clap::Subcommand;
@@ -16,6 +23,11 @@ pub(super) enum Command {
     Write(Box<write::Arguments>),
     Address(address::Arguments),
     Inbox(inbox::Arguments),
+    Answer(answer::Arguments),
+    Fetch(Box<fetch::Arguments>),
+    Metrics(metrics::Arguments),
+    Sent(sent::Arguments),
+    Erase(erase::Arguments),
 }
 
 pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
@@ -24,5 +36,10 @@ pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
         Command::Write(arguments) => write::run(arguments, output),
         Command::Address(arguments) => address::run(arguments, output),
         Command::Inbox(arguments) => inbox::run(arguments, output),
+        Command::Answer(arguments) => answer::run(arguments, output),
+        Command::Fetch(arguments) => fetch::run(arguments, output),
+        Command::Metrics(arguments) => metrics::run(arguments, output),
+        Command::Sent(arguments) => sent::run(arguments, output),
+        Command::Erase(arguments) => erase::run(arguments, output),
     }
 }

@@ -1,6 +1,9 @@
 //! `jurat doctor`
 
 mod checks;
+mod damage;
+
+pub(crate) use damage::hidden_damage;
 
 use std::path::PathBuf;
 
@@ -22,24 +25,24 @@ pub(super) struct Arguments {
     passphrase: PassphraseArguments,
 }
 
-/// How a check came out.
+/// The result of a check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 enum Verdict {
     Ok,
-    /// Worth knowing; the node works.
+    /// Worth knowing, but the node works.
     Warning,
     /// The node does not work, or must not be trusted.
     Wrong,
 }
 
-/// A check with what was found, as `--json` prints it.
+/// A check with its result, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Finding {
     check: &'static str,
     verdict: Verdict,
     found: String,
-    /// What to do; nothing if all is well.
+    /// Advice for the operator; `None` if all is well.
     advice: Option<String>,
 }
 

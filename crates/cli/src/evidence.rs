@@ -3,18 +3,20 @@
 mod fork;
 mod member;
 
-use std::path::{Path, PathBuf};
+use std::{
+    ffi::OsString,
+    path::{Path, PathBuf},
+};
 
 use clap::{Args, Subcommand};
-use jurat_crypto::Digest;
 use jurat_log::{ForkEvidence, MAX_FORK_EVIDENCE_BYTES, MAX_NOTE_BYTES, Note};
 use jurat_pbft::Evidence;
 use jurat_trust::Act;
 
 use super::{
     Failure,
-    council::read_pinned_history,
-    files,
+    council::{TypedNetwork, read_pinned_history},
+    files, names,
     operation::{AskArguments, By, ask},
     output::Output,
 };
@@ -38,16 +40,16 @@ pub(super) enum Command {
 pub(super) struct VerifyArguments {
     /// The evidence
     file: PathBuf,
-    /// For a fork: whose signatures count, the policy of the log
-    #[arg(long, value_name = "FILE")]
+    /// For a fork: the policy of the log
+    #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
     /// Against a member: the history of its council, council.json as a node serves it at
     /// /api/v1/council or genesis.json; a node's directory or URL will do
-    #[arg(long, value_name = "COUNCIL.json", conflicts_with = "policy")]
-    council: Option<String>,
-    /// Refuse a history of another network than this one
-    #[arg(long, value_name = "ID", requires = "council", value_parser = files::parse_digest)]
-    network: Option<Digest>,
+    #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
+    council: Option<OsString>,
+    /// Refuse a history of another network than this one: its id, or its words in quotes
+    #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
+    network: Option<TypedNetwork>,
 }
 
 /// Show the content of evidence, without checking signatures
@@ -69,7 +71,7 @@ pub(super) struct MakeArguments {
     /// Another of the same log and size
     second: PathBuf,
     /// Where to write the evidence
-    #[arg(short, long, value_name = "FILE")]
+    #[arg(short, long, alias = "output", value_name = "FILE")]
     out: PathBuf,
 }
 
@@ -89,7 +91,7 @@ pub(super) struct SubmitArguments {
     ask: AskArguments,
 }
 
-/// Evidence of either kind. Nothing of it is verified.
+/// Evidence of either kind, not verified.
 enum Read {
     /// A log has forked.
     Fork(ForkEvidence),
@@ -174,23 +176,25 @@ fn read(file: &Path) -> Result<Read, Failure> {
 }
 
 fn proves(file: &Path, what: &str, error: &dyn std::fmt::Display) -> Failure {
-    Failure::False(format!("{} proves {what}: {error}", file.display()))
+    Failure::False(format!("{} proves {what}: {error}", names::shown(file)))
 }
 
 fn make(arguments: &MakeArguments, output: Output) -> Result<(), Failure> {
     let read = |path: &PathBuf| {
         let bytes = files::read_bounded(path, MAX_NOTE_BYTES, "checkpoint")?;
         let bytes = files::restore_signed(bytes, files::is_note);
-        Note::parse(&bytes)
-            .map_err(|error| Failure::False(format!("{} is no signed checkpoint: {error}", path.display())))
+        Note::parse(&bytes).map_err(|error| {
+            Failure::False(format!("{} is not a signed checkpoint: {error}", names::shown(path)))
+        })
     };
     let (first, second) = (read(&arguments.first)?, read(&arguments.second)?);
     let evidence =
         ForkEvidence::same_size(first, second).map_err(|error| Failure::False(error.to_string()))?;
-    files::write_whole(&arguments.out, evidence.to_string().as_bytes())?;
+    let is_one = |there: &[u8]| ForkEvidence::parse(there).is_ok();
+    files::write_result(&arguments.out, evidence.to_string().as_bytes(), "evidence of a fork", is_one)?;
     output.say(&format!(
         "{}: {} shows two roots for {} entries; 'jurat evidence verify' says who signed both",
-        arguments.out.display(),
+        names::shown(&arguments.out),
         evidence.smaller().origin(),
         evidence.smaller().size()
     ));

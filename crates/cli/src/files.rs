@@ -1,25 +1,30 @@
-//! Reading and writing the files that commands are given.
+//! Reading and writing of the files given to commands.
 
 use std::{
+    ffi::{OsStr, OsString},
     fs::File,
     io::{self, Read, Write},
     path::{Path, PathBuf},
 };
 
+use data_encoding::HEXLOWER;
 use jurat_crypto::{Digest, ParseDigestError};
 use jurat_log::{Note, Policy, Receipt, read_saved_text, restore_text};
-use sha2::{Digest as _, Sha256};
-use tempfile::NamedTempFile;
+use sha2::{Sha256, Sha512, digest::Output};
+use tempfile::{NamedTempFile, TempPath};
 
-use super::{Failure, secrets::is_secret};
+use super::{Failure, names, output, secrets::is_secret};
 
-/// The receipt of a file lies beside it: `NAME.jurat`.
+/// The extension of receipts. The receipt of a file lies beside it: `NAME.jurat`.
 pub(super) const RECEIPT_SUFFIX: &str = "jurat";
 
-/// As much of a file as is looked at for a secret key.
+/// Number of bytes of a file that are searched for a secret key.
 const MAX_SECRET_BYTES: usize = 4096;
 
-/// Where the receipt of a file is kept.
+/// Number of bytes of a file that are read to recognise its kind. No result that is read whole is larger.
+const MAX_RESULT_BYTES: usize = 2 << 20;
+
+/// Returns the path for the receipt of a file.
 pub(super) fn receipt_path(file: &Path) -> PathBuf {
     let mut name = file.file_name().unwrap_or_default().to_owned();
     name.push(".");
@@ -27,37 +32,47 @@ pub(super) fn receipt_path(file: &Path) -> PathBuf {
     file.with_file_name(name)
 }
 
-/// SHA-256 of a file's content, however large.
+/// Returns the SHA-256 digest of a file of any size.
 pub(super) fn digest(path: &Path) -> Result<Digest, Failure> {
+    hash::<Sha256>(path).map(|hash| Digest::from_bytes(hash.into()))
+}
+
+/// Returns the SHA-512 digest of a file, in hex.
+pub(super) fn sha512(path: &Path) -> Result<String, Failure> {
+    hash::<Sha512>(path).map(|hash| HEXLOWER.encode(&hash))
+}
+
+fn hash<H: sha2::Digest>(path: &Path) -> Result<Output<H>, Failure> {
     let unreadable =
         |error: io::Error| Failure::Unreachable(format!("can't read {}: {error}", path.display()));
     let mut file = File::open(path).map_err(unreadable)?;
-    let (mut hasher, mut buffer) = (Sha256::new(), vec![0; 64 * 1024]);
+    let (mut hasher, mut buffer) = (H::new(), vec![0; 64 * 1024]);
     loop {
         match file.read(&mut buffer).map_err(unreadable)? {
-            0 => return Ok(Digest::from_bytes(hasher.finalize().into())),
+            0 => return Ok(hasher.finalize()),
             read => hasher.update(&buffer[..read]),
         }
     }
 }
 
-/// Reads a digest as other tools print it: some of them in capitals.
+/// Parses a digest as printed by any tool; some use capitals.
 pub(super) fn parse_digest(text: &str) -> Result<Digest, ParseDigestError> {
     text.trim().to_ascii_lowercase().parse()
 }
 
-/// The digest that is written out, or that of the file's content.
-pub(super) fn digest_or_hex(what: &str) -> Result<Digest, Failure> {
-    match parse_digest(what) {
+/// Parses a digest, or else computes that of the file with this name.
+pub(super) fn digest_or_hex(what: &OsStr) -> Result<Digest, Failure> {
+    match parse_digest(what.to_str().unwrap_or_default()) {
         Ok(digest) => Ok(digest),
         Err(_) if Path::new(what).exists() => digest(Path::new(what)),
         Err(_) => {
-            Err(Failure::Usage(format!("{what:?} is neither a file nor a SHA-256 digest of 64 hex digits")))
+            let what = names::shown(Path::new(what));
+            Err(Failure::Usage(format!("{what} is neither a file nor a SHA-256 digest of 64 hex digits")))
         }
     }
 }
 
-/// Reads the first `limit` bytes of a file. One with a secret key is refused before anything quotes it.
+/// Reads the first `limit` bytes of a file. A file with a secret key is refused before anything quotes it.
 pub(super) fn read_up_to(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
     let content = read_start(path, limit, what)?;
     if is_secret(&content) {
@@ -67,9 +82,26 @@ pub(super) fn read_up_to(path: &Path, limit: usize, what: &str) -> Result<Vec<u8
     Ok(content)
 }
 
-/// Reads a file of at most `limit` bytes, whatever is in it: what somebody sends is theirs to choose.
+/// Returns the name under which a file is sent.
+pub(super) fn name_of(path: &Path) -> Option<String> {
+    path.file_name().map(|name| name.to_string_lossy().into_owned())
+}
+
+/// Reads a file of at most `limit` bytes with any content, since a sender may choose what to send.
 pub(super) fn read_content(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
     within(read_start(path, limit + 1, what)?, path, limit, what)
+}
+
+/// Returns true if a file holds a secret key, and false if it can't be read.
+fn holds_secret(path: &Path) -> bool {
+    path.is_file() && read_start(path, MAX_SECRET_BYTES, "file").is_ok_and(|content| is_secret(&content))
+}
+
+/// Returns true if a file holds one of Jurat's keys and nothing else.
+pub(super) fn is_key(path: &Path) -> bool {
+    let one_line =
+        |content: Vec<u8>| restore_text(&content).trim_ascii_end().iter().all(|byte| *byte != b'\n');
+    holds_secret(path) && read_content(path, MAX_SECRET_BYTES, "key").is_ok_and(one_line)
 }
 
 fn read_start(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
@@ -81,7 +113,7 @@ fn read_start(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure>
     Ok(content)
 }
 
-/// Reads a file of at most `limit` bytes; one with more is not what it should be.
+/// Reads a file of at most `limit` bytes. A larger one can't be of the expected kind.
 pub(super) fn read_bounded(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
     within(read_up_to(path, limit + 1, what)?, path, limit, what)
 }
@@ -93,29 +125,30 @@ fn within(content: Vec<u8>, path: &Path, limit: usize, what: &str) -> Result<Vec
     Ok(content)
 }
 
-/// Reads a text file of at most `limit` bytes that no signature covers as it stands: configurations,
-/// policies, JSON. It may come from Windows, from a mail or from an editor (see [`restore_text`]).
+/// Reads a text file of at most `limit` bytes whose exact bytes no signature covers: configurations, policies,
+/// JSON. It may come from Windows, from a mail or from an editor (see [`restore_text`]).
 pub(super) fn read_text(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
     read_bounded(path, limit, what).map(|bytes| restore_text(&bytes).into_owned())
 }
 
-/// A file that ends with a signed note, as it was signed: as it is if `reads` takes it, else as it was
-/// before an editor, a mail or Windows changed its line ends. If neither reads, it is left as it is.
+/// Restores a file that ends with a signed note to its signed bytes. They stay as they are if `reads` accepts
+/// them; otherwise changes to line ends by an editor, a mail or Windows are undone. If `reads` accepts neither,
+/// the file stays as it is.
 pub(super) fn restore_signed(bytes: Vec<u8>, reads: impl Fn(&[u8]) -> bool) -> Vec<u8> {
     read_saved_text(&bytes, |text| reads(text).then(|| text.to_vec()).ok_or(())).unwrap_or(bytes)
 }
 
-/// Whether these are the bytes of a receipt with a checkpoint's note.
+/// Returns true if these are the bytes of a receipt with a checkpoint's note.
 pub(super) fn is_receipt(bytes: &[u8]) -> bool {
     Receipt::parse(bytes).is_ok_and(|receipt| Note::parse(receipt.checkpoint().as_bytes()).is_ok())
 }
 
-/// Whether these are the bytes of a signed note.
+/// Returns true if these are the bytes of a signed note.
 pub(super) fn is_note(bytes: &[u8]) -> bool {
     Note::parse(bytes).is_ok()
 }
 
-/// Reads standard input, of which there may be at most `limit` bytes.
+/// Reads standard input, which may have at most `limit` bytes.
 pub(super) fn read_standard_input(limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
     io::stdin().take(limit as u64 + 1).read_to_end(&mut bytes).map_err(|error| {
@@ -134,7 +167,7 @@ pub(super) fn read_policy(path: &Path) -> Result<Policy, Failure> {
         .map_err(|error| Failure::Unreachable(format!("{} is not a policy: {error}", path.display())))
 }
 
-/// Makes a directory; one that is there must be empty.
+/// Creates a directory. An existing one must be empty.
 pub(super) fn make_empty_dir(dir: &Path) -> Result<(), Failure> {
     let shown = dir.display();
     let failed = |error: io::Error| Failure::Unreachable(format!("can't make {shown}: {error}"));
@@ -145,11 +178,11 @@ pub(super) fn make_empty_dir(dir: &Path) -> Result<(), Failure> {
     std::fs::create_dir_all(dir).map_err(failed)
 }
 
-/// Writes a file whole or not at all: into a temporary one beside it, then renamed. A link stays, and what
-/// it leads to is written; a device or pipe is written to.
+/// Writes a file whole or not at all: into a temporary file beside it, which is then renamed. A link stays, and
+/// its target is written; a device or pipe is written to directly.
 pub(super) fn write_whole(path: &Path, content: &[u8]) -> Result<(), Failure> {
-    // A file that is named by mistake may be the only copy of a key.
-    if path.is_file() && read_start(path, MAX_SECRET_BYTES, "file").is_ok_and(|content| is_secret(&content)) {
+    // A file named by mistake may be the only copy of a key.
+    if holds_secret(path) {
         let message = format!("{} holds a secret key, which is never overwritten", path.display());
         return Err(Failure::Unreachable(message));
     }
@@ -165,36 +198,121 @@ pub(super) fn write_whole(path: &Path, content: &[u8]) -> Result<(), Failure> {
     written.map_err(|error| unwritable(path, &error))
 }
 
-/// Like [`write_whole`] for a file that is not there yet; `false` if somebody made it meanwhile.
+/// Writes a result to a file that the user named. See [`check_place`].
+pub(super) fn write_result(
+    path: &Path,
+    content: &[u8],
+    what: &str,
+    is_one: impl Fn(&[u8]) -> bool,
+) -> Result<(), Failure> {
+    check_place(path, what, is_one)?;
+    write_whole(path, content)
+}
+
+/// Checks that a result can be written: the directory accepts a file, and any existing file is an earlier
+/// result of the same kind. Another file may be the very document that the result is about.
+pub(super) fn check_place(path: &Path, what: &str, is_one: impl Fn(&[u8]) -> bool) -> Result<(), Failure> {
+    if path.is_file() {
+        let there = read_start(path, MAX_RESULT_BYTES, "file")?;
+        if !there.is_empty() && !is_one(&restore_text(&there)) {
+            let shown = path.display();
+            let message = format!("{shown} is there already, and not {what}: choose another place");
+            return Err(Failure::Unreachable(message));
+        }
+    } else if path.exists() && !path.is_dir() {
+        return Ok(());
+    }
+    temporary(path, &[]).map(drop).map_err(|error| unwritable(path, &error))
+}
+
+/// Moves a file out of the way of a new one, and prints its new path.
+pub(super) fn set_aside(path: &Path, output: output::Output) -> Result<(), Failure> {
+    let unwritable = |error: io::Error| unwritable(path, &error);
+    let id = &digest(path)?.to_string()[..8];
+    let mut name = OsString::from(".");
+    name.push(path.file_name().unwrap_or_default());
+    name.push(format!(".{id}"));
+    let aside = path.with_file_name(name);
+    std::fs::rename(path, &aside).map_err(unwritable)?;
+    output.complain(&format!("what was in {} is now in {}", path.display(), aside.display()));
+    Ok(())
+}
+
+/// Like [`write_whole`], but for a new file. Returns false if somebody has created it in the meantime.
 pub(super) fn write_new(path: &Path, content: &[u8]) -> Result<bool, Failure> {
     let file = temporary(path, content).map_err(|error| unwritable(path, &error))?;
+    put_new(file.into_temp_path(), path)
+}
+
+/// Gives a file its final name. Returns false if that is taken.
+pub(super) fn put_new(file: TempPath, path: &Path) -> Result<bool, Failure> {
     match file.persist_noclobber(path) {
-        Ok(_) => Ok(true),
+        Ok(()) => Ok(true),
         Err(failed) if failed.error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
         Err(failed) => Err(unwritable(path, &failed.error)),
     }
 }
 
-fn unwritable(path: &Path, error: &io::Error) -> Failure {
-    Failure::Unreachable(format!("can't write {}: {error}", path.display()))
+/// Returns the failure for a file that can't be written.
+pub(super) fn unwritable(path: &Path, error: &io::Error) -> Failure {
+    Failure::Unreachable(format!("can't write {}: {}", path.display(), cause(error)))
 }
 
-/// The directory that a file is in.
+/// Returns the system's error without the name of the temporary file, which the user never chose.
+pub(super) fn cause(error: &io::Error) -> String {
+    let inner = error.get_ref().and_then(|error| error.source());
+    inner.map_or_else(|| error.to_string(), ToString::to_string)
+}
+
+/// Returns the directory of a file.
 pub(super) fn directory_of(path: &Path) -> &Path {
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
-/// A file with this content on the disk, beside the path that it is for. It goes if it is not renamed.
+/// Creates a file with this content beside its destination and syncs it to the disk. It is removed if it is not
+/// renamed.
 pub(super) fn temporary(path: &Path, content: &[u8]) -> io::Result<NamedTempFile> {
-    let mut builder = tempfile::Builder::new();
-    let mut file =
-        builder.prefix(".jurat-").permissions(default_permissions()).tempfile_in(directory_of(path))?;
-    file.write_all(content)?;
+    let file = unsynced(path, content)?;
     file.as_file().sync_all()?;
     Ok(file)
 }
 
-/// What a plainly created file would get, before the umask.
+/// Creates a file with this content beside its destination. It may be lost in a power cut.
+pub(super) fn unsynced(path: &Path, content: &[u8]) -> io::Result<NamedTempFile> {
+    let mut builder = tempfile::Builder::new();
+    let mut file =
+        builder.prefix(".jurat-").permissions(default_permissions()).tempfile_in(directory_of(path))?;
+    file.write_all(content)?;
+    Ok(file)
+}
+
+/// Syncs a file to the disk.
+pub(super) fn sync(path: &Path) -> io::Result<()> {
+    File::open(path)?.sync_all()
+}
+
+/// Syncs the file systems of these directories, which takes many files in the time of a few. Returns false if
+/// the system can't do that.
+#[cfg(target_os = "linux")]
+pub(super) fn sync_file_systems<'a>(directories: impl Iterator<Item = &'a Path>) -> io::Result<bool> {
+    let mut synced = std::collections::BTreeSet::new();
+    for directory in directories {
+        let directory = File::open(directory)?;
+        if synced.insert(std::os::unix::fs::MetadataExt::dev(&directory.metadata()?)) {
+            rustix::fs::syncfs(&directory)?;
+        }
+    }
+    Ok(true)
+}
+
+/// Syncs the file systems of these directories, which takes many files in the time of a few. Returns false if
+/// the system can't do that.
+#[cfg(not(target_os = "linux"))]
+pub(super) fn sync_file_systems<'a>(_: impl Iterator<Item = &'a Path>) -> io::Result<bool> {
+    Ok(false)
+}
+
+/// Permissions of an ordinary new file, before the umask.
 #[cfg(unix)]
 fn default_permissions() -> std::fs::Permissions {
     std::os::unix::fs::PermissionsExt::from_mode(0o666)

@@ -3,6 +3,7 @@
 mod in_log;
 
 use std::{
+    ffi::{OsStr, OsString},
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -10,10 +11,10 @@ use std::{
 use clap::Args;
 use jurat_client::{time::parse_rfc3339, url::escape};
 use jurat_crypto::{Digest, Vkey};
-use jurat_log::SearchTerm;
+use jurat_log::{SearchTerm, SubjectProof};
 use jurat_server::{Found, FoundAttestation, MAX_SEARCH_RESULTS, ProvenSubject};
 
-use super::{Failure, client::Client, files, output::Output};
+use super::{Failure, client::Client, files, names, output::Output};
 
 /// Find who attested a file, or what someone attested, and when
 #[derive(Debug, Args)]
@@ -27,20 +28,20 @@ use super::{Failure, client::Client, files, output::Output};
 pub(super) struct Arguments {
     /// A file, a SHA-256 digest in hex, or an attestor's vkey
     #[arg(value_name = "FILE|DIGEST|ATTESTOR")]
-    what: String,
+    what: OsString,
     /// The node to ask, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL", required_unless_present = "log")]
     node: Option<String>,
     /// Or a log to read: the URL or directory where it is published, or a copy
     #[arg(long, value_name = "URL|DIR", conflicts_with_all = ["node", "since", "until", "prove"])]
-    log: Option<String>,
+    log: Option<OsString>,
     /// Refuse a log whose checkpoint this policy does not accept
-    #[arg(long, value_name = "FILE", requires = "log")]
+    #[arg(short = 'p', long, value_name = "FILE", requires = "log")]
     policy: Option<PathBuf>,
-    /// Only what was ordered at this time or later, such as 2026-11-20T08:00:00Z
+    /// Only attestations ordered at this time or later, such as 2026-11-20T08:00:00Z
     #[arg(long, value_name = "TIME", value_parser = time)]
     since: Option<String>,
-    /// Only what was ordered before this time
+    /// Only attestations ordered before this time
     #[arg(long, value_name = "TIME", value_parser = time)]
     until: Option<String>,
     /// Maximum number of results
@@ -50,7 +51,7 @@ pub(super) struct Arguments {
     #[arg(long, requires = "out", conflicts_with_all = ["since", "until", "limit"])]
     prove: bool,
     /// Where to write the proof
-    #[arg(short, long, value_name = "FILE", requires = "prove")]
+    #[arg(short, long, alias = "output", value_name = "FILE", requires = "prove")]
     out: Option<PathBuf>,
     /// Prove it for the log's first N entries, of which there must be a checkpoint; without it, for
     /// the latest one
@@ -65,8 +66,7 @@ fn time(text: &str) -> Result<String, String> {
     known.ok_or_else(|| "a time is written as 2026-11-20T08:00:00Z".into())
 }
 
-/// What is looked for.
-#[expect(clippy::large_enum_variant, reason = "there is one")]
+/// The term to look for.
 enum What {
     File(Digest),
     Attestor(Vkey),
@@ -81,10 +81,13 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             in_log::run(arguments, log.as_deref().unwrap_or_default(), term, output)
         }
     }?;
-    if shown == 0 { Err(Failure::False("nothing of this kind is in the log".into())) } else { Ok(()) }
+    // The source may have left something out.
+    let nothing =
+        "nothing found, which proves nothing; of a file, 'jurat find --prove' gets a proof from a node";
+    if shown == 0 { Err(Failure::False(nothing.into())) } else { Ok(()) }
 }
 
-/// Shows what a node finds, and says how much that is.
+/// Prints the results of a node. Returns their number.
 fn ask(arguments: &Arguments, node: &str, output: Output) -> Result<usize, Failure> {
     let mut query = What::read(&arguments.what)?.query();
     for (name, value) in [("since", &arguments.since), ("until", &arguments.until)] {
@@ -107,7 +110,7 @@ fn ask(arguments: &Arguments, node: &str, output: Output) -> Result<usize, Failu
             }
             left -= found.attestations.len().min(left);
             match found.next {
-                // A node that does not go forward would be asked for ever.
+                // Stop if the node does not advance; otherwise it would be asked for ever.
                 Some(next) if after.is_none_or(|after| next > after) => after = Some(next),
                 _ => break,
             }
@@ -116,9 +119,11 @@ fn ask(arguments: &Arguments, node: &str, output: Output) -> Result<usize, Failu
     })
 }
 
-/// Keeps the node's proof about a file.
+/// Fetches the node's proof about a file and writes it.
 fn prove(arguments: &Arguments, node: &str, out: &Path, output: Output) -> Result<(), Failure> {
     let digest = files::digest_or_hex(&arguments.what)?;
+    let is_earlier = |there: &[u8]| SubjectProof::parse(there).is_ok_and(|proof| *proof.subject() == digest);
+    files::check_place(out, "a proof about this file", is_earlier)?;
     let size = arguments.size.map_or_else(String::new, |size| format!("?size={size}"));
     let client = Client::new(node, TIMEOUT)?;
     let path = format!("/api/v1/subjects/{digest}/proof{size}");
@@ -133,28 +138,34 @@ fn prove(arguments: &Arguments, node: &str, out: &Path, output: Output) -> Resul
             Some(first) => format!("first attested by entry {first}, {} in all", proven.entries),
             None => "no attestation names it".into(),
         };
-        format!("{digest}: {what} before size {}{time}\n  proof        {}", proven.log_size, out.display())
+        format!(
+            "{digest}: {what} before size {}{time}\n  proof        {}",
+            proven.log_size,
+            names::shown(out)
+        )
     });
     Ok(())
 }
 
 impl What {
-    fn read(what: &str) -> Result<Self, Failure> {
-        if let Ok(digest) = files::parse_digest(what) {
+    fn read(what: &OsStr) -> Result<Self, Failure> {
+        let text = what.to_str().unwrap_or_default().trim();
+        if let Ok(digest) = files::parse_digest(text) {
             return Ok(Self::File(digest));
         }
-        if let Ok(attestor) = what.parse() {
+        if let Ok(attestor) = text.parse() {
             return Ok(Self::Attestor(attestor));
         }
         if !Path::new(what).exists() {
+            let what = names::shown(Path::new(what));
             let message =
-                format!("{what:?} is neither a file, nor a SHA-256 digest of 64 hex digits, nor a vkey");
+                format!("{what} is neither a file, nor a SHA-256 digest of 64 hex digits, nor a vkey");
             return Err(Failure::Usage(message));
         }
         files::digest(Path::new(what)).map(Self::File)
     }
 
-    /// As a node is asked for it.
+    /// Returns the term as a node's query parameter.
     fn query(&self) -> String {
         match self {
             Self::File(digest) => format!("subject={digest}"),
@@ -162,7 +173,7 @@ impl What {
         }
     }
 
-    /// As a log's look-up files have it.
+    /// Returns the term as a log's look-up files have it.
     fn term(&self) -> SearchTerm {
         match self {
             Self::File(digest) => SearchTerm::Subject(*digest),
@@ -172,8 +183,9 @@ impl What {
 }
 
 fn describe(found: &FoundAttestation) -> String {
-    let names: Vec<&str> =
-        found.subjects.iter().map(|subject| subject.name.as_deref().unwrap_or("(unnamed)")).collect();
+    let subjects = found.subjects.iter();
+    let names: Vec<String> =
+        subjects.map(|subject| names::printable(subject.name.as_deref().unwrap_or("(unnamed)"))).collect();
     let attestor = found.attestor.split('+').next().unwrap_or_default();
     format!("{:>8}  {}  {attestor}  {}", found.index, found.batch_time, names.join(", "))
 }

@@ -2,6 +2,7 @@
 
 mod change;
 mod create;
+mod erase;
 mod forget;
 mod invite;
 mod list;
@@ -20,7 +21,7 @@ use super::{
     Failure,
     output::Output,
     owner::{ask, other_answer},
-    topic::shown_text,
+    text::shown_text,
 };
 
 /// Talk in private groups of council members; only current members can read a post
@@ -32,6 +33,7 @@ pub(super) enum Command {
     Rotate(rotate::Arguments),
     Post(post::Arguments),
     Read(read::Arguments),
+    Erase(erase::Arguments),
     List(list::Arguments),
     Members(members::Arguments),
     Forget(forget::Arguments),
@@ -45,6 +47,7 @@ pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
         Command::Rotate(arguments) => rotate::run(arguments, output),
         Command::Post(arguments) => post::run(arguments, output),
         Command::Read(arguments) => read::run(arguments, output),
+        Command::Erase(arguments) => erase::run(arguments, output),
         Command::List(arguments) => list::run(arguments, output),
         Command::Members(arguments) => members::run(arguments, output),
         Command::Forget(arguments) => forget::run(arguments, output),
@@ -58,7 +61,7 @@ fn ask_gates(dir: &Path, request: GateRequest) -> Result<GateAnswer, Failure> {
     }
 }
 
-/// All gates, or the one that is meant.
+/// Returns all gates, or the given one.
 fn gates(dir: &Path, gate: Option<&str>) -> Result<Vec<GateJson>, Failure> {
     match ask_gates(dir, GateRequest::List { gate: gate.map(Into::into) })? {
         GateAnswer::Gates(gates) => Ok(gates),
@@ -66,7 +69,7 @@ fn gates(dir: &Path, gate: Option<&str>) -> Result<Vec<GateJson>, Failure> {
     }
 }
 
-/// A gate in one line.
+/// Formats a gate in one line.
 fn shown(gate: &GateJson) -> String {
     let name = shown_text(gate.name.as_bytes());
     let mut line = format!("{}  {name}", gate.id.get(..8).unwrap_or_default());

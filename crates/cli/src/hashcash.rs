@@ -13,9 +13,9 @@ use serde::Serialize;
 
 use super::{Failure, files, output::Output};
 
-/// The most bytes that are hashed.
+/// Maximum size of a preimage, in bytes.
 const MAX_PREIMAGE_BYTES: usize = 64 << 20;
-/// What the Python package gives up after.
+/// Number of attempts after which the Python package gives up.
 const MAX_ATTEMPTS: u64 = 10_000_000_000;
 
 /// Make and check proofs of work: tapehash, compatible with the Python package, and Equihash
@@ -93,7 +93,7 @@ pub(super) struct CheckArguments {
     solution: Option<String>,
 }
 
-/// Without any of these the preimage is read from standard input.
+/// Arguments for the preimage, which is read from standard input if there are none.
 #[derive(Debug, Args)]
 struct PreimageArguments {
     /// The preimage, as text
@@ -157,9 +157,9 @@ struct Shown {
     tape_size_multiplier: Option<u32>,
     digest: String,
     leading_zero_bits: u16,
-    /// Decimal, since it has up to 257 bits.
+    /// The difficulty in decimal digits, as text, since it has up to 257 bits.
     difficulty: String,
-    /// Whether it is good enough, where that was asked.
+    /// True if the digest has the wanted difficulty, if one was given.
     #[serde(skip_serializing_if = "Option::is_none")]
     met: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -253,7 +253,7 @@ fn check(arguments: &CheckArguments, output: Output) -> Result<(), Failure> {
     function.suits(solution.as_ref()).map_err(|error| Failure::Usage(format!("--solution: {error}")))?;
     let digest = function
         .check(&preimage, &solution)
-        .ok_or_else(|| Failure::False("this is no solution of equihash for this preimage".into()))?;
+        .ok_or_else(|| Failure::False("not a solution of equihash for this preimage".into()))?;
     let met = asked.is_met_by(&digest);
     let shown = Shown {
         met: Some(met),

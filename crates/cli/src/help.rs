@@ -1,10 +1,13 @@
-//! The help of the program itself, which lists its commands by what they are for.
+//! The help of the program itself, which groups the commands by purpose.
 
 use std::fmt::Write;
 
 use clap::Command;
+use jurat_member::Versions;
+use jurat_store::DataDir;
+use jurat_trust::RegistryRules;
 
-/// What people come for, and the commands that do it, the first to be used first.
+/// The purposes of the program, and the commands for each in their usual order.
 const GROUPS: &[(&str, &[&str])] = &[
     ("Attest and verify", &["attest", "verify", "find", "page", "keygen", "vkey"]),
     ("Run a node", &["demo", "council", "init", "run", "status", "doctor"]),
@@ -17,7 +20,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Use this program", &["completions", "manual", "help"]),
 ];
 
-/// Replaces clap's one long list of commands.
+/// Replaces clap's single list of commands by groups.
 pub(super) fn group(command: Command) -> Command {
     let (header, literal) = (*command.get_styles().get_header(), *command.get_styles().get_literal());
     let width = command.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or_default();
@@ -30,6 +33,12 @@ pub(super) fn group(command: Command) -> Command {
             let _ = writeln!(list, "  {literal}{name:width$}{literal:#}  {about}");
         }
     }
+    // These are not part of `--version`, whose single line scripts read.
+    let (protocol, rules, format) = (Versions::OWN, RegistryRules::LATEST, DataDir::FORMAT);
+    let command = command.after_help(format!(
+        "{header}Compatibility:{header:#}\n  protocol between members: {protocol}\n  \
+         rules of the registry: up to version {rules}\n  data directories: format {format}"
+    ));
     command.help_template(format!("{{about-with-newline}}\n{{usage-heading}} {{usage}}\n{list}\n{header}Options:{header:#}\n{{options}}{{after-help}}"))
 }
 

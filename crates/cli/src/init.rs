@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use clap::Args;
 use serde::Serialize;
 
-use super::{Failure, council, mirror::RuleArguments, output::Output};
+use super::{Failure, council, mirror::RuleArguments, names, output::Output};
 
 /// Make a node that keeps a log alone, or one that follows the log of a council
 #[derive(Debug, Args)]
@@ -40,7 +40,7 @@ pub(super) struct Arguments {
     base_port: Option<u16>,
 }
 
-/// The node, as `--json` prints it.
+/// The new node, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Made {
     origin: String,
@@ -70,8 +70,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             made.node.name,
             made.origin,
             made.node.http,
-            made.policy.display(),
-            made.node.dir.display()
+            names::shown(&made.policy),
+            names::shown(&made.node.dir)
         )
     });
     Ok(())

@@ -9,7 +9,7 @@ use serde::Serialize;
 use zeroize::Zeroizing;
 
 use super::{
-    Failure,
+    Failure, names,
     output::Output,
     passphrase::{PassphraseArguments, ask_for_new},
 };
@@ -22,7 +22,7 @@ pub(super) struct Arguments {
     #[arg(long)]
     name: String,
     /// Where to write the key [default: the last part of NAME, with .key]
-    #[arg(short, long, value_name = "FILE")]
+    #[arg(short, long, alias = "out", value_name = "FILE")]
     output: Option<PathBuf>,
     /// Ask for a passphrase on the terminal, and seal the key with it
     #[arg(long, conflicts_with = "passphrase_file")]
@@ -57,13 +57,13 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             "wrote {}; whoever has this file can attest as {name}. What you attest with it is public for \
              ever: this name, and the names and digests of the files; 'jurat attest --no-names' leaves the \
              file names out",
-            made.key.display()
+            names::shown(&made.key)
         ));
     }
     Ok(())
 }
 
-/// A fresh key with its vkey.
+/// Generates a key with its vkey.
 pub(super) fn generate(name: KeyName) -> Result<(SecretKey, Vkey), Failure> {
     let mut seed = Zeroizing::new([0; 32]);
     key_file::fill(&mut *seed).map_err(Failure::unreachable)?;

@@ -14,6 +14,7 @@ mod federation;
 mod files;
 mod find;
 mod gate;
+mod handler;
 mod hashcash;
 mod help;
 mod init;
@@ -33,9 +34,11 @@ mod proposal;
 mod public_key;
 mod registry;
 mod run;
+mod saved_files;
 mod secrets;
 mod stamping;
 mod status;
+mod text;
 mod topic;
 mod trust;
 mod verify;
@@ -113,12 +116,13 @@ enum Command {
     Manual(manual::Arguments),
 }
 
-/// Why a command did not succeed.
+/// The reason why a command has failed.
 #[derive(Debug)]
 pub(crate) enum Failure {
-    /// Checked and false, or refused. What was found is on standard output already, if it is JSON.
+    /// A check has failed, or a request was refused. With `--json`, the findings are already on standard
+    /// output.
     False(String),
-    /// The arguments make no sense together.
+    /// The arguments don't fit together.
     Usage(String),
     /// Something can't be reached, read or written.
     Unreachable(String),
@@ -148,7 +152,7 @@ impl Failure {
 #[must_use]
 pub fn main() -> ExitCode {
     let defaults = Defaults::read().unwrap_or_else(|failure| {
-        // A node must start, whatever is in its user's file.
+        // A node must start, whatever its user's file contains.
         Output::new(false).complain(failure.message());
         Defaults::default()
     });
@@ -194,7 +198,9 @@ pub fn main() -> ExitCode {
     };
     let outcome = match (outcome, output.written()) {
         (Err(failure), Err(unwritten)) => {
-            output.complain(failure.message());
+            if failure.message() != unwritten.message() {
+                output.complain(failure.message());
+            }
             Err(unwritten)
         }
         (outcome, written) => outcome.and(written),
@@ -208,7 +214,7 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// What was typed, and what the environment and the user's defaults say.
+/// Reads the typed arguments, and adds the defaults of the environment and the user.
 fn read_arguments(defaults: &Defaults) -> Result<Arguments, clap::Error> {
     let command = without_empty_variables(command());
     let typed = defaults.complete(&command, std::env::args_os().collect());
@@ -216,7 +222,8 @@ fn read_arguments(defaults: &Defaults) -> Result<Arguments, clap::Error> {
     Arguments::from_arg_matches(&matches)
 }
 
-/// Compose files and CI set a variable without a value to the empty string; it counts as not set.
+/// Treats empty environment variables as not set: Compose files and CI set a variable without a value to the
+/// empty string.
 fn without_empty_variables(command: clap::Command) -> clap::Command {
     let is_empty =
         |arg: &clap::Arg| arg.get_env().and_then(std::env::var_os).is_some_and(|value| value.is_empty());
@@ -224,8 +231,8 @@ fn without_empty_variables(command: clap::Command) -> clap::Command {
     command.mut_subcommands(without_empty_variables)
 }
 
-/// Prints help, the version, or what is wrong with the arguments: by clap's own convention exit code 2. A
-/// key that was typed in a wrong place is not repeated.
+/// Prints help, the version, or an error in the arguments; the exit code for errors is 2, by clap's own
+/// convention. A key that was typed in a wrong place is not repeated.
 fn explain(error: &clap::Error) -> ExitCode {
     let text = error.render().to_string();
     let shown = secrets::without_secrets(&text);
@@ -233,22 +240,23 @@ fn explain(error: &clap::Error) -> ExitCode {
         let _ = if *shown == *text { error.print() } else { io::stderr().write_all(shown.as_bytes()) };
         return ExitCode::from(2);
     }
-    // Help that is cut off is no help.
+    // Help that is cut off is useless.
     match error.print().and_then(|()| io::stdout().flush()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(_) => ExitCode::from(3),
     }
 }
 
-/// The runtime of commands that talk to nodes.
+/// Creates the runtime for commands that talk to nodes.
 fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
     tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(Failure::unreachable)
 }
 
-/// All commands, for tests that look at their help.
+/// Returns all commands, for tests that read their help.
 #[must_use]
 pub fn command() -> clap::Command {
-    help::group(Arguments::command())
+    let command = Arguments::command().version(jurat_server::version());
+    help::group(command)
 }
 
 #[cfg(test)]

@@ -1,10 +1,13 @@
 //! `jurat manual`
 
-use std::path::PathBuf;
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
 
 use clap::Args;
 
-use super::{Failure, output::Output};
+use super::{Failure, names, output::Output};
 
 /// Write the manual pages, one for each command
 #[derive(Debug, Args)]
@@ -17,9 +20,20 @@ pub(super) struct Arguments {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let dir = &arguments.dir;
-    std::fs::create_dir_all(dir)
-        .and_then(|()| clap_mangen::generate_to(super::command(), dir))
-        .map_err(|error| Failure::Unreachable(format!("can't write to {}: {error}", dir.display())))?;
-    output.say(&format!("the manual begins with {}", dir.join("jurat.1").display()));
+    write_pages(dir)
+        .map_err(|error| Failure::Unreachable(format!("can't write to {}: {error}", names::shown(dir))))?;
+    output.say(&format!("the manual begins with {}", names::shown(&dir.join("jurat.1"))));
     Ok(())
+}
+
+/// Pages that are there already are replaced once the new ones are whole.
+fn write_pages(dir: &Path) -> io::Result<()> {
+    fs::create_dir_all(dir)?;
+    let pages = tempfile::Builder::new().prefix(".jurat-").tempdir_in(dir)?;
+    clap_mangen::generate_to(super::command(), pages.path())?;
+    for page in fs::read_dir(pages.path())? {
+        let page = page?;
+        fs::rename(page.path(), dir.join(page.file_name()))?;
+    }
+    pages.close()
 }

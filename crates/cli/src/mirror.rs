@@ -1,6 +1,7 @@
 //! `jurat mirror`
 
 use std::{
+    ffi::OsString,
     net::SocketAddr,
     path::{Path, PathBuf},
     sync::Arc,
@@ -19,7 +20,13 @@ use jurat_store::{MirrorDir, MirrorDirError, MirroredLog, StdFs};
 use serde::Serialize;
 use tokio::sync::watch;
 
-use super::{Failure, council::read_pinned_history, files, output::Output, run};
+use super::{
+    Failure,
+    council::{TypedNetwork, read_pinned_history},
+    files, names,
+    output::Output,
+    run,
+};
 
 /// Keep verified copies of other logs, and serve them
 #[derive(Debug, Subcommand)]
@@ -50,23 +57,23 @@ pub(super) struct AddArguments {
     rules: RuleArguments,
 }
 
-/// Whose checkpoints of a log are accepted.
+/// Arguments for the rule by which a log's checkpoints are accepted.
 #[derive(Debug, Args)]
 pub(super) struct RuleArguments {
-    /// Whose checkpoints are accepted: the policy of one log
-    #[arg(long, value_name = "FILE", conflicts_with = "council")]
+    /// Accept checkpoints that satisfy this policy of the log
+    #[arg(short = 'p', long, value_name = "FILE", conflicts_with = "council")]
     policy: Option<PathBuf>,
-    /// Of a council's log: council.json, genesis.json, a node's URL or directory. Its members' checkpoints are
-    /// accepted, and the mirror goes along when they change
-    #[arg(long, value_name = "SOURCE")]
-    council: Option<String>,
-    /// With --council: refuse another network than the one with this id
-    #[arg(long, value_name = "ID", requires = "council", value_parser = files::parse_digest)]
-    network: Option<Digest>,
+    /// Follow a council's log: council.json, genesis.json, a node's URL or directory. The checkpoints of its
+    /// members are accepted, also after the members change
+    #[arg(short = 'c', long, value_name = "SOURCE")]
+    council: Option<OsString>,
+    /// With --council: refuse another network than this one: its id, or its words in quotes
+    #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
+    network: Option<TypedNetwork>,
 }
 
 impl RuleArguments {
-    /// Whether any is named.
+    /// Returns true if the user gave any of them.
     pub(super) const fn is_given(&self) -> bool {
         self.policy.is_some() || self.council.is_some()
     }
@@ -107,7 +114,7 @@ pub(super) struct SyncArguments {
     outgoing: OutgoingArguments,
 }
 
-/// How the sources are reached.
+/// Arguments for reaching the sources.
 #[derive(Debug, Args)]
 struct OutgoingArguments {
     /// Root certificates (PEM) that are trusted for https, besides those of the machine
@@ -119,7 +126,7 @@ struct OutgoingArguments {
 }
 
 impl OutgoingArguments {
-    /// The client for them; a node's directory has its own configuration.
+    /// Creates the client for the sources. If the directory is a node's, its configuration is used.
     fn client(&self, dir: &Path, config: &MirrorConfig) -> Result<Outgoing, Failure> {
         let mut outgoing = OutgoingConfig::default();
         if dir.join("node.toml").exists() {
@@ -166,19 +173,22 @@ pub(super) struct ServeArguments {
 #[derive(Debug, Serialize)]
 struct Shown {
     origin: String,
-    /// Where its copy is.
+    /// The directory of its copy.
+    #[serde(serialize_with = "names::serialize")]
     dir: PathBuf,
-    /// Where it is served.
+    /// The path at which it is served.
     path: String,
     sources: Vec<String>,
-    /// The size of the last checkpoint that was verified.
+    /// The size of the last verified checkpoint.
     log_size: Option<u64>,
-    /// Its root, in hex.
+    /// The root of the last verified checkpoint, in hex.
     root: Option<String>,
-    /// The network and the last known epoch of the council that is followed, if one is.
+    /// The network of the followed council, if there is one.
     network: Option<String>,
+    /// The last known epoch of the followed council.
     epoch: Option<u64>,
     /// Evidence that the log has forked.
+    #[serde(serialize_with = "names::serialize_all")]
     forks: Vec<PathBuf>,
 }
 
@@ -199,7 +209,7 @@ pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
             let Some(copy) = dir.remove(&origin).map_err(Failure::unreachable)? else {
                 return Err(Failure::False(format!("{origin} is not mirrored")));
             };
-            output.say(&format!("{origin}: not mirrored any more; its copy is in {}", copy.display()));
+            output.say(&format!("{origin}: not mirrored any more; its copy is in {}", names::shown(&copy)));
             Ok(())
         }
         Command::Sync(arguments) => sync(arguments, output),
@@ -207,7 +217,7 @@ pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
     }
 }
 
-/// Where a node keeps its copies, or a mirror without a node.
+/// Returns the directory of a node's copies, or of those of a mirror without a node.
 pub(super) fn root(dir: &Path) -> Result<PathBuf, Failure> {
     if dir.join("node.toml").exists() {
         return Ok(Config::read(dir).map_err(Failure::unreachable)?.mirrors);
@@ -224,7 +234,9 @@ fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
     if arguments.dir.join("node.toml").exists() {
         let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
         if config.own_log().map_err(Failure::unreachable)?.as_ref() == Some(log.origin()) {
-            return Err(Failure::Usage("this is the node's own log, of which it has all".into()));
+            return Err(Failure::Usage(
+                "this is the log that the node itself keeps, so it needs no mirror".into(),
+            ));
         }
     }
     let root = root(&arguments.dir)?;
@@ -232,11 +244,11 @@ fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
     let logs = dir.logs().map_err(Failure::unreachable)?;
     let others = logs.iter().flatten().filter(|other| other.origin() != log.origin());
     if others.count() >= MAX_MIRRORS {
-        return Err(Failure::False(format!("{MAX_MIRRORS} logs are mirrored, and no more can be")));
+        return Err(Failure::False(format!("{MAX_MIRRORS} logs are mirrored already, which is the maximum")));
     }
     let known = council_of(&dir, log.origin())?;
     let council = match (council, known) {
-        // What the mirror knows already is not unlearnt.
+        // The mirror keeps a history that is longer than the given one.
         (Some(told), Some(known)) if known.genesis() == told.genesis() && known.epoch() > told.epoch() => {
             Some(known)
         }
@@ -247,7 +259,7 @@ fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
     show(&root, &log, output)
 }
 
-/// The log that these rules are about, read from these sources; with the history of its council if that
+/// Returns the log that these rules apply to, read from these sources, and the history of its council if that
 /// is followed.
 pub(super) fn chosen_log(
     rules: &RuleArguments,
@@ -259,14 +271,14 @@ pub(super) fn chosen_log(
     let sources = absolute(sources, &policy)?;
     let log = MirroredLog::new(policy, sources).map_err(|error| match error {
         MirrorDirError::Sources(0) => {
-            Failure::Usage("the policy does not say where its log is read: name a source".into())
+            Failure::Usage("the policy has no URL for its log: name a source".into())
         }
         error => Failure::Usage(error.to_string()),
     })?;
     Ok((if council.is_some() { log.of_council() } else { log }, council))
 }
 
-/// The policy that was named, or that of the council's last epoch.
+/// Returns the given policy, or that of the council's last epoch.
 fn policy(rules: &RuleArguments, council: Option<&CouncilHistory>) -> Result<Policy, Failure> {
     let (Some(path), None) = (&rules.policy, council) else {
         let policy = council.map(|council| council.policy_of(council.epoch())).transpose();
@@ -278,19 +290,19 @@ fn policy(rules: &RuleArguments, council: Option<&CouncilHistory>) -> Result<Pol
     match policy.council_weakness() {
         None => Ok(policy),
         Some(weakness) => {
-            Err(Failure::False(format!("{}: {weakness}; such a policy accepts a fork", path.display())))
+            Err(Failure::False(format!("{}: {weakness}; such a policy accepts a fork", names::shown(path))))
         }
     }
 }
 
-/// The council whose history is kept with a log.
+/// Returns the council whose history is kept with a log.
 fn council_of(dir: &MirrorDir, origin: &Origin) -> Result<Option<CouncilHistory>, Failure> {
     let history = dir.council(&Digest::of(origin.as_str().as_bytes())).map_err(Failure::unreachable)?;
-    // A damaged one is told of by whoever mirrors; here it is as good as none.
+    // The mirroring process reports a damaged history. Here it counts as missing.
     Ok(history.and_then(|json| CouncilHistory::from_kept_json(&json).ok()))
 }
 
-/// Those that were named, or else those of the policy; paths as seen from anywhere.
+/// Returns the given sources, or else those of the policy, with absolute paths.
 fn absolute(sources: &[String], policy: &Policy) -> Result<Vec<String>, Failure> {
     let mut sources = sources.to_vec();
     if sources.is_empty() {
@@ -333,7 +345,7 @@ fn sync(arguments: &SyncArguments, output: Output) -> Result<(), Failure> {
             log.origin
         )));
     }
-    // A success of an earlier run is not one of this.
+    // A success of an earlier run does not count.
     let has_failed = |log: &&LogShown| {
         log.error.is_some() || log.sources.iter().all(|source| source.forked || source.failures > 0)
     };
@@ -392,7 +404,7 @@ fn show(root: &Path, log: &MirroredLog, output: Output) -> Result<(), Failure> {
 }
 
 fn describe(shown: &Shown) -> String {
-    let mut text = format!("{}\n  copy      {}", shown.origin, shown.dir.display());
+    let mut text = format!("{}\n  copy      {}", shown.origin, names::shown(&shown.dir));
     for source in &shown.sources {
         text += &format!("\n  source    {source}");
     }
@@ -404,7 +416,7 @@ fn describe(shown: &Shown) -> String {
         text += &format!("\n  council   network {network}, epoch {epoch}");
     }
     for fork in &shown.forks {
-        text += &format!("\n  FORKED    {}", fork.display());
+        text += &format!("\n  FORKED    {}", names::shown(fork));
     }
     text
 }

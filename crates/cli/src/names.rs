@@ -1,14 +1,15 @@
-//! Names and texts of others as they are printed: none of them ends a line, colours it or turns it around.
+//! Safe output of names and texts from others: none of them can end a line, colour it or reverse its direction.
 
 use std::{
+    borrow::Cow,
     fmt::Write as _,
     path::{Path, PathBuf},
 };
 
 use serde::{Serialize, Serializer};
 
-/// A file's name for people, on one line. A name that could be taken for more than a name, as
-/// `report.pdf: valid` could, is in quotes.
+/// Returns a file's name for people, on one line. A name that could be taken for more than a name, such as
+/// `report.pdf: valid`, is in quotes.
 pub(super) fn shown(path: &Path) -> String {
     let mut text = String::new();
     for chunk in path.as_os_str().as_encoded_bytes().utf8_chunks() {
@@ -24,8 +25,17 @@ pub(super) fn shown(path: &Path) -> String {
     format!("\"{}\"", text.replace('"', "\\\""))
 }
 
-/// A text with its control characters escaped, and those that change the direction of others or can't
-/// be seen.
+/// Escapes all control characters but line ends in a text of several lines, whoever wrote its parts.
+pub(super) fn printable_lines(text: &str) -> Cow<'_, str> {
+    let is_command = |c: char| c.is_control() && c != '\n';
+    if !text.contains(is_command) {
+        return Cow::Borrowed(text);
+    }
+    let escaped = |c: char| if is_command(c) { c.escape_default().to_string() } else { c.into() };
+    Cow::Owned(text.chars().map(escaped).collect())
+}
+
+/// Escapes control characters in a text, and those that are invisible or change the direction of others.
 pub(super) fn printable(text: &str) -> String {
     let is_hidden = |c: char| {
         c.is_control()
@@ -38,9 +48,14 @@ pub(super) fn printable(text: &str) -> String {
     printable
 }
 
-/// Writes a path into JSON. Octets that are not UTF-8 become U+FFFD: without a name there would be no object.
+/// Serialises a path. Octets that are not UTF-8 become U+FFFD, since without a name there would be no object.
 pub(super) fn serialize<S: Serializer>(path: &Path, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_str(&path.to_string_lossy())
+}
+
+/// Like [`serialize`], for several paths.
+pub(super) fn serialize_all<S: Serializer>(paths: &[PathBuf], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(paths.iter().map(|path| path.to_string_lossy()))
 }
 
 /// Like [`serialize`], for a path that may be missing.

@@ -1,4 +1,4 @@
-//! `jurat operation`, and what every command that asks something of the registry shares.
+//! `jurat operation`, and code shared by all commands that submit operations to the registry.
 
 mod arguments;
 mod asking;
@@ -9,7 +9,10 @@ mod sign;
 mod submit;
 mod words;
 
+use std::path::Path;
+
 use clap::Subcommand;
+use jurat_crypto::Digest;
 
 pub(super) use arguments::{By, GraceArguments, federation_id, now, public_key, team, team_id, time};
 pub(super) use asking::{AskArguments, ask, ask_for_id, signing_key};
@@ -31,4 +34,9 @@ pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
         Command::Sign(arguments) => sign::run(arguments, output),
         Command::Submit(arguments) => submit::run(arguments, output),
     }
+}
+
+/// Returns the leaf hash of the operation in a file, if there is one.
+pub(super) fn leaf_hash(path: &Path) -> Option<Digest> {
+    file::OperationFile::read(path).ok()?.to_entry().ok().map(|entry| entry.leaf_hash())
 }

@@ -1,24 +1,34 @@
-//! What commands print: lines for people, or JSON for programs.
+//! Output of commands: lines for people, or JSON for programs.
 //!
-//! All of it goes through here, so that nothing is lost without a word: once a write to standard output
-//! has failed, the command ends with exit code 3. Keys never get through.
+//! All output goes through here, so that none is lost silently: once a write to standard output has failed, the
+//! command ends with exit code 3. Keys are never printed.
 
 use std::{
     fs::File,
     io::{self, ErrorKind, IsTerminal, Write},
-    os::fd::AsFd,
+    os::{fd::AsFd, unix::fs::FileTypeExt},
     sync::OnceLock,
+    time::Duration,
 };
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use rustix::io::ioctl_fionread;
 use serde::Serialize;
+use tokio::{io::Interest, net::unix::pipe::Sender, time::timeout};
 
-use super::{Failure, secrets::without_secrets};
+use super::{
+    Failure,
+    names::{printable, printable_lines},
+    secrets::{without_secrets, without_values},
+};
 
-/// Why standard output could not be written, if that has happened. A process has one standard output.
+/// The error that broke standard output, if there was one. A process has one standard output.
 static BROKEN: OnceLock<String> = OnceLock::new();
 
-/// Where a command's results go.
+/// Time between two looks at a pipe whose reader is busy.
+const READER_POLL: Duration = Duration::from_millis(2);
+
+/// The destination of a command's results.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Output {
     json: bool,
@@ -33,10 +43,10 @@ impl Output {
         self.json
     }
 
-    /// One result: an object for programs, or the text for people.
+    /// Prints a result: an object for programs, or the text for people.
     pub(super) fn result(self, object: &impl Serialize, text: impl FnOnce() -> String) {
         if !self.json {
-            return self.print(&text());
+            return self.say(&text());
         }
         match serde_json::to_string(object) {
             Ok(line) => self.print(&line),
@@ -44,20 +54,21 @@ impl Output {
         }
     }
 
-    /// A line for people; programs don't see it.
+    /// Prints a line for people; programs don't see it.
     pub(super) fn say(self, text: &str) {
         if !self.json {
-            self.print(text);
+            // Names and texts of others may be in it, and must not command a terminal.
+            self.print(&printable_lines(text));
         }
     }
 
-    /// A line on standard output.
+    /// Prints a line to standard output.
     pub(super) fn print(self, line: &str) {
         let line = without_secrets(line);
         self.print_bytes(&[line.as_bytes(), b"\n"].concat());
     }
 
-    /// Bytes on standard output as they are. After a failed write nothing follows: what comes after a gap
+    /// Writes bytes to standard output as they are. After a failed write nothing follows: output with a gap
     /// could be taken for the whole.
     #[expect(clippy::unused_self, reason = "a function that prints has been given an output to print to")]
     pub(super) fn print_bytes(self, bytes: &[u8]) {
@@ -70,8 +81,8 @@ impl Output {
         }
     }
 
-    /// Whether everything printed so far was written. Commands that go on for long ask now and then, and
-    /// so does whoever is about to erase what was printed.
+    /// Returns an error if anything printed so far could not be written. Commands that run for long call this
+    /// now and then, and so do those that are about to erase what was printed.
     #[expect(clippy::unused_self, reason = "as with `print_bytes`")]
     pub(super) fn written(self) -> Result<(), Failure> {
         match BROKEN.get() {
@@ -80,13 +91,20 @@ impl Output {
         }
     }
 
-    /// Like [`written`](Self::written), and a file that standard output leads to has it on the disk.
+    /// Like [`written`](Self::written), but also waits until the output is on the disk if it goes to a file, or
+    /// until the reader of a pipe has taken it.
     pub(super) fn stored(self) -> Result<(), Failure> {
         self.written()?;
-        let synced =
-            io::stdout().as_fd().try_clone_to_owned().and_then(|stdout| File::from(stdout).sync_data());
-        match synced {
-            // Pipes and terminals have nothing to sync.
+        let stdout = io::stdout().as_fd().try_clone_to_owned().map(File::from);
+        let stored = stdout.and_then(|stdout| {
+            if stdout.metadata()?.file_type().is_fifo() {
+                wait_for_reader(stdout)
+            } else {
+                stdout.sync_data()
+            }
+        });
+        match stored {
+            // Terminals can't be synced.
             Err(error) if !matches!(error.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) => {
                 broken(&error);
                 self.written()
@@ -95,13 +113,14 @@ impl Output {
         }
     }
 
-    /// A line on standard error.
+    /// Prints one line on standard error, whatever the names in it contain.
     #[expect(clippy::unused_self, reason = "as with `print_bytes`")]
     pub(super) fn complain(self, message: &str) {
-        let _ = writeln!(io::stderr().lock(), "jurat: {}", without_secrets(message));
+        let line = printable(&without_values(message));
+        let _ = writeln!(io::stderr().lock(), "jurat: {}", without_secrets(&line));
     }
 
-    /// A progress bar, on a terminal only.
+    /// Returns a progress bar, which is visible only on a terminal.
     pub(super) fn progress(self, length: u64, what: &str) -> ProgressBar {
         let visible = !self.json && io::stderr().is_terminal();
         let target = if visible { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
@@ -114,12 +133,27 @@ impl Output {
     }
 }
 
+/// Waits until a pipe is empty. Anything left in it is lost when its reader ends, as `head -1` does.
+fn wait_for_reader(pipe: File) -> io::Result<()> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    runtime.block_on(async {
+        // Nothing is written here, so it does not matter that the pipe may block.
+        let pipe = Sender::from_file_unchecked(pipe)?;
+        while ioctl_fionread(&pipe)? > 0 {
+            if timeout(READER_POLL, pipe.ready(Interest::ERROR)).await.is_ok() {
+                return Err(ErrorKind::BrokenPipe.into());
+            }
+        }
+        Ok(())
+    })
+}
+
 fn broken(error: &dyn std::fmt::Display) {
-    // The first reason is the one to tell.
+    // Only the first error is reported.
     let _ = BROKEN.set(error.to_string());
 }
 
-/// Rows below a header, each column as wide as its widest cell.
+/// Formats rows below a header, each column as wide as its widest cell.
 pub(super) fn table<const N: usize>(
     header: [&str; N],
     rows: impl IntoIterator<Item = [String; N]>,

@@ -1,4 +1,4 @@
-//! Asking the own node, over the socket in its data directory.
+//! Requests to the user's own node, over the socket in its data directory.
 
 use std::{
     io::{BufRead, BufReader, Write},
@@ -11,33 +11,86 @@ use jurat_server::{Config, OwnerAnswer, OwnerRequest, owner_socket};
 
 use crate::Failure;
 
+/// Maximum time of silence. A busy node sends blanks until it has the answer.
 const TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Asks the running node of a directory.
+/// Sends a request to the running node of a directory.
 pub(crate) fn ask(dir: &Path, request: &OwnerRequest) -> Result<OwnerAnswer, Failure> {
-    let config = Config::read(dir).map_err(Failure::unreachable)?;
-    let socket = owner_socket(&config.data);
-    let unreachable = |error: &dyn std::fmt::Display| {
-        let (dir, socket) = (dir.display(), socket.display());
-        Failure::Unreachable(format!("can't reach the node of {dir} at {socket}: {error}; is it running?"))
-    };
-    let stream = UnixStream::connect(&socket).map_err(|error| unreachable(&error))?;
-    let ask = || {
-        stream.set_read_timeout(Some(TIMEOUT))?;
-        let mut line = serde_json::to_vec(request)?;
-        line.push(b'\n');
-        (&stream).write_all(&line)?;
-        let mut answer = String::new();
-        BufReader::new(&stream).read_line(&mut answer)?;
-        Ok::<_, std::io::Error>(serde_json::from_str(&answer)?)
-    };
-    match ask().map_err(|error| unreachable(&error))? {
+    let (mut stream, unreachable) = request_of(dir, request)?;
+    let mut answer = String::new();
+    let read = stream.read_line(&mut answer).and_then(|_| Ok(serde_json::from_str(&answer)?));
+    let answer: OwnerAnswer = read.map_err(|error| unreachable.no_answer(&error))?;
+    if let Some(reason) = answer.unavailable() {
+        return Err(Failure::Unreachable(reason.into()));
+    }
+    match answer {
         OwnerAnswer::Refused(reason) => Err(Failure::False(reason)),
         answer => Ok(answer),
     }
 }
 
-/// The node answered something else than what it was asked.
+/// Returns true if the node erases messages and posts as soon as they are marked as read.
+pub(crate) fn reading_erases(dir: &Path) -> Result<bool, Failure> {
+    let OwnerAnswer::ReadLife(seconds) = ask(dir, &OwnerRequest::ReadLife)? else {
+        return Err(other_answer());
+    };
+    Ok(seconds == 0)
+}
+
+/// Calls back whenever there may be news at the running node of a directory, until the node stops.
+pub(crate) fn watch(dir: &Path, mut changed: impl FnMut() -> Result<(), Failure>) -> Result<(), Failure> {
+    let (stream, unreachable) = request_of(dir, &OwnerRequest::Watch)?;
+    for line in stream.lines() {
+        let line = line.map_err(|error| unreachable.because(&error))?;
+        if let Ok(OwnerAnswer::Refused(reason)) = serde_json::from_str(&line) {
+            return Err(Failure::False(reason));
+        }
+        changed()?;
+    }
+    Err(unreachable.because(&"it has stopped"))
+}
+
+/// The directory of a node that can't be reached.
+struct Unreachable(String);
+
+impl Unreachable {
+    fn no_answer(&self, error: &std::io::Error) -> Failure {
+        let reason = if error.kind() == std::io::ErrorKind::WouldBlock {
+            format!("it was silent for {} s", TIMEOUT.as_secs())
+        } else {
+            error.to_string()
+        };
+        Failure::Unreachable(format!(
+            "no answer from the node of {}: {reason}; the request may take effect all the same",
+            self.0
+        ))
+    }
+
+    fn because(&self, error: &dyn std::fmt::Display) -> Failure {
+        Failure::Unreachable(format!("can't reach the node of {}: {error}; is it running?", self.0))
+    }
+}
+
+fn request_of(dir: &Path, request: &OwnerRequest) -> Result<(BufReader<UnixStream>, Unreachable), Failure> {
+    let config = Config::read(dir).map_err(Failure::unreachable)?;
+    let socket = owner_socket(&config.data);
+    let unreachable = Unreachable(format!("{} at {}", dir.display(), socket.display()));
+    let ask = || {
+        let mut stream = UnixStream::connect(&socket)?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
+        stream.set_write_timeout(Some(TIMEOUT))?;
+        let mut line = serde_json::to_vec(request)?;
+        line.push(b'\n');
+        stream.write_all(&line)?;
+        Ok::<_, std::io::Error>(BufReader::new(stream))
+    };
+    let stream = ask().map_err(|error| unreachable.because(&error))?;
+    Ok((stream, unreachable))
+}
+
+/// Returns the failure for an answer of another kind than the request.
 pub(crate) fn other_answer() -> Failure {
-    Failure::Unreachable("the node answers something else; is it of another version?".into())
+    Failure::Unreachable(
+        "the node gave an unexpected answer: is it another version than this program?".into(),
+    )
 }

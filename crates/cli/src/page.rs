@@ -3,12 +3,16 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use jurat_crypto::Digest;
 use jurat_log::Policy;
 use jurat_pages::EpochPolicy;
 use serde::Serialize;
 
-use super::{Failure, council::read_pinned_history, files, output::Output};
+use super::{
+    Failure,
+    council::{TypedNetwork, read_pinned_history},
+    files, names,
+    output::Output,
+};
 use jurat_server::policies_of;
 
 /// Write verify.html: a page that checks receipts in any browser, offline
@@ -20,20 +24,20 @@ use jurat_server::policies_of;
     does the same for a council whose members have changed, with receipts of every epoch.")]
 pub(super) struct Arguments {
     /// The policy to build in, as 'jurat council policy' prints it
-    #[arg(long, value_name = "FILE")]
+    #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
     /// Or the council's history, as a node serves it at /api/v1/council
-    #[arg(long, value_name = "COUNCIL.json", conflicts_with = "policy")]
+    #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
     council: Option<PathBuf>,
-    /// Refuse a history of another network than this one
-    #[arg(long, value_name = "ID", requires = "council", value_parser = files::parse_digest)]
-    network: Option<Digest>,
+    /// Refuse a history of another network than this one: its id, or its words in quotes
+    #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
+    network: Option<TypedNetwork>,
     /// Where to write the page
-    #[arg(short, long, value_name = "FILE", default_value = "verify.html")]
+    #[arg(short, long, alias = "out", value_name = "FILE", default_value = "verify.html")]
     output: PathBuf,
 }
 
-/// What was written, as `--json` prints it.
+/// The page that was written, as `--json` prints it.
 #[derive(Serialize)]
 struct Written<'a> {
     #[serde(serialize_with = "crate::names::serialize")]
@@ -44,18 +48,27 @@ struct Written<'a> {
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let policies = match (&arguments.policy, &arguments.council) {
         (Some(path), _) => vec![EpochPolicy { policy: strong(&files::read_policy(path)?)?, end: None }],
-        (None, Some(path)) => policies_of(&read_pinned_history(&path.to_string_lossy(), arguments.network)?)
-            .map_err(Failure::unreachable)?,
+        (None, Some(path)) => {
+            policies_of(&read_pinned_history(path, arguments.network)?).map_err(Failure::unreachable)?
+        }
         (None, None) => Vec::new(),
     };
     let page = jurat_pages::verify_page(&policies);
-    files::write_whole(&arguments.output, page.as_bytes())?;
+    files::write_result(&arguments.output, page.as_bytes(), "such a page", is_page)?;
     let written = Written { file: &arguments.output, bytes: page.len() };
-    output.result(&written, || format!("wrote {}: open it in a browser", arguments.output.display()));
+    output.result(&written, || format!("wrote {}: open it in a browser", names::shown(&arguments.output)));
     Ok(())
 }
 
-/// The text of a policy under which receipts can hold.
+/// A text that every such page contains: the selector of its policy.
+const MARK: &[u8] = b"meta[name=jurat-policy]";
+
+/// Returns true if this command wrote a file.
+fn is_page(content: &[u8]) -> bool {
+    content.starts_with(b"<!doctype html>") && content.windows(MARK.len()).any(|text| text == MARK)
+}
+
+/// Returns the text of a policy, if that is strong enough for receipts to prove anything.
 fn strong(policy: &Policy) -> Result<Vec<u8>, Failure> {
     let weakness = if policy.fewest_cosignatures() == 0 {
         Some("it asks for no cosignature".into())

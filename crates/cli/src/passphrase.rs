@@ -1,5 +1,5 @@
-//! Where a passphrase comes from: a file, the environment or the terminal, never an argument that others
-//! can see.
+//! Passphrases from a file, the environment or the terminal, but never from an argument, which others could
+//! see.
 
 use std::{
     io::{self, IsTerminal},
@@ -13,7 +13,7 @@ use zeroize::Zeroizing;
 
 use super::Failure;
 
-/// How a command is given a passphrase.
+/// Arguments for passing a passphrase to a command.
 #[derive(Debug, Args)]
 pub(super) struct PassphraseArguments {
     /// A file whose first line is the key file's passphrase; or set JURAT_PASSPHRASE. Without either, a
@@ -23,14 +23,14 @@ pub(super) struct PassphraseArguments {
 }
 
 impl PassphraseArguments {
-    /// The passphrase that was given, if one was.
+    /// Returns the given passphrase, if there is one.
     pub(super) fn read(&self) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
         let text = match &self.passphrase_file {
             Some(path) => std::fs::read_to_string(path).map_err(|error| {
                 Failure::Unreachable(format!("can't read passphrase file {}: {error}", path.display()))
             })?,
             None => match std::env::var("JURAT_PASSPHRASE") {
-                // Compose files and CI set what has no value to the empty string.
+                // Compose files and CI set a variable without a value to the empty string.
                 Ok(text) if !text.is_empty() => text,
                 _ => return Ok(None),
             },
@@ -42,8 +42,8 @@ impl PassphraseArguments {
         }
     }
 
-    /// The passphrase for a key file: the one that was given, or what is typed on the terminal if the file
-    /// needs one.
+    /// Returns the passphrase for a key file: the given one or, if the file needs one, one typed on the
+    /// terminal.
     pub(super) fn read_for(&self, key: &Path) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
         let given = self.read()?;
         if given.is_some() || !can_ask() || !key_file::is_sealed(key) {
@@ -53,7 +53,7 @@ impl PassphraseArguments {
     }
 }
 
-/// Whether somebody sits at a terminal.
+/// Returns true if there is a person at a terminal.
 fn can_ask() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
 }
@@ -70,7 +70,7 @@ fn ask(question: &str) -> Result<Zeroizing<Vec<u8>>, Failure> {
     Ok(Zeroizing::new(typed.as_bytes().to_vec()))
 }
 
-/// Asks for a new passphrase, twice: nobody sees what is typed.
+/// Asks for a new passphrase, twice, without showing what is typed.
 pub(super) fn ask_for_new() -> Result<Zeroizing<Vec<u8>>, Failure> {
     if !can_ask() {
         let message = "there is no terminal to ask for a passphrase: give --passphrase-file";

@@ -9,7 +9,7 @@ use std::{
 
 use clap::{Args, Subcommand, ValueEnum};
 use jurat_client::time::rfc3339;
-use jurat_crypto::{Digest, NetworkId, Vkey};
+use jurat_crypto::Vkey;
 use jurat_gossip::{Address, BootstrapManifest, Bucket, Peer, PeerKey, Reach, Role, Source, Transport};
 use jurat_log::{MAX_NOTE_BYTES, Origin, UnixMillis};
 use jurat_server::{Config, LogPeers as Peers, PeersError, unix_millis};
@@ -20,6 +20,7 @@ use serde_json::Value;
 use super::{
     Failure,
     client::Client,
+    council::TypedNetwork,
     files,
     mirror::{mirror_dir, root},
     output::Output,
@@ -35,7 +36,7 @@ pub(super) enum Command {
     Pull(pull::Arguments),
 }
 
-/// Which log's.
+/// Arguments that select a log.
 #[derive(Debug, Args)]
 struct LogArguments {
     /// The node's or mirror's directory
@@ -55,11 +56,11 @@ pub(super) struct AddArguments {
     /// Its URL
     #[arg(value_name = "URL")]
     address: String,
-    /// What it is used for: the log is read there, or a follower passes submissions on to it. Without a
+    /// Its use: the log is read there, or a follower passes submissions on to it. Without a
     /// peer for submissions they go to where the log is read
     #[arg(long, value_enum, default_value_t = Use::Sync)]
     bucket: Use,
-    /// What it does in the network
+    /// Its role in the network
     #[arg(long, value_enum, default_value_t = Part::Participant)]
     role: Part,
     /// Refuse an address that is reached in another way: clearnet, onion, rns or loopback
@@ -101,12 +102,12 @@ pub(super) struct ImportArguments {
     /// The manifest, a signed note
     #[arg(value_name = "FILE")]
     manifest: PathBuf,
-    /// Who may have signed it; several if repeated
+    /// The vkey of a trusted signer; several if repeated
     #[arg(long, value_name = "VKEY", required = true)]
     signer: Vec<Vkey>,
-    /// The network that it must be of
-    #[arg(long, value_name = "ID", value_parser = files::parse_digest)]
-    network: Digest,
+    /// The network of the manifest: its id, or its words in quotes
+    #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
+    network: TypedNetwork,
     /// Use peers on the open internet, too
     #[arg(long)]
     clearnet: bool,
@@ -144,27 +145,27 @@ struct Shown {
     source: Source,
     role: Role,
     enabled: bool,
-    /// Whether it failed less than three times in a row.
+    /// True if it has failed fewer than three times in a row.
     healthy: bool,
     failures: u32,
     last_seen: Option<String>,
     last_sync_ok: Option<String>,
     last_push_ok: Option<String>,
     last_error: Option<String>,
-    /// Not before this time is it asked again.
+    /// Earliest time of the next request.
     next_try: Option<String>,
-    /// Entries that the log has elsewhere and not there, if the node runs and tells.
+    /// Number of entries that the log has elsewhere and not there, if the node is running and reports it.
     lag: Option<u64>,
 }
 
-/// What an import came to, as `--json` prints it.
+/// The result of an import, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Imported {
-    /// Peers that were not known.
+    /// Number of new peers.
     new: usize,
     /// Peers from which the log is read from now on.
     used: Vec<String>,
-    /// Peers that are not used: on the open internet, or one of too many.
+    /// Peers that are not used: they are on the open internet, or there are too many.
     unused: Vec<String>,
 }
 
@@ -178,7 +179,7 @@ pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
     }
 }
 
-/// The log that is meant.
+/// Returns the log that the arguments select.
 fn chosen(arguments: &LogArguments) -> Result<(MirrorDir, MirroredLog), Failure> {
     let dir = mirror_dir(&root(&arguments.dir)?);
     let mut logs = dir.logs().map_err(Failure::unreachable)?.into_iter().flatten().collect::<Vec<_>>();
@@ -240,7 +241,7 @@ fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
     list(&arguments.log, output)
 }
 
-/// The log, read from these as well.
+/// Adds these sources to a log.
 fn with_sources(log: &MirroredLog, more: &[Address]) -> Result<MirroredLog, Failure> {
     let mut sources = log.sources().to_vec();
     for address in more {
@@ -263,10 +264,10 @@ fn remove(arguments: &RemoveArguments, output: Output) -> Result<(), Failure> {
     let peers = Peers { dir: &dir, log: &log };
     match peers.change(|peers| Ok(peers.remove(&key))).map_err(failed)? {
         Some(_) => {
-            output.say(&format!("{} is no peer for this any more", key.address));
+            output.say(&format!("{} is no longer a peer for this", key.address));
             Ok(())
         }
-        None => Err(Failure::False(format!("{} is no such peer", key.address))),
+        None => Err(Failure::False(format!("{} is not a peer for this", key.address))),
     }
 }
 
@@ -286,7 +287,7 @@ fn list(arguments: &LogArguments, output: Output) -> Result<(), Failure> {
 
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// How large the log is at its sources, as the node tells if it runs.
+/// Returns the sizes of the log at its sources, as reported by the node if it is running.
 fn sizes(dir: &Path, log: &MirroredLog) -> Vec<(Address, u64)> {
     let told = || {
         let config = Config::read(dir).ok()?;
@@ -308,8 +309,9 @@ fn import(arguments: &ImportArguments, output: Output) -> Result<(), Failure> {
     let bytes = files::read_bounded(&arguments.manifest, MAX_NOTE_BYTES, "manifest")?;
     let bytes = files::restore_signed(bytes, files::is_note);
     let now = UnixMillis(unix_millis());
-    let manifest = BootstrapManifest::open(&bytes, &arguments.signer, NetworkId(arguments.network), now)
-        .map_err(|error| Failure::False(error.to_string()))?;
+    let manifest =
+        BootstrapManifest::open_if(&bytes, &arguments.signer, |network| arguments.network.is(network), now)
+            .map_err(|error| Failure::False(error.to_string()))?;
     let reach = if arguments.clearnet { Reach::Clearnet } else { Reach::PrivateOnly };
     let room = MAX_SOURCES.saturating_sub(log.sources().len());
     let addresses = manifest.peers().iter().map(|(address, _)| address.clone());
@@ -386,7 +388,7 @@ impl Shown {
     }
 }
 
-/// By the name that it has in JSON.
+/// Returns the name of a value in JSON.
 fn name(word: impl Serialize) -> String {
     serde_json::to_value(word).ok().and_then(|name| name.as_str().map(Into::into)).unwrap_or_default()
 }

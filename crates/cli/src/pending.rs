@@ -25,15 +25,15 @@ pub(super) struct Arguments {
     registry: RegistryArguments,
 }
 
-/// What waits, as `--json` prints it.
+/// The pending proposals, as `--json` prints them.
 #[derive(Debug, Serialize)]
 struct Pending {
     federation: FederationId,
-    /// Those that it has not decided about.
+    /// Proposals that the federation has not decided about.
     decide: Vec<Waiting>,
-    /// Those of others that it may witness.
+    /// Proposals of others that the federation may witness.
     witness: Vec<Waiting>,
-    /// Its own, which others have to decide or witness.
+    /// Its own proposals, which others have to decide or witness.
     proposed: Vec<Waiting>,
 }
 
@@ -44,7 +44,7 @@ struct Waiting {
     action: ActionType,
     description: Description,
     expires_at: String,
-    /// Whom it waits for, in words.
+    /// The missing decisions and witnesses, in words.
     waits_for: String,
 }
 
@@ -78,14 +78,14 @@ fn pending(registry: &OpenRegistry, own: &FederationId) -> Result<Pending, Failu
     Ok(pending)
 }
 
-/// Pending proposals that affect a federation, the newest first.
+/// Returns the pending proposals that affect a federation, the newest first.
 fn awaiting(registry: &OpenRegistry, affected: &FederationId) -> Result<Vec<ProposalBrief>, Failure> {
     let query =
         Query::Proposals { which: WhichProposals::Awaiting(affected.clone()), skip: 0, limit: MAX_PAGE };
     registry.ask::<ProposalPage>(&query).map(|page| page.answer.proposals)
 }
 
-/// Federations that let this one witness for them.
+/// Returns the federations that let this one witness for them.
 fn trusting(registry: &OpenRegistry, own: &FederationId) -> Result<Vec<FederationId>, Failure> {
     let query = Query::Trust { source: None, target: Some(own.clone()), skip: 0, limit: MAX_PAGE };
     let page: AsOf<TrustPage> = registry.ask(&query)?;

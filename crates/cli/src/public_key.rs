@@ -1,6 +1,6 @@
-//! Public keys as other programs write them: PEM, OpenSSH, minisign, hex, base64 or 32 bare bytes.
+//! Public keys in the formats of other programs: PEM, OpenSSH, minisign, hex, base64 or 32 bare bytes.
 
-use std::path::Path;
+use std::{ffi::OsStr, path::Path};
 
 use data_encoding::{BASE64, HEXLOWER_PERMISSIVE};
 use jurat_crypto::{KeyName, SecretKey, SignatureType, VerifyingKey, Vkey};
@@ -8,33 +8,36 @@ use jurat_log::restore_text;
 
 use super::{Failure, files, secrets::is_secret};
 
-/// A file with a public key is small; one of RSA takes a few hundred bytes.
+/// Maximum size of a file with a public key, in bytes. One of RSA takes a few hundred.
 const MAX_BYTES: usize = 16 * 1024;
-/// What comes before the 32 bytes of an Ed25519 key in DER (RFC 8410, section 4).
+/// The bytes before the 32 of an Ed25519 key in DER (RFC 8410, section 4).
 const DER_PREFIX: [u8; 12] = [0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00];
 const SSH_ED25519: &[u8] = b"ssh-ed25519";
-/// What minisign and signify write before the key: "Ed" and 8 bytes of its id.
+/// Size of the fields that minisign and signify write before the key, in bytes: "Ed" and 8 bytes of its id.
 const MINISIGN_PREFIX: usize = 10;
 
-/// A public key, and the name that stands beside it, if one does.
+/// A public key, with the name beside it if there is one.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct PublicKey {
     pub(super) key: VerifyingKey,
     pub(super) name: Option<KeyName>,
-    /// It was written as a key for cosignatures.
+    /// True if it was written as a key for cosignatures.
     pub(super) is_cosigner: bool,
 }
 
 impl PublicKey {
-    /// Reads a key that is written out, or else a file with one.
-    pub(super) fn read(text: &str) -> Result<Self, Failure> {
+    /// Reads a key that is given as text, or else a file with one.
+    pub(super) fn read(text: impl AsRef<OsStr>) -> Result<Self, Failure> {
+        let path = Path::new(&text);
+        let text = path.to_str().unwrap_or_default();
         if let Ok(key) = Self::parse_text(text) {
             return Ok(key);
         }
-        let path = Path::new(text);
         if !path.exists() {
             let is_hex = text.len() > 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-            let why = if is_hex {
+            let why = if is_hex && text.len() == 64 {
+                "these 64 hex digits are not an Ed25519 key".into()
+            } else if is_hex {
                 format!("a public key has 64 hex digits, this has {}", text.len())
             } else {
                 format!("{text:?} is neither a public key nor a file with one")
@@ -45,9 +48,9 @@ impl PublicKey {
             .map_err(|reason| Failure::False(format!("{}: {reason}", path.display())))
     }
 
-    /// Reads the content of a file.
+    /// Parses the content of a file.
     fn parse(content: &[u8]) -> Result<Self, &'static str> {
-        // 32 letters are a text, perhaps a secret one.
+        // 32 letters are a text, which may be secret.
         let is_text = content.iter().all(|byte| byte.is_ascii_graphic() || byte.is_ascii_whitespace());
         if let Ok(raw) = <[u8; 32]>::try_from(content)
             && !is_text
@@ -60,7 +63,7 @@ impl PublicKey {
         Self::parse_text(str::from_utf8(&restore_text(content)).map_err(|_| NO_KEY)?)
     }
 
-    /// Reads a key that is written as text.
+    /// Parses a key in text form.
     fn parse_text(text: &str) -> Result<Self, &'static str> {
         let text = text.trim_start_matches('\u{feff}').trim();
         if is_secret(text.as_bytes()) {
@@ -69,7 +72,7 @@ impl PublicKey {
         if text.starts_with("-----BEGIN") {
             return Self::pem(text);
         }
-        // Comments come first in minisign's files.
+        // Minisign's files begin with a comment.
         let lines = text.lines().map(str::trim);
         let mut lines = lines.filter(|line| {
             !line.is_empty() && !line.starts_with('#') && !line.starts_with("untrusted comment:")
@@ -100,7 +103,7 @@ impl PublicKey {
         Ok(Self { key, name: None, is_cosigner: false })
     }
 
-    /// The public half of a key file of Jurat's.
+    /// Returns the public half of one of Jurat's key files.
     fn of_secret(text: &str) -> Result<Self, &'static str> {
         match SecretKey::parse(text, None) {
             Ok(SecretKey::Key { name, kind: SignatureType::Ed25519, key }) => {
@@ -120,7 +123,7 @@ impl PublicKey {
         Self::raw(raw.ok_or("this key is not of the type Ed25519, with which attestors and logs sign")?)
     }
 
-    /// The base64 of an OpenSSH key: its type and the key, each after its length (RFC 8709, section 4).
+    /// Decodes the base64 of an OpenSSH key: its type and the key, each after its length (RFC 8709, section 4).
     fn ssh(base64: &str) -> Result<Self, &'static str> {
         const DAMAGED: &str = "the SSH key is damaged";
         let bytes = BASE64.decode(base64.as_bytes()).map_err(|_| DAMAGED)?;
@@ -129,7 +132,7 @@ impl PublicKey {
         Self::raw(raw.ok_or(DAMAGED)?)
     }
 
-    /// Hex or base64 of the key, or minisign's base64.
+    /// Decodes hex or base64 of the key, or minisign's base64.
     fn word(word: &str) -> Result<Self, &'static str> {
         let bytes = HEXLOWER_PERMISSIVE.decode(word.as_bytes()).or_else(|_| BASE64.decode(word.as_bytes()));
         let bytes = bytes.map_err(|_| NO_KEY)?;
@@ -149,7 +152,7 @@ mod tests {
 
     use super::*;
 
-    /// From RFC 8410, section 10.1.
+    /// The example of RFC 8410, section 10.1.
     const PEM: &str = "-----BEGIN PUBLIC KEY-----\n\
         MCowBQYDK2VwAyEAGb9ECWmEzf6FQbrBZ9w7lshQhqowtrbLDFw4rXAxZuE=\n-----END PUBLIC KEY-----\n";
     const HEX: &str = "19bf44096984cdfe8541bac167dc3b96c85086aa30b6b6cb0c5c38ad703166e1";
@@ -208,7 +211,7 @@ mod tests {
             let refused = PublicKey::parse(content.as_bytes()).unwrap_err();
             assert!(content.len() < 4 || !refused.contains(content), "{refused}");
         }
-        // The public half of an attestor's own key file is no secret.
+        // The public half of an attestor's own key file is not secret.
         let key = SigningKey::from_seed(&[4; 32]);
         let (name, public) = (KeyName::new("ana").unwrap(), key.verifying_key());
         let file = SecretKey::Key { name: name.clone(), kind: SignatureType::Ed25519, key }.to_text();

@@ -1,9 +1,10 @@
-//! `jurat registry`, and how commands learn what the registry says.
+//! `jurat registry`, and the registry's answers for other commands.
 
 mod replay;
 mod replaying;
 mod show;
 mod source;
+mod typed_key;
 mod typed_proposal;
 
 use clap::Subcommand;
@@ -12,6 +13,8 @@ use super::{Failure, output::Output};
 
 pub(super) use replaying::{LogChoice, Replayed};
 pub(super) use source::{OpenRegistry, RegistryArguments, RegistrySource, ask_node};
+pub(super) use typed_key::TypedKey;
+use typed_proposal::LEAST_DIGITS;
 pub(super) use typed_proposal::{TypedProposal, short};
 
 /// Show the registry, or rebuild it from a log

@@ -7,13 +7,15 @@ use std::{
 };
 
 use clap::Args;
-use jurat_server::{Config, LogConfig, LogFormat};
+use jurat_client::url::check_peer;
+use jurat_member::PeerAddress;
+use jurat_server::{Config, LogConfig, LogFormat, Loss, NodeFiles};
 use tokio::sync::{oneshot, watch};
 use tracing_subscriber::{
     Layer as _, filter::Targets, fmt, layer::SubscriberExt as _, util::SubscriberInitExt as _,
 };
 
-use super::{Failure, output::Output, passphrase::PassphraseArguments};
+use super::{Failure, doctor::hidden_damage, names, output::Output, passphrase::PassphraseArguments};
 
 /// Run a node until SIGTERM or Ctrl-C
 #[derive(Debug, Args)]
@@ -49,11 +51,14 @@ pub(super) struct Arguments {
     /// Where to reach a member, NAME=HOST:PORT; may be given several times
     #[arg(long, env = "JURAT_PEER_ADDRESSES", value_delimiter = ',', value_name = "NAME=HOST:PORT")]
     peer_address: Vec<String>,
+    /// Where the other members reach this node now, if that has changed: they are told
+    #[arg(long, env = "JURAT_PEER_ANNOUNCE", value_name = "HOST:PORT", value_parser = peer_address)]
+    peer_announce: Option<PeerAddress>,
     /// The network's genesis
     #[arg(long, env = "JURAT_GENESIS", value_name = "FILE")]
     genesis: Option<PathBuf>,
     /// The node's key file
-    #[arg(long, env = "JURAT_KEY", value_name = "FILE")]
+    #[arg(short = 'k', long, env = "JURAT_KEY", value_name = "FILE")]
     key: Option<PathBuf>,
     /// Where the node keeps its data
     #[arg(long, env = "JURAT_DATA", value_name = "DIR")]
@@ -82,9 +87,22 @@ pub(super) struct Arguments {
     /// MiB of content of bulletins that are kept
     #[arg(long, env = "JURAT_BULLETINS_TOTAL_MIB", value_name = "MIB")]
     bulletins_total_mib: Option<usize>,
-    /// Messages of people who are no members that wait for their reader; 0 to take none
+    /// Maximum number of unread messages from people who are not members; 0 to take none
     #[arg(long, env = "JURAT_MAIL_FROM_ANYBODY", value_name = "N")]
     mail_from_anybody: Option<usize>,
+    /// Cost of such a message where nothing is crowded: zero bits or attempts, as the network counts [default:
+    /// a few seconds of one processor]
+    #[arg(long, env = "JURAT_MAIL_EFFORT", value_name = "EFFORT")]
+    mail_effort: Option<u32>,
+    /// Days after which a message that was read is erased; 0 to erase it at once
+    #[arg(long, env = "JURAT_MAIL_KEEP_READ_DAYS", value_name = "DAYS")]
+    mail_keep_read_days: Option<u32>,
+    /// Tell members when their messages were read
+    #[arg(long, env = "JURAT_MAIL_READ_RECEIPTS", value_name = "BOOL")]
+    mail_read_receipts: Option<bool>,
+    /// Where to listen for the owner's HTTP requests, which need a token: a loopback address
+    #[arg(long, env = "JURAT_OWNER_LISTEN", value_name = "ADDRESS")]
+    owner_listen: Option<SocketAddr>,
     /// A SOCKS5 proxy through which all connections to others go; without it the node does not start
     #[arg(long, env = "JURAT_OUTGOING_PROXY", value_name = "ADDRESS")]
     outgoing_proxy: Option<SocketAddr>,
@@ -101,8 +119,13 @@ pub(super) struct Arguments {
     passphrase: PassphraseArguments,
 }
 
+fn peer_address(text: &str) -> Result<PeerAddress, String> {
+    check_peer(text)?;
+    PeerAddress::new(text).map_err(|error| error.to_string())
+}
+
 impl Arguments {
-    /// The file's configuration with what flags and environment change.
+    /// Returns the configuration in the file, with the changes by flags and the environment.
     fn config(&self) -> Result<Config, Failure> {
         let mut config = Config::read(&self.dir).map_err(Failure::unreachable)?;
         set(&mut config.http.listen, self.http_listen.as_ref());
@@ -115,7 +138,9 @@ impl Arguments {
         }
         if let Some(peer) = &mut config.peer {
             set(&mut peer.listen, self.peer_listen.as_ref());
-        } else if self.peer_listen.is_some() || !self.peer_address.is_empty() {
+            peer.announce = self.peer_announce.clone().or(peer.announce.take());
+        } else if self.peer_listen.is_some() || self.peer_announce.is_some() || !self.peer_address.is_empty()
+        {
             return Err(Failure::Usage("this node follows a log, and has no links to members".into()));
         }
         set(&mut config.genesis, self.genesis.as_ref());
@@ -135,12 +160,17 @@ impl Arguments {
         set(&mut config.bulletins.total, self.bulletins_total.as_ref());
         set(&mut config.bulletins.total_mib, self.bulletins_total_mib.as_ref());
         set(&mut config.mail.from_anybody, self.mail_from_anybody.as_ref());
+        config.mail.effort = self.mail_effort.or(config.mail.effort);
+        set(&mut config.mail.keep_read_days, self.mail_keep_read_days.as_ref());
+        set(&mut config.mail.read_receipts, self.mail_read_receipts.as_ref());
+        config.owner.listen = self.owner_listen.or(config.owner.listen);
         set(&mut config.log.level, self.log_level.as_ref());
         set(&mut config.log.format, self.log_format.as_ref());
         for pair in &self.peer_address {
             let Some((name, address)) = pair.split_once('=') else {
                 return Err(Failure::Usage(format!("--peer-address takes NAME=HOST:PORT, not {pair:?}")));
             };
+            check_peer(address).map_err(|error| Failure::Usage(format!("--peer-address {name}: {error}")))?;
             let peer = config.peer.iter_mut();
             peer.for_each(|peer| drop(peer.addresses.insert(name.into(), address.into())));
         }
@@ -174,15 +204,32 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let files = config.read_files(passphrase).map_err(Failure::unreachable)?;
     start_logging(&config.log)?;
     if arguments.check {
-        let data = jurat_server::check(&config, &files).map_err(Failure::unreachable)?;
-        let data = data.map_or("no data yet".into(), |data| format!("data in {}", data.display()));
+        let data = check(&config, &files)?;
+        let data = data.map_or("no data yet".into(), |data| format!("data in {}", names::shown(&data)));
         Output::new(false).print(&format!("ok: configuration, key, genesis; {data}"));
         return Ok(());
     }
     until_stopped(arguments.stop_with_stdin, |stopped| jurat_server::run(config, files, stopped, |_| {}))
 }
 
-/// Runs something until a signal comes.
+/// Checks a member's files. Returns the data directory, if there is one.
+fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, Failure> {
+    if let Some(damage) = hidden_damage(config, files) {
+        return Err(Failure::Unreachable(damage));
+    }
+    let losses = jurat_server::losses(config);
+    if !losses.iter().any(|loss| matches!(loss, Loss::Mark(_))) {
+        return jurat_server::check(config, files).map_err(Failure::unreachable);
+    }
+    // Opening the journal on the real disk would write a new mark, and so hide the loss from the next check.
+    jurat_server::examine(config, files).map_err(Failure::unreachable)?;
+    for loss in losses {
+        Output::new(false).complain(&format!("warning: {loss}"));
+    }
+    Ok(Some(config.data.clone()))
+}
+
+/// Runs a future until a signal comes.
 fn until_stopped<F: Future<Output = Result<(), jurat_server::RunError>>>(
     with_stdin: bool,
     run: impl FnOnce(watch::Receiver<bool>) -> F,
@@ -206,7 +253,7 @@ pub(super) fn start_logging(config: &LogConfig) -> Result<(), Failure> {
     Ok(())
 }
 
-/// A level, or levels by the module that writes a line.
+/// Parses a log level, or levels by the module that writes a line.
 fn log_filter(level: &str) -> Result<Targets, Failure> {
     // Filters that name the server by its path in the crate `jurat` keep their meaning.
     let targets = level.replace("jurat::runtime", "jurat_server").parse();
@@ -221,7 +268,7 @@ pub(super) async fn wait_for_stop(stop: watch::Sender<bool>, with_stdin: bool) {
     let _ = stop.send(true);
 }
 
-/// SIGTERM or SIGINT. Listened for from this call on, not only once it is awaited.
+/// Waits for SIGTERM or SIGINT. They are caught from this call on, not only once the future is awaited.
 #[cfg(unix)]
 pub(super) fn interrupted() -> impl Future<Output = ()> {
     use tokio::signal::unix::{SignalKind, signal};
@@ -238,8 +285,8 @@ pub(super) fn interrupted() -> impl Future<Output = ()> {
     }
 }
 
-/// On a thread of its own: tokio's standard input can't be given up, so the process would outlive
-/// the node that a signal stopped.
+/// Waits for the end of standard input, on a thread of its own: tokio can't give up reading it, so the process
+/// would outlive the node that a signal stopped.
 async fn stdin_ends() {
     let (ended, end) = oneshot::channel();
     std::thread::spawn(move || {

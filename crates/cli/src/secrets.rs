@@ -1,41 +1,19 @@
-//! Secrets that turn up where something else belongs: a key file named as a policy, a key typed as an
-//! address. They are refused by what they are, and never printed.
+//! Secrets in the wrong place, such as a key file named as a policy or a key typed as an address. They are
+//! refused with a message that names the mistake, and never printed.
 
 use std::borrow::Cow;
 
-/// How lines with Jurat's secrets begin (`docs/formats.md`, "Key files").
-const OWN: [&str; 3] = ["PRIVATE+KEY+", "JURAT+SEED+", "JURAT+SEALED+"];
-/// How secrets of other programs begin: PEM, OpenSSH, age, minisign.
-const FOREIGN: [&str; 3] = ["PRIVATE KEY-----", "AGE-SECRET-KEY-", "encrypted secret key"];
-/// A key file is short; nothing beyond is searched.
-const SEARCHED: usize = 4096;
+use jurat_crypto::SECRET_MARKS;
+pub(super) use jurat_crypto::is_secret;
 
-/// Whether the content of a file is a secret key.
-pub(super) fn is_secret(content: &[u8]) -> bool {
-    let start = &content[..content.len().min(SEARCHED)];
-    // Editors on Windows write two bytes for a character.
-    let start: Vec<u8> = start.iter().copied().filter(|byte| *byte != 0).collect();
-    let has = |mark: &&str| start.windows(mark.len()).any(|window| window == mark.as_bytes());
-    OWN.iter().any(|mark| begins_a_line(&start, mark)) || FOREIGN.iter().any(has)
-}
-
-fn begins_a_line(content: &[u8], mark: &str) -> bool {
-    let mut lines = content.split(|byte| matches!(byte, b'\n' | b'\r'));
-    // A byte order mark, or blanks, may come first.
-    lines.any(|line| {
-        let line = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line).trim_ascii_start();
-        line.starts_with(mark.as_bytes())
-            || line.get(2..).is_some_and(|rest| rest.starts_with(mark.as_bytes()))
-    })
-}
-
-/// A text with secret keys left out.
+/// Returns a text without the secret keys in it.
 pub(super) fn without_secrets(text: &str) -> Cow<'_, str> {
-    if !OWN.iter().any(|mark| text.contains(mark)) {
+    if !SECRET_MARKS.iter().any(|mark| text.contains(mark)) {
         return Cow::Borrowed(text);
     }
     let (mut shown, mut rest) = (String::new(), text);
-    while let Some((at, mark)) = OWN.iter().filter_map(|mark| Some((rest.find(mark)?, *mark))).min() {
+    while let Some((at, mark)) = SECRET_MARKS.iter().filter_map(|mark| Some((rest.find(mark)?, *mark))).min()
+    {
         let secret = &rest[at + mark.len()..];
         let end = |character: char| character.is_whitespace() || "\"'`\\,;:<>(){}[]".contains(character);
         let length = secret.find(end).unwrap_or(secret.len());
@@ -46,8 +24,24 @@ pub(super) fn without_secrets(text: &str) -> Cow<'_, str> {
     Cow::Owned(shown + rest)
 }
 
+/// Returns an error without the value that it quotes from a file, as serde does: that may be a passphrase of
+/// digits, or one in JSON.
+pub(super) fn without_values(error: &str) -> Cow<'_, str> {
+    let Some(value) = ["invalid type: ", "invalid value: "].iter().find_map(|mark| {
+        let start = error.find(mark)? + mark.len();
+        let start = start + error[start..].find(['"', '`'])?;
+        let end = error.rfind(", expected ").filter(|end| start < *end)?;
+        Some(start..end)
+    }) else {
+        return Cow::Borrowed(error);
+    };
+    Cow::Owned(format!("{}{}", error[..value.start].trim_end(), &error[value.end..]))
+}
+
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use super::*;
 
     #[test]
@@ -62,6 +56,16 @@ mod tests {
         assert_eq!(without_secrets(named), named);
         let vkey = "ana+41db858e+AepKbGPinFIKvvVQexMuxfmVR3auvr57kkIe6mkURtIs";
         assert!(matches!(without_secrets(vkey), Cow::Borrowed(_)));
+    }
+
+    #[test]
+    fn no_value_of_a_file_is_quoted() {
+        for file in ["\"correct horse, expected\"", "48151623421", "4815162342123456789012", "true"] {
+            let error = serde_json::from_str::<BTreeMap<String, u8>>(file).unwrap_err().to_string();
+            let shown = without_values(&error);
+            assert!(!shown.contains(['"', '`']) && shown.contains(", expected a map at line 1"), "{shown}");
+        }
+        assert!(matches!(without_values("invalid type: none"), Cow::Borrowed(_)));
     }
 
     #[test]

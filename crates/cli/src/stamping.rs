@@ -1,4 +1,4 @@
-//! Doing the work of a stamp, in sight of who waits for it, and handing in what was stamped.
+//! Computes stamps with a progress bar, and submits the stamped item.
 
 use std::{num::NonZeroUsize, ops::ControlFlow, thread};
 
@@ -10,7 +10,7 @@ use jurat_server::unix_millis;
 
 use super::{Failure, client::Client, output::Output};
 
-/// How often a price that rose in the meantime is paid.
+/// Number of stamps that are made if the price keeps rising in the meantime.
 const MOST_STAMPS: usize = 3;
 
 /// Searches for a stamp on several threads.
@@ -31,7 +31,7 @@ pub(super) fn stamp(
     stamp.map_err(|error| Failure::False(error.to_string()))
 }
 
-/// Refuses to do more work than `most`, or than 16 times what the node calls the least.
+/// Refuses to do more work than `most` or, by default, than 16 times the node's minimum.
 pub(super) fn affordable(
     what: &str,
     effort: u32,
@@ -47,13 +47,15 @@ pub(super) fn affordable(
     Ok(())
 }
 
-/// A node that asks for something else.
+/// Returns the failure for a node that asks for an unknown kind of work.
 pub(super) fn unknown() -> Failure {
-    Failure::Unreachable("the node asks for work of a kind that this version can't do".into())
+    Failure::Unreachable(
+        "the node asks for a kind of proof of work that this version does not support".into(),
+    )
 }
 
-/// Hands in what `stamped` makes of an effort, and again if it costs more by then. Gives the answer and
-/// what `stamped` gave besides the path and the body.
+/// Submits the result of `stamped` for an effort, and again if the price has risen by then. Returns the answer
+/// and the third value of `stamped`, after the path and the body.
 pub(super) fn hand_in<T>(
     client: &Client,
     mut effort: u32,
@@ -63,7 +65,7 @@ pub(super) fn hand_in<T>(
     for _ in 0..MOST_STAMPS {
         let (path, body, made) = stamped(effort)?;
         let answer = runtime.block_on(client.post(&path, "application/octet-stream", body))?;
-        // It may have become crowded while the stamp was made.
+        // The price may have risen while the stamp was made.
         if let Some(price) = answer.price().filter(|price| *price > effort) {
             effort = price;
             continue;
@@ -73,12 +75,12 @@ pub(super) fn hand_in<T>(
     Err(Failure::Unreachable(format!("the price rises faster than stamps are made, now {effort}; try again")))
 }
 
-/// The second of a stamp that is made now.
+/// Returns the time for a stamp that is made now, in seconds.
 pub(super) fn stamp_time() -> UnixSeconds {
     UnixSeconds(u32::try_from(unix_millis() / 1000).unwrap_or(u32::MAX))
 }
 
-/// How many attempts it takes on average.
+/// Returns the average number of attempts.
 fn expected(effort: Effort, rules: &WorkRules) -> u64 {
     let digests = match rules.rule {
         EffortRule::ZeroBits => 1_u64.checked_shl(effort.amount()).unwrap_or(u64::MAX),
@@ -86,7 +88,7 @@ fn expected(effort: Effort, rules: &WorkRules) -> u64 {
     };
     match rules.function {
         WorkFunction::Tape(_) => digests,
-        // An attempt finds two solutions.
+        // An attempt finds two solutions on average.
         WorkFunction::Equihash => digests.div_ceil(2),
     }
 }

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use clap::Args;
-use jurat_server::{FollowingStatus, MemberStatus, PublishingStatus, Status};
+use jurat_server::{
+    FollowingStatus, MemberStatus, OTHER_NETWORK_ADVICE, ProtocolStatus, PublishingStatus, Status,
+};
 
 use super::{Failure, client::Client, output::Output};
 
@@ -37,7 +39,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     })
 }
 
-/// A node's status.
+/// Fetches a node's status.
 pub(super) async fn fetch(client: &Client) -> Result<Status, Failure> {
     let body = client.get("/status").await?.success()?;
     serde_json::from_slice(&body)
@@ -49,12 +51,13 @@ fn describe(status: &Status) -> String {
         return describe_follower(status, following);
     }
     let mut text = format!(
-        "{} ({}) of {}, version {}\n  log        {} entries, {} certified, {} waiting\n  root       {}\n  \
+        "{} ({}) of {}, version {}{}\n  log        {} entries, {} certified, {} waiting\n  root       {}\n  \
          consensus  epoch {}, view {}{}, sequence {} (watermarks {} and {}), primary {}\n",
         status.name,
         status.role,
         status.origin,
-        status.version,
+        describe_version(status),
+        status.network.as_ref().map_or_else(String::new, |network| format!("\n  network    {network}")),
         status.log_size,
         status.certified_size,
         status.waiting_entries,
@@ -87,6 +90,9 @@ fn describe(status: &Status) -> String {
             describe_member(learner)
         );
     }
+    if let Some(others) = status.other_networks() {
+        text += &format!("\n  NETWORK    {others}\n             {OTHER_NETWORK_ADVICE}");
+    }
     if let Some(trouble) = &status.clock {
         text += &format!("\n  clock      {trouble}");
     }
@@ -98,6 +104,19 @@ fn describe(status: &Status) -> String {
         text += &format!("\n  waiting for {}", status.waiting_for.join(", "));
     }
     text
+}
+
+/// Describes the version of the program, and that of the protocol, which decides which nodes can talk to each
+/// other.
+fn describe_version(status: &Status) -> String {
+    let protocol = match &status.protocol {
+        Some(ProtocolStatus { oldest, newest }) if oldest < newest => {
+            format!(" (protocol {oldest} to {newest})")
+        }
+        Some(ProtocolStatus { newest, .. }) => format!(" (protocol {newest})"),
+        None => String::new(),
+    };
+    format!("{}{protocol}", status.version)
 }
 
 fn describe_member(member: &MemberStatus) -> String {
@@ -112,7 +131,13 @@ fn describe_member(member: &MemberStatus) -> String {
         Some(silence) if silence >= 1000 => format!(", heard {} s ago", silence / 1000),
         _ => String::new(),
     };
-    format!("{link}, {lag}{heard}")
+    let program = match (&member.incompatible, &member.version, member.protocol) {
+        (Some(_), ..) if member.other_network.is_some() => "; CAN'T TALK: it is of another network".into(),
+        (Some(reason), ..) => format!("; CAN'T TALK: {reason}"),
+        (None, Some(version), Some(protocol)) => format!(", version {version} (protocol {protocol})"),
+        _ => String::new(),
+    };
+    format!("{link}, {lag}{heard}{program}")
 }
 
 fn describe_publishing(publishing: &PublishingStatus) -> String {

@@ -11,7 +11,7 @@ use data_encoding::BASE64;
 use jurat_bulletin::{Topic, TopicId};
 use jurat_client::bulletin_json::BulletinJson;
 
-use super::{Failure, output::Output};
+use super::{Failure, output::Output, text::shown_text};
 
 /// Post public bulletins, priced by work, and read them
 #[derive(Debug, Subcommand)]
@@ -23,7 +23,7 @@ pub(super) enum Command {
     Price(price::Arguments),
 }
 
-/// Which topic, and where.
+/// Arguments that select a topic, and the node to ask.
 #[derive(Debug, Args)]
 struct TopicArguments {
     /// The topic: its description, or its id in 64 hex digits
@@ -50,27 +50,11 @@ pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
     }
 }
 
-/// A bulletin for people: strangers wrote it, so nothing in it reaches the terminal as a command.
+/// Formats a bulletin for people. Strangers wrote it, so nothing in it reaches the terminal as a command.
 fn describe(bulletin: &BulletinJson) -> String {
     let content = BASE64.decode(bulletin.content.as_bytes()).unwrap_or_default();
     let said = shown_text(&content);
     format!("{}  {}  {said}", bulletin.time, &bulletin.content_id.get(..8).unwrap_or_default())
-}
-
-/// What strangers wrote, as text.
-pub(crate) fn shown_text(content: &[u8]) -> String {
-    match str::from_utf8(content) {
-        Ok(text) => text.chars().flat_map(shown).collect(),
-        Err(_) => format!("({} bytes that are no text)", content.len()),
-    }
-}
-
-/// Control characters, and those that turn text around, as escapes.
-fn shown(character: char) -> impl Iterator<Item = char> {
-    let hidden = character.is_control()
-        || matches!(character, '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    let escaped = hidden.then(|| character.escape_unicode());
-    escaped.into_iter().flatten().chain((!hidden).then_some(character))
 }
 
 #[cfg(test)]
@@ -103,6 +87,6 @@ mod tests {
             describe(&bulletin("\u{1b}[2J\u{202e}".as_bytes())),
             "then  01234567  \\u{1b}[2J\\u{202e}"
         );
-        assert_eq!(describe(&bulletin(&[0xff, 0])), "then  01234567  (2 bytes that are no text)");
+        assert_eq!(describe(&bulletin(&[0xff, 0])), "then  01234567  (2 bytes that are not text)");
     }
 }

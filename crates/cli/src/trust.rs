@@ -34,7 +34,7 @@ pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
     }
 }
 
-/// Basis points, 0 to 10 000.
+/// Parses a score in basis points, 0 to 10 000.
 fn score(text: &str) -> Result<jurat_trust::Score, String> {
     let basis_points: u16 = text.parse().map_err(|error| format!("a score is 0 to 10000: {error}"))?;
     jurat_trust::Score::new(basis_points).map_err(|error| error.to_string())

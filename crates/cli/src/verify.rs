@@ -1,19 +1,26 @@
 //! `jurat verify`
 
+mod absence;
 mod attestor_key;
+mod indirect;
 mod leaf;
 mod subject;
 mod targets;
 mod trust;
 mod verdict;
 
-use std::path::{Path, PathBuf};
+use std::{
+    ffi::{OsStr, OsString},
+    path::{Path, PathBuf},
+};
 
 use clap::Args;
-use jurat_crypto::{Digest, Vkey};
+use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{EndorsementError, Failed, MAX_RECEIPT_BYTES, Policy, Receipt, Verified, verify_receipt};
 
-use super::{Failure, files, names, output::Output, registry::Replayed};
+use super::{
+    Failure, council::TypedNetwork, files, names, output::Output, public_key::PublicKey, registry::Replayed,
+};
 
 use attestor_key::AttestorKey;
 use targets::Target;
@@ -41,9 +48,9 @@ pub(super) struct Arguments {
     /// checked like this
     #[arg(short, long, conflicts_with_all = ["receipt", "leaf", "proof"])]
     recursive: bool,
-    /// Accept only attestations by this vkey; if repeated, by any of them
+    /// Accept only attestations by this vkey, or the one in a file; if repeated, by any of them
     #[arg(long, value_name = "VKEY", conflicts_with_all = ["leaf", "proof"])]
-    attestor: Vec<String>,
+    attestor: Vec<OsString>,
     /// Accept only this predicate type, a URI
     #[arg(long = "type", value_name = "URI", conflicts_with_all = ["leaf", "proof"])]
     predicate_type: Option<String>,
@@ -58,25 +65,28 @@ pub(super) struct Arguments {
     /// nothing, as 'jurat find --prove' gets it
     #[arg(long, value_name = "FILE", conflicts_with = "receipt")]
     proof: Option<PathBuf>,
-    /// The proof must say that no attestation names the file's SHA-256 digest
+    /// The proof must show that nobody attested the file
     #[arg(long, requires = "proof")]
     absent: bool,
-    /// Who must have signed: the policy of the council, as 'jurat council policy' prints it
-    #[arg(long, value_name = "FILE", required_unless_present = "council")]
+    /// With --absent: read this log, too, if it began when attestations needed no SHA-256 digest
+    #[arg(long, value_name = "URL|DIR", requires = "absent")]
+    log: Option<String>,
+    /// The policy of the council, as 'jurat council policy' prints it
+    #[arg(short = 'p', long, value_name = "FILE", required_unless_present = "council")]
     policy: Option<PathBuf>,
     /// Or the council's history, as a node serves it at /api/v1/council: right for receipts of every epoch
-    #[arg(long, value_name = "COUNCIL.json", conflicts_with = "policy")]
+    #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
     council: Option<PathBuf>,
-    /// Refuse a history of another network than this one
-    #[arg(long, value_name = "ID", requires = "council", value_parser = files::parse_digest)]
-    network: Option<Digest>,
+    /// Refuse a history of another network than this one: its id, or its words in quotes
+    #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
+    network: Option<TypedNetwork>,
     /// Say also whether the attestor's key was revoked since: rebuilds the registry from the log at this
     /// URL or in this directory
     #[arg(long, value_name = "URL|DIR", conflicts_with = "proof")]
-    registry: Option<String>,
+    registry: Option<OsString>,
 }
 
-/// Checks one receipt under a policy. The outer error: a file can't be read.
+/// Checks one receipt under a policy. The outer error means that a file can't be read.
 pub(super) fn verify(
     file: &Path,
     receipt: &Path,
@@ -87,13 +97,14 @@ pub(super) fn verify(
     Ok(verify_receipt(&receipt, &digest, policy))
 }
 
-/// What every receipt is held against.
+/// The requirements for every receipt.
 struct Demands<'a> {
     arguments: &'a Arguments,
     trust: Trust,
-    /// Keys of which one must have attested; any may if there is none.
-    attestors: Vec<Vkey>,
-    registry: Option<Replayed>,
+    /// The keys of which one must have attested; any key may if there are none.
+    attestors: Vec<VerifyingKey>,
+    /// The registry for `--registry`, or the reason why it can't be used.
+    registry: Option<Result<Replayed, Failure>>,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
@@ -109,18 +120,28 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         };
         return subject::run(what, proof, arguments, output);
     }
-    let attestors = arguments.attestor.iter().map(|vkey| attestor(vkey)).collect::<Result<_, _>>()?;
-    let targets = match (&arguments.receipt, arguments.files.as_slice()) {
+    let attestors = arguments.attestor.iter().map(|key| attestor(key)).collect::<Result<_, _>>()?;
+    let mut targets = match (&arguments.receipt, arguments.files.as_slice()) {
         (Some(receipt), [file]) => {
             vec![Target { file: file.clone(), receipts: [receipt.clone()].into(), problem: None }]
         }
         (_, files) => targets::of(files),
     };
+    if targets.len() > 1 {
+        // `jurat attest -r` skips keys, but `DIR/*` still names them.
+        targets.retain(|Target { file, receipts, .. }| {
+            let is_key = receipts.is_empty() && files::is_key(file);
+            if is_key {
+                output.complain(&format!("left out: {} (a secret key)", names::shown(file)));
+            }
+            !is_key
+        });
+    }
     let mut tally = Tally::default();
     let trust = match Trust::of(arguments) {
         Ok(trust) => trust,
         Err(failure @ Failure::Usage(_)) => return Err(failure),
-        // A policy that can't be read decides about every file.
+        // A policy that can't be read makes every file unverifiable.
         Err(failure) => {
             for target in &targets {
                 let verdict = Verdict::unchecked(&target.file, "policy", failure.message().into());
@@ -130,7 +151,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             return tally.outcome();
         }
     };
-    let registry = attestor_key::registry(arguments)?;
+    let registry = match attestor_key::registry(arguments) {
+        Err(failure @ Failure::Usage(_)) => return Err(failure),
+        registry => registry.transpose(),
+    };
     let demands = Demands { arguments, trust, attestors, registry };
     for target in &targets {
         for (verdict, text) in demands.judge(target) {
@@ -144,27 +168,29 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     tally.outcome()
 }
 
-/// Reads a key that was typed. What was typed is not repeated: it could be a private one.
-fn attestor(vkey: &str) -> Result<Vkey, Failure> {
-    vkey.trim().parse().map_err(|_| {
-        Failure::Usage("--attestor takes a public key, as 'jurat keygen' prints it: NAME+ID+KEY".into())
+/// Reads a typed key, or one in a file. The typed text is not repeated, since it could be a private key.
+fn attestor(key: &OsStr) -> Result<VerifyingKey, Failure> {
+    PublicKey::read(key).map(|read| read.key).map_err(|_| {
+        let message =
+            "--attestor takes a public key, as 'jurat keygen' prints it: NAME+ID+KEY, or a file with one";
+        Failure::Usage(message.into())
     })
 }
 
-/// What became of one receipt.
+/// The result of checking one receipt.
 enum Judged {
     Holds(Box<(Verified, Rule)>),
-    /// It holds, and is not what was asked for.
+    /// The receipt is valid, but does not meet the requirements.
     Other(Verdict),
-    /// It is of a log that the policy doesn't list.
+    /// The receipt belongs to a log that the policy doesn't list.
     Foreign(Verdict),
     Fails(Verdict),
 }
 
 impl Demands<'_> {
-    /// The verdicts on a file, one for each receipt that counts, with their texts. All of its receipts have to
-    /// hold. Those that hold and are by other attestors, or of logs that the policy doesn't know, are passed
-    /// over where another one is what was asked for.
+    /// Returns the verdicts on a file, one for each receipt that counts, with their texts. All of its receipts
+    /// must be valid. Valid ones by other attestors, or of logs that the policy doesn't know, are skipped if
+    /// another one meets the requirements.
     fn judge(&self, target: &Target) -> Vec<(Verdict, String)> {
         let Target { file, receipts, problem } = target;
         let only = |verdict: Verdict| {
@@ -174,14 +200,15 @@ impl Demands<'_> {
         if let Some(problem) = problem {
             return only(Verdict::unchecked(file, "file", problem.clone()));
         }
+        // Without a receipt there is no need to hash a large file, or to wait for the writer of a pipe.
+        if receipts.is_empty() && file.exists() {
+            let receipt = names::shown(&files::receipt_path(file));
+            return only(Verdict::unchecked(file, "receipt", format!("there is no receipt {receipt}")));
+        }
         let sha256 = match files::digest(file) {
             Ok(sha256) => sha256,
             Err(failure) => return only(Verdict::unchecked(file, "file", failure.message().into())),
         };
-        if receipts.is_empty() {
-            let receipt = names::shown(&files::receipt_path(file));
-            return only(Verdict::unchecked(file, "receipt", format!("there is no receipt {receipt}")));
-        }
         let judged: Vec<(&PathBuf, Judged)> =
             receipts.iter().map(|receipt| (receipt, self.judge_receipt(file, receipt, &sha256))).collect();
         let is_met = judged.iter().any(|(_, judged)| matches!(judged, Judged::Holds(_)));
@@ -210,7 +237,7 @@ impl Demands<'_> {
         let unchecked = |failure: &Failure| {
             Judged::Fails(Verdict::unchecked(file, "receipt", failure.message().to_owned()))
         };
-        // One byte more than allowed is enough to be refused for it.
+        // Reading one byte more than the limit is enough to refuse the file.
         let bytes = match files::read_up_to(receipt, MAX_RECEIPT_BYTES + 1, "receipt") {
             Ok(bytes) => files::restore_signed(bytes, files::is_receipt),
             Err(failure) => return unchecked(&failure),
@@ -225,6 +252,11 @@ impl Demands<'_> {
         let verified = match verify_receipt(&bytes, sha256, &rule.policy) {
             Ok(verified) => verified,
             Err(failed) => {
+                if matches!(failed, Failed::Subject { .. } | Failed::Envelope(_))
+                    && let Some(reason) = indirect::explain(file, receipt, &bytes)
+                {
+                    return Judged::Fails(Verdict::unchecked(file, "receipt", reason));
+                }
                 let is_foreign = matches!(failed, Failed::Endorsement(EndorsementError::UnknownOrigin(_)));
                 let trust::FailedCheck { check, reason, checked } =
                     self.trust.explain(&failed, checkpoint.as_ref());
@@ -239,28 +271,32 @@ impl Demands<'_> {
         }
     }
 
-    /// What was asked for and is not what the receipt proves.
+    /// Returns the requirement that a receipt does not meet.
     fn missing(&self, verified: &Verified) -> Option<(&'static str, String)> {
         let by = &verified.attestor;
-        if !self.attestors.is_empty() && self.attestors.iter().all(|wanted| wanted.key() != by.key()) {
+        if !self.attestors.is_empty() && self.attestors.iter().all(|wanted| wanted != by.key()) {
             return Some((
                 "attestor",
-                format!("the file was attested by {by}, who is not the one asked for"),
+                format!("the file was attested by {by}, not by an attestor that you asked for"),
             ));
         }
         let (wanted, is) = (self.arguments.predicate_type.as_ref()?, verified.statement.predicate_type());
         (wanted != is).then(|| ("type", format!("the attestation is of the type {is}, not {wanted}")))
     }
 
-    /// The verdict on a receipt that holds, unless the registry that was asked for is too old for it.
+    /// Returns the verdict on a valid receipt, unless the requested registry is too old for it.
     fn good(&self, file: &Path, (verified, rule): &(Verified, Rule)) -> Verdict {
-        let mut verdict = Verdict::good(file, verified, rule);
-        if let Some(replayed) = &self.registry {
-            if let Some(reason) = attestor_key::mismatch(&verified.endorsement.checkpoint, replayed) {
-                return Verdict::unchecked(file, "registry", reason);
-            }
-            verdict.attestor_key = Some(AttestorKey::of(verified.attestor.key(), replayed));
+        let replayed = match &self.registry {
+            None => return Verdict::good(file, verified, rule),
+            Some(Ok(replayed)) => replayed,
+            Some(Err(Failure::False(reason))) => return Verdict::bad(file, "registry", reason.clone()),
+            Some(Err(failure)) => return Verdict::unchecked(file, "registry", failure.message().into()),
+        };
+        if let Some(reason) = attestor_key::mismatch(&verified.endorsement.checkpoint, replayed) {
+            return Verdict::unchecked(file, "registry", reason);
         }
+        let mut verdict = Verdict::good(file, verified, rule);
+        verdict.attestor_key = Some(AttestorKey::of(verified.attestor.key(), replayed));
         verdict
     }
 }

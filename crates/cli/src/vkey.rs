@@ -1,5 +1,7 @@
 //! `jurat vkey`
 
+use std::ffi::OsString;
+
 use clap::Args;
 use jurat_crypto::{KeyName, SignatureType, Vkey};
 use serde::Serialize;
@@ -14,7 +16,7 @@ use super::{Failure, output::Output, public_key::PublicKey};
 pub(super) struct Arguments {
     /// The public key, or a file with it
     #[arg(value_name = "KEY|FILE")]
-    key: String,
+    key: OsString,
     /// The owner's name, such as lab.example/ana: no spaces, no '+' [default: the name beside the key]
     #[arg(long)]
     name: Option<String>,

@@ -70,9 +70,9 @@ pub(super) struct KeysArguments {
 /// A witness's keys, as `--json` prints them.
 #[derive(Debug, Serialize)]
 struct Keys {
-    /// Of type 0x04, Ed25519.
+    /// The key of type 0x04, Ed25519.
     vkey: String,
-    /// Of type 0x06, ML-DSA-44.
+    /// The key of type 0x06, ML-DSA-44.
     ml_dsa_vkey: Option<String>,
 }
 
@@ -83,9 +83,9 @@ struct Shown {
     keys: Vec<String>,
     /// The size of the last checkpoint that was cosigned.
     log_size: Option<u64>,
-    /// Its root, in hex.
+    /// The root of the last checkpoint that was cosigned, in hex.
     root: Option<String>,
-    /// When it was cosigned.
+    /// Time of the last cosignature.
     time: Option<String>,
 }
 

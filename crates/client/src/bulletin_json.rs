@@ -1,4 +1,4 @@
-//! Bulletins, topics and prices in JSON, as nodes answer and commands print them.
+//! Bulletins, topics and prices as JSON, in the answers of nodes and the output of commands.
 
 use data_encoding::{BASE64, HEXLOWER};
 use jurat_bulletin::{Effort, MAX_CONTENT_BYTES, Posting, Rules, TopicId};
@@ -6,30 +6,30 @@ use serde::{Deserialize, Serialize};
 
 use crate::{stamp_json::StampTermsJson, time::rfc3339_seconds};
 
-/// One bulletin.
+/// A bulletin.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct BulletinJson {
     /// The topic's id, in hexadecimal.
     pub topic: String,
     /// SHA-256 of the content, in hexadecimal.
     pub content_id: String,
-    /// When it was posted, as its author says.
+    /// Time of posting, as claimed by the author.
     pub time: String,
-    /// Until when it is kept.
+    /// Time until which nodes keep the bulletin.
     pub expires: String,
-    /// The work that it promises.
+    /// The effort that its stamp promises.
     pub effort: u32,
-    /// The nonce that shows it.
+    /// The nonce that proves the effort.
     pub nonce: u32,
-    /// The solution that shows it beside the nonce, in hexadecimal; only of `equihash`.
+    /// The solution that proves the effort together with the nonce, in hexadecimal; only for `equihash`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub solution: Option<String>,
-    /// What it says, in base64.
+    /// The content, in base64.
     pub content: String,
 }
 
 impl BulletinJson {
-    /// A posting of a network.
+    /// Converts a posting of a network with these rules.
     #[must_use]
     pub fn new(posting: &Posting, rules: &Rules) -> Self {
         let header = posting.bulletin.header();
@@ -46,67 +46,68 @@ impl BulletinJson {
     }
 }
 
-/// A bulletin that was taken.
+/// Confirmation of an accepted bulletin.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct PostedJson {
     /// The topic's id, in hexadecimal.
     pub topic: String,
     /// SHA-256 of the content, in hexadecimal.
     pub content_id: String,
-    /// When it was posted, as its author says.
+    /// Time of posting, as claimed by the author.
     pub time: String,
-    /// Until when it is kept.
+    /// Time until which nodes keep the bulletin.
     pub expires: String,
 }
 
-/// A topic that has bulletins.
+/// A topic with bulletins.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct TopicJson {
-    /// Its id, in hexadecimal.
+    /// The topic's id, in hexadecimal.
     pub topic: String,
-    /// How many bulletins it has.
+    /// Number of bulletins on the topic.
     pub bulletins: usize,
 }
 
-/// Topics, in the order of their ids.
+/// A page of topics, in the order of their ids.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct TopicsJson {
-    /// These.
+    /// The topics.
     pub topics: Vec<TopicJson>,
-    /// What `after` is for the next ones; null if these are the last.
+    /// Value of `after` for the next page; null on the last page.
     pub next: Option<String>,
 }
 
-/// Bulletins of a topic, by time.
+/// A page of a topic's bulletins, by time.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct TopicBulletinsJson {
     /// The topic's id, in hexadecimal.
     pub topic: String,
-    /// Those that match.
+    /// The matching bulletins.
     pub bulletins: Vec<BulletinJson>,
-    /// What `after` is for the next ones; null if these are the last.
+    /// Value of `after` for the next page; null on the last page.
     pub next: Option<String>,
 }
 
-/// What a bulletin of a topic costs now, and all that a stamp must say.
+/// The current price of a bulletin on a topic, with everything that its stamp has to say.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct PriceJson {
     /// The topic's id, in hexadecimal.
     pub topic: String,
-    /// What its stamp must show.
+    /// Requirements for the stamp.
     #[serde(flatten)]
     pub stamp: StampTermsJson,
-    /// If it was asked for a sender: how much the node's federation trusts that, in basis points.
+    /// The trust of the node's federation in the requested sender, in basis points; absent if no sender was
+    /// given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<u16>,
-    /// Seconds that a bulletin is kept.
+    /// Number of seconds for which nodes keep a bulletin.
     pub life: u32,
-    /// The most bytes of content.
+    /// Maximum size of the content in bytes.
     pub max_content: usize,
 }
 
 impl PriceJson {
-    /// The price of a topic under a network's rules.
+    /// Creates the price of a topic under a network's rules.
     #[must_use]
     pub fn new(topic: &TopicId, effort: Effort, rules: &Rules) -> Self {
         Self {
@@ -118,7 +119,7 @@ impl PriceJson {
         }
     }
 
-    /// The rules that a node says; none if this program does not know them.
+    /// Returns the network's rules, or `None` if this program does not know them.
     #[must_use]
     pub fn rules(&self) -> Option<Rules> {
         Some(Rules { bulletin_life: self.life, ..self.stamp.rules()? })

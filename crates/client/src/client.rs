@@ -19,11 +19,11 @@ pub use error::{ClientError, Problem};
 pub use lines::Lines;
 pub use receipt::LoggedReceipt;
 
-/// The most bytes that an answer may have.
+/// Maximum size of an answer in bytes.
 const MAX_ANSWER: usize = 256 << 20;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Talks to one node over HTTP. Copies share their connections.
+/// A client of one node over HTTP. Clones share their connections.
 #[derive(Debug, Clone)]
 pub struct Client {
     outgoing: Outgoing,
@@ -31,23 +31,23 @@ pub struct Client {
     timeout: Duration,
 }
 
-/// An answer with its status.
+/// A node's answer to a request.
 #[derive(Debug)]
 pub struct Answer {
-    /// The status of HTTP.
+    /// The HTTP status.
     pub status: StatusCode,
     /// The whole body.
     pub body: Bytes,
 }
 
 impl Client {
-    /// A client of the node at an address such as `http://127.0.0.1:8100`. Each answer has to come within
-    /// `timeout`; a node waits up to half a minute for a receipt.
+    /// Creates a client of the node at an address such as `http://127.0.0.1:8100`. Each answer has to arrive
+    /// within `timeout`. A node waits up to half a minute for a receipt.
     pub fn new(node: &str, timeout: Duration) -> Result<Self, ClientError> {
         Self::through(None, node, timeout)
     }
 
-    /// The same through a SOCKS5 proxy, which looks up the node's name.
+    /// Like [`new`](Self::new), but connects through a SOCKS5 proxy, which also resolves the node's name.
     pub fn through(proxy: Option<SocketAddr>, node: &str, timeout: Duration) -> Result<Self, ClientError> {
         let node = node.trim_end_matches('/').to_owned();
         let uri: Uri =
@@ -57,15 +57,16 @@ impl Client {
             return Err(ClientError::Address(message));
         }
         check_onion(&node).map_err(ClientError::Address)?;
-        // A circuit to an onion service takes a while.
+        // Building a circuit to an onion service takes a while.
         let connect_timeout = if proxy.is_some() { timeout } else { CONNECT_TIMEOUT.min(timeout) };
         let outgoing =
             Outgoing::new(&OutgoingConfig { proxy, ..OutgoingConfig::default() }, connect_timeout)?;
         Ok(Self { outgoing, node, timeout })
     }
 
-    /// Submits an attestation and waits until it is in the log. The receipt is about this attestation and
-    /// leads to the root that it names; who signed that root only a [`Policy`](jurat_log::Policy) can tell.
+    /// Submits an attestation and waits until it is in the log. The returned receipt is checked to be about
+    /// this attestation and to lead to the root that it names. Only a [`Policy`](jurat_log::Policy) can tell
+    /// whether the right members signed that root.
     pub async fn attest(&self, attestation: &Attestation) -> Result<LoggedReceipt, ClientError> {
         let envelope = attestation.to_envelope().into_bytes();
         let answer = self.post("/api/v1/attestations?wait=receipt", "application/json", envelope).await?;
@@ -76,17 +77,17 @@ impl Client {
         Ok(receipt)
     }
 
-    /// Asks for a path of the node's interface.
+    /// Sends a GET request to a path of the node's interface.
     pub async fn get(&self, path: &str) -> Result<Answer, ClientError> {
         self.ask(Method::GET, path, None).await
     }
 
-    /// Posts a body to a path of the node's interface.
+    /// Sends a POST request to a path of the node's interface.
     pub async fn post(&self, path: &str, content_type: &str, body: Vec<u8>) -> Result<Answer, ClientError> {
         self.ask(Method::POST, path, Some((content_type, body))).await
     }
 
-    /// The lines of an answer that goes on, such as `/api/v1/events`.
+    /// Returns the lines of a streamed answer, such as that of `/api/v1/events`.
     pub async fn lines(&self, path: &str) -> Result<Lines, ClientError> {
         let answer = self.within_timeout(self.send(Method::GET, path, None)).await?;
         if answer.status().is_success() {
@@ -142,7 +143,7 @@ impl Client {
     }
 }
 
-/// Writes the node's address.
+/// Formats the client as the node's address.
 impl fmt::Display for Client {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.node)
@@ -150,18 +151,18 @@ impl fmt::Display for Client {
 }
 
 impl Answer {
-    /// The body of a success, or the node's problem as an error.
+    /// Returns the body of a successful answer, or the node's problem as an error.
     pub fn success(self) -> Result<Bytes, ClientError> {
         if self.status.is_success() { Ok(self.body) } else { Err(self.problem().into()) }
     }
 
-    /// What the node asks for, if it refuses a bulletin as too cheap.
+    /// Returns the required price if the node refused a bulletin as too cheap.
     #[must_use]
     pub fn price(&self) -> Option<u32> {
         self.status.is_client_error().then(|| self.problem().price).flatten()
     }
 
-    /// What the node says is wrong.
+    /// Returns the problem that the node reports.
     #[must_use]
     pub fn problem(&self) -> Problem {
         serde_json::from_slice(&self.body).unwrap_or_else(|_| Problem {

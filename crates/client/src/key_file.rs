@@ -1,5 +1,5 @@
-//! Key files on disk: readable by their owner only, and refused otherwise. Keys that a platform puts there
-//! may have the mode that it gives them.
+//! Key files on disk. They are refused if others than their owner can read them, except with the modes that
+//! platforms give to the secrets that they mount.
 
 use std::{
     fs::{File, OpenOptions},
@@ -11,18 +11,18 @@ use jurat_crypto::{KeyFileError, PassphraseCost, SecretKey};
 use jurat_log::read_saved_text;
 use zeroize::Zeroizing;
 
-/// A key file is one line; more is something else.
+/// Maximum size of a key file in bytes. It is a single line, so a longer file is not a key.
 const MAX_BYTES: u64 = 4096;
 
-/// Why a key file can't be read or written.
+/// An error reading or writing a key file.
 #[derive(Debug, thiserror::Error)]
 pub enum KeyFileIoError {
     /// The file can't be read.
-    #[error("can't read key file {path}: {error}; if it is elsewhere, say so with --key", path = path.display())]
+    #[error("can't read key file {path}: {error}; if it is elsewhere, name it with --key", path = path.display())]
     Read {
         /// The file.
         path: PathBuf,
-        /// Why not.
+        /// The reason.
         error: io::Error,
     },
     /// The file can't be written.
@@ -30,7 +30,7 @@ pub enum KeyFileIoError {
     Write {
         /// The file.
         path: PathBuf,
-        /// Why not.
+        /// The reason.
         error: io::Error,
     },
     /// Others than the owner can read the file.
@@ -46,7 +46,7 @@ pub enum KeyFileIoError {
     Content {
         /// The file.
         path: PathBuf,
-        /// What is wrong.
+        /// The reason.
         error: KeyFileError,
     },
 }
@@ -57,12 +57,12 @@ impl From<KeyFileError> for KeyFileIoError {
     }
 }
 
-/// Reads a key file, unsealing it if a passphrase is needed and given.
+/// Reads a key file and, if it is sealed, unseals it with the passphrase.
 pub fn read(path: &Path, passphrase: Option<&[u8]>) -> Result<SecretKey, KeyFileIoError> {
     read_private(path, MAX_BYTES + 1, |text| SecretKey::parse(text, passphrase))
 }
 
-/// Reads the first `max` bytes of a file with secrets, if nobody else can read it.
+/// Reads at most `max` bytes of a file with secrets. Refuses a file that others can read.
 pub fn read_text(path: &Path, max: u64) -> Result<Zeroizing<String>, KeyFileIoError> {
     read_private(path, max, |text| Ok(Zeroizing::new(text.to_owned())))
 }
@@ -81,7 +81,7 @@ fn read_private<T>(
     read_saved_text(&content, parse).map_err(|error| KeyFileIoError::Content { path: path.into(), error })
 }
 
-/// Whether a file holds a key that takes a passphrase to read.
+/// Returns true if a file contains a key that is sealed with a passphrase.
 #[must_use]
 pub fn is_sealed(path: &Path) -> bool {
     let mut content = Zeroizing::new(Vec::new());
@@ -100,8 +100,9 @@ fn refuse_open_permissions(path: &Path, file: &File) -> Result<(), KeyFileIoErro
     if is_private(mode, is_own) { Ok(()) } else { Err(KeyFileIoError::Open { path: path.into(), mode }) }
 }
 
-/// Whether nobody reads the file who should not. A service's group may, where a platform set that: systemd's
-/// credentials have mode 0440, and Kubernetes adds 0440 for its `fsGroup`, to files that are another user's.
+/// Returns true if only those can read the file who should. A service's group may read it where a platform
+/// set that: systemd's credentials have mode 0440, and Kubernetes adds 0440, for its `fsGroup`, to files of
+/// another user.
 #[cfg(unix)]
 const fn is_private(mode: u32, is_own: bool) -> bool {
     const OTHERS: u32 = 0o077;
@@ -115,8 +116,8 @@ fn refuse_open_permissions(_: &Path, _: &File) -> Result<(), KeyFileIoError> {
     Ok(())
 }
 
-/// Writes a new key file, sealed if a passphrase is given. An existing file is never overwritten:
-/// it may be the only copy of a key.
+/// Writes a new key file, sealed if a passphrase is given. Never overwrites an existing file, which may be
+/// the only copy of a key.
 pub fn write(path: &Path, secret: &SecretKey, passphrase: Option<&[u8]>) -> Result<(), KeyFileIoError> {
     let write_error = |error| KeyFileIoError::Write { path: path.into(), error };
     let text = match passphrase {
@@ -135,13 +136,13 @@ pub fn write(path: &Path, secret: &SecretKey, passphrase: Option<&[u8]>) -> Resu
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     let mut file = options.open(path).map_err(write_error)?;
     file.write_all(text.as_bytes()).and_then(|()| file.sync_all()).map_err(|error| {
-        // Half a key would be in the way of the next attempt. It was made by this call.
+        // An incomplete key file would block the next attempt. This call created it, so it can be removed.
         let _ = std::fs::remove_file(path);
         write_error(error)
     })
 }
 
-/// Entropy from the operating system.
+/// Fills a buffer with entropy from the operating system.
 pub fn fill(bytes: &mut [u8]) -> io::Result<()> {
     getrandom::fill(bytes).map_err(io::Error::other)
 }

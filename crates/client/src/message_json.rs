@@ -1,4 +1,4 @@
-//! Messages of anybody in JSON, as nodes answer and commands print them.
+//! Messages from strangers as JSON, in the answers of nodes and the output of commands.
 
 use data_encoding::HEXLOWER;
 use jurat_bulletin::{Effort, Rules};
@@ -7,24 +7,27 @@ use serde::{Deserialize, Serialize};
 
 use crate::stamp_json::StampTermsJson;
 
-/// What it takes to write to a node.
+/// Requirements for writing to a node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct MessageTermsJson {
-    /// The node's link key in hexadecimal, by which those know it who write to it.
+    /// The node's link key in hexadecimal, which is its address for messages.
     pub address: String,
-    /// The signed prekey to seal to, in hexadecimal.
+    /// The signed prekey to which messages are sealed, in hexadecimal.
     pub prekey: String,
-    /// What a message's stamp must show.
+    /// Requirements for a message's stamp.
     #[serde(flatten)]
     pub stamp: StampTermsJson,
-    /// Seconds after which a message that was not handed in is too old.
+    /// Number of seconds within which a message has to be handed in.
     pub life: u32,
-    /// The most bytes that a message says.
+    /// The most bytes that one letter says.
     pub max_content: usize,
+    /// The most bytes of a message in several letters. Former versions take one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_message: Option<usize>,
 }
 
 impl MessageTermsJson {
-    /// The terms of a node under its network's rules.
+    /// Creates the requirements of a node under its network's rules.
     #[must_use]
     pub fn new(prekey: &SignedPrekey, effort: Effort, rules: &Rules) -> Self {
         Self {
@@ -33,13 +36,14 @@ impl MessageTermsJson {
             stamp: StampTermsJson::new(effort, rules.work.messages, rules),
             life: rules.message_life,
             max_content: MAX_LETTER_BYTES,
+            max_message: None,
         }
     }
 }
 
-/// A message that was taken.
+/// Confirmation of an accepted message.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ReceivedJson {
-    /// Names it, in hexadecimal.
+    /// The message's id, in hexadecimal.
     pub id: String,
 }

@@ -1,5 +1,5 @@
-//! Requests to other machines, over HTTP and HTTPS, directly or through a proxy: one client for the
-//! node and the commands.
+//! Requests to other machines over HTTP and HTTPS, directly or through a proxy. The node and the commands
+//! share this client.
 
 mod connector;
 mod dialer;
@@ -24,32 +24,33 @@ pub use tls::{CertificateFault, TlsError};
 
 use connector::Connector;
 
-/// How others are reached.
+/// Settings for outgoing connections.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OutgoingConfig {
-    /// Root certificates (PEM) that are trusted for `https`, besides those of the machine.
+    /// File of root certificates (PEM) to trust for `https`, in addition to those of the machine.
     #[serde(default)]
     pub roots: Option<PathBuf>,
-    /// A SOCKS5 proxy, such as that of Tor. All connections to others go through it then, those to members
-    /// and to the sources of mirrored logs alike, and only it looks up names.
+    /// A SOCKS5 proxy, such as Tor's. If set, all outgoing connections go through it, including those to
+    /// members and to the sources of mirrored logs, and only the proxy resolves names.
     #[serde(default)]
     pub proxy: Option<SocketAddr>,
 }
 
-/// Makes requests. Copies share their connections.
+/// An HTTP client. Clones share their connections.
 #[derive(Clone, Debug)]
 pub struct Outgoing(Client<Connector, Full<Bytes>>);
 
 impl Outgoing {
-    /// A client whose connections are made within `timeout`, each the TLS handshake included.
+    /// Creates a client. Each connection, including its TLS handshake, has to be established within
+    /// `timeout`.
     pub fn new(config: &OutgoingConfig, timeout: Duration) -> Result<Self, TlsError> {
         let connector = Connector::new(config, timeout)?;
         Ok(Self(Client::builder(TokioExecutor::new()).build(connector)))
     }
 
-    /// The status and body of an answer of at most `limit` bytes that comes within `patience`; or why it does
-    /// not, in words.
+    /// Sends a request and returns the status and body of the answer, which may have at most `limit` bytes
+    /// and has to arrive within `patience`. An error is a reason for people.
     pub async fn exchange(
         &self,
         request: Request<Full<Bytes>>,
@@ -66,13 +67,13 @@ impl Outgoing {
         timeout(patience, exchange).await.unwrap_or_else(late)
     }
 
-    /// The answer to a request, once its header is there.
+    /// Sends a request and returns the answer as soon as its header has arrived.
     pub async fn request(&self, request: Request<Full<Bytes>>) -> Result<Response<Incoming>, Error> {
         self.0.request(request).await
     }
 }
 
-/// The innermost reason, such as "connection refused".
+/// Returns the message of the innermost error, such as "connection refused".
 pub fn root_cause(error: &dyn std::error::Error) -> String {
     let mut cause = error;
     while let Some(source) = cause.source() {

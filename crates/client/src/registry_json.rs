@@ -1,9 +1,9 @@
-//! What the registry answers, as JSON: one set of questions and shapes for the HTTP interface, the
-//! command line and a registry that was replayed from a log.
+//! Queries to the registry and their answers as JSON, shared by the HTTP interface, the command line and
+//! registries that are replayed from a log.
 //!
-//! A [`Query`] is read from a path such as `/api/v1/federations/fed:lab`, answered from a
-//! [`Registry`], and stands in [`AsOf`], which says for which log it holds. Times are RFC 3339,
-//! scores basis points, keys and ids of proposals hex; everything can be read back.
+//! A [`Query`] is parsed from a path such as `/api/v1/federations/fed:lab` and answered from a [`Registry`].
+//! The answer is wrapped in [`AsOf`], which names the log that it holds for. Times are in RFC 3339, scores in
+//! basis points, keys and ids of proposals in hex. All answers can be deserialized again.
 
 mod collusion;
 mod federation;
@@ -30,14 +30,15 @@ pub use proposal::{
 pub use query::{MAX_GRAPH_TRUSTS, MAX_PAGE, Query, QueryError, ROUTES, WhichProposals};
 pub use trust::{BootstrapShown, EligibleWitnesses, TrustPage, TrustShown, WitnessScore};
 
-/// An answer with the log that it holds for.
+/// An answer, with the log that it holds for.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AsOf<T> {
-    /// The number of entries of the log.
+    /// Number of entries in the log.
     pub log_size: u64,
     /// The log's root, hex.
     pub root: String,
-    /// The time that the answer holds for, RFC 3339: of a node now, of a log that of its last batch.
+    /// The time that the answer holds for, in RFC 3339: the current time if a node answers, the time of the
+    /// last batch for a replayed log.
     pub time: String,
     /// The answer.
     #[serde(flatten)]
@@ -45,7 +46,7 @@ pub struct AsOf<T> {
 }
 
 impl<T> AsOf<T> {
-    /// An answer of a registry that follows from a log of this size and root.
+    /// Wraps an answer of the registry that follows from a log of this size and root.
     pub fn new(log_size: u64, root: &Digest, registry: &Registry, answer: T) -> Self {
         Self { log_size, root: root.to_string(), time: rfc3339(registry.now()), answer }
     }
@@ -56,25 +57,25 @@ impl<T> AsOf<T> {
 pub struct Summary {
     /// The network's id, hex.
     pub network: String,
-    /// What checkpoints certify of the registry, as hex; they have it in base64.
+    /// Digest of the registry as certified by checkpoints, hex. Checkpoints write it in base64.
     pub registry_digest: String,
-    /// The version of the rules by which the registry judges.
+    /// Version of the rules by which the registry judges.
     #[serde(default = "first_rules")]
     pub rules: u8,
-    /// How many federations there are, dissolved ones included.
+    /// Number of federations, dissolved ones included.
     pub federations: u32,
-    /// How many directed trust relations.
+    /// Number of directed trust relations.
     pub trusts: u32,
-    /// How many proposals, whatever became of them.
+    /// Number of proposals, whatever their outcome.
     pub proposals: u32,
     /// The federations whose nodes order the log, by id.
     pub council: Vec<FederationId>,
-    /// The numbers by which the registry judges, by their names.
+    /// Values of the registry's policy, by the names of their parameters.
     pub policy: BTreeMap<String, u32>,
 }
 
 impl Summary {
-    /// Sums up.
+    /// Summarizes a registry.
     #[must_use]
     pub fn of(registry: &Registry) -> Self {
         let size = registry.size();
@@ -92,7 +93,7 @@ impl Summary {
     }
 }
 
-/// What nodes keep to that don't say.
+/// The version of the rules on nodes whose answer doesn't name one.
 const fn first_rules() -> u8 {
     RegistryRules::First.number()
 }

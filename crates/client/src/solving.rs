@@ -9,10 +9,11 @@ use std::{
 
 use jurat_crypto::{NonceSearch, ProofOfWork, Stamp};
 
-/// Attempts that a thread takes at a time: few, since a single one can take a tenth of a second.
+/// Number of attempts that a thread claims at a time. It is small, since a single attempt can take a tenth of
+/// a second.
 const CHUNK: u64 = 8;
 
-/// Why a search ended without a nonce.
+/// A search that ended without a nonce.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Unsolved {
     /// All attempts failed.
@@ -20,15 +21,15 @@ pub enum Unsolved {
         "no nonce found in {0} attempts; allow more, or change the preimage, such as its time, and search again"
     )]
     NoNonce(u64),
-    /// The watcher said so.
+    /// The `watch` callback cancelled the search.
     #[error("the search for a nonce was cancelled")]
     Cancelled,
 }
 
-/// Makes up to `attempts` attempts on `threads` threads and returns the first that succeeds, the one
-/// that a single thread would find.
+/// Searches for a nonce with up to `attempts` attempts on `threads` threads. Returns the same nonce that a
+/// single thread would find: the first that succeeds.
 ///
-/// `watch` is told again and again how many attempts were begun, and ends the search with
+/// `watch` is called repeatedly with the number of attempts begun, and can cancel the search with
 /// [`ControlFlow::Break`].
 pub fn solve<W: ProofOfWork<Proof: Send> + Clone + Send + Sync>(
     search: &NonceSearch<W>,
@@ -38,7 +39,7 @@ pub fn solve<W: ProofOfWork<Proof: Send> + Clone + Send + Sync>(
 ) -> Result<Stamp<W::Proof>, Unsolved> {
     let attempts = attempts.min(search.attempts());
     let cancelled = AtomicBool::new(false);
-    // Attempts from `end` on need not be made: there are none, or an earlier one succeeded.
+    // Attempts from `end` on are unnecessary: the limit is reached, or an earlier attempt succeeded.
     let (next, end) = (AtomicU64::new(0), AtomicU64::new(attempts));
     let work = || {
         let mut search = search.clone();

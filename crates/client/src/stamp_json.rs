@@ -1,4 +1,4 @@
-//! What a stamp must show, in JSON.
+//! Requirements for stamps, as JSON.
 
 use jurat_bulletin::{Effort, Rules};
 use jurat_crypto::NetworkId;
@@ -6,29 +6,29 @@ use serde::{Deserialize, Serialize};
 
 use jurat_member::WorkJson;
 
-/// The network that a stamp is for, and the work that it must show now.
+/// Requirements for a stamp: its network and the work that it has to show now.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct StampTermsJson {
     /// The network's id, in hexadecimal.
     pub network: String,
-    /// The effort that must be promised now.
+    /// The effort that a stamp has to promise now.
     pub effort: u32,
-    /// What must be promised where nothing is crowded.
+    /// The effort that a stamp has to promise while nothing is crowded.
     pub least_effort: u32,
-    /// How effort is counted: `zero_bits` or `linear`.
+    /// The unit of effort: `zero_bits` or `linear`.
     pub rule: String,
-    /// The function: `tapehash1`, `tapehash2`, `tapehash3` or `equihash`.
+    /// The proof-of-work function: `tapehash1`, `tapehash2`, `tapehash3` or `equihash`.
     pub algorithm: String,
-    /// Bytes of its program, if it has that parameter.
+    /// Size of the function's program in bytes, if it has this parameter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code_size: Option<u32>,
-    /// Length of its tape in units of 32 bytes, if it has that parameter.
+    /// Length of the function's tape in units of 32 bytes, if it has this parameter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tape_size_multiplier: Option<u32>,
 }
 
 impl StampTermsJson {
-    /// What is asked now, and at least, under a network's rules.
+    /// Creates the requirements of a network: `now` is the current effort, `least` the minimum.
     #[must_use]
     pub fn new(now: Effort, least: Effort, rules: &Rules) -> Self {
         let WorkJson { algorithm, code_size, tape_size_multiplier, rule, .. } = WorkJson::new(&rules.work);
@@ -43,8 +43,8 @@ impl StampTermsJson {
         }
     }
 
-    /// The rules that a node says, with the least effort for all that is stamped; none if this program does
-    /// not know them.
+    /// Returns the network's rules, with the least effort for everything that is stamped. Returns `None` if
+    /// this program does not know them.
     #[must_use]
     pub fn rules(&self) -> Option<Rules> {
         let work = WorkJson {
@@ -59,7 +59,7 @@ impl StampTermsJson {
         Some(Rules { work: work.rules().ok()?, ..rules })
     }
 
-    /// The same for people.
+    /// Describes the required work for people.
     #[must_use]
     pub fn describe(&self) -> String {
         let unit = match (&*self.rule, &*self.algorithm) {

@@ -1,23 +1,23 @@
-//! Points in time as people and programs read them.
+//! Conversion of times to and from RFC 3339.
 
 use jiff::Timestamp;
 
-/// Milliseconds since the Unix epoch as RFC 3339 in UTC, with milliseconds.
+/// Formats milliseconds since the Unix epoch as RFC 3339 in UTC, with milliseconds.
 #[must_use]
 pub fn rfc3339(unix_millis: u64) -> String {
     let time = i64::try_from(unix_millis).ok().and_then(|millis| Timestamp::from_millisecond(millis).ok());
-    // Beyond the year 9999 the number says more than a failure would.
+    // Beyond the year 9999, the plain number is more useful than an error.
     time.map_or_else(|| format!("{unix_millis} ms"), |time| format!("{time:.3}"))
 }
 
-/// A time in RFC 3339, with any offset, as milliseconds since the Unix epoch.
+/// Parses a time in RFC 3339, with any offset, into milliseconds since the Unix epoch.
 #[must_use]
 pub fn parse_rfc3339(text: &str) -> Option<u64> {
     let time: Timestamp = text.parse().ok()?;
     u64::try_from(time.as_millisecond()).ok()
 }
 
-/// Seconds since the Unix epoch as RFC 3339 in UTC.
+/// Formats seconds since the Unix epoch as RFC 3339 in UTC.
 #[must_use]
 pub fn rfc3339_seconds(unix_seconds: u64) -> String {
     let time = i64::try_from(unix_seconds).ok().and_then(|seconds| Timestamp::from_second(seconds).ok());

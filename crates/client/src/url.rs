@@ -1,4 +1,6 @@
-//! Escaping of what stands in URLs (RFC 3986, section 2.1), and the checksum of onion names.
+//! Escaping of URL parts (RFC 3986, section 2.1), and the checksum of onion names.
+
+use std::net::IpAddr;
 
 use data_encoding::BASE32_NOPAD;
 use hyper::Uri;
@@ -6,18 +8,48 @@ use sha3::{Digest, Sha3_256};
 
 /// Refuses a URL whose host is a mistyped onion name.
 pub fn check_onion(url: &str) -> Result<(), String> {
-    let host = url.parse::<Uri>().ok().and_then(|url| url.host().map(str::to_owned));
-    match host {
-        Some(host) if is_mistyped_onion(&host) => {
-            Err(format!("{url} is not an onion address: a character is wrong or missing"))
-        }
-        _ => Ok(()),
-    }
+    host_of(url).map_or(Ok(()), |host| check_onion_host(url, &host))
 }
 
-/// Whether a host is an onion service's name in which a character was mistyped or lost (Tor's `rend-spec-v3`,
-/// section 6). Names before it, as in `www.NAME.onion`, are the service's own business; so are names that are
-/// far from the length of such a one, which a proxy may know by itself.
+/// Refuses a URL for others that can't lead to this machine.
+pub fn check_served(url: &str) -> Result<(), String> {
+    host_of(url).map_or(Ok(()), |host| check_host(url, &host))
+}
+
+/// Refuses a `HOST:PORT` for others that can't lead to this machine, or is a URL.
+pub fn check_peer(address: &str) -> Result<(), String> {
+    if let Some((_, rest)) = address.split_once("://") {
+        let rest = rest.trim_end_matches('/');
+        return Err(format!("{address} is a URL: members reach each other at HOST:PORT, such as {rest}"));
+    }
+    check_host(address, address.rsplit_once(':').map_or(address, |(host, _)| host))
+}
+
+fn host_of(url: &str) -> Option<String> {
+    url.parse::<Uri>().ok().and_then(|url| url.host().map(str::to_owned))
+}
+
+fn check_host(address: &str, host: &str) -> Result<(), String> {
+    let ip = host.trim_start_matches('[').trim_end_matches(']').parse::<IpAddr>();
+    if ip.is_ok_and(|ip| ip.is_unspecified()) {
+        return Err(format!(
+            "nobody can reach {address}, since {host} stands for all addresses of a machine: give the name or address \
+             by which others reach this one"
+        ));
+    }
+    check_onion_host(address, host)
+}
+
+fn check_onion_host(address: &str, host: &str) -> Result<(), String> {
+    if is_mistyped_onion(host) {
+        return Err(format!("{address} is not an onion address: a character is wrong or missing"));
+    }
+    Ok(())
+}
+
+/// Returns true if a host is an onion service's name with a mistyped or missing character (Tor's
+/// `rend-spec-v3`, section 6). Labels before the name, as in `www.NAME.onion`, are not checked. Neither are
+/// names of a very different length, which a proxy may resolve by itself.
 #[must_use]
 pub fn is_mistyped_onion(host: &str) -> bool {
     let host = host.trim_end_matches('.').to_ascii_uppercase();
@@ -40,7 +72,7 @@ pub fn escape(value: &str) -> String {
     value.bytes().map(escape).collect()
 }
 
-/// What an escaped path segment stands for; `None` if an escape is cut or it is no UTF-8.
+/// Decodes an escaped path segment. Returns `None` if an escape is incomplete or the result is not UTF-8.
 pub fn unescape(segment: &str) -> Option<String> {
     let (mut out, mut rest) = (Vec::with_capacity(segment.len()), segment.as_bytes());
     while let [first, others @ ..] = rest {

@@ -1,4 +1,4 @@
-//! Encoded entries, shared between those that keep them.
+//! Encoded entries that several owners share.
 
 use std::{fmt, sync::Arc};
 

@@ -7,20 +7,20 @@ use serde::{Serialize, de::DeserializeOwned};
 
 pub use entry_bytes::EntryBytes;
 
-/// The most that one value takes when encoded. Frames and journal records are bounded by it too.
+/// Maximum size of an encoded value, in bytes. It also limits frames and journal records.
 pub const MAX_ENCODED: usize = 16 << 20;
 
 /// Fixed-width integers: the size of a value does not depend on its numbers, so limits are exact.
 const CONFIG: Configuration<LittleEndian, Fixint, Limit<MAX_ENCODED>> =
     bincode::config::standard().with_fixed_int_encoding().with_limit::<MAX_ENCODED>();
 
-/// Why bytes are not an encoded value.
+/// An error decoding a value.
 #[derive(Debug, thiserror::Error)]
 pub enum DecodeError {
     /// The bytes are too many, too few, or not of this type.
     #[error("not decodable: {0}")]
     Malformed(#[from] bincode::error::DecodeError),
-    /// Something follows the value.
+    /// Further bytes follow the value.
     #[error("{0} bytes follow the value")]
     Trailing(usize),
 }
@@ -34,7 +34,7 @@ pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
 
 /// Decodes exactly one value from bytes of at most [`MAX_ENCODED`].
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
-    // Borrowing, so that the length of bytes is compared with the input before room is made.
+    // Borrowed decoding compares the length of a byte string with the input before allocating memory for it.
     let (value, used) = bincode::serde::borrow_decode_from_slice(bytes, CONFIG)?;
     match bytes.len() - used {
         0 => Ok(value),

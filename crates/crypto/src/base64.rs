@@ -1,11 +1,11 @@
-//! Base64 with one spelling for each value.
+//! Strict base64: each value has exactly one accepted encoding.
 
 use alloc::vec::Vec;
 
 use data_encoding::BASE64;
 
-/// Reads padded standard base64. Several padded texts in a row, which `data-encoding` takes for
-/// one, would be a second spelling.
+/// Decodes padded standard base64. Padding within the text is rejected: `data-encoding` would accept several
+/// padded texts in a row as one, which would be a second encoding.
 pub(crate) fn decode(text: &str) -> Option<Vec<u8>> {
     let padded_within = text.trim_end_matches('=').contains('=');
     if padded_within { None } else { BASE64.decode(text.as_bytes()).ok() }

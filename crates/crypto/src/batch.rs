@@ -1,65 +1,121 @@
-//! Checking many signatures at once, with exactly the verdict of checking them one by one.
+//! Batch verification of signatures, with exactly the verdicts of single verification.
 
+use alloc::{collections::BTreeMap, vec::Vec};
 use core::fmt;
 
-use ed25519_zebra::{Signature as ZebraSignature, VerificationKeyBytes, batch};
+use curve25519_dalek::{
+    EdwardsPoint, Scalar, constants::ED25519_BASEPOINT_POINT, traits::VartimeMultiscalarMul,
+};
 use rand_core::CryptoRng;
 
-use crate::{Signature, VerifyError, VerifyingKey, ed25519::is_canonical_point};
+use crate::{Digest, Signature, VerifyError, VerifyingKey, ed25519::Equation};
 
-/// Signatures collected for one joint check, about half the cost of single checks from a few
-/// dozen on.
+/// Signatures to verify together, which costs about half as much as single verification from a few dozen
+/// signatures on.
 ///
-/// A batch says only whether *all* hold. When it fails, check the members singly to find the
-/// culprit; the verdicts never contradict, because both decide by the cofactored equation.
+/// A batch only tells whether *all* signatures are valid. If it fails, verify them one by one to find the
+/// invalid ones. The verdicts never contradict each other, because both use the cofactored equation.
 #[derive(Default)]
 pub struct SignatureBatch {
-    verifier: batch::Verifier,
+    /// Distinct keys. All signatures by one key share a single multiplication by it.
+    keys: Vec<EdwardsPoint>,
+    /// Position of each key in `keys`.
+    positions: BTreeMap<[u8; 32], usize>,
+    /// Equations, each with the position of its key.
+    equations: Vec<(Equation, usize)>,
     refused: bool,
     len: usize,
 }
 
 impl SignatureBatch {
-    /// An empty batch.
+    /// Creates an empty batch.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Adds one signature. The message is hashed here and not kept.
+    /// Adds a signature. The message is hashed here and not stored.
     pub fn push(&mut self, key: &VerifyingKey, message: &[u8], signature: &Signature) {
         self.len += 1;
-        if !is_canonical_point(&signature.r) {
+        let Ok(equation) = Equation::new(key, message, signature) else {
             self.refused = true;
             return;
-        }
-        let key = VerificationKeyBytes::from(*key.as_bytes());
-        let signature = ZebraSignature::from_bytes(&signature.to_bytes());
-        self.verifier.queue((key, signature, message));
+        };
+        let position = *self.positions.entry(*key.as_bytes()).or_insert_with(|| {
+            self.keys.push(key.point);
+            self.keys.len() - 1
+        });
+        self.equations.push((equation, position));
     }
 
-    /// How many signatures were added.
+    /// Returns the number of signatures added.
     #[must_use]
     pub const fn len(&self) -> usize {
         self.len
     }
 
-    /// Whether none was added.
+    /// Returns true if no signature was added.
     #[must_use]
     pub const fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// Checks them all. An empty batch holds.
+    /// Verifies all signatures. An empty batch is valid.
     ///
-    /// `rng` draws the random weights; whoever can predict them could make bad signatures cancel
-    /// out, so it must be cryptographic and seeded from the operating system.
-    pub fn verify(self, rng: impl CryptoRng) -> Result<(), VerifyError> {
+    /// `rng` draws the random weights. It must be cryptographic and seeded from the operating system: anybody
+    /// who can predict the weights could make invalid signatures cancel each other out.
+    pub fn verify(self, mut rng: impl CryptoRng) -> Result<(), VerifyError> {
+        let mut weights = alloc::vec![[0; 16]; self.equations.len()];
+        rng.fill_bytes(weights.as_flattened_mut());
+        self.verify_weighted(&weights)
+    }
+
+    /// Checks that the sum of z (R + k A - S B) over all signatures has small order, where z is the signature's
+    /// weight. With an invalid signature, at most one of its 2^128 weights passes.
+    fn verify_weighted(self, weights: &[[u8; 16]]) -> Result<(), VerifyError> {
         if self.refused {
             return Err(VerifyError);
         }
-        self.verifier.verify(rng).map_err(|_| VerifyError)
+        match self.equations.as_slice() {
+            [] => return Ok(()),
+            [(only, key)] => return only.check(&self.keys[*key]),
+            _ => {}
+        }
+        let mut points = self.keys;
+        let mut factors = alloc::vec![Scalar::ZERO; points.len()];
+        let mut base_factor = Scalar::ZERO;
+        for ((Equation { r, s, k }, key), weight) in self.equations.iter().zip(weights) {
+            let weight = Scalar::from(u128::from_le_bytes(*weight));
+            base_factor -= weight * s;
+            factors[*key] += weight * k;
+            points.push(*r);
+            factors.push(weight);
+        }
+        points.push(ED25519_BASEPOINT_POINT);
+        factors.push(base_factor);
+        let sum = EdwardsPoint::vartime_multiscalar_mul(&factors, &points);
+        if sum.is_small_order() { Ok(()) } else { Err(VerifyError) }
     }
+}
+
+/// Checks a few signatures together, where there is no source of entropy. Six cost as much as three checked singly.
+///
+/// The weights are drawn from all keys, messages and signatures: a change in any of them changes every weight, so bad
+/// signatures can't be chosen to cancel out.
+pub fn verify_together(signed: &[(VerifyingKey, Vec<u8>, Signature)]) -> Result<(), VerifyError> {
+    let mut batch = SignatureBatch::new();
+    let mut seed = Digest::of(b"weights of a batch");
+    for (key, message, signature) in signed {
+        batch.push(key, message, signature);
+        let message = Digest::of(message);
+        seed =
+            Digest::of_parts(&[seed.as_bytes(), key.as_bytes(), message.as_bytes(), &signature.to_bytes()]);
+    }
+    let weight = |number: u64| {
+        let digest = Digest::of_parts(&[seed.as_bytes(), &number.to_be_bytes()]);
+        core::array::from_fn(|i| digest.as_bytes()[i])
+    };
+    batch.verify_weighted(&(0..signed.len() as u64).map(weight).collect::<Vec<_>>())
 }
 
 impl fmt::Debug for SignatureBatch {
@@ -94,7 +150,9 @@ mod tests {
             batch.push(key, message, signature);
         }
         assert_eq!(batch.len(), items.len());
-        batch.verify(StdRng::from_seed([3; 32]))
+        let verdict = batch.verify(StdRng::from_seed([3; 32]));
+        assert_eq!(verify_together(items), verdict);
+        verdict
     }
 
     #[test]
@@ -104,7 +162,8 @@ mod tests {
         }
     }
 
-    /// Keys and nonces with torsion: single checks accept them, a plain batch would not always.
+    /// Keys and nonces with a torsion component: single verification accepts them, a plain batch would not
+    /// always.
     #[test]
     fn torsion_gets_the_verdict_of_the_single_check() {
         use sha2::{Digest, Sha512};
@@ -126,6 +185,24 @@ mod tests {
             items.push((key, message, signature));
             assert_eq!(verify(&items), Ok(()));
         }
+    }
+
+    /// With equal weights, the two errors would add up to zero.
+    #[test]
+    fn errors_do_not_cancel_out() {
+        let mut items = signed(2);
+        for ((.., signature), error) in items.iter_mut().zip([Scalar::ONE, -Scalar::ONE]) {
+            let mut bytes = signature.to_bytes();
+            let s = Scalar::from_bytes_mod_order(*bytes.last_chunk().unwrap()) + error;
+            bytes[32..].copy_from_slice(s.as_bytes());
+            *signature = Signature::from_bytes(bytes);
+        }
+        assert_eq!(verify(&items), Err(VerifyError));
+        let mut batch = SignatureBatch::new();
+        for (key, message, signature) in &items {
+            batch.push(key, message, signature);
+        }
+        assert_eq!(batch.verify_weighted(&[[7; 16]; 2]), Ok(()));
     }
 
     proptest! {

@@ -1,26 +1,25 @@
-//! SHA-256 digests, the one hash that Jurat's own formats use.
+//! SHA-256 digests, the only hashes in Jurat's own formats.
 
-use core::{borrow::Borrow, fmt, str::FromStr};
+use core::{borrow::Borrow, cmp::Ordering, fmt, str::FromStr};
 
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-/// A SHA-256 digest. Written as 64 lower-case hex digits.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+/// A SHA-256 digest, displayed as 64 lower-case hex digits.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Digest([u8; 32]);
 
 impl Digest {
-    /// The digest of `data`.
+    /// Hashes `data`.
     #[must_use]
     pub fn of(data: &[u8]) -> Self {
         Self(Sha256::digest(data).into())
     }
 
-    /// The digest of several pieces, hashed as if they were one.
+    /// Hashes several pieces as if they were one.
     ///
-    /// The pieces are not separated: a layout that hashes variable-length fields must carry their
-    /// lengths itself.
+    /// The pieces are not separated: a layout with variable-length fields must include their lengths itself.
     #[must_use]
     pub fn of_parts(parts: &[&[u8]]) -> Self {
         let mut hasher = Sha256::new();
@@ -30,16 +29,33 @@ impl Digest {
         Self(hasher.finalize().into())
     }
 
-    /// Takes 32 bytes that are already a digest.
+    /// Creates a digest from its 32 bytes.
     #[must_use]
     pub const fn from_bytes(bytes: [u8; 32]) -> Self {
         Self(bytes)
     }
 
-    /// The 32 bytes.
+    /// Returns the 32 bytes.
     #[must_use]
     pub const fn as_bytes(&self) -> &[u8; 32] {
         &self.0
+    }
+}
+
+/// The order of the bytes. Digests are keys of many maps, and two comparisons of numbers are faster than a call
+/// of `memcmp`.
+impl Ord for Digest {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        let half = |digest: &Self, i: usize| u128::from_be_bytes(digest.0.as_chunks().0[i]);
+        (half(self, 0), half(self, 1)).cmp(&(half(other, 0), half(other, 1)))
+    }
+}
+
+impl PartialOrd for Digest {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
     }
 }
 
@@ -57,22 +73,22 @@ impl Borrow<[u8; 32]> for Digest {
 
 impl fmt::Display for Digest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&HEXLOWER.encode(&self.0))
+        f.write_str(HEXLOWER.encode_mut_str(&self.0, &mut [0; 64]))
     }
 }
 
 impl fmt::Debug for Digest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Eight digits tell digests apart in a trace; all of them drown it.
+        // Eight digits distinguish digests in a trace; all 64 would clutter it.
         write!(f, "{}..", HEXLOWER.encode(&self.0[..4]))
     }
 }
 
-/// A text is not the lower-case hex form of a 32-byte digest.
+/// An error parsing a digest: the text is not 64 lower-case hex digits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("not a digest: expected 64 lower-case hex digits, got {length} characters")]
 pub struct ParseDigestError {
-    /// How many characters the refused text has.
+    /// Length of the rejected text, in characters.
     pub length: usize,
 }
 
@@ -80,9 +96,11 @@ impl FromStr for Digest {
     type Err = ParseDigestError;
 
     fn from_str(text: &str) -> Result<Self, ParseDigestError> {
-        let refused = ParseDigestError { length: text.chars().count() };
-        let bytes = HEXLOWER.decode(text.as_bytes()).map_err(|_| refused)?;
-        bytes.try_into().map(Self).map_err(|_| refused)
+        let mut bytes = [0; 32];
+        if text.len() != 64 || HEXLOWER.decode_mut(text.as_bytes(), &mut bytes).is_err() {
+            return Err(ParseDigestError { length: text.chars().count() });
+        }
+        Ok(Self(bytes))
     }
 }
 
@@ -95,6 +113,15 @@ mod tests {
         let expected = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
         assert_eq!(Digest::of(b"").to_string(), expected);
         assert_eq!(expected.parse(), Ok(Digest::of(b"")));
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn digests_sort_like_their_bytes(one: [u8; 32], other: [u8; 32], common in 0_usize..=32) {
+            let mut other = other;
+            other[..common].copy_from_slice(&one[..common]);
+            assert_eq!(Digest(one).cmp(&Digest(other)), one.cmp(&other));
+        }
     }
 
     #[test]

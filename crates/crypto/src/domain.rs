@@ -1,4 +1,4 @@
-//! Signing under a domain label and the network's id, so that no signature means two things.
+//! Signatures under a domain label and the network's id, so that no signature is valid for two purposes.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Digest, Signature, SigningKey, VerifyError, VerifyingKey};
 
-/// Which network a signature belongs to: the digest of its genesis.
+/// Identifier of a network: the digest of its genesis.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct NetworkId(pub Digest);
 
@@ -23,20 +23,20 @@ impl fmt::Debug for NetworkId {
     }
 }
 
-/// What a signature is for, such as `jurat/v1/pbft/prepare`.
+/// Purpose of a signature, such as `jurat/v1/pbft/prepare`.
 ///
-/// A label is a constant of the program, at most 255 bytes of printable ASCII; two labels are
-/// never the same text. `docs/formats.md` lists them all.
+/// A label is a constant of the program, at most 255 bytes of printable ASCII. No two purposes share a label.
+/// `docs/formats.md` lists all of them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Domain(&'static str);
 
 impl Domain {
-    /// Makes a label from a constant.
+    /// Creates a domain from a constant label.
     ///
     /// # Panics
     ///
-    /// When the label is empty, longer than 255 bytes or not printable ASCII. In a `const`, where
-    /// labels belong, that is a compile error.
+    /// Panics if the label is empty, longer than 255 bytes or not printable ASCII. In a `const`, where labels
+    /// belong, this is a compile error.
     #[must_use]
     pub const fn new(label: &'static str) -> Self {
         let bytes = label.as_bytes();
@@ -49,13 +49,13 @@ impl Domain {
         Self(label)
     }
 
-    /// The label's text.
+    /// Returns the label.
     #[must_use]
     pub const fn label(self) -> &'static str {
         self.0
     }
 
-    /// The bytes that are signed: label length (1), label, network id (32), body.
+    /// Returns the bytes to sign: label length (1), label, network id (32), body.
     #[must_use]
     #[expect(clippy::cast_possible_truncation, reason = "`new` bounds the length by 255")]
     pub fn message(self, network: NetworkId, body: &[u8]) -> Vec<u8> {
@@ -73,7 +73,7 @@ impl Domain {
         key.sign(&self.message(network, body))
     }
 
-    /// Checks a signature over `body` for this domain and network.
+    /// Verifies a signature over `body` for this domain and network.
     pub fn verify(
         self,
         key: &VerifyingKey,

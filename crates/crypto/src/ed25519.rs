@@ -1,64 +1,60 @@
 //! Ed25519 keys and signatures, under one acceptance rule for the whole network.
 //!
-//! Replicas must agree on which signatures are valid, or an entry that some accept and others
-//! refuse stops the council. Plain RFC 8032 leaves room: implementations differ on the cofactor,
-//! and batches differ from single checks. Jurat accepts a signature exactly when
+//! Replicas must agree on which signatures are valid: an entry that some accept and others refuse would halt
+//! the council. Plain RFC 8032 is ambiguous: implementations differ on the cofactor, and batch verification
+//! differs from single verification. Jurat accepts a signature exactly when
 //!
 //! 1. the key is canonically encoded and not of small order,
 //! 2. R and S are canonically encoded, and
 //! 3. \[8\]\[S\]B = \[8\]R + \[8\]\[k\]A, the cofactored equation of [ZIP 215].
 //!
-//! [`SignatureBatch`](crate::SignatureBatch) decides by the same equation, so a batch accepts
-//! what single checks accept. `docs/formats.md` states the rule for other languages.
+//! [`SignatureBatch`](crate::SignatureBatch) uses the same equation, so a batch accepts the same signatures
+//! as single verification. `docs/formats.md` states the rule for implementations in other languages.
 //!
 //! [ZIP 215]: https://zips.z.cash/zip-0215
 
 use core::{fmt, hash};
 
+use curve25519_dalek::{EdwardsPoint, Scalar, edwards::CompressedEdwardsY};
 use data_encoding::HEXLOWER;
+use ed25519_dalek::Signer as _;
 use serde::{Deserialize, Serialize};
-use zeroize::Zeroize;
+use sha2::{Digest as _, Sha512};
 
-/// An Ed25519 secret key. Erased when dropped; its `Debug` shows the public half only.
+/// An Ed25519 secret key. Erased when dropped; its `Debug` output contains only the public key.
 #[derive(Clone)]
 pub struct SigningKey {
-    inner: ed25519_zebra::SigningKey,
+    inner: ed25519_dalek::SigningKey,
     public: VerifyingKey,
 }
 
 impl SigningKey {
-    /// The key of an RFC 8032 seed (its "private key").
+    /// Derives the key from an RFC 8032 seed (its "private key").
     #[must_use]
     pub fn from_seed(seed: &[u8; 32]) -> Self {
-        let inner = ed25519_zebra::SigningKey::from(*seed);
-        let key = inner.verification_key();
-        Self { inner, public: VerifyingKey { bytes: key.into(), key } }
+        let inner = ed25519_dalek::SigningKey::from_bytes(seed);
+        let key = inner.verifying_key();
+        Self { inner, public: VerifyingKey { bytes: key.to_bytes(), point: key.to_edwards() } }
     }
 
-    /// The seed, for writing a key file. Erase the copy after use.
+    /// Returns the seed, for writing a key file. Erase the copy after use.
     #[must_use]
     pub fn to_seed(&self) -> [u8; 32] {
         self.inner.to_bytes()
     }
 
-    /// The public half.
+    /// Returns the public key.
     #[must_use]
     pub const fn verifying_key(&self) -> VerifyingKey {
         self.public
     }
 
-    /// Signs `message` as RFC 8032 has it; the same message always gives the same bytes.
+    /// Signs `message` as specified by RFC 8032: the same message always gives the same signature.
     ///
-    /// Where Jurat defines the layout, sign through [`Domain`](crate::Domain) instead.
+    /// For layouts that Jurat defines, sign through [`Domain`](crate::Domain) instead.
     #[must_use]
     pub fn sign(&self, message: &[u8]) -> Signature {
         Signature::from_bytes(self.inner.sign(message).to_bytes())
-    }
-}
-
-impl Drop for SigningKey {
-    fn drop(&mut self) {
-        self.inner.zeroize();
     }
 }
 
@@ -68,30 +64,30 @@ impl fmt::Debug for SigningKey {
     }
 }
 
-/// Why 32 bytes are not a key that Jurat accepts.
+/// An error parsing an Ed25519 public key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
-    /// The coordinate is not below the field's prime, or the sign bit is set on a point without one.
+    /// The coordinate is not below the field's prime, or the sign bit is set although x is 0.
     #[error("the Ed25519 key is not canonically encoded")]
     NonCanonical,
-    /// No point of the curve has this encoding.
+    /// The encoding is not that of a point on the curve.
     #[error("the Ed25519 key is not a point on the curve")]
     NotOnCurve,
-    /// One of the eight points under which a signature can hold for any message.
+    /// The key is one of the eight points for which a signature can be valid for any message.
     #[error("the Ed25519 key has small order")]
     SmallOrder,
 }
 
-/// An Ed25519 public key that was checked when it was made.
+/// A validated Ed25519 public key.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 #[serde(try_from = "[u8; 32]", into = "[u8; 32]")]
 pub struct VerifyingKey {
     bytes: [u8; 32],
-    key: ed25519_zebra::VerificationKey,
+    pub(crate) point: EdwardsPoint,
 }
 
 impl VerifyingKey {
-    /// Checks and takes an encoded key: canonical, on the curve, not of small order.
+    /// Parses an encoded key, which must be canonical, on the curve and not of small order.
     pub fn from_bytes(bytes: [u8; 32]) -> Result<Self, KeyError> {
         if !is_canonical_point(&bytes) {
             return Err(KeyError::NonCanonical);
@@ -99,23 +95,49 @@ impl VerifyingKey {
         if SMALL_ORDER.contains(&bytes) {
             return Err(KeyError::SmallOrder);
         }
-        let key = ed25519_zebra::VerificationKey::try_from(bytes).map_err(|_| KeyError::NotOnCurve)?;
-        Ok(Self { bytes, key })
+        let point = CompressedEdwardsY(bytes).decompress().ok_or(KeyError::NotOnCurve)?;
+        Ok(Self { bytes, point })
     }
 
-    /// The encoded key.
+    /// Returns the encoded key.
     #[must_use]
     pub const fn as_bytes(&self) -> &[u8; 32] {
         &self.bytes
     }
 
-    /// Checks `signature` over `message` by the rule at the top of this module.
+    /// Verifies `signature` over `message` by the cofactored equation of ZIP 215; R and S must be canonical.
     pub fn verify(&self, message: &[u8], signature: &Signature) -> Result<(), VerifyError> {
+        Equation::new(self, message, signature)?.check(&self.point)
+    }
+}
+
+/// The terms that a signature and its message contribute to the verification equation.
+pub(crate) struct Equation {
+    pub(crate) r: EdwardsPoint,
+    pub(crate) s: Scalar,
+    pub(crate) k: Scalar,
+}
+
+impl Equation {
+    /// Decodes R and S, which must be canonical, and computes the challenge (RFC 8032, section 5.1.7).
+    pub(crate) fn new(
+        key: &VerifyingKey,
+        message: &[u8],
+        signature: &Signature,
+    ) -> Result<Self, VerifyError> {
         if !is_canonical_point(&signature.r) {
             return Err(VerifyError);
         }
-        let signature = ed25519_zebra::Signature::from_bytes(&signature.to_bytes());
-        self.key.verify(&signature, message).map_err(|_| VerifyError)
+        let s = Scalar::from_canonical_bytes(signature.s).into_option().ok_or(VerifyError)?;
+        let r = CompressedEdwardsY(signature.r).decompress().ok_or(VerifyError)?;
+        let hash = Sha512::new().chain_update(signature.r).chain_update(key.bytes).chain_update(message);
+        Ok(Self { r, s, k: Scalar::from_bytes_mod_order_wide(&hash.finalize().into()) })
+    }
+
+    /// Checks the equation for the key that it was created with.
+    pub(crate) fn check(&self, key: &EdwardsPoint) -> Result<(), VerifyError> {
+        let difference = EdwardsPoint::vartime_double_scalar_mul_basepoint(&self.k, &-key, &self.s) - self.r;
+        if difference.is_small_order() { Ok(()) } else { Err(VerifyError) }
     }
 }
 
@@ -165,15 +187,15 @@ impl fmt::Debug for VerifyingKey {
     }
 }
 
-/// An Ed25519 signature as it came, not yet checked against anything.
+/// An Ed25519 signature, not yet verified.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Signature {
-    pub(crate) r: [u8; 32],
+    r: [u8; 32],
     s: [u8; 32],
 }
 
 impl Signature {
-    /// Takes the 64 bytes R || S.
+    /// Creates a signature from its 64 bytes, R || S.
     #[must_use]
     pub fn from_bytes(bytes: [u8; 64]) -> Self {
         let (mut r, mut s) = ([0; 32], [0; 32]);
@@ -182,7 +204,7 @@ impl Signature {
         Self { r, s }
     }
 
-    /// The 64 bytes R || S.
+    /// Returns the 64 bytes R || S.
     #[must_use]
     pub fn to_bytes(&self) -> [u8; 64] {
         let mut bytes = [0; 64];
@@ -198,13 +220,13 @@ impl fmt::Debug for Signature {
     }
 }
 
-/// A signature does not hold for this key and message.
+/// An error verifying a signature: it is not valid for this key and message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the signature does not verify")]
 pub struct VerifyError;
 
-/// The canonical encodings of the eight points of small order. Comparing bytes saves taking the
-/// key's square root twice.
+/// Canonical encodings of the eight points of small order. Comparing bytes avoids computing the key's square
+/// root twice.
 const SMALL_ORDER: [[u8; 32]; 8] = [
     [
         0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00,
@@ -240,11 +262,11 @@ const SMALL_ORDER: [[u8; 32]; 8] = [
     ],
 ];
 
-/// Whether a point encoding is the only one of its point, judged from the bytes alone.
+/// Returns true if `bytes` are the canonical encoding of a point, without decompressing it.
 ///
-/// An encoding is 255 bits of y and the sign of x. It has a twin when y is not below
-/// p = 2^255 - 19, or when x = 0 (y = 1 or y = -1) and the sign is set.
-pub(crate) fn is_canonical_point(bytes: &[u8; 32]) -> bool {
+/// An encoding consists of 255 bits of y and the sign of x. It is not canonical if y is at least p = 2^255 -
+/// 19, or if the sign is set although x = 0 (y = 1 or y = -1).
+fn is_canonical_point(bytes: &[u8; 32]) -> bool {
     let mut y = *bytes;
     let negative = y[31] & 0x80 != 0;
     y[31] &= 0x7f;
@@ -332,7 +354,7 @@ mod tests {
         assert_eq!(VerifyingKey::from_bytes(off_curve), Err(KeyError::NotOnCurve));
     }
 
-    /// A key with a torsion component is where cofactored and cofactorless checks part.
+    /// Cofactored and cofactorless verification differ for keys with a torsion component.
     #[test]
     fn the_cofactored_equation_decides() {
         let secret = Scalar::from_bytes_mod_order([9; 32]);
@@ -354,7 +376,6 @@ mod tests {
     }
 
     fn challenge(r: &[u8; 32], key: &[u8; 32], message: &[u8]) -> Scalar {
-        use sha2::{Digest, Sha512};
         let hash = Sha512::new().chain_update(r).chain_update(key).chain_update(message).finalize();
         Scalar::from_bytes_mod_order_wide(&hash.into())
     }
@@ -399,6 +420,28 @@ mod tests {
     }
 
     proptest! {
+        /// Keys and nonces with any torsion, nonces of small order, and signatures with a changed bit.
+        #[test]
+        fn verdicts_are_those_of_zebra(
+            secret: [u8; 32], nonce: Option<[u8; 32]>, torsion in (0_usize..8, 0_usize..8), message: Vec<u8>,
+            flipped in prop::option::of(0_usize..512),
+        ) {
+            let [secret, nonce] = [secret, nonce.unwrap_or_default()].map(Scalar::from_bytes_mod_order);
+            let encode = |scalar, i: usize| (EdwardsPoint::mul_base(scalar) + EIGHT_TORSION[i]).compress().0;
+            let (key, r) = (encode(&secret, torsion.0), encode(&nonce, torsion.1));
+            let s = (nonce + challenge(&r, &key, &message) * secret).to_bytes();
+            let mut bytes = Signature { r, s }.to_bytes();
+            if let Some(bit) = flipped {
+                bytes[bit / 8] ^= 1 << (bit % 8);
+            }
+            let zebra = ed25519_zebra::VerificationKey::try_from(key).unwrap();
+            let is_valid = zebra.verify(&bytes.into(), &message).is_ok();
+            prop_assert_eq!(is_valid, flipped.is_none());
+            let signed = (VerifyingKey::from_bytes(key).unwrap(), message, Signature::from_bytes(bytes));
+            prop_assert_eq!(signed.0.verify(&signed.1, &signed.2).is_ok(), is_valid);
+            prop_assert_eq!(crate::verify_together(&[signed.clone(), signed]).is_ok(), is_valid);
+        }
+
         #[test]
         fn every_flipped_bit_is_noticed(seed: [u8; 32], message: Vec<u8>, bit in 0_usize..512) {
             let key = SigningKey::from_seed(&seed);

@@ -1,4 +1,4 @@
-//! Hashcash: stamps that cost their maker many hashes and their checker one.
+//! Hashcash: stamps that take many hashes to create and one to verify.
 
 mod difficulty;
 mod equihash;
@@ -17,9 +17,9 @@ pub use tapehash::{CodeSize, TapeHash, TapeHashError, TapeSize};
 
 use crate::Digest;
 
-/// A function whose outputs are evidence of work, because nobody finds a low one without trying.
+/// A hash function whose low outputs prove work, because finding one takes many attempts.
 pub trait Hashcash {
-    /// The digest of `preimage`: what one attempt costs, and one check.
+    /// Returns the digest of `preimage`. An attempt costs one call, and so does a check.
     fn digest(&self, preimage: &[u8]) -> Digest;
 }
 
@@ -29,18 +29,19 @@ impl<H: Hashcash + ?Sized> Hashcash for &H {
     }
 }
 
-/// A way to show work: many attempts to make, one check.
+/// A proof-of-work scheme: a stamp takes many attempts to create and one check to verify.
 ///
-/// Of a plain [`Hashcash`] function an attempt costs what a check costs. [`Equihash`] has a proof
-/// beside the preimage, so that a check costs thousands of times less.
+/// With a plain [`Hashcash`] function, a check costs as much as an attempt. [`Equihash`] adds a proof to the
+/// preimage, which makes a check thousands of times cheaper.
 pub trait ProofOfWork {
-    /// What, beside the preimage, shows that the work was done.
+    /// Proof of the work, in addition to the preimage.
     type Proof;
 
-    /// Tries a preimage: succeeds with a digest that is at most `target`, and its proof.
+    /// Tries a preimage. Returns its digest and proof if the digest is at most `target`.
     fn attempt(&self, preimage: &[u8], target: &Digest) -> Option<(Digest, Self::Proof)>;
 
-    /// The digest that a difficulty is asked of, unless the proof is none of this preimage.
+    /// Returns the digest to compare with the difficulty, or `None` if the proof is not valid for this
+    /// preimage.
     fn check(&self, preimage: &[u8], proof: &Self::Proof) -> Option<Digest>;
 }
 

@@ -37,18 +37,18 @@ const SEALED: &str = "JURAT+SEALED+";
 
 const VERSION: u8 = 1;
 const HEADER: usize = 1 + 4 + 4 + 16 + 12;
-/// A key file is one short line; anything larger is not one.
+/// Maximum size of a key file, in bytes. A key file is one short line.
 const MAX_FILE: usize = 4096;
-/// Ceiling on what a file may ask the machine to spend: 1 GiB, 16 passes.
+/// Maximum cost that a file may demand from this machine: 1 GiB of memory and 16 passes.
 const MAX_MEMORY_KIB: u32 = 1 << 20;
 const MAX_PASSES: u32 = 16;
 
-/// How much work guessing a passphrase costs (Argon2id, RFC 9106).
+/// Cost of guessing a passphrase (Argon2id, RFC 9106).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct PassphraseCost {
     /// Memory in KiB, 8 to 1 048 576.
     pub memory_kib: u32,
-    /// Passes over it, 1 to 16.
+    /// Passes over the memory, 1 to 16.
     pub passes: u32,
 }
 
@@ -59,18 +59,18 @@ impl Default for PassphraseCost {
     }
 }
 
-/// A secret with its name, as a key file holds it.
+/// A named secret, the content of a key file.
 #[derive(Clone)]
 #[expect(
     clippy::large_enum_variant,
-    reason = "a process holds one or two; a box would only leave more copies"
+    reason = "a process holds one or two; boxing them would only leave more copies"
 )]
 pub enum SecretKey {
     /// One signing key, such as an attestor's.
     Key {
         /// The key's name.
         name: KeyName,
-        /// What it signs.
+        /// Type of the key's signatures.
         kind: SignatureType,
         /// The key.
         key: SigningKey,
@@ -85,7 +85,7 @@ pub enum SecretKey {
 }
 
 impl SecretKey {
-    /// The name of the key or node.
+    /// Returns the name of the key or node.
     #[must_use]
     pub const fn name(&self) -> &KeyName {
         match self {
@@ -93,7 +93,7 @@ impl SecretKey {
         }
     }
 
-    /// The line to keep in a file that only its owner can read.
+    /// Returns the plain content of a key file. Only the file's owner may be able to read it.
     #[must_use]
     pub fn to_text(&self) -> Zeroizing<String> {
         Zeroizing::new(match self {
@@ -110,7 +110,8 @@ impl SecretKey {
         })
     }
 
-    /// The line sealed under a passphrase. Salt and nonce are fresh entropy, never used twice.
+    /// Returns the content of a key file sealed with a passphrase. `salt` and `nonce` must be fresh entropy,
+    /// never used twice.
     pub fn seal(
         &self,
         passphrase: &[u8],
@@ -133,13 +134,13 @@ impl SecretKey {
         Ok(format!("{SEALED}{}+{}\n", self.name(), BASE64.encode(&sealed)))
     }
 
-    /// Whether the file's content needs a passphrase to be read.
+    /// Returns true if reading the key file requires a passphrase.
     #[must_use]
     pub fn is_sealed(text: &str) -> bool {
         secret_line(text).is_ok_and(|line| line.starts_with(SEALED))
     }
 
-    /// Reads a key file's content.
+    /// Parses the content of a key file. The passphrase is used only if the file is sealed.
     pub fn parse(text: &str, passphrase: Option<&[u8]>) -> Result<Self, KeyFileError> {
         let line = secret_line(text)?;
         match line.strip_prefix(SEALED) {
@@ -184,16 +185,16 @@ impl fmt::Debug for SecretKey {
     }
 }
 
-/// Why a text is not a key file, or could not be opened.
+/// An error parsing, opening or sealing a key file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum KeyFileError {
-    /// No line of a known form, or more than one.
+    /// No line has a known form, or there is more than one line.
     #[error("not a key file: expected one line that begins with PRIVATE+KEY+, JURAT+SEED+ or JURAT+SEALED+")]
     Syntax,
-    /// The name in the file is not one.
+    /// The name in the file is not valid.
     #[error("key file: {0}")]
     Name(#[from] KeyNameError),
-    /// The key in the file is not one.
+    /// The key in the file is not valid.
     #[error("key file: {0}")]
     Key(#[from] VkeyError),
     /// The secret is not base64.
@@ -202,19 +203,19 @@ pub enum KeyFileError {
     /// The secret has the wrong length.
     #[error("key file: the secret has {0} bytes, needs 32")]
     Length(usize),
-    /// The key id does not belong to the name and key: the file was altered.
+    /// The key id does not match the name and key: the file was altered.
     #[error("key file: the key id does not belong to the name and key, the file was altered")]
     WrongId,
-    /// The file is sealed and no passphrase was given.
+    /// The file is sealed, but no passphrase was given.
     #[error("key file: sealed, a passphrase is needed")]
     PassphraseNeeded,
     /// The passphrase is wrong, or the file was altered; the cipher can't tell which.
     #[error("key file: wrong passphrase, or the file was altered")]
     WrongPassphrase,
-    /// The sealed part can't be read.
+    /// The sealed secret is damaged.
     #[error("key file: the sealed secret is damaged")]
     Damaged,
-    /// The file asks for a version, or for more memory or passes, than allowed.
+    /// The version is unknown, or the passphrase cost is out of range.
     #[error("key file: unsupported version or passphrase cost")]
     Unsupported,
 }
@@ -286,7 +287,7 @@ mod tests {
         SecretKey::Seed { name: name("node-1"), seed: Seed::from_bytes([5; 32]) }
     }
 
-    /// The signing key of golang.org/x/mod's note tests.
+    /// The signing key in the note tests of golang.org/x/mod.
     #[test]
     fn reads_a_key_of_the_go_note_package() {
         let text = "PRIVATE+KEY+PeterNeumann+c74f20a3+AYEKFALVFGyNhPJEMzD1QIDr+Y7hfZx09iUvxdXHKDFz";

@@ -10,17 +10,23 @@ mod domain;
 mod ed25519;
 #[cfg(feature = "hashcash")]
 mod hashcash;
+mod key_cache;
 #[cfg(feature = "key-files")]
 mod key_file;
 #[cfg(feature = "ml-dsa")]
 mod ml_dsa;
+#[cfg(feature = "key-files")]
+mod phrase;
+mod reader;
 #[cfg(feature = "sealing")]
 mod sealing;
+mod secret_marks;
 #[cfg(feature = "key-files")]
 mod seed;
+mod time;
 mod vkey;
 
-pub use batch::SignatureBatch;
+pub use batch::{SignatureBatch, verify_together};
 pub use digest::{Digest, ParseDigestError};
 pub use domain::{Domain, NetworkId};
 pub use ed25519::{KeyError, Signature, SigningKey, VerifyError, VerifyingKey};
@@ -30,16 +36,22 @@ pub use hashcash::{
     NoncePlaceError, NonceSearch, NonceWidth, ParseLinearDifficultyError, ProofOfWork, SolutionError, Stamp,
     TapeHash, TapeHashError, TapeSize, WorkFunction, ZeroBits, ZeroBitsError, leading_zero_bits,
 };
+pub use key_cache::KeyCache;
 #[cfg(feature = "key-files")]
 pub use key_file::{KeyFileError, PassphraseCost, SecretKey};
 #[cfg(feature = "ml-dsa")]
 pub use ml_dsa::{MlDsaSignature, MlDsaSigningKey, MlDsaVerifyingKey, MlDsaVkey};
+#[cfg(feature = "key-files")]
+pub use phrase::{Phrase, PhraseError};
+pub use reader::{ByteReader, FieldError, FieldReader};
 #[cfg(feature = "sealing")]
 pub use sealing::{
     Letter, LetterId, MAX_LETTER_BYTES, MAX_PREKEYS, MAX_RECIPIENTS, MAX_SEALED_BYTES, OpenError, Opened,
     Prekey, PrekeyError, PrekeyRing, PrekeyRingError, SealContext, SealError, SealingKey, SealingKeyError,
     SealingPublicKey, SignedPrekey, has_sealed_shape, open, padme_length, recipients_of, seal,
 };
+pub use secret_marks::{SECRET_MARKS, is_secret};
 #[cfg(feature = "key-files")]
 pub use seed::{KeyUse, Seed};
+pub use time::UnixMillis;
 pub use vkey::{KeyId, KeyName, KeyNameError, SignatureType, Vkey, VkeyError};

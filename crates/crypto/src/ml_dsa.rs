@@ -1,5 +1,5 @@
-//! ML-DSA-44 keys and signatures (FIPS 204), which outlive quantum computers, and their vkey
-//! strings (C2SP tlog-cosignature, type 0x06).
+//! ML-DSA-44 keys and signatures (FIPS 204), which resist quantum computers, and their vkey strings (C2SP
+//! tlog-cosignature, type 0x06).
 
 use alloc::{boxed::Box, vec::Vec};
 use core::{fmt, str::FromStr};
@@ -12,28 +12,28 @@ use crate::{
     vkey::{SplitVkey, split_vkey},
 };
 
-/// The type byte of C2SP tlog-cosignature.
+/// Type byte of C2SP tlog-cosignature.
 const TYPE: u8 = 0x06;
-/// FIPS 204, table 2.
+/// Sizes of FIPS 204, table 2.
 const PUBLIC_KEY_BYTES: usize = 1312;
 const SIGNATURE_BYTES: usize = 2420;
 
-/// An ML-DSA-44 secret key. Erased when dropped; its `Debug` shows nothing of it.
+/// An ML-DSA-44 secret key. Erased when dropped; its `Debug` output contains only the public key.
 #[derive(Clone)]
 pub struct MlDsaSigningKey {
     inner: ml_dsa::SigningKey<MlDsa44>,
     public: MlDsaVerifyingKey,
 }
 
-/// An ML-DSA-44 public key: 1312 bytes, of which all are keys.
+/// An ML-DSA-44 public key. Any 1312 bytes are a valid key.
 #[derive(Clone)]
 pub struct MlDsaVerifyingKey {
     bytes: Box<[u8; PUBLIC_KEY_BYTES]>,
-    /// Expanded, which takes longer than checking a signature.
+    /// The expanded key, because expanding takes longer than verifying a signature.
     key: Box<ml_dsa::VerifyingKey<MlDsa44>>,
 }
 
-/// An ML-DSA-44 signature as it came, not yet checked against anything.
+/// An ML-DSA-44 signature, not yet verified.
 #[derive(Clone, PartialEq, Eq)]
 pub struct MlDsaSignature(Box<[u8; SIGNATURE_BYTES]>);
 
@@ -46,7 +46,7 @@ pub struct MlDsaVkey {
 }
 
 impl MlDsaSigningKey {
-    /// The key of a 32-byte seed, xi in FIPS 204.
+    /// Derives the key from a 32-byte seed, xi in FIPS 204.
     #[must_use]
     pub fn from_seed(seed: &[u8; 32]) -> Self {
         let inner = ml_dsa::SigningKey::from_seed(&(*seed).into());
@@ -55,14 +55,14 @@ impl MlDsaSigningKey {
         Self { inner, public: MlDsaVerifyingKey { bytes, key: Box::new(key) } }
     }
 
-    /// The public half.
+    /// Returns the public key.
     #[must_use]
     pub const fn verifying_key(&self) -> &MlDsaVerifyingKey {
         &self.public
     }
 
-    /// Signs with an empty context and without randomness (FIPS 204, section 3.4): the same
-    /// message always gives the same bytes.
+    /// Signs with an empty context and without randomness (FIPS 204, section 3.4): the same message always
+    /// gives the same signature.
     #[must_use]
     #[expect(clippy::expect_used, reason = "only a context of more than 255 bytes is refused")]
     pub fn sign(&self, message: &[u8]) -> MlDsaSignature {
@@ -78,20 +78,20 @@ impl fmt::Debug for MlDsaSigningKey {
 }
 
 impl MlDsaVerifyingKey {
-    /// Takes an encoded key.
+    /// Creates a key from its encoding.
     #[must_use]
     pub fn from_bytes(bytes: [u8; PUBLIC_KEY_BYTES]) -> Self {
         let key = Box::new(ml_dsa::VerifyingKey::decode(&bytes.into()));
         Self { bytes: Box::new(bytes), key }
     }
 
-    /// The encoded key.
+    /// Returns the encoded key.
     #[must_use]
     pub fn as_bytes(&self) -> &[u8; PUBLIC_KEY_BYTES] {
         &self.bytes
     }
 
-    /// Checks a signature with an empty context.
+    /// Verifies a signature with an empty context.
     pub fn verify(&self, message: &[u8], signature: &MlDsaSignature) -> Result<(), VerifyError> {
         let encoded: EncodedSignature<MlDsa44> = (*signature.0).into();
         let signature = ml_dsa::Signature::decode(&encoded).ok_or(VerifyError)?;
@@ -114,13 +114,13 @@ impl fmt::Debug for MlDsaVerifyingKey {
 }
 
 impl MlDsaSignature {
-    /// Takes a signature's bytes, if they are 2420.
+    /// Creates a signature from its encoding, or returns `None` if that is not 2420 bytes long.
     #[must_use]
     pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
         bytes.try_into().ok().map(|bytes| Self(Box::new(bytes)))
     }
 
-    /// The 2420 bytes.
+    /// Returns the 2420 bytes.
     #[must_use]
     pub fn as_bytes(&self) -> &[u8; SIGNATURE_BYTES] {
         &self.0
@@ -134,26 +134,26 @@ impl fmt::Debug for MlDsaSignature {
 }
 
 impl MlDsaVkey {
-    /// Names a key.
+    /// Creates a vkey from a name and a key.
     #[must_use]
     pub fn new(name: KeyName, key: MlDsaVerifyingKey) -> Self {
         let id = KeyId::of_type(&name, TYPE, key.as_bytes());
         Self { name, key, id }
     }
 
-    /// The key's name, which its signatures cover.
+    /// Returns the key's name, which its signatures cover.
     #[must_use]
     pub const fn name(&self) -> &KeyName {
         &self.name
     }
 
-    /// The public key.
+    /// Returns the public key.
     #[must_use]
     pub const fn key(&self) -> &MlDsaVerifyingKey {
         &self.key
     }
 
-    /// The key's id, which with the name finds its lines in a note.
+    /// Returns the key's id. Together with the name, it finds the key's lines in a note.
     #[must_use]
     pub const fn id(&self) -> KeyId {
         self.id
@@ -206,7 +206,7 @@ mod tests {
         assert!(other.verifying_key().verify(b"message", &signature).is_err());
     }
 
-    /// Every byte takes part, the hint's padding at the end included.
+    /// Every byte matters, including the hint's padding at the end.
     #[test]
     fn every_changed_byte_of_a_signature_is_noticed() {
         let key = key();

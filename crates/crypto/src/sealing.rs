@@ -1,8 +1,8 @@
-//! Sealing: what a letter says, who wrote it and how long it is, only its recipients learn.
+//! Sealing: only the recipients of a letter learn its content, author and length.
 //!
-//! HPKE (RFC 9180, base mode, DHKEM(X25519, HKDF-SHA256), HKDF-SHA256, ChaCha20-Poly1305) carries a
-//! content key to each recipient, together with the author and their signature; the content key
-//! seals the letter once for all. With u32 and u64 big-endian and H = SHA-256:
+//! HPKE (RFC 9180, base mode, DHKEM(X25519, HKDF-SHA256), HKDF-SHA256, ChaCha20-Poly1305) delivers a content
+//! key to each recipient, together with the author's key and signature. The content key encrypts the letter
+//! once for all recipients. In this layout u32 and u64 are big-endian, and H = SHA-256:
 //!
 //! ```text
 //! sealed    = version 1 (1) || recipients n (1) || n slots || commitment (32) || box
@@ -16,14 +16,14 @@
 //!             || epoch (u64) || commitment (32) || H( padded letter )
 //! ```
 //!
-//! HPKE's info is "jurat/v1/seal" || network id (32) || topic (32) || epoch (u64), so that a slot
-//! opens in its own context only. The AEAD alone would let a hostile author make one ciphertext that
-//! opens differently under two keys. Hence the commitments: `commitment` is HKDF(content key,
-//! "jurat/v1/seal/commitment"), the slot's is HPKE's export of the same label. They also tell a
-//! recipient which slot is theirs; to anyone else all slots look alike.
+//! HPKE's info is "jurat/v1/seal" || network id (32) || topic (32) || epoch (u64), so a slot opens only in
+//! its own context. With the AEAD alone, a malicious author could create one ciphertext that opens
+//! differently under two keys. The commitments prevent this: `commitment` is HKDF(content key,
+//! "jurat/v1/seal/commitment"), and a slot's commitment is HPKE's export with the same label. They also tell
+//! a recipient which slot is theirs; to anyone else all slots look alike.
 //!
-//! Every reason for which a letter does not open is the same [`OpenError`]: a sender that could tell
-//! reasons apart would have an oracle.
+//! Whatever the reason for which a letter does not open, the error is the same [`OpenError`]: if a sender
+//! could distinguish the reasons, they would be an oracle.
 
 mod key;
 mod padme;
@@ -47,15 +47,15 @@ use zeroize::Zeroizing;
 
 use crate::{Digest, Domain, NetworkId, Signature, SigningKey, VerifyingKey};
 
-/// The most recipients of one letter. A recipient tries slot after slot.
+/// Maximum number of recipients of a letter. A recipient tries one slot after the other.
 pub const MAX_RECIPIENTS: usize = 16;
-/// The most bytes of content: what always fits, padded and sealed to [`MAX_RECIPIENTS`], into
+/// Maximum size of a letter's content, in bytes. Padded and sealed to [`MAX_RECIPIENTS`], it always fits into
 /// [`MAX_SEALED_BYTES`].
 pub const MAX_LETTER_BYTES: usize = 56 * 1024;
-/// The most bytes of a sealed letter.
+/// Maximum size of a sealed letter, in bytes.
 pub const MAX_SEALED_BYTES: usize = 64 * 1024;
 
-/// No letter looks shorter than this many bytes.
+/// Minimum length of a padded letter, in bytes.
 const FLOOR: usize = 256;
 const VERSION: u8 = 1;
 const ENC: usize = 32;
@@ -70,14 +70,14 @@ const SEAL: Domain = Domain::new("jurat/v1/seal");
 const BOX_LABEL: &[u8] = b"jurat/v1/seal/box";
 const COMMITMENT_LABEL: &[u8] = b"jurat/v1/seal/commitment";
 
-/// Where a letter belongs. It opens nowhere else.
+/// Context of a letter, the only one in which it opens.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SealContext {
     /// The network.
     pub network: NetworkId,
-    /// The topic, mailbox or group: the digest that names it.
+    /// Digest that names the topic, mailbox or group.
     pub topic: Digest,
-    /// The epoch of its keys; 0 where there is only one.
+    /// Epoch of the keys; 0 if there is only one.
     pub epoch: u64,
 }
 
@@ -88,73 +88,73 @@ impl SealContext {
     }
 }
 
-/// Tells a letter from every other, so that one that arrives twice is filed once. Random.
+/// Random identifier of a letter, so that a letter that arrives twice is filed once.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct LetterId(pub [u8; 16]);
 
-/// What its author and its recipients know of a letter.
+/// The plaintext of a letter, known to its author and recipients only.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Letter {
-    /// Tells it from others.
+    /// Identifier of the letter.
     pub id: LetterId,
-    /// When it was written, in seconds since the Unix epoch.
+    /// Creation time, in seconds since the Unix epoch.
     pub created: u32,
-    /// Until when it counts, in seconds since the Unix epoch.
+    /// Expiry time, in seconds since the Unix epoch.
     pub expires: u32,
-    /// What it says, at most [`MAX_LETTER_BYTES`].
+    /// Content, at most [`MAX_LETTER_BYTES`].
     pub content: Zeroizing<Vec<u8>>,
 }
 
 impl core::fmt::Debug for Letter {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-        // What it says is secret.
+        // The content is secret.
         f.debug_struct("Letter").field("id", &self.id).finish_non_exhaustive()
     }
 }
 
-/// A letter that was opened, and who wrote it.
+/// An opened letter and its author.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Opened {
-    /// The key that signed it, for this recipient and context.
+    /// Key that signed the letter, for this recipient and context.
     pub author: VerifyingKey,
     /// The letter.
     pub letter: Letter,
 }
 
-/// Why a letter can't be sealed.
+/// An error sealing a letter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SealError {
-    /// Nobody could open it, or too many would.
+    /// There are no recipients, or too many.
     #[error("a letter has 1 to {MAX_RECIPIENTS} recipients, not {0}")]
     Recipients(usize),
     /// The content is too long.
     #[error("a letter has at most {MAX_LETTER_BYTES} bytes, this one has {0}")]
     TooLong(usize),
-    /// It would be expired when it is written.
+    /// The letter would expire before its creation.
     #[error("a letter that is written at {created} can't expire at {expires}")]
     Expired {
-        /// When it is written.
+        /// Creation time of the letter.
         created: u32,
-        /// When it expires.
+        /// Expiry time of the letter.
         expires: u32,
     },
-    /// The cipher refused. With recipients that were checked when their keys were made, it does not.
-    #[error("the recipient's key can't be sealed to")]
+    /// The cipher refused a recipient's key, which does not happen with validated keys.
+    #[error("can't seal a letter to the recipient's key")]
     Recipient,
 }
 
-/// A letter does not open: it is damaged, for someone else, of another context, or its signature
-/// does not hold. Deliberately no more is said.
+/// An error opening a letter: it is damaged, for someone else, of another context, or its signature is not
+/// valid. The exact reason is withheld on purpose.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the letter does not open")]
+#[error("the letter can't be opened")]
 pub struct OpenError;
 
 type Kem = X25519HkdfSha256;
 type Kdf = hpke::kdf::HkdfSha256;
 type Cipher = hpke::aead::ChaCha20Poly1305;
 
-/// Seals a letter to everyone in `recipients`, in an order that tells them nothing of each other
-/// but their number.
+/// Seals a letter to all `recipients`, with their slots in the given order. A recipient learns how many there
+/// are, but not who the others are.
 pub fn seal(
     letter: &Letter,
     author: &SigningKey,
@@ -206,7 +206,7 @@ pub fn seal(
     Ok(sealed)
 }
 
-/// Opens a letter with one of its recipients' keys.
+/// Opens a letter with the key of one of its recipients.
 pub fn open(sealed: &[u8], key: &SealingKey, context: &SealContext) -> Result<Opened, OpenError> {
     let parts = Parts::split(sealed).ok_or(OpenError)?;
     let info = context.info();
@@ -217,15 +217,15 @@ pub fn open(sealed: &[u8], key: &SealingKey, context: &SealContext) -> Result<Op
         .ok_or(OpenError)
 }
 
-/// Whether bytes have the shape of a sealed letter: version, number of slots, a length that padding
-/// gives. It says nothing about whether anybody can open them.
+/// Returns true if `bytes` have the form of a sealed letter: version, number of slots and a padded length.
+/// This does not mean that anybody can open it.
 #[must_use]
 pub fn has_sealed_shape(bytes: &[u8]) -> bool {
     Parts::split(bytes).is_some()
 }
 
-/// For how many keys what has the shape of a sealed letter has a slot, 1 to [`MAX_RECIPIENTS`]: each is tried
-/// with each key that might open it.
+/// Returns the number of recipients of a sealed letter, 1 to [`MAX_RECIPIENTS`], or `None` if `sealed` does
+/// not have the form of one. Opening a letter tries each slot with each key that might fit.
 #[must_use]
 pub fn recipients_of(sealed: &[u8]) -> Option<usize> {
     Parts::split(sealed).map(|parts| parts.slots.len() / SLOT)
@@ -262,7 +262,7 @@ impl<'a> Parts<'a> {
     }
 }
 
-/// The letter, if the slot is the key's and everything holds.
+/// Returns the letter if the slot belongs to the key and everything is valid.
 fn open_slot(
     slot: &[u8],
     parts: &Parts<'_>,
@@ -272,14 +272,14 @@ fn open_slot(
 ) -> Option<Opened> {
     let (enc, rest) = slot.split_first_chunk::<ENC>()?;
     let (slot_commitment, ciphertext) = rest.split_first_chunk::<COMMITMENT>()?;
-    // Not only HPKE's check for an all-zero result: one spelling, and no small order at all.
+    // Stricter than HPKE's check for an all-zero result: the key must be canonical and not of small order.
     SealingPublicKey::from_bytes(*enc).ok()?;
     let encapsulated = <Kem as hpke::Kem>::EncappedKey::from_bytes(enc).ok()?;
     let mut hpke =
         setup_receiver::<Cipher, Kdf, Kem>(&OpModeR::Base, key.hpke(), &encapsulated, info).ok()?;
     let mut expected = [0; COMMITMENT];
     hpke.export(COMMITMENT_LABEL, &mut expected).ok()?;
-    // Both are public: one is in the slot, the other is compared with it.
+    // No constant-time comparison is needed: both commitments are public.
     if expected != *slot_commitment {
         return None;
     }
@@ -300,7 +300,7 @@ fn open_slot(
     Some(Opened { author, letter: unpad(&padded)? })
 }
 
-/// What the author signs for one recipient.
+/// Returns the statement that the author signs for one recipient.
 fn signed(
     enc: &[u8; ENC],
     recipient: &SealingPublicKey,
@@ -313,7 +313,7 @@ fn signed(
         .concat()
 }
 
-/// The box's key and the commitment to the content key.
+/// Derives the box's key and the commitment to the content key.
 fn derive(content_key: &[u8; KEY]) -> (Zeroizing<[u8; KEY]>, [u8; COMMITMENT]) {
     let (mut box_key, mut commitment) = (Zeroizing::new([0; KEY]), [0; COMMITMENT]);
     let hkdf = Hkdf::<Sha256>::new(None, content_key);
@@ -341,7 +341,7 @@ fn pad(letter: &Letter) -> Result<Zeroizing<Vec<u8>>, SealError> {
     Ok(bytes)
 }
 
-/// The letter within its padding, of which there is exactly as much as there must be, all zeros.
+/// Parses a padded letter strictly: the padding has exactly the required length and is all zeros.
 fn unpad(padded: &[u8]) -> Option<Letter> {
     let (id, rest) = padded.split_first_chunk::<16>()?;
     let (created, rest) = rest.split_first_chunk::<4>()?;

@@ -1,4 +1,4 @@
-//! The one secret of a node, and the keys derived from it, one for each use.
+//! The only secret of a node, and the keys derived from it, one for each use.
 
 use core::fmt;
 
@@ -12,8 +12,8 @@ use crate::SigningKey;
 #[derive(Clone, Zeroize, ZeroizeOnDrop)]
 pub struct Seed([u8; 32]);
 
-/// What a derived key is for. Each use has its own key, so that no protocol can be made to sign
-/// for another.
+/// Use of a derived key. Each use has its own key, so that no protocol can be tricked into signing for
+/// another.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum KeyUse {
     /// Identifies the node to its peers; signs the static key of its links.
@@ -27,7 +27,7 @@ pub enum KeyUse {
 }
 
 impl KeyUse {
-    /// The HKDF info string of this use.
+    /// Returns the HKDF info string of this use.
     #[must_use]
     pub const fn label(self) -> &'static str {
         match self {
@@ -40,19 +40,19 @@ impl KeyUse {
 }
 
 impl Seed {
-    /// Takes 32 bytes of entropy.
+    /// Creates a seed from 32 bytes of entropy.
     #[must_use]
     pub const fn from_bytes(bytes: [u8; 32]) -> Self {
         Self(bytes)
     }
 
-    /// The bytes, for writing a key file.
+    /// Returns the bytes, for writing a key file.
     #[must_use]
     pub const fn as_bytes(&self) -> &[u8; 32] {
         &self.0
     }
 
-    /// The signing key for one use.
+    /// Derives the signing key for one use.
     #[must_use]
     pub fn signing_key(&self, key_use: KeyUse) -> SigningKey {
         let mut bytes = self.expand(key_use.label());
@@ -61,13 +61,14 @@ impl Seed {
         key
     }
 
-    /// The X25519 secret of the node's links (Noise static key), unclamped.
+    /// Derives the X25519 secret of the node's links (Noise static key), unclamped.
     #[must_use]
     pub fn link_static_secret(&self) -> zeroize::Zeroizing<[u8; 32]> {
         self.expand("jurat/v1/key/link-static").into()
     }
 
-    /// The key that cosigns checkpoints beside the one of [`KeyUse::Cosign`] (note type 0x06).
+    /// Derives the ML-DSA-44 key that cosigns checkpoints in addition to the key of [`KeyUse::Cosign`] (note
+    /// type 0x06).
     #[cfg(feature = "ml-dsa")]
     #[must_use]
     pub fn ml_dsa_cosigning_key(&self) -> crate::MlDsaSigningKey {
@@ -77,7 +78,7 @@ impl Seed {
         key
     }
 
-    /// HKDF-SHA256 (RFC 5869) with an empty salt.
+    /// Derives 32 bytes with HKDF-SHA256 (RFC 5869) and an empty salt.
     #[expect(clippy::expect_used, reason = "32 bytes are one block; HKDF gives up to 255")]
     fn expand(&self, label: &str) -> [u8; 32] {
         let mut bytes = [0; 32];
@@ -109,8 +110,8 @@ mod tests {
         assert_eq!(seen.len(), 6);
     }
 
-    /// Computed with an independent HKDF (Python's hmac), so that another implementation can
-    /// derive the same keys from a backed-up seed.
+    /// The expected values come from an independent HKDF (Python's hmac): other implementations must be able
+    /// to derive the same keys from a backed-up seed.
     #[test]
     fn derivation_is_fixed() {
         let seed = Seed::from_bytes([1; 32]);

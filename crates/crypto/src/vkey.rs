@@ -1,4 +1,4 @@
-//! vkey strings: how keys are written everywhere, in configuration, policies and on the command line.
+//! vkey strings, the format of public keys in configuration, policies and on the command line.
 //!
 //! Format: [C2SP signed-note](https://c2sp.org/signed-note), "Verifier keys".
 //!
@@ -17,16 +17,16 @@ use data_encoding::{BASE64, HEXLOWER};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use sha2::{Digest, Sha256};
 
-use crate::{KeyError, VerifyingKey, base64};
+use crate::{KeyCache, KeyError, VerifyingKey, base64};
 
-/// The name of a key: 1 to 255 bytes without Unicode space, control character or `+`.
+/// Name of a key: 1 to 255 bytes without Unicode whitespace, control characters or `+`.
 ///
-/// C2SP leaves the length open; 255 is what a cosignature of type 0x06 can carry.
+/// C2SP does not limit the length; 255 bytes are the maximum in a cosignature of type 0x06.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct KeyName(String);
 
-/// Why a text can't name a key.
+/// An error parsing a key name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum KeyNameError {
     /// The name is empty.
@@ -35,13 +35,13 @@ pub enum KeyNameError {
     /// The name has more than 255 bytes.
     #[error("a key name has at most 255 bytes, this one has {0}")]
     TooLong(usize),
-    /// The name has a space, a control character or a plus sign.
+    /// The name contains whitespace, a control character or a plus sign.
     #[error("a key name can't contain {0:?}: no space, control character or '+'")]
     Forbidden(char),
 }
 
 impl KeyName {
-    /// Checks and takes a name.
+    /// Validates a name.
     pub fn new(name: impl Into<String>) -> Result<Self, KeyNameError> {
         let name = name.into();
         if name.is_empty() {
@@ -56,7 +56,7 @@ impl KeyName {
         }
     }
 
-    /// The name's text.
+    /// Returns the name.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
@@ -91,12 +91,12 @@ impl From<KeyName> for String {
     }
 }
 
-/// The first four bytes of a hash over name, type and key: finds a key, never authenticates it.
+/// The first four bytes of a hash over name, type and key. An id finds a key but never authenticates it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct KeyId(pub [u8; 4]);
 
 impl KeyId {
-    /// The id of a key, as C2SP signed-note recommends and cosignatures require.
+    /// Derives the id of a key, as C2SP signed-note recommends and cosignatures require.
     #[must_use]
     pub fn derive(name: &KeyName, kind: SignatureType, public_key: &[u8]) -> Self {
         Self::of_type(name, kind.byte(), public_key)
@@ -114,7 +114,7 @@ impl KeyId {
 
 impl fmt::Display for KeyId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&HEXLOWER.encode(&self.0))
+        f.write_str(HEXLOWER.encode_mut_str(&self.0, &mut [0; 8]))
     }
 }
 
@@ -124,17 +124,17 @@ impl fmt::Debug for KeyId {
     }
 }
 
-/// What a key signs and how, the type byte of C2SP signed-note.
+/// Type of a key's signatures, the type byte of C2SP signed-note.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum SignatureType {
-    /// 0x01: Ed25519 over the note's text. Logs and attestors.
+    /// 0x01: Ed25519 over the note's text, for logs and attestors.
     Ed25519,
-    /// 0x04: timestamped Ed25519 over a checkpoint. Cosigners.
+    /// 0x04: timestamped Ed25519 over a checkpoint, for cosigners.
     CosignatureV1,
 }
 
 impl SignatureType {
-    /// The byte that stands for the type.
+    /// Returns the type byte.
     #[must_use]
     pub const fn byte(self) -> u8 {
         match self {
@@ -166,45 +166,45 @@ pub struct Vkey {
 }
 
 impl Vkey {
-    /// Names a key.
+    /// Creates a vkey from a name, a signature type and a key.
     #[must_use]
     pub fn new(name: KeyName, kind: SignatureType, key: VerifyingKey) -> Self {
         let id = KeyId::derive(&name, kind, key.as_bytes());
         Self { name, kind, key, id }
     }
 
-    /// The key's name.
+    /// Returns the key's name.
     #[must_use]
     pub const fn name(&self) -> &KeyName {
         &self.name
     }
 
-    /// What the key signs.
+    /// Returns the type of the key's signatures.
     #[must_use]
     pub const fn kind(&self) -> SignatureType {
         self.kind
     }
 
-    /// The public key.
+    /// Returns the public key.
     #[must_use]
     pub const fn key(&self) -> &VerifyingKey {
         &self.key
     }
 
-    /// The key's id, which with the name finds its lines in a note.
+    /// Returns the key's id. Together with the name, it finds the key's lines in a note.
     #[must_use]
     pub const fn id(&self) -> KeyId {
         self.id
     }
 }
 
-/// Why a text is not a vkey.
+/// An error parsing a vkey.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum VkeyError {
-    /// Fewer than three parts between plus signs.
+    /// The text has fewer than three parts between plus signs.
     #[error("a vkey is NAME+KEYID+BASE64; this text has fewer than three parts")]
     Parts,
-    /// The name is not one.
+    /// The name is not valid.
     #[error("vkey: {0}")]
     Name(#[from] KeyNameError),
     /// The id is not eight lower-case hex digits.
@@ -213,26 +213,26 @@ pub enum VkeyError {
     /// The last part is not standard base64.
     #[error("vkey: the key is not base64")]
     Base64,
-    /// The type byte names no signature type that Jurat knows.
+    /// The type byte is unknown.
     #[error("vkey: unknown signature type {0:#04x}")]
     UnknownType(u8),
     /// The key has the wrong length for its type.
     #[error("vkey: {actual} bytes of key, needs {needed}")]
     Length {
-        /// Bytes that the type needs.
+        /// Required length, in bytes.
         needed: usize,
-        /// Bytes found.
+        /// Actual length, in bytes.
         actual: usize,
     },
-    /// The bytes are not a key.
+    /// The key is not valid.
     #[error("vkey: {0}")]
     Key(#[from] KeyError),
-    /// The id is not that of this name and key: one of them was altered or mistyped.
+    /// The id does not match the name and key: one of them was altered or mistyped.
     #[error("vkey: key id {stated} does not belong to this name and key, which have {derived}")]
     WrongId {
-        /// The id in the text.
+        /// Id in the text.
         stated: KeyId,
-        /// The id of the name and key in the text.
+        /// Id derived from the name and key in the text.
         derived: KeyId,
     },
 }
@@ -241,16 +241,23 @@ impl FromStr for Vkey {
     type Err = VkeyError;
 
     fn from_str(text: &str) -> Result<Self, VkeyError> {
+        Self::parse_with(text, &mut KeyCache::new())
+    }
+}
+
+impl Vkey {
+    /// Parses a vkey string, faster if its key is in the cache.
+    pub fn parse_with(text: &str, keys: &mut KeyCache) -> Result<Self, VkeyError> {
         let SplitVkey { name, id: stated, kind, key } = split_vkey(text)?;
         let kind = SignatureType::try_from(kind)?;
         let wrong = VkeyError::Length { needed: 32, actual: key.len() };
-        let key = VerifyingKey::from_bytes(key.as_slice().try_into().map_err(|_| wrong)?)?;
+        let key = keys.parse(key.as_slice().try_into().map_err(|_| wrong)?)?;
         let vkey = Self::new(name, kind, key);
         if vkey.id == stated { Ok(vkey) } else { Err(VkeyError::WrongId { stated, derived: vkey.id }) }
     }
 }
 
-/// The parts of a vkey string, of which the id is not checked yet.
+/// The parts of a vkey string, whose id is not verified yet.
 pub(crate) struct SplitVkey {
     pub(crate) name: KeyName,
     pub(crate) id: KeyId,
@@ -274,7 +281,8 @@ pub(crate) fn split_vkey(text: &str) -> Result<SplitVkey, VkeyError> {
     Ok(SplitVkey { name, id, kind, key })
 }
 
-/// Splits `base64( type || 32 bytes )`, the tail of private key strings.
+/// Parses `base64( type || 32 bytes )`, the last part of private key strings.
+#[cfg(feature = "key-files")]
 pub(crate) fn decode_typed(text: &str) -> Result<(SignatureType, [u8; 32]), VkeyError> {
     let bytes = zeroize::Zeroizing::new(base64::decode(text).ok_or(VkeyError::Base64)?);
     let Some((kind, key)) = bytes.split_first() else {
@@ -285,6 +293,7 @@ pub(crate) fn decode_typed(text: &str) -> Result<(SignatureType, [u8; 32]), Vkey
     key.try_into().map(|key| (kind, key)).map_err(|_| VkeyError::Length { needed: 32, actual })
 }
 
+#[cfg(feature = "key-files")]
 pub(crate) fn encode_typed(kind: SignatureType, key: &[u8; 32]) -> String {
     let mut bytes = zeroize::Zeroizing::new(Vec::with_capacity(33));
     bytes.push(kind.byte());
@@ -294,7 +303,18 @@ pub(crate) fn encode_typed(kind: SignatureType, key: &[u8; 32]) -> String {
 
 impl fmt::Display for Vkey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}+{}+{}", self.name, self.id, encode_typed(self.kind, self.key.as_bytes()))
+        let mut typed = [self.kind.byte(); 33];
+        typed[1..].copy_from_slice(self.key.as_bytes());
+        let (id, key) = (&mut [0; 8], &mut [0; 44]);
+        // Written at once, so that `to_string` need not grow its string for each part.
+        f.write_str(
+            &[
+                self.name.as_str(),
+                HEXLOWER.encode_mut_str(&self.id.0, id),
+                BASE64.encode_mut_str(&typed, key),
+            ]
+            .join("+"),
+        )
     }
 }
 

@@ -1,17 +1,18 @@
-//! Bulletins among members: a board, and what passes between boards so that all have the same.
+//! Bulletins among members: a board, and the messages that keep all members' boards the same.
 //!
-//! New bulletins spread at once (`jurat_gossip::Spreader`); a member that was away asks the others
-//! what it lacks (`jurat_gossip::Initiator`), one after the other. Whatever comes passes the board's
-//! one check, and only what passed it is kept and passed on.
+//! New bulletins spread at once (`jurat_gossip::Spreader`); a member that was away asks the others for those
+//! that it lacks (`jurat_gossip::Initiator`), one after the other. Every bulletin passes the board's one check,
+//! and only those that pass it are kept and passed on.
 //!
-//! [`BulletinEffects`] are carried out in order of their fields: what is taken is durable before
-//! anybody hears of it.
+//! Apply [`BulletinEffects`] in the order of their fields: an accepted bulletin is durable before anybody hears
+//! of it.
 
 mod catching_up;
 mod gating;
 mod item;
 mod mailing;
 mod message;
+mod offers;
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -22,7 +23,7 @@ use jurat_bulletin::{
     Accepted, Board, BoardLimits, BulletinKey, Origin, Refusal, Rules, Subscriber, TRUSTED, UnixSeconds,
 };
 use jurat_crypto::{Digest, SigningKey, VerifyingKey};
-use jurat_gossip::{Quota, QuotaLimits, SpreadCounts, SpreadOutput, Spreader, ViewSize};
+use jurat_gossip::{Quota, QuotaLimits, SpreadCounts, SpreadMessage, SpreadOutput, Spreader, ViewSize};
 use jurat_log::PrivateCommitment;
 use jurat_pbft::{Now, ReplicaId};
 use rand::{Rng, rngs::StdRng};
@@ -31,12 +32,13 @@ use super::{EntryBytes, GateChange, GateExchange, MailChange, MailExchange};
 use catching_up::CatchingUp;
 use item::{GATE_ITEM, Item, NotTaken, POSTING};
 pub use message::BulletinMessage;
+use offers::Offers;
 
-/// How long at most until the next wake: bulletins expire by the second.
+/// Maximum time until the next wake, in milliseconds: bulletins expire by the second.
 const TICK_MILLIS: u64 = 1_000;
 
-/// What one member may send about bulletins. Honest members pass nothing bad on: 32 at once, and one a
-/// second, are forgiven.
+/// The quota of one member for messages about bulletins. Honest members pass nothing bad on; 32 bad items at
+/// once, and one a second, are forgiven.
 const LIMITS: QuotaLimits = QuotaLimits {
     bytes: (8 << 20, 32 << 20),
     messages: (2_000, 8_000),
@@ -45,54 +47,54 @@ const LIMITS: QuotaLimits = QuotaLimits {
     cut_off: 60_000,
 };
 
-/// What members are trusted with: they were admitted by the council, so they pass on what a
-/// neighbour with a little less on its board took for less.
+/// The trust in members. The council has admitted them, so each may pass on a bulletin that a neighbour with a
+/// slightly less crowded board accepted for a lower price.
 const FROM_MEMBER: Origin = Origin::Sender { trust: TRUSTED };
 
-/// What is to be done, in this order.
+/// Work for the caller, to be done in this order.
 #[derive(Debug, Default)]
 pub struct BulletinEffects {
-    /// Store these.
+    /// Postings to store.
     pub persist: Vec<PersistedPosting>,
-    /// Remove these from the store.
+    /// Bulletins to remove from the store.
     pub forget: Vec<BulletinKey>,
-    /// Store and remove these besides.
+    /// Rows of mail to store or remove.
     pub mail: Vec<MailChange>,
-    /// And these.
+    /// Rows of gates to store or remove.
     pub gates: Vec<GateChange>,
-    /// Have these ordered, likewise once the above is durable.
+    /// Commitments to have ordered, once everything above is durable.
     pub order: Vec<PrivateCommitment>,
-    /// Tell subscribers, once the above is durable. The first is an index into `persist`.
+    /// Subscribers to notify, once everything above is durable. The first number is an index into `persist`.
     pub deliver: Vec<(usize, Vec<Subscriber>)>,
-    /// Send these, likewise.
+    /// Messages to send, once everything above is durable.
     pub send: Vec<(ReplicaId, BulletinMessage)>,
 }
 
-/// A posting that was taken.
+/// An accepted posting.
 #[derive(Debug, Clone)]
 pub struct PersistedPosting {
-    /// Where it is on the board.
+    /// Its place on the board.
     pub key: BulletinKey,
     /// The posting, encoded.
     pub bytes: Arc<[u8]>,
 }
 
-/// What was counted since the start.
+/// Counters since the start.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ExchangeCounts {
-    /// Bulletins taken, from anybody.
+    /// Accepted bulletins, from anybody.
     pub accepted: u64,
-    /// Of these, from members.
+    /// Accepted bulletins that came from members.
     pub from_members: u64,
-    /// Messages of who is no member now.
+    /// Messages from senders that are not members now.
     pub strangers: u64,
     /// Messages dropped because a member sent too much, or too many bad ones before.
     pub over_quota: u64,
-    /// Times that a member was cut off for bad bulletins, or for sending too much again and again.
+    /// Number of times that a member was cut off for bad bulletins, or for repeatedly sending too much.
     pub cut_offs: u64,
-    /// Reconciliations after which this board has all that it takes of another's.
+    /// Reconciliations after which this board has everything of another's that it accepts.
     pub reconciled: u64,
-    /// Reconciliations that were given up, or refused.
+    /// Reconciliations that were abandoned or refused.
     pub unreconciled: u64,
 }
 
@@ -103,31 +105,36 @@ struct Neighbour {
     quota: Quota,
 }
 
-/// The bulletins of a node, and its part in passing them on.
+/// The bulletins of a node, and the node's part in spreading them.
 #[derive(Debug)]
 pub struct BulletinExchange {
     board: Board,
-    /// What reconciliation calls each bulletin on the board, and each item that is kept for gates.
+    /// Bulletins on the board and items kept for gates, by their names in reconciliation.
     items: BTreeMap<Digest, Item>,
     me: Option<ReplicaId>,
     neighbours: BTreeMap<ReplicaId, Neighbour>,
     spreader: Option<Spreader<ReplicaId>>,
-    /// Of spreaders of earlier councils.
+    /// Counters of the spreaders of earlier councils.
     spread_before: SpreadCounts,
+    /// The part of these counters that is about gates and answers.
+    spread_private: SpreadCounts,
     catching_up: CatchingUp,
     mail: MailExchange,
     gates: GateExchange,
-    /// When what came for gates is given to them at the latest.
+    /// Latest time at which new gate messages are given to their gates.
     feed_by: u64,
-    /// When mail that waits for members who are there is offered again.
-    offer_at: u64,
+    /// Letters on their way to other members.
+    offers: Offers,
+    /// Time at which letters that are not in the log yet are submitted again.
+    order_at: u64,
+    tells_when_read: bool,
     entropy: StdRng,
     counts: ExchangeCounts,
     effects: BulletinEffects,
 }
 
 impl BulletinExchange {
-    /// An empty board that nobody else knows of.
+    /// Creates an empty board without neighbours.
     #[must_use]
     pub fn new(rules: Rules, limits: BoardLimits, key: SigningKey, entropy: StdRng) -> Self {
         Self {
@@ -137,25 +144,34 @@ impl BulletinExchange {
             neighbours: BTreeMap::new(),
             spreader: None,
             spread_before: SpreadCounts::default(),
+            spread_private: SpreadCounts::default(),
             catching_up: CatchingUp::default(),
             mail: MailExchange::new(rules, key.clone()),
             gates: GateExchange::new(rules.network, key),
             feed_by: 0,
-            offer_at: 0,
+            offers: Offers::default(),
+            order_at: 0,
+            tells_when_read: false,
             entropy,
             counts: ExchangeCounts::default(),
             effects: BulletinEffects::default(),
         }
     }
 
-    /// Takes back what was stored; says why not if it is over, or never was a bulletin.
+    /// Replaces the source of entropy, so that letters and keys of one time reveal nothing about those of
+    /// another.
+    pub fn renew_entropy(&mut self, entropy: StdRng) {
+        self.entropy = entropy;
+    }
+
+    /// Restores a stored posting. Returns the reason if it has expired, or was never a bulletin.
     pub fn restore(&mut self, now: Now, posting: &[u8]) -> Result<(), Refusal> {
         let accepted = self.board.receive(unix_seconds(now), posting, Origin::Disk)?;
         self.items.insert(item::name(&accepted.key), Item::Bulletin(accepted.key));
         Ok(())
     }
 
-    /// Goes along with the council: who this node is in it, and who the others are.
+    /// Sets the council: this node's place in it, and the other members.
     pub fn set_council(
         &mut self,
         me: Option<ReplicaId>,
@@ -169,10 +185,11 @@ impl BulletinExchange {
             self.neighbours.entry(*id).or_insert(Neighbour { key: *key, is_up: false, quota });
         }
         self.catching_up.retain(|id| others.contains_key(id));
+        self.offers.retain(|id| others.contains_key(&id));
         self.mail.set_members(me.is_some(), others.values());
         self.gates.set_members(me.is_some(), others.values());
         if let Some(before) = self.spreader.take() {
-            self.spread_before = sum(self.spread_before, before.counts());
+            self.spread_before = combine(self.spread_before, before.counts(), u64::saturating_add);
         }
         let seed = self.entropy.next_u64();
         let anchored = |me| {
@@ -182,7 +199,7 @@ impl BulletinExchange {
         self.spreader = me.filter(|_| !others.is_empty()).map(anchored);
     }
 
-    /// There is a link to a member.
+    /// Reports a link to a member.
     pub fn up(&mut self, member: ReplicaId, now: Now) {
         if let Some(neighbour) = self.neighbours.get_mut(&member) {
             neighbour.is_up = true;
@@ -192,22 +209,23 @@ impl BulletinExchange {
         }
     }
 
-    /// There is none any more.
+    /// Reports that the link to a member is gone.
     pub fn down(&mut self, member: ReplicaId, now: Now) {
         if let Some(neighbour) = self.neighbours.get_mut(&member) {
             neighbour.is_up = false;
         }
         self.catching_up.lost(member);
+        self.offers.close(member);
         let outputs = self.spreader.as_mut().map(|spreader| spreader.lost(member));
         self.carry_out(outputs.unwrap_or_default(), now);
     }
 
-    /// Takes a posting of somebody who is no member, in whom this node has so much trust, 0 to 10 000, and
-    /// passes it on. A refusal is counted and changes nothing else.
+    /// Accepts a posting of a non-member and passes it on. `trust` is this node's trust in the sender, 0 to
+    /// 10 000. A refusal is counted and changes nothing else.
     pub fn post(&mut self, posting: &[u8], trust: u16, now: Now) -> Result<BulletinKey, Refusal> {
         let accepted = self.take(posting, Origin::Sender { trust }, now)?;
         if let Some(spreader) = &mut self.spreader {
-            // What the board takes is never longer than what is spread.
+            // The board accepts nothing longer than a body that can be spread.
             let body = item::body(POSTING, posting);
             let outputs = spreader.broadcast(body.into(), now.elapsed).map(|(_, outputs)| outputs);
             self.carry_out(outputs.unwrap_or_default(), now);
@@ -215,13 +233,13 @@ impl BulletinExchange {
         Ok(accepted.key)
     }
 
-    /// A member has said something, in so many bytes.
+    /// Handles a message from a member; `bytes` is its size on the link.
     pub fn receive(&mut self, from: ReplicaId, message: BulletinMessage, bytes: usize, now: Now) {
         let Some(neighbour) = self.neighbours.get_mut(&from) else {
             self.counts.strangers += 1;
             return;
         };
-        // What was asked for comes at our own pace.
+        // Requested postings come at our own pace, so they don't count.
         let asked_for =
             matches!(message, BulletinMessage::Postings { .. }) && self.catching_up.is_asking(from);
         let was_cut_off = neighbour.quota.is_cut_off(now.elapsed);
@@ -231,25 +249,36 @@ impl BulletinExchange {
             return;
         }
         match message {
-            BulletinMessage::Spread(message) => {
-                let outputs =
-                    self.spreader.as_mut().map(|spreader| spreader.receive(from, message, now.elapsed));
-                self.carry_out(outputs.unwrap_or_default(), now);
-            }
+            BulletinMessage::Spread(message) => self.hear_spread(from, message, now),
             BulletinMessage::Ask(EntryBytes(bytes)) => self.asked(from, &bytes, now),
             BulletinMessage::Answer(EntryBytes(bytes)) => self.answered(from, &bytes, now),
             BulletinMessage::Postings { covered, postings } => self.fetched(from, covered, &postings, now),
             BulletinMessage::Prekeys(prekeys) => self.hear_prekeys(from, &prekeys, now),
             BulletinMessage::Packages(packages) => self.hear_packages(from, &packages, now),
-            BulletinMessage::Mail(EntryBytes(letter)) => self.mail_arrives(&letter, now),
+            BulletinMessage::Mail(EntryBytes(letter)) => {
+                let key = neighbour.key;
+                self.mail_arrives(&key, &letter, now);
+            }
             BulletinMessage::Filed(letter) => {
-                let recipient = neighbour.key;
-                self.mail.filed_by(&recipient, &letter);
+                let key = neighbour.key;
+                self.letter_was_filed(from, &key, &letter, now);
             }
         }
     }
 
-    /// Does what is due.
+    fn hear_spread(&mut self, from: ReplicaId, message: SpreadMessage<ReplicaId>, now: Now) {
+        let is_private =
+            matches!(&message, SpreadMessage::Body { body, .. } if body.first() == Some(&GATE_ITEM));
+        let before = is_private.then(|| self.spread_counts());
+        let outputs = self.spreader.as_mut().map(|spreader| spreader.receive(from, message, now.elapsed));
+        self.carry_out(outputs.unwrap_or_default(), now);
+        if let Some(before) = before {
+            let added = combine(self.spread_counts(), before, u64::saturating_sub);
+            self.spread_private = combine(self.spread_private, added, u64::saturating_add);
+        }
+    }
+
+    /// Does the work that is due.
     pub fn wake(&mut self, now: Now) {
         for key in self.board.expire(unix_seconds(now)) {
             self.items.remove(&item::name(&key));
@@ -266,16 +295,17 @@ impl BulletinExchange {
         self.wake_gates(now);
     }
 
-    /// When to wake next, at the latest, on the clock of [`Now::elapsed`].
+    /// Latest time of the next wake, on the clock of [`Now::elapsed`].
     #[must_use]
     pub fn next_wake(&self, now: Now) -> u64 {
-        let tick = self.next_gates(now).min(now.elapsed + TICK_MILLIS);
+        let tick =
+            self.next_gates(now).min(self.offers.next_turn(now.elapsed)).min(now.elapsed + TICK_MILLIS);
         self.spreader.as_ref().map_or(tick, |spreader| spreader.next_wake().min(tick))
     }
 
-    /// What is to be done by now.
+    /// Returns the work for the caller, and clears it.
     pub fn take_effects(&mut self) -> BulletinEffects {
-        self.effects.mail.extend(self.mail.take_changes());
+        self.effects.mail.extend(self.mail.take_changes(&mut self.entropy));
         self.effects.gates.extend(self.gates.take_changes(&mut self.entropy));
         self.effects.order.extend(self.gates.take_order());
         std::mem::take(&mut self.effects)
@@ -298,18 +328,18 @@ impl BulletinExchange {
         &mut self.board
     }
 
-    /// What was counted.
+    /// Counters since the start.
     #[must_use]
     pub const fn counts(&self) -> ExchangeCounts {
         self.counts
     }
 
-    /// What spreading counted.
+    /// Counters of spreading since the start. They are public, so bodies for gates and answers don't count.
     #[must_use]
     pub fn spread_counts(&self) -> SpreadCounts {
-        self.spreader
-            .as_ref()
-            .map_or(self.spread_before, |spreader| sum(self.spread_before, spreader.counts()))
+        let present = self.spreader.as_ref().map(Spreader::counts).unwrap_or_default();
+        let all = combine(self.spread_before, present, u64::saturating_add);
+        combine(all, self.spread_private, u64::saturating_sub)
     }
 
     fn take(&mut self, posting: &[u8], origin: Origin, now: Now) -> Result<Accepted, Refusal> {
@@ -323,7 +353,7 @@ impl BulletinExchange {
         Ok(accepted)
     }
 
-    /// The same for what a member passed on, be it a posting or something for gates.
+    /// Accepts a body that a member passed on: a posting or an item for gates.
     fn take_from(&mut self, from: ReplicaId, body: &[u8], now: Now) -> Result<(), NotTaken> {
         let taken = match body.split_first() {
             Some((&POSTING, posting)) => {
@@ -381,24 +411,25 @@ impl BulletinExchange {
     }
 }
 
-/// The second in which something happens.
+/// Returns the calendar time in seconds.
 fn unix_seconds(now: Now) -> UnixSeconds {
     UnixSeconds(u32::try_from(now.wall.0 / 1000).unwrap_or(u32::MAX))
 }
 
-fn sum(a: SpreadCounts, b: SpreadCounts) -> SpreadCounts {
+/// Applies an operation to each pair of counters.
+fn combine(a: SpreadCounts, b: SpreadCounts, operation: fn(u64, u64) -> u64) -> SpreadCounts {
     SpreadCounts {
-        bodies: a.bodies + b.bodies,
-        checks: a.checks + b.checks,
-        duplicates: a.duplicates + b.duplicates,
-        refused: a.refused + b.refused,
-        oversized: a.oversized + b.oversized,
-        unchecked_full: a.unchecked_full + b.unchecked_full,
-        missing_full: a.missing_full + b.missing_full,
-        given_up: a.given_up + b.given_up,
-        unknown_grafts: a.unknown_grafts + b.unknown_grafts,
-        hasty_summaries: a.hasty_summaries + b.hasty_summaries,
-        own_name: a.own_name + b.own_name,
+        bodies: operation(a.bodies, b.bodies),
+        checks: operation(a.checks, b.checks),
+        duplicates: operation(a.duplicates, b.duplicates),
+        refused: operation(a.refused, b.refused),
+        oversized: operation(a.oversized, b.oversized),
+        unchecked_full: operation(a.unchecked_full, b.unchecked_full),
+        missing_full: operation(a.missing_full, b.missing_full),
+        given_up: operation(a.given_up, b.given_up),
+        unknown_grafts: operation(a.unknown_grafts, b.unknown_grafts),
+        hasty_summaries: operation(a.hasty_summaries, b.hasty_summaries),
+        own_name: operation(a.own_name, b.own_name),
     }
 }
 

@@ -1,12 +1,12 @@
-//! What of a private event is ordered: a commitment and a tag, as an entry of the log.
+//! Commitments to private events: the log orders a commitment and a tag, but not the event.
 //!
-//! Everybody sees the entries and nobody what they are about. Those who have an event make its entry
-//! anew from it, and so find where it was ordered.
+//! Everybody sees these entries, and nobody can tell what they are about. Anyone who has an event can compute
+//! its entry again, and so find its place in the log.
 
 use jurat_bulletin::PrivateEvent;
 use jurat_log::PrivateCommitment;
 
-/// The entry of an event that asks to be ordered.
+/// Returns the entry of an event, if the event asks to be ordered.
 pub(super) fn entry_of(event: &PrivateEvent) -> Option<PrivateCommitment> {
     let commitment = event.commitment;
     event.payload.order_tag().map(|tag| PrivateCommitment { commitment, tag })

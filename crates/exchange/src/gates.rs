@@ -1,13 +1,14 @@
 //! Gates in a node: private groups whose changes the council orders.
 //!
-//! What a gate's member sends goes to all members of the council. They keep it for a week for whoever
-//! is away ([`spool`]) and can't read it. What is for a gate of this node is opened when it comes, for
-//! its key is gone after that; what it says waits for its reader, sealed by a key of this node's disk
-//! alone ([`rows`]).
+//! Messages of a gate's members go to all members of the council. They can't read them, and keep them for a
+//! week for recipients that are away ([`spool`]). Messages for a gate of this node are opened when they come,
+//! since their keys are gone after that; their content waits for its reader, sealed only by a key on this
+//! node's disk ([`rows`]).
 //!
-//! A change of a gate is a commit, which counts once the log has its place ([`following`]). Who is
-//! added gets an invitation that only its node can open ([`inviting`]).
+//! A change of a gate is a commit, which takes effect once the log has its place ([`following`]). New members
+//! get an invitation that only their own nodes can open ([`inviting`]).
 
+mod answers;
 mod following;
 mod held;
 mod inviting;
@@ -20,37 +21,41 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_bulletin::UnixSeconds;
 use jurat_crypto::{Digest, NetworkId, SigningKey, VerifyingKey};
-use jurat_gates::{Gate, GateError, GateId, GateName, Packages, Proposed, Stopped};
+use jurat_gates::{Gate, GateError, GateId, GateName, Packages, Proposed, Stopped, message_commitment};
 use jurat_log::PrivateCommitment;
 use rand::rngs::StdRng;
 
-use super::MailExchange;
+use super::{
+    MailExchange, Outgoing, READ_LIFE,
+    sealed_rows::{SealedRows, StorageKey},
+};
+pub use answers::{AnswerLetter, MAX_ANSWER_BYTES, NotAnswered, open_answers};
 pub use following::Stretch;
 use held::HeldGate;
 pub use held::{GateNote, MAX_UNREAD, MAX_UNREAD_BYTES, Said};
 use inviting::Joining;
 use key_packages::MemberPackages;
-pub use refusal::{ItemRefusal, NotDone};
-pub use rows::{GateChange, GateRow, STORAGE_KEY_LIFE, StorageKey};
-use rows::{PlainRow, SealedRows};
+pub use refusal::{ItemRefusal, NotDone, PackageRefusal};
+use rows::PlainRow;
+pub use rows::{GateChange, GateRow};
 use spool::Spool;
 pub use spool::{ITEM_LIFE, MAX_ITEM_BYTES_OF_ONE, MAX_ITEMS_OF_ONE};
 
-/// The most gates of one node.
+/// Maximum number of gates of one node.
 pub const MAX_GATES: usize = 64;
 
-/// What was counted since the start.
+/// Counters since the start.
 #[derive(Debug, Clone, Default)]
 pub struct GateCounts {
-    /// Messages and invitations that were taken for this node and others.
+    /// Messages and invitations kept for this node and others.
     pub kept: u64,
-    /// Posts that were opened for this node's reader.
+    /// Posts opened for this node's reader.
     pub posts: u64,
-    /// Epochs that began in this node's gates.
+    /// Epochs that have begun in this node's gates.
     pub epochs: u64,
-    /// Invitations that let this node in.
+    /// Invitations with which this node joined a gate.
     pub joined: u64,
-    /// What was not taken or not opened, by reason.
+    /// Items that were refused or could not be opened, by reason.
     pub refused: BTreeMap<&'static str, u64>,
 }
 
@@ -60,85 +65,90 @@ impl GateCounts {
     }
 }
 
-/// A gate, as its node's owner is shown it.
+/// A gate, as shown to the owner of its node.
 #[derive(Debug, Clone)]
 pub struct GateView {
-    /// Names it.
+    /// The id of the gate.
     pub id: GateId,
-    /// What its members call it.
+    /// The name that its members use.
     pub name: GateName,
-    /// How it is.
+    /// The state of the gate.
     pub state: GateState,
-    /// How much waits for the reader.
+    /// Number of unread posts and changes.
     pub unread: usize,
+    /// Number of the last post or change that was read.
+    pub read: u64,
 }
 
-/// What became of a change that this node proposed.
+/// The outcome of a change that this node proposed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Outcome {
-    /// It waits for its place in the log.
+    /// The change is waiting for its place in the log.
     Waits,
-    /// It took effect.
+    /// The change has taken effect.
     Counts,
-    /// Another change of the epoch was first.
+    /// The change was lost, because another one of the same epoch came first.
     Lost,
 }
 
-/// How a gate is.
+/// The state of a gate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum GateState {
     /// This node is a member.
     Open {
-        /// The present epoch.
+        /// The current epoch.
         epoch: u64,
-        /// Its members.
+        /// The members of the gate.
         members: Vec<VerifyingKey>,
-        /// Whether a change by this node waits for the log.
+        /// True if a change by this node is waiting for the log.
         proposed: bool,
-        /// Whether the log has decided for a change that has not come.
+        /// True if the log has decided for a change that has not arrived.
         awaits_commit: bool,
     },
-    /// It can't go on.
+    /// The gate can't go on.
     Stopped(Stopped),
     /// This node was removed.
     Removed,
 }
 
-/// The gates of a node, and what it keeps for those of others.
+/// The gates of a node, and the items that it keeps for the gates of others.
 #[derive(Debug)]
 pub struct GateExchange {
     network: NetworkId,
     key: SigningKey,
     is_member: bool,
-    /// The members of the council, by link key, this node among them if it is one.
+    /// The members of the council by link key, including this node if it is one.
     members: BTreeSet<[u8; 32]>,
     gates: BTreeMap<GateId, HeldGate>,
     packages: Packages,
     known: BTreeMap<[u8; 32], MemberPackages>,
     spool: Spool,
-    /// Items that differ from what is stored.
+    /// Items that differ from their stored rows.
     dirty_items: BTreeSet<Digest>,
-    /// Messages that came and were not given to their gates yet, by time.
+    /// Received messages that were not given to their gates yet, by time.
     unfed: BTreeSet<(UnixSeconds, Digest)>,
-    /// Invitations that nobody has tried to open yet, and those for this node that wait for the log.
+    /// Invitations that this node has not tried to open yet.
     untried: Vec<Digest>,
+    /// Opened invitations for this node that wait for the log.
     joining: BTreeMap<Digest, Joining>,
     rows: SealedRows,
+    /// Time for which read posts are kept, in seconds.
+    read_life: u32,
     packages_dirty: bool,
     packages_to_publish: bool,
-    /// When own changes that wait for the log are handed in again.
+    /// Time at which this node's changes that wait for the log are submitted again.
     order_at: u32,
     counts: GateCounts,
     changes: Vec<PlainRow>,
     order: Vec<PrivateCommitment>,
-    /// Items of this node, to be spread.
+    /// New items of this node, to be spread.
     fresh: Vec<Digest>,
-    /// Items that are gone.
+    /// Removed items.
     gone: Vec<Digest>,
 }
 
 impl GateExchange {
-    /// No gates yet. Nothing is stored before there is a key to seal it with.
+    /// Creates an exchange without gates. Nothing is stored until there is a key to seal it with.
     #[must_use]
     pub fn new(network: NetworkId, key: SigningKey) -> Self {
         let packages = Packages::new(network, key.verifying_key());
@@ -156,6 +166,7 @@ impl GateExchange {
             untried: Vec::new(),
             joining: BTreeMap::new(),
             rows: SealedRows::default(),
+            read_life: READ_LIFE,
             packages_dirty: false,
             packages_to_publish: false,
             order_at: 0,
@@ -167,14 +178,14 @@ impl GateExchange {
         }
     }
 
-    /// Who may pass items on: the members of the present council.
+    /// Sets the members of the current council, who may pass items on.
     pub fn set_members<'a>(&mut self, is_member: bool, others: impl Iterator<Item = &'a VerifyingKey>) {
         let own = is_member.then(|| self.key.verifying_key());
         self.is_member = is_member;
         self.members = others.copied().chain(own).map(|key| *key.as_bytes()).collect();
     }
 
-    /// Makes a gate with this node as its only member.
+    /// Creates a gate with this node as its only member.
     pub fn create(&mut self, name: &str, log_size: u64, entropy: &mut StdRng) -> Result<GateId, NotDone> {
         let name = GateName::new(name).ok_or(NotDone::Name)?;
         self.may_act()?;
@@ -186,7 +197,7 @@ impl GateExchange {
         }
         let gate = Gate::create(self.network, name, &self.key, entropy)?;
         let id = gate.id();
-        // Nothing that is in the log already can be about it.
+        // No entry that is already in the log can be about the new gate.
         self.gates.insert(id, HeldGate::new(gate, log_size));
         Ok(id)
     }
@@ -238,7 +249,7 @@ impl GateExchange {
         self.propose(id, now, |gate, key| gate.rotate(key, entropy))
     }
 
-    /// Says something to all members.
+    /// Posts to all members.
     pub fn post(
         &mut self,
         id: &GateId,
@@ -246,27 +257,68 @@ impl GateExchange {
         now: UnixSeconds,
         entropy: &mut StdRng,
     ) -> Result<(), NotDone> {
+        self.say(id, content, now, entropy).map(drop)
+    }
+
+    /// Posts a text or a file. Returns the id by which all members know the post. Members that run a former
+    /// version see the content of a file, without its name and without the post that it answers.
+    pub fn post_message(
+        &mut self,
+        id: &GateId,
+        message: &Outgoing<'_>,
+        mail: &MailExchange,
+        now: UnixSeconds,
+        entropy: &mut StdRng,
+    ) -> Result<Digest, NotDone> {
+        let shared = message.shared()?;
+        let gate = self.gates.get(id).and_then(|held| held.gate.as_ref());
+        let understood = gate.is_none_or(|gate| mail.all_understand(&gate.members()));
+        self.say(id, if understood { &shared } else { message.content }, now, entropy)
+    }
+
+    /// Finds the post whose id begins with these digits. A whole id is taken as it is, for posts that were erased.
+    pub fn find_post(&self, id: &GateId, named: &str) -> Result<Digest, NotDone> {
+        let held = self.gates.get(id).ok_or(NotDone::NoSuchGate)?;
+        let posts = held.notes.values().filter_map(|note| note.id);
+        let mut found = posts.filter(|post| named.len() >= 4 && post.to_string().starts_with(named));
+        match (found.next(), found.next()) {
+            (Some(post), None) => Ok(post),
+            (Some(_), Some(_)) => Err(NotDone::AmbiguousPost),
+            (None, _) => named.parse().map_err(|_| NotDone::NoSuchPost),
+        }
+    }
+
+    fn say(
+        &mut self,
+        id: &GateId,
+        content: &[u8],
+        now: UnixSeconds,
+        entropy: &mut StdRng,
+    ) -> Result<Digest, NotDone> {
         self.may_act()?;
         self.spool.has_room(self.key.verifying_key().as_bytes()).map_err(|_| NotDone::Full)?;
         let key = &self.key;
         let held = self.gates.get_mut(id).ok_or(NotDone::NoSuchGate)?;
-        let message = held.gate.as_mut().ok_or(GateError::Closed)?.post(content, key, entropy)?;
+        let written = Some(held.next_written(now.0));
+        let message = held.gate.as_mut().ok_or(GateError::Closed)?.post_at(content, written, key, entropy)?;
         held.is_dirty = true;
         self.keep_own(spool::MESSAGE, &message, now);
-        Ok(())
+        Ok(message_commitment(&message))
     }
 
-    /// Drops a gate with all that waits in it, without a word to its other members.
+    /// Drops a gate with all of its posts, without telling its other members.
     pub fn forget(&mut self, id: &GateId) -> Result<(), NotDone> {
         let held = self.gates.remove(id).ok_or(NotDone::NoSuchGate)?;
         self.changes.extend(held.notes.keys().map(|number| PlainRow::removed(GateRow::note(id, *number))));
         self.changes.push(PlainRow::removed(GateRow::Gate(*id)));
+        self.changes.push(PlainRow::removed(GateRow::Read(*id)));
+        self.rows.spend();
         self.drop_invitations(id, held.cursor);
         Ok(())
     }
 
-    /// What waits for the reader behind a number, in order; at least one if there is any, and not much
-    /// more than so many bytes.
+    /// Returns the posts and changes after a number, in order: at least one if there is any, and not much more
+    /// than `bytes` bytes.
     pub fn read(&self, id: &GateId, after: u64, bytes: usize) -> Result<Vec<(u64, GateNote)>, NotDone> {
         let held = self.gates.get(id).ok_or(NotDone::NoSuchGate)?;
         let (mut taken, mut notes) = (0, Vec::new());
@@ -280,20 +332,48 @@ impl GateExchange {
         Ok(notes)
     }
 
-    /// The reader has what waits up to a number: it is erased, and makes room for more.
+    /// Sets the time for which read posts are kept, in seconds.
+    pub const fn keep_read(&mut self, seconds: u32) {
+        self.read_life = seconds;
+    }
+
+    /// Records that the reader has read everything up to a number, which makes room for more.
     pub fn has_read(&mut self, id: &GateId, through: u64, now: UnixSeconds) -> Result<(), NotDone> {
         let held = self.gates.get_mut(id).ok_or(NotDone::NoSuchGate)?;
         let was_full = held.is_full();
-        for number in held.erase(through) {
-            self.changes.push(PlainRow::removed(GateRow::note(id, number)));
+        if held.mark_read(through, now.0) {
+            self.changes.push(held.read_row(id));
         }
+        if self.read_life == 0 {
+            return self.erase(id, through, now);
+        }
+        let over = held.to_erase(now.0, self.read_life);
+        self.drop_notes(id, over);
         if was_full {
             self.feed_again(*id, now);
         }
         Ok(())
     }
 
-    /// The gate that is called so, or whose id begins so.
+    /// Erases everything up to a number. No copy of it can be read once the storage key is renewed, which is
+    /// due at once.
+    pub fn erase(&mut self, id: &GateId, through: u64, now: UnixSeconds) -> Result<(), NotDone> {
+        let held = self.gates.get_mut(id).ok_or(NotDone::NoSuchGate)?;
+        let was_full = held.is_full();
+        self.rows.spend();
+        self.drop_notes(id, through);
+        if was_full {
+            self.feed_again(*id, now);
+        }
+        Ok(())
+    }
+
+    fn drop_notes(&mut self, id: &GateId, through: u64) {
+        let erased = self.gates.get_mut(id).map(|held| held.erase(through)).unwrap_or_default();
+        self.changes.extend(erased.into_iter().map(|number| PlainRow::removed(GateRow::note(id, number))));
+    }
+
+    /// Finds a gate by its name or by the first digits of its id.
     pub fn find(&self, named: &str) -> Result<GateId, NotDone> {
         let named_so = |(id, held): (&GateId, &HeldGate)| (held.name.as_str() == named).then_some(*id);
         let begins_so = |id: &GateId| named.len() >= 8 && id.0.to_string().starts_with(named);
@@ -313,13 +393,13 @@ impl GateExchange {
         self.gates.iter().map(|(id, held)| held.view(*id))
     }
 
-    /// One of them.
+    /// Returns one gate of this node.
     #[must_use]
     pub fn view(&self, id: &GateId) -> Option<GateView> {
         self.gates.get(id).map(|held| held.view(*id))
     }
 
-    /// What became of a change that this node proposed not long ago, by its commitment.
+    /// Returns the outcome of a recent change by this node, by its commitment.
     pub fn outcome(&self, id: &GateId, change: &Digest) -> Result<Outcome, NotDone> {
         let held = self.gates.get(id).ok_or(NotDone::NoSuchGate)?;
         let proposed = held.gate.as_ref().and_then(Gate::proposed);
@@ -332,19 +412,19 @@ impl GateExchange {
         })
     }
 
-    /// What was counted.
+    /// Counters since the start.
     #[must_use]
     pub const fn counts(&self) -> &GateCounts {
         &self.counts
     }
 
-    /// How many items are kept for whoever needs them.
+    /// Number of items kept for any member.
     #[must_use]
     pub fn kept(&self) -> usize {
         self.spool.len()
     }
 
-    /// Whether something waits for the log, so that it should be looked at soon.
+    /// Returns true if something is waiting for the log, which should then be read soon.
     #[must_use]
     pub fn is_waiting(&self) -> bool {
         let waits = |held: &HeldGate| held.gate.as_ref().is_some_and(|gate| gate.proposed().is_some());
@@ -367,7 +447,7 @@ impl GateExchange {
         Ok(proposed.commitment)
     }
 
-    /// Nothing is left to do with an item but to keep it.
+    /// Marks an item as done: it is only kept for others now.
     fn set_done(&mut self, id: &Digest) {
         self.spool.set_done(id);
         self.dirty_items.insert(*id);
@@ -377,20 +457,21 @@ impl GateExchange {
         if self.is_member { Ok(()) } else { Err(NotDone::NoMember) }
     }
 
-    /// Keeps an item of this node's own, to be spread once it is durable.
-    fn keep_own(&mut self, kind: u8, body: &[u8], now: UnixSeconds) {
+    /// Keeps a new item of this node, to be spread once it is durable.
+    fn keep_own(&mut self, kind: u8, body: &[u8], now: UnixSeconds) -> Digest {
         let bytes = spool::encode(now, kind, body);
         let own = *self.key.verifying_key().as_bytes();
-        // There was room, and what is made here has the right shape.
+        // The caller has checked for room, and items made here have the right shape.
         if let Ok(id) = self.spool.take(&bytes, own, now) {
             self.counts.kept += 1;
             self.set_done(&id);
             self.fresh.push(id);
         }
+        Digest::of(&bytes)
     }
 }
 
-/// The entry of a commit.
+/// Returns the log entry of a commit.
 fn entry_of(proposed: &Proposed) -> PrivateCommitment {
     PrivateCommitment { commitment: proposed.commitment, tag: Digest::from_bytes(proposed.tag.0) }
 }

@@ -1,6 +1,6 @@
-//! What becomes of reading a log that can't be read.
+//! The error of a log that can't be read.
 
-/// The log can't be read or appended to. Nothing can go on without it.
+/// An error reading or appending to the log. Nothing can go on without it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct LedgerError(pub String);

@@ -5,17 +5,21 @@ mod commitments;
 mod gates;
 mod ledger_error;
 mod mail;
+mod sealed_rows;
 
 pub use bulletins::{BulletinEffects, BulletinExchange, BulletinMessage, ExchangeCounts, PersistedPosting};
 pub use gates::{
-    GateChange, GateCounts, GateExchange, GateNote, GateRow, GateState, GateView, ITEM_LIFE, ItemRefusal,
-    MAX_GATES, MAX_ITEM_BYTES_OF_ONE, MAX_ITEMS_OF_ONE, MAX_UNREAD, MAX_UNREAD_BYTES, NotDone, Outcome,
-    STORAGE_KEY_LIFE, Said, StorageKey, Stretch,
+    AnswerLetter, GateChange, GateCounts, GateExchange, GateNote, GateRow, GateState, GateView, ITEM_LIFE,
+    ItemRefusal, MAX_ANSWER_BYTES, MAX_GATES, MAX_ITEM_BYTES_OF_ONE, MAX_ITEMS_OF_ONE, MAX_UNREAD,
+    MAX_UNREAD_BYTES, NotAnswered, NotDone, Outcome, PackageRefusal, Said, Stretch, open_answers,
 };
 pub use ledger_error::LedgerError;
 pub use mail::{
-    Arrival, INBOX_LIFE, MAX_INBOX_OF_ONE, MAX_UNREAD_MESSAGES, MailChange, MailCounts, MailExchange,
-    MailRow, NotReceived, NotSent, PREKEY_LIFE, SentLetter, WaitingLetter, Writer,
+    Arrival, INBOX_LIFE, Incoming, MAX_FILE_NAME_BYTES, MAX_INBOX_BYTES_OF_ONE, MAX_INBOX_OF_ONE,
+    MAX_MESSAGE_BYTES, MAX_READ_BYTES, MAX_SENT, MAX_SHARED_BYTES, MAX_UNREAD_MESSAGES, MailChange,
+    MailCounts, MailExchange, MailRefusal, MailRow, NoWriter, NotReceived, NotSent, NotShared, Outgoing,
+    PREKEY_LIFE, READ_LIFE, SENT_LIFE, SentLetter, SentState, SentView, WaitingLetter, Writer,
 };
+pub use sealed_rows::{STORAGE_KEY_LIFE, StorageKey};
 
 pub use jurat_codec::EntryBytes;

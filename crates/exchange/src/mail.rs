@@ -1,102 +1,118 @@
-//! Mail between members: sealed for its recipient by the sender's node, passed over links only, spooled
-//! by all until the recipient has it.
+//! Mail between members: sealed for its recipient by the sender's node, passed over links only, and kept by all
+//! members until the recipient has it.
 //!
-//! A letter is a private event ([`PrivateRules`]) that every member keeps until the recipient says that
-//! it is stored there, or for an hour. The recipient files each letter once, however often and from
-//! whomever it comes. What a letter says exists on neither disk nor wire: it is opened when its reader
-//! asks. Messages of anybody, who is no member, wait in the same inbox ([`messages`]).
+//! A letter is a private event ([`PrivateRules`]). Every member keeps it until the recipient confirms that it
+//! is stored there, for a week at most ([`spool`]). The recipient files each letter once, however often and
+//! from whomever it comes, and keeps it until it is erased ([`inbox`]). The sender remembers the state of each
+//! letter ([`sent`]). Messages from non-members wait in the same inbox ([`messages`]).
 
+mod filings;
 mod inbox;
 mod messages;
+mod parts;
 mod prekeys;
+mod refusal;
 mod rows;
+mod sending;
+mod sent;
+mod shares;
 mod spool;
+mod understanding;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use jurat_bulletin::{
-    Authors, Freshness, Inbox, MailRefusal, Mailboxes, Message, PrivateEvent, PrivatePayload, PrivateRefusal,
-    PrivateRules, Rules, UnixSeconds, mail_payload, sign_private,
+    Authors, Freshness, Inbox, PrivateEvent, PrivatePayload, PrivateRefusal, PrivateRules, Rules, UnixSeconds,
 };
-use jurat_crypto::{
-    Digest, Letter, LetterId, PrekeyRing, SealError, SignedPrekey, SigningKey, VerifyingKey, seal,
-};
+use jurat_crypto::{Digest, MAX_LETTER_BYTES, PrekeyRing, SealError, SignedPrekey, SigningKey, VerifyingKey};
 use jurat_log::PrivateCommitment;
-use rand::{Rng, RngExt as _, rngs::StdRng};
 
 use self::{
-    inbox::{Filed, Remembered},
+    filings::{Filing, Filings},
+    inbox::Filed,
     messages::MAX_REMEMBERED_MESSAGES,
-    spool::Spooled,
+    sent::SentLetters,
+    shares::Shares,
+    spool::Spool,
 };
 pub use self::{
-    inbox::{WaitingLetter, Writer},
-    messages::{MAX_UNREAD_MESSAGES, NotReceived},
+    inbox::{MAX_READ_BYTES, READ_LIFE, WaitingLetter, Writer},
+    messages::{MAX_UNREAD_MESSAGES, NoWriter, NotReceived},
+    parts::{Incoming, MAX_FILE_NAME_BYTES, MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, NotShared, Outgoing},
+    refusal::MailRefusal,
     rows::{MailChange, MailRow},
+    sending::SentLetter,
+    sent::{MAX_SENT, SENT_LIFE, SentState, SentView},
+    shares::{MAX_INBOX_BYTES_OF_ONE, MAX_INBOX_OF_ONE},
 };
-use super::commitments::entry_of;
+pub(crate) use self::{sent::read_mark, understanding::understands_parts};
+use super::{
+    commitments::entry_of,
+    sealed_rows::{PlainRow, SealedRows},
+};
 
-/// How long a prekey is used, in seconds.
+/// Time for which a prekey is used, in seconds.
 pub const PREKEY_LIFE: u32 = 24 * 3600;
-/// How long a letter waits for its reader, in seconds. The secrets that open it are kept as long.
+/// Maximum time for the delivery of a letter, in seconds. The secrets that open it are kept for as long.
 pub const INBOX_LIFE: u32 = 7 * 24 * 3600;
-/// Letters of one sender that wait for their reader. Further ones stay with the other members.
-pub const MAX_INBOX_OF_ONE: usize = 16;
-/// Letters of one sender an hour that are taken, whether they open or not: who sends others in vain takes
-/// no room from anybody else.
-const MAX_FILED_OF_ONE: usize = 512;
-/// Letters an hour that are remembered of those spooled.
-const MAX_REMEMBERED: usize = 4_096;
-/// How far ahead a prekey's beginning may be, in seconds: clocks differ.
+/// Maximum time by which the beginning of a prekey may be in the future, in seconds: clocks differ.
 const EARLY: u32 = 120;
+/// Time by which the clocks of a sender and a recipient that was away may differ, in seconds. A letter expires so much
+/// earlier than the secret that opens it.
+const CLOCKS: u32 = 2 * 3600;
 
-/// Why a letter is not sent.
+/// An error sending a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotSent {
-    /// Nobody has this key.
-    #[error("the recipient is no member of the council")]
+    /// No member of the council has this key.
+    #[error("the recipient is not a member of the council")]
     Nobody,
-    /// There is no key to seal to.
-    #[error("the recipient has not published a prekey yet; it does when it runs and is linked")]
+    /// There is no key of the recipient to seal to.
+    #[error(
+        "this node has no key of the recipient to seal to: the recipient's node has not been linked to any other for a week, or never was"
+    )]
     NoPrekey,
+    /// The message is too long.
+    #[error("a message has at most {MAX_MESSAGE_BYTES} bytes, this one has {0}; nothing was sent")]
+    TooLong(usize),
+    /// The file's name is too long.
+    #[error("a file's name has at most {MAX_FILE_NAME_BYTES} bytes; nothing was sent")]
+    FileName,
+    /// Too many messages of this node are already waiting.
+    #[error(
+        "too many of your messages wait for members that are away: at most {MAX_INBOX_OF_ONE} letters and {} MiB; nothing was sent",
+        MAX_INBOX_BYTES_OF_ONE >> 20
+    )]
+    Full,
+    /// The recipient's node can't join the parts of a message.
+    #[error(
+        "the recipient's node runs an older version, which accepts at most {MAX_LETTER_BYTES} bytes; nothing was sent"
+    )]
+    FormerVersion,
     /// The letter can't be sealed.
     #[error(transparent)]
     Seal(#[from] SealError),
-    /// What was made of it does not pass the checks.
+    /// The resulting event does not pass the checks.
     #[error(transparent)]
     Private(#[from] PrivateRefusal),
-    /// There is no room.
-    #[error(transparent)]
-    Mail(#[from] MailRefusal),
 }
 
-/// A letter that was made and is kept.
-#[derive(Debug, Clone)]
-pub struct SentLetter {
-    /// Names it.
-    pub id: Digest,
-    /// The event, to be sent to all members.
-    pub event: Vec<u8>,
-    /// What is to be ordered of it, if it asks for that.
-    pub order: Option<PrivateCommitment>,
-}
-
-/// What was counted since the start.
+/// Counters since the start.
 #[derive(Debug, Clone, Default)]
 pub struct MailCounts {
     /// Letters filed for this node's reader.
     pub filed: u64,
     /// Letters spooled for other members.
     pub spooled: u64,
-    /// Messages of anybody that were taken.
+    /// Accepted messages from non-members.
     pub messages: u64,
-    /// Those that were not even looked at, by reason.
+    /// Messages from non-members that were not even looked at, by reason.
     pub messages_refused: BTreeMap<&'static str, u64>,
-    /// Letters and prekeys that were not taken, by reason.
+    /// Refused letters and prekeys, by reason.
     pub refused: BTreeMap<&'static str, u64>,
 }
 
-/// Members may write; nobody else.
+/// The members of the council, who are the only ones that may write.
 struct Members<'a>(&'a BTreeSet<[u8; 32]>);
 
 impl Authors for Members<'_> {
@@ -105,49 +121,60 @@ impl Authors for Members<'_> {
     }
 }
 
-/// The mail of a node, and what it keeps for others.
+/// The mail of a node, and the letters that it keeps for others.
 #[derive(Debug)]
 pub struct MailExchange {
     rules: Rules,
     key: SigningKey,
     members: BTreeSet<[u8; 32]>,
-    /// Letters to this node and to others count apart: one that came late must not be taken for a
-    /// replay because of another.
-    own_rules: PrivateRules,
-    spool_rules: PrivateRules,
-    mailboxes: Mailboxes,
-    /// Events that wait in the mailboxes, with their recipients.
-    spooled: BTreeMap<Digest, Spooled>,
-    /// Letters that their recipients have and that did not come here, the latest first.
+    /// The checks of letters. Letters are identified by their digests, so no sequences are remembered.
+    letter_rules: PrivateRules,
+    /// Letters waiting for other members.
+    spooled: Spool,
+    /// The latest letters that their recipients have and that did not come here, newest first.
     filed_elsewhere: BTreeMap<[u8; 32], VecDeque<Digest>>,
+    /// Members whose nodes can join messages that come in parts.
+    understanding: BTreeSet<[u8; 32]>,
+    /// Letters to this node, by the digest of the event.
     inbox: BTreeMap<Digest, Filed>,
-    filed: BTreeMap<Digest, Remembered>,
-    /// What is asked of messages of anybody, and which came.
+    /// Letters that continue a message, by its author and first event, and then by number.
+    parts: BTreeMap<([u8; 32], Digest), BTreeMap<u16, Digest>>,
+    /// The room taken by unread letters, for each member that wrote them.
+    unread_shares: Shares,
+    filed: Filings,
+    sent: SentLetters,
+    /// The checks of messages from non-members, and the memory of those that came.
     messages: Inbox,
     max_messages: usize,
     received: BTreeMap<Digest, UnixSeconds>,
     prekeys: BTreeMap<[u8; 32], SignedPrekey>,
     ring: PrekeyRing,
-    /// Until when the latest own prekey is used.
+    /// End of the use of this node's latest prekey.
     ring_until: u32,
     sequence: u64,
     counts: MailCounts,
-    changes: Vec<MailChange>,
+    /// The last second in which expired items were removed.
+    woken: UnixSeconds,
+    /// Time for which read letters are kept, in seconds.
+    read_life: u32,
+    rows: SealedRows,
+    changes: Vec<PlainRow<MailRow>>,
 }
 
-/// What a letter's arrival leads to.
+/// The result of a letter's arrival.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Arrival {
-    /// It is this node's, filed now or before: its sender and all others need it no more.
+    /// The letter is for this node, and is filed now or was before. Its sender and all other members can drop
+    /// it.
     Filed(Digest),
-    /// It waits for another member.
+    /// The letter is waiting for another member.
     Spooled,
-    /// It was not taken.
+    /// The letter was refused.
     Refused,
 }
 
 impl MailExchange {
-    /// Mail of the node with this link key.
+    /// Creates the mail of the node with this link key.
     #[must_use]
     pub fn new(rules: Rules, key: SigningKey) -> Self {
         let messages = Inbox::new(rules, &key.verifying_key(), MAX_REMEMBERED_MESSAGES);
@@ -155,13 +182,15 @@ impl MailExchange {
             rules,
             key,
             members: BTreeSet::new(),
-            own_rules: PrivateRules::new(rules.network, rules.ahead),
-            spool_rules: PrivateRules::new(rules.network, rules.ahead),
-            mailboxes: Mailboxes::new(rules.network, MAX_REMEMBERED),
-            spooled: BTreeMap::new(),
+            letter_rules: PrivateRules::new(rules.network, rules.ahead),
+            spooled: Spool::default(),
             filed_elsewhere: BTreeMap::new(),
+            understanding: BTreeSet::new(),
             inbox: BTreeMap::new(),
-            filed: BTreeMap::new(),
+            parts: BTreeMap::new(),
+            unread_shares: Shares::default(),
+            filed: Filings::default(),
+            sent: SentLetters::default(),
             messages,
             max_messages: MAX_UNREAD_MESSAGES,
             received: BTreeMap::new(),
@@ -170,168 +199,139 @@ impl MailExchange {
             ring_until: 0,
             sequence: 0,
             counts: MailCounts::default(),
+            woken: UnixSeconds(0),
+            read_life: READ_LIFE,
+            rows: SealedRows::default(),
             changes: Vec::new(),
         }
     }
 
-    /// Who may write, by link key: the members of the present council, and this node if it is one.
+    /// Sets the members of the current council, by link key, who may write. This node is included if it is one.
     pub fn set_members<'a>(&mut self, is_member: bool, others: impl Iterator<Item = &'a VerifyingKey>) {
         let own = is_member.then(|| self.key.verifying_key());
         self.members = others.copied().chain(own).map(|key| *key.as_bytes()).collect();
         let members = &self.members;
         self.prekeys.retain(|owner, _| members.contains(owner));
         self.filed_elsewhere.retain(|recipient, _| members.contains(recipient));
+        self.understanding.retain(|member| members.contains(member));
     }
 
-    /// Seals a letter to a member and spools it; one that is `ordered` is shown to its reader once its
-    /// commitment is in the log. The event is to be sent to all members.
-    pub fn send(
-        &mut self,
-        to: &VerifyingKey,
-        content: &[u8],
-        ordered: bool,
-        now_millis: u64,
-        entropy: &mut StdRng,
-    ) -> Result<SentLetter, NotSent> {
-        let now = UnixSeconds(u32::try_from(now_millis / 1000).unwrap_or(u32::MAX));
-        if !self.members.contains(to.as_bytes()) {
-            return Err(NotSent::Nobody);
-        }
-        let prekey = self.prekeys.get(to.as_bytes()).and_then(|prekey| prekey.key_at(now.0));
-        let prekey = prekey.ok_or(NotSent::NoPrekey)?.clone();
-        let mut id = LetterId([0; 16]);
-        entropy.fill_bytes(&mut id.0);
-        let expires = now.0.saturating_add(INBOX_LIFE);
-        let letter = Letter { id, created: now.0, expires, content: content.to_vec().into() };
-        let context = Message::context(&self.rules, to.as_bytes());
-        let ciphertext = seal(&letter, &self.key, &[prekey], &context, entropy)?;
-        // By the clock, so that a restart needs no memory of it.
-        self.sequence = now_millis.max(self.sequence + 1);
-        let salt = ordered.then(|| Digest::from_bytes(entropy.random()));
-        let payload = mail_payload(to, &ciphertext, salt.as_ref());
-        let bytes = sign_private(&self.key, self.rules.network, self.sequence, now, &payload)?;
-        let (event, own) = self.judge(&bytes, Freshness::At(now))?;
-        let id = event.commitment;
-        if own {
-            self.inbox_row(id, &event, &bytes);
-        } else {
-            self.mailboxes.deliver(&event, event.time)?;
-            self.keep_spooled(&event, bytes.clone());
-            self.changes.push((MailRow::Letter(id), Some(bytes.clone())));
-        }
-        Ok(SentLetter { id, event: bytes, order: entry_of(&event) })
-    }
-
-    /// A letter that a member passed on.
-    pub fn arrive(&mut self, bytes: &[u8], now: UnixSeconds) -> Arrival {
+    /// Handles a letter that came over the link of a member. A letter to another member is accepted from its
+    /// author only. Nobody else has to spread it, and someone who could would fill the author's share with
+    /// letters that were delivered long ago.
+    pub fn arrive(&mut self, from: &VerifyingKey, bytes: &[u8], now: UnixSeconds) -> Arrival {
         let id = Digest::of(bytes);
-        if self.filed.contains_key(&id) {
+        if self.filed.contains(&id) {
             return Arrival::Filed(id);
         }
-        if self.spooled.contains_key(&id) {
+        if self.waits(&id) {
             return Arrival::Spooled;
         }
-        match self.take(id, bytes, now) {
+        match self.take(from, id, bytes, now) {
             Ok(arrival) => arrival,
-            Err(reason) => {
-                *self.counts.refused.entry(reason).or_default() += 1;
+            Err(refusal) => {
+                self.refuse(refusal);
                 Arrival::Refused
             }
         }
     }
 
-    fn take(&mut self, id: Digest, bytes: &[u8], now: UnixSeconds) -> Result<Arrival, &'static str> {
-        let (event, own) = self.check(bytes, Freshness::At(now))?;
+    fn take(
+        &mut self,
+        from: &VerifyingKey,
+        id: Digest,
+        bytes: &[u8],
+        now: UnixSeconds,
+    ) -> Result<Arrival, MailRefusal> {
+        let (event, own) = self.judge(bytes)?;
+        if event.time.0.saturating_add(INBOX_LIFE) < now.0 {
+            return Err(MailRefusal::Expired);
+        }
+        if event.time.0 > now.0.saturating_add(self.rules.ahead) {
+            return Err(MailRefusal::Future);
+        }
         if !own {
-            if self.was_filed(&event) {
-                return Err("delivered");
+            if event.author != *from {
+                return Err(MailRefusal::PassedOn);
             }
-            self.spool(&event, bytes.to_vec())?;
-            self.changes.push((MailRow::Letter(id), Some(bytes.to_vec())));
+            if self.was_filed(&event) {
+                return Err(MailRefusal::Delivered);
+            }
+            self.spool(&event, bytes)?;
+            self.store(MailRow::Letter(id), bytes.to_vec());
             return Ok(Arrival::Spooled);
         }
-        let is_theirs = |filed: &&Filed| filed.writer == Writer::Member && filed.from == event.author;
-        let unread = self.inbox.values().filter(is_theirs).count();
-        let taken = self.filed.values().filter(|filed| filed.from == *event.author.as_bytes()).count();
-        if unread >= MAX_INBOX_OF_ONE || taken >= MAX_FILED_OF_ONE {
-            return Err("inbox_full");
+        let author = event.author.as_bytes();
+        if self.filed.may_be_forgotten(author, event.sequence) {
+            return Err(MailRefusal::Replayed);
         }
-        self.inbox_row(id, &event, bytes);
+        if !self.unread_shares.has_room(author, 1, bytes.len()) {
+            return Err(MailRefusal::InboxFull);
+        }
+        self.file_once(&event, now);
         Ok(Arrival::Filed(id))
     }
 
-    /// The checks of an event, and whether it is mail to this node. Changes nothing.
-    fn judge(&self, bytes: &[u8], freshness: Freshness) -> Result<(PrivateEvent, bool), PrivateRefusal> {
-        let payload = bytes.get(EVENT_HEADER..).ok_or(PrivateRefusal::Truncated(bytes.len()))?;
-        let PrivatePayload::Mail { recipient, .. } = PrivatePayload::parse(payload)? else {
+    /// Files a letter to this node, and remembers it for as long as it may come again. A letter that does not
+    /// open is recorded in the same way, and its sender gets the same answer.
+    fn file_once(&mut self, event: &PrivateEvent, now: UnixSeconds) {
+        let until = UnixSeconds(event.time.0.saturating_add(INBOX_LIFE + EARLY));
+        let filing = Filing { author: *event.author.as_bytes(), sequence: event.sequence, until };
+        self.store(MailRow::Filed(event.commitment), filing.encode());
+        if let Some(forgotten) = self.filed.add(event.commitment, filing) {
+            self.remove(MailRow::Filed(forgotten));
+        }
+        self.file(event.commitment, event, now);
+    }
+
+    /// Checks an event except for its time. Also returns true if it is mail to this node. This changes nothing.
+    fn judge(&self, bytes: &[u8]) -> Result<(PrivateEvent, bool), PrivateRefusal> {
+        let event = self.letter_rules.check(bytes, Freshness::Stored, &Members(&self.members))?;
+        let PrivatePayload::Mail { recipient, .. } = &event.payload else {
             return Err(PrivateRefusal::Schema);
         };
-        let own = recipient == *self.key.verifying_key().as_bytes();
-        let rules = if own { &self.own_rules } else { &self.spool_rules };
-        Ok((rules.check(bytes, freshness, &Members(&self.members))?, own))
+        let own = *recipient == *self.key.verifying_key().as_bytes();
+        Ok((event, own))
     }
 
-    fn check(&self, bytes: &[u8], freshness: Freshness) -> Result<(PrivateEvent, bool), &'static str> {
-        self.judge(bytes, freshness).map_err(|refusal| refusal.reason())
-    }
-
-    /// What is to be ordered of the letters that wait here, for whomever. The sender's node may have
-    /// stopped before it handed that in.
+    /// Returns the commitments to order for all letters that are waiting here. The sender's node may have
+    /// stopped before it submitted them.
     pub fn orders(&self) -> impl Iterator<Item = PrivateCommitment> {
-        let spooled = self.spooled.values().filter_map(|spooled| spooled.order);
-        spooled.chain(self.inbox.values().filter_map(|filed| filed.order))
+        let spooled = self.spooled.iter().filter_map(|(_, letter)| letter.order);
+        spooled.chain(self.unread_letters().filter_map(|filed| filed.order))
     }
 
-    /// Drops what is over.
+    /// Removes expired items.
     pub fn wake(&mut self, now: UnixSeconds) {
-        self.mailboxes.advance(now);
+        if now == self.woken {
+            return;
+        }
+        self.woken = now;
         self.ring.erase_expired(now.0);
-        let changes = &mut self.changes;
-        let mut drop_row = |row: MailRow| changes.push((row, None));
-        self.spooled.retain(|id, spooled| {
-            let stays = spooled.until >= now;
-            if !stays {
-                drop_row(MailRow::Letter(*id));
-            }
-            stays
-        });
-        self.inbox.retain(|id, filed| {
-            let stays = filed.time.saturating_add(INBOX_LIFE) >= now.0;
-            if !stays {
-                drop_row(filed.row(*id));
-            }
-            stays
-        });
-        self.received.retain(|id, until| {
-            let stays = *until >= now;
-            if !stays {
-                drop_row(MailRow::Received(*id));
-            }
-            stays
-        });
-        self.filed.retain(|id, filed| {
-            let stays = filed.until >= now;
-            if !stays {
-                drop_row(MailRow::Filed(*id));
-            }
-            stays
-        });
+        self.expire_inbox(now);
+        self.expire_sent(now);
+        let received =
+            self.received.extract_if(.., |_, until| *until < now).map(|(id, _)| MailRow::Received(id));
+        let mut over: Vec<MailRow> = received.collect();
+        over.extend(self.spooled.expire(now).into_iter().map(MailRow::Letter));
+        over.extend(self.filed.expire(now).into_iter().map(MailRow::Filed));
+        for row in over {
+            self.remove(row);
+        }
     }
 
-    /// What was counted.
+    /// Counters since the start.
     #[must_use]
     pub const fn counts(&self) -> &MailCounts {
         &self.counts
     }
 
-    fn refuse(&mut self, reason: &'static str) -> Result<(), &'static str> {
-        *self.counts.refused.entry(reason).or_default() += 1;
-        Err(reason)
+    /// Counts a refusal and returns it.
+    fn refuse(&mut self, refusal: MailRefusal) -> MailRefusal {
+        *self.counts.refused.entry(refusal.reason()).or_default() += 1;
+        refusal
     }
 }
-
-/// Bytes of an event before its payload: author, sequence, time, signature.
-const EVENT_HEADER: usize = 32 + 8 + 4 + 64;
 
 #[cfg(test)]
 mod tests;

@@ -1,4 +1,4 @@
-//! Proposing commits: the epoch ends with the one that the log has first.
+//! Proposals of commits. The first commit of an epoch in the log ends the epoch.
 
 use jurat_crypto::{Digest, SigningKey, VerifyingKey};
 use openmls::prelude::{LeafNodeIndex, MlsMessageOut, OpenMlsProvider, tls_codec::Serialize};
@@ -13,35 +13,35 @@ use crate::{
     provider::Provider,
 };
 
-/// Marks an entry of the log as a commit of some gate, for members of that epoch alone.
+/// Marks an entry of the log as a commit of some gate. Only members of that epoch can recognise it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct CommitTag(pub [u8; 32]);
 
-/// A commit that waits for its place in the log.
+/// A commit waiting for its place in the log.
 ///
-/// First store the gate's state, then send the message, then submit tag and commitment: in another
-/// order a crash could leave an epoch decided by a commit that nobody can apply.
+/// First store the gate's state, then send the message, then submit tag and commitment: in another order a
+/// crash could leave an epoch decided by a commit that nobody can apply.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Proposed {
-    /// For the members of this epoch.
+    /// The message for the members of this epoch.
     pub message: Vec<u8>,
-    /// What the log's entry says about it.
+    /// The commitment in the log's entry.
     pub commitment: Digest,
-    /// And the tag by which members find the entry.
+    /// The tag by which members find the log's entry.
     pub tag: CommitTag,
 }
 
-/// A proposed commit and what comes of it.
+/// A proposed commit with its results.
 pub(crate) struct Pending {
     pub(crate) message: Vec<u8>,
     pub(crate) commitment: Digest,
-    /// The MLS welcome for those whom it adds; empty if there are none.
+    /// The MLS welcome for the new members; empty if there are none.
     pub(crate) welcome: Vec<u8>,
 }
 
 impl Gate {
-    /// Proposes to add nodes, by packages of theirs that count at `now` (seconds since the Unix
-    /// epoch). Once the log decides for it, [`Advance`](crate::Advance) has the invitation.
+    /// Proposes to add nodes, by packages of theirs that are valid at `now` (seconds since the Unix epoch).
+    /// Once the log decides for it, [`Advance`](crate::Advance) has the invitation.
     pub fn invite(
         &mut self,
         packages: &[SignedPackage],
@@ -67,7 +67,7 @@ impl Gate {
         self.propose(packages, Vec::new(), signer, entropy)
     }
 
-    /// Proposes to remove members. They read nothing that is sent after the log decides for it.
+    /// Proposes to remove members. They can't read anything that is sent after the log has decided for it.
     pub fn remove(
         &mut self,
         members: &[VerifyingKey],
@@ -84,7 +84,7 @@ impl Gate {
         self.propose(&[], leaves.ok_or(GateError::NoMember)?, signer, entropy)
     }
 
-    /// Proposes new keys for this member, so that keys stolen before open nothing after.
+    /// Proposes new keys for this member, so that keys stolen earlier can't open later messages.
     pub fn rotate(
         &mut self,
         signer: &SigningKey,
@@ -93,7 +93,7 @@ impl Gate {
         self.propose(&[], Vec::new(), signer, entropy)
     }
 
-    /// This member's commit that waits for the log, to be sent and submitted again after a restart.
+    /// Returns this member's commit that waits for the log, to be sent and submitted again after a restart.
     #[must_use]
     pub fn proposed(&self) -> Option<Proposed> {
         self.pending.as_ref().map(|pending| Proposed {
@@ -128,7 +128,7 @@ impl Gate {
                 .commit_builder()
                 .propose_adds(adds)
                 .propose_removals(removals)
-                // Always with new keys for the committer: they are all that heals a theft.
+                // The committer always gets new keys: nothing else heals a theft.
                 .force_self_update(true)
                 .load_psks(provider.storage())
                 .ok()?

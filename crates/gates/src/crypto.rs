@@ -1,8 +1,8 @@
 //! The cryptography of one MLS ciphersuite, from the libraries that the rest of Jurat uses.
 //!
-//! MLS_128_DHKEMX25519_CHACHA20POLY1305_SHA256_Ed25519 (0x0003). Whatever belongs to another is
-//! refused by name. Signatures follow the network's one rule of acceptance, and X25519 keys are
-//! checked as those of sealed letters are: one spelling each, none of small order.
+//! MLS_128_DHKEMX25519_CHACHA20POLY1305_SHA256_Ed25519 (0x0003). Anything that belongs to another ciphersuite
+//! is refused by name. Signatures follow the network's single rule of acceptance, and X25519 keys are checked
+//! like those of sealed letters: one spelling each, none of small order.
 
 use std::sync::Arc;
 
@@ -27,14 +27,14 @@ use zeroize::Zeroizing;
 
 use crate::entropy::Entropy;
 
-/// The one ciphersuite.
+/// The only supported ciphersuite.
 pub(crate) const SUITE: Ciphersuite = Ciphersuite::MLS_128_DHKEMX25519_CHACHA20POLY1305_SHA256_Ed25519;
 
 type Kem = X25519HkdfSha256;
 type Kdf = hpke::kdf::HkdfSha256;
 type Cipher = hpke::aead::ChaCha20Poly1305;
 
-/// What openmls asks for, with this call's randomness.
+/// The cryptography that openmls requires, with the randomness of one call.
 pub(crate) struct Crypto(pub(crate) Arc<Entropy>);
 
 impl OpenMlsCrypto for Crypto {
@@ -103,7 +103,7 @@ impl OpenMlsCrypto for Crypto {
             .map_err(|_| CryptoError::AeadDecryptionError)
     }
 
-    /// Never: a member's key is its node's, and stays with it.
+    /// Always fails: a member's key is its node's, and is never generated here.
     fn signature_key_gen(&self, _: SignatureScheme) -> Result<(Vec<u8>, Vec<u8>), CryptoError> {
         Err(CryptoError::UnsupportedSignatureScheme)
     }
@@ -124,7 +124,7 @@ impl OpenMlsCrypto for Crypto {
         key.verify(data, &Signature::from_bytes(signature)).map_err(|_| CryptoError::InvalidSignature)
     }
 
-    /// Never: see [`Crypto::signature_key_gen`]. Signers sign.
+    /// Always fails, because keys stay with their nodes: a signer signs instead.
     fn sign(&self, _: SignatureScheme, _: &[u8], _: &[u8]) -> Result<Vec<u8>, CryptoError> {
         Err(CryptoError::UnsupportedSignatureScheme)
     }
@@ -239,7 +239,7 @@ fn aead(alg: AeadType, key: &[u8], nonce: &[u8]) -> Result<(ChaCha20Poly1305, [u
     Ok((cipher, nonce.try_into().map_err(|_| CryptoError::InvalidLength)?))
 }
 
-/// 32 bytes that are a key in their one spelling and not of small order.
+/// Checks that bytes are a key in its only spelling and not of small order.
 fn checked(bytes: &[u8]) -> Result<&[u8], CryptoError> {
     let key = bytes.try_into().map_err(|_| CryptoError::InvalidPublicKey)?;
     SealingPublicKey::from_bytes(key).map_err(|_| CryptoError::InvalidPublicKey)?;

@@ -1,4 +1,4 @@
-//! The log decides: of the commits of an epoch, all members apply the one that it has first.
+//! Decisions by the log: all members apply the commit of an epoch that comes first in the log.
 
 use jurat_crypto::{Digest, VerifyingKey};
 use openmls::prelude::{MlsGroup, ProcessedMessageContent, Proposal, Sender, StagedCommit};
@@ -15,7 +15,7 @@ use crate::{
     refusal::Refusal,
 };
 
-/// The log's entry that decides an epoch.
+/// The log entry that decides an epoch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Decided {
     pub(crate) index: u64,
@@ -23,56 +23,56 @@ pub(crate) struct Decided {
     pub(crate) tag: CommitTag,
 }
 
-/// What an entry of the log meant to a gate.
+/// The effect of a log entry on a gate.
 #[derive(Debug)]
 pub enum Decision {
-    /// Nothing: it is another gate's, of an epoch that is over, or not the epoch's first.
+    /// None: the entry belongs to another gate or to an epoch that is over, or is not the epoch's first.
     Ignored,
-    /// It decides the epoch, and its commit is not here yet.
+    /// The entry decides the epoch, but its commit has not arrived yet.
     Waiting,
-    /// It decided the epoch: the gate is in a new one.
+    /// The entry has decided the epoch, and the gate is in a new one.
     Advanced(Box<Advance>),
 }
 
-/// Why a gate can't go on: the commit that the log decided for can't be applied.
+/// The reason why a gate can't go on: the commit that the log decided for can't be applied.
 ///
-/// To take the next one instead would let members disagree, since one that is damaged for some may
-/// be whole for others. So a hostile member can stop a gate; the others go on in a new one.
+/// If members took the next commit instead, they could disagree, since a commit that is damaged for some may be
+/// whole for others. So a hostile member can stop a gate; the others go on in a new one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Stopped {
-    /// MLS refuses it, or it was sent as something that it is not.
-    #[error("the commit that was decided for is not valid")]
+    /// MLS refuses the commit, or the message is not a commit.
+    #[error("the commit that the log decided for is not valid")]
     Invalid,
-    /// It does something else than adding, removing and renewing keys, or breaks a limit.
-    #[error("the commit that was decided for does what no commit of a gate may")]
+    /// The commit does more than adding and removing members and renewing keys, or breaks a limit.
+    #[error("the commit that the log decided for does more than a gate allows")]
     Forbidden,
-    /// It is this member's own, from a state that was lost.
-    #[error("the commit that was decided for is this member's own, and its keys are lost")]
+    /// The commit is this member's own, from a state that was lost.
+    #[error("the log decided for a commit by this member, which has lost the commit's keys")]
     Lost,
 }
 
-/// A new epoch.
+/// The beginning of a new epoch.
 #[derive(Debug)]
 pub struct Advance {
-    /// The epoch that began.
+    /// The new epoch.
     pub epoch: u64,
-    /// Who made the commit.
+    /// The member that made the commit.
     pub by: VerifyingKey,
-    /// Who was added.
+    /// The new members.
     pub added: Vec<VerifyingKey>,
-    /// Who was removed. If this member is among them, its state should be erased.
+    /// The removed members. If this member is among them, its state should be erased.
     pub removed: Vec<VerifyingKey>,
-    /// For those whom this member added: to be sent to each of them, sealed.
+    /// The invitation for the nodes that this member added, to be sealed and sent to each of them.
     pub invitation: Option<Invitation>,
-    /// Posts of this epoch that had come before it.
+    /// Posts of the new epoch that arrived before it began.
     pub posts: Vec<Post>,
-    /// How many messages had come before it and were refused now.
+    /// Number of messages that arrived before the epoch began and are refused now.
     pub refused: usize,
 }
 
 impl Gate {
-    /// Takes an entry of the log that commits to something private, with its index. Entries are to
-    /// be told in the log's order, again from [`Gate::next_place`] on whenever the gate advances.
+    /// Handles a private commitment in the log. Pass all of them in the log's order, and again from
+    /// [`Gate::next_place`] on whenever the gate advances.
     pub fn decide(&mut self, index: u64, tag: CommitTag, commitment: Digest) -> Result<Decision, Stopped> {
         let over = index < self.next_place() || self.decided.is_some() || self.is_closed();
         if over || self.stopped.is_some() || self.keys.tag(&commitment) != tag {
@@ -88,7 +88,7 @@ impl Gate {
         }
     }
 
-    /// Applies the commit that was decided for: the given one, or this member's own.
+    /// Applies the commit that the log decided for: the given one, or this member's own.
     pub(crate) fn apply(
         &mut self,
         decided: Decided,
@@ -139,25 +139,25 @@ impl Gate {
         Ok(advance)
     }
 
-    /// Delivers what has waited for this epoch.
+    /// Delivers the messages that were waiting for this epoch.
     fn catch_up(&mut self, advance: &mut Advance) {
         let later = self.waiting.split_off(&(self.epoch() + 1, 0));
         let now = std::mem::replace(&mut self.waiting, later);
         for message in now.into_values() {
             match self.receive(&message) {
                 Ok(Delivery::Post(post)) => advance.posts.push(post),
-                // Commits wait for the log, which has decided nothing in this epoch yet.
+                // Commits wait for the log, which has not decided this epoch yet.
                 Ok(Delivery::Waiting | Delivery::Advanced(_)) => {}
                 Err(_) => advance.refused += 1,
             }
         }
     }
 
-    /// Nothing that opens anything stays.
+    /// Erases everything that could open a message.
     fn close(&mut self) {
         self.past.clear();
         self.waiting.clear();
-        // In memory it can't fail: it only takes locks.
+        // This can't fail in memory, where it only takes locks.
         let _ = self.group.delete(&self.storage);
         if let Ok(mut values) = self.storage.values.write() {
             values.clear();
@@ -176,7 +176,7 @@ impl Gate {
             Refusal::Own => Stopped::Lost,
             _ => Stopped::Invalid,
         })?;
-        // The own commit lost: whatever it had prepared must not be mixed with this one.
+        // This member's own commit has lost. Nothing that it had prepared may be mixed with this one.
         self.forget_pending();
         let keys = self.keys.clone();
         let mut stopped = Stopped::Invalid;
@@ -203,8 +203,8 @@ impl Gate {
     }
 }
 
-/// Whether a commit does only what a gate's may: add nodes by packages that name them, remove
-/// members, and renew its maker's keys.
+/// Returns true if a commit does only what a gate allows: add nodes by packages that name them, remove members,
+/// and renew its author's keys.
 fn allowed(group: &MlsGroup, staged: &StagedCommit, by: &VerifyingKey) -> bool {
     let renewed =
         staged.update_path_leaf_node().is_some_and(|leaf| identity::of_leaf(leaf).as_ref() == Ok(by));

@@ -1,4 +1,4 @@
-//! Randomness for openmls, all of it from 32 bytes that the caller drew.
+//! Randomness for openmls, all of it derived from 32 bytes that the caller drew.
 
 use std::sync::Mutex;
 
@@ -12,7 +12,7 @@ use crate::mac::mac;
 /// The randomness of one call into the group.
 pub(crate) struct Entropy {
     seed: Option<Zeroizing<[u8; 32]>>,
-    /// What is drawn in turn. A lock, since openmls only lends its provider.
+    /// The stream for successive draws. It has a lock because openmls only lends its provider.
     stream: Mutex<Option<ChaCha20Rng>>,
 }
 
@@ -24,13 +24,13 @@ impl Entropy {
         Self { seed: Some(seed), stream: Mutex::new(Some(stream)) }
     }
 
-    /// For calls that only read and open: whatever draws fails.
+    /// Creates a source for calls that only read and open. Any draw from it fails.
     pub(crate) const fn none() -> Self {
         Self { seed: None, stream: Mutex::new(None) }
     }
 
-    /// A generator named by what it is for. openmls seals the keys of a tree's path on several
-    /// threads; if they drew from one stream, their order would decide what each gets.
+    /// Returns a generator named by its purpose. openmls seals the keys of a tree's path on several threads; if
+    /// they drew from one stream, their order would decide what each gets.
     pub(crate) fn named(&self, parts: &[&[u8]]) -> Result<ChaCha20Rng, CryptoError> {
         let seed = self.seed.as_ref().ok_or(CryptoError::InsufficientRandomness)?;
         Ok(ChaCha20Rng::from_seed(*derive(seed, parts)))
@@ -59,7 +59,7 @@ impl OpenMlsRand for Entropy {
     }
 }
 
-/// Named by the parts, each after its length.
+/// Derives a seed that is named by the parts, each after its length.
 fn derive(seed: &[u8; 32], parts: &[&[u8]]) -> Zeroizing<[u8; 32]> {
     let lengths: Vec<_> = parts.iter().map(|part| (part.len() as u64).to_be_bytes()).collect();
     let parts: Vec<_> =

@@ -1,4 +1,4 @@
-//! What members of one epoch share beside the keys of its messages: exported secrets.
+//! Exported secrets, which the members of one epoch share besides the keys of its messages.
 
 use jurat_crypto::{Digest, VerifyingKey};
 use openmls::prelude::{MlsGroup, OpenMlsProvider};
@@ -6,9 +6,9 @@ use zeroize::Zeroizing;
 
 use crate::{bytes::Reader, commit::CommitTag, gate::GateError, mac::mac, provider::Provider};
 
-/// Tags commits for the log.
+/// The label of the secret that tags commits for the log.
 const COMMIT: &str = "jurat gate commit";
-/// Covers messages: 32 bytes for sender references, 32 for what hides them whole.
+/// The label of the secret that covers messages: 32 bytes for sender references, 32 for hiding whole messages.
 const MESSAGE: &str = "jurat gate message";
 
 type Secret = Zeroizing<[u8; 32]>;
@@ -23,7 +23,7 @@ pub(crate) struct EpochKeys {
 }
 
 impl EpochKeys {
-    /// Of the group's present epoch.
+    /// Exports the secrets of the group's current epoch.
     pub(crate) fn of(group: &MlsGroup, provider: &Provider<'_>) -> Result<Self, GateError> {
         let epoch = group.epoch().as_u64();
         let export = |label, length| {
@@ -45,18 +45,18 @@ impl EpochKeys {
         Ok(keys)
     }
 
-    /// The tag of a commit. Who does not know the epoch's secret can neither make one for another
-    /// commitment, and so take the epoch's place in the log, nor tell whose it is.
+    /// Returns the tag of a commit. Without the epoch's secret nobody can make a tag for another commitment,
+    /// and so take the epoch's place in the log, or tell which gate a tag belongs to.
     pub(crate) fn tag(&self, commitment: &Digest) -> CommitTag {
         CommitTag(*mac(&self.commit, &[commitment.as_bytes()]))
     }
 
-    /// Who sent a message, for those who know the epoch's secret.
+    /// Returns the reference to a message's sender, which only those who know the epoch's secret can resolve.
     pub(crate) fn sender_ref(&self, nonce: &[u8; 32], sender: &VerifyingKey) -> [u8; 32] {
         *mac(&self.sender, &[nonce, sender.as_bytes()])
     }
 
-    /// The key that covers one message.
+    /// Returns the key that covers one message.
     pub(crate) fn cover(&self, nonce: &[u8; 32]) -> Secret {
         mac(&self.cover, &[nonce])
     }

@@ -1,4 +1,4 @@
-//! A gate as one of its members has it.
+//! A gate, as seen by one of its members.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -14,26 +14,27 @@ use crate::{
     identity::{self, NodeSigner},
     message::{self, MAX_POST_BYTES},
     provider::{Provider, create_config},
+    written::Written,
 };
 
-/// The most members of a gate. A welcome for that many still fits into a letter.
+/// Maximum number of members of a gate. A welcome for this many still fits into a letter.
 pub const MAX_MEMBERS: usize = 64;
-/// How many epochs back messages are still opened. Whoever steals a state opens what was sent in
-/// them and not yet delivered here.
+/// Number of past epochs whose messages can still be opened. A stolen state opens the messages of these epochs
+/// that were not delivered here yet.
 pub const PAST_EPOCHS: usize = 16;
-/// The most bytes of a gate's name.
+/// Maximum length of a gate's name, in bytes.
 pub const MAX_NAME_BYTES: usize = 64;
 
-/// Names a gate among all others: random, and told to members only, until messages show it.
+/// The random id of a gate. Only members are told it, until messages show it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct GateId(pub Digest);
 
-/// What people call a gate. It travels in invitations, so only members know it.
+/// The name that people use for a gate. It travels in invitations, so only members know it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct GateName(String);
 
 impl GateName {
-    /// Takes 1 to 64 bytes of text without control characters.
+    /// Creates a name from 1 to 64 bytes of text without control characters.
     #[must_use]
     pub fn new(name: &str) -> Option<Self> {
         let fits = (1..=MAX_NAME_BYTES).contains(&name.len()) && !name.chars().any(char::is_control);
@@ -47,39 +48,39 @@ impl GateName {
     }
 }
 
-/// Why a member can't do what it wants to. The gate is as it was before.
+/// The reason for refusing a member's request. The gate is unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum GateError {
-    /// Neither invited nor removed anyone.
+    /// The request names nobody to invite or remove.
     #[error("name at least one node")]
     Nobody,
-    /// The package's date is over.
+    /// The package has expired.
     #[error("the key package expired at {until}, it is {now}; ask for a new one")]
     Expired {
-        /// Until when it counted.
+        /// The last second in which it was valid.
         until: u32,
-        /// The time.
+        /// The current time.
         now: u32,
     },
-    /// More members than a gate may have, or than one commit can carry.
+    /// There would be more members than a gate may have, or than one commit can carry.
     #[error("a gate has at most {MAX_MEMBERS} members; invite fewer at once")]
     TooMany,
-    /// Someone invited is a member already, or invited twice.
+    /// An invited node is already a member, or is invited twice.
     #[error("the node is a member already, or named twice")]
     Member,
-    /// Someone to remove is no member.
+    /// A node to remove is not a member.
     #[error("the node is not a member")]
     NoMember,
-    /// A member can't remove itself: it could not make the keys that exclude it.
+    /// A member can't remove itself, because it could not make the keys that exclude it.
     #[error("a member can't remove itself; ask another one")]
     Oneself,
-    /// A commit of this member waits for the log.
+    /// A commit of this member is waiting for the log.
     #[error("this member's last change still waits for its place in the log; try again after that")]
     Pending,
     /// The post is too long.
     #[error("a post has at most {MAX_POST_BYTES} bytes, this one has {0}")]
     TooLong(usize),
-    /// The key that signs is not this member's.
+    /// The signing key does not belong to this member.
     #[error("the key is not this member's")]
     Signer,
     /// This member was removed.
@@ -93,7 +94,7 @@ pub enum GateError {
     Mls,
 }
 
-/// A gate, as one of its members has it.
+/// A gate, as seen by one of its members.
 pub struct Gate {
     pub(crate) id: GateId,
     pub(crate) name: GateName,
@@ -101,23 +102,24 @@ pub struct Gate {
     pub(crate) me: VerifyingKey,
     pub(crate) group: MlsGroup,
     pub(crate) storage: MemoryStorage,
-    /// Of the present epoch, and of those before it, oldest first.
+    /// The keys of the current epoch.
     pub(crate) keys: EpochKeys,
+    /// The keys of earlier epochs, oldest first.
     pub(crate) past: VecDeque<EpochKeys>,
     /// The log's index of the entry that decided the last commit.
     pub(crate) place: Option<u64>,
-    /// The log's entry that decides this epoch, while its commit is not here.
+    /// The log's entry that decides this epoch, while its commit has not arrived.
     pub(crate) decided: Option<Decided>,
     pub(crate) pending: Option<Pending>,
     /// Commits of this epoch by others, by commitment, until the log decides.
     pub(crate) candidates: BTreeMap<Digest, Vec<u8>>,
-    /// Messages of epochs to come, by epoch and number of arrival in it.
+    /// Messages of later epochs, by epoch and order of arrival.
     pub(crate) waiting: BTreeMap<(u64, u64), Vec<u8>>,
     pub(crate) stopped: Option<Stopped>,
 }
 
 impl Gate {
-    /// A new gate, of which `signer` is the only member.
+    /// Creates a gate with `signer` as its only member.
     pub fn create(
         network: NetworkId,
         name: GateName,
@@ -140,7 +142,7 @@ impl Gate {
         Self::of(id, name, network, me, group, storage, None)
     }
 
-    /// A member's gate in its first epoch.
+    /// Creates a member's view of a gate in its first epoch.
     pub(crate) fn of(
         id: GateId,
         name: GateName,
@@ -169,13 +171,13 @@ impl Gate {
         })
     }
 
-    /// Which gate.
+    /// The id of the gate.
     #[must_use]
     pub const fn id(&self) -> GateId {
         self.id
     }
 
-    /// Its name.
+    /// The name of the gate.
     #[must_use]
     pub const fn name(&self) -> &GateName {
         &self.name
@@ -187,13 +189,13 @@ impl Gate {
         &self.me
     }
 
-    /// The present epoch. Each commit that the log decides for ends one.
+    /// The current epoch. Each commit that the log decides for ends one.
     #[must_use]
     pub const fn epoch(&self) -> u64 {
         self.keys.epoch
     }
 
-    /// The members of the present epoch.
+    /// The members of the current epoch.
     #[must_use]
     pub fn members(&self) -> Vec<VerifyingKey> {
         let mut members: Vec<_> = self.group.members().filter_map(|m| identity::of_member(&m).ok()).collect();
@@ -201,36 +203,47 @@ impl Gate {
         members
     }
 
-    /// The index of the log's entry from which on [`Gate::decide`] must be told of commits.
+    /// Index of the first log entry that [`Gate::decide`] still needs.
     #[must_use]
     pub fn next_place(&self) -> u64 {
         self.place.map_or(0, |place| place.saturating_add(1))
     }
 
-    /// Whether the log has decided this epoch for a commit that is not here yet. Until it comes, entries
+    /// Returns true if the log has decided this epoch for a commit that has not arrived. Until it does, entries
     /// of the log mean nothing to this gate.
     #[must_use]
     pub const fn awaits_commit(&self) -> bool {
         self.decided.is_some()
     }
 
-    /// Whether this member was removed. Its state is of no more use and should be erased.
+    /// Returns true if this member was removed. Its state is of no more use and should be erased.
     #[must_use]
     pub fn is_closed(&self) -> bool {
         !self.group.is_active()
     }
 
-    /// Why the gate can't go on, if it can't.
+    /// The reason why the gate can't go on, if it can't.
     #[must_use]
     pub const fn stopped(&self) -> Option<Stopped> {
         self.stopped
     }
 
-    /// The message for members that says `content`. Store the gate's state before it is sent: the
-    /// key that it used must never be used again.
+    /// Returns a message to all members with this content. Store the gate's state before sending it: the key
+    /// that it used must never be used again.
     pub fn post(
         &mut self,
         content: &[u8],
+        signer: &SigningKey,
+        entropy: &mut impl CryptoRng,
+    ) -> Result<Vec<u8>, GateError> {
+        self.post_at(content, None, signer, entropy)
+    }
+
+    /// Like [`post`](Self::post), with a time of writing that only members can read and nobody else can change.
+    pub fn post_at(
+        &mut self,
+        content: &[u8],
+        written: Option<Written>,
         signer: &SigningKey,
         entropy: &mut impl CryptoRng,
     ) -> Result<Vec<u8>, GateError> {
@@ -243,13 +256,14 @@ impl Gate {
         entropy.fill_bytes(&mut nonce);
         let inner = self.atomically(|group, storage| {
             let provider = Provider::new(storage, entropy);
+            group.set_aad(written.map(Written::encode).unwrap_or_default());
             let message = group.create_message(&provider, &NodeSigner(signer), content).ok()?;
             message.tls_serialize_detached().ok()
         })?;
         self.cover(&inner, nonce).ok_or(too_long)
     }
 
-    /// Whether this member may act with this key.
+    /// Checks that this member may act with this key.
     pub(crate) fn ready(&self, signer: &SigningKey) -> Result<(), GateError> {
         if self.is_closed() {
             return Err(GateError::Closed);
@@ -266,11 +280,11 @@ impl Gate {
 
     pub(crate) fn forget_pending(&mut self) {
         self.pending = None;
-        // In memory it can't fail: it only takes a lock.
+        // This can't fail in memory, where it only takes a lock.
         let _ = self.group.clear_pending_commit(&self.storage);
     }
 
-    /// Lets openmls act on the group; if it gives nothing, the group is what it was.
+    /// Lets openmls act on the group. If that returns nothing, the group is restored.
     pub(crate) fn atomically<T>(
         &mut self,
         act: impl FnOnce(&mut MlsGroup, &MemoryStorage) -> Option<T>,

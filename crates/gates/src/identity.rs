@@ -1,4 +1,5 @@
-//! A member is its node's Ed25519 key: credential, signature key and signer are the same key.
+//! The identity of members. A member is its node's Ed25519 key, which is credential, signature key and signer
+//! in one.
 
 use jurat_crypto::{SigningKey, VerifyingKey};
 use openmls::prelude::{BasicCredential, Credential, CredentialWithKey, LeafNode, Member};
@@ -7,7 +8,7 @@ use openmls_traits::{
     types::SignatureScheme,
 };
 
-/// A leaf whose credential does not name the key that signs for it.
+/// An error: the credential of a leaf does not name the key that signs for it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("a member's credential is not its signature key")]
 pub struct UnboundKey;
@@ -30,17 +31,17 @@ pub(crate) fn credential(key: &VerifyingKey) -> CredentialWithKey {
     CredentialWithKey { credential: BasicCredential::new(bytes.clone()).into(), signature_key: bytes.into() }
 }
 
-/// The key of a member.
+/// Returns the key of a member.
 pub(crate) fn of_member(member: &Member) -> Result<VerifyingKey, UnboundKey> {
     bound(&member.credential, &member.signature_key)
 }
 
-/// The key of a leaf.
+/// Returns the key of a leaf.
 pub(crate) fn of_leaf(leaf: &LeafNode) -> Result<VerifyingKey, UnboundKey> {
     bound(leaf.credential(), leaf.signature_key().as_slice())
 }
 
-/// The key that a credential names.
+/// Returns the key that a credential names.
 pub(crate) fn named(credential: &Credential) -> Result<VerifyingKey, UnboundKey> {
     let named = BasicCredential::try_from(credential.clone()).map_err(|_| UnboundKey)?;
     let bytes = named.identity().try_into().map_err(|_| UnboundKey)?;

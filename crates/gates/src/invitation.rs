@@ -1,11 +1,11 @@
-//! What a node gets that is added to a gate, in a sealed letter.
+//! Invitations, which a node that was added to a gate gets in a sealed letter.
 //!
 //! ```text
 //! invitation = gate (32) || index (u64) || tag (32) || commitment (32) || name length (u32) || name || MLS Welcome
 //! ```
 //!
-//! Index, tag and commitment are of the log's entry that decided for the commit by which the node
-//! was added: without it the welcome could be that of a commit that lost.
+//! Index, tag and commitment belong to the log entry that decided for the commit by which the node was added.
+//! Without it the welcome could be that of a commit that lost.
 
 use jurat_crypto::{Digest, MAX_LETTER_BYTES};
 
@@ -15,16 +15,16 @@ use crate::{
     gate::{GateId, GateName, MAX_NAME_BYTES},
 };
 
-/// The most bytes of an invitation: what a letter holds.
+/// Maximum size of an invitation, in bytes: the content of one letter.
 pub const MAX_INVITATION_BYTES: usize = MAX_LETTER_BYTES;
 pub(crate) const MAX_WELCOME_BYTES: usize = MAX_INVITATION_BYTES - (32 + 8 + 32 + 32 + 4 + MAX_NAME_BYTES);
 
-/// Bytes are no invitation.
+/// An error: the bytes are not an invitation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("{0} bytes are no invitation to a gate")]
+#[error("these {0} bytes are not an invitation to a gate")]
 pub struct InvitationError(pub usize);
 
-/// Lets a node into a gate. Only nodes whose packages it was made with can use it.
+/// An invitation to a gate. Only the nodes whose packages it was made with can use it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Invitation {
     pub(crate) gate: GateId,
@@ -36,7 +36,7 @@ pub struct Invitation {
 }
 
 impl Invitation {
-    /// Reads an invitation. Nothing in it is checked yet but its shape.
+    /// Decodes an invitation. Only its shape is checked.
     pub fn decode(bytes: &[u8]) -> Result<Self, InvitationError> {
         let error = InvitationError(bytes.len());
         if bytes.len() > MAX_INVITATION_BYTES {
@@ -54,7 +54,7 @@ impl Invitation {
         read().ok_or(error)
     }
 
-    /// The bytes to be sealed in a letter.
+    /// Encodes the invitation, to be sealed in a letter.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = self.gate.0.as_bytes().to_vec();
@@ -66,19 +66,19 @@ impl Invitation {
         bytes
     }
 
-    /// To which gate.
+    /// The id of the gate.
     #[must_use]
     pub const fn gate(&self) -> GateId {
         self.gate
     }
 
-    /// What its members call it.
+    /// The name that the members use for the gate.
     #[must_use]
     pub const fn name(&self) -> &GateName {
         &self.name
     }
 
-    /// Where in the log the entry is said to be that decided for it.
+    /// The log's index of the entry that decided for the invitation, according to its sender.
     #[must_use]
     pub const fn index(&self) -> u64 {
         self.index

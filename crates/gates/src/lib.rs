@@ -17,6 +17,7 @@ mod provider;
 mod receive;
 mod refusal;
 mod state;
+mod written;
 
 pub use commit::{CommitTag, Proposed};
 pub use decide::{Advance, Decision, Stopped};
@@ -29,3 +30,4 @@ pub use packages::{JoinError, MAX_PACKAGES, PACKAGE_LIFE, Packages, PackagesErro
 pub use receive::{Delivery, MAX_CANDIDATES, MAX_WAITING, Post};
 pub use refusal::Refusal;
 pub use state::{MAX_STATE_BYTES, StateError};
+pub use written::Written;

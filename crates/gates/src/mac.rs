@@ -4,9 +4,9 @@ use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
 use zeroize::Zeroizing;
 
-/// The code of parts, joined: the caller sees to it that no others join to the same bytes.
+/// Returns the code of the joined parts. The caller must make sure that no other parts join to the same bytes.
 pub(crate) fn mac(key: &[u8; 32], parts: &[&[u8]]) -> Zeroizing<[u8; 32]> {
-    // A key shorter than the hash's block counts as filled up with zeros.
+    // HMAC pads a key that is shorter than the hash's block with zeros.
     let mut block = Zeroizing::new([0; 64]);
     block[..32].copy_from_slice(key);
     let mut mac = Hmac::<Sha256>::new((&*block).into());

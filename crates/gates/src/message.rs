@@ -1,5 +1,5 @@
-//! A gate's message as everybody sees it who carries it: gate, epoch, format, nonce, sender
-//! reference and ciphertext, and nothing else.
+//! A gate's message as seen by those who carry it: gate, epoch, format, nonce, sender reference and ciphertext,
+//! and nothing else.
 //!
 //! ```text
 //! message    = gate (32) || epoch (u64) || format 1 (1) || nonce (32) || sender reference (32) || ciphertext
@@ -8,8 +8,8 @@
 //! padded     = length (u32) || MLS PrivateMessage || zeros
 //! ```
 //!
-//! The cover hides what an MLS message shows of itself, such as whether it is a post or a commit,
-//! and turns away whatever no member of the epoch made before MLS looks at it.
+//! The cover hides the readable parts of an MLS message, such as whether it is a post or a commit. It also
+//! refuses anything that no member of the epoch made, before MLS looks at it.
 
 use chacha20poly1305::{
     ChaCha20Poly1305, KeyInit,
@@ -25,36 +25,35 @@ use crate::{
     refusal::Refusal,
 };
 
-/// The most bytes of a post.
-pub const MAX_POST_BYTES: usize = 32 * 1024;
-/// The most bytes of a message.
+/// Maximum size of a post, in bytes.
+pub const MAX_POST_BYTES: usize = 56 * 1024;
+/// Maximum size of a message, in bytes.
 pub const MAX_MESSAGE_BYTES: usize = 64 * 1024;
 
-/// What MLS messages in PrivateMessage framing are called.
+/// The format number of MLS messages in PrivateMessage framing.
 const FORMAT: u8 = 1;
-/// No message looks shorter.
+/// Minimum size of a padded message, in bytes.
 const FLOOR: usize = 512;
 const HEADER: usize = 32 + 8 + 1 + 32 + 32;
 const TAG: usize = 16;
 
-/// Where a message belongs, as it says in the open. Nobody but a member of that epoch can tell whether
-/// one of them made it.
+/// The readable destination of a message. Only members of that epoch can tell whether one of them made it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct MessageHead {
     /// The gate.
     pub gate: GateId,
-    /// The epoch in which it was made.
+    /// The epoch in which the message was made.
     pub epoch: u64,
 }
 
 impl MessageHead {
-    /// Of bytes that have the shape of a message.
+    /// Reads the head of bytes that have the shape of a message.
     pub fn of(bytes: &[u8]) -> Result<Self, Refusal> {
         Message::decode(bytes).map(|message| Self { gate: message.gate, epoch: message.epoch })
     }
 }
 
-/// What a message says in the open.
+/// The readable parts of a message.
 pub(crate) struct Message<'a> {
     pub(crate) gate: GateId,
     pub(crate) epoch: u64,
@@ -80,7 +79,7 @@ impl<'a> Message<'a> {
         if format != FORMAT {
             return Err(Refusal::Format(format));
         }
-        // Padding gives few lengths; another one was cut or made by something else.
+        // Padding gives few lengths. With any other, the message was cut or was not made by a gate.
         let padded = ciphertext.len().checked_sub(TAG).ok_or(truncated)?;
         if padded < FLOOR || padme_length(padded) != padded {
             return Err(truncated);
@@ -88,7 +87,7 @@ impl<'a> Message<'a> {
         Ok(Self { gate, epoch, nonce, sender_ref, header, ciphertext })
     }
 
-    /// The MLS message under the cover, if a member of the epoch made it.
+    /// Returns the MLS message under the cover, if a member of the epoch made it.
     pub(crate) fn uncover(&self, network: NetworkId, keys: &EpochKeys) -> Result<Vec<u8>, Refusal> {
         let aad = [network.0.as_bytes(), self.header].concat();
         let payload = Payload { msg: self.ciphertext, aad: &aad };
@@ -102,7 +101,7 @@ impl<'a> Message<'a> {
     }
 }
 
-/// Covers an MLS message; nothing if it is too long.
+/// Covers an MLS message. Returns `None` if it is too long.
 pub(crate) fn cover(
     inner: &[u8],
     gate: GateId,
@@ -133,7 +132,7 @@ fn padded_length(inner: usize) -> usize {
     padme_length(4 + inner).max(FLOOR)
 }
 
-/// What the log's entry about a commit commits to. The message's nonce salts it.
+/// Returns the commitment to a commit's message, for the log. It is salted by the nonce in the message.
 #[must_use]
 pub fn message_commitment(message: &[u8]) -> Digest {
     Digest::of(&[b"jurat/v1/gate-message\n", message].concat())

@@ -1,12 +1,12 @@
-//! Key packages: how a node that is offline is invited.
+//! Key packages, with which others can invite a node that is offline.
 //!
 //! ```text
 //! package   = owner's Ed25519 key (32) || until (u32) || last resort 0 or 1 (1) || signature (64) || MLS KeyPackage
 //! signature = under jurat/v1/gate-package, by the owner, over until || last resort || MLS KeyPackage
 //! ```
 //!
-//! The MLS package is signed by the same key, but knows neither the network nor, in a way that all
-//! members judge alike, its dates.
+//! The MLS package is signed by the same key, but it does not include the network. It has dates, but members
+//! would not all judge them alike.
 
 use jurat_crypto::{Domain, NetworkId, Signature, SigningKey, VerifyingKey};
 use openmls::prelude::{
@@ -23,27 +23,27 @@ use crate::{
 };
 
 const PACKAGE: Domain = Domain::new("jurat/v1/gate-package");
-/// The most bytes of a package.
+/// Maximum size of a package, in bytes.
 pub const MAX_PACKAGE_BYTES: usize = 2048;
 
-/// Why bytes are not a package that anyone may be invited with.
+/// The reason why nobody can be invited with a package.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum PackageError {
-    /// Too short, too long, or with something left over.
-    #[error("{0} bytes are no key package")]
+    /// The bytes are too short, too long, or have something left over.
+    #[error("these {0} bytes are not a key package")]
     Shape(usize),
     /// The owner did not sign it for this network.
     #[error("the key package's owner did not sign it for this network")]
     Signature,
-    /// The MLS package within is damaged, badly signed or of another ciphersuite.
+    /// The MLS package inside is damaged, badly signed or of another ciphersuite.
     #[error("the MLS key package is not valid")]
     Mls,
-    /// The MLS package names another member than its owner, or none.
-    #[error("the MLS key package is not its owner's")]
+    /// The MLS package does not name the owner.
+    #[error("the MLS key package does not name its owner")]
     Foreign,
 }
 
-/// A key package that was checked, and whose.
+/// A checked key package with its owner.
 #[derive(Clone, PartialEq, Debug)]
 pub struct SignedPackage {
     owner: VerifyingKey,
@@ -54,7 +54,7 @@ pub struct SignedPackage {
 }
 
 impl SignedPackage {
-    /// Signs a package that was just made.
+    /// Signs a new package.
     pub(crate) fn sign(
         package: KeyPackage,
         until: u32,
@@ -66,7 +66,7 @@ impl SignedPackage {
         Some(Self { owner: key.verifying_key(), until, signature, package, encoded })
     }
 
-    /// Reads and checks a package; not its date.
+    /// Decodes and checks a package, except for its date.
     pub fn decode(bytes: &[u8], network: NetworkId) -> Result<Self, PackageError> {
         let shape = PackageError::Shape(bytes.len());
         if bytes.len() > MAX_PACKAGE_BYTES {
@@ -96,14 +96,14 @@ impl SignedPackage {
         if identity::of_leaf(package.leaf_node()) != Ok(owner) {
             return Err(PackageError::Foreign);
         }
-        // One spelling: what was signed is what is read again.
+        // Only one spelling is accepted, so that the signed bytes are the ones that are decoded again.
         if package.tls_serialize_detached().ok().as_deref() != Some(encoded) {
             return Err(PackageError::Mls);
         }
         Ok(Self { owner, until, signature, package, encoded: encoded.to_vec() })
     }
 
-    /// The bytes to publish.
+    /// Encodes the package for publication.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = self.owner.as_bytes().to_vec();
@@ -114,19 +114,19 @@ impl SignedPackage {
         bytes
     }
 
-    /// Whose it is.
+    /// The owner of the package.
     #[must_use]
     pub const fn owner(&self) -> &VerifyingKey {
         &self.owner
     }
 
-    /// Until when it counts, in seconds since the Unix epoch.
+    /// The last second in which the package is valid, in seconds since the Unix epoch.
     #[must_use]
     pub const fn until(&self) -> u32 {
         self.until
     }
 
-    /// Whether it stays when it is used: for when all others are.
+    /// Returns true if the package stays when it is used. It is meant for when all others are used up.
     #[must_use]
     pub fn last_resort(&self) -> bool {
         self.package.last_resort()

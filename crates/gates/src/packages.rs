@@ -1,4 +1,4 @@
-//! A node's own key packages: several that are used once, and one for when those are used up.
+//! A node's own key packages: several for a single use, and one of last resort for when those are used up.
 
 use jurat_crypto::{Digest, NetworkId, SigningKey, VerifyingKey};
 use openmls::prelude::{
@@ -19,36 +19,36 @@ use crate::{
     provider::{Provider, always, capabilities, join_config},
 };
 
-/// How many packages for one use a node offers.
+/// Number of packages for a single use that a node offers.
 pub const MAX_PACKAGES: usize = 8;
-/// How long a package is offered, in seconds. Its keys are kept as long again, for invitations that
+/// Time for which a package is offered, in seconds. Its keys are kept for as long again, for invitations that
 /// are under way.
 pub const PACKAGE_LIFE: u32 = 14 * 86_400;
 
-/// Packages could not be made.
+/// An error making packages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum PackagesError {
-    /// The key is not that of the node whose packages these are.
+    /// The key does not belong to the owner of the packages.
     #[error("the key is not this node's")]
     Signer,
-    /// openmls refused, which it does not.
+    /// openmls refused, which it should not do.
     #[error("a key package could not be made")]
     Mls,
 }
 
-/// Why an invitation lets nobody in. Nothing has changed.
+/// The reason why an invitation can't be used. Nothing has changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum JoinError {
-    /// The log has something else there, or nothing yet.
+    /// The log has another entry there, or none yet.
     #[error("the log does not have the entry that the invitation names")]
     NotInLog,
-    /// It is for someone else, its package was used already, or it is damaged.
+    /// The invitation is for another node, its package was already used, or it is damaged.
     #[error("the invitation is not for this node, was used before, or is damaged")]
     Welcome,
-    /// Gate, ciphersuite, members or keys are not those of a gate.
+    /// The group's id, ciphersuite, members or keys are not those of a gate.
     #[error("the invitation is to a group that is not a gate")]
     NotAGate,
-    /// Whoever sent it is not a member.
+    /// The sender of the invitation is not a member.
     #[error("the invitation was sent by someone who is not a member")]
     Stranger,
 }
@@ -62,14 +62,14 @@ pub struct Packages {
 }
 
 impl Packages {
-    /// None yet.
+    /// Creates an empty set of packages.
     #[must_use]
     pub fn new(network: NetworkId, me: VerifyingKey) -> Self {
         Self { network, me, storage: MemoryStorage::default(), offered: Vec::new() }
     }
 
-    /// Erases what is over and makes what is missing at `now`, in seconds since the Unix epoch.
-    /// Says whether anything changed; then store this before anything is published.
+    /// Erases expired packages and makes the missing ones at `now`, in seconds since the Unix epoch. Returns
+    /// true if anything changed; then store this before publishing anything.
     pub fn refill(
         &mut self,
         now: u32,
@@ -89,7 +89,7 @@ impl Packages {
         });
         let mut changed = self.offered.len() < before;
         for (last_resort, wanted) in [(false, MAX_PACKAGES), (true, 1)] {
-            // The second half of a life is for those who fetched it before.
+            // The second half of a package's life is for nodes that fetched it in the first half.
             let fresh = |package: &&SignedPackage| {
                 package.last_resort() == last_resort && package.until() > now.saturating_add(PACKAGE_LIFE / 2)
             };
@@ -121,13 +121,13 @@ impl Packages {
         SignedPackage::sign(bundle.key_package().clone(), until, signer, self.network)
     }
 
-    /// What to publish at `now`: those that were not used and are not over.
+    /// Returns the packages to publish at `now`: those that were not used and have not expired.
     pub fn offered(&self, now: u32) -> impl Iterator<Item = &SignedPackage> {
         self.offered.iter().filter(move |package| package.until() >= now)
     }
 
-    /// Joins the gate to which `from` sent an invitation. `logged` is what the log has at the
-    /// invitation's index. Store both the gate and this before acting on it.
+    /// Joins the gate to which `from` sent an invitation. `logged` is the log's entry at the invitation's
+    /// index. Store both the gate and these packages before acting on it.
     pub fn join(
         &mut self,
         invitation: &Invitation,
@@ -141,7 +141,8 @@ impl Packages {
         let storage = MemoryStorage { values: before.clone().into() };
         let gate = self.enter(invitation, from, storage)?;
 
-        // What was there before and is still there is the packages'; what is new is the gate's.
+        // Of the values that are there now, the earlier ones belong to the packages and the new ones to the
+        // gate.
         {
             let mut values = gate.storage.values.write().map_err(|_| JoinError::Welcome)?;
             let mut kept = self.storage.values.write().map_err(|_| JoinError::Welcome)?;
@@ -165,7 +166,7 @@ impl Packages {
         let MlsMessageBodyIn::Welcome(welcome) = message.extract() else { return Err(JoinError::Welcome) };
         let staged = StagedWelcome::build_from_welcome(&provider, &join_config(), welcome)
             .map_err(|_| JoinError::Welcome)?
-            // All leaves count at any time, which is checked below; the clock has no say.
+            // All leaves must be valid at any time, which is checked below; this machine's clock has no say.
             .skip_lifetime_validation()
             .build()
             .map_err(|_| JoinError::Welcome)?;
@@ -197,7 +198,7 @@ fn reference(package: &KeyPackage) -> Option<KeyPackageRef> {
 
 fn erase(storage: &MemoryStorage, package: &KeyPackage) {
     if let Some(reference) = reference(package) {
-        // In memory it can't fail: it only takes a lock.
+        // This can't fail in memory, where it only takes a lock.
         let _ = storage.delete_key_package(&reference);
     }
 }

@@ -1,4 +1,4 @@
-//! What openmls runs on: our cryptography, the caller's randomness, and a map in memory.
+//! The provider for openmls: our cryptography, the caller's randomness, and a map in memory.
 
 use std::sync::Arc;
 
@@ -12,9 +12,9 @@ use crate::{
     gate::PAST_EPOCHS,
 };
 
-/// Messages of one sender and epoch whose keys are kept while earlier ones are missing.
+/// Number of messages of one sender and epoch whose keys are kept while earlier ones are missing.
 const OUT_OF_ORDER: u32 = 1024;
-/// How many messages of one sender and epoch may be missing at once.
+/// Maximum number of messages of one sender and epoch that may be missing at once.
 const MOST_SKIPPED: u32 = 4096;
 
 pub(crate) struct Provider<'a> {
@@ -28,7 +28,7 @@ impl<'a> Provider<'a> {
         Self::with(storage, Entropy::draw(source))
     }
 
-    /// For what draws nothing.
+    /// Creates a provider for calls that need no randomness.
     pub(crate) fn reading(storage: &'a MemoryStorage) -> Self {
         Self::with(storage, Entropy::none())
     }
@@ -57,7 +57,8 @@ impl OpenMlsProvider for Provider<'_> {
     }
 }
 
-/// Everything is encrypted, the tree travels with welcomes, and old epochs are kept as bounded.
+/// Returns the settings of a group: everything is encrypted, the tree travels with welcomes, and a limited
+/// number of old epochs is kept.
 pub(crate) fn join_config() -> MlsGroupJoinConfig {
     MlsGroupJoinConfig::builder()
         .wire_format_policy(PURE_CIPHERTEXT_WIRE_FORMAT_POLICY)
@@ -79,15 +80,16 @@ pub(crate) fn create_config() -> MlsGroupCreateConfig {
         .build()
 }
 
-/// What a member's leaf says it can do: the one suite, packages of last resort, keys as identities.
+/// Returns the capabilities in a member's leaf: the one ciphersuite, packages of last resort, keys as
+/// identities.
 pub(crate) fn capabilities() -> Capabilities {
     let extensions = [ExtensionType::LastResort];
     Capabilities::new(None, Some(&[SUITE]), Some(&extensions), None, Some(&[CredentialType::Basic]))
 }
 
-/// A leaf that counts at any time. openmls compares lifetimes with this machine's clock, also in
-/// commits: with others, members would disagree about a commit that some of them read late. The
-/// dates that count are those of the [`SignedPackage`](crate::SignedPackage).
+/// Returns the lifetime of a leaf that is always valid. openmls compares lifetimes with this machine's clock,
+/// also in commits: with any other lifetime, members would disagree about a commit that some of them read late.
+/// The dates of the [`SignedPackage`](crate::SignedPackage) count instead.
 pub(crate) fn always() -> Lifetime {
     Lifetime::init(0, u64::MAX)
 }

@@ -1,6 +1,6 @@
-//! Messages from other members: delivered, kept until they can be, or refused.
+//! Messages from other members, which are delivered, kept until they can be, or refused.
 
-use jurat_crypto::VerifyingKey;
+use jurat_crypto::{Digest, VerifyingKey};
 use openmls::{
     framing::errors::{MessageDecryptionError, SecretTreeError},
     group::{ProcessMessageError, ValidationError},
@@ -19,27 +19,32 @@ use crate::{
     message::{Message, message_commitment},
     provider::Provider,
     refusal::Refusal,
+    written::Written,
 };
 
-/// The most commits of one epoch that are kept until the log decides.
+/// Maximum number of commits of one epoch that are kept until the log decides.
 pub const MAX_CANDIDATES: usize = 64;
-/// The most messages of epochs to come that are kept.
+/// Maximum number of kept messages of later epochs.
 pub const MAX_WAITING: usize = 64;
 
-/// What a member said to all others.
+/// A member's post to all others.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Post {
-    /// Who said it.
+    /// The id, which is the same for all members: the message's commitment.
+    pub id: Digest,
+    /// The author.
     pub author: VerifyingKey,
-    /// In which epoch.
+    /// The epoch in which it was posted.
     pub epoch: u64,
-    /// What.
+    /// The time of writing, if the author states one.
+    pub written: Option<Written>,
+    /// The content.
     pub content: Zeroizing<Vec<u8>>,
 }
 
 impl core::fmt::Debug for Post {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-        // What it says is secret.
+        // The content is secret.
         f.debug_struct("Post")
             .field("author", &self.author)
             .field("epoch", &self.epoch)
@@ -47,20 +52,20 @@ impl core::fmt::Debug for Post {
     }
 }
 
-/// What became of a message. Store the gate's state before acting on it.
+/// The result of receiving a message. Store the gate's state before acting on it.
 #[derive(Debug)]
 #[expect(clippy::large_enum_variant, reason = "there is one at a time, and it is taken apart at once")]
 pub enum Delivery {
-    /// A post, delivered this once.
+    /// A post. It is delivered only once.
     Post(Post),
-    /// The commit that the log had decided for: the gate is in a new epoch.
+    /// The message is the commit that the log had decided for: the gate is in a new epoch.
     Advanced(Box<Advance>),
-    /// Kept: a commit until the log decides, or a message until the gate reaches its epoch.
+    /// The message is kept: a commit until the log decides, any other until the gate reaches its epoch.
     Waiting,
 }
 
 impl Gate {
-    /// Takes a message.
+    /// Receives a message.
     pub fn receive(&mut self, bytes: &[u8]) -> Result<Delivery, Refusal> {
         let message = Message::decode(bytes)?;
         if message.gate != self.id {
@@ -74,12 +79,15 @@ impl Gate {
         if let Some(decided) = self.decided.filter(|_| message.epoch == self.epoch())
             && decided.commitment == message_commitment(bytes)
         {
-            // Whatever it is, the log decided for it.
+            // The log has decided for this message, whatever it is.
             return self.apply(decided, Some(bytes)).map(Delivery::Advanced).map_err(Refusal::Stopped);
         }
         let inner = self.parse(&message, &keys)?;
         match inner.content_type() {
-            ContentType::Application => self.deliver(&message, &keys, inner).map(Delivery::Post),
+            ContentType::Application => {
+                let id = message_commitment(bytes);
+                self.deliver(id, &message, &keys, inner).map(Delivery::Post)
+            }
             ContentType::Commit if message.epoch < self.epoch() => Err(Refusal::Decided(message.epoch)),
             ContentType::Commit => self.candidate(bytes),
             ContentType::Proposal => Err(Refusal::Content),
@@ -93,14 +101,14 @@ impl Gate {
         self.stopped.map_or(Ok(()), |stopped| Err(Refusal::Stopped(stopped)))
     }
 
-    /// The MLS message that a member of the epoch covered.
+    /// Returns the MLS message that a member of the epoch covered.
     pub(crate) fn parse(&self, message: &Message<'_>, keys: &EpochKeys) -> Result<ProtocolMessage, Refusal> {
         let inner = message.uncover(self.network, keys)?;
         if keys.sender_ref(&message.nonce, &self.me) == message.sender_ref {
             return Err(Refusal::Own);
         }
         let inner = MlsMessageIn::tls_deserialize_exact_bytes(&inner).map_err(|_| Refusal::Content)?;
-        // A plain message would be signed by its sender alone, not bound to its place in the ratchet.
+        // A plain message would only be signed by its sender, and not be bound to its place in the ratchet.
         let MlsMessageBodyIn::PrivateMessage(inner) = inner.extract() else { return Err(Refusal::Content) };
         let inner = ProtocolMessage::from(inner);
         let same =
@@ -116,6 +124,7 @@ impl Gate {
 
     fn deliver(
         &mut self,
+        id: Digest,
         message: &Message<'_>,
         keys: &EpochKeys,
         inner: ProtocolMessage,
@@ -127,12 +136,13 @@ impl Gate {
                 .map_err(|error| refusal = reason(&error))
                 .ok()?;
             let author = identity::named(processed.credential()).ok()?;
+            let written = Written::decode(processed.aad());
             let named = keys.sender_ref(&message.nonce, &author) == message.sender_ref;
             let ProcessedMessageContent::ApplicationMessage(content) = processed.into_content() else {
                 return None;
             };
             let content = Zeroizing::new(content.into_bytes());
-            named.then_some(Post { author, epoch: keys.epoch, content })
+            named.then_some(Post { id, author, epoch: keys.epoch, written, content })
         })
         .map_err(|_| refusal)
     }
@@ -150,8 +160,8 @@ impl Gate {
         Ok(Delivery::Waiting)
     }
 
-    /// Keeps a message of an epoch to come. Nobody here can tell who made it, so when there are too
-    /// many, the nearest epochs come first.
+    /// Keeps a message of a later epoch. Nobody here can tell who made it, so if there are too many, the
+    /// nearest epochs take precedence.
     fn wait(&mut self, epoch: u64, bytes: &[u8]) -> Result<Delivery, Refusal> {
         if self.waiting.values().any(|waiting| waiting == bytes) {
             return Ok(Delivery::Waiting);
@@ -169,7 +179,7 @@ impl Gate {
     }
 }
 
-/// What openmls' refusal means here.
+/// Translates a refusal by openmls.
 fn reason<E>(error: &ProcessMessageError<E>) -> Refusal {
     use SecretTreeError::{SecretReuseError, TooDistantInThePast};
     match error {

@@ -1,44 +1,44 @@
-//! Why a message is refused.
+//! Reasons for refusing a message.
 
-/// Why a gate does not take a message. The gate is as it was before.
+/// The reason for refusing a message. The gate is unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// Too short, or of a length that padding does not give.
+    /// The message is too short, or has a length that padding does not give.
     #[error("a message of {0} bytes is cut short or not padded")]
     Truncated(usize),
-    /// Too long.
+    /// The message is too long.
     #[error("a message has at most {max} bytes, this one has {0}", max = crate::MAX_MESSAGE_BYTES)]
     TooLong(usize),
-    /// A format that is not known here.
+    /// The message has an unknown format.
     #[error("messages have format 1, this one has {0}")]
     Format(u8),
-    /// It belongs to another gate.
+    /// The message belongs to another gate.
     #[error("the message is for another gate")]
     OtherGate,
-    /// The keys of its epoch are erased, or were never here.
-    #[error("the keys of epoch {epoch} are not here; those from {oldest} on are")]
+    /// The keys of the message's epoch are erased, or were never here.
+    #[error("this member has no keys of epoch {epoch}; its oldest are of epoch {oldest}")]
     NoKeys {
         /// The message's epoch.
         epoch: u64,
         /// The oldest epoch with keys.
         oldest: u64,
     },
-    /// No member of its epoch made it, or whoever it says did not.
+    /// No member of the epoch made the message, or it names another sender.
     #[error("the message was not made by the member that it names")]
     Forged,
-    /// This member made it.
-    #[error("the message is this member's own")]
+    /// This member made the message.
+    #[error("the message was made by this member itself")]
     Own,
-    /// It was delivered before, or so many later ones were that its key is erased.
+    /// The message was delivered before, or its key was erased because too many later ones were delivered.
     #[error("the message was delivered before")]
     Doubled,
-    /// A commit of an epoch that another commit has ended.
+    /// The message is a commit of an epoch that another commit has ended.
     #[error("epoch {0} ended with another commit")]
     Decided(u64),
-    /// A member made it, but it is neither a post nor a commit.
+    /// A member made the message, but it is neither a post nor a commit.
     #[error("the message holds neither a post nor a commit")]
     Content,
-    /// Too much waits already; it may come again later.
+    /// Too many messages are already waiting. This one may come again later.
     #[error("too many messages wait; deliver it again when the gate has moved on")]
     Full,
     /// This member is no longer in the gate.
@@ -50,7 +50,7 @@ pub enum Refusal {
 }
 
 impl Refusal {
-    /// The reason's name, for counting.
+    /// The name of the reason, for counters.
     #[must_use]
     pub const fn reason(&self) -> &'static str {
         match self {

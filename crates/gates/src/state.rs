@@ -1,11 +1,11 @@
-//! A member's state as bytes, to be stored whole and in one step: an older state that is still
-//! readable opens what was to be unreadable, and one that is used again repeats a key.
+//! The encoding of a member's state. Store it whole and in one step: an older state that can still be read
+//! opens messages that should be unreadable, and one that is used again repeats a key.
 //!
 //! ```text
 //! state  = version 1 (1) || SHA-256 of the rest (32) || rest
 //! ```
 //!
-//! The rest is this version's own affair: nothing of it is signed, hashed or sent.
+//! The layout of the rest belongs to this version alone: nothing of it is signed, hashed or sent.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -26,29 +26,29 @@ use crate::{
     receive::{MAX_CANDIDATES, MAX_WAITING},
 };
 
-/// The most bytes of a state.
+/// Maximum size of a state, in bytes.
 pub const MAX_STATE_BYTES: usize = 32 << 20;
 const VERSION: u8 = 1;
 
-/// Why bytes are no state.
+/// An error decoding a state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum StateError {
-    /// Too many.
+    /// There are too many bytes.
     #[error("a state has at most {MAX_STATE_BYTES} bytes, this one has {0}")]
     TooLong(usize),
-    /// Of a version that is not known here.
-    #[error("the state has version {0}, here only {VERSION} is known")]
+    /// The state has an unknown version.
+    #[error("the state has version {0}, this program knows version {VERSION}")]
     Version(u8),
-    /// Changed since it was written, or cut short.
+    /// The state was changed or cut short after it was written.
     #[error("the state is damaged; restore it, or be invited again")]
     Damaged,
-    /// The member was removed: nothing is left to read.
+    /// The member was removed, so there is nothing left to decode.
     #[error("the member was removed from this gate")]
     Closed,
 }
 
 impl Gate {
-    /// The state, to replace the one before.
+    /// Encodes the state, which replaces the previous one.
     #[must_use]
     pub fn to_bytes(&self) -> Zeroizing<Vec<u8>> {
         let mut rest = Zeroizing::new(Vec::new());
@@ -87,7 +87,7 @@ impl Gate {
         seal(&rest)
     }
 
-    /// A state that was stored.
+    /// Decodes a stored state.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, StateError> {
         let mut reader = Reader(unseal(bytes)?);
         if reader.u8() == Some(1) {
@@ -155,7 +155,7 @@ impl Gate {
 }
 
 impl Packages {
-    /// The state, to replace the one before.
+    /// Encodes the state, which replaces the previous one.
     #[must_use]
     pub fn to_bytes(&self) -> Zeroizing<Vec<u8>> {
         let mut rest = Zeroizing::new(Vec::new());
@@ -166,7 +166,7 @@ impl Packages {
         seal(&rest)
     }
 
-    /// A state that was stored.
+    /// Decodes a stored state.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, StateError> {
         Self::read(&mut Reader(unseal(bytes)?)).ok_or(StateError::Damaged)
     }
@@ -185,7 +185,7 @@ fn seal(rest: &[u8]) -> Zeroizing<Vec<u8>> {
     Zeroizing::new([&[VERSION], Digest::of(rest).as_bytes().as_slice(), rest].concat())
 }
 
-/// The rest, if it is what was written. openmls trusts what it stored, so nothing else may reach it.
+/// Returns the rest if its digest matches. openmls trusts its stored data, so nothing else may reach it.
 fn unseal(bytes: &[u8]) -> Result<&[u8], StateError> {
     if bytes.len() > MAX_STATE_BYTES {
         return Err(StateError::TooLong(bytes.len()));

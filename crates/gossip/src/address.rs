@@ -1,4 +1,4 @@
-//! Where a peer is reached: addresses in one normal form, and the transport that each belongs to.
+//! Peer addresses in one normal form, and the transport that each belongs to.
 
 use alloc::{
     borrow::ToOwned,
@@ -13,14 +13,14 @@ use core::{
 
 use serde::{Deserialize, Serialize};
 
-/// The longest address, in bytes.
+/// Maximum length of an address, in bytes.
 pub const MAX_ADDRESS_BYTES: usize = 512;
 
-/// What carries the traffic to a peer.
+/// The network that carries the traffic to a peer.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Transport {
-    /// `http`, `https` or `tcp` over the internet: who watches the network sees who talks to whom.
+    /// `http`, `https` or `tcp` over the internet: anyone watching the network sees who talks to whom.
     Clearnet,
     /// A Tor onion service (`*.onion`), only ever through a SOCKS5 proxy.
     Onion,
@@ -31,7 +31,7 @@ pub enum Transport {
 }
 
 impl Transport {
-    /// Whether nobody between the two nodes learns who they are.
+    /// Returns true if nobody between the two nodes can learn who they are.
     #[must_use]
     pub const fn is_private(self) -> bool {
         !matches!(self, Self::Clearnet)
@@ -66,13 +66,13 @@ pub struct Address {
     transport: Transport,
 }
 
-/// Why a text is not the address of a peer.
+/// An error parsing the address of a peer.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AddressError {
     /// The text is longer than [`MAX_ADDRESS_BYTES`].
     #[error("an address has at most {MAX_ADDRESS_BYTES} bytes, this one has {0}")]
     TooLong(usize),
-    /// The scheme is none of the four.
+    /// The scheme is not one of the four.
     #[error("an address begins with http://, https://, tcp:// or rns:")]
     Scheme,
     /// The host is neither a name nor an IP address, or is written so that resolvers disagree.
@@ -88,26 +88,26 @@ pub enum AddressError {
     #[error("a Reticulum destination is 32 hex digits")]
     Rns,
     /// The port is missing where there is no default, or not a number from 1 to 65535.
-    #[error("the port must be a number from 1 to 65535, and tcp:// can't do without")]
+    #[error("the port must be a number from 1 to 65535, and tcp:// needs one")]
     Port,
     /// The path has something besides letters, digits, `-._~` and `/`, an empty part, or dots only.
     #[error("the path of an address has only letters, digits, '-', '.', '_', '~' and single '/'")]
     Path,
-    /// The address belongs to another transport than the one that was asked for.
+    /// The address belongs to a transport other than the requested one.
     #[error("{address} is reached over {found}, not over {asked}")]
     OtherTransport {
         /// The address.
         address: String,
         /// Its transport.
         found: Transport,
-        /// What was asked for.
+        /// The requested transport.
         asked: Transport,
     },
 }
 
 impl Address {
-    /// Reads an address that is said to be reached over `transport`; any other is refused, so that
-    /// a clearnet name can't pass for a private one.
+    /// Parses an address that must be reached over `transport`. An address of any other transport is refused,
+    /// so that a clearnet address can't pass for a private one.
     pub fn over(transport: Transport, text: &str) -> Result<Self, AddressError> {
         let address: Self = text.parse()?;
         if address.transport == transport {
@@ -126,7 +126,7 @@ impl Address {
         &self.text
     }
 
-    /// What carries the traffic.
+    /// The transport of the address.
     #[must_use]
     pub const fn transport(&self) -> Transport {
         self.transport
@@ -261,7 +261,7 @@ fn normal_host(host: &str) -> Result<(String, Transport), AddressError> {
 }
 
 fn ip_transport(address: IpAddr) -> Result<Transport, AddressError> {
-    // An IPv4 address in IPv6 clothes would be a second spelling of the same peer.
+    // An IPv4 address mapped into IPv6 would be a second spelling of the same peer.
     let mapped = matches!(address, IpAddr::V6(v6) if v6.to_ipv4_mapped().is_some());
     let broadcast = matches!(address, IpAddr::V4(v4) if v4.is_broadcast());
     if mapped || broadcast || address.is_unspecified() || address.is_multicast() {

@@ -1,6 +1,6 @@
-//! How long to wait before dialling a peer again.
+//! Growing waits between attempts to dial a peer.
 
-/// A wait that doubles with each failure in a row up to a ceiling.
+/// A wait that doubles with each consecutive failure, up to a ceiling.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Backoff {
     first: u64,
@@ -9,14 +9,15 @@ pub struct Backoff {
 }
 
 impl Backoff {
-    /// Waits `first` milliseconds after the first failure, at most `ceiling` after many.
+    /// Creates a backoff that waits `first` milliseconds after the first failure and at most `ceiling` after
+    /// many.
     #[must_use]
     pub const fn new(first: u64, ceiling: u64) -> Self {
         Self { first, ceiling, failures: 0 }
     }
 
-    /// The peer could not be reached: how many milliseconds to wait. `jitter`, from 0 to 1, adds up
-    /// to a tenth, so that nodes that lost the same peer do not come back in step.
+    /// Records that the peer could not be reached, and returns the milliseconds to wait. `jitter`, from 0 to 1,
+    /// adds up to a tenth, so that nodes that lost the same peer do not come back in step.
     #[must_use]
     #[expect(
         clippy::cast_possible_truncation,
@@ -31,12 +32,12 @@ impl Backoff {
         wait + (wait as f64 * 0.1 * jitter.clamp(0.0, 1.0)) as u64
     }
 
-    /// The peer answered: the next failure counts as the first.
+    /// Records that the peer answered: the next failure counts as the first.
     pub const fn succeeded(&mut self) {
         self.failures = 0;
     }
 
-    /// Failures in a row.
+    /// Number of consecutive failures.
     #[must_use]
     pub const fn failures(&self) -> u32 {
         self.failures

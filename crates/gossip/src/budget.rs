@@ -1,6 +1,6 @@
-//! How much a peer may send: a token bucket.
+//! A token bucket, which limits the traffic of a peer.
 
-/// What one peer may still send.
+/// The remaining allowance of one peer.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Budget {
     per_second: u64,
@@ -10,25 +10,25 @@ pub struct Budget {
     at: u64,
 }
 
-/// What to do with something that a peer sent.
+/// The decision on something that a peer sent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// Take it.
+    /// Accept it.
     Take,
-    /// Read no further for so many milliseconds; then it is paid for.
+    /// Stop reading for this many milliseconds; the budget covers it then.
     Wait(u64),
 }
 
 impl Budget {
-    /// `per_second` units a second and up to `burst` at once; full at `now`.
+    /// Creates a budget of `per_second` units a second and up to `burst` at once. It is full at `now`.
     #[must_use]
     pub const fn new(per_second: u64, burst: u64, now: u64) -> Self {
         Self { per_second, burst, left: burst.saturating_mul(1_000), at: now }
     }
 
-    /// Takes `units`, or says how long until they are there. Waiting spends nothing.
+    /// Spends `units`, or returns the time until the budget covers them. Waiting spends nothing.
     ///
-    /// More than a whole burst is taken when the budget is full, or it could never be.
+    /// More than a whole burst is accepted when the budget is full; otherwise it never could be.
     pub fn spend(&mut self, units: u64, now: u64) -> Verdict {
         let full = self.refill(now);
         let price = units.saturating_mul(1_000).min(full);
@@ -41,13 +41,13 @@ impl Budget {
         }
     }
 
-    /// How many units are left.
+    /// Number of units left.
     pub fn left(&mut self, now: u64) -> u64 {
         self.refill(now);
         self.left / 1_000
     }
 
-    /// Adds what time has brought, and says how much fits.
+    /// Adds the units earned since the last call. Returns the size of a full budget, in thousandths of a unit.
     fn refill(&mut self, now: u64) -> u64 {
         let full = self.burst.saturating_mul(1_000);
         let elapsed = now.saturating_sub(self.at);

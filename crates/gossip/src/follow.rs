@@ -1,4 +1,4 @@
-//! What a [`Follower`](crate::Follower) is told and tells: resources to get, files to keep, evidence.
+//! Inputs and outputs of a [`Follower`](crate::Follower): resources to get, files to keep, evidence.
 
 use alloc::{boxed::Box, string::String, vec::Vec};
 
@@ -6,102 +6,102 @@ use jurat_log::{ForkEvidence, Note, TileCoord, TreeSize};
 
 use crate::SourceFailure;
 
-/// The most sources that one log is followed from; further ones are not asked.
+/// Maximum number of sources that one log is followed from; further ones are not asked.
 pub const MAX_FOLLOWED_SOURCES: usize = 32;
 
-/// How many tiles and bundles of a log are got at the same time. A bundle has up to 16 MiB, so this
+/// Maximum number of tiles and bundles of a log fetched at the same time. A bundle has up to 16 MiB, so this
 /// bounds the memory.
 pub const MAX_RESOURCES_AT_ONCE: usize = 8;
 
-/// Where a resource comes from.
+/// The origin of a resource.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Supplier {
-    /// What was stored here: in this round, in one that was cut off, or long ago.
+    /// The local store: the resource was stored in this round, in an interrupted one, or long ago.
     Stored,
     /// A source, counted from 0 in the order in which they were given.
     Source(usize),
 }
 
-/// Which request an answer belongs to.
+/// Identifies the request that an answer belongs to.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct RequestId(pub(crate) u64);
 
-/// What to do. All of it in this order: whatever is to be stored is durable before the checkpoint
-/// that covers it.
+/// An action for the caller. Apply all of them in order: everything stored must be durable before the
+/// checkpoint that covers it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum FollowOutput {
-    /// Get a resource, with a deadline, and hand it to [`answered`](crate::Follower::answered).
-    /// Every request must be answered once, whatever happens.
+    /// Get a resource, with a deadline, and pass it to [`answered`](crate::Follower::answered). Every request
+    /// must be answered once, whatever happens.
     Get {
-        /// To answer with.
+        /// The id to answer with.
         request: RequestId,
-        /// From whom.
+        /// The supplier to ask.
         from: Supplier,
         /// The path below the log's prefix, such as `tile/0/000`.
         path: String,
-        /// The most bytes that it may have; more are a failure.
+        /// Maximum size in bytes; a larger answer is a failure.
         limit: usize,
     },
-    /// Keep a verified tile or bundle in its place, whole or not at all.
+    /// Store a verified tile or bundle at its coordinates, whole or not at all.
     Store {
-        /// The place.
+        /// The coordinates.
         coord: TileCoord,
         /// The content.
         bytes: Vec<u8>,
     },
-    /// Make all that was stored durable, and then put this in the place of the last checkpoint.
+    /// Make everything stored so far durable, and then replace the last checkpoint with this one.
     Publish {
         /// The checkpoint with its signatures.
         note: Note,
-        /// The size that was published before.
+        /// The previously published size.
         old: TreeSize,
-        /// The size now.
+        /// The new size.
         new: TreeSize,
     },
-    /// The log has forked: keep the evidence and tell everybody. Nothing of this source is taken.
+    /// The log has forked: keep the evidence and tell everybody. Nothing from this source is accepted.
     Fork {
-        /// Who showed the other history. Where two sources contradict each other, this comes for
-        /// both.
+        /// The source that showed the other history. If two sources contradict each other, there is one such
+        /// output for each.
         source: usize,
         /// The proof, for anyone to check offline.
         evidence: Box<ForkEvidence>,
     },
-    /// A source was given up until it is due again.
+    /// A source failed and is left out until it is due again.
     SourceFailed {
-        /// Which.
+        /// The index of the source.
         source: usize,
-        /// What kind of failure.
+        /// The kind of failure.
         failure: SourceFailure,
-        /// What it did.
+        /// A description of the failure.
         error: String,
     },
-    /// What was stored here is damaged, so a source could not be compared with it.
+    /// Stored data is damaged, so a source could not be compared with it.
     Damaged {
-        /// What is wrong.
+        /// A description of the damage.
         error: String,
     },
 }
 
-/// Why a resource could not be got.
+/// A failure to get a resource.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct GetFailure {
-    /// What to tell the operator.
+    /// A description for the operator.
     pub error: String,
-    /// What [`retry_after`](crate::retry_after()) made of the answer's header; 0 without one.
+    /// The result of [`retry_after`](crate::retry_after()) for the answer's header; 0 without one.
     pub retry_after: u64,
 }
 
-/// What has happened since a follower was made.
+/// Counters since the creation of a follower.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct FollowCounts {
-    /// Rounds that ended.
+    /// Completed rounds.
     pub rounds: u64,
     /// Entries that were verified and published.
     pub entries: u64,
-    /// Bytes that sources sent.
+    /// Bytes received from sources.
     pub bytes: u64,
-    /// Sources given up, as [`SourceFailure::ALL`] lists the reasons.
+    /// Failures of sources by reason, in the order of [`SourceFailure::ALL`].
     pub failures: [u64; SourceFailure::ALL.len()],
-    /// Sources that could not be compared with what is stored, because that is damaged.
+    /// Sources that could not be compared with the stored data because it is damaged.
     pub damaged: u64,
 }

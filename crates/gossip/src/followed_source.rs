@@ -1,5 +1,4 @@
-//! A place that a followed log is read from: what it offered, how it behaved, and when it is asked
-//! again.
+//! A source of a followed log: its checkpoint, its health, and the time at which it is asked again.
 
 use alloc::string::String;
 
@@ -7,29 +6,29 @@ use jurat_log::{Checkpoint, Note, TreeSize, UnixMillis};
 
 use crate::{MAX_RETRY_AFTER_SECONDS, Peer, SyncTimes};
 
-/// The longest description of a failure that is kept, in bytes.
+/// Maximum length of a stored failure description, in bytes.
 const MAX_ERROR_BYTES: usize = 512;
 
-/// Why a source was given up for a round.
+/// The reason for giving up a source for a round.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum SourceFailure {
-    /// It did not answer, not in time, or refused.
+    /// The source refused, or did not answer in time.
     Unreachable,
-    /// It has no checkpoint, or one that the policy does not accept.
+    /// The source has no checkpoint, or one that the policy does not accept.
     Checkpoint,
-    /// It lacks something that its checkpoint covers.
+    /// The source lacks something that its checkpoint covers.
     Missing,
-    /// It sent something that is not the log's.
+    /// The source sent something that does not belong to the log.
     Wrong,
-    /// It showed another history of the log than the copy here, or than another source.
+    /// The source showed a history of the log that differs from the copy here, or from another source's.
     Fork,
 }
 
 impl SourceFailure {
-    /// All there are.
+    /// All reasons.
     pub const ALL: [Self; 5] = [Self::Unreachable, Self::Checkpoint, Self::Missing, Self::Wrong, Self::Fork];
 
-    /// One word, for counters and status.
+    /// The reason as one word, for counters and status.
     #[must_use]
     pub const fn word(self) -> &'static str {
         match self {
@@ -42,43 +41,42 @@ impl SourceFailure {
     }
 }
 
-/// What the operator is shown of a source.
+/// The state of a source, as shown to the operator.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct SourceState {
-    /// How large the log was there when it was last asked.
+    /// Size of the log at the source when it was last asked.
     pub size: Option<TreeSize>,
-    /// When the checkpoint that it showed was made, as far as its signers say: a source may have stopped
-    /// long ago.
+    /// Time of the source's last checkpoint, as far as its signers say. A source may have stopped long ago.
     pub as_of: Option<UnixMillis>,
-    /// When it was last found to have the log that is followed.
+    /// Time at which the source was last found to have the followed log.
     pub last_success: Option<UnixMillis>,
-    /// What last went wrong; gone after a success.
+    /// The last error; cleared by a success.
     pub last_error: Option<String>,
-    /// Rounds in a row that failed.
+    /// Number of consecutive failed rounds.
     pub failures: u32,
-    /// It showed another history of the log than the copy here had before, and is not asked again.
+    /// True if the source contradicts what the copy here had before. It is not asked again.
     pub forked: bool,
-    /// Not before this time is it asked again.
+    /// Earliest time of the next request.
     pub due: Option<UnixMillis>,
 }
 
-/// A checkpoint that the policy accepts, and that was not compared with ours yet.
+/// A checkpoint that the policy accepts and that was not yet compared with ours.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Offer {
     pub(crate) note: Note,
     pub(crate) checkpoint: Checkpoint,
 }
 
-/// A source in a round.
+/// Progress of a source in the current round.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Standing {
-    /// Its part of the round is over, or there is none.
+    /// Its part of the round is over, or it has none.
     Done,
     /// It was asked for its checkpoint.
     Asked,
-    /// It has the log up to here.
+    /// It offers a checkpoint, which is to be compared.
     Offers(Offer),
-    /// The same, and it belongs to what was verified.
+    /// Its checkpoint, of this size, belongs to the verified log.
     InStep(TreeSize),
 }
 
@@ -86,8 +84,8 @@ pub(crate) enum Standing {
 pub(crate) struct FollowedSource {
     pub(crate) state: SourceState,
     pub(crate) standing: Standing,
-    /// What was wrong with something that it sent for a tree which was copied in this round. If its own
-    /// checkpoint is of that tree, it is to blame; if not, the log has forked.
+    /// The fault in something that the source sent for a tree copied in this round. If its own checkpoint is of
+    /// that tree, the source is to blame; if not, the log has forked.
     pub(crate) sent_wrong: Option<String>,
 }
 
@@ -96,7 +94,7 @@ impl FollowedSource {
         Self { state: SourceState::default(), standing: Standing::Done, sent_wrong: None }
     }
 
-    /// The size up to which it should have everything.
+    /// Size up to which the source should have everything.
     pub(crate) fn has(&self) -> Option<TreeSize> {
         match &self.standing {
             Standing::Offers(offer) => Some(offer.checkpoint.size()),
@@ -112,7 +110,7 @@ impl FollowedSource {
         }
     }
 
-    /// It is in step. It can still be read from in this round.
+    /// Marks the source as in step. It can still be read from in this round.
     pub(crate) fn succeeded(&mut self, size: TreeSize, times: SyncTimes, now: UnixMillis, jitter: u16) {
         self.standing = Standing::InStep(size);
         self.state.last_success = Some(now);
@@ -121,7 +119,7 @@ impl FollowedSource {
         self.state.due = Some(after(now, times.rest(0, 0, jitter)));
     }
 
-    /// Nothing more comes from it in this round.
+    /// Records a failure. Nothing more comes from the source in this round.
     pub(crate) fn failed(
         &mut self,
         mut error: String,
@@ -139,11 +137,11 @@ impl FollowedSource {
     }
 }
 
-/// No rest is longer: an hour, and a tenth of jitter.
+/// The longest rest, in milliseconds: an hour, and a tenth of jitter.
 const LONGEST_REST: u64 = MAX_RETRY_AFTER_SECONDS * 1_100;
 
 impl FollowedSource {
-    /// Takes up what is known of it from before: whether it is used at all, and how long it rests.
+    /// Restores what is known from earlier runs: whether the source is used at all, and how long it rests.
     pub(crate) fn remember(&mut self, peer: &Peer, times: SyncTimes, now: UnixMillis) {
         self.state.forked = !peer.enabled;
         self.state.failures = peer.failures;

@@ -1,14 +1,13 @@
-//! Following a log from several sources that are not trusted: nothing is stored that a checkpoint
-//! accepted by the policy does not cover, and no checkpoint that does not extend the last one.
+//! Following a log from several untrusted sources. Nothing is stored unless a checkpoint accepted by the policy
+//! covers it, and every new checkpoint must extend the last one.
 //!
-//! A round asks each source that is due for its checkpoint. One as large as ours must have our root.
-//! A smaller one must be part of our tree, which is read from what is stored. The largest one is
-//! followed: first its tiles must show that our tree is part of it, then tiles and entries are got
-//! from whoever has them, several at once, each verified by itself and stored; the checkpoint comes
-//! last. A source that fails is left out for the rest of the round, and the others go on. One that sends
-//! something of another tree is not asked again until its own checkpoint is compared with the copy: then
-//! either it has lied or the log has forked. Tiles that a round which was cut off has left are read before
-//! any source is asked, and verified again.
+//! A round asks each source that is due for its checkpoint. A checkpoint as large as ours must have our root. A
+//! smaller one must be part of our tree, which is read from the local store. The largest one is followed: first
+//! its tiles must show that our tree is part of it; then tiles and entries are fetched from any source that has
+//! them, several at once, each verified by itself and stored; the checkpoint comes last. A source that fails is
+//! left out for the rest of the round, and the others go on. A source that sends something from another tree is
+//! not asked again until its own checkpoint is compared with the copy: then either it has lied or the log has
+//! forked. Tiles left by an interrupted round are read before any source is asked, and verified again.
 
 mod job;
 
@@ -31,14 +30,14 @@ use job::{Job, Run};
 
 const CHECKPOINT: &str = "checkpoint";
 
-/// Follows one log. Wake it when it says so, carry out what it says in order, and answer its
-/// requests.
+/// Follows one log. Call [`wake`](Self::wake) at [`next_wakeup`](Self::next_wakeup), apply the returned outputs
+/// in order, and answer the requests among them.
 #[derive(Debug)]
 pub struct Follower {
     origin: Origin,
     judge: Box<dyn Judge>,
     times: SyncTimes,
-    /// What was published last.
+    /// The last published checkpoint.
     head: Option<Offer>,
     sources: Vec<FollowedSource>,
     job: Option<Job>,
@@ -46,19 +45,20 @@ pub struct Follower {
     next_request: u64,
     counts: FollowCounts,
     takes_pruned: bool,
-    /// How much of the log was copied before this round: what contradicts that is to blame for it.
+    /// Size of the log copied before this round. A source that contradicts this part is to blame for it.
     copied_before: TreeSize,
-    /// Which of several histories of the log is true can't be told, so no source is turned off for one.
+    /// True if nobody can tell which of several histories is true. No source is then turned off for showing
+    /// another one.
     is_disputed: bool,
 }
 
-/// The stored checkpoint is not one of the log that is to be followed.
+/// An error using the stored checkpoint.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StoredCheckpointError {
-    /// It can't be read.
+    /// The checkpoint can't be read.
     #[error("the stored checkpoint can't be read: {0}")]
     Unreadable(String),
-    /// It is of another log.
+    /// The checkpoint belongs to another log.
     #[error("the stored checkpoint is of the log {0}")]
     Origin(Origin),
 }
@@ -66,11 +66,11 @@ pub enum StoredCheckpointError {
 #[derive(Debug)]
 struct Request {
     from: Supplier,
-    /// Nothing for the source's checkpoint.
+    /// `None` when requesting the source's checkpoint.
     path: Option<String>,
 }
 
-/// One call: the time, and what it leads to.
+/// The time and the outputs of one call.
 struct Turn {
     now: UnixMillis,
     jitter: u16,
@@ -78,8 +78,8 @@ struct Turn {
 }
 
 impl Follower {
-    /// Follows the log of this name from so many sources. `judge` says which checkpoints count, and is
-    /// a policy as a rule. `head` is what was published last.
+    /// Creates a follower of the log `origin` with `sources` sources. `judge` decides which checkpoints count,
+    /// and is usually a policy. `head` is the last published checkpoint.
     pub fn new(
         origin: Origin,
         judge: impl Judge + 'static,
@@ -115,29 +115,29 @@ impl Follower {
         })
     }
 
-    /// Takes a log that is new here also without its beginning, where no source has that any more (C2SP
-    /// tlog-tiles, "Pruning").
+    /// Accepts a log without its beginning if the log is new here and no source has the beginning any more
+    /// (C2SP tlog-tiles, "Pruning").
     #[must_use]
     pub const fn taking_pruned(mut self) -> Self {
         self.takes_pruned = true;
         self
     }
 
-    /// Takes up that the log is known to have forked: the copy here may be of the wrong history, so no
-    /// source is turned off for showing another one.
+    /// Marks the log as known to have forked. The copy here may be of the wrong history, so no source is turned
+    /// off for showing another one.
     pub const fn dispute(&mut self) {
         self.is_disputed = true;
     }
 
-    /// Takes up what is known of a source from before: one that was turned off is not asked, and one
-    /// that rests has its rest, of an hour at most beyond the times of this follower.
+    /// Restores what is known of a source from earlier runs. A source that was turned off is not asked. One
+    /// that rests keeps its rest, limited to an hour or to this follower's longest rest, whichever is longer.
     pub fn remember(&mut self, source: usize, peer: &Peer, now: UnixMillis) {
         if let Some(source) = self.sources.get_mut(source) {
             source.remember(peer, self.times, now);
         }
     }
 
-    /// The checkpoint that was published last.
+    /// The last published checkpoint.
     #[must_use]
     pub fn head(&self) -> Option<&Checkpoint> {
         self.head.as_ref().map(|head| &head.checkpoint)
@@ -147,18 +147,18 @@ impl Follower {
         self.head().map_or(TreeSize::EMPTY, Checkpoint::size)
     }
 
-    /// The sources, in their order.
+    /// The state of each source, in the order of their indices.
     pub fn sources(&self) -> impl Iterator<Item = &SourceState> {
         self.sources.iter().map(|source| &source.state)
     }
 
-    /// What has happened.
+    /// Counters since the creation of the follower.
     #[must_use]
     pub const fn counts(&self) -> &FollowCounts {
         &self.counts
     }
 
-    /// Whether a round is under way.
+    /// Returns true if a round is in progress.
     #[must_use]
     pub fn is_busy(&self) -> bool {
         let waits =
@@ -166,16 +166,16 @@ impl Follower {
         self.job.is_some() || self.sources.iter().any(waits)
     }
 
-    /// When to [wake](Self::wake) it. `None` while a round is under way, which answers carry on, and
-    /// when no source is left to be asked.
+    /// Time of the next call to [`wake`](Self::wake). `None` during a round, which continues with each answer,
+    /// and when no source is left to ask.
     #[must_use]
     pub fn next_wakeup(&self) -> Option<UnixMillis> {
         let usable = self.sources.iter().filter(|source| !source.state.forked && !self.is_busy());
         usable.map(|source| source.state.due.unwrap_or(UnixMillis(0))).min()
     }
 
-    /// Begins a round if a source is due. Sources that did well the last time join in a little
-    /// before their time, so that they can share the work. `jitter` is drawn evenly from 0 to 65 535.
+    /// Begins a round if a source is due. Sources that succeeded the last time join slightly early, so that
+    /// they can share the work. `jitter` is drawn evenly from 0 to 65 535.
     #[must_use = "these are carried out by the caller"]
     pub fn wake(&mut self, now: UnixMillis, jitter: u16) -> Vec<FollowOutput> {
         let mut turn = Turn { now, jitter, outputs: Vec::new() };
@@ -194,8 +194,8 @@ impl Follower {
         turn.outputs
     }
 
-    /// Takes the answer to a request: the resource, or nothing if the supplier does not have it.
-    /// Answers to requests that nobody waits for any more change nothing.
+    /// Handles the answer to a request: the resource, or `None` if the supplier does not have it. Answers to
+    /// requests that are no longer open change nothing.
     #[must_use = "these are carried out by the caller"]
     pub fn answered(
         &mut self,
@@ -252,8 +252,8 @@ impl Follower {
         Ok(Offer { note, checkpoint })
     }
 
-    /// Two sources whose checkpoints contradict each other: which is right can't be told, so neither
-    /// is followed.
+    /// Records the checkpoint of a source. If two sources contradict each other, nobody can tell which is
+    /// right, so neither is followed.
     fn offered(&mut self, source: usize, offer: Offer, turn: &mut Turn) {
         let (size, root) = (offer.checkpoint.size(), *offer.checkpoint.root());
         let contradicts = |other: &FollowedSource| {
@@ -273,7 +273,7 @@ impl Follower {
         }
     }
 
-    /// Works on whatever can be worked on, and ends the round when nothing is left.
+    /// Runs all jobs that can make progress, and ends the round when none is left.
     fn go_on(&mut self, turn: &mut Turn) {
         loop {
             self.compare_equals(turn);
@@ -295,7 +295,7 @@ impl Follower {
         }
     }
 
-    /// Checkpoints as large as ours, which need no proof.
+    /// Compares checkpoints as large as ours, which need no proof.
     fn compare_equals(&mut self, turn: &mut Turn) {
         let Some(head) = self.head.clone() else { return };
         for index in 0..self.sources.len() {
@@ -312,7 +312,8 @@ impl Follower {
         }
     }
 
-    /// A source's checkpoint is of our tree.
+    /// Ends the round for a source whose checkpoint is of our tree: as a success, unless it sent something
+    /// wrong.
     fn in_step(&mut self, source: usize, turn: &mut Turn) {
         if let Some(error) = self.sources[source].sent_wrong.take() {
             return self.fail(source, SourceFailure::Wrong, error, 0, turn);
@@ -329,7 +330,7 @@ impl Follower {
         retry_after: u64,
         turn: &mut Turn,
     ) {
-        // Of several requests that fail, one counts.
+        // Several failed requests count as one failure.
         if self.sources[source].standing == Standing::Done {
             return;
         }
@@ -338,8 +339,8 @@ impl Follower {
         turn.outputs.push(FollowOutput::SourceFailed { source, failure, error });
     }
 
-    /// Gives up a source that shows another history: than the copy, or else than another source. It is
-    /// turned off only if it contradicts what was copied in earlier rounds, and no other fork is known.
+    /// Gives up a source whose history differs from the copy or from another source's. It is turned off only if
+    /// it contradicts data copied in earlier rounds and no other fork is known.
     fn forked(
         &mut self,
         source: usize,

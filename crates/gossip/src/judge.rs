@@ -1,17 +1,17 @@
-//! Whose checkpoints a follower accepts.
+//! The decision which checkpoints a follower accepts.
 
 use alloc::string::{String, ToString};
 use core::fmt;
 
 use jurat_log::{Checkpoint, Note, Policy, UnixMillis};
 
-/// Decides which checkpoints of a log count. A [`Policy`] does; so does whatever knows which policy
-/// belongs to which checkpoint, where a log's keys change over time.
+/// Decides which checkpoints of a log count. A [`Policy`] implements this; so can a type that knows which
+/// policy belongs to which checkpoint, where a log's keys change over time.
 pub trait Judge: fmt::Debug + Send {
-    /// The checkpoint in a note that is accepted; or why it is not, in words for the operator.
+    /// Returns the accepted checkpoint of a note, or the reason for refusing it, in words for the operator.
     fn judge(&self, note: &Note) -> Result<Checkpoint, String>;
 
-    /// When an accepted checkpoint was made, as far as those who count say.
+    /// Time of an accepted checkpoint, as far as the signers that count say.
     fn time(&self, _note: &Note) -> Option<UnixMillis> {
         None
     }

@@ -6,11 +6,13 @@ extern crate alloc;
 mod address;
 mod backoff;
 mod budget;
+mod catch_up;
 mod follow;
 mod followed_source;
 mod follower;
 mod judge;
 mod manifest;
+mod node;
 mod peer;
 mod peer_file;
 mod peer_store;
@@ -33,6 +35,12 @@ pub use follower::{Follower, StoredCheckpointError};
 pub use judge::Judge;
 pub use manifest::{
     BootstrapManifest, MANIFEST_CLOCK_SKEW_SECONDS, MAX_MANIFEST_PEERS, MAX_MANIFEST_SECONDS, ManifestError,
+};
+pub use node::{
+    Action, ActionCode, Application, Beacon, Carry, Company, Dial, Greeting, MAX_ACTION_BYTES, MAX_HOPS,
+    MAX_KNOWN_NODES, MAX_OUTGOING, MAX_REMEMBERED_MESSAGES, MAX_TEXT_BYTES, MAX_UNSTAMPED,
+    MAX_WAITING_MESSAGES, MAX_WANTED_TOPICS, MESSAGE_SECONDS, Moment, Node, NodeCounts, NodeEffects,
+    NodeMessage, NodeSettings, NotABeacon, PublishError, RecordName, SealedText, SendError,
 };
 pub use peer::{
     Bucket, Failure, MAX_PEER_ERROR_BYTES, Peer, PeerKey, Role, Source, Success, UNHEALTHY_FAILURES,

@@ -1,4 +1,4 @@
-//! Bootstrap manifests: where a new node finds its first peers, signed by whom its operator trusts.
+//! Bootstrap manifests: lists of the first peers of a new node, signed by someone whom its operator trusts.
 //!
 //! A manifest is a [C2SP signed note](https://c2sp.org/signed-note), so that any tool for notes can
 //! make and check one. Its text is
@@ -18,19 +18,19 @@ use jurat_log::{Note, NoteError, NoteText, NoteVerifyError, UnixMillis, UnixSeco
 
 use crate::{Address, Role, Transport};
 
-/// The most peers that a manifest names.
+/// Maximum number of peers in a manifest.
 pub const MAX_MANIFEST_PEERS: usize = 100;
 
-/// The longest time from issue to end, in seconds: 400 days. A list of peers grows stale, and a
-/// stolen key should not speak for ever.
+/// Maximum time from issue to expiry, in seconds: 400 days. A list of peers grows stale, and a stolen key
+/// should not speak for ever.
 pub const MAX_MANIFEST_SECONDS: u64 = 400 * 86_400;
 
-/// How far ahead of our clock a manifest may be issued, in seconds.
+/// Maximum time by which a manifest's issue may be ahead of our clock, in seconds.
 pub const MANIFEST_CLOCK_SKEW_SECONDS: u64 = 300;
 
 const LABEL: &str = "jurat/v1/bootstrap";
 
-/// A manifest that is well formed, and, where [`open`](Self::open) made it, signed and valid.
+/// A well-formed manifest. One returned by [`open`](Self::open) is also signed and valid.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BootstrapManifest {
     network: NetworkId,
@@ -39,35 +39,35 @@ pub struct BootstrapManifest {
     peers: Vec<(Address, Role)>,
 }
 
-/// Why a manifest is refused.
+/// An error making or opening a manifest.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ManifestError {
-    /// It is not a signed note.
+    /// The bytes are not a signed note.
     #[error("the bootstrap manifest is not a signed note: {0}")]
     Note(#[from] NoteError),
-    /// Nobody whom the operator trusts has signed it, or it was altered.
-    #[error("the bootstrap manifest is not by a trusted key: {0}")]
+    /// No key that the operator trusts has signed the manifest, or it was altered.
+    #[error("the bootstrap manifest is not signed by a trusted key: {0}")]
     Signer(#[from] NoteVerifyError),
-    /// A line is not what the layout has in its place.
-    #[error("line {0} of the bootstrap manifest is not what belongs there")]
+    /// The line does not follow the layout.
+    #[error("line {0} of the bootstrap manifest is malformed")]
     Line(usize),
-    /// There is no peer, or more than [`MAX_MANIFEST_PEERS`].
+    /// The manifest has no peers, or more than [`MAX_MANIFEST_PEERS`].
     #[error("a bootstrap manifest names 1 to {MAX_MANIFEST_PEERS} peers, this one {0}")]
     Count(usize),
-    /// The end is not after the issue, or more than [`MAX_MANIFEST_SECONDS`] after it.
+    /// The expiry is not after the issue, or more than [`MAX_MANIFEST_SECONDS`] after it.
     #[error(
-        "a bootstrap manifest is valid for at most {MAX_MANIFEST_SECONDS} seconds, this one from {issued} to {until}"
+        "a bootstrap manifest is valid for at most {MAX_MANIFEST_SECONDS} seconds, this one is valid from {issued} to {until}"
     )]
     Validity {
-        /// Seconds since 1970.
+        /// Time of issue, in seconds since 1970.
         issued: UnixSeconds,
-        /// Seconds since 1970.
+        /// Time of expiry, in seconds since 1970.
         until: UnixSeconds,
     },
-    /// The manifest is of another network.
+    /// The manifest belongs to another network.
     #[error("the bootstrap manifest is of the network {0}")]
     OtherNetwork(NetworkId),
-    /// The manifest is issued in our future.
+    /// The manifest was issued in the future of our clock.
     #[error("the bootstrap manifest is issued in the future, at {0}: check this machine's clock")]
     NotYet(UnixSeconds),
     /// The manifest has expired.
@@ -76,7 +76,7 @@ pub enum ManifestError {
 }
 
 impl BootstrapManifest {
-    /// Makes a manifest; `peers` are put in order, those named twice are kept once.
+    /// Creates a manifest. `peers` are sorted, and duplicates removed.
     pub fn new(
         network: NetworkId,
         issued: UnixSeconds,
@@ -94,19 +94,29 @@ impl BootstrapManifest {
         }
     }
 
-    /// Reads a signed manifest and checks all that makes it worth using at `now`: a signature by one
-    /// of `signers`, the network, and that it is neither of the future nor expired.
+    /// Reads a signed manifest and checks that it can be used at `now`: one of `signers` has signed it, it
+    /// belongs to `network`, and it is neither from the future nor expired.
     pub fn open<'k>(
         bytes: &[u8],
         signers: impl IntoIterator<Item = &'k Vkey>,
         network: NetworkId,
         now: UnixMillis,
     ) -> Result<Self, ManifestError> {
+        Self::open_if(bytes, signers, |of| of == network, now)
+    }
+
+    /// The same for whoever knows a part of the network's id.
+    pub fn open_if<'k>(
+        bytes: &[u8],
+        signers: impl IntoIterator<Item = &'k Vkey>,
+        is_wanted: impl FnOnce(NetworkId) -> bool,
+        now: UnixMillis,
+    ) -> Result<Self, ManifestError> {
         let note = Note::parse(bytes)?;
         note.verify(signers)?;
         let manifest = Self::parse(note.text())?;
         let now = UnixSeconds::from(now).value();
-        if manifest.network != network {
+        if !is_wanted(manifest.network) {
             return Err(ManifestError::OtherNetwork(manifest.network));
         }
         if manifest.issued.value() > now.saturating_add(MANIFEST_CLOCK_SKEW_SECONDS) {
@@ -118,26 +128,26 @@ impl BootstrapManifest {
         Ok(manifest)
     }
 
-    /// Signs the manifest, as it is to be handed out.
+    /// Signs the manifest for distribution.
     pub fn sign(&self, name: KeyName, key: &SigningKey) -> Result<Note, ManifestError> {
         let text = NoteText::new(self.text())?;
         let signature = text.sign(name, key);
         Ok(Note::new(text, signature))
     }
 
-    /// The peers, by address.
+    /// The peers, sorted by address.
     #[must_use]
     pub fn peers(&self) -> &[(Address, Role)] {
         &self.peers
     }
 
-    /// Since when it holds.
+    /// Time of issue.
     #[must_use]
     pub const fn issued(&self) -> UnixSeconds {
         self.issued
     }
 
-    /// From when it no longer holds.
+    /// Time of expiry.
     #[must_use]
     pub const fn until(&self) -> UnixSeconds {
         self.until
@@ -164,11 +174,12 @@ impl BootstrapManifest {
         let network = field(2, "network ")?.parse().map_err(|_| ManifestError::Line(2))?;
         let issued = seconds(field(3, "issued ")?).ok_or(ManifestError::Line(3))?;
         let until = seconds(field(4, "until ")?).ok_or(ManifestError::Line(4))?;
-        // The note's size bounds the number of lines.
+        // The size of the note bounds the number of lines.
         let peers: Result<Vec<_>, _> =
             lines.zip(5..).map(|(line, number)| peer(line).ok_or(ManifestError::Line(number))).collect();
         let manifest = Self::new(NetworkId(network), issued, until, peers?)?;
-        // One manifest, one text: catches leading zeros, order, repetitions and other spellings.
+        // Each manifest has exactly one text: this catches leading zeros, order, repetitions and other
+        // spellings.
         let same = manifest.text();
         if same == text.as_str() {
             return Ok(manifest);

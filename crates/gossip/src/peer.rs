@@ -1,4 +1,4 @@
-//! What is remembered of a peer: where it came from, what it is for, how it has fared.
+//! An entry of the peer store: the origin, use and health of a peer.
 
 use alloc::{borrow::ToOwned, string::String};
 
@@ -7,25 +7,25 @@ use serde::{Deserialize, Serialize};
 
 use crate::Address;
 
-/// From this many failures in a row a peer counts as unhealthy.
+/// Number of consecutive failures from which a peer counts as unhealthy.
 pub const UNHEALTHY_FAILURES: u32 = 3;
 
-/// The most bytes of an error that a peer's entry keeps.
+/// Maximum length of the error in a peer's entry, in bytes.
 pub const MAX_PEER_ERROR_BYTES: usize = 200;
 
-/// What a peer is used for. One address can be in several buckets, each with its own health.
+/// The use of a peer. One address can be in several buckets, each with its own health.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Bucket {
-    /// Asked for other peers when the node starts.
+    /// The node asks it for other peers when it starts.
     Bootstrap,
-    /// Records are fetched from it.
+    /// The node fetches records from it.
     Sync,
-    /// Records are pushed to it.
+    /// The node pushes records to it.
     Push,
 }
 
-/// Who named a peer.
+/// The origin of an entry.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Source {
@@ -39,7 +39,7 @@ pub enum Source {
     Runtime,
 }
 
-/// What a peer does in the network.
+/// The role of a peer in the network.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Role {
@@ -47,49 +47,49 @@ pub enum Role {
     Participant,
     /// Passes on what others write.
     Relay,
-    /// Is there for newcomers.
+    /// Serves newcomers.
     Seed,
 }
 
-/// Which entry of the peer store: one address in one bucket.
+/// The key of an entry of the peer store: one address in one bucket.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct PeerKey {
-    /// What it is used for.
+    /// The use of the peer.
     pub bucket: Bucket,
-    /// Where it is.
+    /// The address of the peer.
     pub address: Address,
 }
 
-/// One entry of the peer store. Times are the node's own.
+/// An entry of the peer store. Times are from the node's own clock.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Peer {
-    /// Who named it.
+    /// The origin of the entry.
     pub source: Source,
-    /// What it does.
+    /// The role of the peer.
     pub role: Role,
-    /// Whether it is used at all.
+    /// False if the peer is turned off.
     pub enabled: bool,
-    /// When it was added.
+    /// Time at which the entry was added.
     pub added: UnixMillis,
-    /// When anything here last changed.
+    /// Time of the last change to the entry.
     pub updated: UnixMillis,
-    /// When it last answered, well or badly.
+    /// Time of the peer's last answer, good or bad.
     pub last_seen: Option<UnixMillis>,
-    /// When a sync with it last succeeded.
+    /// Time of the last successful sync.
     pub last_sync_ok: Option<UnixMillis>,
-    /// When it last took something.
+    /// Time of the last successful push.
     pub last_push_ok: Option<UnixMillis>,
-    /// What last went wrong, at most [`MAX_PEER_ERROR_BYTES`].
+    /// The last error, at most [`MAX_PEER_ERROR_BYTES`].
     pub last_error: Option<String>,
     /// Failures since the last success.
     pub failures: u32,
-    /// Not to be called before.
+    /// Earliest time of the next call.
     pub cooldown_until: Option<UnixMillis>,
 }
 
 impl Peer {
-    /// A peer of which nothing is known yet.
+    /// Creates the entry of a peer of which nothing is known yet.
     #[must_use]
     pub const fn new(source: Source, role: Role, now: UnixMillis) -> Self {
         Self {
@@ -107,19 +107,19 @@ impl Peer {
         }
     }
 
-    /// Whether it has failed less than [`UNHEALTHY_FAILURES`] times in a row.
+    /// Returns true if the peer has failed fewer than [`UNHEALTHY_FAILURES`] times in a row.
     #[must_use]
     pub const fn is_healthy(&self) -> bool {
         self.failures < UNHEALTHY_FAILURES
     }
 
-    /// Whether it may not be called at `now`.
+    /// Returns true if the peer may not be called at `now`.
     #[must_use]
     pub fn is_cooling_down(&self, now: UnixMillis) -> bool {
         self.cooldown_until.is_some_and(|until| now < until)
     }
 
-    /// It did what was asked.
+    /// Records a success.
     pub(crate) fn succeeded(&mut self, done: Success, now: UnixMillis) {
         match done {
             Success::Sync => self.last_sync_ok = Some(now),
@@ -132,7 +132,7 @@ impl Peer {
         self.updated = now;
     }
 
-    /// It did not.
+    /// Records a failure.
     pub(crate) fn failed(&mut self, failure: Failure<'_>, now: UnixMillis) {
         if failure.answered {
             self.last_seen = Some(now);
@@ -145,22 +145,22 @@ impl Peer {
     }
 }
 
-/// What a peer did well.
+/// A successful operation with a peer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Success {
     /// Records were fetched and verified, or there were none to fetch.
     Sync,
-    /// It took what it was given.
+    /// The peer accepted the pushed records.
     Push,
 }
 
-/// What went wrong with a peer.
+/// A failed operation with a peer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Failure<'a> {
-    /// What to tell the operator; the first [`MAX_PEER_ERROR_BYTES`] are kept.
+    /// A description for the operator; the first [`MAX_PEER_ERROR_BYTES`] are kept.
     pub error: &'a str,
-    /// Whether the peer answered at all.
+    /// True if the peer answered at all.
     pub answered: bool,
-    /// Not to be called before.
+    /// Earliest time of the next call.
     pub cooldown_until: UnixMillis,
 }

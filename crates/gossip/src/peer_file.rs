@@ -1,8 +1,8 @@
-//! How a peer store is kept on disk: one line of JSON, and its digest on a second.
+//! The file format of a peer store: one line of JSON, and its digest on a second.
 //!
-//! The caller writes the bytes to a new file and renames it, so that a crash leaves the old file or
-//! the new one. A file that does not read is to be set aside and reported: starting with an empty
-//! store instead would hand the choice of peers to whoever speaks first.
+//! The caller writes the bytes to a new file and renames it, so that a crash leaves the old file or the new
+//! one. Set a file that can't be read aside and report it: starting with an empty store instead would hand the
+//! choice of peers to whoever speaks first.
 
 use alloc::{format, string::String, vec::Vec};
 
@@ -17,7 +17,8 @@ pub const MAX_PEER_FILE_BYTES: usize = 32 << 20;
 
 const VERSION: u32 = 1;
 
-/// Why bytes are not a peer file. Nothing of the file was used: set it aside and tell the operator.
+/// An error reading or writing a peer file. Nothing of a refused file is used: set it aside and tell the
+/// operator.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PeerFileError {
     /// The file is larger than [`MAX_PEER_FILE_BYTES`].
@@ -26,20 +27,20 @@ pub enum PeerFileError {
     /// The file is not a line of JSON and a line with its digest: it was cut short or overwritten.
     #[error("the peer file is not two lines; it was cut short or overwritten")]
     Shape,
-    /// The digest is another.
+    /// The digest does not match.
     #[error("the peer file is damaged: its digest does not match")]
     Digest,
-    /// The JSON is not that of a peer store.
-    #[error("the peer file does not read: {0}")]
+    /// The JSON does not describe a peer store.
+    #[error("the peer file can't be parsed: {0}")]
     Json(String),
-    /// The file is of another version.
+    /// The file has an unknown version.
     #[error("the peer file has version {0}, this program reads version {VERSION}")]
     Version(u32),
-    /// There are more entries than a store may have.
-    #[error("the peer file has more peers than a store may: {0}")]
+    /// The file has more entries than a store may have.
+    #[error("the peer file has too many peers: {0}")]
     TooMany(usize),
-    /// Two entries are of the same peer, or they are out of order, or an address is not in its
-    /// normal form, or an error is too long.
+    /// Two entries have the same key, or they are out of order, or an address is not in its normal form, or an
+    /// error is too long.
     #[error(
         "the peer file was not written by this program: entry {0} is not in its place or its normal form"
     )]
@@ -69,7 +70,7 @@ struct Read {
 }
 
 impl PeerStore {
-    /// The file's bytes.
+    /// Encodes the store as a file.
     pub fn to_file(&self) -> Result<Vec<u8>, PeerFileError> {
         let peers = self
             .iter()
@@ -80,7 +81,7 @@ impl PeerStore {
         Ok(format!("{json}\n{}\n", Digest::of(json.as_bytes())).into_bytes())
     }
 
-    /// Reads what [`to_file`](Self::to_file) wrote, and nothing else.
+    /// Reads a file written by [`to_file`](Self::to_file), and nothing else.
     pub fn from_file(bytes: &[u8]) -> Result<Self, PeerFileError> {
         if bytes.len() > MAX_PEER_FILE_BYTES {
             return Err(PeerFileError::TooLarge(bytes.len()));
@@ -141,7 +142,7 @@ mod tests {
         store
     }
 
-    /// A file with other JSON and the right digest: what only an editor could have made.
+    /// Returns a file with other JSON and the right digest, which only an editor could have made.
     fn sealed(json: &str) -> Vec<u8> {
         format!("{json}\n{}\n", Digest::of(json.as_bytes())).into_bytes()
     }

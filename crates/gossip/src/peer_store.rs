@@ -1,4 +1,4 @@
-//! The peers that a node knows: bounded, with the operator's own out of strangers' reach.
+//! The peers known to a node: a bounded store in which strangers can't displace the operator's own.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -10,47 +10,48 @@ use jurat_log::UnixMillis;
 
 use crate::{Address, BootstrapManifest, Bucket, Failure, Peer, PeerKey, Role, Source, Success, Transport};
 
-/// The most entries that a store has.
+/// Maximum number of entries in a store.
 pub const MAX_PEERS: usize = 10_000;
 
-/// The share of the store that other peers can fill: the rest is kept for the operator and for
-/// manifests.
+/// Maximum number of entries named by other peers. The rest is reserved for the operator and for manifests.
 pub const MAX_RUNTIME_PEERS: usize = 9_000;
 
-/// Which transports a node uses for syncing.
+/// The transports that a node uses for syncing.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Reach {
-    /// Onion, Reticulum and loopback only: where a new node starts.
+    /// Onion, Reticulum and loopback only: the default of a new node.
     #[default]
     PrivateOnly,
-    /// All of them; the operator has said so.
+    /// All transports, because the operator has said so.
     Clearnet,
 }
 
 impl Reach {
-    /// Whether a peer of this transport may be called.
+    /// Returns true if a peer of this transport may be called.
     #[must_use]
     pub const fn allows(self, transport: Transport) -> bool {
         matches!(self, Self::Clearnet) || transport.is_private()
     }
 }
 
-/// What became of a peer that was named to the store.
+/// The result of adding a peer to the store.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Added {
-    /// It is new.
+    /// The peer is new.
     New,
-    /// It is new and took the place of an unhealthy one that another peer had named.
+    /// The peer is new and replaced an unhealthy one that another peer had named.
     Replaced,
-    /// It was known; its source and role follow whoever has more say, its health stays.
+    /// The peer was known. Its health stays; its source and role follow whoever has more say.
     Known,
 }
 
-/// There is no room for another peer.
+/// An error adding a peer to a full store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum PeersFull {
     /// Other peers have named as many as they may, and none of these is unhealthy.
-    #[error("{MAX_RUNTIME_PEERS} peers named by others are known and none is unhealthy")]
+    #[error(
+        "there is no room for more peers named by others: {MAX_RUNTIME_PEERS} are known, and none is unhealthy"
+    )]
     Runtime,
     /// The store is full of peers that the operator or manifests named.
     #[error("{MAX_PEERS} peers are known; remove some first")]
@@ -61,22 +62,22 @@ pub enum PeersFull {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct PeerStore {
     peers: BTreeMap<PeerKey, Peer>,
-    /// How many have the source [`Source::Runtime`].
+    /// Number of entries with the source [`Source::Runtime`].
     runtime: usize,
-    /// Those of them that are unhealthy: the first to go. Kept as a set so that a flood of new
-    /// names costs no walk over the store.
+    /// Unhealthy entries with the source [`Source::Runtime`], which are replaced first. They are kept as a set
+    /// so that a flood of new names costs no walk over the store.
     spare: BTreeSet<PeerKey>,
     dropped: u64,
 }
 
 impl PeerStore {
-    /// A store that knows nobody.
+    /// Creates an empty store.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Adds a peer, or says whose word now counts for one that is known.
+    /// Adds a peer, or updates the source and role of a known one if the new source has more say.
     pub fn add(
         &mut self,
         key: PeerKey,
@@ -112,7 +113,7 @@ impl PeerStore {
         Ok(added)
     }
 
-    /// Adds the peers of a verified manifest, each as a bootstrap peer. Returns how many are new.
+    /// Adds the peers of a verified manifest as bootstrap peers. Returns the number of new ones.
     pub fn add_manifest(
         &mut self,
         manifest: &BootstrapManifest,
@@ -126,7 +127,7 @@ impl PeerStore {
         Ok(new)
     }
 
-    /// Uses a bootstrap peer for syncing as well. `None` when no such bootstrap peer is known.
+    /// Uses a bootstrap peer for syncing as well. Returns `None` if no such bootstrap peer is known.
     pub fn promote(&mut self, address: &Address, now: UnixMillis) -> Option<Result<Added, PeersFull>> {
         let key = PeerKey { bucket: Bucket::Bootstrap, address: address.clone() };
         let role = self.peers.get(&key)?.role;
@@ -134,7 +135,7 @@ impl PeerStore {
         Some(self.add(key, Source::BootstrapPromoted, role, now))
     }
 
-    /// Forgets a peer. Returns what was known of it.
+    /// Removes a peer and returns its entry.
     pub fn remove(&mut self, key: &PeerKey) -> Option<Peer> {
         let peer = self.peers.remove(key)?;
         self.spare.remove(key);
@@ -142,7 +143,7 @@ impl PeerStore {
         Some(peer)
     }
 
-    /// Turns a peer on or off. `false` when it is not known.
+    /// Turns a peer on or off. Returns false if it is not known.
     pub fn enable(&mut self, key: &PeerKey, enabled: bool, now: UnixMillis) -> bool {
         self.change(key, |peer| {
             peer.enabled = enabled;
@@ -150,17 +151,17 @@ impl PeerStore {
         })
     }
 
-    /// A peer did what was asked: it is healthy again. `false` when it is not known.
+    /// Records a success, which makes a peer healthy again. Returns false if it is not known.
     pub fn succeeded(&mut self, key: &PeerKey, done: Success, now: UnixMillis) -> bool {
         self.change(key, |peer| peer.succeeded(done, now))
     }
 
-    /// A peer failed. `false` when it is not known.
+    /// Records a failure of a peer. Returns false if it is not known.
     pub fn failed(&mut self, key: &PeerKey, failure: Failure<'_>, now: UnixMillis) -> bool {
         self.change(key, |peer| peer.failed(failure, now))
     }
 
-    /// One peer.
+    /// Returns the entry of a peer.
     #[must_use]
     pub fn peer(&self, key: &PeerKey) -> Option<&Peer> {
         self.peers.get(key)
@@ -171,29 +172,29 @@ impl PeerStore {
         self.peers.iter()
     }
 
-    /// How many entries there are, at most [`MAX_PEERS`].
+    /// Number of entries, at most [`MAX_PEERS`].
     #[must_use]
     pub fn len(&self) -> usize {
         self.peers.len()
     }
 
-    /// Whether nobody is known.
+    /// Returns true if there are no entries.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.peers.is_empty()
     }
 
-    /// How many names were dropped for want of room since the store was made or loaded.
+    /// Number of peers dropped for lack of room since the store was created or loaded.
     #[must_use]
     pub const fn dropped(&self) -> u64 {
         self.dropped
     }
 
-    /// The peers to sync with at `now`, best first: enabled, in the sync bucket, not cooling down, of
-    /// a transport within `reach`.
+    /// Returns the peers to sync with at `now`, best first: enabled, in the sync bucket, not cooling down, of a
+    /// transport within `reach`.
     ///
-    /// The most recent success comes first; then seeds from manifests or promotion, fewer failures,
-    /// the older entry, the lesser address.
+    /// The most recent success comes first; then seeds from manifests or promotion, fewer failures, the older
+    /// entry, the lesser address.
     #[must_use]
     pub fn due(&self, reach: Reach, now: UnixMillis) -> Vec<&PeerKey> {
         let mut due: Vec<_> = self
@@ -214,7 +215,7 @@ impl PeerStore {
         due.into_iter().map(|(key, _)| key).collect()
     }
 
-    /// Takes an entry as it is: a new one, or one from a file whose bounds were checked.
+    /// Inserts an entry as it is: a new one, or one from a file whose bounds were checked.
     pub(crate) fn put(&mut self, key: PeerKey, peer: Peer) {
         self.remove(&key);
         if peer.source == Source::Runtime {
@@ -282,7 +283,7 @@ mod tests {
             assert_eq!(store.add(name(n), Source::Runtime, Role::Relay, at(2)), Err(PeersFull::Runtime));
         }
         assert_eq!((store.len(), store.dropped()), (MAX_RUNTIME_PEERS + 1, 5_000));
-        // One that does not work makes room for one other.
+        // An unhealthy peer makes room for one new one.
         for n in 0..UNHEALTHY {
             store.failed(&name(7), failure(60), at(3 + u64::from(n)));
         }

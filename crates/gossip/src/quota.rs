@@ -1,38 +1,39 @@
-//! What one peer may send, the score that it loses by breaking that, and being cut off at the end of it.
+//! Quotas of peers: a limit on their traffic, a score that they lose by breaking it, and a cut-off at the end
+//! of it.
 
 use crate::{Budget, Verdict};
 
-/// What a peer may send, each a second and at once, and what breaking that costs it.
+/// Traffic limits of a peer, each per second and at once, and the cost of breaking them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct QuotaLimits {
-    /// Bytes a second, and at once.
+    /// Bytes per second, and at once.
     pub bytes: (u64, u64),
-    /// Messages a second, and at once.
+    /// Messages per second, and at once.
     pub messages: (u64, u64),
-    /// Points that a score regains a second, and has at most. Each message over the limits costs one.
+    /// Points that a score regains per second, and its maximum. Each message over the limits costs one point.
     pub score: (u64, u64),
-    /// Points that something bad costs: what can't come from a peer that checks what it passes on.
+    /// Points that a bad item costs: one that no peer passes on if it checks what it receives.
     pub bad: u64,
-    /// For how long nothing is taken of a peer whose score is spent, in milliseconds.
+    /// Time for which a peer whose score is spent is cut off, in milliseconds.
     pub cut_off: u64,
 }
 
-/// Why a message is not taken.
+/// The reason for refusing a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum OverQuota {
-    /// Too many messages.
+    /// The peer sends too many messages.
     #[error("it sends more messages than it may")]
     Messages,
-    /// Too many bytes.
+    /// The peer sends too many bytes.
     #[error("it sends more bytes than it may")]
     Bytes,
-    /// It broke its limits too often before.
+    /// The peer is cut off because it broke its limits too often.
     #[error("it is cut off for breaking its limits")]
     CutOff,
 }
 
-/// What one peer may still send. A message over the limits is dropped and costs a point, a bad one
-/// costs more; a peer without points is cut off for a while, and begins with a full score after it.
+/// The remaining quota of one peer. A message over the limits is dropped and costs a point, a bad one costs
+/// more. A peer without points is cut off for a while, and begins again with a full score.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Quota {
     limits: QuotaLimits,
@@ -43,7 +44,7 @@ pub struct Quota {
 }
 
 impl Quota {
-    /// Nothing was sent yet at `now`.
+    /// Creates a full quota at `now`.
     #[must_use]
     pub const fn new(limits: QuotaLimits, now: u64) -> Self {
         Self {
@@ -55,7 +56,7 @@ impl Quota {
         }
     }
 
-    /// Takes a message of so many bytes, or says why not.
+    /// Accepts a message of `bytes` bytes, or returns the reason for refusing it.
     pub fn take(&mut self, bytes: usize, now: u64) -> Result<(), OverQuota> {
         if self.is_cut_off(now) {
             return Err(OverQuota::CutOff);
@@ -71,17 +72,17 @@ impl Quota {
         Err(over)
     }
 
-    /// Something bad came. Whether the peer is cut off for it from now on.
+    /// Deducts points for something bad. Returns true if the peer is cut off for it from now on.
     pub fn bad(&mut self, now: u64) -> bool {
         !self.is_cut_off(now) && self.lower(self.limits.bad, now)
     }
 
-    /// How many points the peer has left; none while it is cut off.
+    /// Number of points left; 0 while the peer is cut off.
     pub fn score(&mut self, now: u64) -> u64 {
         if self.is_cut_off(now) { 0 } else { self.score.left(now) }
     }
 
-    /// Whether nothing is taken of it.
+    /// Returns true if the peer is cut off.
     #[must_use]
     pub const fn is_cut_off(&self, now: u64) -> bool {
         now < self.cut_off_until
@@ -136,7 +137,7 @@ mod tests {
     }
 
     proptest! {
-        /// Who keeps to the limits and sends nothing bad is always heard.
+        /// A peer that keeps to the limits and sends nothing bad is always heard.
         #[test]
         fn who_keeps_to_the_limits_is_always_heard(pauses in prop::collection::vec(100_u64..500, 1..200)) {
             let (mut quota, mut now) = (Quota::new(LIMITS, 0), 0);

@@ -1,5 +1,5 @@
-//! A log at one checkpoint, read piece by piece: says what it needs next, and goes on once that
-//! has come. All checking is [`LogReader`]'s.
+//! A log at one checkpoint, read piece by piece: it names the resource that it needs next, and continues once
+//! that has come. All verification is done by [`LogReader`].
 
 use alloc::{
     collections::BTreeMap,
@@ -13,11 +13,11 @@ use jurat_log::{
     TiledNodesError, TreeSize, push_entry,
 };
 
-/// What has come and was not read yet, by path; nothing for what its source does not have.
+/// Received but unread resources, by path; `None` for one that its source does not have.
 #[derive(Clone, Debug, Default)]
 struct Held(BTreeMap<String, Option<Vec<u8>>>);
 
-/// The resource has not come; it may have so many bytes.
+/// The resource has not come yet. It may have this many bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("not there yet")]
 struct NotYet(usize);
@@ -25,8 +25,8 @@ struct NotYet(usize);
 impl Fetch for Held {
     type Error = NotYet;
 
-    /// Gives each resource once: the reader keeps what it can use, and the rest is not worth memory.
-    /// That one is missing stays, because its reader asks for the full tile next.
+    /// Returns each resource once: the reader keeps what it can use, and the rest is not worth memory. A
+    /// missing one stays recorded, because the reader asks for the full tile next.
     fn fetch(&mut self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, NotYet> {
         match self.0.get(path) {
             None => Err(NotYet(limit)),
@@ -36,17 +36,17 @@ impl Fetch for Held {
     }
 }
 
-/// Why reading stops.
+/// The reason why reading stops.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Stop {
-    /// This has to come first.
+    /// This resource has to come first.
     Needs {
-        /// The resource.
+        /// The path of the resource.
         path: String,
-        /// How many bytes it may have.
+        /// Maximum size of the resource, in bytes.
         limit: usize,
     },
-    /// What came last is not the log's, in words.
+    /// The last resource does not belong to the log. The text describes the fault.
     Wrong(String),
 }
 
@@ -57,20 +57,21 @@ pub(crate) struct Verified {
     pub(crate) bytes: Vec<u8>,
 }
 
-/// How two checkpoints of one log belong together.
+/// The relation between two checkpoints of one log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Prefix {
     /// The smaller tree is a part of the larger one.
     Same,
-    /// It is not, which these hashes show (see [`ConsistencyProof::generate_prefix`]).
+    /// The smaller tree is not a part of the larger one, as these hashes show (see
+    /// [`ConsistencyProof::generate_prefix`]).
     Forked(ConsistencyProof),
 }
 
-/// The log, as far as it has been read.
+/// A log that is being read.
 #[derive(Debug)]
 pub(crate) struct Reading {
     checkpoint: Checkpoint,
-    /// Until there is a reader: opening one needs all of these at the same time.
+    /// Resources for the reader, which needs all of these at the same time to open.
     held: Held,
     reader: Option<LogReader<Held>>,
 }
@@ -80,12 +81,12 @@ impl Reading {
         Self { checkpoint, held: Held::default(), reader: None }
     }
 
-    /// Takes what came, or that it is missing.
+    /// Records a resource, or its absence.
     pub(crate) fn put(&mut self, path: String, content: Option<Vec<u8>>) {
         self.held().0.insert(path, content);
     }
 
-    /// Forgets that anything is missing, so that another source can be asked.
+    /// Forgets which resources are missing, so that another source can be asked for them.
     pub(crate) fn forget_missing(&mut self) {
         self.held().0.retain(|_, content| content.is_some());
     }
@@ -94,7 +95,7 @@ impl Reading {
         self.reader.as_mut().map_or(&mut self.held, LogReader::source_mut)
     }
 
-    /// Reads the tree's right edge, which makes the checkpoint's root.
+    /// Reads the right edge of the tree, which gives the checkpoint's root.
     pub(crate) fn open(&mut self) -> Result<(), Stop> {
         self.reader().map(drop)
     }
@@ -108,7 +109,7 @@ impl Reading {
         self.reader.as_ref().ok_or_else(|| Stop::Wrong("the log is not open".into()))
     }
 
-    /// Whether the log's first `size` leaves have this root; with evidence if not.
+    /// Checks whether the log's first `size` leaves have this root. Returns evidence if not.
     pub(crate) fn prefix(&mut self, size: TreeSize, root: &Digest) -> Result<Prefix, Stop> {
         let whole = self.checkpoint.size();
         let reader = self.reader()?;
@@ -123,8 +124,7 @@ impl Reading {
         }
     }
 
-    /// One tile as wide as it is in this tree; with a bundle of entries comes the tile of their
-    /// hashes.
+    /// Reads one tile, as wide as it is in this tree. A bundle of entries comes with the tile of their hashes.
     pub(crate) fn read(&mut self, coord: TileCoord) -> Result<Vec<Verified>, Stop> {
         let reader = self.reader()?;
         let hashes = |level| {
@@ -151,7 +151,7 @@ fn stop(error: ReadError<NotYet>) -> Stop {
     }
 }
 
-/// The tile as it is served.
+/// Returns the tile's bytes, as served.
 fn bytes(tile: &ExpandedTile) -> Vec<u8> {
     let hashes = (0..tile.coord().width()).filter_map(|index| tile.node(0, index));
     hashes.flat_map(|hash| *hash.as_bytes()).collect()

@@ -1,21 +1,21 @@
-//! Reconciliation: two nodes find out in what their sets of items differ, at the cost of the
-//! difference and not of the sets.
+//! Reconciliation: two nodes find the difference between their sets of items, at the cost of the difference and
+//! not of the sets.
 //!
-//! One sends [`Hello`](ReconcileMessage::Hello) with a sketch of its set; the other answers with
-//! coded symbols: sums over its items, each item in fewer and fewer of them, of which any number
-//! can be made ("Practical Rateless Set Reconciliation", Yang, Gilad and Alizadeh, SIGCOMM 2024).
-//! The first takes its own items out, and what is left falls apart into the difference as soon as
-//! there are about 1.4 symbols for each item of it. If they were too few it asks for more, once as
-//! a rule. Unlike in the paper a symbol doesn't count its items: an item that comes out is looked
-//! up among one's own, which tells whose it is.
+//! One side sends [`Hello`](ReconcileMessage::Hello) with a sketch of its set. The other answers with coded
+//! symbols: sums over its items, of which any number can be made, each item being in fewer and fewer of them
+//! ("Practical Rateless Set Reconciliation", Yang, Gilad and Alizadeh, SIGCOMM 2024). The first side removes
+//! its own items from the sums. The rest can be decoded to the difference as soon as there are about 1.4
+//! symbols for each item of it. If there are too few, the first side asks for more, usually once. Unlike in the
+//! paper, a symbol doesn't count its items: a decoded item is looked up in the local set, which tells whose it
+//! is.
 //!
-//! Items are named by 8 bytes of a digest keyed afresh by both sides, so that nobody can prepare
-//! items that hide each other. Who knows the key is only the peer, which can lie about its set in
-//! any case. At the end [`Initiator::confirm`] compares sums of 16 bytes over whole sets: a
-//! difference that was not found shows there.
+//! Items are named by 8 bytes of a digest, keyed afresh by both sides, so that nobody can prepare items that
+//! hide each other. Only the peer knows the key, and it can lie about its set in any case. At the end
+//! [`Initiator::confirm`] compares sums of 16 bytes over whole sets, which reveals a difference that was not
+//! found.
 //!
-//! Both sides hold all the items of a session. A set of more than [`MAX_RECONCILED`] is reconciled
-//! in parts, by the first bits of its items.
+//! Both sides hold all the items of a session. A set of more than [`MAX_RECONCILED`] is reconciled in parts, by
+//! the first bits of its items.
 
 mod estimate;
 mod items;
@@ -32,7 +32,7 @@ pub use self::{
     session::{Answer, Difference, Initiator, Progress, Responder},
 };
 
-/// Random bytes that one side brings to a session, new for each.
+/// Random bytes that one side contributes to a session, new for each.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ReconcileSalt(pub [u8; 16]);
 
@@ -40,39 +40,39 @@ pub struct ReconcileSalt(pub [u8; 16]);
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct ShortId(pub(crate) u64);
 
-/// Why two sets can't be reconciled.
+/// An error reconciling two sets.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReconcileError {
-    /// More items than one session takes.
+    /// The set has more items than one session accepts.
     #[error("{0} items are more than the {MAX_RECONCILED} of one session")]
     TooMany(usize),
-    /// Two of the own items have one name in this session: try again with another salt.
+    /// Two items of this side have one name in this session: try again with another salt.
     #[error("two items have one name in this session")]
     Collision,
-    /// The bytes are no message.
+    /// The bytes are not a reconciliation message.
     #[error("not a reconciliation message: {0}")]
     Malformed(&'static str),
-    /// A message that this side does not expect now.
+    /// The message is not expected in the current state.
     #[error("a {0} was not expected")]
     Unexpected(&'static str),
-    /// Symbols that don't follow those before.
+    /// The symbols don't follow the previous ones.
     #[error("symbols from {got} on were sent where {expected} follows")]
     OutOfOrder {
-        /// The number of the next symbol.
+        /// Number of the next symbol.
         expected: u32,
-        /// The first that was sent.
+        /// Number of the first symbol that was sent.
         got: u32,
     },
-    /// The symbols are sums of no sets.
+    /// The symbols are not sums over any set.
     #[error("the symbols contradict themselves")]
     Contradiction,
-    /// All symbols that could be needed were sent, and don't give the difference.
+    /// All symbols that could be needed were sent, and they don't give the difference.
     #[error("{0} symbols did not give the difference")]
     Undecodable(u32),
-    /// An item was fetched that is not among the missing, or fetched twice.
+    /// A fetched item is not among the missing ones, or was fetched twice.
     #[error("item {0} is not one of those that were missing")]
     NotMissing(Digest),
-    /// With what was found and fetched the sets are not equal.
+    /// The sets still differ after the exchange.
     #[error("the sets still differ after what was exchanged")]
     StillDifferent,
 }

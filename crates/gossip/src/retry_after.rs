@@ -1,15 +1,15 @@
-//! `Retry-After`, the time that a peer asks to be left alone: RFC 9110, section 10.2.3.
+//! `Retry-After`, the header with which a peer asks to be left alone: RFC 9110, section 10.2.3.
 
 use core::str::Split;
 
 use jurat_log::UnixMillis;
 
-/// The longest that a peer is left alone for its `Retry-After`, in seconds: no peer can send a node
-/// away for good.
+/// Maximum time for which a peer is left alone because of its `Retry-After`, in seconds: no peer can send a
+/// node away for good.
 pub const MAX_RETRY_AFTER_SECONDS: u64 = 3_600;
 
-/// How many seconds from `now` a `Retry-After` header asks for: at most
-/// [`MAX_RETRY_AFTER_SECONDS`], and 0 for what is past or does not read.
+/// Returns the number of seconds from `now` that a `Retry-After` header asks for: at most
+/// [`MAX_RETRY_AFTER_SECONDS`], and 0 if the time is past or the header can't be read.
 ///
 /// ```
 /// use jurat_gossip::retry_after;
@@ -24,7 +24,7 @@ pub const MAX_RETRY_AFTER_SECONDS: u64 = 3_600;
 pub fn retry_after(header: &str, now: UnixMillis) -> u64 {
     let header = header.trim_matches([' ', '\t']);
     let seconds = if !header.is_empty() && header.bytes().all(|byte| byte.is_ascii_digit()) {
-        // All digits and yet no u64: more than any ceiling.
+        // A number too large for a u64 is above any ceiling.
         header.parse().unwrap_or(u64::MAX)
     } else {
         let now = now.0 / 1_000;
@@ -33,8 +33,8 @@ pub fn retry_after(header: &str, now: UnixMillis) -> u64 {
     seconds.min(MAX_RETRY_AFTER_SECONDS)
 }
 
-/// Seconds since 1970 of an HTTP-date in one of the three forms of RFC 9110, section 5.6.7. The day
-/// of the week is not held against the date.
+/// Parses an HTTP-date in one of the three forms of RFC 9110, section 5.6.7, as seconds since 1970. The day of
+/// the week is not compared with the date.
 fn http_date(text: &str, now: u64) -> Option<u64> {
     const LONG: [&str; 7] = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
     let is_day = |name: &str| LONG.iter().any(|long| &long[..3] == name);
@@ -94,14 +94,14 @@ fn number(text: &str, digits: usize) -> Option<u64> {
     (text.len() == digits && text.bytes().all(|byte| byte.is_ascii_digit())).then(|| text.parse().ok())?
 }
 
-/// 1 to 12.
+/// Returns the number of a month, from 1 to 12.
 fn month(name: &str) -> Option<u64> {
     const MONTHS: [&str; 12] =
         ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
     (1..).zip(MONTHS).find_map(|(number, month)| (month == name).then_some(number))
 }
 
-/// `None` for a day that its month does not have, and before 1970.
+/// Returns `None` for a day that its month does not have, and before 1970.
 fn days_since_1970((day, month, year): (u64, u64, u64)) -> Option<u64> {
     let leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
     let length = match month {
@@ -112,7 +112,7 @@ fn days_since_1970((day, month, year): (u64, u64, u64)) -> Option<u64> {
     if day == 0 || day > length || year < 1970 {
         return None;
     }
-    // Years that begin in March end with the leap day, and their months follow 153 days in five.
+    // Counted from March, a year ends with the leap day, and its months follow a pattern of 153 days in five.
     let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
     let days = year * 365 + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 + day - 1;
     Some(days - 719_468)

@@ -14,45 +14,45 @@ use crate::{SpreadId, SpreadMessage, Spreader, ViewSize, spread::entropy::Entrop
 use node::{Effect, Node, Packet};
 pub use situation::{NotDelivered, Outcome, Situation};
 
-/// What a simulated network is like.
+/// The settings of a simulated network.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SimulationSetup {
-    /// Draws everything.
+    /// The seed of all random choices.
     pub seed: u64,
-    /// How many nodes start, ten milliseconds after each other. The first three are the anchors.
+    /// Number of nodes, which start ten milliseconds after each other. The first three are the anchors.
     pub nodes: u32,
-    /// How many neighbours each has.
+    /// Number of neighbours of each node.
     pub size: ViewSize,
-    /// How many messages in a hundred get lost.
+    /// Percentage of messages that get lost.
     pub loss: u8,
-    /// Whether nodes reconcile with new neighbours what they have kept. Without it they have only what
-    /// spreading still holds.
+    /// True if nodes reconcile the bodies that they have kept with new neighbours. Otherwise they have only
+    /// those that spreading still holds.
     pub reconciles: bool,
 }
 
-/// How one broadcast has fared.
+/// The progress of one broadcast.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Spread {
-    /// When it was sent, in milliseconds.
+    /// Time of sending, in milliseconds.
     pub sent: u64,
-    /// Whom it is for: the nodes that were alive, the sender not counted.
+    /// The recipients: the nodes that were alive, without the sender.
     pub to: BTreeSet<u32>,
-    /// When it reached each node, in milliseconds, and over how many links.
+    /// Time of arrival at each node, in milliseconds, and number of links crossed.
     pub reached: BTreeMap<u32, (u64, u8)>,
-    /// The shortest over the links of that moment.
+    /// The shortest ways over the links that existed at the time of sending.
     pub best: Ways,
 }
 
 /// The ways from senders to nodes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Ways {
-    /// Links, summed over all ways.
+    /// Number of links, summed over all ways.
     pub hops: u64,
-    /// Links of the way that has most.
+    /// Number of links of the longest way.
     pub most_hops: u64,
-    /// Times, summed over all ways, in milliseconds.
+    /// Travel times, summed over all ways, in milliseconds.
     pub millis: u64,
-    /// The longest time.
+    /// The longest travel time, in milliseconds.
     pub most_millis: u64,
 }
 
@@ -69,20 +69,20 @@ impl Ways {
     }
 }
 
-/// What went over the links since the last [`Simulation::take_traffic`], as received.
+/// Messages received over the links since the last [`Simulation::take_traffic`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Traffic {
     /// Messages with a body.
     pub bodies: u64,
-    /// Bodies that came by reconciliation.
+    /// Bodies fetched by reconciliation.
     pub fetched: u64,
-    /// Bytes of reconciliation, the bodies not counted.
+    /// Bytes of reconciliation, without the bodies.
     pub reconciling: u64,
     /// Announcements, each of up to 256 ids.
     pub announcements: u64,
     /// Requests and prunings.
     pub repairs: u64,
-    /// Signs of life and what keeps the views: also without any broadcast.
+    /// Signs of life and messages that maintain the views. They are sent even without any broadcast.
     pub upkeep: u64,
 }
 
@@ -94,11 +94,11 @@ pub struct Simulation {
     now: u64,
     nodes: BTreeMap<u32, Node>,
     next_node: u32,
-    /// Nodes in different parts don't hear each other.
+    /// Number of parts of the network. Nodes in different parts don't hear each other.
     parts: u32,
     events: BinaryHeap<Reverse<(u64, u64, Event)>>,
     next_event: u64,
-    /// For which time each node's wake-up stands in the queue.
+    /// Time of each node's next wake-up in the queue.
     wakes: BTreeMap<u32, u64>,
     spreads: BTreeMap<SpreadId, Spread>,
     messages: BTreeMap<u64, Packet>,
@@ -110,7 +110,7 @@ pub struct Simulation {
 enum Event {
     Start(u32),
     Wake(u32),
-    /// The message is kept by the event's number.
+    /// A message arrives. It is stored under the event's number.
     Arrive {
         from: u32,
         to: u32,
@@ -131,7 +131,7 @@ impl Traffic {
 }
 
 impl Simulation {
-    /// A network whose nodes start one after the other.
+    /// Creates a network whose nodes start one after the other.
     #[must_use]
     pub fn new(setup: SimulationSetup) -> Self {
         let mut simulation = Self {
@@ -156,7 +156,7 @@ impl Simulation {
         simulation
     }
 
-    /// Lets so many milliseconds pass.
+    /// Lets `millis` milliseconds pass.
     pub fn run(&mut self, millis: u64) {
         let end = self.now + millis;
         while let Some(Reverse((at, number, event))) = self.events.peek().copied() {
@@ -170,7 +170,7 @@ impl Simulation {
         self.now = end;
     }
 
-    /// The time in milliseconds.
+    /// The current time, in milliseconds.
     #[must_use]
     pub const fn now(&self) -> u64 {
         self.now
@@ -181,13 +181,13 @@ impl Simulation {
         self.nodes.keys().copied()
     }
 
-    /// One of the nodes that are alive, at random; 0 when there is none.
+    /// Returns a random node that is alive, or 0 if there is none.
     pub fn any(&mut self) -> u32 {
         let place = self.entropy.below(self.nodes.len());
         self.nodes.keys().nth(place).copied().unwrap_or(0)
     }
 
-    /// A node broadcasts a new body.
+    /// Broadcasts a new body from a node.
     pub fn broadcast(&mut self, from: u32) {
         let best = self.shortest_ways(from);
         let body: Arc<[u8]> = self.entropy.next().to_be_bytes().as_slice().into();
@@ -198,7 +198,7 @@ impl Simulation {
         self.carry_out(from, effects);
     }
 
-    /// A node dies without a word; it is nobody's business any more whether messages reach it.
+    /// Kills a node without a farewell. Messages no longer need to reach it.
     pub fn kill(&mut self, node: u32) {
         self.nodes.remove(&node);
         for spread in self.spreads.values_mut() {
@@ -212,7 +212,7 @@ impl Simulation {
         self.next_node += 1;
     }
 
-    /// Cuts the network into so many parts that don't hear each other; 1 heals it.
+    /// Cuts the network into parts that don't hear each other; 1 heals it.
     pub const fn partition(&mut self, parts: u32) {
         self.parts = parts;
     }
@@ -222,24 +222,24 @@ impl Simulation {
         self.spreads.values()
     }
 
-    /// Whether every broadcast has reached everybody it is for.
+    /// Returns true if every broadcast has reached all of its recipients.
     #[must_use]
     pub fn all_reached(&self) -> bool {
         self.spreads().all(|spread| spread.to.iter().all(|node| spread.reached.contains_key(node)))
     }
 
-    /// Whether every node that is alive has every broadcast, those from before its start too.
+    /// Returns true if every living node has every broadcast, including those from before its start.
     #[must_use]
     pub fn all_have_all(&self) -> bool {
         self.nodes.values().all(|node| self.spreads.keys().all(|id| node.has(id)))
     }
 
-    /// What was received since this was last called.
+    /// Returns the traffic received since the last call.
     pub fn take_traffic(&mut self) -> Traffic {
         core::mem::take(&mut self.traffic)
     }
 
-    /// How many bodies were checked, over all nodes.
+    /// Number of bodies checked by all nodes together.
     #[must_use]
     pub const fn checks(&self) -> u64 {
         self.checks
@@ -318,7 +318,7 @@ impl Simulation {
         ways
     }
 
-    /// Dijkstra's shortest ways from one node.
+    /// Returns the shortest distance from one node to each other, by Dijkstra's algorithm.
     fn distances(&self, source: u32, length: impl Fn(u32, u32) -> u64) -> BTreeMap<u32, u64> {
         let mut known = BTreeMap::new();
         let mut open = BinaryHeap::from([Reverse((0, source))]);
@@ -336,7 +336,7 @@ impl Simulation {
     }
 }
 
-/// 10 to 79 milliseconds one way, always the same for two nodes.
+/// Returns the latency between two nodes: 10 to 79 milliseconds one way, always the same for a pair.
 fn latency(a: u32, b: u32) -> u64 {
     let pair = u64::from(a.min(b)) << 32 | u64::from(a.max(b));
     10 + Entropy::new(pair).next() % 70

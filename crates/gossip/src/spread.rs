@@ -1,25 +1,22 @@
 //! Spreading: each message reaches every node once, over a tree that heals itself.
 //!
-//! Two papers by Leitão, Pereira and Rodrigues are followed. *Epidemic Broadcast Trees* (Plumtree,
-//! SRDS 2007): bodies go at once over the eager links, which form a tree; ids go over the lazy ones,
-//! and who misses a body asks for it, which makes that link part of the tree. *HyParView* (DSN 2007):
-//! each node keeps a few neighbours and a larger list of others to replace them from.
+//! The protocol follows two papers by Leitão, Pereira and Rodrigues. In *Epidemic Broadcast Trees* (Plumtree,
+//! SRDS 2007) bodies go at once over the eager links, which form a tree; ids go over the lazy ones, and a node
+//! that misses a body asks for it, which makes that link part of the tree. In *HyParView* (DSN 2007) each node
+//! keeps a few neighbours and a larger list of others to replace them from.
 //!
 //! Four things differ, each for a reason:
 //!
-//! - Where everybody is everybody's neighbour there is no tree: one link is the shortest way, and it
-//!   carries each body once all the same.
-//! - Plumtree starts with all links eager and prunes, so the first messages flood the network. Here
-//!   a link starts lazy unless it is the only one that a node has into the tree, so that joining
-//!   alone makes a tree.
-//! - Neighbours tell each other every second, in 136 bytes, what they hold. That is the sign of
-//!   life, and finds
-//!   what a lossy network swallowed on the last hop.
-//! - A node asks somebody who is no neighbour the same now and then, and exchanges one lazy link:
-//!   without that, two halves of a healed partition that are full never meet again.
+//! - Where all nodes are neighbours of each other there is no tree: one link is the shortest way, and it
+//!   carries each body only once anyway.
+//! - Plumtree starts with all links eager and prunes, so the first messages flood the network. Here a link
+//!   starts lazy unless it is the only one that a node has into the tree, so that joining alone makes a tree.
+//! - Neighbours tell each other every second, in 136 bytes, which messages they hold. This is the sign of life,
+//!   and it finds messages that a lossy network dropped on the last hop.
+//! - Now and then a node also compares messages with a node that is not its neighbour, and exchanges one lazy
+//!   link: without that, two halves of a healed partition whose views are full never meet again.
 //!
-//! A body's id is its digest. It is handed out once to be checked, and passed on when it was found
-//! good.
+//! The id of a body is its digest. A body is handed out once to be checked, and passed on if it was found good.
 
 pub(crate) mod entropy;
 mod memory;
@@ -40,16 +37,16 @@ use missing::Missing;
 use tree::Unchecked;
 use view::Link;
 
-/// How many bodies may wait for their check; more are dropped, to be fetched later.
+/// Maximum number of bodies waiting for their check; more are dropped, to be fetched later.
 pub const MAX_UNCHECKED: usize = 1_024;
 
-/// How many of these one peer may have sent, so that a flood of one leaves room for the others.
+/// Maximum number of waiting bodies from one peer, so that a flood from one leaves room for the others.
 pub const MAX_UNCHECKED_OF_ONE: usize = 256;
 
-/// Between two signs of life, in milliseconds.
+/// Time between two signs of life, in milliseconds.
 pub const BEAT_MILLIS: u64 = 1_000;
 
-/// A neighbour that was silent for so many milliseconds is given up.
+/// Time after which a silent neighbour is given up, in milliseconds.
 pub const SILENT_MILLIS: u64 = 6_000;
 
 const FLUSH_MILLIS: u64 = 100;
@@ -57,18 +54,18 @@ const SHUFFLE_MILLIS: u64 = 10_000;
 const PROBE_MILLIS: u64 = 2_000;
 const EXCHANGE_MILLIS: u64 = 15_000;
 
-/// How many neighbours a node has, and how many others it knows.
+/// The number of a node's neighbours, and of other nodes that it knows.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ViewSize {
-    /// Everybody is everybody's neighbour, for up to 33 nodes; 64 others are known. There is no tree: who
-    /// broadcasts sends the body to all, and who misses it asks whoever has it.
+    /// All nodes are neighbours of each other, for up to 33 nodes; 64 others are known. There is no tree: the
+    /// sender of a body sends it to all, and a node that misses it asks one that has it.
     FullMesh,
-    /// 5 neighbours and 30 others, which HyParView has for 10 000 nodes.
+    /// 5 neighbours and 30 other known nodes, which HyParView uses for 10 000 nodes.
     Partial,
 }
 
 impl ViewSize {
-    /// What suits a network of so many nodes.
+    /// Returns the size that suits a network of `nodes` nodes.
     #[must_use]
     pub const fn of(nodes: usize) -> Self {
         if nodes <= 1 + Self::FullMesh.neighbours() { Self::FullMesh } else { Self::Partial }
@@ -89,64 +86,65 @@ impl ViewSize {
     }
 }
 
-/// What a [`Spreader`] wants done, in this order.
+/// An action for the caller of a [`Spreader`]. Apply them in order.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum SpreadOutput<P> {
-    /// Send this, connecting first if need be. It may get lost.
+    /// Send this message, connecting first if need be. It may get lost.
     Send {
-        /// To whom.
+        /// The recipient.
         to: P,
-        /// What.
+        /// The message.
         message: SpreadMessage<P>,
     },
-    /// A new body: check it and say so with [`Spreader::checked`].
+    /// Check a new body and report the result with [`Spreader::checked`].
     Check {
-        /// To report with.
+        /// The id to report with.
         id: SpreadId,
-        /// Who sent it.
+        /// The peer that sent the body.
         from: P,
-        /// What to check.
+        /// The body.
         body: Arc<[u8]>,
     },
 }
 
-/// What was counted since the start. Whatever was dropped is in exactly one of these.
+/// Counters since the start. Everything that was dropped is in exactly one of them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct SpreadCounts {
-    /// Bodies received, all told.
+    /// All received bodies.
     pub bodies: u64,
-    /// Bodies handed out for their check: each message once.
+    /// Bodies handed out for their check, once for each message.
     pub checks: u64,
-    /// Dropped: bodies met before.
+    /// Dropped: bodies that were met before.
     pub duplicates: u64,
     /// Dropped: bodies that did not pass their check.
     pub refused: u64,
     /// Dropped: bodies, announcements and shuffles larger than their limits.
     pub oversized: u64,
-    /// Dropped: bodies that came while [`MAX_UNCHECKED`] waited, or [`MAX_UNCHECKED_OF_ONE`] of their sender.
+    /// Dropped: bodies that came while [`MAX_UNCHECKED`] were waiting, or [`MAX_UNCHECKED_OF_ONE`] of the same
+    /// sender.
     pub unchecked_full: u64,
-    /// Dropped: announced ids that came while [`MAX_MISSING`] were asked for, or [`MAX_MISSING_OF_ONE`] of
-    /// who announced them.
+    /// Dropped: announced ids that came while [`MAX_MISSING`] messages were missing, or [`MAX_MISSING_OF_ONE`]
+    /// of the same announcer.
     pub missing_full: u64,
-    /// Dropped: ids that were asked for in vain.
+    /// Dropped: ids that were requested in vain.
     pub given_up: u64,
-    /// Dropped: requests for what is not held.
+    /// Dropped: requests for messages that are not held.
     pub unknown_grafts: u64,
     /// Dropped: summaries that came too soon after the last.
     pub hasty_summaries: u64,
-    /// Dropped: messages in our own name.
+    /// Dropped: messages that claim to be from this node.
     pub own_name: u64,
 }
 
-/// A body is larger than [`MAX_SPREAD_BYTES`].
+/// An error: a body is larger than [`MAX_SPREAD_BYTES`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("a body to spread has at most {MAX_SPREAD_BYTES} bytes, this one has {0}")]
 pub struct BodyTooLarge(pub usize);
 
-/// One node's part in spreading. `P` names a peer, such as its link key.
+/// One node's part in spreading. `P` identifies a peer, such as by its link key.
 ///
-/// Give it what comes in and wake it at [`next_wake`](Self::next_wake); carry out what it returns.
-/// Times are milliseconds on any clock that does not go back.
+/// Pass it all incoming messages, wake it at [`next_wake`](Self::next_wake), and apply the outputs that it
+/// returns. Times are milliseconds on any monotonic clock.
 #[derive(Clone, Debug)]
 pub struct Spreader<P> {
     me: P,
@@ -155,7 +153,7 @@ pub struct Spreader<P> {
     /// Peers that are never forgotten: the way back after a partition.
     anchors: Vec<P>,
     links: BTreeMap<P, Link>,
-    /// Others, with how many times in a row they were silent.
+    /// Other known nodes, with the number of consecutive times that each was silent.
     others: BTreeMap<P, u8>,
     seen: Seen,
     bodies: Bodies<P>,
@@ -167,7 +165,7 @@ pub struct Spreader<P> {
     shuffle_at: u64,
     probe_at: u64,
     exchange_at: u64,
-    /// When a link was last made eager for a missing message: a burst of them repairs it once.
+    /// Time at which a link was last made eager for a missing message. A burst of them repairs the tree once.
     repaired_at: Option<u64>,
     optimised_at: u64,
     probing: Option<P>,
@@ -177,12 +175,12 @@ pub struct Spreader<P> {
 }
 
 impl<P: Copy + Ord> Spreader<P> {
-    /// A node that joins through any of `anchors`, itself not counted, when it is first woken. `seed`
-    /// is drawn by the caller.
+    /// Creates a node that joins through any of `anchors`, itself not counted, when it is first woken. `seed`
+    /// is a random number drawn by the caller.
     #[must_use]
     pub fn new(me: P, size: ViewSize, anchors: &[P], seed: u64, now: u64) -> Self {
         let mut entropy = Entropy::new(seed);
-        // Nodes that start together do not act in step.
+        // Random offsets, so that nodes that start together do not act in step.
         let mut from_now = |millis: u64| now + entropy.next() % millis;
         let (shuffle_at, probe_at, exchange_at) =
             (from_now(SHUFFLE_MILLIS), from_now(PROBE_MILLIS), from_now(EXCHANGE_MILLIS));
@@ -212,8 +210,7 @@ impl<P: Copy + Ord> Spreader<P> {
         }
     }
 
-    /// Spreads a body of our own, which is taken to be good. One that was met before is not spread
-    /// again.
+    /// Spreads a body of this node, which is assumed to be good. One that was met before is not spread again.
     pub fn broadcast(
         &mut self,
         body: Arc<[u8]>,
@@ -231,7 +228,7 @@ impl<P: Copy + Ord> Spreader<P> {
         Ok((id, self.take_out()))
     }
 
-    /// A peer has said something. That it is this peer is for the transport to know.
+    /// Handles a message. The transport must have authenticated its sender.
     pub fn receive(&mut self, from: P, message: SpreadMessage<P>, now: u64) -> Vec<SpreadOutput<P>> {
         if from == self.me {
             self.counts.own_name += 1;
@@ -257,8 +254,8 @@ impl<P: Copy + Ord> Spreader<P> {
         self.take_out()
     }
 
-    /// The check of a body has ended. What is not `good` is dropped, and never fetched again while it
-    /// is among the [`MAX_SEEN`] met last.
+    /// Reports the result of a body's check. One that is not `good` is dropped, and never fetched again while
+    /// it is among the [`MAX_SEEN`] met last.
     pub fn checked(&mut self, id: SpreadId, good: bool, now: u64) -> Vec<SpreadOutput<P>> {
         if let Some(unchecked) = self.unchecked.remove(&id) {
             if good {
@@ -271,21 +268,42 @@ impl<P: Copy + Ord> Spreader<P> {
         self.take_out()
     }
 
-    /// A body came another way, such as by reconciliation, and was found good: it is neither asked for nor
-    /// handed out to be checked again.
+    /// Reports a body that came another way, such as by reconciliation, and was found good. It is neither
+    /// requested nor handed out for a check any more.
     pub fn met(&mut self, id: SpreadId) {
         self.missing.remove(&id);
         self.unchecked.remove(&id);
         self.seen.insert(id);
     }
 
-    /// The transport has lost a peer, or can't reach it.
+    /// Holds a good body that came another way, such as by reconciliation, from a peer that others may not
+    /// hear. Neighbours are told that it is here.
+    pub fn hold(&mut self, body: Arc<[u8]>, from: P, now: u64) {
+        let id = SpreadId::of(&body);
+        let is_new = !self.seen.contains(&id);
+        self.met(id);
+        if is_new && body.len() <= MAX_SPREAD_BYTES {
+            for peer in self.links.keys().filter(|peer| **peer != from) {
+                self.to_announce.entry(*peer).or_default().push(id);
+                self.flush_at.get_or_insert(now + FLUSH_MILLIS);
+            }
+            self.bodies.insert(id, body, 1, None, now);
+            self.bodies.known_to(&id, from);
+        }
+    }
+
+    /// Reports another node, which may become a neighbour.
+    pub fn introduce(&mut self, peer: P) {
+        self.learn(&[peer]);
+    }
+
+    /// Reports that the transport has lost a peer, or can't reach it.
     pub fn lost(&mut self, peer: P) -> Vec<SpreadOutput<P>> {
         self.silent(peer);
         self.take_out()
     }
 
-    /// Does what is due at `now`.
+    /// Does the work that is due at `now`.
     pub fn wake(&mut self, now: u64) -> Vec<SpreadOutput<P>> {
         self.bodies.expire(now);
         if self.beat_at <= now {
@@ -311,31 +329,31 @@ impl<P: Copy + Ord> Spreader<P> {
         self.take_out()
     }
 
-    /// When to call [`wake`](Self::wake) at the latest.
+    /// Latest time of the next call to [`wake`](Self::wake).
     #[must_use]
     pub fn next_wake(&self) -> u64 {
         let regular = [self.beat_at, self.shuffle_at, self.probe_at, self.exchange_at];
         regular.into_iter().chain(self.flush_at).chain(self.missing.next_due()).min().unwrap_or(self.beat_at)
     }
 
-    /// The neighbours, and whether bodies go to them at once.
+    /// The neighbours, each with true if bodies go to it at once.
     pub fn neighbours(&self) -> impl Iterator<Item = (P, bool)> {
         self.links.iter().map(|(peer, link)| (*peer, link.eager))
     }
 
-    /// A body that is still held.
+    /// Returns a body that is still held.
     #[must_use]
     pub fn body_of(&self, id: &SpreadId) -> Option<&Arc<[u8]>> {
         self.bodies.held(id).map(|held| &held.body)
     }
 
-    /// Over how many links a held message came; 0 for our own.
+    /// Number of links over which a held message came; 0 for this node's own.
     #[must_use]
     pub fn hops_of(&self, id: &SpreadId) -> Option<u8> {
         self.bodies.held(id).map(|held| held.hops)
     }
 
-    /// What was counted.
+    /// Counters since the start.
     #[must_use]
     pub const fn counts(&self) -> SpreadCounts {
         self.counts

@@ -1,4 +1,4 @@
-//! When to sync, with whom, and when again: one worker that calls all due peers at the same time.
+//! The schedule of syncing: one worker that calls all due peers at the same time.
 
 use alloc::{
     collections::BTreeSet,
@@ -10,34 +10,34 @@ use jurat_log::{TreeSize, UnixMillis};
 
 use crate::{Bucket, Failure, PeerKey, PeerStore, Reach, Success, retry_after::MAX_RETRY_AFTER_SECONDS};
 
-/// A run that has not ended after so many seconds counts as dead, and another may start.
+/// Time after which an unfinished run counts as dead and another may start, in seconds.
 pub const STALE_RUN_SECONDS: u64 = 300;
 
-/// The most peers that one run calls; the rest, which `due` puts last, have their turn when others
-/// cool down.
+/// Maximum number of peers called in one run. The rest, which `due` puts last, have their turn when others cool
+/// down.
 pub const MAX_PEERS_IN_RUN: usize = 32;
 
-/// How long the worker rests, in seconds.
+/// Rests of the worker between two runs, in seconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SyncTimes {
-    /// After a run in which a peer succeeded, or that had nobody to call.
+    /// Rest after a run in which a peer succeeded, or that had no peer to call.
     pub after_success: u64,
-    /// After the first failure; each further one in a row doubles it.
+    /// Rest after the first failure; each further one in a row doubles it.
     pub after_failure: u64,
-    /// Where the doubling ends. 0 turns it off: every failure is like the first.
+    /// The longest rest after failures. 0 turns doubling off: every failure is like the first.
     pub ceiling: u64,
 }
 
 impl Default for SyncTimes {
-    /// 300, and 60 doubling up to 1 800.
+    /// Rests of 300 seconds after a success, and of 60 after a failure, doubling up to 1 800.
     fn default() -> Self {
         Self { after_success: 300, after_failure: 60, ceiling: 1_800 }
     }
 }
 
 impl SyncTimes {
-    /// How many milliseconds to rest after so many failures in a row, at least `retry_after`
-    /// seconds, and up to a tenth more by `jitter`, which is drawn evenly from 0 to 65 535.
+    /// Returns the rest in milliseconds after `failures` consecutive failures: at least `retry_after` seconds,
+    /// and up to a tenth more by `jitter`, which is drawn evenly from 0 to 65 535.
     pub(crate) fn rest(self, failures: u32, retry_after: u64, jitter: u16) -> u64 {
         let seconds = match failures.checked_sub(1) {
             None => self.after_success,
@@ -52,110 +52,109 @@ impl SyncTimes {
     }
 }
 
-/// Which run of the worker. Results of any but the current one change nothing.
+/// Identifies a run of the worker. Results of any run but the current one change nothing.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct RunId(u64);
 
-/// What the worker is to do.
+/// The worker's next step.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Start {
-    /// Nothing before this time.
+    /// Do nothing before this time.
     Wait(UnixMillis),
-    /// Sync with all of these at the same time, each until the deadline, and report each with
+    /// Sync with all of these peers at the same time, each until the deadline, and report each result with
     /// [`SyncWorker::finished`].
     Run {
-        /// To report with.
+        /// The run to report with.
         run: RunId,
-        /// Whom to call, best first; never empty.
+        /// The peers to call, best first; never empty.
         peers: Vec<PeerKey>,
-        /// What has not ended by now is a failure of that peer alone.
+        /// A sync that has not ended by this time is a failure of that peer alone.
         deadline: UnixMillis,
     },
-    /// There is nobody to sync with; ask again at this time.
+    /// There is no peer to sync with; ask again at this time.
     Solo(UnixMillis),
 }
 
-/// How a sync with one peer ended.
+/// The result of a sync with one peer.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum PeerSync {
-    /// The peer's log was verified and follows on ours.
+    /// The peer's log was verified and extends ours.
     Ok {
-        /// How large our log is now.
+        /// The size of our log now.
         head: TreeSize,
     },
     /// The peer could not be reached or broke the rules.
     Failed {
-        /// What to tell the operator.
+        /// A description for the operator.
         error: String,
-        /// Whether it answered at all.
+        /// True if the peer answered at all.
         answered: bool,
-        /// What [`retry_after`](crate::retry_after()) made of its header, on any refusal that has
-        /// one; else 0.
+        /// The result of [`retry_after`](crate::retry_after()) for the header of a refusal; 0 without one.
         retry_after: u64,
     },
-    /// The peer signed a log that contradicts ours. It is turned off until the operator says so.
+    /// The peer signed a log that contradicts ours. It is turned off until the operator turns it on again.
     Fork {
-        /// What to tell the operator.
+        /// A description for the operator.
         error: String,
     },
 }
 
-/// How the worker's last run ended, or that it goes on.
+/// The result of the worker's last run, or its current state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SyncOutcome {
-    /// It has never run.
+    /// The worker has never run.
     Idle,
-    /// It runs.
+    /// A run is in progress.
     Running,
     /// At least one peer succeeded.
     Ok,
-    /// None did.
+    /// No peer succeeded.
     Error,
     /// A peer showed a fork.
     Fork,
-    /// There was nobody to call.
+    /// There was no peer to call.
     Solo,
 }
 
-/// What the operator is shown of the worker.
+/// The state of the worker, as shown to the operator.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SyncState {
-    /// When the last run began.
+    /// Start of the last run.
     pub last_start: Option<UnixMillis>,
-    /// When the last run ended.
+    /// End of the last run.
     pub last_finish: Option<UnixMillis>,
-    /// When a run last succeeded.
+    /// End of the last successful run.
     pub last_success: Option<UnixMillis>,
-    /// When the next may begin.
+    /// Earliest start of the next run.
     pub next_due: UnixMillis,
-    /// Who reported last.
+    /// The peer that reported last.
     pub last_peer: Option<PeerKey>,
-    /// What last went wrong, and with whom.
+    /// The last error, with the peer that it came from.
     pub last_error: Option<String>,
-    /// How the last run ended.
+    /// The result of the last run.
     pub outcome: SyncOutcome,
-    /// How large our log was after the last success.
+    /// Size of our log after the last success.
     pub head: TreeSize,
-    /// A fork was seen and nobody has acknowledged it: this does not go away by itself.
+    /// True if a fork was seen and nobody has acknowledged it. This does not go away by itself.
     pub fork: bool,
-    /// Runs in a row that failed.
+    /// Number of consecutive failed runs.
     pub failures: u32,
 }
 
-/// The worker: give it the time and the peers, and it says whom to call.
+/// The sync worker. Given the time and the known peers, it returns the peers to call.
 #[derive(Clone, Debug)]
 pub struct SyncWorker {
     times: SyncTimes,
     state: SyncState,
     run: u64,
-    /// Who of the current run has not reported.
+    /// Peers of the current run that have not reported.
     open: BTreeSet<PeerKey>,
     any_ok: bool,
     any_fork: bool,
 }
 
 impl SyncWorker {
-    /// A worker that is due at once.
+    /// Creates a worker that is due at once.
     #[must_use]
     pub fn new(times: SyncTimes) -> Self {
         Self {
@@ -179,19 +178,18 @@ impl SyncWorker {
         }
     }
 
-    /// What the operator is shown.
+    /// The state to show to the operator.
     #[must_use]
     pub const fn state(&self) -> &SyncState {
         &self.state
     }
 
-    /// The operator has seen the fork.
+    /// Records that the operator has seen the fork.
     pub const fn acknowledge_fork(&mut self) {
         self.state.fork = false;
     }
 
-    /// What to do at `now`. A run that has become stale ends here: whoever has not reported has
-    /// failed.
+    /// Returns the next step at `now`. A stale run ends here: peers that have not reported have failed.
     pub fn start(&mut self, peers: &mut PeerStore, reach: Reach, now: UnixMillis, jitter: u16) -> Start {
         if self.state.outcome == SyncOutcome::Running {
             let deadline = self.deadline();
@@ -226,10 +224,10 @@ impl SyncWorker {
         Start::Run { run: RunId(self.run), peers: due, deadline: self.deadline() }
     }
 
-    /// A sync with one peer of the run has ended. `jitter` is drawn evenly from 0 to 65 535.
+    /// Records the result of a sync with one peer of the run. `jitter` is drawn evenly from 0 to 65 535.
     ///
-    /// Returns `false`, and changes nothing, when the run is over or the peer has reported: a
-    /// straggler of a stale run does not disturb its successor.
+    /// Returns false, and changes nothing, if the run is over or the peer has already reported: a straggler of
+    /// a stale run does not disturb its successor.
     pub fn finished(
         &mut self,
         run: RunId,
@@ -254,8 +252,8 @@ impl SyncWorker {
         UnixMillis(start.saturating_add(STALE_RUN_SECONDS * 1_000))
     }
 
-    /// Solo when no sync peer is enabled within reach; else all are cooling down, and the first of
-    /// them is worth waiting for.
+    /// Handles a run without due peers. If no sync peer is enabled within reach, the worker is solo; otherwise
+    /// all are cooling down, and it waits for the first of them.
     fn nobody(&mut self, peers: &PeerStore, reach: Reach, now: UnixMillis, jitter: u16) -> Start {
         let usable = peers.iter().filter(|(key, peer)| {
             key.bucket == Bucket::Sync && peer.enabled && reach.allows(key.address.transport())
@@ -322,7 +320,7 @@ impl SyncWorker {
     }
 }
 
-/// An address and a peer's error.
+/// Maximum length of the error in the state, in bytes: an address and a peer's error.
 const MAX_STATE_ERROR_BYTES: usize = crate::MAX_ADDRESS_BYTES + 2 + crate::MAX_PEER_ERROR_BYTES;
 
 #[cfg(test)]
@@ -365,7 +363,7 @@ mod tests {
         }
     }
 
-    /// Lets one peer fail again and again and returns the seconds between the runs.
+    /// Lets one peer fail repeatedly and returns the seconds between the runs.
     fn ladder(times: SyncTimes, retry_after: u64, failures: usize) -> Vec<u64> {
         let (mut worker, mut store, mut now) = (SyncWorker::new(times), store(1), at(0));
         let mut fail = || {

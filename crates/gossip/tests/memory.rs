@@ -1,4 +1,5 @@
-//! What known peers and a flood of messages cost, by the allocator's count: the figures in the README.
+//! Memory used by known peers and by a flood of messages, as counted by the allocator: the figures in the
+//! README.
 
 use jurat_gossip::{
     Address, Bucket, Failure, MAX_ANNOUNCED, MAX_PEERS, MAX_SEEN, MAX_SHUFFLED, PeerKey, PeerStore, Role,
@@ -36,11 +37,11 @@ fn a_full_store_stays_within_its_bounds_under_a_flood() {
     );
     assert!(typical < 8 << 20, "{typical}");
     assert!(longest < 16 << 20, "{longest}");
-    // A bound that nothing comes near would show nothing.
+    // A bound that is never approached would show nothing.
     assert!(longest > 6 << 20, "{longest}");
 }
 
-/// 300 strangers, each with names and ids of its own, and more bodies of no use than a node remembers.
+/// 300 strangers, each with its own names and ids, and more useless bodies than a node remembers.
 #[test]
 fn a_spreading_node_stays_within_its_bounds_under_a_flood() {
     let flood = |messages: u64| {

@@ -1,4 +1,4 @@
-//! Two sides reconcile sets; one may lie, or the line may.
+//! Reconciliation of two sets, with honest and lying sides, and with changes on the line.
 
 #![expect(clippy::panic, clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -23,7 +23,7 @@ fn salt(byte: u8) -> ReconcileSalt {
     ReconcileSalt([byte; 16])
 }
 
-/// What one session was.
+/// The outcome of one session.
 struct Session {
     initiator: Initiator,
     responder: Responder,
@@ -32,12 +32,12 @@ struct Session {
     bytes: usize,
 }
 
-/// Lets two sides talk until the difference is known; all that is said crosses as bytes.
+/// Runs a session until the difference is known. All messages cross as bytes.
 fn reconcile(ours: &[Digest], theirs: &[Digest], salts: [u8; 2]) -> Result<Session, ReconcileError> {
     talk(ours, theirs, salts, |_| ())
 }
 
-/// The same, with answers that are changed on their way.
+/// Runs a session like [`reconcile`], but changes the answers on their way.
 fn talk(
     ours: &[Digest],
     theirs: &[Digest],
@@ -91,7 +91,7 @@ proptest! {
             items(ours_end..theirs_end).into_iter().collect()
         );
         prop_assert_eq!(session.initiator.confirm(&fetched), Ok(()));
-        // Whatever is left out or is not theirs shows.
+        // An item that is left out, or that the other side doesn't have, is noticed.
         if let Some((left_out, rest)) = fetched.split_first() {
             prop_assert_eq!(session.initiator.confirm(rest), Err(ReconcileError::StillDifferent));
             let twice = [&fetched[..], &[*left_out]].concat();
@@ -104,12 +104,12 @@ proptest! {
         );
     }
 
-    /// What is wrong on the line is refused, or shows in the end.
+    /// A message changed on the line is refused, or is noticed in the end.
     #[test]
     fn a_changed_answer_is_never_confirmed(place: prop::sample::Index, bit in 0_u8..8, salts: [u8; 2]) {
         let (ours, theirs) = (items(0..300), items(30..320));
         let result = talk(&ours, &theirs, salts, |reply| {
-            // Not the version and the kind, which the decoder refuses.
+            // The version and the kind are left alone: the decoder refuses changes to those.
             let place = 2 + place.index(reply.len() - 2);
             reply[place] ^= 1 << bit;
         });
@@ -118,7 +118,7 @@ proptest! {
             let union: BTreeSet<Digest> = ours.iter().filter(|item| !session.difference.surplus.contains(item))
                 .chain(&fetched).copied().collect();
             let right = union == theirs.iter().copied().collect();
-            // A changed number of items does no harm, nor do symbols that nothing came of.
+            // A changed number of items does no harm, nor do symbols that were not needed.
             prop_assert!(right || session.initiator.confirm(&fetched).is_err());
         }
     }
@@ -134,7 +134,7 @@ proptest! {
     }
 }
 
-/// Items of 10 000 differ in a hundredth: with 11 bytes a symbol, about one and a half for each.
+/// A difference of 100 items takes at most 220 symbols, in sets of 2 000 items as of 20 000.
 #[test]
 fn the_cost_is_that_of_the_difference() {
     for sessions in [[1, 2], [3, 4], [5, 6], [7, 8]] {
@@ -157,11 +157,11 @@ fn equal_sets_cost_next_to_nothing() {
     }
 }
 
-/// A side whose symbols are of no set is told so, within bounded memory and questions.
+/// A side whose symbols belong to no set is refused, within bounded memory and questions.
 #[test]
 fn symbols_without_end_end() {
     let (mut initiator, hello) = Initiator::new(items(0..100), salt(1)).unwrap();
-    // Bytes that follow a pattern of their own.
+    // Bytes with a pattern that no set gives.
     let noise = |from: u32, count: u32| -> Vec<u8> {
         (from..from + count).flat_map(|i| item(i).as_bytes()[..SYMBOL_BYTES].to_vec()).collect()
     };
@@ -200,7 +200,7 @@ fn what_comes_out_of_turn_is_refused() {
     assert_eq!(initiator.receive(symbols.clone()), Err(ReconcileError::Unexpected("symbols")));
     let mut asked = initiator.clone();
     if let Ok(Progress::Ask(ReconcileMessage::More { first, count })) = asked.receive(offer.clone()) {
-        // Not as many as were asked for, and those that follow later ones.
+        // Fewer symbols than were requested, and then symbols that follow later ones.
         assert!(count > 8);
         assert!(matches!(asked.clone().receive(symbols), Err(ReconcileError::Malformed(_))));
         let _skipped = responder.receive(more(first, 8)).unwrap();

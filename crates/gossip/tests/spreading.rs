@@ -1,5 +1,5 @@
-//! Spreading as its users see it: everything arrives, once, whatever happens to the network and
-//! whatever a neighbour sends.
+//! Spreading as its users see it: everything arrives, once, whatever happens to the network and whatever a
+//! neighbour sends.
 
 use std::sync::Arc;
 
@@ -45,8 +45,8 @@ fn in_a_full_mesh_one_link_is_the_way() {
     assert!(outcome.taken.hops * 1_000 <= outcome.needed * 1_010, "{:?}", outcome.taken);
 }
 
-/// Whatever happens, everybody has everything in the end, who came later too, and each body was checked
-/// once by each.
+/// Whatever happens, all nodes have everything in the end, newcomers included, and each node checks each body
+/// once.
 #[test]
 fn everything_is_delivered_and_each_body_is_checked_once() {
     for situation in Situation::ALL {
@@ -68,7 +68,7 @@ fn an_open_partition_is_felt() {
     assert!(!simulation.all_reached());
 }
 
-/// Longer than bodies are held, spreading alone does not heal: it is reconciliation that does.
+/// After an absence longer than bodies are held, reconciliation heals the network; spreading alone does not.
 #[test]
 fn what_nobody_spreads_any_more_is_reconciled() {
     for reconciles in [true, false] {
@@ -105,7 +105,7 @@ fn the_same_seed_gives_the_same_history() {
 
 type Node = Spreader<u32>;
 
-/// Node 0 with the lazy or eager neighbours 1 to 4.
+/// Creates node 0 with the neighbours 1 to 4, of which the first two are eager.
 fn node() -> Node {
     let mut node = Spreader::new(0, ViewSize::Partial, &[], 1, 0);
     for peer in 1..=4 {
@@ -153,7 +153,7 @@ fn a_bad_body_is_not_passed_on_and_not_checked_again() {
     assert_eq!(again, [(2, SpreadMessage::Prune)]);
     assert!(node.body_of(&SpreadId::of(b"lie")).is_none());
     assert_eq!((node.counts().checks, node.counts().refused, node.counts().duplicates), (1, 1, 1));
-    // Nor is it fetched when it is announced.
+    // The refused body is not fetched when it is announced, either.
     node.receive(3, SpreadMessage::Announce(vec![(SpreadId::of(b"lie"), 0)]), 2);
     let asked = sent(node.wake(5_000));
     assert!(!asked.iter().any(|(_, message)| matches!(message, SpreadMessage::Graft { id: Some(_), .. })));
@@ -195,7 +195,7 @@ fn who_announces_what_does_not_exist_is_asked_a_few_times_and_costs_no_more() {
         node.receive(1, SpreadMessage::Announce(ids), 0);
     }
     assert_eq!(node.counts().missing_full, 500);
-    // Another one is still listened to.
+    // Another announcer is still listened to.
     node.receive(2, SpreadMessage::Announce(vec![(SpreadId::of(b"of another"), 0)]), 0);
     assert_eq!(node.counts().missing_full, 500);
     let (mut now, mut asked) = (0, 0);
@@ -205,7 +205,7 @@ fn who_announces_what_does_not_exist_is_asked_a_few_times_and_costs_no_more() {
         asked += requests
             .filter(|(_, message)| matches!(message, SpreadMessage::Graft { id: Some(_), .. }))
             .count();
-        // The others show that they live.
+        // The other peers show that they are alive.
         for peer in 1..=4 {
             node.receive(peer, SpreadMessage::Prune, now);
         }

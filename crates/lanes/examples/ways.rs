@@ -1,17 +1,17 @@
-//! Prints how many nanoseconds each way of hashing takes for a block, beside the crate `sha2`.
+//! Prints the time per block, in nanoseconds, of each way of hashing and of the crate `sha2`.
 //!
 //! `cargo run --release -p jurat-lanes --example ways`
 
-#![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "it measures and prints")]
+#![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "it measures time and prints results")]
 
 use std::{hint::black_box, time::Instant};
 
 use jurat_lanes::Lanes;
 use sha2::{Digest, Sha256};
 
-/// Few enough to stay in the processor's first cache.
+/// Few enough messages to fit into the processor's first-level cache.
 const MESSAGES: u32 = 128;
-/// The fastest round counts, since other programs only make it slower.
+/// Number of repetitions. The fastest one counts, because other programs only make it slower.
 const ROUNDS: u32 = 20_000;
 
 fn main() {
@@ -49,7 +49,7 @@ fn print(way: &str, [single, double, pair]: [f64; 3]) {
     println!("{way:19} {single:11.1} {double:12.1} {pair:24.1}");
 }
 
-/// The time for a block, where `work` hashes all messages and each has this many blocks.
+/// Returns the time per block in nanoseconds, where `work` hashes all messages of `blocks` blocks each.
 fn time(blocks: u32, mut work: impl FnMut()) -> f64 {
     let mut least = f64::MAX;
     for _ in 0..ROUNDS {

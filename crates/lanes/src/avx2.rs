@@ -1,4 +1,4 @@
-//! Eight messages at once, with AVX2: word `t` of all of them in one vector.
+//! Hashes eight messages at once with AVX2: word `t` of all messages is in one vector.
 
 use core::{
     arch::x86_64::{
@@ -17,7 +17,7 @@ use crate::{
 
 const LANES: usize = 8;
 
-/// Writes the digests of the messages' first blocks, up to `blocks` of each.
+/// Writes the digests of the messages' first blocks, at most `blocks` of each message.
 #[target_feature(enable = "avx2")]
 pub(crate) fn hash(messages: &[&[Block]; LANES], blocks: usize, digests: &mut [[u8; 32]; LANES]) {
     let mut state = INITIAL.map(|word| splat(word));
@@ -40,7 +40,7 @@ pub(crate) fn hash(messages: &[&[Block]; LANES], blocks: usize, digests: &mut [[
     to_digests(state, digests);
 }
 
-/// Writes the digests of messages of one block.
+/// Writes the digests of one-block messages.
 #[target_feature(enable = "avx2")]
 pub(crate) fn hash_blocks(messages: &[&Block; LANES], digests: &mut [[u8; 32]; LANES]) {
     let (mut left, mut right) = ([splat(0); LANES], [splat(0); LANES]);
@@ -52,7 +52,7 @@ pub(crate) fn hash_blocks(messages: &[&Block; LANES], digests: &mut [[u8; 32]; L
     to_digests(state, digests);
 }
 
-/// Writes the digests of messages of 65 bytes: a byte, the same in all, and a pair of digests.
+/// Writes the digests of 65-byte messages: `prefix`, which is the same in all, and a pair of digests.
 #[target_feature(enable = "avx2")]
 pub(crate) fn hash_pairs<D: Borrow<[u8; 32]>>(
     prefix: u8,
@@ -105,7 +105,7 @@ fn majority(a: __m256i, b: __m256i, c: __m256i) -> __m256i {
     _mm256_or_si256(_mm256_and_si256(a, b), _mm256_and_si256(c, _mm256_or_si256(a, b)))
 }
 
-/// Rotates to the right; `LEFT` is 32 less `RIGHT`.
+/// Rotates to the right. `LEFT` must be 32 - `RIGHT`.
 #[inline]
 #[target_feature(enable = "avx2")]
 fn rotate<const RIGHT: i32, const LEFT: i32>(word: __m256i) -> __m256i {
@@ -137,7 +137,7 @@ fn small_sigma_1(word: __m256i) -> __m256i {
     xor(rotate::<17, 15>(word), rotate::<19, 13>(word), _mm256_srli_epi32::<10>(word))
 }
 
-/// The sixteen words of a block, in two halves.
+/// Loads the sixteen words of a block, in two halves.
 #[inline]
 #[target_feature(enable = "avx2")]
 fn load(block: &Block) -> (__m256i, __m256i) {
@@ -145,7 +145,7 @@ fn load(block: &Block) -> (__m256i, __m256i) {
     (swap_bytes(_mm256_set_epi64x(d, c, b, a)), swap_bytes(_mm256_set_epi64x(h, g, f, e)))
 }
 
-/// The eight words of a digest, each with its last byte first, as [`behind_byte`] takes them.
+/// Loads the eight words of a digest, each with its last byte first, as [`behind_byte`] expects them.
 #[inline]
 #[target_feature(enable = "avx2")]
 fn load_rotated(digest: &[u8; 32]) -> __m256i {
@@ -159,7 +159,7 @@ fn load_rotated(digest: &[u8; 32]) -> __m256i {
     _mm256_shuffle_epi8(_mm256_set_epi64x(d, c, b, a), order)
 }
 
-/// Between words as they are counted with and as they are written.
+/// Converts words between big-endian and native byte order.
 #[inline]
 #[target_feature(enable = "avx2")]
 fn swap_bytes(words: __m256i) -> __m256i {
@@ -172,8 +172,8 @@ fn swap_bytes(words: __m256i) -> __m256i {
     _mm256_shuffle_epi8(words, order)
 }
 
-/// Four rows of eight words, each as two halves of four words, to four rows: row `c` has of each
-/// half the words in column `c`, one of each old row.
+/// Transposes four rows of eight words, each as two halves of four words. Row `c` of the result has the words
+/// of column `c` of each half, one from each old row.
 #[inline]
 #[target_feature(enable = "avx2")]
 fn transpose_halves([a, b, c, d]: [__m256i; 4]) -> [__m256i; 4] {
@@ -187,7 +187,7 @@ fn transpose_halves([a, b, c, d]: [__m256i; 4]) -> [__m256i; 4] {
     ]
 }
 
-/// Eight rows of eight words to as many columns.
+/// Transposes eight rows of eight words.
 #[inline]
 #[target_feature(enable = "avx2")]
 fn transpose([a, b, c, d, e, f, g, h]: [__m256i; 8]) -> [__m256i; 8] {
@@ -200,7 +200,7 @@ fn transpose([a, b, c, d, e, f, g, h]: [__m256i; 8]) -> [__m256i; 8] {
     columns
 }
 
-/// Eight rows of sixteen words, in two halves, to as many columns.
+/// Transposes eight rows of sixteen words, given in two halves.
 #[inline]
 #[target_feature(enable = "avx2")]
 fn transpose_both(left: [__m256i; 8], right: [__m256i; 8]) -> [__m256i; 16] {

@@ -1,4 +1,4 @@
-//! Sixteen messages at once, with AVX-512: word `t` of all of them in one vector.
+//! Hashes sixteen messages at once with AVX-512: word `t` of all messages is in one vector.
 
 use core::{
     arch::x86_64::{
@@ -17,7 +17,7 @@ use crate::{
 
 const LANES: usize = 16;
 
-/// Writes the digests of the messages' first blocks, up to `blocks` of each.
+/// Writes the digests of the messages' first blocks, at most `blocks` of each message.
 #[target_feature(enable = "avx512f,avx512bw")]
 pub(crate) fn hash(messages: &[&[Block]; LANES], blocks: usize, digests: &mut [[u8; 32]; LANES]) {
     let shortest = messages.iter().fold(blocks, |shortest, message| shortest.min(message.len()));
@@ -25,7 +25,7 @@ pub(crate) fn hash(messages: &[&[Block]; LANES], blocks: usize, digests: &mut [[
     for number in 0..blocks {
         let (mut rows, mut active) = ([splat(0); LANES], u16::MAX);
         if number < shortest {
-            // Without a question for each lane, which costs a tenth of the time.
+            // No check for each lane, which would cost a tenth of the time.
             for (row, message) in rows.iter_mut().zip(messages) {
                 *row = load(&message[number]);
             }
@@ -45,7 +45,7 @@ pub(crate) fn hash(messages: &[&[Block]; LANES], blocks: usize, digests: &mut [[
     to_digests(&state, digests);
 }
 
-/// Writes the digests of messages of one block.
+/// Writes the digests of one-block messages.
 #[target_feature(enable = "avx512f,avx512bw")]
 pub(crate) fn hash_blocks(messages: &[&Block; LANES], digests: &mut [[u8; 32]; LANES]) {
     let mut rows = [splat(0); LANES];
@@ -57,7 +57,7 @@ pub(crate) fn hash_blocks(messages: &[&Block; LANES], digests: &mut [[u8; 32]; L
     to_digests(&state, digests);
 }
 
-/// Writes the digests of messages of 65 bytes: a byte, the same in all, and a pair of digests.
+/// Writes the digests of 65-byte messages: `prefix`, which is the same in all, and a pair of digests.
 #[target_feature(enable = "avx512f,avx512bw")]
 pub(crate) fn hash_pairs<D: Borrow<[u8; 32]>>(
     prefix: u8,
@@ -134,7 +134,7 @@ fn small_sigma_1(word: __m512i) -> __m512i {
     xor(_mm512_ror_epi32::<17>(word), _mm512_ror_epi32::<19>(word), _mm512_srli_epi32::<10>(word))
 }
 
-/// The sixteen words of a block.
+/// Loads the sixteen words of a block.
 #[inline]
 #[target_feature(enable = "avx512f,avx512bw")]
 fn load(block: &Block) -> __m512i {
@@ -142,7 +142,7 @@ fn load(block: &Block) -> __m512i {
     swap_bytes(_mm512_set_epi64(h, g, f, e, d, c, b, a))
 }
 
-/// The words of two digests, each with its last byte first, as [`behind_byte`] takes them.
+/// Loads the words of two digests, each with its last byte first, as [`behind_byte`] expects them.
 #[inline]
 #[target_feature(enable = "avx512f,avx512bw")]
 fn load_rotated(left: &[u8; 32], right: &[u8; 32]) -> __m512i {
@@ -151,15 +151,15 @@ fn load_rotated(left: &[u8; 32], right: &[u8; 32]) -> __m512i {
     _mm512_shuffle_epi8(_mm512_set_epi64(h, g, f, e, d, c, b, a), order)
 }
 
-/// Between words as they are counted with and as they are written.
+/// Converts words between big-endian and native byte order.
 #[inline]
 #[target_feature(enable = "avx512f,avx512bw")]
 fn swap_bytes(words: __m512i) -> __m512i {
     _mm512_shuffle_epi8(words, _mm512_set4_epi32(0x0c0d_0e0f, 0x0809_0a0b, 0x0405_0607, 0x0001_0203))
 }
 
-/// Four rows of sixteen words, each as four quarters of four words, to four rows: row `c` has of
-/// each quarter the words in column `c`, one of each old row.
+/// Transposes four rows of sixteen words, each as four quarters of four words. Row `c` of the result has the
+/// words of column `c` of each quarter, one from each old row.
 #[inline]
 #[target_feature(enable = "avx512f")]
 fn transpose_quarters([a, b, c, d]: [__m512i; 4]) -> [__m512i; 4] {
@@ -173,7 +173,7 @@ fn transpose_quarters([a, b, c, d]: [__m512i; 4]) -> [__m512i; 4] {
     ]
 }
 
-/// Sixteen rows of sixteen words to as many columns.
+/// Transposes sixteen rows of sixteen words.
 #[inline]
 #[target_feature(enable = "avx512f")]
 fn transpose(rows: &[__m512i; 16]) -> [__m512i; 16] {

@@ -1,4 +1,4 @@
-//! How messages are laid out over the lanes.
+//! Distribution of messages over the lanes.
 
 use core::{borrow::Borrow, slice};
 
@@ -8,14 +8,14 @@ use crate::state::{Block, hash_one, resume};
 cpufeatures::new!(sha_instructions, "sha", "sse4.1", "ssse3");
 
 #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
-/// Whether the processor has instructions for SHA-256.
+/// Returns true if the processor has instructions for SHA-256.
 pub(crate) fn has_sha() -> bool {
     sha_instructions::get()
 }
 
-/// How many lanes have to be in use for them to be as fast as their messages one by one: measured
-/// with 2, 8 and 16 lanes, beside the processor's instructions for SHA-256 and beside none. One of 2
-/// is enough, since the other costs no time.
+/// Returns the number of lanes that must be in use to be as fast as hashing the messages one by one. Measured
+/// with 2, 8 and 16 lanes, on processors with and without instructions for SHA-256. With 2 lanes, one is
+/// enough, because the other costs no time.
 fn enough(lanes: usize) -> usize {
     #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
     if has_sha() {
@@ -24,8 +24,8 @@ fn enough(lanes: usize) -> usize {
     lanes.div_ceil(4)
 }
 
-/// Takes so many messages at once, with a function that writes the digests of their first
-/// blocks, up to a number; what is left of a message is hashed by itself.
+/// Hashes messages in groups of `LANES`. `hash` writes the digests of their first blocks, up to a given
+/// number; the remaining blocks of a message are hashed separately.
 pub(crate) fn in_groups<const LANES: usize, M: AsRef<[Block]>>(
     messages: &[M],
     digests: &mut [[u8; 32]],
@@ -54,8 +54,8 @@ pub(crate) fn in_groups<const LANES: usize, M: AsRef<[Block]>>(
     }
 }
 
-/// Takes so many messages at once. Groups that don't fill enough lanes are hashed one by one, others
-/// have their first message in each lane that is left.
+/// Hashes messages in groups of `LANES`. Groups that don't fill enough lanes are hashed one by one; in other
+/// groups, the first message also fills the unused lanes.
 #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
 pub(crate) fn in_full_groups<const LANES: usize, M>(
     messages: &[M],
@@ -78,7 +78,7 @@ pub(crate) fn in_full_groups<const LANES: usize, M>(
     }
 }
 
-/// Has as many digests written as there are lanes, and keeps those there is a place for.
+/// Lets `write` produce a digest for each lane, and keeps as many as `digests` has room for.
 fn into_all<const LANES: usize>(digests: &mut [[u8; 32]], write: impl FnOnce(&mut [[u8; 32]; LANES])) {
     if let Ok(digests) = <&mut [[u8; 32]; LANES]>::try_from(&mut *digests) {
         write(digests);
@@ -89,17 +89,17 @@ fn into_all<const LANES: usize>(digests: &mut [[u8; 32]], write: impl FnOnce(&mu
     }
 }
 
-/// Hashes messages of one block each one after the other.
+/// Hashes one-block messages one by one.
 pub(crate) fn one_block_each(messages: &[Block], digests: &mut [[u8; 32]]) {
     for (message, digest) in messages.iter().zip(digests) {
         *digest = hash_one(slice::from_ref(message));
     }
 }
 
-/// Hashes messages that are a byte and a pair of digests one after the other.
+/// Hashes messages one by one, each of which is a byte and a pair of digests.
 ///
-/// The processor takes long to read back what was just written in other pieces, so several
-/// messages are written before the first is read: a quarter faster.
+/// The processor is slow to read back what was just written in pieces of another size. Writing several
+/// messages before reading the first is a quarter faster.
 pub(crate) fn pairs_one_by_one<D: Borrow<[u8; 32]>>(byte: u8, pairs: &[[D; 2]], digests: &mut [[u8; 32]]) {
     let mut messages = [[[0; 64]; 2]; 16];
     for message in &mut messages {

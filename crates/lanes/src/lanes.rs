@@ -1,4 +1,4 @@
-//! Which way of hashing this processor has.
+//! Selection of the way of hashing for this processor.
 
 use core::borrow::Borrow;
 
@@ -13,13 +13,13 @@ use crate::{
     state::{Block, hash_one},
 };
 
-/// A way to hash several messages at once that the processor at hand has.
+/// A way to hash several messages at once that this processor supports.
 ///
-/// All give the same digests, and differ in speed only.
+/// All ways give the same digests and differ only in speed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Lanes(Way);
 
-/// Made in this file only, and all but `OneByOne` only once the processor was asked.
+/// Created only in this file, and all variants but `OneByOne` only if the processor supports them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Way {
     OneByOne,
@@ -37,12 +37,12 @@ cpufeatures::new!(has_avx2, "avx2");
 cpufeatures::new!(has_avx512, "avx512f", "avx512bw");
 
 impl Lanes {
-    /// One message after the other, as every processor can: with its instructions for SHA-256 if
-    /// it has some.
+    /// One message after the other, which every processor supports. Uses its instructions for SHA-256 if it
+    /// has any.
     pub const ONE_BY_ONE: Self = Self(Way::OneByOne);
 
-    /// The fastest way: 16 messages at once with AVX-512. Without it, two at once with the x86
-    /// instructions for SHA-256; without those, 8 with AVX2; elsewhere one by one.
+    /// Returns the fastest way: 16 messages at once with AVX-512; otherwise two at once with the x86
+    /// instructions for SHA-256; otherwise 8 with AVX2; otherwise one by one.
     pub fn fastest() -> Self {
         #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
         {
@@ -59,7 +59,7 @@ impl Lanes {
         Self::ONE_BY_ONE
     }
 
-    /// All ways that this processor has, for tests and measurements.
+    /// Returns all ways that this processor supports, for tests and measurements.
     pub fn available() -> impl Iterator<Item = Self> {
         let ways = [
             Some(Self::ONE_BY_ONE),
@@ -73,7 +73,7 @@ impl Lanes {
         ways.into_iter().flatten()
     }
 
-    /// How many messages are hashed at once.
+    /// Returns the number of messages hashed at once.
     pub const fn count(self) -> usize {
         match self.0 {
             Way::OneByOne => 1,
@@ -86,12 +86,12 @@ impl Lanes {
         }
     }
 
-    /// The digests of messages that are padded already (FIPS 180-4, section 5.1.1), in order; of as
-    /// many as there are of both.
+    /// Writes the digests of padded messages (FIPS 180-4, section 5.1.1), in order. If `messages` and
+    /// `digests` differ in length, the shorter one counts.
     ///
-    /// The best case are messages of the same number of blocks in a row. Of others the first
-    /// blocks are hashed together as long as that pays, so that a long message among short ones
-    /// costs no more than by itself.
+    /// This is fastest if successive messages have the same number of blocks. For others, the first blocks
+    /// are hashed together as long as that is faster, so a long message among short ones costs no more than
+    /// by itself.
     pub fn hash_padded<M: AsRef<[Block]>>(self, messages: &[M], digests: &mut [[u8; 32]]) {
         match self.0 {
             Way::OneByOne => {
@@ -100,73 +100,74 @@ impl Lanes {
                 });
             }
             #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
-            #[expect(unsafe_code, reason = "what it calls is compiled for a processor with SHA")]
+            #[expect(unsafe_code, reason = "the called function is compiled for processors with SHA")]
             Way::ShaStreams => in_groups(messages, digests, |group, blocks, digests| {
-                // SAFETY: `Way::ShaStreams` is made only where the processor has SHA and SSE4.1.
+                // SAFETY: `Way::ShaStreams` is created only if the processor has SHA and SSE4.1.
                 unsafe { sha_streams::hash(group, blocks, digests) }
             }),
             #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
-            #[expect(unsafe_code, reason = "what it calls is compiled for a processor with AVX2")]
+            #[expect(unsafe_code, reason = "the called function is compiled for processors with AVX2")]
             Way::Avx2 => in_groups(messages, digests, |group, blocks, digests| {
-                // SAFETY: `Way::Avx2` is made only where the processor has AVX2.
+                // SAFETY: `Way::Avx2` is created only if the processor has AVX2.
                 unsafe { avx2::hash(group, blocks, digests) }
             }),
             #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
-            #[expect(unsafe_code, reason = "what it calls is compiled for a processor with AVX-512")]
+            #[expect(unsafe_code, reason = "the called function is compiled for processors with AVX-512")]
             Way::Avx512 => in_groups(messages, digests, |group, blocks, digests| {
-                // SAFETY: `Way::Avx512` is made only where the processor has AVX-512 F and BW.
+                // SAFETY: `Way::Avx512` is created only if the processor has AVX-512 F and BW.
                 unsafe { avx512::hash(group, blocks, digests) }
             }),
         }
     }
 
-    /// The digests of messages that are padded already and have one block each, in order; of as many
-    /// as there are of both.
+    /// Writes the digests of padded messages of one block each, in order. If `messages` and `digests` differ
+    /// in length, the shorter one counts.
     pub fn hash_blocks(self, messages: &[Block], digests: &mut [[u8; 32]]) {
         match self.0 {
             Way::OneByOne => one_block_each(messages, digests),
             #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
             Way::ShaStreams => self.hash_padded(messages.as_chunks::<1>().0, digests),
             #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
-            #[expect(unsafe_code, reason = "what it calls is compiled for a processor with AVX2")]
+            #[expect(unsafe_code, reason = "the called function is compiled for processors with AVX2")]
             Way::Avx2 => in_full_groups(messages, digests, one_block_each, |group, digests| {
-                // SAFETY: `Way::Avx2` is made only where the processor has AVX2.
+                // SAFETY: `Way::Avx2` is created only if the processor has AVX2.
                 unsafe { avx2::hash_blocks(group, digests) }
             }),
             #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
-            #[expect(unsafe_code, reason = "what it calls is compiled for a processor with AVX-512")]
+            #[expect(unsafe_code, reason = "the called function is compiled for processors with AVX-512")]
             Way::Avx512 => in_full_groups(messages, digests, one_block_each, |group, digests| {
-                // SAFETY: `Way::Avx512` is made only where the processor has AVX-512 F and BW.
+                // SAFETY: `Way::Avx512` is created only if the processor has AVX-512 F and BW.
                 unsafe { avx512::hash_blocks(group, digests) }
             }),
         }
     }
 
-    /// The digests of messages of 65 bytes, not padded: each a byte, the same in all, and a pair of
-    /// digests, as a Merkle tree's nodes are. In order; of as many as there are of both.
+    /// Writes the digests of unpadded messages of 65 bytes, in order: `byte`, which is the same in all, and a
+    /// pair of digests, like the nodes of a Merkle tree. If `pairs` and `digests` differ in length, the
+    /// shorter one counts.
     ///
-    /// A tenth faster than padding them and [`hash_padded`](Self::hash_padded): nothing is copied,
-    /// and of the second block most is known.
+    /// This is a tenth faster than padding the messages for [`hash_padded`](Self::hash_padded): nothing is
+    /// copied, and most of the second block is constant.
     pub fn hash_pairs<D: Borrow<[u8; 32]>>(self, byte: u8, pairs: &[[D; 2]], digests: &mut [[u8; 32]]) {
         let one_by_one = |pairs: &[[D; 2]], digests: &mut [[u8; 32]]| pairs_one_by_one(byte, pairs, digests);
         match self.0 {
             Way::OneByOne => one_by_one(pairs, digests),
             #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
-            #[expect(unsafe_code, reason = "what it calls is compiled for a processor with SHA")]
+            #[expect(unsafe_code, reason = "the called function is compiled for processors with SHA")]
             Way::ShaStreams => in_full_groups(pairs, digests, one_by_one, |group, digests| {
-                // SAFETY: `Way::ShaStreams` is made only where the processor has SHA and SSE4.1.
+                // SAFETY: `Way::ShaStreams` is created only if the processor has SHA and SSE4.1.
                 unsafe { sha_streams::hash_pairs(byte, group, digests) }
             }),
             #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
-            #[expect(unsafe_code, reason = "what it calls is compiled for a processor with AVX2")]
+            #[expect(unsafe_code, reason = "the called function is compiled for processors with AVX2")]
             Way::Avx2 => in_full_groups(pairs, digests, one_by_one, |group, digests| {
-                // SAFETY: `Way::Avx2` is made only where the processor has AVX2.
+                // SAFETY: `Way::Avx2` is created only if the processor has AVX2.
                 unsafe { avx2::hash_pairs(byte, group, digests) }
             }),
             #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
-            #[expect(unsafe_code, reason = "what it calls is compiled for a processor with AVX-512")]
+            #[expect(unsafe_code, reason = "the called function is compiled for processors with AVX-512")]
             Way::Avx512 => in_full_groups(pairs, digests, one_by_one, |group, digests| {
-                // SAFETY: `Way::Avx512` is made only where the processor has AVX-512 F and BW.
+                // SAFETY: `Way::Avx512` is created only if the processor has AVX-512 F and BW.
                 unsafe { avx512::hash_pairs(byte, group, digests) }
             }),
         }
@@ -180,7 +181,7 @@ mod tests {
 
     use super::*;
 
-    /// A message in its blocks, padded as FIPS 180-4, section 5.1.1 has it.
+    /// Returns a message in blocks, padded as in FIPS 180-4, section 5.1.1.
     fn padded(message: &[u8]) -> Vec<Block> {
         let mut bytes = message.to_vec();
         bytes.push(0x80);
@@ -210,8 +211,8 @@ mod tests {
         assert!(ways.is_sorted_by_key(|lanes| lanes.count()));
     }
 
-    /// In every lane, all groups from empty to more than two, at each length around which the
-    /// padding takes another block.
+    /// Covers every lane, group sizes from zero to more than two full groups, and the lengths around which
+    /// the padding needs another block.
     #[test]
     fn every_way_gives_the_plain_hash_for_all_counts_and_lengths() {
         for lanes in Lanes::available() {
@@ -225,7 +226,7 @@ mod tests {
         }
     }
 
-    /// All lengths that fit into a block, in every lane, in groups that are full and not.
+    /// Covers every lane, full and partial groups, and all lengths that fit into one block.
     #[test]
     fn every_way_gives_the_plain_hash_for_all_counts_and_lengths_of_one_block() {
         for lanes in Lanes::available() {
@@ -242,7 +243,7 @@ mod tests {
         }
     }
 
-    /// Pairs that differ in all their bytes, behind bytes with the first and the last bit set and not.
+    /// Covers pairs that differ in all bytes, after prefixes with and without the first and last bit.
     #[test]
     fn every_way_gives_the_plain_hash_of_a_byte_and_a_pair_for_all_counts() {
         let digest = |i: usize| -> [u8; 32] { Sha256::digest(i.to_le_bytes()).into() };

@@ -1,11 +1,12 @@
 #![doc = include_str!("../README.md")]
 #![cfg_attr(not(test), no_std)]
 
-// Kernels and firmware are compiled without vectors, whatever the processor has.
+// Kernels and firmware are compiled without vectors, even if the processor has them.
 #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
 mod avx2;
 #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
 mod avx512;
+mod blake2b;
 mod groups;
 mod lanes;
 #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
@@ -14,5 +15,6 @@ mod rounds;
 mod sha_streams;
 mod state;
 
+pub use blake2b::{FourBlake2b, ShortMessage};
 pub use lanes::Lanes;
 pub use state::Block;

@@ -1,6 +1,6 @@
-//! The compression function, written once for vectors of any width.
+//! The compression function of SHA-256, written once for vectors of any width.
 
-/// The constants of the rounds (FIPS 180-4, section 4.2.2), by sixteens.
+/// Constants of the rounds (FIPS 180-4, section 4.2.2), in groups of sixteen.
 pub(crate) const K: [[u32; 16]; 4] = [
     [
         0x428a_2f98,
@@ -76,20 +76,20 @@ pub(crate) const K: [[u32; 16]; 4] = [
     ],
 ];
 
-/// Defines what 64 rounds make of each lane of a state (FIPS 180-4, section 6.2.2, step 4 excepted),
-/// out of functions that the caller defines.
+/// Defines functions that apply the 64 rounds to each lane of a state (FIPS 180-4, section 6.2.2, without
+/// step 4). They use vector functions such as `add`, which the caller defines.
 ///
-/// Macros, since functions for a processor's vectors can't be made generic over them.
+/// These are macros because functions for a processor's vectors can't be generic over them.
 macro_rules! define_rounds {
     ($vector:ty, $features:literal) => {
-        /// Over the words of a block.
+        /// Returns the result of the rounds for a block.
         #[inline]
         #[target_feature(enable = $features)]
         fn rounds(state: &[$vector; 8], mut words: [$vector; 16]) -> [$vector; 8] {
             $crate::rounds::all_rounds!(state, words)
         }
 
-        /// Over the words of a message's only block.
+        /// Returns the result of the rounds for a message's only block.
         #[inline]
         #[target_feature(enable = $features)]
         fn rounds_of_single(mut words: [$vector; 16]) -> [$vector; 8] {
@@ -97,7 +97,7 @@ macro_rules! define_rounds {
             $crate::rounds::all_rounds!(state, words)
         }
 
-        /// Adds to each word of a state what the rounds made of it.
+        /// Adds the result of the rounds to a state.
         #[inline]
         #[target_feature(enable = $features)]
         fn add_to(state: &mut [$vector; 8], change: [$vector; 8]) {
@@ -106,9 +106,9 @@ macro_rules! define_rounds {
             }
         }
 
-        /// The two blocks' words of a message that is a byte and these sixteen words, given with
-        /// each word's last byte first, since it belongs into the message's next word. Of the second
-        /// block the first word: the others but the last are zero.
+        /// Returns the two blocks of a message that consists of `byte` and these sixteen words. Each word has
+        /// its last byte first, because that byte belongs to the message's next word. Only the first word of
+        /// the second block is returned: the others are zero, except for the last.
         #[inline]
         #[target_feature(enable = $features)]
         fn behind_byte(byte: u8, words: [$vector; 16]) -> ([$vector; 16], $vector) {
@@ -121,7 +121,8 @@ macro_rules! define_rounds {
             (message, choose(first_byte, words[15], splat(0x0080_0000)))
         }
 
-        /// Over a block that ends a message of so many bits and has no more than its first word of it.
+        /// Returns the result of the rounds for the last block of a message of `bits` bits, of which only the
+        /// first word belongs to the message.
         #[inline]
         #[target_feature(enable = $features)]
         fn rounds_of_end(state: &[$vector; 8], first: $vector, bits: u32) -> [$vector; 8] {
@@ -132,12 +133,12 @@ macro_rules! define_rounds {
     };
 }
 
-/// The rounds themselves, compiled anew in each place: what is constant there is worked out then,
-/// which is a tenth of all for the end of a message.
+/// The rounds themselves, compiled separately for each use: the compiler precomputes whatever is constant
+/// there, which saves a tenth of the time for the end of a message.
 macro_rules! all_rounds {
     ($state:ident, $words:ident) => {{
         let [mut a, mut b, mut c, mut d, mut e, mut f, mut g, mut h] = *$state;
-        // The names of the variables move on instead of their values.
+        // Rotate the names of the variables instead of their values.
         macro_rules! round {
             ($a:ident $b:ident $c:ident $d:ident $e:ident $f:ident $g:ident $h:ident $k:ident $t:literal) => {
                 let word = add($words[$t], splat($k[$t]));
@@ -146,7 +147,7 @@ macro_rules! all_rounds {
                 $h = add(t1, add(big_sigma_0($a), majority($a, $b, $c)));
             };
         }
-        // A word is made right before its round, so that the processor has both to do at once.
+        // Each word is computed right before its round, so that the processor can do both at once.
         macro_rules! next_round {
             ($a:ident $b:ident $c:ident $d:ident $e:ident $f:ident $g:ident $h:ident $k:ident $t:literal) => {
                 let old = add($words[$t], small_sigma_0($words[($t + 1) % 16]));

@@ -1,6 +1,6 @@
-//! Two messages at once, with the processor's instructions for SHA-256.
+//! Hashes two messages at once with the processor's instructions for SHA-256.
 //!
-//! Each of these instructions waits for the result of the one before, if both are for the same message.
+//! Each of these instructions waits for the result of the previous one if both belong to the same message.
 //! While one message waits, the processor works on the other.
 
 use core::{
@@ -18,16 +18,17 @@ use crate::{
     state::{Block, INITIAL, words_of_64_bits},
 };
 
-/// Three or four streams are slower: the processor has too few registers for them.
+/// Number of messages at once. Three or four are slower, because the processor has too few registers for
+/// them.
 const STREAMS: usize = 2;
 
-/// The words a, b, e, f and c, d, g, h of a state, each four with the last word first.
+/// The words a, b, e, f and c, d, g, h of a state, four to a vector with the last word first.
 type State = [__m128i; 2];
 
 /// The sixteen words of a block.
 type Words = [__m128i; 4];
 
-/// Writes the digests of the messages' first blocks, up to `blocks` of each.
+/// Writes the digests of the messages' first blocks, at most `blocks` of each message.
 #[target_feature(enable = "sha,sse4.1")]
 pub(crate) fn hash(messages: &[&[Block]; STREAMS], blocks: usize, digests: &mut [[u8; 32]; STREAMS]) {
     let mut states = [initial_state(); STREAMS];
@@ -48,7 +49,7 @@ pub(crate) fn hash(messages: &[&[Block]; STREAMS], blocks: usize, digests: &mut 
     to_digests(states, digests);
 }
 
-/// Writes the digests of messages of 65 bytes: a byte, the same in all, and a pair of digests.
+/// Writes the digests of 65-byte messages: `prefix`, which is the same in all, and a pair of digests.
 #[target_feature(enable = "sha,sse4.1")]
 pub(crate) fn hash_pairs<D: Borrow<[u8; 32]>>(
     prefix: u8,
@@ -77,8 +78,8 @@ fn compress(states: &mut [State; STREAMS], mut words: [Words; STREAMS]) {
             four_rounds(state, words[t], first, t);
         }
     }
-    // If the compiler knew how often this repeats, it would unroll the loop and then move the
-    // streams' instructions apart, which takes two thirds longer.
+    // If the compiler knew the number of iterations, it would unroll the loop and then separate the streams'
+    // instructions, which takes two thirds longer.
     for constants in black_box(others.as_slice()) {
         for t in 0..4 {
             for (state, words) in states.iter_mut().zip(&mut words) {
@@ -93,7 +94,7 @@ fn compress(states: &mut [State; STREAMS], mut words: [Words; STREAMS]) {
     }
 }
 
-/// The rounds for four words, with the constants at the same place among sixteen.
+/// Applies the rounds for four words, with the constants of the same four places among sixteen.
 #[inline]
 #[target_feature(enable = "sha,sse4.1")]
 fn four_rounds([abef, cdgh]: &mut State, words: __m128i, constants: &[u32; 16], t: usize) {
@@ -102,7 +103,7 @@ fn four_rounds([abef, cdgh]: &mut State, words: __m128i, constants: &[u32; 16], 
     *abef = _mm_sha256rnds2_epu32(*abef, *cdgh, _mm_shuffle_epi32::<0b11_10>(sums));
 }
 
-/// The four words of the message schedule that follow on these sixteen.
+/// Returns the next four words of the message schedule after these sixteen.
 #[inline]
 #[target_feature(enable = "sha,sse4.1")]
 fn next_words(a: __m128i, b: __m128i, c: __m128i, d: __m128i) -> __m128i {
@@ -133,7 +134,7 @@ fn load(block: &Block) -> Words {
     words
 }
 
-/// The first `16 * N` bytes as they are.
+/// Loads the first `16 * N` bytes without changing their order.
 #[inline]
 #[target_feature(enable = "sse2")]
 fn load_bytes<const N: usize>(bytes: &[u8]) -> [__m128i; N] {
@@ -145,7 +146,7 @@ fn load_bytes<const N: usize>(bytes: &[u8]) -> [__m128i; N] {
     vectors
 }
 
-/// The two blocks of a message that is a byte and two digests.
+/// Returns the two blocks of a message that consists of a byte and two digests.
 #[inline]
 #[target_feature(enable = "sse4.1")]
 fn behind_byte(byte: u8, left: &[u8; 32], right: &[u8; 32]) -> [Words; 2] {
@@ -158,14 +159,14 @@ fn behind_byte(byte: u8, left: &[u8; 32], right: &[u8; 32]) -> [Words; 2] {
     ]
 }
 
-/// The words made of the last byte before these bytes and all of them but the last.
+/// Returns the words of the last byte of `before`, followed by `bytes` without their last one.
 #[inline]
 #[target_feature(enable = "sse4.1")]
 fn shift_in(before: __m128i, bytes: __m128i) -> __m128i {
     swap_bytes(_mm_alignr_epi8::<15>(bytes, before))
 }
 
-/// Between words as they are counted with and as they are written.
+/// Converts words between big-endian and native byte order.
 #[inline]
 #[target_feature(enable = "sse4.1")]
 fn swap_bytes(words: __m128i) -> __m128i {
@@ -176,7 +177,7 @@ fn swap_bytes(words: __m128i) -> __m128i {
 #[inline]
 #[target_feature(enable = "sse4.1")]
 fn to_digests(states: [State; STREAMS], digests: &mut [[u8; 32]; STREAMS]) {
-    // The last word comes first in a state, so its bytes are all in reverse.
+    // A state has its last word first, so all its bytes are reversed.
     let reverse = _mm_set_epi64x(0x0001_0203_0405_0607, 0x0809_0a0b_0c0d_0e0f);
     for ([abef, cdgh], digest) in states.into_iter().zip(digests) {
         let (first, second) = (_mm_unpackhi_epi64(cdgh, abef), _mm_unpacklo_epi64(cdgh, abef));

@@ -1,7 +1,7 @@
-//! Foreign test vectors (`tests/vectors/merkle` at the root of the repository) through each way of
-//! hashing that this processor has, in every lane.
+//! Tests each way of hashing that this processor supports, in every lane, with test vectors of other projects
+//! (`tests/vectors/merkle` at the root of the repository).
 
-#![allow(clippy::unwrap_used, reason = "a test stops where its ground gives way")]
+#![allow(clippy::unwrap_used, reason = "a failed precondition must fail the test")]
 
 use data_encoding::HEXLOWER;
 use jurat_lanes::{Block, Lanes};
@@ -13,8 +13,7 @@ struct Trees {
     root_hash_hex_by_size: Vec<String>,
 }
 
-/// The eight trees that implementations of RFC 6962 have in common, each as often as there are
-/// lanes.
+/// Hashes the eight reference trees that implementations of RFC 6962 have in common, each in every lane.
 #[test]
 fn roots_are_those_of_the_reference_trees_in_every_lane() {
     let trees = include_str!("../../../tests/vectors/merkle/rfc6962_reference_trees.json");
@@ -30,7 +29,7 @@ fn roots_are_those_of_the_reference_trees_in_every_lane() {
     }
 }
 
-/// The root over these entries, hashed in each lane (RFC 6962, section 2.1).
+/// Returns the root of these entries as hashed in each lane (RFC 6962, section 2.1).
 fn roots(lanes: Lanes, entries: &[Vec<u8>]) -> Vec<[u8; 32]> {
     if let [entry] = entries {
         return in_all_lanes(lanes, &vec![[&[0], entry.as_slice()].concat(); lanes.count()]);
@@ -44,7 +43,7 @@ fn roots(lanes: Lanes, entries: &[Vec<u8>]) -> Vec<[u8; 32]> {
     digests
 }
 
-/// The digests of messages that are not padded yet, one in each lane.
+/// Returns the digests of unpadded messages, one in each lane.
 fn in_all_lanes(lanes: Lanes, messages: &[Vec<u8>]) -> Vec<[u8; 32]> {
     let padded = |message: &Vec<u8>| {
         let mut bytes = [message, &[0x80][..]].concat();

@@ -16,23 +16,23 @@ use crate::{
     text::{parse_hash, write_hash},
 };
 
-/// The most hashes that a request may have.
+/// Maximum number of hashes in a request.
 const MAX_HASHES: usize = 63;
 
-/// The most bytes of a checkpoint that is sent with few signatures: many witnesses read 10 KiB at most, the
-/// proof included.
+/// Maximum size of a [brief](AddCheckpoint::brief) checkpoint, in bytes: many witnesses read at most 10 KiB,
+/// including the proof.
 const MAX_BRIEF_BYTES: usize = 7 * 1024;
 
-/// An Ed25519 signature's length, by which a log's own lines are known.
+/// Length of an Ed25519 signature, which identifies the log's own signature lines.
 const ED25519_BYTES: usize = 64;
 
-/// The most bytes that a request may have: the largest note, and the largest head.
+/// Maximum size of a request, in bytes: the largest note after the largest head.
 pub const MAX_ADD_CHECKPOINT_BYTES: usize = MAX_NOTE_BYTES + 3 * 1024;
 
 const OLD: &str = "old ";
 
-/// A checkpoint for a witness, with the proof that it extends the one before. Nothing is checked
-/// but the form; that does [`Witness::decide`](crate::Witness::decide).
+/// A checkpoint for a witness, with the proof that it extends the previous one. Only the form is checked
+/// here; [`Witness::decide`](crate::Witness::decide) checks the rest.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AddCheckpoint {
     old: TreeSize,
@@ -41,7 +41,7 @@ pub struct AddCheckpoint {
     checkpoint: Checkpoint,
 }
 
-/// Why bytes are not a request to a witness. The answer to it is 400.
+/// An error reading a request to a witness. The witness answers it with status 400.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AddCheckpointError {
     /// The request is larger than [`MAX_ADD_CHECKPOINT_BYTES`].
@@ -50,10 +50,10 @@ pub enum AddCheckpointError {
     /// The request is not UTF-8.
     #[error("the request is not UTF-8")]
     NotUtf8,
-    /// The first line is not the old size's.
+    /// The first line does not give the old size.
     #[error("the first line is `old` and the size of the last cosigned checkpoint")]
     NoOldSize,
-    /// The old size is none.
+    /// The old size is not the size of a tree.
     #[error("the old size: {0}")]
     OldSize(#[from] SizeError),
     /// A line of the proof is not a hash.
@@ -65,20 +65,20 @@ pub enum AddCheckpointError {
     /// No empty line separates the proof from the checkpoint.
     #[error("the request has no empty line before the checkpoint")]
     NoSeparator,
-    /// What follows is not a note.
+    /// The lines after the proof are not a note.
     #[error("the checkpoint: {0}")]
     Note(#[from] NoteError),
     /// The note is not a checkpoint.
     #[error("the checkpoint: {0}")]
     Checkpoint(#[from] CheckpointError),
-    /// The checkpoint has no signature of the log itself.
+    /// The log itself has not signed the checkpoint.
     #[error("the checkpoint has no signature of the log itself, which witnesses ask for")]
     NoLogSignature,
 }
 
 impl AddCheckpoint {
-    /// A request to cosign the checkpoint in `note`, after the one of `old` leaves: 0 for the
-    /// first, with an empty proof.
+    /// Creates a request to cosign the checkpoint in `note`, which extends the one of `old` leaves. For a
+    /// first checkpoint, `old` is 0 and the proof is empty.
     pub fn new(old: TreeSize, proof: ConsistencyProof, note: Note) -> Result<Self, AddCheckpointError> {
         if proof.hashes().len() > MAX_HASHES {
             return Err(AddCheckpointError::TooManyHashes);
@@ -87,8 +87,8 @@ impl AddCheckpoint {
         Ok(Self { old, proof, note, checkpoint })
     }
 
-    /// The same with the log's own signatures alone, as many as any witness reads. It looks at no others, and the
-    /// cosignatures of a large council are too long for many.
+    /// Like [`new`](Self::new), but keeps only the log's own signatures, as many as any witness reads. A
+    /// witness ignores all others, and the cosignatures of a large council are too long for many witnesses.
     pub fn brief(old: TreeSize, proof: ConsistencyProof, note: &Note) -> Result<Self, AddCheckpointError> {
         let checkpoint = Checkpoint::parse(note.text())?;
         let is_own = |line: &&NoteSignature| {
@@ -109,7 +109,7 @@ impl AddCheckpoint {
         Self::new(old, proof, brief)
     }
 
-    /// Reads a request, strictly: whatever is accepted is written again with the same bytes.
+    /// Parses a request strictly: an accepted request is written again with the same bytes.
     pub fn parse(body: &[u8]) -> Result<Self, AddCheckpointError> {
         if body.len() > MAX_ADD_CHECKPOINT_BYTES {
             return Err(AddCheckpointError::TooLarge(body.len()));
@@ -133,25 +133,25 @@ impl AddCheckpoint {
         Self::new(old, proof, Note::parse(rest.as_bytes())?)
     }
 
-    /// The size of the checkpoint that the proof starts from.
+    /// Size of the checkpoint that the consistency proof starts from.
     #[must_use]
     pub const fn old(&self) -> TreeSize {
         self.old
     }
 
-    /// The way from there to the checkpoint.
+    /// The consistency proof from the old checkpoint to the new one.
     #[must_use]
     pub const fn proof(&self) -> &ConsistencyProof {
         &self.proof
     }
 
-    /// The checkpoint as the log signed it.
+    /// The signed note of the new checkpoint.
     #[must_use]
     pub const fn note(&self) -> &Note {
         &self.note
     }
 
-    /// What the note says.
+    /// The new checkpoint, parsed from the note.
     #[must_use]
     pub const fn checkpoint(&self) -> &Checkpoint {
         &self.checkpoint

@@ -1,6 +1,10 @@
-//! Attestations: a payload that an attestor signed, as DSSE has it signed.
+//! Attestations: payloads signed by an attestor, as DSSE prescribes.
 
-use alloc::{boxed::Box, format, string::String, vec::Vec};
+use alloc::{
+    boxed::Box,
+    string::{String, ToString},
+    vec::Vec,
+};
 
 use jurat_crypto::{KeyName, Signature, SignatureType, SigningKey, VerifyError, Vkey};
 
@@ -9,11 +13,11 @@ use crate::{
     entry::{ATTESTATION_OVERHEAD, MAX_NAMED_BYTES},
 };
 
-/// A payload with the key and the signature of who stands behind it.
+/// A signed payload with its attestor's key and signature.
 ///
-/// It fits into an entry of the log; nothing else about it is checked. The signature is checked by
-/// [`verify_signature`](Self::verify_signature) or, many at once, in a
-/// [`SignatureBatch`](jurat_crypto::SignatureBatch); the payload by
+/// It fits into an entry of the log; nothing else about it is checked. To check the signature, call
+/// [`verify_signature`](Self::verify_signature) or add it to a
+/// [`SignatureBatch`](jurat_crypto::SignatureBatch) with many others; to check the payload, call
 /// [`validate_attestation`](crate::validate_attestation).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Attestation {
@@ -23,7 +27,7 @@ pub struct Attestation {
     payload: Vec<u8>,
 }
 
-/// Why something can't be an attestation.
+/// An error creating an attestation.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AttestationError {
     /// The attestor's key is not of type 0x01.
@@ -36,12 +40,12 @@ pub enum AttestationError {
     #[error("a payload type can't contain the control character {0:?}")]
     PayloadTypeControl(char),
     /// The entry would be too long for the log.
-    #[error("as an entry the attestation has {0} bytes, the log takes 65535")]
+    #[error("the attestation has {0} bytes as an entry, the limit is 65535")]
     TooLong(usize),
 }
 
 impl Attestation {
-    /// Puts together what was signed elsewhere. The key has type 0x01.
+    /// Creates an attestation from a payload that was signed elsewhere. The key must have type 0x01.
     pub fn new(
         attestor: Vkey,
         payload_type: impl Into<String>,
@@ -79,8 +83,8 @@ impl Attestation {
         Self::new(attestor, payload_type, payload, signature)
     }
 
-    /// Who signed. The signature covers the key but not its name; whether the payload does, only
-    /// [`Statement::attestor`](crate::Statement::attestor) tells.
+    /// The attestor's named key. The signature covers the key but not its name; call
+    /// [`Statement::attestor`](crate::Statement::attestor) to see whether the payload states the name.
     #[must_use]
     pub const fn attestor(&self) -> &Vkey {
         &self.attestor
@@ -92,13 +96,13 @@ impl Attestation {
         &self.signature
     }
 
-    /// How the payload is to be read.
+    /// Type of the payload, which tells a reader how to parse it.
     #[must_use]
     pub fn payload_type(&self) -> &str {
         &self.payload_type
     }
 
-    /// What was signed.
+    /// The signed payload.
     #[must_use]
     pub fn payload(&self) -> &[u8] {
         &self.payload
@@ -117,11 +121,12 @@ impl Attestation {
     }
 }
 
-/// PAE of the [DSSE protocol](https://github.com/secure-systems-lab/dsse/blob/master/protocol.md):
-/// both parts with their lengths, so that no two pairs have the same encoding.
+/// The pre-authentication encoding (PAE) of the [DSSE
+/// protocol](https://github.com/secure-systems-lab/dsse/blob/master/protocol.md). It contains the lengths of
+/// both parts, so that no two pairs have the same encoding.
 fn pre_authentication_encoding(payload_type: &str, payload: &[u8]) -> Vec<u8> {
-    let header = format!("DSSEv1 {} {payload_type} {} ", payload_type.len(), payload.len());
-    [header.as_bytes(), payload].concat()
+    let [type_length, length] = [payload_type.len(), payload.len()].map(|length| length.to_string());
+    [b"DSSEv1", type_length.as_bytes(), payload_type.as_bytes(), length.as_bytes(), payload].join(&b' ')
 }
 
 #[cfg(test)]

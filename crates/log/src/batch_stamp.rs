@@ -1,4 +1,4 @@
-//! When a council ordered a batch: two extension lines of its checkpoints.
+//! Batch stamps: two extension lines that tell when a council ordered a checkpoint's batch.
 //!
 //! ```text
 //! jurat.batch <epoch> <sequence> <Unix time in milliseconds> LF
@@ -22,23 +22,23 @@ use crate::{
 const BATCH: &str = "jurat.batch ";
 const REGISTRY: &str = "jurat.registry ";
 
-/// Which batch made a checkpoint's tree, and when.
+/// The batch that completed a checkpoint's tree, with its time.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct BatchStamp {
-    /// The epoch of the council that ordered the batch.
+    /// Epoch of the council that ordered the batch.
     pub epoch: u64,
-    /// The batch's consensus sequence.
+    /// Consensus sequence of the batch.
     pub sequence: u64,
-    /// The time that the council agreed on for the batch.
+    /// Time of the batch, agreed on by the council.
     pub time: UnixMillis,
-    /// The digest of the registry after the batch.
+    /// Digest of the registry after the batch.
     pub registry: Digest,
 }
 
-/// Why extension lines are not a batch stamp.
+/// An error parsing a batch stamp.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum BatchStampError {
-    /// One of the two lines is missing, repeated or not in its place.
+    /// One of the two lines is missing, repeated or misplaced.
     #[error("the extension lines jurat.batch and jurat.registry come first, once each and in this order")]
     Misplaced,
     /// The first line is not three decimal numbers.
@@ -50,7 +50,7 @@ pub enum BatchStampError {
 }
 
 impl BatchStamp {
-    /// The stamp of a checkpoint, if it has one.
+    /// Returns the stamp of a checkpoint, if it has one.
     pub fn of(checkpoint: &Checkpoint) -> Result<Option<Self>, BatchStampError> {
         let is_ours = |line: &&str| line.starts_with(BATCH) || line.starts_with(REGISTRY);
         let ours = checkpoint.extension_lines().filter(is_ours).count();
@@ -74,7 +74,7 @@ impl BatchStamp {
         Ok(Self { epoch, sequence, time: UnixMillis(time), registry })
     }
 
-    /// The two lines, each ended by LF.
+    /// Writes the two lines, each ended by LF.
     pub(crate) fn to_lines(self) -> String {
         let Self { epoch, sequence, time, registry } = self;
         format!("{BATCH}{epoch} {sequence} {time}\n{REGISTRY}{}\n", write_hash(&registry))

@@ -1,4 +1,4 @@
-//! Entry bundles: what the tiles of entries hold (C2SP tlog-tiles, "Log entries").
+//! Entry bundles: the contents of entry tiles (C2SP tlog-tiles, "Log entries").
 //!
 //! ```text
 //! bundle = 1*256( u16 big-endian length || entry )
@@ -8,36 +8,36 @@ use alloc::vec::Vec;
 
 use crate::TileCoord;
 
-/// The most bytes that an entry of a log can have.
+/// Maximum size of a log entry, in bytes.
 pub const MAX_ENTRY_BYTES: usize = 65_535;
 
-/// An entry does not fit into a bundle.
+/// An entry is too long for a bundle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("an entry has at most 65535 bytes, this one has {0}")]
 pub struct EntryTooLong(pub usize);
 
-/// Why bytes are not a bundle of so many entries.
+/// An error splitting a bundle into its entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum BundleError {
-    /// The bundle ends within an entry, or before the last one.
+    /// The bundle ends within an entry or before the last one.
     #[error("{coord} ends within entry {entry} of {}", coord.width())]
     Truncated {
-        /// The bundle's place.
+        /// Position of the bundle.
         coord: TileCoord,
-        /// The entry, counted from 0 within the bundle.
+        /// Index of the incomplete entry within the bundle, from 0.
         entry: usize,
     },
     /// Bytes are left after the last entry.
     #[error("{coord} has {bytes} bytes after its {} entries", coord.width())]
     Trailing {
-        /// The bundle's place.
+        /// Position of the bundle.
         coord: TileCoord,
-        /// How many bytes are left.
+        /// Number of bytes left.
         bytes: usize,
     },
 }
 
-/// Appends one entry to a bundle that is being written.
+/// Appends one entry to a bundle.
 pub fn push_entry(bundle: &mut Vec<u8>, entry: &[u8]) -> Result<(), EntryTooLong> {
     let length = u16::try_from(entry.len()).map_err(|_| EntryTooLong(entry.len()))?;
     bundle.extend_from_slice(&length.to_be_bytes());
@@ -45,10 +45,10 @@ pub fn push_entry(bundle: &mut Vec<u8>, entry: &[u8]) -> Result<(), EntryTooLong
     Ok(())
 }
 
-/// Splits a bundle into exactly as many entries as its place is wide.
+/// Splits a bundle into the number of entries given by the width of its tile.
 ///
-/// Whether they belong to the log shows when their hashes are compared with those of the tile of
-/// level 0 with the same index.
+/// To check that the entries belong to the log, compare their hashes with those of the level 0 tile with the
+/// same index.
 pub fn split_bundle(coord: TileCoord, bundle: &[u8]) -> Result<Vec<&[u8]>, BundleError> {
     let mut entries = Vec::with_capacity(coord.width());
     let mut rest = bundle;

@@ -17,29 +17,29 @@ use crate::{
     text::{ascii_control, parse_hash, write_hash},
 };
 
-/// The most bytes that a checkpoint's extension lines may have together. C2SP advises against
-/// having any; Jurat's take less than 250.
+/// Maximum total size of a checkpoint's extension lines, in bytes. C2SP advises against extension lines;
+/// Jurat's take less than 250 bytes.
 pub const MAX_EXTENSION_BYTES: usize = 16 * 1024;
 
 /// The name of a log: 1 to 255 bytes without control characters.
 ///
-/// C2SP leaves the length open; 255 is what a cosignature of type 0x06 can carry. A URL without
-/// scheme and trailing slash is recommended, but old logs have other names, even with spaces.
+/// C2SP sets no maximum length; 255 bytes is the longest name that a cosignature of type 0x06 can carry. A
+/// URL without scheme and trailing slash is recommended, but old logs have other names, even with spaces.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Origin(String);
 
-/// Size and root of a log, with extension lines if it has any. Not signed: that is a
-/// [`Note`](crate::Note) of its text.
+/// Size and root of a log, with optional extension lines. It is unsigned; a [`Note`](crate::Note) holds its
+/// signed text.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Checkpoint {
     origin: Origin,
     size: TreeSize,
     root: Digest,
-    /// The lines in one piece, each ended by LF.
+    /// The extension lines as one text, each ended by LF.
     extensions: String,
 }
 
-/// Why a text is not a checkpoint, or can't be part of one.
+/// An error parsing or building a checkpoint.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CheckpointError {
     /// The text has fewer than three lines.
@@ -72,7 +72,7 @@ pub enum CheckpointError {
 }
 
 impl Origin {
-    /// Checks and takes a name.
+    /// Creates an origin if the name is valid.
     pub fn new(origin: impl Into<String>) -> Result<Self, CheckpointError> {
         let origin = origin.into();
         if origin.is_empty() {
@@ -87,7 +87,7 @@ impl Origin {
         }
     }
 
-    /// The name's text.
+    /// The origin as text.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
@@ -101,14 +101,14 @@ impl fmt::Display for Origin {
 }
 
 impl Checkpoint {
-    /// A checkpoint without extension lines.
+    /// Creates a checkpoint without extension lines.
     #[must_use]
     pub const fn new(origin: Origin, size: TreeSize, root: Digest) -> Self {
         Self { origin, size, root, extensions: String::new() }
     }
 
-    /// A council's checkpoint, which says what batch made it and commits to the subject map of its
-    /// entries.
+    /// Creates a council's checkpoint. Its extension lines name the batch that completed the tree and commit
+    /// to the subject map of the log's entries.
     #[must_use]
     pub fn stamped(
         origin: Origin,
@@ -121,23 +121,28 @@ impl Checkpoint {
         Self { origin, size, root, extensions }
     }
 
-    /// The same with one more extension line, given without LF.
-    pub fn with_extension(mut self, line: &str) -> Result<Self, CheckpointError> {
+    /// Appends an extension line, given without LF.
+    pub fn with_extension(self, line: &str) -> Result<Self, CheckpointError> {
         if line.is_empty() {
             return Err(CheckpointError::EmptyExtension);
         }
         if let Some(control) = ascii_control(line).or_else(|| line.chars().find(|c| *c == '\n')) {
             return Err(CheckpointError::ExtensionControl(control));
         }
-        self.extensions.push_str(line);
-        self.extensions.push('\n');
-        self.check_extensions()
+        self.with_line(line).check_extensions()
     }
 
-    /// Reads a note's text, strictly: whatever is accepted is written again with the same bytes.
+    /// Appends a line that the caller knows to be valid and short.
+    pub(crate) fn with_line(mut self, line: &str) -> Self {
+        self.extensions.push_str(line);
+        self.extensions.push('\n');
+        self
+    }
+
+    /// Parses a note's text strictly: an accepted text is written again with the same bytes.
     ///
-    /// A checkpoint of size 0 with a root other than the empty one parses; who relies on it has
-    /// to refuse it (C2SP tlog-witness).
+    /// A checkpoint of size 0 with a root other than the empty one parses; callers that rely on the root must
+    /// refuse it (C2SP tlog-witness).
     pub fn parse(text: &NoteText) -> Result<Self, CheckpointError> {
         let mut lines = text.as_str().splitn(4, '\n');
         let (Some(origin), Some(size), Some(root), Some(extensions)) =
@@ -161,32 +166,32 @@ impl Checkpoint {
         }
     }
 
-    /// The text to be signed.
+    /// Returns the text to sign.
     #[must_use]
     pub fn to_text(&self) -> NoteText {
         let root = write_hash(&self.root);
         NoteText::checked(format!("{}\n{}\n{root}\n{}", self.origin, self.size, self.extensions))
     }
 
-    /// Which log this is.
+    /// Name of the log.
     #[must_use]
     pub const fn origin(&self) -> &Origin {
         &self.origin
     }
 
-    /// How many entries the log has.
+    /// Number of entries in the log.
     #[must_use]
     pub const fn size(&self) -> TreeSize {
         self.size
     }
 
-    /// The root of the tree of that many leaves.
+    /// Root of the tree over these entries.
     #[must_use]
     pub const fn root(&self) -> &Digest {
         &self.root
     }
 
-    /// The lines after the root, without LF.
+    /// The extension lines, without LF.
     pub fn extension_lines(&self) -> impl Iterator<Item = &str> {
         self.extensions.split_terminator('\n')
     }

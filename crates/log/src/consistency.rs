@@ -1,5 +1,6 @@
-//! Proofs that a tree, or a subtree, is part of another (RFC 6962, section 2.1.2; verification of
-//! draft-ietf-plants-merkle-tree-certs, 4.4.3, which for prefixes is that of RFC 9162, 2.1.4.2).
+//! Consistency proofs, which show that a tree or subtree is part of another tree (RFC 6962, section 2.1.2).
+//! Verification follows draft-ietf-plants-merkle-tree-certs, 4.4.3, which for prefixes equals that of RFC
+//! 9162, 2.1.4.2.
 
 use alloc::vec::Vec;
 
@@ -10,33 +11,33 @@ use crate::{
     nodes::{path_to_root, small, tree_root},
 };
 
-/// The hashes that make both an older and a newer root of one log, or the root of a subtree and
-/// that of the log.
+/// Hashes from which a verifier computes both an older and a newer root of one log, or both the root of a
+/// subtree and the root of the log.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct ConsistencyProof {
     hashes: Vec<Digest>,
 }
 
 impl ConsistencyProof {
-    /// The longest path in the largest tree and the node that it starts from.
+    /// Maximum number of hashes: the longest path in the largest tree, and the node that it starts from.
     pub const MAX_HASHES: usize = 64;
 
-    /// Takes hashes as they came, at most [`MAX_HASHES`](Self::MAX_HASHES). Nothing is proven
-    /// until [`verify`](Self::verify).
+    /// Wraps at most [`MAX_HASHES`](Self::MAX_HASHES) unchecked hashes. They prove nothing until
+    /// [`verify`](Self::verify) succeeds.
     pub fn new(hashes: Vec<Digest>) -> Result<Self, ProofError> {
         if hashes.len() > Self::MAX_HASHES { Err(ProofError::TooLong) } else { Ok(Self { hashes }) }
     }
 
-    /// Makes the proof that the tree of the first `old` leaves is a prefix of that of the first
-    /// `new`; empty where they are equal. There is none from the empty tree.
+    /// Creates the proof that the tree of the first `old` leaves is a prefix of the tree of the first `new`
+    /// leaves. The proof is empty if the sizes are equal. No proof starts from the empty tree.
     pub fn generate<N: Nodes>(nodes: &N, old: TreeSize, new: TreeSize) -> Result<Self, ProveError<N::Error>> {
         let mut proof = Self { hashes: Vec::with_capacity(Self::MAX_HASHES) };
         proof.regenerate(nodes, old, new)?;
         Ok(proof)
     }
 
-    /// Makes this the proof from `old` to `new` instead, in the memory that it has: for many
-    /// proofs, of which each is sent off before the next. After an error it is of no use.
+    /// Replaces this proof with the one from `old` to `new` and reuses its memory, for callers that send many
+    /// proofs one after the other. After an error the hashes are incomplete; don't use them.
     pub fn regenerate<N: Nodes>(
         &mut self,
         nodes: &N,
@@ -47,8 +48,8 @@ impl ConsistencyProof {
         self.make(nodes, Subtree::prefix(old), new)
     }
 
-    /// Makes the proof that a subtree is part of the tree of the first `size` leaves. For an empty
-    /// subtree it is empty.
+    /// Creates the proof that a subtree is part of the tree of the first `size` leaves. The proof of an empty
+    /// subtree is empty.
     pub fn generate_subtree<N: Nodes>(
         nodes: &N,
         subtree: Subtree,
@@ -67,7 +68,7 @@ impl ConsistencyProof {
     ) -> Result<(), ProveError<N::Error>> {
         self.hashes.clear();
         let Some(Edge { height, first, last, .. }) = Edge::of(subtree, size)? else { return Ok(()) };
-        // Where the starting node is the whole subtree, the verifier has it.
+        // If the starting node is the whole subtree, the verifier already has its hash.
         if first != last {
             self.hashes.push(nodes.node(height, last).map_err(ProveError::Nodes)?);
         }
@@ -80,11 +81,11 @@ impl ConsistencyProof {
         &self.hashes
     }
 
-    /// Checks that the tree of `old` leaves with `old_root` is a prefix of the tree of `new`
-    /// leaves with `new_root`.
+    /// Verifies that the tree of `old` leaves with `old_root` is a prefix of the tree of `new` leaves with
+    /// `new_root`.
     ///
-    /// From the empty tree nothing can be proven and the answer is always an error. Trees of one
-    /// size need equal roots and an empty proof.
+    /// Always fails for an empty old tree, because nothing can be proven from it. For equal sizes, the roots
+    /// must be equal and the proof empty.
     pub fn verify(
         &self,
         old: TreeSize,
@@ -96,11 +97,11 @@ impl ConsistencyProof {
         self.verify_subtree(Subtree::prefix(old), new, old_root, new_root)
     }
 
-    /// Checks that the leaves under `subtree_root` are those that the tree of `size` leaves with
-    /// `root` has there.
+    /// Verifies that `subtree_root` is the root of the leaves of `subtree` in the tree of `size` leaves with
+    /// `root`.
     ///
-    /// An empty subtree is part of every tree: that needs the empty root and an empty proof, and
-    /// says nothing.
+    /// An empty subtree is part of every tree. Its proof must be empty and its root the empty one; success
+    /// then proves nothing about the tree.
     pub fn verify_subtree(
         &self,
         subtree: Subtree,
@@ -127,8 +128,8 @@ impl ConsistencyProof {
         if reached == *root { Ok(()) } else { Err(ProofError::WrongRoot) }
     }
 
-    /// Makes the proof of which root the first `old` leaves have in the tree of the first `new`:
-    /// a consistency proof that always begins with the hash it starts from.
+    /// Creates the proof of the root that the first `old` leaves have in the tree of the first `new` leaves:
+    /// a consistency proof that always begins with the hash of its starting node.
     pub fn generate_prefix<N: Nodes>(
         nodes: &N,
         old: TreeSize,
@@ -143,8 +144,9 @@ impl ConsistencyProof {
         Ok(proof)
     }
 
-    /// The root that the first `old` leaves have in the tree of `new` leaves with `new_root`, as a
-    /// proof of [`generate_prefix`](Self::generate_prefix) shows it.
+    /// Computes the root of the first `old` leaves from a proof by
+    /// [`generate_prefix`](Self::generate_prefix), and verifies the proof against `new_root`, the root of the
+    /// tree of `new` leaves.
     pub fn prefix_root(&self, old: TreeSize, new: TreeSize, new_root: &Digest) -> Result<Digest, ProofError> {
         let edge = Edge::of(Subtree::prefix(old), new)?.ok_or(ProofError::EmptyOld)?;
         let (start, rest) = self.hashes.split_first().ok_or(ProofError::TooShort)?;
@@ -153,20 +155,20 @@ impl ConsistencyProof {
     }
 }
 
-/// The node that a proof starts from: the last perfect subtree of the subtree, or all of it where
-/// the tree has it as a node. The draft calls the numbers fn, sn and tn.
+/// Node from which a proof starts: the last perfect subtree of the subtree, or the whole subtree if the tree
+/// has it as a node. The draft calls the three numbers fn, sn and tn.
 struct Edge {
     height: u8,
-    /// Number of the node with the subtree's first leaf at this height.
+    /// Number of the node at this height that contains the subtree's first leaf.
     first: u64,
-    /// Number of the node with its last leaf.
+    /// Number of the node at this height that contains the subtree's last leaf.
     last: u64,
-    /// Number of the node with the tree's last leaf.
+    /// Number of the node at this height that contains the tree's last leaf.
     tree_last: u64,
 }
 
 impl Edge {
-    /// `None` for an empty subtree.
+    /// Returns `None` for an empty subtree.
     fn of(subtree: Subtree, size: TreeSize) -> Result<Option<Self>, ProofError> {
         if subtree.end() > size {
             return Err(ProofError::Shrunk { old: subtree.end(), new: size });
@@ -185,7 +187,7 @@ impl Edge {
         }))
     }
 
-    /// Hashes the siblings up to the root of the subtree and to that of the tree.
+    /// Hashes the siblings up to both roots; returns those of the subtree and of the tree.
     fn climb(self, start: &Digest, siblings: &[Digest]) -> Result<(Digest, Digest), ProofError> {
         let Self { mut first, mut last, mut tree_last, .. } = self;
         let (mut subtree_reached, mut reached) = (*start, *start);
@@ -198,7 +200,7 @@ impl Edge {
                     subtree_reached = node_hash(sibling, &subtree_reached);
                 }
                 reached = node_hash(sibling, &reached);
-                // A node at the cut-off edge has no sibling until it is a right child.
+                // A node at the right edge has no sibling until one of its ancestors is a right child.
                 let skipped = last.trailing_zeros();
                 first >>= skipped;
                 last >>= skipped;

@@ -5,24 +5,24 @@
 //! {"payload":"<base64>","payloadType":"<type>","signatures":[{"keyid":"<vkey>","sig":"<base64>"}]}
 //! ```
 //!
-//! Written compactly and in this order; read with any spacing, order and further fields, and with
-//! either base64 alphabet, as DSSE demands. There is exactly one signature. Its keyid, free-form
-//! in DSSE, is the attestor's vkey string.
+//! Envelopes are written compactly and with the fields in this order. They are read with any spacing and
+//! order, with unknown fields, and with either base64 alphabet, as DSSE demands. There is exactly one
+//! signature. Its keyid, free-form in DSSE, is the attestor's vkey string.
 
 use alloc::string::{String, ToString};
 use core::str;
 
 use data_encoding::{BASE64, BASE64URL};
-use jurat_crypto::{Signature, VkeyError};
-use serde_json::json;
+use jurat_crypto::{KeyCache, Signature, Vkey, VkeyError};
+use serde_json::Value;
 
 use crate::{Attestation, AttestationError, JsonError, json::Object, text::decode_base64};
 
-/// The most bytes that an envelope may have: what the largest payload takes in base64, and 40 KiB
-/// for keys, types and fields that nobody here knows.
+/// Maximum size of an envelope, in bytes: the largest payload in base64, and 40 KiB for keys, types and
+/// unknown fields.
 pub const MAX_ENVELOPE_BYTES: usize = 128 * 1024;
 
-/// Why bytes are not an envelope with an attestation.
+/// An error parsing an envelope.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EnvelopeError {
     /// The envelope is larger than [`MAX_ENVELOPE_BYTES`].
@@ -37,13 +37,13 @@ pub enum EnvelopeError {
     /// A field is not base64.
     #[error("{0} is not base64, standard or URL-safe, with padding")]
     Base64(&'static str),
-    /// There is not exactly one signature.
+    /// The number of signatures is not one.
     #[error("signatures has {0} elements; an attestation has one signature")]
     Signatures(usize),
     /// The keyid is not a vkey.
     #[error("signatures[0].keyid is the attestor's vkey: {0}")]
     KeyId(VkeyError),
-    /// The signature has another length than one of Ed25519.
+    /// The length of the signature is not that of an Ed25519 signature.
     #[error("signatures[0].sig has {0} bytes, a signature has 64")]
     SignatureLength(usize),
     /// The parts don't make an attestation.
@@ -52,8 +52,13 @@ pub enum EnvelopeError {
 }
 
 impl Attestation {
-    /// Reads an envelope. The signature is not checked.
+    /// Parses an envelope without verifying the signature.
     pub fn from_envelope(bytes: &[u8]) -> Result<Self, EnvelopeError> {
+        Self::from_envelope_with(bytes, &mut KeyCache::new())
+    }
+
+    /// Like [`from_envelope`](Self::from_envelope), and faster if the attestor's key is in the cache.
+    pub fn from_envelope_with(bytes: &[u8], keys: &mut KeyCache) -> Result<Self, EnvelopeError> {
         if bytes.len() > MAX_ENVELOPE_BYTES {
             return Err(EnvelopeError::TooLarge(bytes.len()));
         }
@@ -65,25 +70,23 @@ impl Attestation {
         let [signature] = signatures.as_slice() else {
             return Err(EnvelopeError::Signatures(signatures.len()));
         };
-        let attestor = signature.string("keyid")?.parse().map_err(EnvelopeError::KeyId)?;
+        let attestor = Vkey::parse_with(&signature.string("keyid")?, keys).map_err(EnvelopeError::KeyId)?;
         let signature = decode("signatures[0].sig", &signature.string("sig")?)?;
         let length = signature.len();
         let signature = signature.try_into().map_err(|_| EnvelopeError::SignatureLength(length))?;
         Ok(Self::new(attestor, payload_type, payload, Signature::from_bytes(signature))?)
     }
 
-    /// Writes the envelope, always the same for one attestation.
+    /// Writes the envelope. An attestation always gives the same bytes.
     #[must_use]
     pub fn to_envelope(&self) -> String {
-        json!({
-            "payload": BASE64.encode(self.payload()),
-            "payloadType": self.payload_type(),
-            "signatures": [{
-                "keyid": self.attestor().to_string(),
-                "sig": BASE64.encode(&self.signature().to_bytes()),
-            }],
-        })
-        .to_string()
+        let (payload, signature) =
+            (BASE64.encode(self.payload()), BASE64.encode(&self.signature().to_bytes()));
+        let [kind, key] = [self.payload_type().into(), self.attestor().to_string()]
+            .map(|text| Value::String(text).to_string());
+        let signatures = [r#"[{"keyid":"#, &key, r#","sig":""#, &signature, r#""}]"#].concat();
+        [r#"{"payload":""#, &payload, r#"","payloadType":"#, &kind, r#","signatures":"#, &signatures, "}"]
+            .concat()
     }
 }
 

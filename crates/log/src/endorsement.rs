@@ -1,6 +1,6 @@
-//! Checking a checkpoint's note against a policy: who signed it, and whether that is enough.
+//! Checks of a checkpoint's signatures against a policy.
 
-use alloc::{boxed::Box, vec::Vec};
+use alloc::{boxed::Box, collections::BTreeSet, vec::Vec};
 use core::ptr;
 
 use jurat_crypto::{KeyName, Vkey};
@@ -10,21 +10,24 @@ use crate::{
     UnixSeconds, council_quorum, note_key::LineKey as _,
 };
 
-/// A checkpoint that a policy accepts, with those who stand behind it.
+/// A checkpoint that a policy accepts, with its signers.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Endorsement {
-    /// What they signed.
+    /// The signed checkpoint.
     pub checkpoint: Checkpoint,
-    /// The listed log keys of this origin and of type 0x01 whose signatures hold.
+    /// Keys of type 0x01 that the policy lists for this origin and whose signatures verify.
     pub logs: Vec<Vkey>,
-    /// The listed log keys of this origin and of type 0x06 whose signatures hold.
+    /// Keys of type 0x06 that the policy lists for this origin and whose signatures verify.
     pub ml_dsa_logs: Vec<NoteKey>,
-    /// The listed witnesses whose cosignatures hold, each once.
+    /// Listed witnesses whose cosignatures verify, each once.
     pub cosigners: Vec<Cosigner>,
-    /// Whether a quorum of the log's own members has signed the extension lines too. Without that
-    /// they are the word of whoever signed as the log, and of nobody else: outside witnesses sign
-    /// them unread, and ML-DSA cosignatures don't cover them.
+    /// True if a quorum of the log's own members has signed the extension lines too. Otherwise only the
+    /// signer of the log vouches for them: outside witnesses sign them unread, and ML-DSA cosignatures don't
+    /// cover them.
     pub extensions_agreed: bool,
+    /// Latest date on or after which a quorum has cosigned, so that no minority can make an old checkpoint
+    /// look fresh. `None` if the cosignatures with a date don't form a quorum by themselves.
+    pub quorum_date: Option<UnixSeconds>,
 }
 
 /// A witness that has cosigned.
@@ -32,11 +35,11 @@ pub struct Endorsement {
 pub struct Cosigner {
     /// The witness's key.
     pub vkey: NoteKey,
-    /// When it says that it cosigned.
+    /// Time of the cosignature, as stated by the witness.
     pub time: UnixSeconds,
 }
 
-/// Why a policy does not accept a note as a checkpoint.
+/// An error checking a note against a policy.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EndorsementError {
     /// The text is not a checkpoint.
@@ -45,48 +48,46 @@ pub enum EndorsementError {
     /// The policy lists no log of this origin.
     #[error("the policy lists no log {0}")]
     UnknownOrigin(Origin),
-    /// A line names a listed log, and its signature does not hold.
+    /// A signature in the name of a listed log does not verify.
     #[error("the log signature in the name of {0} does not verify")]
     BadLogSignature(Box<Vkey>),
-    /// A line names a listed log by a key of type 0x06, and its signature does not hold.
+    /// A signature of type 0x06 in the name of a listed log does not verify.
     #[error("the log signature in the name of {0} does not verify")]
     BadMlDsaLogSignature(Box<NoteKey>),
-    /// A line names a listed witness, and its cosignature does not hold.
+    /// A cosignature in the name of a listed witness does not verify.
     #[error("the cosignature in the name of {0} does not verify")]
     BadCosignature(Box<NoteKey>),
-    /// No listed key of the origin has signed.
+    /// None of the keys listed for the origin has signed.
     #[error("no key that the policy lists for {0} has signed the checkpoint")]
     NoLogSignature(Origin),
-    /// Too few witnesses, or the wrong ones, have cosigned.
+    /// The witnesses that have cosigned don't form a quorum.
     #[error("{have} of the {need} needed cosignatures")]
     NoQuorum {
-        /// How many witnesses of the quorum have cosigned.
+        /// Number of the quorum's witnesses that have cosigned.
         have: usize,
-        /// How many would have, at least, with the fewest more that make a quorum.
+        /// Smallest number of cosignatures that would form a quorum together with the present ones.
         need: usize,
     },
 }
 
 impl Endorsement {
-    /// When the checkpoint was made at the latest: the time that the log's members agreed on, or else the
-    /// last date that a cosigner gave it.
+    /// Time of the checkpoint: the one agreed on by the log's members, or else the [date](Self::quorum_date)
+    /// given by a quorum.
     #[must_use]
     pub fn time(&self) -> Option<UnixMillis> {
         let agreed = BatchStamp::of(&self.checkpoint).ok().flatten().filter(|_| self.extensions_agreed);
-        let dates =
-            self.cosigners.iter().map(|cosigner| cosigner.time).filter(|time| *time != UnixSeconds::UNDATED);
-        let dated = || dates.max().map(|time| UnixMillis(time.value().saturating_mul(1000)));
+        let dated = || self.quorum_date.map(|date| UnixMillis(date.value().saturating_mul(1000)));
         agreed.map(|stamp| stamp.time).or_else(dated)
     }
 }
 
 impl Policy {
-    /// Checks the note of a checkpoint: at least one listed key of its origin has signed it, and a
-    /// quorum of the listed witnesses has cosigned it.
+    /// Checks the note of a checkpoint: at least one listed key of its origin must have signed it, and a
+    /// quorum of the listed witnesses must have cosigned it.
     ///
-    /// Lines by keys that the policy doesn't list are ignored; one by a listed key that does not
-    /// hold refuses the note, whatever else it has. A cosigner counts once, however many lines are
-    /// by it. Whether the policy itself is [strong enough](Self::council_weakness) is not asked.
+    /// Signatures by unlisted keys are ignored, but one invalid signature by a listed key makes the check
+    /// fail, whatever else the note has. Each cosigner counts once, even with several signature lines. This
+    /// does not check that the policy itself is [strong enough](Self::council_weakness).
     pub fn check(&self, note: &Note) -> Result<Endorsement, EndorsementError> {
         let Signers { checkpoint, logs, ml_dsa_logs, cosigned } = self.read_signers(note)?;
         let has_cosigned = |position: usize| {
@@ -99,17 +100,18 @@ impl Policy {
             return Err(EndorsementError::NoQuorum { have, need: have + missing });
         }
         let extensions_agreed = self.members_agree(checkpoint.origin(), logs.len(), &cosigned);
+        let quorum_date = self.quorum_date(&cosigned);
         let logs = logs.into_iter().cloned().collect();
         let ml_dsa_logs = ml_dsa_logs.into_iter().cloned().collect();
         let cosigners = cosigned
             .into_iter()
             .filter_map(|(vkey, time)| Some(Cosigner { vkey: vkey.clone(), time: time? }))
             .collect();
-        Ok(Endorsement { checkpoint, logs, ml_dsa_logs, cosigners, extensions_agreed })
+        Ok(Endorsement { checkpoint, logs, ml_dsa_logs, cosigners, extensions_agreed, quorum_date })
     }
 
-    /// Adds to a checkpoint's note those lines that are by listed witnesses and hold. Who has signed it before does
-    /// not sign again.
+    /// Adds to a checkpoint's note the valid cosignatures of listed witnesses. Lines by keys that have
+    /// already signed the note are skipped.
     pub fn add_cosignatures(&self, note: &mut Note, lines: Vec<NoteSignature>) {
         for line in lines {
             let has_signed =
@@ -120,43 +122,65 @@ impl Policy {
                 .map(|witness| &witness.vkey)
                 .any(|vkey| vkey.has_made(&line) && vkey.check(&line, note.text()).is_ok());
             if holds && !has_signed {
-                // A note that is full stays as it is.
+                // A full note stays as it is.
                 let _ = note.add(line);
             }
         }
     }
 
-    /// Whether a quorum of the log's own members has signed a checkpoint's whole text, whichever way
-    /// most of them did: as the log or as cosigners, both with Ed25519.
+    fn quorum_date(&self, cosigned: &[(&NoteKey, Option<UnixSeconds>)]) -> Option<UnixSeconds> {
+        let date_of = |position: usize| {
+            let vkey = &self.witnesses()[position].vkey;
+            cosigned.iter().find(|(cosigner, _)| ptr::eq(*cosigner, vkey)).and_then(|(_, date)| *date)
+        };
+        let mut dates: Vec<UnixSeconds> = cosigned.iter().filter_map(|(_, date)| *date).collect();
+        dates.retain(|date| *date != UnixSeconds::UNDATED);
+        dates.sort_unstable();
+        let is_quorum = |since: &UnixSeconds| {
+            self.rule.missing(|position| date_of(position).is_some_and(|date| date >= *since)) == 0
+        };
+        let quorums = dates.partition_point(is_quorum);
+        quorums.checked_sub(1).map(|last| dates[last])
+    }
+
+    /// Returns true if a quorum of the log's own members has signed the checkpoint's whole text with Ed25519,
+    /// either as the log or as cosigners. The larger of the two groups counts.
     ///
-    /// The members are those whose keys the policy lists. One log key alone may be that of any member,
-    /// so it takes a member's own name beside it to say that the log has no others.
+    /// The members are those whose keys the policy lists. A log key may belong to any member. So if the
+    /// policy names a single member, the extension lines are believed only if the policy requires no
+    /// cosignatures but that member's.
     fn members_agree(
         &self,
         origin: &Origin,
         logs: usize,
         cosigned: &[(&NoteKey, Option<UnixSeconds>)],
     ) -> bool {
-        let mut named: Vec<&KeyName> = self.witnesses().iter().map(|witness| witness.vkey.name()).collect();
-        named.retain(|name| self.is_member(name, origin));
-        named.sort_unstable();
-        named.dedup();
-        let members = self.log_members(origin.as_str()).max(named.len());
-        let cosigners = cosigned
-            .iter()
-            .filter(|(vkey, _)| matches!(vkey, NoteKey::Ed25519(_)) && self.is_member(vkey.name(), origin));
-        (members > 1 || !named.is_empty()) && cosigners.count().max(logs) >= council_quorum(members)
+        let has_cosigned = |vkey: &NoteKey| cosigned.iter().any(|(cosigner, _)| ptr::eq(*cosigner, vkey));
+        let is_member = |vkey: &NoteKey| self.is_member(vkey.name(), origin);
+        let members = || self.witnesses().iter().map(|witness| &witness.vkey).filter(|vkey| is_member(vkey));
+        let named: BTreeSet<&KeyName> = members().map(NoteKey::name).collect();
+        let cosigners = members().filter(|vkey| matches!(vkey, NoteKey::Ed25519(_)) && has_cosigned(vkey));
+        let cosigners: BTreeSet<&KeyName> = cosigners.map(NoteKey::name).collect();
+        match self.log_members(origin.as_str()).max(named.len()) {
+            1 => {
+                let witness = |position: usize| &self.witnesses()[position].vkey;
+                let has_it_cosigned =
+                    |position| is_member(witness(position)) && has_cosigned(witness(position));
+                !cosigners.is_empty() && self.rule.missing(has_it_cosigned) == 0
+            }
+            members => cosigners.len().max(logs) >= council_quorum(members),
+        }
     }
 
-    /// Whether a witness of this name is a member of the council that keeps the log: members are
+    /// Returns true if a witness of this name is a member of the council that keeps the log. Members are
     /// named `origin/member`.
     fn is_member(&self, name: &KeyName, origin: &Origin) -> bool {
         let member = name.as_str().strip_prefix(origin.as_str()).and_then(|rest| rest.strip_prefix('/'));
         self.is_of_council || member.is_some_and(|member| !member.is_empty() && !member.contains('/'))
     }
 
-    /// The listed keys of this origin and the listed witnesses whose signatures on a checkpoint's
-    /// note hold: at least one of the log's, and no quorum.
+    /// Returns the listed keys of this origin and the listed witnesses whose signatures on a checkpoint's
+    /// note verify. At least one key of the log must have signed; a quorum is not required.
     pub(crate) fn signers(&self, note: &Note) -> Result<Vec<NoteKey>, EndorsementError> {
         let Signers { logs, ml_dsa_logs, cosigned, .. } = self.read_signers(note)?;
         let logs = logs.into_iter().map(|vkey| vkey.clone().into()).chain(ml_dsa_logs.into_iter().cloned());
@@ -169,7 +193,7 @@ impl Policy {
         if !self.origins().any(is_origin) {
             return Err(EndorsementError::UnknownOrigin(checkpoint.origin().clone()));
         }
-        // Cosignatures by others are ignored, as are lines by logs of other origins, if they hold.
+        // Valid lines by logs of other origins are ignored, as are cosignatures by unlisted keys.
         let logs: Vec<&Vkey> = self.logs().iter().map(|log| &log.vkey).collect();
         let ml_dsa_logs: Vec<&NoteKey> = self.ml_dsa_logs().iter().map(|log| &log.vkey).collect();
         let witnesses: Vec<&NoteKey> = self.witnesses().iter().map(|witness| &witness.vkey).collect();
@@ -190,7 +214,7 @@ impl Policy {
     }
 }
 
-/// Who has signed a note, whether enough or not.
+/// Signers of a note, whether they suffice or not.
 struct Signers<'p> {
     checkpoint: Checkpoint,
     logs: Vec<&'p Vkey>,

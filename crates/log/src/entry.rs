@@ -1,4 +1,4 @@
-//! Entries: the leaves of a Jurat log, in the one encoding that each has.
+//! Entries, which are the leaves of a Jurat log. Each has exactly one encoding.
 //!
 //! ```text
 //! entry       = version(1) = 1 || kind(1) || body          at most 65 535 bytes
@@ -7,7 +7,7 @@
 //!               3 private commitment
 //!               4 council change
 //!               5 ordered time
-//!               0x81, 0x82: an attestation or operation that was refused when it was its turn
+//!               0x81, 0x82: an attestation or operation that was refused at execution
 //! attestation = name length(1) || attestor's key name
 //!            || key type(1) = 0x01 || public key(32) || signature(64)
 //!            || payload type length(1) || payload type
@@ -18,18 +18,18 @@
 //! time        = sequence (u64) || milliseconds since the Unix epoch (u64), big-endian
 //! ```
 //!
-//! Names and payload types are UTF-8 of 1 to 255 bytes without control characters; a name has no
-//! space and no `+` either. The signature is Ed25519 over DSSE's pre-authentication encoding of
-//! payload type and payload. Whatever decodes is encoded again to the same bytes, so an entry is
-//! found by its leaf hash and can't be in the log twice in two spellings.
+//! Names and payload types are UTF-8 of 1 to 255 bytes without control characters; a name also has no space
+//! and no `+`. The signature is Ed25519 over DSSE's pre-authentication encoding of payload type and payload.
+//! A decoded entry is encoded again to the same bytes, so an entry is found by its leaf hash and can't be in
+//! the log twice in two spellings.
 //!
-//! An entry that is ordered and then refused is logged too, with the highest bit of its kind set: so
-//! nobody can have it ordered again, its leaf is not that of an entry that counts, and whoever reads
-//! the log can judge it as the council did.
+//! An entry that is ordered and then refused is logged too, with the highest bit of its kind set. This
+//! prevents anyone from having it ordered again, gives it a different leaf from an entry that counts, and
+//! lets readers of the log judge it as the council did.
 
 use alloc::{borrow::Cow, string::String, vec::Vec};
 
-use jurat_crypto::{Digest, KeyError, KeyName, KeyNameError, Signature, SignatureType, VerifyingKey, Vkey};
+use jurat_crypto::{Digest, KeyCache, KeyError, KeyName, KeyNameError, Signature, SignatureType, Vkey};
 
 use crate::{Attestation, AttestationError, MAX_ENTRY_BYTES, UnixMillis, leaf_hash};
 
@@ -39,70 +39,68 @@ const REGISTRY_OPERATION: u8 = 2;
 const PRIVATE_COMMITMENT: u8 = 3;
 const COUNCIL_CHANGE: u8 = 4;
 const ORDERED_TIME: u8 = 5;
-/// Set in the kind of an entry that was refused.
+/// Bit set in the kind of a refused entry.
 const REFUSED: u8 = 0x80;
 const REFUSED_ATTESTATION: u8 = ATTESTATION | REFUSED;
 const REFUSED_OPERATION: u8 = REGISTRY_OPERATION | REFUSED;
 
-/// The most bytes in a registry operation with its signatures: what an entry holds besides its
-/// version and kind.
+/// Maximum size of a registry operation with its signatures, in bytes: an entry without its version and kind.
 pub const MAX_OPERATION_ENTRY_BYTES: usize = MAX_ENTRY_BYTES - 2;
 
-/// The most bytes in a council change: room for a new member, and a signature by each of 100.
+/// Maximum size of a council change, in bytes: room for a new member and for signatures by 100 members.
 pub const MAX_COUNCIL_CHANGE_BYTES: usize = 16_384;
 
-/// The most bytes in a name or payload type, whose length is one byte.
+/// Maximum size of a name or payload type, in bytes. Its length is stored in one byte.
 pub(crate) const MAX_NAMED_BYTES: usize = 255;
-/// What an attestation takes besides name, payload type and payload.
+/// Size of an attestation's entry without name, payload type and payload, in bytes.
 pub(crate) const ATTESTATION_OVERHEAD: usize = 2 + 1 + 1 + 32 + 64 + 1;
 
 /// One leaf of the log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Entry {
-    /// Somebody's signed statement.
+    /// A signed statement.
     Attestation(Attestation),
-    /// An operation that the registry took.
+    /// An operation that the registry accepted.
     RegistryOperation(OpaqueOperation),
-    /// Something private was said.
+    /// A commitment to a sealed event.
     PrivateCommitment(PrivateCommitment),
     /// A change of the council that keeps the log.
     CouncilChange(OpaqueChange),
-    /// When the operations that follow were ordered. Those who order append it; nobody submits one.
+    /// Time at which the following operations were ordered. The council appends it; clients can't submit one.
     OrderedTime(OrderedTime),
-    /// What was ordered and then refused. It counts for nothing. Those who order make it of what was
-    /// submitted; nobody submits one.
+    /// An entry that was ordered and then refused. It has no effect. The council creates it from the
+    /// submitted entry; clients can't submit one.
     Refused(RefusedEntry),
 }
 
-/// An entry that was refused when it was its turn.
+/// An entry that was ordered and then refused.
 #[expect(clippy::large_enum_variant, reason = "there are few of them")]
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum RefusedEntry {
-    /// Its attestor's key was out of use.
+    /// An attestation whose attestor's key was out of use.
     Attestation(Attestation),
-    /// The registry did not allow it.
+    /// An operation that the registry did not allow.
     RegistryOperation(OpaqueOperation),
 }
 
-/// The bytes of a registry operation with its signatures. What they mean is for the registry; to
-/// the log they are bytes.
+/// The bytes of a registry operation with its signatures. Only the registry interprets them.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OpaqueOperation(Vec<u8>);
 
-/// That something was said in private, and no more: never what, by whom or to whom. The sealed event
-/// travels and is kept beside the log, and may be gone while the entry stays provable.
+/// Proof that a private event exists. It reveals neither the content nor the author or the recipient. The
+/// sealed event travels and is stored outside the log; the entry stays provable even if the event is deleted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct PrivateCommitment {
-    /// The digest of the sealed event, which holds a salt or other randomness of its own: so nobody
-    /// who does not have the event can tell what the digest is of.
+    /// Digest of the sealed event. The event contains a salt or other randomness, so nobody without the event
+    /// can guess its content from the digest.
     pub commitment: Digest,
-    /// By what those who share a secret recognise the commitment. To all others it is random, and it is
-    /// for each event that needs none.
+    /// Tag by which the holders of a shared secret recognise the commitment. It looks random to everyone
+    /// else, and is random for events that need no tag.
     pub tag: Digest,
 }
 
 impl PrivateCommitment {
-    /// What an entry of this kind says, without looking further at any other.
+    /// Decodes a private commitment; returns `None` for other entries without parsing them further.
     #[must_use]
     pub fn of_entry(entry: &[u8]) -> Option<Self> {
         let body = entry.strip_prefix(&[VERSION, PRIVATE_COMMITMENT])?;
@@ -110,22 +108,22 @@ impl PrivateCommitment {
     }
 }
 
-/// The sequence and time of an ordered batch. It stands before the batch's entries if one of them is
-/// a registry operation, so that the log alone is enough to replay the registry.
+/// Sequence and time of an ordered batch. It precedes the batch's entries if one of them is a registry
+/// operation, so that the registry can be replayed from the log alone.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct OrderedTime {
-    /// The batch's sequence in the order.
+    /// Consensus sequence of the batch.
     pub sequence: u64,
-    /// When it was ordered.
+    /// Time at which the batch was ordered.
     pub time: UnixMillis,
 }
 
-/// The bytes of a council change. What they mean, and whether they are signed by who must, is for
-/// the council that executes them; to the log they are bytes.
+/// The bytes of a council change. Only the council that executes them interprets them and checks their
+/// signatures.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OpaqueChange(Vec<u8>);
 
-/// Why bytes are not an entry.
+/// An error decoding or building an entry.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EntryError {
     /// The entry is longer than [`MAX_ENTRY_BYTES`].
@@ -134,7 +132,7 @@ pub enum EntryError {
     /// The entry ends within a part.
     #[error("the entry ends within its {0}")]
     Truncated(&'static str),
-    /// The version is none that this program knows.
+    /// This program does not know the version.
     #[error("the entry has version {0}; this program knows version 1")]
     Version(u8),
     /// The kind is not defined.
@@ -143,13 +141,13 @@ pub enum EntryError {
     /// A part is not UTF-8.
     #[error("the {0} is not UTF-8")]
     NotUtf8(&'static str),
-    /// The attestor's name is none that a key can have.
+    /// The attestor's name is not a valid key name.
     #[error(transparent)]
     Name(#[from] KeyNameError),
     /// The key type is not 0x01.
     #[error("an attestor's key has type 0x01, not {0:#04x}")]
     KeyType(u8),
-    /// The attestor's key is not one.
+    /// The attestor's public key is not valid.
     #[error(transparent)]
     Key(#[from] KeyError),
     /// The parts don't make an attestation.
@@ -172,7 +170,7 @@ pub enum EntryError {
 }
 
 impl OpaqueOperation {
-    /// Takes 1 to [`MAX_OPERATION_ENTRY_BYTES`] bytes.
+    /// Wraps 1 to [`MAX_OPERATION_ENTRY_BYTES`] bytes.
     pub fn new(bytes: Vec<u8>) -> Result<Self, EntryError> {
         match bytes.len() {
             1..=MAX_OPERATION_ENTRY_BYTES => Ok(Self(bytes)),
@@ -180,7 +178,7 @@ impl OpaqueOperation {
         }
     }
 
-    /// The bytes.
+    /// The operation's bytes.
     #[must_use]
     pub fn as_bytes(&self) -> &[u8] {
         &self.0
@@ -188,7 +186,7 @@ impl OpaqueOperation {
 }
 
 impl OpaqueChange {
-    /// Takes 1 to [`MAX_COUNCIL_CHANGE_BYTES`] bytes.
+    /// Wraps 1 to [`MAX_COUNCIL_CHANGE_BYTES`] bytes.
     pub fn new(bytes: Vec<u8>) -> Result<Self, EntryError> {
         match bytes.len() {
             1..=MAX_COUNCIL_CHANGE_BYTES => Ok(Self(bytes)),
@@ -196,7 +194,7 @@ impl OpaqueChange {
         }
     }
 
-    /// The bytes.
+    /// The change's bytes.
     #[must_use]
     pub fn as_bytes(&self) -> &[u8] {
         &self.0
@@ -204,7 +202,7 @@ impl OpaqueChange {
 }
 
 impl RefusedEntry {
-    /// The entry as it was submitted.
+    /// Returns the entry as it was submitted.
     #[must_use]
     pub fn submitted(self) -> Entry {
         match self {
@@ -215,7 +213,7 @@ impl RefusedEntry {
 }
 
 impl Entry {
-    /// The entry's bytes, at most [`MAX_ENTRY_BYTES`].
+    /// Encodes the entry in at most [`MAX_ENTRY_BYTES`] bytes.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         match self {
@@ -237,8 +235,13 @@ impl Entry {
         }
     }
 
-    /// Reads an entry. No signature is checked.
+    /// Decodes an entry without verifying any signature.
     pub fn decode(bytes: &[u8]) -> Result<Self, EntryError> {
+        Self::decode_with(bytes, &mut KeyCache::new())
+    }
+
+    /// Like [`decode`](Self::decode), and faster if the attestor's key is in the cache.
+    pub fn decode_with(bytes: &[u8], keys: &mut KeyCache) -> Result<Self, EntryError> {
         if bytes.len() > MAX_ENTRY_BYTES {
             return Err(EntryError::TooLong(bytes.len()));
         }
@@ -248,12 +251,12 @@ impl Entry {
             return Err(EntryError::Version(version));
         }
         match kind {
-            ATTESTATION => decode_attestation(rest).map(Self::Attestation),
+            ATTESTATION => decode_attestation(rest, keys).map(Self::Attestation),
             REGISTRY_OPERATION => OpaqueOperation::new(rest.to_vec()).map(Self::RegistryOperation),
             PRIVATE_COMMITMENT => decode_commitment(rest).map(Self::PrivateCommitment),
             COUNCIL_CHANGE => OpaqueChange::new(rest.to_vec()).map(Self::CouncilChange),
             ORDERED_TIME => decode_time(rest).map(Self::OrderedTime),
-            REFUSED_ATTESTATION => decode_attestation(rest)
+            REFUSED_ATTESTATION => decode_attestation(rest, keys)
                 .map(|attestation| Self::Refused(RefusedEntry::Attestation(attestation))),
             REFUSED_OPERATION => OpaqueOperation::new(rest.to_vec())
                 .map(|operation| Self::Refused(RefusedEntry::RegistryOperation(operation))),
@@ -261,21 +264,21 @@ impl Entry {
         }
     }
 
-    /// The hash under which the entry is in the tree.
+    /// Hash of the entry as a leaf of the tree.
     #[must_use]
     pub fn leaf_hash(&self) -> Digest {
         leaf_hash(&self.encode())
     }
 }
 
-/// Whether the bytes of an entry say that it was refused.
+/// Returns true if the bytes are those of a refused entry.
 #[must_use]
 pub fn is_refused(entry: &[u8]) -> bool {
     matches!(entry, [VERSION, REFUSED_ATTESTATION | REFUSED_OPERATION, ..])
 }
 
-/// The bytes of an attestation or operation as they are logged once it was refused; others are as they
-/// were.
+/// Converts the bytes of a submitted attestation or operation to those logged after a refusal. Returns all
+/// other entries unchanged.
 #[must_use]
 pub fn refused_form(mut entry: Vec<u8>) -> Vec<u8> {
     if let [VERSION, kind @ (ATTESTATION | REGISTRY_OPERATION), ..] = &mut *entry {
@@ -284,8 +287,8 @@ pub fn refused_form(mut entry: Vec<u8>) -> Vec<u8> {
     entry
 }
 
-/// The bytes of a logged entry as they were submitted, whether it was refused or not. Their leaf hash
-/// is the name under which an entry is known before it is logged, and found afterwards.
+/// Converts the bytes of a logged entry, refused or not, to those that were submitted. The leaf hash of the
+/// submitted bytes identifies an entry both before and after it is logged.
 #[must_use]
 pub fn submitted_form(entry: &[u8]) -> Cow<'_, [u8]> {
     if !is_refused(entry) {
@@ -300,7 +303,9 @@ pub fn submitted_form(entry: &[u8]) -> Cow<'_, [u8]> {
 
 fn encode_attestation(attestation: &Attestation) -> Vec<u8> {
     let attestor = attestation.attestor();
-    let mut bytes = alloc::vec![VERSION, ATTESTATION];
+    let named = attestor.name().as_str().len() + attestation.payload_type().len();
+    let mut bytes = Vec::with_capacity(ATTESTATION_OVERHEAD + named + attestation.payload().len());
+    bytes.extend([VERSION, ATTESTATION]);
     push_short(&mut bytes, attestor.name().as_str());
     bytes.push(attestor.kind().byte());
     bytes.extend_from_slice(attestor.key().as_bytes());
@@ -310,13 +315,13 @@ fn encode_attestation(attestation: &Attestation) -> Vec<u8> {
     bytes
 }
 
-fn decode_attestation(mut rest: &[u8]) -> Result<Attestation, EntryError> {
+fn decode_attestation(mut rest: &[u8], keys: &mut KeyCache) -> Result<Attestation, EntryError> {
     let name = KeyName::new(take_short(&mut rest, "attestor's name")?)?;
     let [key_type] = *take::<1>(&mut rest, "key type")?;
     if key_type != SignatureType::Ed25519.byte() {
         return Err(EntryError::KeyType(key_type));
     }
-    let key = VerifyingKey::from_bytes(*take(&mut rest, "key")?)?;
+    let key = keys.parse(*take(&mut rest, "key")?)?;
     let signature = Signature::from_bytes(*take(&mut rest, "signature")?);
     let payload_type = take_short(&mut rest, "payload type")?;
     let attestor = Vkey::new(name, SignatureType::Ed25519, key);

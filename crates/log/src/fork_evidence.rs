@@ -1,5 +1,5 @@
-//! Proof that a log has forked: two of its checkpoints that can't both be true, in one file that
-//! anyone can check offline.
+//! Fork evidence: two checkpoints of a log that contradict each other, in one file that anyone can check
+//! offline.
 //!
 //! ```text
 //! "jurat/v1/fork-evidence" LF
@@ -9,12 +9,12 @@
 //! "checkpoint " length LF note
 //! ```
 //!
-//! Of one size, two roots are a contradiction by themselves. Of two sizes, the hashes are a
-//! consistency proof that was made from the larger tree: they lead to its root, and to another
-//! root of the smaller size than the one that was signed. Nobody can make such hashes for
-//! checkpoints of one and the same log, so the evidence never accuses an honest signer. That a
-//! consistency proof fails proves nothing: anyone can make one that does. Extension lines, such as
-//! a batch stamp, are not judged: a witness's cosignature says nothing about them.
+//! Two different roots of one size are a contradiction by themselves. For two sizes, the hashes are a
+//! consistency proof made from the larger tree: they lead to its root, and to a root of the smaller size that
+//! differs from the signed one. Nobody can find such hashes for two checkpoints of a single consistent log,
+//! so the evidence never accuses an honest signer. A consistency proof that fails is not evidence, because
+//! anyone can make one. Extension lines, such as a batch stamp, are not compared: a witness's cosignature
+//! says nothing about them.
 
 use alloc::{string::ToString, vec::Vec};
 use core::{fmt, str};
@@ -25,35 +25,35 @@ use crate::{
     text::{parse_decimal, parse_hash, write_hash},
 };
 
-/// The most bytes that evidence may have: two of the largest notes, and a proof.
+/// Maximum size of evidence, in bytes: two of the largest notes, and a proof.
 pub const MAX_FORK_EVIDENCE_BYTES: usize = 2 * MAX_NOTE_BYTES + 4 * 1024;
 
 const HEADER: &str = "jurat/v1/fork-evidence";
 const CHECKPOINT: &str = "checkpoint ";
 
-/// Two checkpoints of one log that contradict each other. Who signed them shows
-/// [`verify`](Self::verify).
+/// Two checkpoints of one log that contradict each other. [`verify`](Self::verify) returns their signers.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ForkEvidence {
     smaller: (Note, Checkpoint),
     larger: (Note, Checkpoint),
-    /// From the first perfect subtree on, which a consistency proof may leave out.
+    /// Consistency proof that always includes the first perfect subtree, which other consistency proofs may
+    /// omit.
     proof: ConsistencyProof,
 }
 
-/// Who stands behind a fork.
+/// Signers of the two checkpoints of a fork.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ForkSigners {
     /// Keys of the log and witnesses that signed the smaller checkpoint, or the first in the file.
     pub smaller: Vec<NoteKey>,
-    /// Keys that signed the larger one.
+    /// Keys that signed the larger checkpoint, or the second in the file.
     pub larger: Vec<NoteKey>,
-    /// Keys that signed both, which no honest signer does. Where there is none, as with two members
-    /// of a council, one of the two is at fault and the evidence doesn't say which.
+    /// Keys that signed both checkpoints, which no honest signer does. If there is none, for example with two
+    /// members of a council, one of the signers is at fault and the evidence doesn't show which.
     pub both: Vec<NoteKey>,
 }
 
-/// Why two checkpoints, or a file, are no evidence of a fork.
+/// An error reading or checking evidence of a fork.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ForkEvidenceError {
     /// The file is larger than [`MAX_FORK_EVIDENCE_BYTES`].
@@ -62,13 +62,13 @@ pub enum ForkEvidenceError {
     /// The file is not UTF-8.
     #[error("the evidence is not UTF-8")]
     NotUtf8,
-    /// The first line is another.
+    /// The first line is not the header of fork evidence.
     #[error("not evidence of a fork: the first line is not {HEADER}")]
     Header,
     /// A line of the proof is not a hash.
     #[error("hash {0} of the evidence is not 32 bytes in base64")]
     Hash(usize),
-    /// The checkpoints are not in their place, of their length and in their order.
+    /// The checkpoints are misplaced, have a wrong length or are in the wrong order.
     #[error("the evidence has two checkpoints, each after its length, the smaller first, and nothing after")]
     Form,
     /// A checkpoint is not a note.
@@ -89,13 +89,13 @@ pub enum ForkEvidenceError {
     /// No known key of the log has signed the first checkpoint, or a known signature fails.
     #[error("the first checkpoint: {0}")]
     First(#[source] EndorsementError),
-    /// The same of the second.
+    /// No known key of the log has signed the second checkpoint, or a known signature fails.
     #[error("the second checkpoint: {0}")]
     Second(#[source] EndorsementError),
 }
 
 impl ForkEvidence {
-    /// The evidence in two checkpoints of one size with different roots.
+    /// Creates evidence from two checkpoints of one size with different roots.
     pub fn same_size(one: Note, other: Note) -> Result<Self, ForkEvidenceError> {
         let (one, other) = (read(one)?, read(other)?);
         let in_order = one.0.text().as_str() <= other.0.text().as_str();
@@ -103,9 +103,9 @@ impl ForkEvidence {
         Self { smaller, larger, proof: ConsistencyProof::default() }.check()
     }
 
-    /// The evidence in two checkpoints of different sizes, from a proof of consistency with the
-    /// larger one that starts with a hash: as
-    /// [`ConsistencyProof::generate_prefix`] makes it from the larger tree.
+    /// Creates evidence from two checkpoints of different sizes. `proof` is a consistency proof that begins
+    /// with the hash of its starting node, created by [`ConsistencyProof::generate_prefix`] from the larger
+    /// tree.
     pub fn different_sizes(
         smaller: Note,
         larger: Note,
@@ -137,8 +137,8 @@ impl ForkEvidence {
         if committed == *smaller.root() { Err(ForkEvidenceError::Consistent) } else { Ok(self) }
     }
 
-    /// Reads a file, strictly: whatever is accepted is written again with the same bytes, and the
-    /// checkpoints contradict each other. Who has signed them is not checked.
+    /// Parses a file strictly: accepted evidence is written again with the same bytes, and its checkpoints
+    /// contradict each other. The signatures are not verified.
     pub fn parse(bytes: &[u8]) -> Result<Self, ForkEvidenceError> {
         if bytes.len() > MAX_FORK_EVIDENCE_BYTES {
             return Err(ForkEvidenceError::TooLarge(bytes.len()));
@@ -185,8 +185,8 @@ impl ForkEvidence {
         &self.larger.1
     }
 
-    /// Checks that keys which the policy lists for this log have signed both checkpoints, and
-    /// tells which of its keys did. A quorum is not asked for: less is a fork already.
+    /// Verifies that keys which the policy lists for this log have signed both checkpoints, and returns those
+    /// keys. No quorum is required: any signed contradiction is a fork.
     pub fn verify(&self, policy: &Policy) -> Result<ForkSigners, ForkEvidenceError> {
         let smaller = policy.signers(&self.smaller.0).map_err(ForkEvidenceError::First)?;
         let larger = policy.signers(&self.larger.0).map_err(ForkEvidenceError::Second)?;

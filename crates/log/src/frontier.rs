@@ -1,4 +1,4 @@
-//! The least that appending needs: the roots of the perfect subtrees that a tree is made of.
+//! The frontier of a tree: the roots of its perfect subtrees, the minimum state for appending.
 
 use alloc::vec::Vec;
 use core::mem;
@@ -9,8 +9,8 @@ use crate::{EMPTY_ROOT, TreeSize, hash::push_parents, node_hash, nodes::small, t
 
 /// A tree's size and the roots of its perfect subtrees, at most 63 of them.
 ///
-/// Enough to append and to know the root; proofs need [`Nodes`](crate::Nodes). Appending costs
-/// one [`node_hash`] per leaf on average, the root at most one per subtree.
+/// This suffices to append and to compute the root; proofs need [`Nodes`](crate::Nodes). Appending costs one
+/// [`node_hash`] per leaf on average, and the root costs at most one per subtree.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Frontier {
     size: TreeSize,
@@ -18,7 +18,7 @@ pub struct Frontier {
     roots: Vec<Digest>,
 }
 
-/// Why a stored state is not a frontier.
+/// An error restoring a frontier from stored roots.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum FrontierError {
     /// The number of roots does not fit the size.
@@ -26,24 +26,24 @@ pub enum FrontierError {
     Count {
         /// The stated size.
         size: TreeSize,
-        /// Subtrees that this size has.
+        /// Number of perfect subtrees in a tree of this size.
         needed: usize,
-        /// Subtrees found.
+        /// Number of stored roots.
         actual: usize,
     },
-    /// The size leaves too little room to append to.
+    /// The tree is so large that appending could exceed the maximum size.
     #[error("a tree of {0} leaves is too large to be appended to; the limit is 2^62")]
     TooLarge(TreeSize),
 }
 
-/// The largest tree that can be taken up again. Trees are bounded by 2^63 - 1 leaves; from here
-/// on no process lives long enough to get there, so appending can't fail.
+/// Maximum size of a restored tree. Trees are limited to 2^63 - 1 leaves. No process lives long enough to
+/// append the remaining ones, so appending can't fail.
 const MAX_RESUMED: u64 = 1 << 62;
 
-/// How many leaves are taken at once, to be hashed level by level.
+/// Number of leaves that are hashed together, level by level.
 const CHUNK: usize = 1024;
 
-/// Holds a place for a node that may come before others.
+/// Placeholder for a node that may be inserted before others.
 const SPACE: Digest = EMPTY_ROOT;
 
 impl Frontier {
@@ -53,8 +53,8 @@ impl Frontier {
         Self { size: TreeSize::EMPTY, roots: Vec::new() }
     }
 
-    /// Takes up a state that [`roots`](Self::roots) gave. Whether the roots are the right ones
-    /// only shows when [`root`](Self::root) is compared.
+    /// Restores a frontier from its [`roots`](Self::roots). To check the roots, compare [`root`](Self::root)
+    /// with a trusted one.
     pub fn from_roots(size: TreeSize, roots: Vec<Digest>) -> Result<Self, FrontierError> {
         let (needed, actual) = (size.value().count_ones() as usize, roots.len());
         if size.value() > MAX_RESUMED {
@@ -66,14 +66,14 @@ impl Frontier {
         Ok(Self { size, roots })
     }
 
-    /// The roots of the perfect subtrees, the largest, leftmost first; with the size, the whole
-    /// state.
+    /// The roots of the perfect subtrees, from the largest (leftmost) on. Together with the size they are the
+    /// whole state.
     #[must_use]
     pub fn roots(&self) -> &[Digest] {
         &self.roots
     }
 
-    /// How many leaves were appended.
+    /// Number of leaves in the tree.
     #[must_use]
     pub const fn size(&self) -> TreeSize {
         self.size
@@ -96,9 +96,9 @@ impl Frontier {
         self.extend_with(leaf_hashes, |_, _, _| {});
     }
 
-    /// Appends leaves and shows each hash that belongs into a tile: the leaves, and the roots of
-    /// the perfect subtrees whose height is a multiple of a tile's, each after all below it. Before
-    /// it come its height and its number at this height.
+    /// Appends leaves and passes to `completed` the hashes that belong in tiles: the leaves, and the roots of
+    /// the perfect subtrees whose height is a multiple of a tile's, each after all hashes below it. The first
+    /// two arguments are the height of the hashes and the number of the first one at this height.
     pub(crate) fn extend_with(
         &mut self,
         leaf_hashes: impl IntoIterator<Item = Digest>,
@@ -118,12 +118,12 @@ impl Frontier {
         }
     }
 
-    /// Appends one leaf and joins it with what is on its left.
+    /// Appends one leaf and joins it with the subtrees on its left.
     fn append_with(&mut self, leaf_hash: Digest, completed: &mut impl FnMut(u8, u64, &[Digest])) {
         let index = self.size.value();
         let mut node = leaf_hash;
         completed(0, index, &[node]);
-        // Each trailing one bit of the size is a subtree that now has its right half.
+        // Each trailing one bit of the size stands for a subtree that this leaf completes.
         for height in 1..=small(index.trailing_ones()) {
             if let Some(left) = self.roots.pop() {
                 node = node_hash(&left, &node);
@@ -136,13 +136,13 @@ impl Frontier {
         self.size = self.size.and(1);
     }
 
-    /// Appends leaves level by level, which is faster than leaf by leaf. Before each level's new
-    /// nodes is [`SPACE`] for a left half that was there before them.
+    /// Appends leaves level by level, which is faster than leaf by leaf. Each level begins with [`SPACE`],
+    /// which is replaced if the first new node completes an existing left half.
     fn append_levels(&mut self, mut level: Vec<Digest>, completed: &mut impl FnMut(u8, u64, &[Digest])) {
         let old = self.size.value();
         self.size = self.size.and(level.len() as u64 - 1);
         let mut upper = Vec::with_capacity(level.len() / 2 + 2);
-        // New subtrees that are no left half yet, the lowest first.
+        // New subtrees without a right half, the lowest first.
         let mut edge = Vec::new();
         let mut height = 0;
         while level.len() > 1 {

@@ -1,5 +1,5 @@
-//! The three hashes of RFC 6962, section 2.1: of a leaf, of an inner node and of the empty tree,
-//! one by one and many at once.
+//! The three hashes of RFC 6962, section 2.1: those of a leaf, of an inner node and of the empty tree, one by
+//! one and in groups.
 
 use alloc::vec::Vec;
 use core::slice;
@@ -22,21 +22,20 @@ const INITIAL_STATE: [u32; 8] =
 /// A block of SHA-256.
 type Block = [u8; 64];
 
-/// The least that SHA-256 pads a message with: a one bit and its length.
+/// Minimum padding of a SHA-256 message, in bytes: a one bit and the message's length.
 const LEAST_PADDING: usize = 1 + 8;
 
-/// How many messages are prepared before the first is hashed.
+/// Number of messages that are prepared before the first is hashed.
 const GROUP: usize = 16;
 
-/// The longest entries, in blocks, that are hashed beside others. They are copied for that, and
-/// this bounds the room.
+/// Maximum size, in blocks, of entries that are hashed in groups. Such entries are copied, and this limits
+/// the memory for the copies.
 const MAX_GROUPED_BLOCKS: usize = 64;
 
 /// The hash of an entry as a leaf: SHA-256(0x00 || entry).
 #[must_use]
 pub fn leaf_hash(entry: &[u8]) -> Digest {
-    // Passing short messages through a hasher's buffer would cost a quarter of the time of
-    // building a tree.
+    // Buffering short messages in a hasher would cost a quarter of the time of building a tree.
     match leaf_blocks(entry) {
         1 => hash_padded::<1>(entry, 1),
         2 => hash_padded::<2>(entry, 1),
@@ -46,9 +45,9 @@ pub fn leaf_hash(entry: &[u8]) -> Digest {
 
 /// The hashes of entries as leaves, in order.
 ///
-/// With the feature `lanes`, on an x86 processor with AVX-512 or instructions for SHA-256, about
-/// twice as fast as [`leaf_hash`] one after the other if entries in a row have about the same
-/// length, and never slower.
+/// With the feature `lanes`, on an x86 processor with AVX-512 or SHA-256 instructions, this is about twice as
+/// fast as calling [`leaf_hash`] for each entry if neighbouring entries have about the same length. It is
+/// never slower.
 #[must_use]
 pub fn leaf_hashes<E: AsRef<[u8]>>(entries: &[E]) -> Vec<Digest> {
     let mut hashes = Vec::with_capacity(entries.len());
@@ -72,7 +71,7 @@ pub fn leaf_hashes<E: AsRef<[u8]>>(entries: &[E]) -> Vec<Digest> {
     hashes
 }
 
-/// Hashes a group of entries, whose messages are written one after the other into `blocks`.
+/// Hashes a group of entries. `blocks` is the buffer for their messages.
 fn hash_longer_leaves<E: AsRef<[u8]>>(group: &[E], blocks: &mut Vec<Block>, hashes: &mut Vec<Digest>) {
     blocks.clear();
     for entry in group {
@@ -88,14 +87,37 @@ fn hash_longer_leaves<E: AsRef<[u8]>>(group: &[E], blocks: &mut Vec<Block>, hash
     hash_group(&messages[..group.len()], hashes);
 }
 
-/// How many blocks a leaf's message has: a zero byte, the entry and the padding.
+/// Number of blocks in a leaf's message: a zero byte, the entry and the padding.
 const fn leaf_blocks(entry: &[u8]) -> usize {
     (1 + entry.len() + LEAST_PADDING).div_ceil(64)
 }
 
-/// The hash of a short message that takes `BLOCKS` blocks with its padding.
+/// Hashes a short message that takes `BLOCKS` blocks with its padding.
 pub(crate) fn hash_short<const BLOCKS: usize>(message: &[u8]) -> Digest {
     hash_padded::<BLOCKS>(message, 0)
+}
+
+/// Messages that are hashed together. Each takes `BLOCKS` blocks with its padding.
+#[derive(Default)]
+pub(crate) struct ShortMessages<const BLOCKS: usize> {
+    messages: Vec<[Block; BLOCKS]>,
+    hashes: Vec<Digest>,
+}
+
+impl<const BLOCKS: usize> ShortMessages<BLOCKS> {
+    #[inline]
+    pub(crate) fn push(&mut self, message: &[u8]) {
+        write_padded(message, 0, self.messages.push_mut([[0; 64]; BLOCKS]));
+    }
+
+    /// Removes the messages and returns their hashes, in order.
+    pub(crate) fn hash_all(&mut self) -> impl Iterator<Item = Digest> {
+        for group in self.messages.chunks(GROUP) {
+            hash_group(group, &mut self.hashes);
+        }
+        self.messages.clear();
+        self.hashes.drain(..)
+    }
 }
 
 fn hash_padded<const BLOCKS: usize>(bytes: &[u8], zeros: usize) -> Digest {
@@ -104,19 +126,21 @@ fn hash_padded<const BLOCKS: usize>(bytes: &[u8], zeros: usize) -> Digest {
     hash_blocks(&blocks)
 }
 
-/// Writes a leaf's message into as many blocks of zeros as it has.
+/// Writes a leaf's message into `blocks`, which must be zeros and of exactly the message's length.
 fn write_leaf(entry: &[u8], blocks: &mut [Block]) {
     write_padded(entry, 1, blocks);
 }
 
-/// Writes a message, behind zeros that are part of it, into as many blocks of zeros as it has, with
-/// the padding of FIPS 180-4, section 5.1.1: a one bit, zeros, the message's length in bits.
+/// Writes a message, preceded by `zeros` zero bytes that are part of it, into `blocks`, which must be zeros
+/// and of exactly the message's length. The padding is that of FIPS 180-4, section 5.1.1: a one bit, zeros
+/// and the message's length in bits.
+#[inline]
 fn write_padded(bytes: &[u8], zeros: usize, blocks: &mut [Block]) {
     let message = blocks.as_flattened_mut();
     let end = zeros + bytes.len();
     let room = &mut message[zeros..end];
-    // In pieces of known lengths, which may overlap: calling for a copy of any length takes longer
-    // than one of these.
+    // Copied in two pieces of a fixed length, which may overlap, because a call to copy any number of bytes
+    // takes longer.
     if bytes.len() > 64 || !(copy_ends::<32>(bytes, room) || copy_ends::<16>(bytes, room)) {
         room.copy_from_slice(bytes);
     }
@@ -125,7 +149,8 @@ fn write_padded(bytes: &[u8], zeros: usize, blocks: &mut [Block]) {
     message[length..].copy_from_slice(&(8 * end as u64).to_be_bytes());
 }
 
-/// Copies bytes by their first and their last `N`, if there are so many and no more than twice that.
+/// Copies `from` as its first and last `N` bytes. Returns false and copies nothing if it is shorter than `N`.
+/// It must not be longer than twice `N`.
 #[inline]
 fn copy_ends<const N: usize>(from: &[u8], to: &mut [u8]) -> bool {
     let ends = from.first_chunk::<N>().zip(from.last_chunk::<N>());
@@ -136,7 +161,7 @@ fn copy_ends<const N: usize>(from: &[u8], to: &mut [u8]) -> bool {
     ends.is_some()
 }
 
-/// A node's message of 65 bytes without the two hashes, padded.
+/// The padded message of an inner node (65 bytes), without the two hashes.
 const NODE: [Block; 2] = {
     let mut blocks = [[0; 64]; 2];
     blocks[0][0] = 1;
@@ -160,7 +185,7 @@ fn set_children(blocks: &mut [Block; 2], left: &Digest, right: &Digest) {
     message[33..65].copy_from_slice(right.as_bytes());
 }
 
-/// Hashes the nodes over these children, two by two, and adds them to `parents` in order.
+/// Hashes the parents of these children, two by two, and adds them to `parents` in order.
 pub(crate) fn push_parents(children: &[Digest], parents: &mut Vec<Digest>) {
     let (pairs, _) = children.as_chunks();
     if pairs.len() < GROUP / 2 {
@@ -170,16 +195,16 @@ pub(crate) fn push_parents(children: &[Digest], parents: &mut Vec<Digest>) {
     }
 }
 
-/// Hashes the nodes over up to [`GROUP`] pairs of children.
+/// Hashes the parents of up to [`GROUP`] pairs of children.
 #[cfg(feature = "lanes")]
 fn hash_nodes(pairs: &[[Digest; 2]], hashes: &mut Vec<Digest>) {
     push_digests(pairs.len(), hashes, |digests| Lanes::fastest().hash_pairs(1, pairs, digests));
 }
 
-/// Hashes the nodes over up to [`GROUP`] pairs of children.
+/// Hashes the parents of up to [`GROUP`] pairs of children.
 ///
-/// The processor takes long to read back what was just written in other pieces, so all messages
-/// are written before the first is read: a quarter faster.
+/// Processors are slow to read back bytes that were just written in pieces of another size. Writing all
+/// messages before the first is read is a quarter faster.
 #[cfg(not(feature = "lanes"))]
 fn hash_nodes(pairs: &[[Digest; 2]], hashes: &mut Vec<Digest>) {
     let mut messages = [NODE; GROUP];
@@ -203,7 +228,7 @@ fn hash_single_blocks(messages: &[Block], hashes: &mut Vec<Digest>) {
 
 /// Hashes up to [`GROUP`] messages that are padded already.
 #[cfg(feature = "lanes")]
-fn hash_group(messages: &[&[Block]], hashes: &mut Vec<Digest>) {
+fn hash_group<M: AsRef<[Block]>>(messages: &[M], hashes: &mut Vec<Digest>) {
     push_digests(messages.len(), hashes, |digests| Lanes::fastest().hash_padded(messages, digests));
 }
 
@@ -213,7 +238,7 @@ fn hash_group<M: AsRef<[Block]>>(messages: &[M], hashes: &mut Vec<Digest>) {
     hashes.extend(messages.iter().map(|message| hash_blocks(message.as_ref())));
 }
 
-/// Adds so many digests that are written by a function, up to [`GROUP`].
+/// Adds the first `count` digests written by `write`, at most [`GROUP`].
 #[cfg(feature = "lanes")]
 fn push_digests(count: usize, hashes: &mut Vec<Digest>, write: impl FnOnce(&mut [[u8; 32]; GROUP])) {
     let mut digests = [[0; 32]; GROUP];
@@ -243,7 +268,8 @@ mod tests {
         assert_eq!(EMPTY_ROOT, Digest::of(b""));
     }
 
-    /// Around each length at which the padding takes another block, and where the hasher takes over.
+    /// Covers each length at which the padding takes another block, and the length from which the hasher is
+    /// used.
     #[test]
     fn a_leaf_is_the_plain_hash_of_its_entry() {
         let entry = [7; 300];
@@ -263,7 +289,8 @@ mod tests {
 
     #[test]
     fn many_leaves_are_those_of_their_entries() {
-        // Of one block, of two, of more, too long for a group, and mixed, in all sizes of groups.
+        // Groups of one block, two blocks, more blocks, too many blocks, and mixed lengths, in all sizes of
+        // groups.
         for lengths in [vec![0, 54], vec![55, 118], vec![300], vec![5000, 1], vec![0, 4000, 54, 55, 700, 1]] {
             for count in 0..2 * GROUP + 2 {
                 let length = |i: usize| lengths[i % lengths.len()];

@@ -1,4 +1,4 @@
-//! Checking many inclusion proofs at once: what their paths have in common is hashed once.
+//! Batch verification of inclusion proofs: hashes that several paths share are computed once.
 
 use alloc::vec::Vec;
 
@@ -13,27 +13,27 @@ pub struct Inclusion<'p> {
     pub index: LeafIndex,
     /// The leaf's hash.
     pub leaf_hash: Digest,
-    /// The way to the root.
+    /// The sibling hashes from the leaf to the root.
     pub proof: &'p InclusionProof,
 }
 
-/// One of many inclusion proofs does not hold.
+/// An inclusion proof of a batch is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("proof {position} of the batch: {reason}")]
 pub struct FailedInclusion {
-    /// Which one, counted from 0: the first that does not hold.
+    /// Position of the first invalid proof in the batch, from 0.
     pub position: usize,
-    /// Why.
+    /// The error of this proof.
     #[source]
     pub reason: ProofError,
 }
 
-/// Checks that all these leaves are in the tree of `size` leaves with `root`: accepts exactly what
-/// [`InclusionProof::verify`] accepts one by one, in less than half the time for a thousand
-/// leaves anywhere in a tree of a million, and less the nearer they are to each other.
+/// Verifies that all these leaves are in the tree of `size` leaves with `root`. It accepts exactly the proofs
+/// that [`InclusionProof::verify`] accepts one by one. For a thousand leaves anywhere in a tree of a million
+/// it takes less than half the time, and the closer the leaves are to each other, the less.
 ///
-/// Proofs may come in any order and more than once. When one does not hold, finding the first
-/// costs as much again as checking one by one.
+/// Proofs may come in any order and may be repeated. If one is invalid, finding the first such proof costs as
+/// much again as verifying one by one.
 pub fn verify_inclusions(
     size: TreeSize,
     root: &Digest,
@@ -42,7 +42,7 @@ pub fn verify_inclusions(
     if inclusions.is_empty() || all_hold(size, root, inclusions).is_some() {
         return Ok(());
     }
-    // Also the judge where two proofs differ in what they share: one of them has to be wrong.
+    // This also decides if two proofs disagree on a shared hash: one of them must be invalid.
     for (position, Inclusion { index, leaf_hash, proof }) in inclusions.iter().enumerate() {
         let verified = proof.verify(*index, size, leaf_hash, root);
         verified.map_err(|reason| FailedInclusion { position, reason })?;
@@ -50,17 +50,17 @@ pub fn verify_inclusions(
     Ok(())
 }
 
-/// A node on the way of one or more proofs that agree on everything above it.
+/// A node on the path of one or more proofs that agree on everything above it.
 #[derive(Clone, Copy)]
 struct Reached<'p> {
     /// The node's number at its height.
     position: u64,
     hash: Digest,
-    /// The siblings above it.
+    /// Siblings of the nodes on the rest of the path.
     rest: &'p [Digest],
 }
 
-/// Climbs all paths level by level and joins those that meet.
+/// Climbs all paths level by level and joins those that meet. Returns `None` if any proof is invalid.
 fn all_hold(size: TreeSize, root: &Digest, inclusions: &[Inclusion<'_>]) -> Option<()> {
     let mut level: Vec<Reached<'_>> = inclusions
         .iter()
@@ -85,7 +85,7 @@ fn all_hold(size: TreeSize, root: &Digest, inclusions: &[Inclusion<'_>]) -> Opti
         let (mut read, mut written) = (0, 0);
         while let Some(&Reached { position, hash, mut rest }) = level.get(read) {
             read += 1;
-            // A node at the cut-off edge has no sibling until it is a right child.
+            // A node at the right edge has no sibling until one of its ancestors is a right child.
             if position != last || position % 2 == 1 {
                 let (sibling, above) = rest.split_first()?;
                 let met = level.get(read).filter(|next| position % 2 == 0 && next.position == position + 1);
@@ -102,7 +102,7 @@ fn all_hold(size: TreeSize, root: &Digest, inclusions: &[Inclusion<'_>]) -> Opti
             written += 1;
         }
         level.truncate(written);
-        // The one without a sibling, if any, is the last.
+        // Only the last node can lack a sibling; it has no pair in `children`.
         parents.clear();
         push_parents(&children, &mut parents);
         for (reached, parent) in level.iter_mut().zip(&parents) {

@@ -1,7 +1,12 @@
-//! Reading JSON objects member by member, with errors that name the place and without the
-//! liberties in which parsers differ.
+//! A strict JSON reader. It refuses texts that parsers interpret differently, and its errors name the place.
 
-use alloc::{borrow::ToOwned, collections::BTreeMap, format, string::String, vec::Vec};
+use alloc::{
+    borrow::{Cow, ToOwned},
+    collections::BTreeMap,
+    format,
+    string::String,
+    vec::Vec,
+};
 use core::fmt;
 
 use serde::{
@@ -10,30 +15,30 @@ use serde::{
 };
 use serde_json::value::RawValue;
 
-/// What is wrong with a JSON text, and where.
+/// An error in a JSON text, with its place.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{place} {problem}")]
 pub struct JsonError {
-    /// The place, such as `signatures[0].keyid`, or what the whole text should have been.
+    /// The place, such as `signatures[0].keyid`, or a description of the whole text.
     pub place: String,
-    /// What is wrong there.
+    /// The problem at this place.
     pub problem: JsonProblem,
 }
 
-/// What is wrong at a place of a JSON text.
+/// A problem at one place of a JSON text.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum JsonProblem {
-    /// A member that must be there is not.
+    /// A required member is missing.
     #[error("is missing")]
     Missing,
-    /// The value has another type, or the text is no JSON.
+    /// The value has the wrong type, or the text is not JSON.
     #[error("is not {0}")]
     NotA(&'static str),
-    /// A member occurs twice. Some parsers take the first, some the last.
+    /// A member occurs twice. Some parsers use the first value, some the last.
     #[error("has the member {0:?} twice")]
     Twice(String),
-    /// A member's name differs from a known one only in case or underscores. Some parsers take it
-    /// for the known one.
+    /// A member's name differs from a known one only in case or underscores. Some parsers treat the two as
+    /// equal.
     #[error("has the member {found:?}, which some parsers take for {known:?}")]
     LookAlike {
         /// The member's name.
@@ -46,16 +51,16 @@ pub enum JsonProblem {
     TooDeep(usize),
 }
 
-/// The members of an object, each as its own JSON text, no name twice.
+/// The members of an object, each as its own JSON text. No name occurs twice.
 pub(crate) struct Object<'a> {
     place: String,
-    /// Members of the whole text are named without its name before theirs.
+    /// True if the object is the whole text. Errors then name its members without a prefix.
     is_whole: bool,
-    members: BTreeMap<String, &'a RawValue>,
+    members: BTreeMap<Cow<'a, str>, &'a RawValue>,
 }
 
 impl<'a> Object<'a> {
-    /// Reads the object that is the whole text, which errors call `what`.
+    /// Parses an object that is the whole text. Errors refer to the text as `what`.
     pub(crate) fn parse(what: &str, text: &'a str) -> Result<Self, JsonError> {
         Ok(Self { is_whole: true, ..Self::at(what.into(), text)? })
     }
@@ -71,9 +76,9 @@ impl<'a> Object<'a> {
         Err(JsonError { place, problem })
     }
 
-    /// The place of a member in errors.
+    /// Returns the name of a member's place for errors.
     pub(crate) fn place(&self, name: &str) -> String {
-        if self.is_whole { name.to_owned() } else { format!("{}.{name}", self.place) }
+        if self.is_whole { name.to_owned() } else { [&self.place, ".", name].concat() }
     }
 
     fn error(&self, name: &str, problem: JsonProblem) -> JsonError {
@@ -82,26 +87,26 @@ impl<'a> Object<'a> {
 
     /// The members' names, in order.
     pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
-        self.members.keys().map(String::as_str)
+        self.members.keys().map(AsRef::as_ref)
     }
 
-    /// A string, if the member is there.
+    /// Returns a string, or `None` if the member is missing.
     pub(crate) fn optional_string(&self, name: &str) -> Result<Option<String>, JsonError> {
         self.members.get(name).map(|member| self.read(name, member, "a string")).transpose()
     }
 
-    /// A string that must be there.
+    /// Returns a required string.
     pub(crate) fn string(&self, name: &str) -> Result<String, JsonError> {
         self.optional_string(name)?.ok_or_else(|| self.error(name, JsonProblem::Missing))
     }
 
-    /// An object that must be there.
+    /// Returns a required object.
     pub(crate) fn object(&self, name: &str) -> Result<Object<'a>, JsonError> {
         let member = self.members.get(name).ok_or_else(|| self.error(name, JsonProblem::Missing))?;
         Self::at(self.place(name), member.get())
     }
 
-    /// An array of objects that must be there.
+    /// Returns a required array of objects.
     pub(crate) fn objects(&self, name: &str) -> Result<Vec<Object<'a>>, JsonError> {
         let member = self.members.get(name).ok_or_else(|| self.error(name, JsonProblem::Missing))?;
         let items: Vec<&'a RawValue> = self.read(name, member, "an array")?;
@@ -109,7 +114,7 @@ impl<'a> Object<'a> {
         items.iter().enumerate().map(|(position, item)| Self::at(place(position), item.get())).collect()
     }
 
-    /// The JSON text of an object, if the member is there.
+    /// Returns the JSON text of an object, or `None` if the member is missing.
     pub(crate) fn optional_object_text(&self, name: &str) -> Result<Option<&'a str>, JsonError> {
         match self.members.get(name).map(|member| member.get()) {
             Some(text) if !text.starts_with('{') => Err(self.error(name, JsonProblem::NotA("an object"))),
@@ -126,7 +131,7 @@ impl<'a> Object<'a> {
         serde_json::from_str(member.get()).map_err(|_| self.error(name, JsonProblem::NotA(what)))
     }
 
-    /// Refuses members that a laxer parser would take for one of these.
+    /// Refuses members that a laxer parser would confuse with one of the `known` names.
     pub(crate) fn refuse_look_alikes(&self, known: &[&'static str]) -> Result<(), JsonError> {
         for found in self.names().filter(|name| !known.contains(name)) {
             if let Some(known) = known.iter().find(|known| folded(known).eq(folded(found))) {
@@ -138,7 +143,7 @@ impl<'a> Object<'a> {
     }
 }
 
-/// A member of an object whose other members may occur twice; an error if this one does.
+/// Returns one member of an object. Other members may occur twice; this one must not.
 pub(crate) fn member<'a>(place: &str, text: &'a str, name: &str) -> Result<Option<&'a str>, JsonError> {
     let problem = match serde_json::from_str::<Members<'_>>(text) {
         Ok(Members { twice, .. }) if twice.iter().any(|twice| twice == name) => {
@@ -150,9 +155,9 @@ pub(crate) fn member<'a>(place: &str, text: &'a str, name: &str) -> Result<Optio
     Err(JsonError { place: place.into(), problem })
 }
 
-/// A name without what lax parsers overlook: Go's encoding/json ignores case by Unicode's simple
-/// folding, under which two letters beyond ASCII are equal to ASCII ones; protobuf's JSON form
-/// knows each name also with underscores.
+/// Normalises a name as lax parsers do. Go's encoding/json ignores case by Unicode's simple folding, under
+/// which two letters beyond ASCII equal ASCII ones; protobuf's JSON form also accepts each name with
+/// underscores.
 fn folded(name: &str) -> impl Iterator<Item = char> {
     name.chars().filter(|c| *c != '_').map(|c| match c {
         '\u{17f}' => 's',
@@ -162,7 +167,7 @@ fn folded(name: &str) -> impl Iterator<Item = char> {
 }
 
 struct Members<'a> {
-    members: BTreeMap<String, &'a RawValue>,
+    members: BTreeMap<Cow<'a, str>, &'a RawValue>,
     twice: Vec<String>,
 }
 
@@ -171,6 +176,10 @@ impl<'de: 'a, 'a> Deserialize<'de> for Members<'a> {
         deserializer.deserialize_map(MembersVisitor)
     }
 }
+
+/// A member's name, which is copied only if it has escapes.
+#[derive(Deserialize)]
+struct Name<'a>(#[serde(borrow)] Cow<'a, str>);
 
 struct MembersVisitor;
 
@@ -183,18 +192,22 @@ impl<'de> Visitor<'de> for MembersVisitor {
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
         let mut found = Members { members: BTreeMap::new(), twice: Vec::new() };
-        while let Some((name, value)) = map.next_entry::<String, &RawValue>()? {
+        while let Some((Name(name), value)) = map.next_entry::<Name<'de>, &RawValue>()? {
             if found.members.insert(name.clone(), value).is_some() {
-                found.twice.push(name);
+                found.twice.push(name.into_owned());
             }
         }
         Ok(found)
     }
 }
 
-/// Refuses text in which arrays and objects are nested deeper than `most` levels. Whatever the
-/// text, the answer is the same everywhere: it depends on no parser's limits.
+/// Refuses text in which arrays and objects are nested deeper than `most` levels. The result is the same
+/// everywhere, because it depends on no parser's limits.
 pub(crate) fn check_nesting(what: &str, text: &str, most: usize) -> Result<(), JsonError> {
+    // Counting is many times faster than the scan, and nearly all texts have few brackets.
+    if text.bytes().filter(|byte| matches!(byte, b'{' | b'[')).count() <= most {
+        return Ok(());
+    }
     let (mut depth, mut in_string, mut escaped) = (0_usize, false, false);
     for byte in text.bytes() {
         match byte {

@@ -1,11 +1,11 @@
-//! Reading a log from its tiles, wherever they are served: nothing is handed on that does not
-//! belong under the checkpoint's root.
+//! A verifying reader of a log's tiles. It trusts no source: it returns only data that belongs to the tree of
+//! the checkpoint.
 //!
-//! To follow a log: read its checkpoint and check that with a [`Policy`](crate::Policy); open a
-//! reader; have it [confirm](LogReader::confirm) what is known already; read the entries from there
-//! on, bundle by bundle, and append their hashes to a [`RightEdge`](crate::RightEdge). Each bundle is
-//! verified by itself, so bundles can come from several sources at once, one reader each, in any
-//! order, and whatever was stored stays when the rest fails.
+//! To copy a log, read its checkpoint and check it with a [`Policy`](crate::Policy), then open a reader. Let
+//! it [confirm](LogReader::confirm) the entries that you already have, read the later ones bundle by bundle,
+//! and append their hashes to a [`RightEdge`](crate::RightEdge). Each bundle is verified separately. So
+//! bundles can come from several sources at once, one reader each, in any order, and those already stored
+//! stay valid if a later one fails.
 
 use alloc::{collections::BTreeMap, string::String, sync::Arc, vec::Vec};
 use core::cell::RefCell;
@@ -18,29 +18,29 @@ use crate::{
     tree_root,
 };
 
-/// How many full tiles a reader keeps, 16 KiB each.
+/// Maximum number of full tiles in a reader's cache, 16 KiB each.
 const CACHED_TILES: usize = 64;
-/// The most bytes that a tile of hashes has.
+/// Maximum size of a tile of hashes, in bytes.
 const TILE_BYTES: usize = 32 * TILE_WIDTH;
-/// The most bytes that a bundle of entries can have, uncompressed.
+/// Maximum size of an uncompressed bundle of entries, in bytes.
 const BUNDLE_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
 
-/// Gets the resources of one log from one source: a web server, a directory, a test.
+/// A source of one log's resources: a web server, a directory or a test.
 pub trait Fetch {
-    /// Why a resource could not be got, deadlines included.
+    /// An error fetching a resource, for example a missed deadline.
     type Error: core::error::Error + 'static;
 
-    /// The resource at `path` below the log's prefix, or `None` if the source doesn't have it. One
-    /// that has more than `limit` bytes is an error, without reading further.
+    /// Fetches the resource at `path` below the log's prefix; returns `None` if the source doesn't have it. A
+    /// resource of more than `limit` bytes is an error, and the rest of it must not be read.
     fn fetch(&mut self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Self::Error>;
 }
 
-/// A log at one checkpoint, read from one source that is not trusted.
+/// A log at one checkpoint, read from one untrusted source.
 #[derive(Debug)]
 pub struct LogReader<F> {
     size: TreeSize,
     root: Digest,
-    /// The tiles that are partial at this size, which together make the root.
+    /// The partial tiles at this size, which together determine the root.
     edge: Vec<Arc<ExpandedTile>>,
     source: RefCell<Source<F>>,
 }
@@ -48,23 +48,23 @@ pub struct LogReader<F> {
 #[derive(Debug)]
 struct Source<F> {
     fetch: F,
-    /// By level and index.
+    /// Full tiles, by level and index.
     cache: BTreeMap<(u8, u64), Arc<ExpandedTile>>,
 }
 
-/// Why a log can't be read.
+/// An error reading a log.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError<E: core::error::Error + 'static> {
     /// The source failed.
     #[error("{path}: {error}")]
     Fetch {
-        /// What was asked for.
+        /// Path of the requested resource.
         path: String,
-        /// What went wrong.
+        /// The source's error.
         #[source]
         error: E,
     },
-    /// The source has neither the tile nor, if it is partial, the full one.
+    /// The source lacks the tile and, if the tile is partial, the full one too.
     #[error("the source has no {0}")]
     Missing(TileCoord),
     /// A tile has the wrong length.
@@ -73,18 +73,18 @@ pub enum ReadError<E: core::error::Error + 'static> {
     /// A bundle is malformed.
     #[error(transparent)]
     Bundle(#[from] BundleError),
-    /// A tile is not the log's: its hashes don't make the one above them.
+    /// A tile does not belong to the log: its root differs from the hash in the tile above.
     #[error("{0} does not belong to the checkpoint's tree")]
     WrongTile(TileCoord),
-    /// The partial tiles don't make the checkpoint's root: one of them is not the log's.
+    /// The partial tiles don't lead to the checkpoint's root, so one of them does not belong to the log.
     #[error("the partial tiles of the tree of {0} leaves don't make the checkpoint's root")]
     WrongRoot(TreeSize),
-    /// An entry is not the one that the tree has there.
+    /// An entry's hash differs from that in the tree.
     #[error("entry {entry} of {bundle} is not the one in the checkpoint's tree")]
     WrongEntry {
         /// The bundle.
         bundle: TileCoord,
-        /// The entry, counted from 0 within the bundle.
+        /// Index of the entry within the bundle, from 0.
         entry: usize,
     },
     /// The tree of this size has no such tile.
@@ -97,20 +97,20 @@ pub enum ReadError<E: core::error::Error + 'static> {
         /// The tree's size.
         size: TreeSize,
     },
-    /// The tree that is known is larger than the checkpoint's.
+    /// The known tree is larger than the checkpoint's.
     #[error("the checkpoint has {size} leaves, fewer than the {known} that are known")]
     Older {
         /// The checkpoint's size.
         size: TreeSize,
-        /// The size that is known.
+        /// Size of the known tree.
         known: TreeSize,
     },
-    /// The log has forked: its first leaves are others than those that are known.
+    /// The log has forked: its first leaves differ from the known ones.
     #[error("fork: the first {known} leaves have the root {theirs} there, and {ours} here")]
     Forked {
-        /// How many leaves are known.
+        /// Number of known leaves.
         known: TreeSize,
-        /// Their root, as known.
+        /// Their root in the known tree.
         ours: Digest,
         /// Their root in the checkpoint's tree.
         theirs: Digest,
@@ -118,7 +118,7 @@ pub enum ReadError<E: core::error::Error + 'static> {
 }
 
 impl<F: Fetch> LogReader<F> {
-    /// Opens a log at a checkpoint that the caller trusts, reading one partial tile a level.
+    /// Opens a log at a checkpoint that the caller trusts. Reads one partial tile per level.
     pub fn open(checkpoint: &Checkpoint, mut fetch: F) -> Result<Self, ReadError<F::Error>> {
         let (size, root) = (checkpoint.size(), *checkpoint.root());
         let mut edge = Vec::new();
@@ -136,13 +136,13 @@ impl<F: Fetch> LogReader<F> {
         }
     }
 
-    /// How many leaves the log has.
+    /// Number of leaves in the log.
     #[must_use]
     pub const fn size(&self) -> TreeSize {
         self.size
     }
 
-    /// Checks that the log still begins with the leaves that are known from before.
+    /// Verifies that the log still begins with the `known` leaves, whose root is `ours`.
     pub fn confirm(&self, known: TreeSize, ours: &Digest) -> Result<(), ReadError<F::Error>> {
         if known > self.size {
             return Err(ReadError::Older { size: self.size, known });
@@ -151,7 +151,7 @@ impl<F: Fetch> LogReader<F> {
         if theirs == *ours { Ok(()) } else { Err(ReadError::Forked { known, ours: *ours, theirs }) }
     }
 
-    /// The source that the log is read from.
+    /// The source of the log's tiles.
     pub fn source_mut(&mut self) -> &mut F {
         &mut self.source.get_mut().fetch
     }
@@ -160,12 +160,12 @@ impl<F: Fetch> LogReader<F> {
         tree_root(self, size).map_err(|error| match error {
             TiledNodesError::Read(_, error) => error,
             TiledNodesError::WrongTile { asked, .. } => ReadError::WrongTile(asked),
-            // The roots of a prefix are made of its own nodes.
+            // The root of a prefix is computed from the prefix's own nodes, so this can't happen.
             TiledNodesError::OutsideTree { size, .. } => ReadError::WrongRoot(size),
         })
     }
 
-    /// The entries of bundle `index`: 256 of them, and in the last bundle what there is.
+    /// Reads and verifies the entries of bundle `index`: 256 of them, or fewer in the last bundle.
     pub fn entries(&self, index: u64) -> Result<Vec<Vec<u8>>, ReadError<F::Error>> {
         let hashes = self.tile(0, index)?;
         let bundle = TileCoord::in_tree(TileKind::Entries, index, self.size);
@@ -181,8 +181,8 @@ impl<F: Fetch> LogReader<F> {
         Ok(entries.into_iter().map(<[u8]>::to_vec).collect())
     }
 
-    /// The tile of hashes, as wide as it is at this size. A full one is read after those above it,
-    /// at most one a level, and checked against them.
+    /// Reads the tile of hashes with its width at the log's size. A full tile is verified against the one
+    /// above it, so that up to one more tile per level is read first.
     pub fn tile(&self, level: u8, index: u64) -> Result<Arc<ExpandedTile>, ReadError<F::Error>> {
         let outside = ReadError::OutsideTree { level, index, size: self.size };
         let coord = TileCoord::in_tree(TileKind::Hashes(level), index, self.size).ok_or(outside)?;
@@ -201,7 +201,7 @@ impl<F: Fetch> LogReader<F> {
             return Err(ReadError::WrongTile(coord));
         }
         if cache.len() == CACHED_TILES {
-            // Logs are read upwards: the lowest tile on the left is behind the reader.
+            // Logs are read in ascending order, so the lowest and leftmost tile is no longer needed.
             cache.pop_first();
         }
         cache.insert((level, index), tile.clone());
@@ -209,7 +209,7 @@ impl<F: Fetch> LogReader<F> {
     }
 }
 
-/// Proofs in the log, for who wants to check more than that entries are there.
+/// Allows proofs from the log, for callers that verify more than the presence of entries.
 impl<F: Fetch> Nodes for LogReader<F> {
     type Error = TiledNodesError<ReadError<F::Error>>;
 
@@ -222,7 +222,7 @@ impl<F: Fetch> Nodes for LogReader<F> {
     }
 }
 
-/// Reads a tile or, where a partial one is gone, the full one.
+/// Reads a tile, or the full one if the source no longer has the partial one.
 fn read<F: Fetch>(
     fetch: &mut F,
     coord: TileCoord,

@@ -1,8 +1,8 @@
-//! Look-up files of a published log: they lead to the entries about a file or by an attestor, so that
-//! nobody has to read the whole log for them.
+//! Look-up files of a published log. They lead to the entries about a file or by an attestor, so that nobody
+//! has to read the whole log.
 //!
-//! Each run of 65 536 entries has a file for each first byte of a digest: that of a subject, or the
-//! SHA-256 digest of an attestor's vkey.
+//! Each run of 65 536 entries has one file for each first byte of a digest. The digest is that of a subject,
+//! or the SHA-256 digest of an attestor's vkey.
 //!
 //! ```text
 //! find/<run>/<first byte in hex>
@@ -10,31 +10,31 @@
 //! record = digest[1..5] || place in the run[2]
 //! ```
 //!
-//! Places are big-endian. Nobody signs these files: readers check the entries that they lead to.
+//! Places are big-endian. These files are unsigned; readers check the entries that they lead to.
 
 use alloc::{format, string::String, vec::Vec};
 
 use crate::{SearchTerm, TILE_WIDTH};
 
-/// Entries of a run: those below one tile of level 1.
+/// Number of entries in a run: those below one tile of level 1.
 pub const LOOKUP_RUN: u64 = (TILE_WIDTH * TILE_WIDTH) as u64;
-/// The most records of a run. One with more has no files, and is read as a whole.
+/// Maximum number of records in a run. A run with more has no files and must be read as a whole.
 const MAX_RECORDS: usize = 1 << 22;
 const RECORD_BYTES: usize = 6;
-/// The most bytes that a look-up file has.
+/// Maximum size of a look-up file, in bytes.
 pub const MAX_LOOKUP_BYTES: usize = MAX_RECORDS * RECORD_BYTES;
 
-/// The records of a run while they are gathered.
+/// Builder for the look-up files of a run.
 #[derive(Debug, Default)]
 pub struct LookupRun {
-    /// Each with the first byte of its digest before it.
+    /// Records, each preceded by the first byte of its digest.
     records: Vec<[u8; 1 + RECORD_BYTES]>,
     next_place: u16,
     has_more: bool,
 }
 
 impl LookupRun {
-    /// Adds the run's next entry, which is found by these terms.
+    /// Adds the run's next entry with its search terms.
     pub fn add(&mut self, terms: &[SearchTerm]) {
         let place = self.next_place.to_be_bytes();
         self.next_place = self.next_place.wrapping_add(1);
@@ -50,7 +50,8 @@ impl LookupRun {
         }));
     }
 
-    /// The files of the run with this number, with their paths; none if they would be too long.
+    /// Returns the look-up files with their paths, or nothing if the run has too many records. `run` is the
+    /// number of the run.
     #[must_use]
     pub fn into_files(mut self, run: u64) -> Vec<(String, Vec<u8>)> {
         if self.has_more {
@@ -66,7 +67,7 @@ impl LookupRun {
     }
 }
 
-/// Where a run's entries with this term are looked up.
+/// Path of the look-up file for a run's entries with this term.
 #[must_use]
 pub fn lookup_path(run: u64, term: SearchTerm) -> String {
     path(run, term.to_bytes()[1])
@@ -76,7 +77,7 @@ fn path(run: u64, first: u8) -> String {
     format!("find/{run}/{first:02x}")
 }
 
-/// The places of a run's entries that may have this term, in order; none if the file is damaged.
+/// Returns the places of a run's entries that may have this term, in order, or `None` if the file is damaged.
 #[must_use]
 pub fn looked_up(file: &[u8], term: SearchTerm) -> Option<Vec<u16>> {
     let (records, []) = file.as_chunks::<RECORD_BYTES>() else { return None };

@@ -1,5 +1,5 @@
-//! Cosignatures of type 0x06 (C2SP tlog-cosignature): ML-DSA-44 over a tree or a part of it, so that
-//! receipts outlive quantum computers.
+//! Cosignatures of type 0x06 (C2SP tlog-cosignature): ML-DSA-44 signatures over a tree or a subtree, so that
+//! receipts stay valid when quantum computers can forge Ed25519 signatures.
 //!
 //! ```text
 //! signature = timestamp[8, big-endian] || ML-DSA-44 signature[2420]
@@ -7,8 +7,7 @@
 //!             || start[8] || end[8] || root[32]
 //! ```
 //!
-//! Unlike those of type 0x04 they name the cosigner, and say nothing about a checkpoint's extension
-//! lines.
+//! Unlike cosignatures of type 0x04, they name the cosigner and don't cover a checkpoint's extension lines.
 
 use alloc::vec::Vec;
 
@@ -18,7 +17,7 @@ use crate::{Checkpoint, NoteSignature, NoteText, Origin, Subtree, UnixSeconds};
 
 const LABEL: &[u8; 12] = b"subtree/v1\n\0";
 
-/// A cosignature of type 0x06, taken apart but not checked.
+/// A parsed cosignature of type 0x06; its signature is not yet verified.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct MlDsaCosignature {
     time: UnixSeconds,
@@ -26,7 +25,7 @@ pub struct MlDsaCosignature {
 }
 
 impl MlDsaCosignature {
-    /// Cosigns a checkpoint at a time, for which the same holds as for
+    /// Cosigns a checkpoint with the given time. The caller has the same duties as for
     /// [`Cosignature::sign`](crate::Cosignature::sign).
     #[must_use]
     pub fn sign(
@@ -40,7 +39,7 @@ impl MlDsaCosignature {
         Self { time, signature: key.sign(&message) }
     }
 
-    /// Takes a signature line's bytes apart: 2428 of them, with a time below 2^63.
+    /// Parses the bytes of a signature line. They must be 2428 bytes, with a time below 2^63.
     #[must_use]
     pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
         let (time, signature) = bytes.split_first_chunk()?;
@@ -48,22 +47,22 @@ impl MlDsaCosignature {
         Some(Self { time, signature: MlDsaSignature::from_bytes(signature)? })
     }
 
-    /// When the cosigner says that it signed; 0 where it doesn't say that this is the largest tree
-    /// it has seen.
+    /// Time of signing, as stated by the cosigner. It is 0 if the cosigner does not state that this is the
+    /// largest tree it has seen.
     #[must_use]
     pub const fn time(&self) -> UnixSeconds {
         self.time
     }
 
-    /// Checks the signature over a checkpoint's text as one by this cosigner.
+    /// Verifies the signature over a checkpoint's text and the cosigner's name.
     pub fn verify(&self, text: &NoteText, vkey: &MlDsaVkey) -> Result<(), VerifyError> {
         let checkpoint = Checkpoint::parse(text).map_err(|_| VerifyError)?;
         let tree = Subtree::prefix(checkpoint.size());
         self.verify_subtree(checkpoint.origin(), tree, checkpoint.root(), vkey)
     }
 
-    /// Checks the signature over the root of a part of a log. Where that doesn't start at the
-    /// first leaf, the time has to be 0.
+    /// Verifies the signature over the root of a subtree. If the subtree doesn't start at the first leaf, the
+    /// time must be 0.
     pub fn verify_subtree(
         &self,
         origin: &Origin,
@@ -77,7 +76,7 @@ impl MlDsaCosignature {
         vkey.key().verify(&message(vkey.name(), self.time, origin, subtree, root), &self.signature)
     }
 
-    /// The line for the checkpoint's note.
+    /// Creates the signature line for the checkpoint's note.
     #[must_use]
     pub fn to_line(&self, vkey: &MlDsaVkey) -> NoteSignature {
         let mut bytes = self.time.value().to_be_bytes().to_vec();
@@ -86,7 +85,7 @@ impl MlDsaCosignature {
     }
 }
 
-/// What a cosigner's key signs.
+/// Returns the message that a cosigner's key signs.
 #[expect(clippy::cast_possible_truncation, reason = "names and origins have at most 255 bytes")]
 fn message(
     cosigner: &KeyName,

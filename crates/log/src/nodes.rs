@@ -1,4 +1,4 @@
-//! Where proofs come from: anything that knows the roots of perfect subtrees.
+//! Sources of tree nodes, from which roots and proofs are computed.
 
 use alloc::vec::Vec;
 
@@ -6,24 +6,24 @@ use jurat_crypto::Digest;
 
 use crate::{EMPTY_ROOT, TreeSize, node_hash};
 
-/// The roots of a tree's perfect subtrees, from memory, from tiles or from a disk.
+/// The roots of a tree's perfect subtrees, in memory, in tiles or on disk.
 ///
-/// Roots and proofs of every size of a log are made of these alone, each from O(log n) of them.
+/// The roots and proofs of every size of a log are computed from these alone, each from O(log n) of them.
 pub trait Nodes {
-    /// Why a node could not be read.
+    /// An error reading a node.
     type Error: core::error::Error + 'static;
 
-    /// The root of the perfect subtree over the leaves from `index << height` up to, not
+    /// Returns the root of the perfect subtree over the leaves from `index << height` up to, but not
     /// including, `(index + 1) << height`.
     ///
-    /// Callers in this crate ask only for subtrees that the tree in question holds in full. A
-    /// source answers with an error when it does not have one.
+    /// This crate asks only for subtrees that the tree contains in full. A source returns an error if it
+    /// lacks the node.
     fn node(&self, height: u8, index: u64) -> Result<Digest, Self::Error>;
 
-    /// Adds to `path` the siblings of the perfect subtree (`height`, `index`) and of those above it,
-    /// lowest first, as long as they are lower than `top`.
+    /// Appends to `path` the siblings of the perfect subtree (`height`, `index`) and of its ancestors, lowest
+    /// first, up to but not including the height `top`.
     ///
-    /// Only for a source that can do it faster than node by node, which is how it is done otherwise.
+    /// Override this if the source can read the siblings faster than node by node, as the default does.
     fn siblings(&self, height: u8, index: u64, top: u8, path: &mut Vec<Digest>) -> Result<(), Self::Error> {
         for above in height..top {
             path.push(self.node(above, index >> (above - height) ^ 1)?);
@@ -31,8 +31,9 @@ pub trait Nodes {
         Ok(())
     }
 
-    /// The root over the leaves from `start` up to, not including, `end`, a subtree that is cut off
-    /// at its right, if that is known. Otherwise it is computed from perfect ones.
+    /// Returns the root over the leaves from `start` up to, but not including, `end`, if the source knows it.
+    /// This is a subtree that is incomplete on its right. For `None`, the root is computed from perfect
+    /// subtrees.
     fn cut_off(&self, _start: u64, _end: u64) -> Option<Digest> {
         None
     }
@@ -54,19 +55,19 @@ impl<N: Nodes + ?Sized> Nodes for &N {
     }
 }
 
-/// The root of the tree's first `size` leaves.
+/// Computes the root of the tree's first `size` leaves.
 pub fn tree_root<N: Nodes>(nodes: &N, size: TreeSize) -> Result<Digest, N::Error> {
     range_root(nodes, 0, size.value())
 }
 
-/// The root over the leaves from `start` up to `end`, where `start` is a multiple of a power of
-/// two that is not below `end - start`: a subtree that may be cut off at its right.
+/// Computes the root over the leaves from `start` up to, but not including, `end`: a subtree that may be
+/// incomplete on its right. `start` must be a multiple of a power of two that is not below `end - start`.
 fn range_root<N: Nodes>(nodes: &N, start: u64, end: u64) -> Result<Digest, N::Error> {
     if let Some(known) = nodes.cut_off(start, end) {
         return Ok(known);
     }
-    // The perfect subtrees under such a root are as long as the set bits of the length, the
-    // longest first. Joining from the right needs no memory.
+    // The set bits of the length are the sizes of the perfect subtrees under this root, the largest on the
+    // left. Joining them from the right needs no memory.
     let mut root = None;
     let mut rest = end - start;
     let mut left_edge = end;
@@ -80,8 +81,8 @@ fn range_root<N: Nodes>(nodes: &N, start: u64, end: u64) -> Result<Digest, N::Er
     Ok(root.unwrap_or(EMPTY_ROOT))
 }
 
-/// Adds to `path` the siblings on the way from the perfect subtree (`height`, `index`) up to the
-/// root of the first `size` leaves, lowest first: what both kinds of proof share.
+/// Appends to `path` the siblings on the path from the perfect subtree (`height`, `index`) to the root of the
+/// first `size` leaves, lowest first. Inclusion and consistency proofs share this part.
 pub(crate) fn path_to_root<N: Nodes>(
     nodes: &N,
     mut height: u8,
@@ -89,15 +90,14 @@ pub(crate) fn path_to_root<N: Nodes>(
     size: u64,
     path: &mut Vec<Digest>,
 ) -> Result<(), N::Error> {
-    // Up to the highest bit in which the subtree's first leaf differs from the size, there are as
-    // many leaves as the number of the last can count: all siblings are perfect.
+    // All siblings below the highest bit in which the subtree's first leaf differs from the size are perfect.
     let parting = small((index << height ^ size).checked_ilog2().unwrap_or(0));
     if height < parting {
         nodes.siblings(height, index, parting, path)?;
         index >>= parting - height;
         height = parting;
     }
-    // The last subtree of each height, which may be cut off, holds leaf `size - 1`.
+    // The last subtree at each height contains leaf `size - 1` and may be incomplete.
     while (size - 1) >> height > 0 {
         let sibling = index ^ 1;
         let start = sibling << height;
@@ -112,7 +112,7 @@ pub(crate) fn path_to_root<N: Nodes>(
     Ok(())
 }
 
-/// The height of a subtree, which is below 64 whatever the 64-bit number it was taken from.
+/// Converts the height of a subtree, which is a count of bits in a `u64` and so at most 64.
 #[expect(clippy::cast_possible_truncation, reason = "bits of a u64 are counted")]
 pub(crate) const fn small(bits: u32) -> u8 {
     bits as u8

@@ -1,4 +1,4 @@
-//! Signed notes (C2SP signed-note): a text and the lines of those who signed it.
+//! Signed notes (C2SP signed-note): a text with signature lines.
 //!
 //! ```text
 //! note = text LF 1*line                 text ends with LF; the separator is the last empty line
@@ -15,34 +15,37 @@ use core::{fmt, ptr, str};
 
 use jurat_crypto::{KeyName, SignatureType, SigningKey, Vkey};
 
-use crate::{NoteSignature, SignatureLineError, UnixSeconds, note_key::LineKey, text::ascii_control};
+pub use crate::{
+    Checkpoint, CheckpointError, Cosignature, NoteKey, NoteSignature, Origin, SignatureLineError,
+};
+use crate::{UnixSeconds, note_key::LineKey, text::ascii_control};
 
-/// The most bytes that a note may have: room for the longest text and a hundred of the longest
-/// lines in use (ML-DSA-44 under a name of 255 bytes, 3.5 KiB each).
+/// Maximum size of a note, in bytes: room for the longest text and a hundred of the longest lines in use
+/// (ML-DSA-44 under a name of 255 bytes, 3.5 KiB each).
 pub const MAX_NOTE_BYTES: usize = 512 * 1024;
 
-/// The most bytes that a note's text may have; a checkpoint takes a few hundred.
+/// Maximum size of a note's text, in bytes; a checkpoint takes a few hundred.
 pub const MAX_NOTE_TEXT_BYTES: usize = 64 * 1024;
 
-/// The most signature lines that a note may have. C2SP asks for at least 16; Go's note package
-/// draws the line here as well.
+/// Maximum number of signature lines in a note. C2SP asks for at least 16; Go's note package has the same
+/// limit.
 pub const MAX_SIGNATURES: usize = 100;
 
-/// What a note says: valid UTF-8 that ends with LF and has no other ASCII control character.
+/// The text of a note: valid UTF-8 that ends with LF and has no other ASCII control character.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct NoteText(String);
 
-/// A text with 1 to [`MAX_SIGNATURES`] signature lines, none of them checked.
+/// A text with 1 to [`MAX_SIGNATURES`] unverified signature lines.
 ///
-/// To be ignored until [`verify`](Self::verify) or [`Policy::check`](crate::Policy::check) was
-/// passed.
+/// Don't rely on the text until [`verify`](Self::verify) or [`Policy::check`](crate::Policy::check) has
+/// succeeded.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Note {
     text: NoteText,
     signatures: Vec<NoteSignature>,
 }
 
-/// Why something is not a note.
+/// An error parsing or building a note.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NoteError {
     /// The note is larger than [`MAX_NOTE_BYTES`].
@@ -69,34 +72,34 @@ pub enum NoteError {
     /// The note has more than [`MAX_SIGNATURES`] lines.
     #[error("a note has at most {MAX_SIGNATURES} signatures")]
     TooManySignatures,
-    /// A line is not one of a signature.
+    /// A signature line is malformed.
     #[error(transparent)]
     Line(#[from] SignatureLineError),
 }
 
-/// Why a note proves nothing to who trusts these keys.
+/// An error verifying a note against known keys.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NoteVerifyError {
-    /// A line names a known key, and its signature does not hold: the whole note is refused.
+    /// A signature in the name of a known key does not verify, so the whole note is refused.
     #[error("the signature in the name of {0} does not verify")]
     BadSignature(Box<Vkey>),
-    /// No line is by a known key.
+    /// None of the known keys has signed the note.
     #[error("no known key has signed the note")]
     NoKnownSigner,
 }
 
-/// One known key whose signature on a note holds.
+/// A known key with a valid signature on a note.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct VerifiedSignature<'k> {
     /// The key.
     pub vkey: &'k Vkey,
-    /// When a cosigner says that it signed, the earliest time where it did so more than once;
-    /// `None` for signatures without a time.
+    /// Time of signing, as stated by a cosigner; the earliest if it has signed several times. `None` for
+    /// signatures without a time.
     pub time: Option<UnixSeconds>,
 }
 
 impl NoteText {
-    /// Checks and takes a text.
+    /// Creates a text if it is valid.
     pub fn new(text: impl Into<String>) -> Result<Self, NoteError> {
         let text = text.into();
         if text.len() > MAX_NOTE_TEXT_BYTES {
@@ -108,18 +111,18 @@ impl NoteText {
         if text.ends_with('\n') { Ok(Self(text)) } else { Err(NoteError::NoFinalNewline) }
     }
 
-    /// Takes a text that is made of checked parts.
+    /// Wraps a text that was built from valid parts.
     pub(crate) const fn checked(text: String) -> Self {
         Self(text)
     }
 
-    /// The text, its final LF included.
+    /// The text, including its final LF.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// Signs the text as it stands (type 0x01), as logs do.
+    /// Signs the plain text (type 0x01), as logs do.
     #[must_use]
     pub fn sign(&self, name: KeyName, key: &SigningKey) -> NoteSignature {
         let vkey = Vkey::new(name, SignatureType::Ed25519, key.verifying_key());
@@ -128,13 +131,13 @@ impl NoteText {
 }
 
 impl Note {
-    /// A text with its first signature.
+    /// Creates a note from a text and its first signature.
     #[must_use]
     pub fn new(text: NoteText, signature: NoteSignature) -> Self {
         Self { text, signatures: vec![signature] }
     }
 
-    /// Adds a signature, which is not checked. One that is there already is not added again.
+    /// Adds a signature without verifying it. Duplicates are ignored.
     pub fn add(&mut self, signature: NoteSignature) -> Result<(), NoteError> {
         if self.signatures.contains(&signature) {
             return Ok(());
@@ -150,7 +153,7 @@ impl Note {
         Ok(())
     }
 
-    /// Reads a note, strictly: whatever is accepted is written again with the same bytes.
+    /// Parses a note strictly: an accepted note is written again with the same bytes.
     pub fn parse(bytes: &[u8]) -> Result<Self, NoteError> {
         if bytes.len() > MAX_NOTE_BYTES {
             return Err(NoteError::TooLarge(bytes.len()));
@@ -163,23 +166,23 @@ impl Note {
         if signatures.is_empty() { Err(NoteError::Unsigned) } else { Ok(Self { text, signatures }) }
     }
 
-    /// What the note says.
+    /// The signed text.
     #[must_use]
     pub const fn text(&self) -> &NoteText {
         &self.text
     }
 
-    /// The signature lines, unchecked, those of unknown signers included.
+    /// The unverified signature lines, including those of unknown signers.
     #[must_use]
     pub fn signatures(&self) -> &[NoteSignature] {
         &self.signatures
     }
 
-    /// Checks the lines that are by `keys` and returns who has signed, each key once, in the order
+    /// Verifies the signature lines of `keys` and returns the keys that have signed, each once, in the order
     /// of their first lines.
     ///
-    /// Lines by other keys are ignored. A line by a known key that does not hold refuses the whole
-    /// note, as does a note that no known key has signed.
+    /// Lines by other keys are ignored. It is an error if a line in the name of a known key does not verify,
+    /// or if no known key has signed.
     pub fn verify<'k>(
         &self,
         keys: impl IntoIterator<Item = &'k Vkey>,
@@ -193,8 +196,8 @@ impl Note {
         Ok(verified.into_iter().map(|(vkey, time)| VerifiedSignature { vkey, time }).collect())
     }
 
-    /// The keys that have signed, each once with its earliest time; an error with the key in whose
-    /// name a line does not hold.
+    /// Returns the keys that have signed, each once with its earliest time. If a line in the name of a known
+    /// key does not verify, returns that key as an error.
     pub(crate) fn verify_lines<'k, K: LineKey>(
         &self,
         keys: &[&'k K],
@@ -202,7 +205,7 @@ impl Note {
         let mut verified: Vec<(&K, Option<UnixSeconds>)> = Vec::new();
         for line in &self.signatures {
             let mut last_refused = None;
-            // Names and ids can collide; the line holds if it does for one of the keys it names.
+            // Names and ids can collide, so a line is valid if it verifies with one of the matching keys.
             let holds = keys.iter().copied().filter(|key| key.has_made(line)).find_map(|key| {
                 let time = key.check(line, &self.text).inspect_err(|_| last_refused = Some(key)).ok()?;
                 Some((key, time))

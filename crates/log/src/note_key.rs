@@ -1,4 +1,4 @@
-//! A key that others' lines on notes are checked with, of any type that a policy can name.
+//! Public keys of any type that a policy can list.
 
 use alloc::boxed::Box;
 use core::{fmt, str::FromStr};
@@ -11,7 +11,7 @@ use jurat_crypto::{KeyId, KeyName, SignatureType, VerifyError, Vkey, VkeyError};
 use crate::MlDsaCosignature;
 use crate::{NoteSignature, NoteText, UnixSeconds};
 
-/// A named key of a log or a witness.
+/// The named public key of a log or a witness.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum NoteKey {
     /// Ed25519, type 0x01 or 0x04.
@@ -42,7 +42,7 @@ impl NoteKey {
         }
     }
 
-    /// Whether its signatures are cosignatures, type 0x04 or 0x06.
+    /// Returns true if the key makes cosignatures (type 0x04 or 0x06).
     #[must_use]
     pub fn can_cosign(&self) -> bool {
         match self {
@@ -52,7 +52,7 @@ impl NoteKey {
         }
     }
 
-    /// Whether the public keys are the same, under whatever names.
+    /// Returns true if both public keys are equal; names are ignored.
     #[must_use]
     pub fn is_same_key(&self, other: &Self) -> bool {
         match (self, other) {
@@ -78,7 +78,7 @@ impl From<MlDsaVkey> for NoteKey {
     }
 }
 
-/// Reads a vkey of any type that can be checked.
+/// Parses a vkey of any supported type.
 impl FromStr for NoteKey {
     type Err = VkeyError;
 
@@ -101,7 +101,7 @@ impl fmt::Display for NoteKey {
     }
 }
 
-/// What checks a line: a vkey, or a key of any type.
+/// A key that can verify signature lines.
 pub(crate) trait LineKey {
     fn has_made(&self, line: &NoteSignature) -> bool;
     fn check(&self, line: &NoteSignature, text: &NoteText) -> Result<Option<UnixSeconds>, VerifyError>;

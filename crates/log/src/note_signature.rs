@@ -1,4 +1,4 @@
-//! One signature line of a note: who claims to have signed, and the bytes to check.
+//! Signature lines of a note: the name and key id of the claimed signer, and the signature.
 
 use alloc::{string::String, vec::Vec};
 use core::{fmt, str::FromStr};
@@ -8,23 +8,23 @@ use jurat_crypto::{KeyId, KeyName, KeyNameError, Signature, SignatureType, Verif
 
 use crate::{Cosignature, NoteError, NoteText, UnixSeconds, note::MAX_SIGNATURES, text::decode_base64};
 
-/// The most bytes that a signature line may have, its LF not counted. C2SP has signatures of
-/// nearly 5 kB in mind, which base64 makes longer by a third.
+/// Maximum size of a signature line without its LF, in bytes. C2SP expects signatures of nearly 5 kB, which
+/// base64 makes longer by a third.
 pub const MAX_SIGNATURE_LINE_BYTES: usize = 8 * 1024;
 
 /// U+2014, the em dash that begins a line, and the space after it.
 const DASH: &str = "\u{2014} ";
 
-/// A signature as it stands in a note, of any type, not checked.
+/// An unverified signature line of a note, of any type.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct NoteSignature {
     name: KeyName,
     id: KeyId,
-    /// What follows the key id, one byte at least; its layout depends on the key's type.
+    /// The bytes after the key id, at least one; their layout depends on the key's type.
     bytes: Vec<u8>,
 }
 
-/// Why a line is not that of a signature.
+/// An error parsing a signature line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SignatureLineError {
     /// The line is not an em dash, a name and base64, each after one space, and LF.
@@ -33,7 +33,7 @@ pub enum SignatureLineError {
     /// The line is longer than [`MAX_SIGNATURE_LINE_BYTES`].
     #[error("a signature line has at most {MAX_SIGNATURE_LINE_BYTES} bytes, this one has {0}")]
     TooLong(usize),
-    /// The name is none that a key can have.
+    /// The name is not a valid key name.
     #[error("signature line: {0}")]
     Name(#[from] KeyNameError),
     /// The signature is not canonical base64.
@@ -45,14 +45,14 @@ pub enum SignatureLineError {
 }
 
 impl NoteSignature {
-    /// The line of a key whose signature is already made: `bytes` is what follows the key id, as the
-    /// key's type lays it out. It is not checked.
+    /// Creates the line for an existing signature. `bytes` is the part after the key id, in the layout of the
+    /// key's type; it is not verified.
     #[must_use]
     pub fn by(vkey: &Vkey, bytes: &[u8]) -> Self {
         Self { name: vkey.name().clone(), id: vkey.id(), bytes: bytes.to_vec() }
     }
 
-    /// The line of a key of another type.
+    /// Creates the line of a key that is not a [`Vkey`].
     #[cfg(feature = "ml-dsa")]
     pub(crate) const fn from_parts(name: KeyName, id: KeyId, bytes: Vec<u8>) -> Self {
         Self { name, id, bytes }
@@ -76,14 +76,14 @@ impl NoteSignature {
         &self.bytes
     }
 
-    /// Whether the line claims to be by this key.
+    /// Returns true if the line claims to be by this key.
     #[must_use]
     pub fn is_by(&self, vkey: &Vkey) -> bool {
         self.id == vkey.id() && self.name == *vkey.name()
     }
 
-    /// Checks the signature over `text` as one by this key, whoever the line names, and returns
-    /// the time that a cosignature carries.
+    /// Verifies the signature over `text` with this key and ignores the signer named by the line. Returns the
+    /// time if it is a cosignature.
     pub fn verify(&self, text: &NoteText, vkey: &Vkey) -> Result<Option<UnixSeconds>, VerifyError> {
         match vkey.kind() {
             SignatureType::Ed25519 => {
@@ -99,8 +99,23 @@ impl NoteSignature {
         }
     }
 
-    /// Reads lines as they stand in a note or in a witness's answer, each ending with LF, at most
-    /// [`MAX_SIGNATURES`].
+    /// Checks signatures over `text` by these keys together, which is cheaper than one by one. An error says only
+    /// that at least one of them does not hold.
+    pub fn verify_together(text: &NoteText, signed: &[(&Self, &Vkey)]) -> Result<(), VerifyError> {
+        let of_text = |(line, vkey): &(&Self, &Vkey)| match vkey.kind() {
+            SignatureType::Ed25519 => {
+                let bytes = line.bytes.as_slice().try_into().map_err(|_| VerifyError)?;
+                Ok((*vkey.key(), text.as_str().as_bytes().to_vec(), Signature::from_bytes(bytes)))
+            }
+            SignatureType::CosignatureV1 => {
+                let cosignature = Cosignature::from_bytes(&line.bytes).ok_or(VerifyError)?;
+                Ok((*vkey.key(), cosignature.message(text), cosignature.signature()))
+            }
+        };
+        jurat_crypto::verify_together(&signed.iter().map(of_text).collect::<Result<Vec<_>, _>>()?)
+    }
+
+    /// Parses the lines of a note or of a witness's answer, each ending with LF, at most [`MAX_SIGNATURES`].
     pub fn parse_lines(lines: &str) -> Result<Vec<Self>, NoteError> {
         let mut signatures = Vec::new();
         for line in lines.split_inclusive('\n') {
@@ -114,7 +129,7 @@ impl NoteSignature {
     }
 }
 
-/// Reads a line without its LF.
+/// Parses a line without its LF.
 impl FromStr for NoteSignature {
     type Err = SignatureLineError;
 

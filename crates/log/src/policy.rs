@@ -1,24 +1,28 @@
-//! Trust policies (C2SP tlog-policy): which logs and witnesses count, and how many of them.
+//! Trust policies (C2SP tlog-policy): the accepted logs and witnesses, and the required quorum.
 
 use alloc::{boxed::Box, string::String, vec::Vec};
 use core::fmt;
 
 use jurat_crypto::{KeyName, SignatureType, Vkey};
 
+pub use crate::{
+    Cosigner, Endorsement, EndorsementError, MAX_POLICY_BYTES, PolicyLineError, PolicyTextError,
+    council_faults, council_quorum,
+};
 use crate::{
-    NoteKey, council_quorum,
-    quorum::{Group, Member, QuorumRule, council_faults},
+    NoteKey,
+    quorum::{Group, Member, QuorumRule},
 };
 
-/// The most logs, witnesses or groups that a policy may have, of each. C2SP asks for at least 32.
+/// Maximum number of logs, of witnesses and of groups in a policy. C2SP asks for at least 32.
 pub const MAX_POLICY_ITEMS: usize = 256;
 
 /// The predefined name of the quorum without witnesses.
 pub(crate) const NONE: &[u8] = b"none";
 
-/// A name or URL in a policy: opaque octets without whitespace and control characters, not empty.
+/// A name or URL in a policy: one or more opaque octets without whitespace or control characters.
 ///
-/// Names mean something within their policy only.
+/// Names are valid only within their policy.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PolicyWord(Vec<u8>);
 
@@ -27,16 +31,16 @@ pub struct PolicyWord(Vec<u8>);
 pub struct PolicyLog {
     /// The log's key; its name is the log's origin.
     pub vkey: Vkey,
-    /// Where the log can be reached.
+    /// URL of the log.
     pub url: Option<PolicyWord>,
 }
 
-/// A log that a policy accepts and that signs with ML-DSA-44 (type 0x06).
+/// A log that a policy accepts by its ML-DSA-44 key (type 0x06).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PolicyMlDsaLog {
     /// The log's key; its name is the log's origin.
     pub vkey: NoteKey,
-    /// Where the log can be reached.
+    /// URL of the log.
     pub url: Option<PolicyWord>,
 }
 
@@ -47,14 +51,14 @@ pub struct PolicyWitness {
     pub name: PolicyWord,
     /// The witness's key, of type 0x04 or 0x06.
     pub vkey: NoteKey,
-    /// Where the witness can be reached.
+    /// URL of the witness.
     pub url: Option<PolicyWord>,
 }
 
-/// Which checkpoints to rely on: those that a listed log signed and a quorum of the listed
-/// witnesses cosigned.
+/// Rules for accepting checkpoints: a listed log must have signed, and a quorum of the listed witnesses must
+/// have cosigned.
 ///
-/// Made by a [`PolicyDraft`], [parsed](Self::parse) or [for a council](Self::council).
+/// Create it from a [`PolicyDraft`], [from its text](Self::parse) or [for a council](Self::council).
 #[derive(Clone, Debug)]
 pub struct Policy {
     pub(crate) logs: Vec<PolicyLog>,
@@ -62,12 +66,12 @@ pub struct Policy {
     pub(crate) witnesses: Vec<PolicyWitness>,
     pub(crate) group_names: Vec<PolicyWord>,
     pub(crate) rule: QuorumRule,
-    /// Made for a council, so that the witnesses are its members whatever their names. The text form
-    /// tells members by their names alone.
+    /// True if the policy was created for a council; its witnesses are then the members, whatever their
+    /// names. In a policy read from text, only the names identify members.
     pub(crate) is_of_council: bool,
 }
 
-/// A policy in the making: everything but the quorum.
+/// A policy without its quorum, under construction.
 #[derive(Clone, Debug, Default)]
 pub struct PolicyDraft {
     logs: Vec<PolicyLog>,
@@ -77,31 +81,31 @@ pub struct PolicyDraft {
     groups: Vec<Group>,
 }
 
-/// How many of its members a group needs.
+/// Number of members that a group requires.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Threshold {
-    /// One.
+    /// One member.
     Any,
-    /// Every one.
+    /// All members.
     All,
-    /// So many, 1 to all.
+    /// The given number of members, from 1 to all.
     AtLeast(usize),
 }
 
-/// One member of a council, as a policy names it.
+/// A member of a council, for a council's policy.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CouncilMember {
-    /// What the policy calls the member.
+    /// Name of the member within the policy.
     pub name: PolicyWord,
-    /// The member's own log key (type 0x01), named by the log's origin.
+    /// The member's log key (type 0x01), named after the log's origin.
     pub log: Vkey,
-    /// The member's cosigning key (type 0x04), named by the member.
+    /// The member's cosigning key (type 0x04), named after the member.
     pub cosigner: Vkey,
-    /// Where the member serves the log.
+    /// URL at which the member serves the log.
     pub url: Option<PolicyWord>,
 }
 
-/// Why a policy can't have a part.
+/// An error building a policy.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PolicyError {
     /// A name or URL is empty.
@@ -110,7 +114,7 @@ pub enum PolicyError {
     /// A name or URL has whitespace or a control character.
     #[error("a name or URL can't contain the octet {0:#04x}")]
     WordOctet(u8),
-    /// More than [`MAX_POLICY_ITEMS`].
+    /// The policy has more than [`MAX_POLICY_ITEMS`] items of one kind.
     #[error("a policy has at most {MAX_POLICY_ITEMS} {0}")]
     TooMany(&'static str),
     /// Two logs, or two witnesses, have the same public key.
@@ -122,24 +126,24 @@ pub enum PolicyError {
     /// A council member's log key is not of type 0x01.
     #[error("{0} can't sign a council's log: a member's log key has type 0x01")]
     NotLogKey(Box<Vkey>),
-    /// The name is defined already, or is `none`.
+    /// The name is already defined, or is `none`.
     #[error("the name {0} is taken")]
     NameTaken(PolicyWord),
-    /// The name is not defined, or only further down.
+    /// The name is undefined, or is defined later.
     #[error("{0} is not the name of a witness or group defined before")]
     UnknownName(PolicyWord),
-    /// The name is a member of a group already.
+    /// The witness or group is already a member of a group.
     #[error("{0} is a member of a group already")]
     InGroup(PolicyWord),
     /// A group has no members.
     #[error("the group {0} has no members")]
     EmptyGroup(PolicyWord),
-    /// A threshold is 0 or more than there are members.
+    /// A threshold is 0 or exceeds the number of members.
     #[error("{needed} of {members} members is not a threshold")]
     Threshold {
         /// The threshold.
         needed: usize,
-        /// How many members there are.
+        /// Number of members.
         members: usize,
     },
     /// The members of a council name different origins.
@@ -148,7 +152,7 @@ pub enum PolicyError {
     /// A council's quorum is smaller than its size needs.
     #[error("a council of {members} needs a quorum of {needed}, not {actual}")]
     WeakCouncil {
-        /// How many members the council has.
+        /// Number of members in the council.
         members: usize,
         /// The quorum that makes a fork impossible.
         needed: usize,
@@ -157,42 +161,42 @@ pub enum PolicyError {
     },
 }
 
-/// A policy that lets a minority of a council's members make a fork pass.
+/// A weakness of a policy: a minority of a council's members could pass off a fork as valid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CouncilWeakness {
-    /// Too few cosignatures are enough.
+    /// The smallest quorum is too small.
     #[error(
         "the policy lists {members} keys of {origin} and is content with {fewest} cosignatures; \
          a council of {members} needs {needed}"
     )]
     TooFew {
-        /// The log.
+        /// Origin of the log.
         origin: KeyName,
-        /// How many keys of it the policy lists.
+        /// Number of keys that the policy lists for this log.
         members: usize,
         /// The size of the smallest quorum.
         fewest: usize,
-        /// What a council of this size needs.
+        /// Smallest safe quorum for a council of this size.
         needed: usize,
     },
-    /// Two quorums can have too few cosigners in common to keep two roots apart.
+    /// Two quorums can have too few cosigners in common to rule out two different roots.
     #[error(
         "the policy lists {members} keys of {origin}, of which {faults} may be faulty, and has quorums with \
          only {overlap} cosigners in common"
     )]
     Apart {
-        /// The log.
+        /// Origin of the log.
         origin: KeyName,
-        /// How many keys of it the policy lists.
+        /// Number of keys that the policy lists for this log.
         members: usize,
-        /// How many members of such a council may be faulty.
+        /// Number of members that may be faulty in a council of this size.
         faults: usize,
-        /// How many cosigners two quorums have in common, at least.
+        /// Smallest number of cosigners that two quorums have in common.
         overlap: usize,
     },
 }
 
-/// Two policies are equal if their text is.
+/// Two policies are equal if their texts are equal.
 impl PartialEq for Policy {
     fn eq(&self, other: &Self) -> bool {
         self.to_bytes() == other.to_bytes()
@@ -202,7 +206,7 @@ impl PartialEq for Policy {
 impl Eq for Policy {}
 
 impl PolicyWord {
-    /// Checks and takes a name or URL.
+    /// Creates a name or URL if it is valid.
     pub fn new(word: impl Into<Vec<u8>>) -> Result<Self, PolicyError> {
         let word = word.into();
         if word.is_empty() {
@@ -235,7 +239,7 @@ impl fmt::Debug for PolicyWord {
 }
 
 impl PolicyDraft {
-    /// A policy without logs and witnesses.
+    /// Creates a draft without logs and witnesses.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
@@ -251,7 +255,7 @@ impl PolicyDraft {
         Ok(())
     }
 
-    /// Adds a log by a key of any type that logs sign with.
+    /// Adds a log by a key of any supported type.
     pub(crate) fn add_log_key(&mut self, vkey: NoteKey, url: Option<PolicyWord>) -> Result<(), PolicyError> {
         match vkey {
             NoteKey::Ed25519(vkey) => self.add_log(*vkey, url),
@@ -270,6 +274,10 @@ impl PolicyDraft {
     fn check_log_count(&self) -> Result<(), PolicyError> {
         let count = self.logs.len() + self.ml_dsa_logs.len();
         if count == MAX_POLICY_ITEMS { Err(PolicyError::TooMany("logs")) } else { Ok(()) }
+    }
+
+    pub(crate) const fn has_witnesses(&self) -> bool {
+        !self.witnesses.is_empty()
     }
 
     /// Adds a witness.
@@ -294,7 +302,7 @@ impl PolicyDraft {
         Ok(())
     }
 
-    /// Adds a group of witnesses and groups that were added before and are in no other group.
+    /// Adds a group. Its members are witnesses and groups that were added before and are in no other group.
     pub fn add_group(
         &mut self,
         name: PolicyWord,
@@ -321,7 +329,8 @@ impl PolicyDraft {
         Ok(())
     }
 
-    /// The policy that needs this witness or group; with `None`, no cosignature at all.
+    /// Completes the policy with this witness or group as its quorum. With `None`, no cosignature is
+    /// required.
     pub fn with_quorum(self, name: Option<&PolicyWord>) -> Result<Policy, PolicyError> {
         let top = name.map(|name| self.find(name)).transpose()?;
         let Self { logs, ml_dsa_logs, witnesses, group_names, groups } = self;
@@ -329,7 +338,7 @@ impl PolicyDraft {
         Ok(Policy { logs, ml_dsa_logs, witnesses, group_names, rule, is_of_council: false })
     }
 
-    /// What a name stands for, as far as the draft has come.
+    /// Returns the witness or group of this name, if it is already defined.
     pub(crate) fn find(&self, name: &PolicyWord) -> Result<Member, PolicyError> {
         let witness = self.witnesses.iter().position(|witness| witness.name == *name).map(Member::Witness);
         let group = || self.group_names.iter().position(|group| group == name).map(Member::Group);
@@ -356,10 +365,10 @@ impl Threshold {
 }
 
 impl Policy {
-    /// The policy of a council, or of a node alone: `quorum` of the members must have cosigned.
+    /// Creates the policy of a council, or of a single node: `quorum` of the members must have cosigned.
     ///
-    /// The quorum is at least [`council_quorum`] of the number of members, at most all. The group of
-    /// the members is named `council`.
+    /// `quorum` must be at least [`council_quorum`] of the number of members, and at most that number. The
+    /// group of the members is named `council`.
     pub fn council(members: &[CouncilMember], quorum: usize) -> Result<Self, PolicyError> {
         let needed = council_quorum(members.len());
         if quorum < needed {
@@ -383,49 +392,48 @@ impl Policy {
         Ok(Self { is_of_council: true, ..draft.with_quorum(Some(&council))? })
     }
 
-    /// The logs that the policy accepts by an Ed25519 key.
+    /// Logs that the policy accepts by an Ed25519 key.
     #[must_use]
     pub fn logs(&self) -> &[PolicyLog] {
         &self.logs
     }
 
-    /// The logs that the policy accepts by an ML-DSA-44 key.
+    /// Logs that the policy accepts by an ML-DSA-44 key.
     #[must_use]
     pub fn ml_dsa_logs(&self) -> &[PolicyMlDsaLog] {
         &self.ml_dsa_logs
     }
 
-    /// The origins of all accepted logs, once for each key.
+    /// Origins of all accepted logs, repeated for each key.
     pub fn origins(&self) -> impl Iterator<Item = &KeyName> {
         let ml_dsa = self.ml_dsa_logs.iter().map(|log| log.vkey.name());
         self.logs.iter().map(|log| log.vkey.name()).chain(ml_dsa)
     }
 
-    /// How many members the log of this origin has, as far as the policy lists keys of them.
+    /// Number of members of the log with this origin, according to the listed keys.
     pub(crate) fn log_members(&self, origin: &str) -> usize {
         let ed25519 = self.logs.iter().filter(|log| log.vkey.name().as_str() == origin).count();
         let ml_dsa = self.ml_dsa_logs.iter().filter(|log| log.vkey.name().as_str() == origin).count();
         ed25519.max(ml_dsa)
     }
 
-    /// The witnesses whose cosignatures it counts.
+    /// Witnesses whose cosignatures the policy counts.
     #[must_use]
     pub fn witnesses(&self) -> &[PolicyWitness] {
         &self.witnesses
     }
 
-    /// How many cosignatures a checkpoint needs, at least; 0 where the policy says `quorum none`.
+    /// Smallest number of cosignatures that a checkpoint needs; 0 for `quorum none`.
     #[must_use]
     pub fn fewest_cosignatures(&self) -> usize {
         self.rule.fewest()
     }
 
-    /// Whether a minority of a council could make a fork pass, and how.
+    /// Checks whether a minority of a council could pass off a fork as valid; returns the weakness, if any.
     ///
-    /// Several keys of one origin are taken for the members of a council: n of them, of which f =
-    /// floor((n - 1) / 3) may be faulty. Then every quorum must have at least
-    /// [`council_quorum`]`(n)` cosigners, and any two quorums more than f in common, or two roots
-    /// of one size could both find one.
+    /// Several keys of one origin are treated as the members of a council: n of them, of which f may be
+    /// faulty: the whole part of (n - 1) / 3. Every quorum must then have at least [`council_quorum`]`(n)` cosigners,
+    /// and any two quorums must have more than f in common. Otherwise two roots of one size could both reach a quorum.
     #[must_use]
     pub fn council_weakness(&self) -> Option<CouncilWeakness> {
         let (fewest, overlap) = (self.rule.fewest(), self.rule.overlap());

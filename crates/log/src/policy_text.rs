@@ -1,4 +1,4 @@
-//! The text form of a policy (C2SP tlog-policy), read octet by octet as the page demands.
+//! The text form of a policy (C2SP tlog-policy), parsed by octets as the specification demands.
 //!
 //! ```text
 //! log <vkey> [<url>]
@@ -20,11 +20,11 @@ use crate::{
     text::parse_decimal,
 };
 
-/// The most bytes that a policy file may have: a few times what 256 logs, witnesses and groups
-/// with long names need.
+/// Maximum size of a policy file, in bytes: several times the size of 256 logs, witnesses and groups with
+/// long names.
 pub const MAX_POLICY_BYTES: usize = 512 * 1024;
 
-/// Why a text is not a policy.
+/// An error parsing a policy file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PolicyTextError {
     /// The text is larger than [`MAX_POLICY_BYTES`].
@@ -33,12 +33,12 @@ pub enum PolicyTextError {
     /// The last line does not end with LF: the file may be cut off.
     #[error("the policy's last line has no line feed; the file may be cut off")]
     NoFinalNewline,
-    /// A line is wrong.
+    /// A line is invalid.
     #[error("line {number} of the policy: {reason}")]
     Line {
-        /// The line's number, counted from 1.
+        /// Number of the line, from 1.
         number: usize,
-        /// What is wrong with it.
+        /// The error in this line.
         reason: PolicyLineError,
     },
     /// No line defines the quorum.
@@ -46,20 +46,20 @@ pub enum PolicyTextError {
     NoQuorum,
 }
 
-/// What is wrong with a line of a policy.
+/// An error in a line of a policy file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PolicyLineError {
-    /// A control character other than tab and LF.
+    /// The line has a control character other than tab and LF.
     #[error("the control character {0:#04x} is not allowed")]
     Control(u8),
-    /// The first word is none of the four.
-    // The file may be anything, also one with a passphrase: its words are not repeated.
+    /// The first word is not one of the four keywords.
+    // The file could contain anything, even a passphrase, so the message does not repeat its words.
     #[error("it does not begin with log, witness, group or quorum")]
     Keyword(PolicyWord),
-    /// Words are missing or left over.
+    /// The line has too few or too many words.
     #[error("expected `{0}`")]
     Form(&'static str),
-    /// A key can't be read.
+    /// A key is not a valid vkey.
     #[error(transparent)]
     Vkey(#[from] VkeyError),
     /// A key is not UTF-8.
@@ -68,16 +68,20 @@ pub enum PolicyLineError {
     /// A threshold is neither a decimal number nor `any` or `all`.
     #[error("{0} is not a threshold: a number, `any` or `all`")]
     Threshold(PolicyWord),
+    /// A group or quorum comes before any witness.
+    // Nothing shows yet that the file is a policy, so its words are not repeated.
+    #[error("it needs witnesses, and no line before it defines one")]
+    NoWitness,
     /// The quorum is defined twice.
     #[error("the quorum is defined a second time")]
     SecondQuorum,
-    /// The line is well-formed and breaks a rule.
+    /// The line is well-formed but breaks a rule of policies.
     #[error(transparent)]
     Policy(#[from] PolicyError),
 }
 
 impl Policy {
-    /// Reads a policy file.
+    /// Parses a policy file.
     pub fn parse(text: &[u8]) -> Result<Self, PolicyTextError> {
         if text.len() > MAX_POLICY_BYTES {
             return Err(PolicyTextError::TooLarge(text.len()));
@@ -95,7 +99,7 @@ impl Policy {
         }
         let quorum = quorum.ok_or(PolicyTextError::NoQuorum)?;
         let quorum = Some(&quorum).filter(|name| name.as_bytes() != NONE);
-        // The name was found when its line was read, and nothing is ever undefined.
+        // The name was defined when its line was parsed, and definitions are never removed.
         draft.with_quorum(quorum).map_err(|_| PolicyTextError::NoQuorum)
     }
 
@@ -155,7 +159,7 @@ fn write_line<'a>(text: &mut Vec<u8>, words: impl Iterator<Item = &'a [u8]>) {
     text.push(b'\n');
 }
 
-/// Reads one line into the draft, or into the quorum's name, which may be [`NONE`].
+/// Parses one line into the draft or the name of the quorum, which may be [`NONE`].
 fn parse_line(
     line: &[u8],
     draft: &mut PolicyDraft,
@@ -170,6 +174,9 @@ fn parse_line(
         return Ok(());
     };
     match (*keyword, rest) {
+        (b"group" | b"quorum", [name, ..]) if *name != NONE && !draft.has_witnesses() => {
+            return Err(PolicyLineError::NoWitness);
+        }
         (b"log", [key, url @ ..]) if url.len() < 2 => draft.add_log_key(vkey(key)?, optional(url)?)?,
         (b"log", _) => return Err(PolicyLineError::Form("log <vkey> [<url>]")),
         (b"witness", [name, key, url @ ..]) if url.len() < 2 => {

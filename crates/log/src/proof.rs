@@ -1,8 +1,8 @@
-//! What can be wrong with a Merkle proof, of inclusion or of consistency.
+//! Errors of Merkle proofs.
 
 use crate::{LeafIndex, TreeSize};
 
-/// Why a proof proves nothing.
+/// A proof is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ProofError {
     /// No tree of this size has that leaf.
@@ -13,7 +13,7 @@ pub enum ProofError {
         /// The tree's size.
         size: TreeSize,
     },
-    /// The empty tree is a prefix of every tree; a proof of that says nothing.
+    /// The old tree is empty. It is a prefix of every tree, so the proof would show nothing.
     #[error("consistency with the empty tree proves nothing")]
     EmptyOld,
     /// The older tree is larger than the newer one.
@@ -24,24 +24,24 @@ pub enum ProofError {
         /// Size of the newer tree.
         new: TreeSize,
     },
-    /// More hashes than any proof, or than a proof between these positions, has.
+    /// The proof has more hashes than any valid proof, or than one between these positions.
     #[error("the proof has too many hashes")]
     TooLong,
-    /// Fewer hashes than a proof between these positions has.
+    /// The proof has fewer hashes than one between these positions.
     #[error("the proof has too few hashes")]
     TooShort,
-    /// The proof leads to another root than the tree's.
+    /// The proof leads to a root that differs from the tree's.
     #[error("the proof leads to another root")]
     WrongRoot,
-    /// The proof leads to another root than that of the older tree.
+    /// The proof leads to a root that differs from the older tree's.
     #[error("the proof leads to another root of the older tree")]
     WrongOldRoot,
 }
 
-/// Why a proof could not be made.
+/// An error creating a proof.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ProveError<E: core::error::Error + 'static> {
-    /// There is no such proof.
+    /// No such proof exists.
     #[error(transparent)]
     Impossible(#[from] ProofError),
     /// A node of the tree could not be read.

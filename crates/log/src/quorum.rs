@@ -1,59 +1,60 @@
-//! Quorum rules: which sets of witnesses are strong enough (C2SP tlog-policy, "Defining the
-//! quorum"), and how strong a rule is.
+//! Quorum rules: the sets of witnesses that suffice (C2SP tlog-policy, "Defining the quorum"), and the
+//! strength of a rule.
 
 use alloc::vec::Vec;
 
-/// What a group or the quorum refers to, by position in the policy.
+/// A witness or group, by its position in the policy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Member {
     Witness(usize),
-    /// A group that is defined before the one that refers to it.
+    /// A group, which must be defined before it is referred to.
     Group(usize),
 }
 
-/// At least `threshold` of the members, 1 to all of them.
+/// A group that requires `threshold` of its members, from 1 to all.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Group {
     pub(crate) threshold: usize,
     pub(crate) members: Vec<Member>,
 }
 
-/// Witnesses that must have cosigned. Each witness and group is a member of at most one group, so
-/// the rule is a tree and a witness counts in one place only.
+/// The required cosignatures. Each witness and group is a member of at most one group, so the rule is a tree
+/// and a witness counts only once.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct QuorumRule {
     pub(crate) groups: Vec<Group>,
-    /// `None` is `quorum none`: no cosignature is needed.
+    /// The witness or group that must be satisfied. `None` stands for `quorum none`: no cosignature is
+    /// required.
     pub(crate) top: Option<Member>,
 }
 
 impl QuorumRule {
-    /// How many more witnesses have to cosign, at least; 0 when the quorum is met.
+    /// Returns the smallest number of further cosignatures that completes the quorum; 0 if it is complete.
     pub(crate) fn missing(&self, cosigned: impl Fn(usize) -> bool) -> usize {
         self.sum_of_least(|witness| usize::from(!cosigned(witness)), |group| group.threshold)
     }
 
-    /// How many of the witnesses that the quorum refers to have cosigned.
+    /// Returns the number of witnesses of this rule that have cosigned.
     pub(crate) fn counted(&self, cosigned: impl Fn(usize) -> bool) -> usize {
         self.sum_of_least(|witness| usize::from(cosigned(witness)), |group| group.members.len())
     }
 
-    /// The size of the smallest quorum.
+    /// Returns the size of the smallest quorum.
     pub(crate) fn fewest(&self) -> usize {
         self.missing(|_| false)
     }
 
-    /// How many witnesses any two quorums have in common, at least.
+    /// Returns the smallest number of witnesses that two quorums have in common.
     ///
-    /// Two choices of k among n members share 2k - n of them, and within each shared member again
-    /// what two of its quorums share.
+    /// Two choices of k among n members have at least 2k - n members in common. If a common member is a
+    /// group, its two quorums have witnesses in common by the same formula.
     pub(crate) fn overlap(&self) -> usize {
         self.sum_of_least(|_| 1, |group| (2 * group.threshold).saturating_sub(group.members.len()))
     }
 
-    /// Gives each witness a value and each group the sum of its `taken` least members' values;
-    /// returns the value of the quorum. Groups refer to earlier ones, so one pass is enough and
-    /// no depth of nesting costs stack.
+    /// Returns the value of the quorum, where each witness has a value and the value of a group is the sum of
+    /// its `taken` lowest members' values. Groups refer only to earlier ones, so one pass suffices and deep
+    /// nesting needs no stack.
     fn sum_of_least(&self, witness: impl Fn(usize) -> usize, taken: impl Fn(&Group) -> usize) -> usize {
         let mut values: Vec<usize> = Vec::with_capacity(self.groups.len());
         let value = |member: &Member, values: &[usize]| match member {
@@ -69,14 +70,14 @@ impl QuorumRule {
     }
 }
 
-/// How many of `members` a council needs to decide: ceil((n + f + 1) / 2), where f = floor((n - 1)
-/// / 3) members may be faulty. Any two such quorums share a member that is not.
+/// Number of members that a council of `members` needs to decide: ceil((n + f + 1) / 2), where f = floor((n -
+/// 1) / 3) members may be faulty. Any two such quorums have an honest member in common.
 #[must_use]
 pub const fn council_quorum(members: usize) -> usize {
     (members + council_faults(members) + 1).div_ceil(2)
 }
 
-/// How many of `members` may be faulty without harm: floor((n - 1) / 3).
+/// Number of faulty members that a council of `members` tolerates: floor((n - 1) / 3).
 #[must_use]
 pub const fn council_faults(members: usize) -> usize {
     members.saturating_sub(1) / 3
@@ -90,8 +91,8 @@ mod tests {
 
     use super::*;
 
-    /// A rule over up to eight witnesses: some in two inner groups, the rest and those in an outer
-    /// one.
+    /// A rule over up to eight witnesses, with two inner groups and an outer one for these groups and the
+    /// remaining witnesses.
     fn rules() -> impl Strategy<Value = (QuorumRule, usize)> {
         (1_usize..4, 1_usize..4, 0_usize..3, any::<[prop::sample::Index; 3]>()).prop_map(
             |(left, right, outer, thresholds)| {
@@ -115,7 +116,7 @@ mod tests {
     }
 
     proptest! {
-        /// Against trying all sets of witnesses.
+        /// Compares the results with those of trying all sets of witnesses.
         #[test]
         fn strength_is_that_of_the_weakest_quorums((rule, count) in rules(), cosigned: u8) {
             let quorums: Vec<u8> = (0..=u8::MAX)
@@ -131,7 +132,7 @@ mod tests {
         }
     }
 
-    /// A council's quorum is the least k for which two choices of k share more than f members.
+    /// A council's quorum is the smallest k for which any two choices of k share more than f members.
     #[test]
     fn a_council_quorum_is_the_least_with_an_honest_member_in_common() {
         for members in 1..200 {

@@ -1,4 +1,4 @@
-//! Receipts (C2SP tlog-proof): all that is needed to check offline that an entry is in a log.
+//! Receipts (C2SP tlog-proof): files that prove offline that an entry is in a log.
 //!
 //! ```text
 //! c2sp.org/tlog-proof@v1 LF
@@ -9,8 +9,8 @@
 //! checkpoint's note, verbatim
 //! ```
 //!
-//! In a Jurat receipt, extra is the attestation's envelope, as
-//! [`to_envelope`](crate::Attestation::to_envelope) writes it.
+//! In a Jurat receipt, `extra` is the attestation's envelope, written by
+//! [`to_envelope`](crate::Attestation::to_envelope).
 
 use alloc::{
     string::{String, ToString},
@@ -22,18 +22,18 @@ use data_encoding::BASE64;
 
 use crate::{
     Attestation, InclusionProof, LeafIndex, Note, ProofError, SizeError,
-    text::{decode_base64, parse_hash, write_hash},
+    text::{decode_base64, parse_hash},
 };
 
-/// The most bytes that a receipt may have: the largest envelope in base64, a proof and the largest
-/// note, with room to spare.
+/// Maximum size of a receipt, in bytes: the largest envelope in base64, a proof and the largest note, with
+/// room to spare.
 pub const MAX_RECEIPT_BYTES: usize = 1024 * 1024;
 
 const HEADER: &str = "c2sp.org/tlog-proof@v1";
 const EXTRA: &str = "extra ";
 const INDEX: &str = "index ";
 
-/// A receipt, taken apart but not checked; that does [`verify_receipt`](crate::verify_receipt).
+/// A parsed receipt. Verify it with [`verify_receipt`](crate::verify_receipt).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Receipt {
     extra: Vec<u8>,
@@ -42,7 +42,7 @@ pub struct Receipt {
     checkpoint: String,
 }
 
-/// Why bytes are not a receipt.
+/// An error parsing a receipt.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReceiptError {
     /// The receipt is larger than [`MAX_RECEIPT_BYTES`].
@@ -51,7 +51,7 @@ pub enum ReceiptError {
     /// The receipt is not UTF-8.
     #[error("the receipt is not UTF-8")]
     NotUtf8,
-    /// The first line is not that of a tlog-proof.
+    /// The first line is not the header of a tlog-proof.
     #[error("not a receipt: the first line is not {HEADER}")]
     Header,
     /// The extra data is empty or not base64.
@@ -60,7 +60,7 @@ pub enum ReceiptError {
     /// The index is missing.
     #[error("the receipt has no index line")]
     NoIndex,
-    /// The index is not one.
+    /// The index is not a valid number.
     #[error("the receipt's index: {0}")]
     Index(#[from] SizeError),
     /// A line of the proof is not a hash.
@@ -75,7 +75,8 @@ pub enum ReceiptError {
 }
 
 impl Receipt {
-    /// The receipt of an attestation, with the note of a checkpoint that covers it.
+    /// Creates the receipt of an attestation. `checkpoint` is the note of a checkpoint that covers the
+    /// attestation.
     #[must_use]
     pub fn new(
         attestation: &Attestation,
@@ -87,13 +88,24 @@ impl Receipt {
         Self { extra, index, proof, checkpoint: checkpoint.to_string() }
     }
 
-    /// The receipt of an entry that is no attestation: who checks it brings the entry.
+    /// Creates the receipt of an entry that is not an attestation. To verify it, one needs the entry too.
     #[must_use]
     pub fn without_extra(index: LeafIndex, proof: InclusionProof, checkpoint: &Note) -> Self {
         Self { extra: Vec::new(), index, proof, checkpoint: checkpoint.to_string() }
     }
 
-    /// Reads a receipt, strictly: whatever is accepted is written again with the same bytes.
+    /// Creates the receipt of any entry. `checkpoint` is a note as it is displayed, so that the entries of a
+    /// batch can share the work of writing it.
+    #[must_use]
+    pub fn of_entry(entry: &crate::Entry, index: LeafIndex, proof: InclusionProof, checkpoint: &str) -> Self {
+        let extra = match entry {
+            crate::Entry::Attestation(attestation) => attestation.to_envelope().into_bytes(),
+            _ => Vec::new(),
+        };
+        Self { extra, index, proof, checkpoint: checkpoint.into() }
+    }
+
+    /// Parses a receipt strictly: an accepted receipt is written again with the same bytes.
     pub fn parse(bytes: &[u8]) -> Result<Self, ReceiptError> {
         if bytes.len() > MAX_RECEIPT_BYTES {
             return Err(ReceiptError::TooLarge(bytes.len()));
@@ -107,7 +119,7 @@ impl Receipt {
         let mut extra = Vec::new();
         if let Some(base64) = line.strip_prefix(EXTRA) {
             extra = decode_base64(&BASE64, base64).ok_or(ReceiptError::Extra)?;
-            // Without extra data there is no such line, so this would be a second spelling.
+            // Without extra data the line is omitted, so an empty one would be a second spelling.
             if extra.is_empty() {
                 return Err(ReceiptError::Extra);
             }
@@ -131,32 +143,32 @@ impl Receipt {
         Ok(Self { extra, index, proof: InclusionProof::new(hashes)?, checkpoint: rest.to_string() })
     }
 
-    /// Data for the application, which nothing in the receipt vouches for; empty if there is none.
+    /// Data for the application, empty if there is none. The receipt does not authenticate it.
     #[must_use]
     pub fn extra(&self) -> &[u8] {
         &self.extra
     }
 
-    /// Where the entry is in the log.
+    /// Position of the entry in the log.
     #[must_use]
     pub const fn index(&self) -> LeafIndex {
         self.index
     }
 
-    /// The way from the entry to the checkpoint's root.
+    /// The inclusion proof from the entry to the checkpoint's root.
     #[must_use]
     pub const fn proof(&self) -> &InclusionProof {
         &self.proof
     }
 
-    /// The checkpoint's note, verbatim and unchecked.
+    /// The checkpoint's note, verbatim and unverified.
     #[must_use]
     pub fn checkpoint(&self) -> &str {
         &self.checkpoint
     }
 }
 
-/// Writes the receipt as it is kept in a file.
+/// Writes the receipt's file.
 impl fmt::Display for Receipt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{HEADER}")?;
@@ -165,7 +177,7 @@ impl fmt::Display for Receipt {
         }
         writeln!(f, "{INDEX}{}", self.index)?;
         for hash in self.proof.hashes() {
-            writeln!(f, "{}", write_hash(hash))?;
+            writeln!(f, "{}", BASE64.encode_mut_str(hash.as_bytes(), &mut [0; 44]))?;
         }
         write!(f, "\n{}", self.checkpoint)
     }

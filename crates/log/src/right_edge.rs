@@ -1,4 +1,4 @@
-//! Appending to a tiled log: the rightmost tiles, which are all that grows.
+//! The right edge of a tiled log: its partial tiles, the only ones that change when entries are appended.
 
 use alloc::vec::Vec;
 use core::mem;
@@ -10,40 +10,40 @@ use crate::{
     tile_coord::{LEVELS, TILE_HEIGHT},
 };
 
-/// The partial tile of each level and the frontier: what a log of any size needs in memory to be
-/// appended to. At most 8 levels of 255 hashes, 64 KiB.
+/// The partial tile of each level and the frontier: the state in memory that appending to a log of any size
+/// needs. At most 8 levels of 255 hashes, 64 KiB.
 #[derive(Clone, Debug, Default)]
 pub struct RightEdge {
     frontier: Frontier,
-    /// The hashes of each level's partial tile, none where the last tile is full.
+    /// The hashes of each level's partial tile; empty if the level's last tile is full.
     levels: [Vec<Digest>; LEVELS as usize],
 }
 
-/// Why a log could not be taken up from its stored tiles.
+/// An error restoring the right edge from stored tiles.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ResumeError<E: core::error::Error + 'static> {
     /// A tile could not be read.
     #[error("{0}: {1}")]
     Read(TileCoord, #[source] E),
-    /// The caller's function answered with another tile.
+    /// The caller's function returned a different tile.
     #[error("asked for {asked}, got {got}")]
     WrongTile {
-        /// The tile that was asked for.
+        /// The requested tile.
         asked: TileCoord,
-        /// The tile that came.
+        /// The returned tile.
         got: TileCoord,
     },
-    /// The tiles make another root than the stated one: one of them, or the state, is damaged.
+    /// The tiles lead to a root that differs from the stated one, so a tile or the stated root is damaged.
     #[error("the stored tiles of the tree of {size} leaves make the root {computed}, not {stated}")]
     WrongRoot {
         /// The stated size.
         size: TreeSize,
         /// The stated root.
         stated: Digest,
-        /// The root that the tiles make.
+        /// The root computed from the tiles.
         computed: Digest,
     },
-    /// The size is none that can be appended to.
+    /// No tree of this size can be appended to.
     #[error(transparent)]
     Frontier(#[from] FrontierError),
 }
@@ -55,8 +55,8 @@ impl RightEdge {
         Self::default()
     }
 
-    /// Takes up a log from its partial tiles, of which `read` is asked for one per level at most,
-    /// and checks that they make the stated root.
+    /// Restores the right edge from the log's partial tiles and verifies that they lead to the stated root.
+    /// `read` is called for at most one tile per level.
     pub fn resume<E: core::error::Error + 'static>(
         size: TreeSize,
         root: &Digest,
@@ -70,7 +70,7 @@ impl RightEdge {
             if tile.coord() != asked {
                 return Err(ResumeError::WrongTile { asked, got: tile.coord() });
             }
-            // The set bits of the width are those of the size that belong to this level.
+            // The set bits of the width are the bits of the size that belong to this level.
             let expanded = tile.expand();
             let mut start = 0;
             for height in (0..TILE_HEIGHT).rev().filter(|height| asked.width() >> height & 1 == 1) {
@@ -88,7 +88,7 @@ impl RightEdge {
         }
     }
 
-    /// How many leaves were appended.
+    /// Number of leaves in the tree.
     #[must_use]
     pub const fn size(&self) -> TreeSize {
         self.frontier.size()
@@ -100,13 +100,13 @@ impl RightEdge {
         self.frontier.root()
     }
 
-    /// Appends leaves, given by their hashes, and returns the tiles that became full, each after
-    /// the full ones below it.
+    /// Appends leaves, given by their hashes, and returns the tiles that they filled, each after all full
+    /// tiles below it.
     pub fn extend(&mut self, leaf_hashes: impl IntoIterator<Item = Digest>) -> Vec<Tile> {
         let mut full = Vec::new();
         let levels = &mut self.levels;
         self.frontier.extend_with(leaf_hashes, |height, first, mut roots| {
-            // A subtree that fills a tile one level down is one hash of this level.
+            // The root of a full tile is one hash of the next level.
             let level = height / TILE_HEIGHT;
             let hashes = &mut levels[usize::from(level)];
             let mut index = first;
@@ -124,7 +124,7 @@ impl RightEdge {
         full
     }
 
-    /// The tiles that are not full yet, at most one per level, the lowest level first.
+    /// The partial tiles, at most one per level, the lowest level first.
     pub fn partial_tiles(&self) -> impl Iterator<Item = Tile> {
         (0..LEVELS).filter_map(|level| {
             let coord = TileCoord::partial(TileKind::Hashes(level), self.size())?;

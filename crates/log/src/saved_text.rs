@@ -1,17 +1,17 @@
-//! Text files as people have them: saved on Windows, sent by mail, opened in an editor.
+//! Tolerant reading of text files that Windows, mail programs or editors have changed.
 //!
-//! What is signed or hashed has one spelling, and its readers are strict. Programs that open a user's
-//! file read it through this module, so that a line end that changed on the way does not decide.
+//! Signed or hashed texts have exactly one spelling, and their parsers are strict. Programs that open a
+//! user's file read it through this module, so that a changed line end doesn't make the file invalid.
 
 use alloc::{borrow::Cow, string::String, vec::Vec};
 
 const UTF8_MARK: &[u8] = b"\xef\xbb\xbf";
 const UTF16_MARKS: [&[u8]; 2] = [b"\xff\xfe", b"\xfe\xff"];
 
-/// Reads a text file as it is, and if that fails, as it was before an editor, mail or Windows changed
-/// it (see [`restore_text`]), with an end to its last line, which some editors leave out.
+/// Parses a text file as it is. If that fails, parses it with the changes of editors, mail programs and
+/// Windows undone (see [`restore_text`]) and a final line end added, which some editors omit.
 ///
-/// A file that reads as it is always means what its bytes say.
+/// A file that parses as it is always means exactly what its bytes say.
 pub fn read_saved_text<T, E>(bytes: &[u8], read: impl Fn(&[u8]) -> Result<T, E>) -> Result<T, E> {
     read(bytes).or_else(|error| {
         let mut restored = restore_text(bytes).into_owned();
@@ -22,11 +22,12 @@ pub fn read_saved_text<T, E>(bytes: &[u8], read: impl Fn(&[u8]) -> Result<T, E>)
     })
 }
 
-/// A text file as a plain editor would have saved it: in UTF-8 without a byte-order mark, with LF at
-/// the end of each line, no blanks before it, and no empty lines at the start and end.
+/// Normalises a text file: UTF-8 without a byte-order mark, LF at the end of each line, no blanks before it,
+/// and no empty lines at the start and end.
 ///
-/// Takes UTF-16 with or without its mark, and CR LF, CR CR LF or CR alone as line ends. Octets that
-/// are neither are left as they are, and so is a last line without a line end, which may be cut off.
+/// Accepts UTF-16 with or without a byte-order mark, and CR LF, CR CR LF or CR alone as line ends. Bytes that
+/// are neither UTF-8 nor UTF-16 are kept. No line end is added to the last line, because the file may be cut
+/// off there.
 #[must_use]
 pub fn restore_text(bytes: &[u8]) -> Cow<'_, [u8]> {
     let decoded = decode_utf16(bytes);
@@ -53,7 +54,7 @@ fn trim_end(line: &[u8]) -> &[u8] {
     &line[..length.map_or(0, |last| last + 1)]
 }
 
-/// The text, if the bytes are UTF-16. Without a mark, an ASCII character at the start gives it away.
+/// Decodes UTF-16. Without a byte-order mark, it is recognised by an ASCII character at the start.
 fn decode_utf16(bytes: &[u8]) -> Option<String> {
     let units: fn([u8; 2]) -> u16 = match bytes {
         [0xff, 0xfe, ..] | [1..=0xff, 0, ..] => u16::from_le_bytes,
@@ -74,7 +75,7 @@ mod tests {
 
     use super::*;
 
-    /// A text as a plain editor saves it.
+    /// A text as saved by a plain editor.
     fn texts() -> impl Strategy<Value = String> {
         let line = "[a-z—é#]([a-z—é ]{0,6}[a-z])?";
         prop::collection::vec(prop_oneof![4 => line, 1 => Just(String::new())], 1..6).prop_map(|lines| {
@@ -108,7 +109,7 @@ mod tests {
                 prop_assert_eq!(&*restore_text(&saved), text.as_bytes(), "{:?}", saved);
             }
             prop_assert!(matches!(restore_text(text.as_bytes()), Cow::Borrowed(_)));
-            // A last line without its end may be cut off, and stays so.
+            // A last line without a line end may be cut off, so none is added.
             let cut = text.trim_end();
             let saved = cut.replace('\n', "\r\n");
             prop_assert_eq!(&*restore_text(saved.as_bytes()), cut.as_bytes());
@@ -125,7 +126,7 @@ mod tests {
         for to_bytes in [u16::to_le_bytes, u16::to_be_bytes] {
             assert_eq!(&*restore_text(&utf16("log — x\r\n", to_bytes)), "log — x\n".as_bytes());
         }
-        // Half a character is no UTF-16.
+        // An odd number of bytes is not UTF-16.
         assert_eq!(&*restore_text(b"a\0b"), b"a\0b");
         assert_eq!(&*restore_text(b""), b"");
         assert_eq!(&*restore_text(b"\r\n \r\n"), b"");

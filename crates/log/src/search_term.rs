@@ -1,4 +1,4 @@
-//! By what an entry can be looked up: the digests of what it is about, and who attests.
+//! Search terms of entries: the digests of attested files, and the attestor.
 
 use alloc::{string::ToString, vec::Vec};
 
@@ -6,7 +6,7 @@ use jurat_crypto::{Digest, Vkey};
 
 use crate::{Attestation, Entry, Statement, Subject, validate_attestation};
 
-/// Something that an index of entries is asked for.
+/// A key for searching an index of entries.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum SearchTerm {
     /// An artifact, by the SHA-256 digest of its content.
@@ -16,13 +16,13 @@ pub enum SearchTerm {
 }
 
 impl SearchTerm {
-    /// The term for what an attestor has attested.
+    /// Returns the term for everything that an attestor has attested.
     #[must_use]
     pub fn attestor(attestor: &Vkey) -> Self {
         Self::Attestor(Digest::of(attestor.to_string().as_bytes()))
     }
 
-    /// The terms by which an attestation with this statement is found, in order and each once.
+    /// Returns the terms of an attestation with this statement, sorted and without duplicates.
     #[must_use]
     pub fn of_attestation(attestation: &Attestation, statement: &Statement) -> Vec<Self> {
         let subjects = statement.subjects().iter().filter_map(Subject::sha256);
@@ -33,7 +33,7 @@ impl SearchTerm {
         terms
     }
 
-    /// The terms by which an encoded entry is found: none, if it is no attestation.
+    /// Returns the terms of an encoded entry; none if it is not an attestation.
     #[must_use]
     pub fn of_entry(entry: &[u8]) -> Vec<Self> {
         match Entry::decode(entry) {
@@ -44,8 +44,8 @@ impl SearchTerm {
         }
     }
 
-    /// The kind in one byte, 1 for subjects and 2 for attestors, then the digest: an order for
-    /// indexes, the same as the type's own.
+    /// Encodes the kind in one byte, 1 for subjects and 2 for attestors, and then the digest. The bytes sort
+    /// like the type itself, for use in indexes.
     #[must_use]
     pub fn to_bytes(self) -> [u8; 33] {
         let (kind, digest) = match self {
@@ -84,7 +84,7 @@ mod tests {
         assert_eq!(SearchTerm::of_entry(&entry[1..]), []);
     }
 
-    /// Whoever attests chooses the digest of a subject, and must not be found as someone else.
+    /// Attestors choose the digests of subjects, and must not be able to appear as someone else.
     #[test]
     fn a_subject_is_never_taken_for_an_attestor() {
         let digest = Digest::of(b"chosen");

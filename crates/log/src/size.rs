@@ -1,4 +1,4 @@
-//! Sizes of trees and positions of leaves, bounded so that arithmetic on them can't overflow.
+//! Sizes of trees and positions of leaves, limited so that arithmetic on them can't overflow.
 
 use core::{fmt, str::FromStr};
 
@@ -6,12 +6,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::text::parse_decimal;
 
-/// How many leaves a tree has: 0 to 2^63 - 1.
+/// Number of leaves in a tree: 0 to 2^63 - 1.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 #[serde(try_from = "u64", into = "u64")]
 pub struct TreeSize(u64);
 
-/// The position of a leaf, counted from 0: at most 2^63 - 2, so that some tree holds it.
+/// Position of a leaf, from 0 to 2^63 - 2, so that a tree of valid size contains it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 #[serde(try_from = "u64", into = "u64")]
 pub struct LeafIndex(u64);
@@ -33,7 +33,7 @@ impl TreeSize {
     /// The largest tree.
     pub const MAX: Self = Self((1 << 63) - 1);
 
-    /// Checks and takes a number of leaves.
+    /// Creates a size from a valid number of leaves.
     pub const fn new(leaves: u64) -> Result<Self, SizeError> {
         if leaves > Self::MAX.0 { Err(SizeError::TooLarge(leaves)) } else { Ok(Self(leaves)) }
     }
@@ -44,28 +44,28 @@ impl TreeSize {
         self.0
     }
 
-    /// Whether a tree of this size has that leaf.
+    /// Returns true if a tree of this size has the leaf at `index`.
     #[must_use]
     pub const fn contains(self, index: LeafIndex) -> bool {
         index.0 < self.0
     }
 
-    /// The length of a slice of hashes, which memory bounds far below the largest tree.
+    /// Converts the length of a slice of hashes. Memory limits it to far below the largest tree.
     pub(crate) const fn of_len(len: usize) -> Self {
         Self(len as u64)
     }
 
-    /// The size after more leaves, of which the caller knows that there is room for them.
+    /// Adds leaves. The caller must know that the sum is a valid size.
     pub(crate) const fn and(self, leaves: u64) -> Self {
         Self(self.0 + leaves)
     }
 
-    /// The size without its first `leaves`, of which the caller knows that there are so many.
+    /// Subtracts leaves. The caller must know that the tree has at least that many.
     pub(crate) const fn minus(self, leaves: u64) -> Self {
         Self(self.0 - leaves)
     }
 
-    /// The size after so many more leaves.
+    /// Adds leaves; returns an error if the sum exceeds the largest tree.
     pub const fn plus(self, leaves: u64) -> Result<Self, SizeError> {
         Self::new(self.0.saturating_add(leaves))
     }
@@ -75,18 +75,18 @@ impl LeafIndex {
     /// The last leaf of the largest tree.
     pub const MAX: Self = Self(TreeSize::MAX.0 - 1);
 
-    /// Checks and takes a position.
+    /// Creates an index from a valid position.
     pub const fn new(index: u64) -> Result<Self, SizeError> {
         if index < TreeSize::MAX.0 { Ok(Self(index)) } else { Err(SizeError::TooLarge(index)) }
     }
 
-    /// The position, counted from 0.
+    /// The position, from 0.
     #[must_use]
     pub const fn value(self) -> u64 {
         self.0
     }
 
-    /// The smallest tree that holds this leaf.
+    /// Size of the smallest tree that contains this leaf.
     #[must_use]
     pub const fn size_through(self) -> TreeSize {
         TreeSize(self.0 + 1)
@@ -115,7 +115,7 @@ macro_rules! number {
             }
         }
 
-        /// Reads a decimal number without sign and leading zeros, as C2SP writes them.
+        /// Parses a decimal number without sign and leading zeros, as C2SP formats write it.
         impl FromStr for $type {
             type Err = SizeError;
 

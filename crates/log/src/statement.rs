@@ -1,10 +1,10 @@
-//! in-toto Statements: what an attestor says about which files
-//! ([statement v1](https://github.com/in-toto/attestation/blob/main/spec/v1/statement.md)).
+//! in-toto Statements: signed claims about files ([statement
+//! v1](https://github.com/in-toto/attestation/blob/main/spec/v1/statement.md)).
 //!
-//! One field is Jurat's own: `attestor` in the predicate, the attestor's vkey string. An Ed25519
-//! signature covers the key but not the name that the envelope gives it; with this field the name
-//! is signed as well. At the top of the statement, where in-toto's own libraries refuse unknown
-//! fields, it means the same.
+//! Jurat adds one field to the predicate: `attestor`, the attestor's vkey string. An Ed25519 signature covers
+//! the key but not the name that the envelope gives it; with this field the name is signed as well. The field
+//! has the same meaning at the top level of the statement, where in-toto's own libraries refuse unknown
+//! fields.
 
 use alloc::{
     boxed::Box,
@@ -24,11 +24,11 @@ use crate::{
     json::{Object, check_nesting, member},
 };
 
-/// The payload type of in-toto Statements in DSSE. One with a certain predicate may have a type of
-/// its own, `application/vnd.in-toto.<predicate>+json`.
+/// The payload type of in-toto Statements in DSSE. Statements with a specific predicate may instead have the
+/// type `application/vnd.in-toto.<predicate>+json`.
 pub const STATEMENT_PAYLOAD_TYPE: &str = "application/vnd.in-toto+json";
 
-/// The most levels of arrays and objects in a statement, its own included.
+/// Maximum nesting of arrays and objects in a statement, including its outermost object.
 pub const MAX_STATEMENT_NESTING: usize = 64;
 
 const TYPE: &str = "https://in-toto.io/Statement/v1";
@@ -46,7 +46,7 @@ pub struct Statement {
     attestor: Option<Vkey>,
 }
 
-/// One artifact that a statement is about: its digests, and what it is called.
+/// An artifact that a statement is about: its digests and an optional name.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Subject {
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -55,7 +55,7 @@ pub struct Subject {
     digests: BTreeMap<String, String>,
 }
 
-/// Why a payload is not a statement that the log takes.
+/// An error checking a statement that is to be logged.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StatementError {
     /// The payload type is not one of in-toto Statements.
@@ -72,10 +72,10 @@ pub enum StatementError {
     /// The statement is of another version.
     #[error("_type is {0:?}; the log takes {TYPE:?}")]
     Type(String),
-    /// The statement is about nothing.
+    /// The statement has no subjects.
     #[error("subject is empty; a statement is about one artifact at least")]
     NoSubject,
-    /// A subject can't be recognised.
+    /// A subject has no digest that identifies it.
     #[error("{0} is empty; a subject has one digest at least")]
     NoDigest(String),
     /// A digest is empty.
@@ -84,8 +84,8 @@ pub enum StatementError {
     /// A SHA-256 digest is not written as 64 lower-case hex digits.
     #[error("{0} is not 64 lower-case hex digits")]
     Sha256(String),
-    /// A subject has no SHA-256 digest, so neither searches nor proofs would find it. Logs hold such
-    /// statements; a node takes no new ones.
+    /// A subject has no SHA-256 digest, so that neither searches nor proofs would find it. Logs may contain
+    /// such statements, but nodes no longer accept new ones.
     #[error("{0} has no sha256, by which attested files are found; add it to the others")]
     NoSha256(String),
     /// The predicate type is empty or has a control character.
@@ -94,20 +94,20 @@ pub enum StatementError {
     /// The attestor is not a vkey.
     #[error("attestor is a vkey: {0}")]
     Attestor(VkeyError),
-    /// The statement names another attestor than the one who signed.
+    /// The statement names a different attestor from the signer.
     #[error("attestor is {named}, and {signed} has signed")]
     OtherAttestor {
-        /// Who is named in the statement.
+        /// Attestor named in the statement.
         named: Box<Vkey>,
-        /// Whose key and name the envelope has.
+        /// Key and name in the envelope.
         signed: Box<Vkey>,
     },
 }
 
-/// Checks everything about an attestation but its signature, and returns what it says.
+/// Checks everything about an attestation except its signature, and returns its statement.
 ///
-/// The verdict depends on the attestation alone, so that all members of a council reach the same.
-/// What is within the predicate, and fields that are unknown here, are the consumers' business.
+/// The result depends on the attestation alone, so that all members of a council reach the same one. The
+/// content of the predicate and unknown fields are left to the consumers of the statement.
 pub fn validate_attestation(attestation: &Attestation) -> Result<Statement, StatementError> {
     if !is_statement_type(attestation.payload_type()) {
         return Err(StatementError::PayloadType(attestation.payload_type().into()));
@@ -115,7 +115,7 @@ pub fn validate_attestation(attestation: &Attestation) -> Result<Statement, Stat
     Statement::parse(attestation.payload(), attestation.attestor())
 }
 
-/// Whether a payload of this type is an in-toto Statement in JSON
+/// Returns true if payloads of this type are in-toto Statements in JSON
 /// ([envelope](https://github.com/in-toto/attestation/blob/main/spec/v1/envelope.md)).
 fn is_statement_type(payload_type: &str) -> bool {
     let predicate = payload_type.strip_prefix("application/vnd.in-toto.");
@@ -124,10 +124,10 @@ fn is_statement_type(payload_type: &str) -> bool {
 }
 
 impl Statement {
-    /// Writes a statement as the payload of an attestation, with the attestor named in its predicate
-    /// unless that has an `attestor` of its own.
+    /// Writes a statement as the payload of an attestation. The attestor is named in the predicate, unless
+    /// the predicate already has an `attestor`.
     ///
-    /// The predicate is the JSON text of an object. What comes out has passed the checks of
+    /// `predicate` must be the JSON text of an object. The returned payload passes the checks of
     /// [`validate_attestation`].
     pub fn compose(
         subjects: &[Subject],
@@ -165,7 +165,7 @@ impl Statement {
         let predicate = statement.optional_object_text("predicate")?.map(ToString::to_string);
         let attestor = match statement.optional_string(ATTESTOR)? {
             None => predicate.as_deref().filter(|predicate| names(predicate, signed)).map(|_| signed.clone()),
-            // A vkey has one spelling, and comparing it is far cheaper than decoding a point.
+            // A vkey has only one spelling, and comparing strings is far cheaper than decoding a curve point.
             Some(named) if named == signed.to_string() => Some(signed.clone()),
             Some(named) => {
                 let named = Box::new(named.parse().map_err(StatementError::Attestor)?);
@@ -175,14 +175,14 @@ impl Statement {
         Ok(Self { subjects, predicate_type, predicate, attestor })
     }
 
-    /// What the statement is about, one artifact at least.
+    /// The artifacts that the statement is about, at least one.
     #[must_use]
     pub fn subjects(&self) -> &[Subject] {
         &self.subjects
     }
 
-    /// Refuses a statement with a subject that nobody would find: a log must not say of an attested file
-    /// that nobody attested it.
+    /// Refuses a statement if one of its subjects could not be found in the log. Otherwise the log would
+    /// claim that nobody attested an attested file.
     pub fn check_findable(&self) -> Result<(), StatementError> {
         match self.subjects.iter().position(|subject| !subject.digests.contains_key(SHA256)) {
             Some(place) => Err(StatementError::NoSha256(format!("subject[{place}].digest"))),
@@ -190,26 +190,26 @@ impl Statement {
         }
     }
 
-    /// The subject with this SHA-256 digest, the first if there are several.
+    /// Returns the first subject with this SHA-256 digest.
     #[must_use]
     pub fn subject(&self, sha256: &Digest) -> Option<&Subject> {
         self.subjects.iter().find(|subject| subject.sha256().as_ref() == Some(sha256))
     }
 
-    /// The URI of what kind of claim it is.
+    /// URI of the kind of claim.
     #[must_use]
     pub fn predicate_type(&self) -> &str {
         &self.predicate_type
     }
 
-    /// The claim itself, as the JSON text of an object; only its syntax and nesting were checked.
+    /// The claim itself, as the JSON text of an object. Only its syntax and nesting are checked.
     #[must_use]
     pub fn predicate(&self) -> Option<&str> {
         self.predicate.as_deref()
     }
 
-    /// The attestor as the statement names it, which is then who signed. Without it the name in
-    /// the envelope is but a label that nobody signed.
+    /// The attestor named by the statement, which is also its signer. If it is `None`, the name in the
+    /// envelope is an unsigned label.
     #[must_use]
     pub const fn attestor(&self) -> Option<&Vkey> {
         self.attestor.as_ref()
@@ -217,13 +217,13 @@ impl Statement {
 }
 
 impl Subject {
-    /// A file by its name and the SHA-256 digest of its content.
+    /// Creates the subject for a file from its name and the SHA-256 digest of its content.
     #[must_use]
     pub fn file(name: impl Into<String>, sha256: &Digest) -> Self {
         Self { name: Some(name.into()), digests: BTreeMap::from([(SHA256.into(), sha256.to_string())]) }
     }
 
-    /// A file by the SHA-256 digest of its content alone.
+    /// Creates the subject for a file from only the SHA-256 digest of its content.
     #[must_use]
     pub fn unnamed(sha256: &Digest) -> Self {
         Self { name: None, ..Self::file("", sha256) }
@@ -249,26 +249,26 @@ impl Subject {
         Ok(Self { name: subject.optional_string("name")?, digests })
     }
 
-    /// What the artifact is called.
+    /// Name of the artifact.
     #[must_use]
     pub fn name(&self) -> Option<&str> {
         self.name.as_deref()
     }
 
-    /// All its digests by algorithm, one at least. Only that of SHA-256 was checked for its form.
+    /// All digests by algorithm, at least one. Only the form of the SHA-256 digest is checked.
     #[must_use]
     pub const fn digests(&self) -> &BTreeMap<String, String> {
         &self.digests
     }
 
-    /// Its SHA-256 digest, by which receipts are checked.
+    /// The SHA-256 digest, which receipts are verified against.
     #[must_use]
     pub fn sha256(&self) -> Option<Digest> {
         self.digests.get(SHA256)?.parse().ok()
     }
 }
 
-/// The predicate with a member that names the attestor, unless it has one of that name.
+/// Adds a member that names the attestor, unless the predicate already has an `attestor`.
 fn naming(predicate: &str, attestor: &Vkey) -> Result<String, JsonError> {
     let predicate = predicate.trim();
     let is_free = match member("predicate", predicate, ATTESTOR) {
@@ -282,16 +282,16 @@ fn naming(predicate: &str, attestor: &Vkey) -> Result<String, JsonError> {
     Ok(format!("{{\"{ATTESTOR}\":{named}{comma}{rest}"))
 }
 
-/// Whether a predicate names this attestor. What else it says under that name is its own business.
+/// Returns true if a predicate names this attestor. An `attestor` member of any other form is ignored.
 fn names(predicate: &str, attestor: &Vkey) -> bool {
-    // Most predicates of others don't, which is sooner seen than parsed.
+    // Most predicates by other tools don't, and a text search shows that faster than parsing.
     predicate.contains(&attestor.id().to_string())
         && member("predicate", predicate, ATTESTOR).is_ok_and(|named| {
             named.and_then(|named| serde_json::from_str(named).ok()) == Some(attestor.to_string())
         })
 }
 
-/// A statement as it is written.
+/// The fields of a statement, in the order in which they are written.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Fields<'a> {

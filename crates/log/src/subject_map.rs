@@ -1,9 +1,8 @@
-//! The subject map: which entries of a log are about a file, provable by presence and by absence.
+//! The subject map, which proves both the entries about a file and their absence from a log.
 //!
-//! A binary trie over digests of subjects, with one node where keys part and none between. Its
-//! shape follows from its keys alone, so everyone who has a log's entries gets the root that the
-//! log commits to in its checkpoints, and whoever looks up a subject from that root can end in one
-//! place only.
+//! It is a binary trie over digests of subjects, with a node only where keys diverge. Its shape depends only
+//! on its keys. So everyone who has a log's entries computes the same root, to which the log commits in its
+//! checkpoints, and a search from that root has only one possible result.
 //!
 //! ```text
 //! key   = H( 0x13 || subject[32] )
@@ -13,12 +12,13 @@
 //! root  = H( topmost node ), of an empty map SHA-256 of the empty string
 //! ```
 //!
-//! Numbers are big-endian, bits are counted from the highest of the first byte. An inner node's
-//! prefix is the `bit` bits that all keys below it begin with, then zeros; keys with bit `bit` 0 are
-//! on its left.
+//! Numbers are big-endian, and bits are counted from the highest bit of the first byte. An inner node's
+//! prefix is the `bit` bits that all keys below it share, followed by zeros; keys whose bit number `bit` is 0
+//! are on its left.
 //!
-//! Whoever attests chooses the subject's digest. Hashing it once more makes them search for keys
-//! that begin alike: each level of depth beyond log2(n) takes twice the hashes of the one before.
+//! Attestors choose the digests of subjects. Hashing them once more means that an attacker who wants a deep
+//! trie must search for keys with a common prefix: each level beyond log2(n) takes twice as many hashes as
+//! the previous one.
 
 use alloc::{string::String, vec::Vec};
 
@@ -31,36 +31,37 @@ use crate::{
 };
 
 const EXTENSION: &str = "jurat.subjects ";
+const COMPLETE: &str = "jurat.digests sha256";
 
-/// What a log commits to: the root of the subject map over its entries.
+/// The root of the subject map over a log's entries, to which the log commits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct SubjectRoot(Digest);
 
-/// A map at one size of the log: its root, and where its topmost node is.
+/// A subject map at one size of the log: its root and the place of its topmost node.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct SubjectMap {
     root: SubjectRoot,
     top: u64,
 }
 
-/// Where a map's nodes are read from.
+/// A store from which a map's nodes are read.
 ///
-/// Nodes are never changed. What a batch adds is added behind what is there, so a store that keeps
-/// all of them has every map that the log has had.
+/// Nodes never change. Each batch appends new ones, so a store that keeps all nodes has every earlier map of
+/// the log.
 pub trait SubjectNodes {
-    /// Why a node could not be read or added.
+    /// An error reading or adding a node.
     type Error: core::error::Error + 'static;
 
-    /// The node at a place that [`push`](SubjectNodesMut::push) gave, which has this hash.
+    /// Reads the node with this hash from a place returned by [`push`](SubjectNodesMut::push).
     ///
-    /// The map relies on it. A store that reads it from where something may have damaged it checks
-    /// [`SubjectNode::hash`]; one that had it in memory all along need not.
+    /// The map relies on the result. A store whose nodes may be damaged, for example on disk, must check
+    /// [`SubjectNode::hash`]; one that keeps them in memory need not.
     fn node(&mut self, place: u64, hash: &Digest) -> Result<SubjectNode, Self::Error>;
 }
 
-/// Where a map's nodes are added.
+/// A store to which a map's nodes can be added.
 pub trait SubjectNodesMut: SubjectNodes {
-    /// Adds a node and gives its place.
+    /// Appends a node and returns its place.
     fn push(&mut self, node: &SubjectNode) -> Result<u64, Self::Error>;
 }
 
@@ -68,25 +69,25 @@ impl SubjectRoot {
     /// The root of a map without subjects.
     pub const EMPTY: Self = Self(EMPTY_ROOT);
 
-    /// Takes a digest that is a map's root.
+    /// Wraps a digest that is the root of a map.
     #[must_use]
     pub const fn from_digest(root: Digest) -> Self {
         Self(root)
     }
 
-    /// The digest.
+    /// The root as a digest.
     #[must_use]
     pub const fn digest(&self) -> &Digest {
         &self.0
     }
 
-    /// The extension line, without LF, by which a checkpoint commits to the map of its entries.
+    /// The extension line, without LF, that commits a checkpoint to this root.
     #[must_use]
     pub fn extension_line(&self) -> String {
         [EXTENSION, &write_hash(&self.0)].concat()
     }
 
-    /// The root that a checkpoint commits to.
+    /// Returns the root to which a checkpoint commits.
     pub fn of(checkpoint: &Checkpoint) -> Result<Self, SubjectProofError> {
         let mut lines = checkpoint.extension_lines().filter_map(|line| line.strip_prefix(EXTENSION));
         match (lines.next().map(parse_hash), lines.next()) {
@@ -97,34 +98,50 @@ impl SubjectRoot {
     }
 }
 
+impl Checkpoint {
+    /// Adds an extension line which states that every attestation in the log has the SHA-256 digests of all
+    /// its files, so that the subject map covers all attested files.
+    #[must_use]
+    pub fn with_all_digests(self) -> Self {
+        self.with_line(COMPLETE)
+    }
+
+    /// Returns true if the checkpoint states that its subject map covers all attested files. Old logs may
+    /// hold attestations that name a file only by another digest.
+    #[must_use]
+    pub fn has_all_digests(&self) -> bool {
+        self.extension_lines().any(|line| line == COMPLETE)
+    }
+}
+
 impl SubjectMap {
     /// The map of the empty log.
     pub const EMPTY: Self = Self { root: SubjectRoot::EMPTY, top: 0 };
 
-    /// Takes up a map that [`extend`](Self::extend) made.
+    /// Restores a map created by [`extend`](Self::extend).
     #[must_use]
     pub const fn new(root: SubjectRoot, top: u64) -> Self {
         Self { root, top }
     }
 
-    /// What the log commits to.
+    /// The root to which the log commits.
     #[must_use]
     pub const fn root(&self) -> SubjectRoot {
         self.root
     }
 
-    /// The place of the topmost node; of no meaning in an empty map.
+    /// Place of the topmost node; meaningless if the map is empty.
     #[must_use]
     pub const fn top(&self) -> u64 {
         self.top
     }
 
-    /// Adds a batch: subjects, each with the index of an entry that is about it. Entries come in
-    /// the log's order; a pair that comes twice counts once.
+    /// Adds a batch of subjects, each with the index of an entry about it. The entries must be in the log's
+    /// order; duplicate pairs count once.
     ///
-    /// Costs about log2(n) hashes for one subject among n, and less for each of many, since a node
-    /// is hashed once a batch. The same batch after the same map adds the same nodes in the same
-    /// order. On an error the map is as before; nodes that were added already do no harm.
+    /// Costs about log2(n) hashes for one subject among n, and fewer per subject for large batches, since
+    /// each node is hashed once per batch. Adding the same batch to the same map adds the same nodes in the
+    /// same order. After an error the map is unchanged; nodes that were already added are harmless.
     pub fn extend<S: SubjectNodesMut>(
         &mut self,
         store: &mut S,
@@ -143,7 +160,7 @@ impl SubjectMap {
         Ok(())
     }
 
-    /// Follows a key from the root as far as it goes.
+    /// Follows a key from the root until it ends or diverges.
     pub(crate) fn search<S: SubjectNodes>(&self, store: &mut S, key: &Digest) -> Result<Search, S::Error> {
         let mut path = Vec::new();
         let mut end = self.topmost(store)?.map(|(_, node)| node);
@@ -168,15 +185,15 @@ impl SubjectMap {
     }
 }
 
-/// Where a search ended.
+/// Result of a search.
 pub(crate) struct Search {
-    /// The branchings passed and the hashes on their other sides, the lowest first.
+    /// Bits at which the search branched, with the hash of the other branch, the deepest first.
     pub(crate) path: Vec<(u8, Digest)>,
-    /// The key's leaf, or a node that it parts from; nothing in the empty map.
+    /// The key's leaf, or the node from which the key diverges; `None` for an empty map.
     pub(crate) end: Option<Node>,
 }
 
-/// A node's hash, and where it is.
+/// Hash and place of a node.
 #[derive(Clone, Copy)]
 struct Child {
     hash: Digest,
@@ -193,21 +210,21 @@ impl Child {
     }
 }
 
-/// The subtree with a batch added, which is sorted and not empty. Each step down passes a
-/// branching at a lower bit, so the depth is at most 257.
+/// Adds a sorted batch, which must not be empty, to a subtree. Each recursion handles a branch at a higher
+/// bit, so the depth is at most 257.
 fn merge<S: SubjectNodesMut>(
     store: &mut S,
     old: Option<(Child, SubjectNode)>,
     batch: &[(Digest, LeafIndex)],
 ) -> Result<Child, S::Error> {
-    // In sorted order the first and the last part first.
+    // The batch is sorted, so no two of its keys diverge earlier than the first and the last.
     let (key, first) = batch[0];
     let mut common = common_bits(&key, &batch[batch.len() - 1].0);
     if let Some((_, SubjectNode { node, .. })) = old {
         common = common.min(node.common_bits(&key)).min(node.common_bits(&batch[batch.len() - 1].0));
     }
     let Ok(parting) = u8::try_from(common) else {
-        // All of the batch is about one subject, and so is the node, if there is one.
+        // The whole batch is about one subject, and so is the old node, if there is one.
         let (first, count, chain) = match old {
             Some((_, SubjectNode { node: Node::Leaf(leaf), .. })) => (leaf.first, leaf.count, leaf.chain),
             _ => (first, 0, EMPTY_CHAIN),
@@ -217,7 +234,7 @@ fn merge<S: SubjectNodesMut>(
         return Child::add(store, &SubjectNode { node: Node::Leaf(leaf), places: [0; 2] });
     };
     let (low, high) = batch.split_at(batch.partition_point(|(key, _)| !bit_of(key, parting)));
-    // What is on each side so far.
+    // The existing nodes on each side.
     let sides = match old {
         Some((_, SubjectNode { node: Node::Inner { bit, left, right, .. }, places })) if bit == parting => {
             [(left, places[0]), (right, places[1])].map(|(hash, place)| Some((Child { hash, place }, None)))
@@ -235,7 +252,7 @@ fn merge<S: SubjectNodesMut>(
     Child::add(store, &SubjectNode { node, places: [left.place, right.place] })
 }
 
-/// One side of a branching, which has something so far or gets something now.
+/// Adds a part of a batch to one side of a branch. The old side and the part must not both be empty.
 fn merge_side<S: SubjectNodesMut>(
     store: &mut S,
     old: Option<(Child, Option<SubjectNode>)>,

@@ -1,5 +1,4 @@
-//! The nodes of a [subject map](crate::SubjectMap): what is hashed of them, and how a store keeps
-//! them.
+//! The nodes of a [subject map](crate::SubjectMap): their hashes and their encoding in a store.
 
 use alloc::vec::Vec;
 
@@ -7,15 +6,15 @@ use jurat_crypto::Digest;
 
 use crate::{LeafIndex, hash::hash_short, nodes::small};
 
-/// A node as a store keeps it: with the places of the nodes below.
+/// A node as it is stored, with the places of its children.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SubjectNode {
     pub(crate) node: Node,
-    /// Those of an inner node's left and right; zeros for a leaf.
+    /// Places of an inner node's left and right child; zeros for a leaf.
     pub(crate) places: [u64; 2],
 }
 
-/// What the map says about one subject.
+/// The entries about one subject.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Leaf {
     pub(crate) key: Digest,
@@ -24,7 +23,7 @@ pub(crate) struct Leaf {
     pub(crate) chain: Digest,
 }
 
-/// A node as it is hashed.
+/// The hashed part of a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Node {
     Leaf(Leaf),
@@ -35,7 +34,7 @@ const LEAF: u8 = 0x10;
 const INNER: u8 = 0x11;
 
 impl SubjectNode {
-    /// The most bytes that [`encode`](Self::encode) writes.
+    /// Maximum size of an [encoded](Self::encode) node, in bytes.
     pub const MAX_BYTES: usize = 1 + 1 + 32 + 2 * (32 + 8);
 
     /// The node's hash.
@@ -44,8 +43,8 @@ impl SubjectNode {
         self.node.hash()
     }
 
-    /// Writes the node as a store may keep it: what is hashed, an inner node's prefix without its
-    /// zeros, and the places of the nodes below.
+    /// Encodes the node for storage: the hashed part, in which an inner node's prefix omits its trailing
+    /// zeros, and then the places of the children.
     pub fn encode(&self, out: &mut Vec<u8>) {
         match &self.node {
             Node::Leaf(_) => out.extend_from_slice(self.node.to_bytes().as_slice()),
@@ -59,7 +58,7 @@ impl SubjectNode {
         }
     }
 
-    /// Reads the node with which bytes begin.
+    /// Decodes the node at the start of `bytes`.
     #[must_use]
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let (kind, mut rest) = bytes.split_first()?;
@@ -87,34 +86,37 @@ impl SubjectNode {
     }
 }
 
-/// The chain over no indices.
+/// Initial value of the chain.
 pub(crate) const EMPTY_CHAIN: Digest = Digest::from_bytes([0; 32]);
 
-/// The chain over an entry's indices.
+/// Extends the chain by the indices of further entries.
 pub(crate) fn chain_of<'a>(chain: Digest, indices: impl IntoIterator<Item = &'a LeafIndex>) -> Digest {
-    let link = |chain: Digest, index: &LeafIndex| {
-        let mut bytes = [0x12; 1 + 32 + 8];
-        bytes[1..33].copy_from_slice(chain.as_bytes());
-        bytes[33..].copy_from_slice(&index.value().to_be_bytes());
-        hash_short::<1>(&bytes)
-    };
-    indices.into_iter().fold(chain, link)
+    indices.into_iter().fold(chain, |chain, index| hash_short::<1>(&chain_message(&chain, *index)))
 }
 
-/// Where in the trie a subject is.
+/// Returns the bytes whose hash extends a chain by one entry.
+pub(crate) fn chain_message(chain: &Digest, index: LeafIndex) -> [u8; 41] {
+    let mut bytes = [0x12; 1 + 32 + 8];
+    bytes[1..33].copy_from_slice(chain.as_bytes());
+    bytes[33..].copy_from_slice(&index.value().to_be_bytes());
+    bytes
+}
+
+/// Returns the subject's key in the trie.
 pub(crate) fn subject_key(subject: &Digest) -> Digest {
     let mut bytes = [0x13; 33];
     bytes[1..].copy_from_slice(subject.as_bytes());
     hash_short::<1>(&bytes)
 }
 
-/// What is hashed of a node.
-struct NodeBytes {
+/// The bytes of a node that are hashed.
+pub(crate) struct NodeBytes {
     bytes: [u8; 98],
     len: usize,
 }
 
 impl NodeBytes {
+    #[inline]
     fn of(parts: &[&[u8]]) -> Self {
         let (mut bytes, mut len) = ([0; 98], 0);
         for part in parts {
@@ -124,13 +126,14 @@ impl NodeBytes {
         Self { bytes, len }
     }
 
-    fn as_slice(&self) -> &[u8] {
+    pub(crate) fn as_slice(&self) -> &[u8] {
         &self.bytes[..self.len]
     }
 }
 
 impl Node {
-    fn to_bytes(self) -> NodeBytes {
+    #[inline]
+    pub(crate) fn to_bytes(self) -> NodeBytes {
         match self {
             Self::Leaf(Leaf { key, first, count, chain }) => {
                 let [first, count] = [first.value(), count].map(u64::to_be_bytes);
@@ -143,11 +146,11 @@ impl Node {
     }
 
     pub(crate) fn hash(self) -> Digest {
-        // Both kinds take two blocks.
+        // The bytes of either kind take two blocks of SHA-256.
         hash_short::<2>(self.to_bytes().as_slice())
     }
 
-    /// The key, or what those below have in common.
+    /// The leaf's key, or the prefix that all keys below this node share.
     pub(crate) const fn key(&self) -> &Digest {
         match self {
             Self::Leaf(Leaf { key, .. }) => key,
@@ -155,7 +158,7 @@ impl Node {
         }
     }
 
-    /// How many bits all keys of this node have in common, at least.
+    /// Number of leading bits that all keys of this node share.
     pub(crate) fn bits(&self) -> u16 {
         match self {
             Self::Leaf(_) => 256,
@@ -163,7 +166,7 @@ impl Node {
         }
     }
 
-    /// With how many of the bits that all keys of this node have the key begins.
+    /// Number of leading bits that `key` shares with all keys of this node.
     pub(crate) fn common_bits(&self, key: &Digest) -> u16 {
         common_bits(self.key(), key).min(self.bits())
     }
@@ -173,34 +176,40 @@ pub(crate) fn bit_of(digest: &Digest, bit: u8) -> bool {
     digest.as_bytes()[usize::from(bit / 8)] >> (7 - bit % 8) & 1 == 1
 }
 
-/// The first `bits` bits, then zeros.
+/// Returns the first `bits` bits, followed by zeros.
 pub(crate) fn prefix_of(digest: &Digest, bits: u8) -> Digest {
+    let first = |half: u128, bits: u8| half & !u128::MAX.unbounded_shr(bits.into());
+    let [high, low] = halves(digest);
     let mut bytes = [0; 32];
-    let whole = usize::from(bits / 8);
-    bytes[..whole].copy_from_slice(&digest.as_bytes()[..whole]);
-    bytes[whole] = digest.as_bytes()[whole] & !(0xff >> (bits % 8));
+    bytes[..16].copy_from_slice(&first(high, bits).to_be_bytes());
+    bytes[16..].copy_from_slice(&first(low, bits.saturating_sub(128)).to_be_bytes());
     Digest::from_bytes(bytes)
 }
 
-/// How many bytes hold so many bits.
+fn halves(digest: &Digest) -> [u128; 2] {
+    let (halves, _) = digest.as_bytes().as_chunks();
+    [u128::from_be_bytes(halves[0]), u128::from_be_bytes(halves[1])]
+}
+
+/// Number of bytes needed for `bits` bits.
 const fn prefix_bytes(bits: u8) -> usize {
     (bits as usize).div_ceil(8)
 }
 
-/// How many bits two digests have in common from the start, 256 if they are equal.
+/// Number of leading bits that two digests share; 256 if they are equal.
 pub(crate) fn common_bits(one: &Digest, other: &Digest) -> u16 {
-    let pairs = (0..).zip(one.as_bytes().iter().zip(other.as_bytes()));
-    let differing = pairs.map(|(byte, (one, other))| (byte, one ^ other)).find(|(_, bits)| *bits != 0);
-    differing.map_or(256, |(byte, bits): (u16, u8)| 8 * byte + u16::from(small(bits.leading_zeros())))
+    let (one, other) = (halves(one), halves(other));
+    let common = |half: usize| u16::from(small((one[half] ^ other[half]).leading_zeros()));
+    if one[0] == other[0] { 128 + common(1) } else { common(0) }
 }
 
-fn take_digest(rest: &mut &[u8]) -> Option<Digest> {
+pub(crate) fn take_digest(rest: &mut &[u8]) -> Option<Digest> {
     let (bytes, behind) = rest.split_first_chunk()?;
     *rest = behind;
     Some(Digest::from_bytes(*bytes))
 }
 
-fn take_u64(rest: &mut &[u8]) -> Option<u64> {
+pub(crate) fn take_u64(rest: &mut &[u8]) -> Option<u64> {
     let (bytes, behind) = rest.split_first_chunk()?;
     *rest = behind;
     Some(u64::from_be_bytes(*bytes))

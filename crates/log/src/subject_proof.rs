@@ -1,4 +1,4 @@
-//! Proofs from a subject map: what a log has about a file, or that it has nothing.
+//! Proofs from a subject map, of the entries about a file or of their absence.
 //!
 //! ```text
 //! "jurat/v1/subject-proof" LF
@@ -28,20 +28,20 @@ use crate::{
     text::{parse_decimal, parse_hash, write_hash},
 };
 
-/// The most bytes that a proof may have: 256 branchings, and the largest note.
+/// Maximum size of a proof, in bytes: 256 branches and the largest note.
 pub const MAX_SUBJECT_PROOF_BYTES: usize = 16 * 1024 + MAX_NOTE_BYTES;
 
 const HEADER: &str = "jurat/v1/subject-proof";
 const SUBJECT: &str = "subject ";
 
-/// What a log has about a subject, with the way to the map's root, and the checkpoint that commits
-/// to it, if that is given along. Proves nothing until [`verify`](Self::verify) or, with its
-/// checkpoint, [`verify_subject`](crate::verify_subject).
+/// A proof of a log's entries about a subject, with an optional checkpoint that commits to the map. It proves
+/// nothing until [`verify`](Self::verify) succeeds, or [`verify_subject`](crate::verify_subject) for a proof
+/// with its checkpoint.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SubjectProof {
     subject: Digest,
     end: End,
-    /// The lowest first.
+    /// Bits at which the search branched, with the hash of the other branch, the deepest first.
     path: Vec<(u8, Digest)>,
     checkpoint: Option<String>,
 }
@@ -52,62 +52,54 @@ enum End {
     Absent(Option<Node>),
 }
 
-/// The entries of a log that are about a subject.
+/// The entries of a log about a subject.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SubjectEntries {
-    /// The first of them.
+    /// Index of the first entry.
     pub first: LeafIndex,
-    /// How many there are.
+    /// Number of entries.
     pub count: u64,
     chain: Digest,
 }
 
-/// Why a proof proves nothing.
+/// An error parsing or verifying a subject proof.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SubjectProofError {
     /// The proof is larger than [`MAX_SUBJECT_PROOF_BYTES`].
     #[error("a subject proof has at most {MAX_SUBJECT_PROOF_BYTES} bytes, this one has {0}")]
     TooLarge(usize),
-    /// A line is not as it has to be.
+    /// A line is malformed.
     #[error("line {0} of the subject proof is malformed")]
     Line(usize),
-    /// There is no checkpoint behind the proof.
+    /// No checkpoint follows the proof.
     #[error("the subject proof has no checkpoint")]
     NoCheckpoint,
-    /// The branchings reach behind the place that they lead to.
-    #[error("the branchings of the subject proof are not those of a way to its end")]
+    /// The branches extend beyond the node that they lead to.
+    #[error("the branches of the subject proof don't form a path to its end")]
     Path,
-    /// The node said to part from the subject doesn't.
+    /// The proof claims that the subject is absent, but ends at a node that contains it.
     #[error("the subject proof ends at the subject, which it says is absent")]
     NotParting,
-    /// The proof leads to another root: of another map, or it was altered.
+    /// The proof leads to a different root: it belongs to another map or was altered.
     #[error("the subject proof leads to another root than the map's")]
     WrongRoot,
     /// The checkpoint doesn't commit to a subject map.
     #[error("the checkpoint does not commit to a subject map: it has no extension line jurat.subjects")]
     NoRoot,
-    /// The checkpoint's line is malformed, or there are several.
+    /// The checkpoint's line is malformed or repeated.
     #[error("the extension line jurat.subjects is followed by 32 bytes in base64, and comes once")]
     MalformedRoot,
 }
 
 impl SubjectMap {
-    /// Proves what the map has about a subject, or that it has nothing.
+    /// Creates the proof of the entries about a subject, or of their absence.
     pub fn prove<S: SubjectNodes>(&self, store: &mut S, subject: &Digest) -> Result<SubjectProof, S::Error> {
-        let key = subject_key(subject);
-        let Search { path, end } = self.search(store, &key)?;
-        let end = match end {
-            Some(Node::Leaf(Leaf { key: own, first, count, chain })) if own == key => {
-                End::Present(SubjectEntries { first, count, chain })
-            }
-            end => End::Absent(end),
-        };
-        Ok(SubjectProof { subject: *subject, end, path, checkpoint: None })
+        Ok(SubjectProof::of_search(subject, self.search(store, &subject_key(subject))?))
     }
 }
 
 impl SubjectEntries {
-    /// Whether these are the entries' indices: all of them, in rising order.
+    /// Returns true if `indices` are exactly the indices of these entries, in ascending order.
     #[must_use]
     pub fn are(&self, indices: &[LeafIndex]) -> bool {
         self.count == indices.len() as u64
@@ -117,13 +109,25 @@ impl SubjectEntries {
 }
 
 impl SubjectProof {
-    /// Which subject it is about.
+    /// Creates the proof from the result of a search for a subject.
+    pub(crate) fn of_search(subject: &Digest, search: Search) -> Self {
+        let key = subject_key(subject);
+        let end = match search.end {
+            Some(Node::Leaf(Leaf { key: own, first, count, chain })) if own == key => {
+                End::Present(SubjectEntries { first, count, chain })
+            }
+            end => End::Absent(end),
+        };
+        Self { subject: *subject, end, path: search.path, checkpoint: None }
+    }
+
+    /// The subject that the proof is about.
     #[must_use]
     pub const fn subject(&self) -> &Digest {
         &self.subject
     }
 
-    /// What it says about the subject, unchecked: nothing, if the subject is absent.
+    /// The unverified claim of the proof; `None` if it claims that no entry is about the subject.
     #[must_use]
     pub const fn claim(&self) -> Option<SubjectEntries> {
         match self.end {
@@ -132,25 +136,24 @@ impl SubjectProof {
         }
     }
 
-    /// The same with the note of a checkpoint that commits to the map.
+    /// Adds the note of a checkpoint that commits to the map.
     #[must_use]
     pub fn with_checkpoint(mut self, checkpoint: &Note) -> Self {
         self.checkpoint = Some(checkpoint.to_string());
         self
     }
 
-    /// The checkpoint's note, verbatim and unchecked, if it is there.
+    /// The checkpoint's note, verbatim and unverified, if the proof has one.
     #[must_use]
     pub fn checkpoint(&self) -> Option<&str> {
         self.checkpoint.as_deref()
     }
 
-    /// Checks the proof against the root that a log commits to, and returns what the map has about
-    /// the subject: nothing, if no entry is about it.
+    /// Verifies the proof against the root to which a log commits. Returns the entries about the subject, or
+    /// `None` if there are none.
     ///
-    /// Under one root a subject is either present, with the same entries for everyone, or absent.
-    /// That the map leaves out no entry is the log's word; whoever has the entries can make the
-    /// same map and compare.
+    /// Under one root, a subject is either present with the same entries for everyone, or absent. That the
+    /// map omits no entry is only the log's claim; anyone with the entries can build the map and compare.
     pub fn verify(&self, root: &SubjectRoot) -> Result<Option<SubjectEntries>, SubjectProofError> {
         let key = subject_key(&self.subject);
         let end = match self.end {
@@ -170,7 +173,7 @@ impl SubjectProof {
         if self.claim().is_none() && common == end.bits() {
             return Err(SubjectProofError::NotParting);
         }
-        // Every branching passed is at a bit up to which the end still agrees with the key.
+        // Each branch must be at a bit in which the end of the search still agrees with the key.
         let (mut below, mut reached) = (common, end.hash());
         for (bit, sibling) in &self.path {
             if u16::from(*bit) >= below {
@@ -183,7 +186,7 @@ impl SubjectProof {
         if reached == *root.digest() { Ok(self.claim()) } else { Err(SubjectProofError::WrongRoot) }
     }
 
-    /// Reads a proof, strictly: whatever is accepted is written again with the same bytes.
+    /// Parses a proof strictly: an accepted proof is written again with the same bytes.
     pub fn parse(bytes: &[u8]) -> Result<Self, SubjectProofError> {
         if bytes.len() > MAX_SUBJECT_PROOF_BYTES {
             return Err(SubjectProofError::TooLarge(bytes.len()));
@@ -205,7 +208,7 @@ impl SubjectProof {
         for (line, number) in lines.zip(4..) {
             let step =
                 line.split_once(' ').and_then(|(bit, sibling)| Some((parse_bit(bit)?, parse_hash(sibling)?)));
-            // Bits fall towards the root, so there are at most 256.
+            // Bits decrease towards the root, so there are at most 256 of them.
             let rises = |(bit, _): &(u8, Digest)| path.last().is_none_or(|(below, _)| bit < below);
             path.push(step.filter(rises).ok_or(SubjectProofError::Line(number))?);
         }
@@ -225,7 +228,7 @@ fn parse_end(line: &str) -> Option<End> {
         ["absent", "inner", bit, prefix, left, right] => {
             let (bit, prefix) = (parse_bit(bit)?, parse_hex(prefix)?);
             let (left, right) = (parse_hash(left)?, parse_hash(right)?);
-            // A second spelling of the same prefix.
+            // Other bits after the prefix would be a second spelling.
             if prefix != prefix_of(&prefix, bit) {
                 return None;
             }
@@ -252,7 +255,7 @@ fn parse_hex(text: &str) -> Option<Digest> {
     HEXLOWER.decode(text.as_bytes()).ok()?.try_into().map(Digest::from_bytes).ok()
 }
 
-/// Writes the proof as it is kept in a file.
+/// Writes the proof's file.
 impl fmt::Display for SubjectProof {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{HEADER}\n{SUBJECT}{}", self.subject)?;

@@ -1,47 +1,48 @@
 //! Subtrees: parts of a tree that are trees themselves and can be proven to belong to it
-//! (draft-ietf-plants-merkle-tree-certs, section 4; C2SP tlog-cosignature signs them).
+//! (draft-ietf-plants-merkle-tree-certs, section 4). Cosignatures of type 0x06 sign them (C2SP
+//! tlog-cosignature).
 
 use jurat_crypto::Digest;
 
 use crate::{LeafIndex, Nodes, TreeSize};
 
-/// The leaves from `start` up to, not including, `end`, where `start` is a multiple of the least
-/// power of two that is not below their number.
+/// The leaves from `start` up to, but not including, `end`. `start` must be a multiple of the smallest power
+/// of two that is not below their number.
 ///
-/// The subtree's root is that of a tree of these leaves alone, and stays the same while the log
-/// grows. [`ConsistencyProof::verify_subtree`](crate::ConsistencyProof::verify_subtree) ties it to
-/// the log's root.
+/// The subtree's root is that of a tree of these leaves alone, and stays the same while the log grows.
+/// [`ConsistencyProof::verify_subtree`](crate::ConsistencyProof::verify_subtree) verifies it against the
+/// log's root.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Subtree {
     start: u64,
     end: TreeSize,
 }
 
-/// Why two positions don't bound a subtree.
+/// Two positions are not the bounds of a subtree.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SubtreeError {
-    /// The start lies behind the end.
+    /// The start is after the end.
     #[error("a subtree can't start at {start} and end at {end}")]
     Reversed {
-        /// The first leaf.
+        /// Index of the first leaf.
         start: u64,
-        /// The end.
+        /// One more than the index of the last leaf.
         end: TreeSize,
     },
-    /// The start is not a multiple of what the length asks for.
+    /// The start is not a multiple of the alignment that the length requires.
     #[error("a subtree that ends at {end} can't start at {start}, which is not a multiple of {alignment}")]
     Unaligned {
-        /// The first leaf.
+        /// Index of the first leaf.
         start: u64,
-        /// The end.
+        /// One more than the index of the last leaf.
         end: TreeSize,
-        /// The least power of two that is not below the number of leaves.
+        /// The smallest power of two that is not below the number of leaves.
         alignment: u64,
     },
 }
 
 impl Subtree {
-    /// Checks and takes the bounds: `end` is one more than the last leaf.
+    /// Creates a subtree from valid bounds. `end` is one more than the index of the last leaf.
     pub const fn new(start: u64, end: TreeSize) -> Result<Self, SubtreeError> {
         if start > end.value() {
             return Err(SubtreeError::Reversed { start, end });
@@ -60,25 +61,26 @@ impl Subtree {
         Self { start: 0, end: size }
     }
 
-    /// The index of the first leaf.
+    /// Index of the first leaf.
     #[must_use]
     pub const fn start(self) -> u64 {
         self.start
     }
 
-    /// One more than the index of the last leaf: the smallest tree that holds the subtree.
+    /// One more than the index of the last leaf. This is also the size of the smallest tree that contains the
+    /// subtree.
     #[must_use]
     pub const fn end(self) -> TreeSize {
         self.end
     }
 
-    /// How many leaves the subtree has.
+    /// Number of leaves in the subtree.
     #[must_use]
     pub fn size(self) -> TreeSize {
         self.end.minus(self.start)
     }
 
-    /// The position within the subtree of the log's leaf `index`, if the subtree has it.
+    /// Returns the position within the subtree of the log's leaf `index`, or `None` if it is outside.
     #[must_use]
     pub fn position(self, index: LeafIndex) -> Option<LeafIndex> {
         if self.end.contains(index) {
@@ -88,16 +90,15 @@ impl Subtree {
         }
     }
 
-    /// The subtree's nodes, taken from those of the log. Roots and inclusion proofs are made and
-    /// checked as in any tree of [`size`](Self::size) leaves, with [positions](Self::position)
-    /// within it.
+    /// Returns the subtree's nodes, read from those of the log. They give roots and inclusion proofs as in
+    /// any tree of [`size`](Self::size) leaves, with [positions](Self::position) relative to the subtree.
     #[must_use]
     pub const fn nodes<N: Nodes>(self, log: N) -> SubtreeNodes<N> {
         SubtreeNodes { log, start: self.start }
     }
 }
 
-/// The nodes of a [`Subtree`], by [`Subtree::nodes`].
+/// The nodes of a [`Subtree`], created by [`Subtree::nodes`].
 #[derive(Clone, Debug)]
 pub struct SubtreeNodes<N> {
     log: N,
@@ -108,7 +109,7 @@ impl<N: Nodes> Nodes for SubtreeNodes<N> {
     type Error = N::Error;
 
     fn node(&self, height: u8, index: u64) -> Result<Digest, N::Error> {
-        // Nodes of the subtree are no higher than its start is aligned.
+        // The subtree's start is aligned to at least the height of its highest node.
         self.log.node(height, (self.start >> height) + index)
     }
 }

@@ -1,38 +1,38 @@
-//! The spellings of numbers, bytes and hashes that the text formats share: one for each value.
+//! Encodings of numbers, bytes and hashes shared by the text formats. Each value has exactly one spelling.
 
 use alloc::{string::String, vec::Vec};
 
 use data_encoding::{BASE64, Encoding};
 use jurat_crypto::Digest;
 
-/// Reads an unsigned decimal number without leading zeros.
+/// Parses an unsigned decimal number without leading zeros.
 pub(crate) fn parse_decimal(text: &str) -> Option<u64> {
     let canonical = text.bytes().all(|byte| byte.is_ascii_digit()) && (text == "0" || !text.starts_with('0'));
     if canonical { text.parse().ok() } else { None }
 }
 
-/// Reads bytes in one of the padded base64 alphabets. Several padded texts in a row, which
-/// `data-encoding` takes for one, would be a second spelling.
+/// Decodes one of the padded base64 alphabets. Several padded texts in a row are refused: `data-encoding`
+/// would join them, which would be a second spelling.
 pub(crate) fn decode_base64(alphabet: &Encoding, text: &str) -> Option<Vec<u8>> {
     let padded_within = text.trim_end_matches('=').contains('=');
     if padded_within { None } else { alphabet.decode(text.as_bytes()).ok() }
 }
 
-/// Reads a hash of 32 bytes in padded standard base64 with zero trailing bits.
+/// Parses a hash of 32 bytes in padded standard base64 with zero trailing bits.
 pub(crate) fn parse_hash(text: &str) -> Option<Digest> {
-    // 32 bytes make 44 characters; a longer text is refused before it is decoded.
+    // 32 bytes take 44 characters; longer texts are refused before decoding.
     if text.len() != 44 {
         return None;
     }
     decode_base64(&BASE64, text)?.try_into().map(Digest::from_bytes).ok()
 }
 
-/// Writes a hash as [`parse_hash`] reads it.
+/// Writes a hash for [`parse_hash`].
 pub(crate) fn write_hash(hash: &Digest) -> String {
     BASE64.encode(hash.as_bytes())
 }
 
-/// The first ASCII control character besides LF, none of which may occur in a signed note.
+/// Returns the first ASCII control character besides LF. Signed notes may not contain any.
 pub(crate) fn ascii_control(text: &str) -> Option<char> {
     text.chars().find(|c| *c < ' ' && *c != '\n')
 }

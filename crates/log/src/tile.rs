@@ -1,4 +1,4 @@
-//! A tile of hashes and the part of the tree that follows from it.
+//! Tiles of hashes, and the nodes computed from them.
 
 use alloc::vec::Vec;
 
@@ -12,39 +12,39 @@ const HASH_BYTES: usize = 32;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Tile {
     pub(crate) coord: TileCoord,
-    /// As many as the place is wide.
+    /// One hash for each unit of the tile's width.
     pub(crate) hashes: Vec<Digest>,
 }
 
-/// Why bytes are not the tile of hashes that they should be.
+/// An error reading a tile of hashes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TileDataError {
-    /// The length is not the one that the tile's width needs.
+    /// The length does not match the tile's width.
     #[error("{coord} has {needed} bytes, not {actual}")]
     Length {
         /// The tile.
         coord: TileCoord,
-        /// Bytes that its width needs.
+        /// Number of bytes that the width requires.
         needed: usize,
-        /// Bytes found.
+        /// Actual number of bytes.
         actual: usize,
     },
-    /// The place is one of entries.
+    /// The coordinates are those of a tile of entries.
     #[error("{0} is a tile of entries, not of hashes")]
     Entries(TileCoord),
 }
 
 impl Tile {
-    /// A tile from its hashes, 1 to 256 of them.
+    /// Creates a tile from its hashes, 1 to 256 of them.
     pub fn new(level: u8, index: u64, hashes: Vec<Digest>) -> Result<Self, TileError> {
         let coord = TileCoord::new(TileKind::Hashes(level), index, hashes.len())?;
         Ok(Self { coord, hashes })
     }
 
-    /// Reads a tile as it is served: its hashes one after the other.
+    /// Parses a tile as it is served, which is the concatenation of its hashes.
     ///
-    /// Only the length is checked. That the hashes belong to a log shows when a root made from
-    /// them is compared with a signed one.
+    /// Only the length is checked. To check that the hashes belong to a log, compare a root computed from
+    /// them with a signed one.
     pub fn from_bytes(coord: TileCoord, bytes: &[u8]) -> Result<Self, TileDataError> {
         if coord.kind() == TileKind::Entries {
             return Err(TileDataError::Entries(coord));
@@ -57,31 +57,31 @@ impl Tile {
         Ok(Self { coord, hashes: hashes.iter().copied().map(Digest::from_bytes).collect() })
     }
 
-    /// The tile as it is served.
+    /// Encodes the tile as it is served.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         self.hashes.iter().flat_map(|hash| *hash.as_bytes()).collect()
     }
 
-    /// Where the tile belongs.
+    /// Coordinates of the tile.
     #[must_use]
     pub const fn coord(&self) -> TileCoord {
         self.coord
     }
 
-    /// The hashes, 1 to 256.
+    /// The hashes, 1 to 256 of them.
     #[must_use]
     pub fn hashes(&self) -> &[Digest] {
         &self.hashes
     }
 
-    /// Leaves the first of a tile's hashes, as many as the same tile was wide before.
+    /// Truncates the tile to the width that it had in a smaller tree.
     pub(crate) fn narrow(&mut self, coord: TileCoord) {
         self.hashes.truncate(coord.width());
         self.coord = coord;
     }
 
-    /// Computes the nodes between the tile's hashes and its root, at most 255 hashes' work.
+    /// Computes the nodes between the tile's hashes and its root, at a cost of at most 255 hashes.
     #[must_use]
     pub fn expand(&self) -> ExpandedTile {
         let mut levels = Vec::with_capacity(usize::from(TILE_HEIGHT) + 1);
@@ -95,7 +95,7 @@ impl Tile {
     }
 }
 
-/// A tile with all the nodes that follow from it, up to 511, for making many proofs quickly.
+/// A tile with all nodes computed from it, up to 511, for fast creation of many proofs.
 #[derive(Clone, Debug)]
 pub struct ExpandedTile {
     coord: TileCoord,
@@ -103,20 +103,20 @@ pub struct ExpandedTile {
 }
 
 impl ExpandedTile {
-    /// Where the tile belongs.
+    /// Coordinates of the tile.
     #[must_use]
     pub const fn coord(&self) -> TileCoord {
         self.coord
     }
 
-    /// The root over all of a full tile, one hash of the level above; `None` for a partial one.
+    /// The root of a full tile, which is one hash of the next level; `None` for a partial tile.
     #[must_use]
     pub fn root(&self) -> Option<Digest> {
         self.node(TILE_HEIGHT, 0)
     }
 
-    /// The root of a perfect subtree over the tile's hashes: number `index`, counted within the
-    /// tile, of those over 2^`height` hashes. `None` if the tile is too narrow for it.
+    /// Returns the root of a perfect subtree over 2^`height` of the tile's hashes. `index` counts these
+    /// subtrees from the start of the tile. Returns `None` if the tile is too narrow.
     #[must_use]
     pub fn node(&self, height: u8, index: usize) -> Option<Digest> {
         self.levels.get(usize::from(height))?.get(index).copied()

@@ -1,4 +1,4 @@
-//! Which tiles a tree has and how they are called (C2SP tlog-tiles).
+//! Coordinates and paths of a tree's tiles (C2SP tlog-tiles).
 //!
 //! ```text
 //! tile/<L>/<N>[.p/<W>]            hashes
@@ -10,26 +10,26 @@ use core::{fmt, str::FromStr};
 
 use crate::{TreeSize, text::parse_decimal};
 
-/// How many hashes or entries a full tile has.
+/// Number of hashes or entries in a full tile.
 pub const TILE_WIDTH: usize = 256;
-/// How many levels of the tree a tile spans.
+/// Number of levels of the tree that a tile spans.
 pub(crate) const TILE_HEIGHT: u8 = 8;
-/// The levels that trees have: the leaves of the largest one make 2^55 tiles, and so on up.
+/// Number of tile levels in the largest tree: its leaves fill 2^55 tiles, whose roots fill 2^47, and so on.
 pub(crate) const LEVELS: u8 = 8;
-/// One more than the largest index a path may have, that of the last tile of the largest tree.
+/// Number of tiles at level 0 of the largest tree. The index in a path must be lower.
 const MAX_INDEX: u64 = 1 << 55;
 
-/// What a tile holds.
+/// Content of a tile.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum TileKind {
-    /// Hashes of a level, 0 to 63. At level 0 they are those of leaves, above those of full
-    /// tiles. Trees of at most 2^63 - 1 leaves have nothing above level 7.
+    /// Hashes of a level, 0 to 63. Those of level 0 are leaf hashes, and those of higher levels are roots of
+    /// full tiles. Trees of at most 2^63 - 1 leaves have no level above 7.
     Hashes(u8),
-    /// Entries, one for each hash of the tile of level 0 with the same index and width.
+    /// Entries, one for each hash of the level 0 tile with the same index and width.
     Entries,
 }
 
-/// The place of one tile: its kind, its index and how much of it there is.
+/// Coordinates of a tile: its kind, index and width.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct TileCoord {
     kind: TileKind,
@@ -37,7 +37,7 @@ pub struct TileCoord {
     width: u16,
 }
 
-/// Why a place or a path is none that a tile can have.
+/// Coordinates or a path that no tile can have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TileError {
     /// The level exceeds 63.
@@ -49,13 +49,13 @@ pub enum TileError {
     /// The width is 0 or exceeds 256.
     #[error("a tile is 1 to 256 wide, not {0}")]
     Width(u64),
-    /// The path is not spelled as C2SP tlog-tiles has it.
+    /// The path does not follow C2SP tlog-tiles.
     #[error("not the path of a tile: expected tile/<level>/<index>[.p/<width>] as in tile/0/x001/234.p/17")]
     Path,
 }
 
 impl TileCoord {
-    /// Checks and takes a place. The width is 1 to 256; 256 is a full tile.
+    /// Creates valid coordinates. The width is 1 to 256; a full tile has 256.
     pub fn new(kind: TileKind, index: u64, width: usize) -> Result<Self, TileError> {
         match (kind, u16::try_from(width)) {
             (TileKind::Hashes(level @ 64..), _) => Err(TileError::Level(u64::from(level))),
@@ -65,37 +65,37 @@ impl TileCoord {
         }
     }
 
-    /// What the tile holds.
+    /// Content of the tile.
     #[must_use]
     pub const fn kind(self) -> TileKind {
         self.kind
     }
 
-    /// The tile's number within its level, counted from 0.
+    /// Index of the tile within its level, from 0.
     #[must_use]
     pub const fn index(self) -> u64 {
         self.index
     }
 
-    /// How many hashes or entries the tile has, 1 to 256.
+    /// Number of hashes or entries in the tile, 1 to 256.
     #[must_use]
     pub const fn width(self) -> usize {
         self.width as usize
     }
 
-    /// Whether nothing more can be added to the tile.
+    /// Returns true if the tile is full, so that it never changes.
     #[must_use]
     pub const fn is_full(self) -> bool {
         self.width() == TILE_WIDTH
     }
 
-    /// The same tile when it is full, which clients fall back to when a partial one is gone.
+    /// Returns the full tile at this place. Clients fall back to it when a partial tile is gone.
     #[must_use]
     pub const fn full(self) -> Self {
         Self { kind: self.kind, index: self.index, width: 256 }
     }
 
-    /// The tile in the tree of `size` leaves, as wide as it is there; `None` if it is not.
+    /// Returns the tile with its width in the tree of `size` leaves, or `None` if the tree doesn't have it.
     #[must_use]
     pub fn in_tree(kind: TileKind, index: u64, size: TreeSize) -> Option<Self> {
         let items = items_at(kind, TILE_HEIGHT, size);
@@ -104,50 +104,49 @@ impl TileCoord {
         Self::new(kind, index, width).ok()
     }
 
-    /// The last tile of this kind in the tree of `size` leaves, if it is not full.
+    /// Returns the last tile of this kind in the tree of `size` leaves, if it is partial.
     #[must_use]
     pub fn partial(kind: TileKind, size: TreeSize) -> Option<Self> {
         let index = items_at(kind, TILE_HEIGHT, size) / TILE_WIDTH as u64;
         Self::in_tree(kind, index, size)
     }
 
-    /// The full tile of hashes that has hash number `index` of its level.
+    /// Returns the full tile that contains hash number `index` of the level.
     pub(crate) const fn holding(level: u8, index: u64) -> Self {
         Self { kind: TileKind::Hashes(level), index: index >> TILE_HEIGHT, width: 256 }
     }
 
-    /// Whether the tree of `size` leaves holds all of this tile: what it has today is at least as
-    /// wide.
+    /// Returns true if the tree of `size` leaves contains the whole tile, at this width or a larger one.
     #[must_use]
     pub fn is_within(self, size: TreeSize) -> bool {
         Self::in_tree(self.kind, self.index, size).is_some_and(|there| self.width <= there.width)
     }
 
-    /// Whether a log that publishes entries from `minimum` on may be without this tile (C2SP
-    /// tlog-tiles, "Pruning"): it is full, and all in it comes before.
+    /// Returns true if a log that publishes entries only from `minimum` on may delete this tile (C2SP
+    /// tlog-tiles, "Pruning"): it must be full and end before `minimum`.
     #[must_use]
     pub fn may_be_pruned(self, minimum: TreeSize) -> bool {
         self.is_full() && self.is_within(minimum)
     }
 
-    /// All tiles of hashes of the tree of `size` leaves, level by level.
+    /// Returns all tiles of hashes in the tree of `size` leaves, level by level.
     pub fn tree_tiles(size: TreeSize) -> impl Iterator<Item = Self> {
         Self::new_tree_tiles(TreeSize::EMPTY, size)
     }
 
-    /// The tiles of hashes that the tree of `new` leaves has and the one of `old` has not, or has
-    /// narrower. Per level at most one is partial, the last.
+    /// Returns the tiles of hashes that the tree of `new` leaves has and the tree of `old` leaves lacks or
+    /// has at a smaller width. Each level has at most one partial tile, the last.
     pub fn new_tree_tiles(old: TreeSize, new: TreeSize) -> impl Iterator<Item = Self> {
         (0..LEVELS).flat_map(move |level| Self::new_tiles(TileKind::Hashes(level), old, new))
     }
 
-    /// All tiles of entries of the tree of `size` leaves.
+    /// Returns all tiles of entries in the tree of `size` leaves.
     pub fn entry_tiles(size: TreeSize) -> impl Iterator<Item = Self> {
         Self::new_entry_tiles(TreeSize::EMPTY, size)
     }
 
-    /// The tiles of entries that the tree of `new` leaves has and the one of `old` has not, or has
-    /// narrower.
+    /// Returns the tiles of entries that the tree of `new` leaves has and the tree of `old` leaves lacks or
+    /// has at a smaller width.
     pub fn new_entry_tiles(old: TreeSize, new: TreeSize) -> impl Iterator<Item = Self> {
         Self::new_tiles(TileKind::Entries, old, new)
     }
@@ -157,10 +156,10 @@ impl TileCoord {
         places.map(move |(index, width)| Self { kind, index, width })
     }
 
-    /// The path under the log's prefix, without a leading slash.
+    /// Path of the tile below the log's prefix, without a leading slash.
     #[must_use]
     pub fn path(self) -> String {
-        // Groups of three digits, the last one without an x.
+        // Digits are in groups of three; all groups but the last begin with an x.
         let mut number = format!("{:03}", self.index % 1000);
         let mut rest = self.index / 1000;
         while rest > 0 {
@@ -179,7 +178,7 @@ impl TileCoord {
     }
 }
 
-/// How many hashes the level has in the tree, or how many entries, for tiles of this height.
+/// Number of hashes at a level of the tree, or of entries, for tiles of this height.
 fn items_at(kind: TileKind, tile_height: u8, size: TreeSize) -> u64 {
     match kind {
         TileKind::Hashes(level) => {
@@ -189,8 +188,8 @@ fn items_at(kind: TileKind, tile_height: u8, size: TreeSize) -> u64 {
     }
 }
 
-/// Index and width of the tiles of one level that the newer tree has and the older has not, or
-/// has narrower. The height is a parameter because foreign test vectors use another one.
+/// Returns index and width of the tiles at one level that the newer tree has and the older tree lacks or has
+/// at a smaller width. The height is a parameter because external test vectors use another one.
 fn new_places(
     kind: TileKind,
     tile_height: u8,
@@ -212,7 +211,7 @@ impl fmt::Display for TileCoord {
     }
 }
 
-/// Reads a path as [`TileCoord::path`] writes it, and no other spelling.
+/// Parses exactly the paths that [`TileCoord::path`] writes.
 impl FromStr for TileCoord {
     type Err = TileError;
 
@@ -238,7 +237,7 @@ impl FromStr for TileCoord {
     }
 }
 
-/// Reads an index in groups of three digits, all but the last with an `x` in front.
+/// Parses an index in groups of three digits, of which all but the last begin with `x`.
 fn parse_index(number: &str) -> Option<u64> {
     let (groups, last) = match number.rsplit_once('/') {
         None => (None, number),
@@ -281,7 +280,7 @@ mod tests {
         count: usize,
     }
 
-    /// Counts of Go's `tlog.NewTiles`, made with tiles of height 10.
+    /// Counts from Go's `tlog.NewTiles`, made with tiles of height 10.
     #[test]
     fn new_tiles_are_counted_as_in_go() {
         let text = include_str!("../../../tests/vectors/merkle/tiles.json");

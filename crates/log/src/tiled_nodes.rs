@@ -1,4 +1,4 @@
-//! Proofs from tiles: finds the tile that holds a node and has it read.
+//! Tree nodes read from tiles, for proofs.
 
 use alloc::sync::Arc;
 
@@ -6,45 +6,45 @@ use jurat_crypto::Digest;
 
 use crate::{ExpandedTile, Nodes, TILE_WIDTH, TileCoord, TileKind, TreeSize, tile_coord::TILE_HEIGHT};
 
-/// The nodes of a tree of known size, read from its tiles by a function of the caller's, which
-/// may keep those it has read.
+/// The nodes of a tree of known size, read from its tiles by the caller's function. The function may cache
+/// tiles.
 ///
-/// The function is asked for tiles as wide as they are in a tree of this size. It may answer with
-/// a wider one, such as the full tile after the partial one is gone.
+/// The function is called with the coordinates of a tile in a tree of this size. It may return a wider tile,
+/// for example the full one if the partial one is gone.
 #[derive(Clone, Debug)]
 pub struct TiledNodes<F> {
     size: TreeSize,
     read: F,
 }
 
-/// Why a node could not be found in tiles.
+/// An error reading a node from tiles.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TiledNodesError<E: core::error::Error + 'static> {
-    /// The tree of this size does not hold the subtree.
+    /// The tree of this size does not contain the subtree.
     #[error("the tree of {size} leaves has no perfect subtree {index} of height {height}")]
     OutsideTree {
-        /// The height asked for.
+        /// Height of the requested subtree.
         height: u8,
-        /// The subtree's number at this height.
+        /// Number of the subtree at this height.
         index: u64,
-        /// The tree's size.
+        /// Size of the tree.
         size: TreeSize,
     },
     /// The caller's function could not read a tile.
     #[error("{0}: {1}")]
     Read(TileCoord, #[source] E),
-    /// The caller's function answered with another tile or a narrower one.
+    /// The caller's function returned a different or narrower tile.
     #[error("asked for {asked}, got {got}")]
     WrongTile {
-        /// The tile that was asked for.
+        /// The requested tile.
         asked: TileCoord,
-        /// The tile that came.
+        /// The returned tile.
         got: TileCoord,
     },
 }
 
 impl<F> TiledNodes<F> {
-    /// The nodes of the tree of `size` leaves, with `read` to get its tiles.
+    /// Creates the nodes of the tree of `size` leaves, with `read` as the source of tiles.
     pub const fn new(size: TreeSize, read: F) -> Self {
         Self { size, read }
     }
@@ -64,7 +64,7 @@ where
         let per_tile = TILE_WIDTH as u64 >> height_within;
         let (tile_index, index_within) = (index / per_tile, (index % per_tile) as usize);
         let asked = TileCoord::in_tree(TileKind::Hashes(level), tile_index, self.size).ok_or_else(outside)?;
-        // Also where a wider tile would come back: the node is not in the tree of this size.
+        // This also applies if the source returns a wider tile: the node is not in the tree of this size.
         if (index_within + 1) << height_within > asked.width() {
             return Err(outside());
         }

@@ -1,30 +1,26 @@
-//! Points in time, passed in from outside and carried in what is signed.
+//! Timestamps. The caller passes them in, and signed data contains them.
 
 use core::fmt;
 
+pub use jurat_crypto::UnixMillis;
 use serde::{Deserialize, Serialize};
 
-/// Seconds since 1970-01-01 00:00:00 UTC, without leap seconds: 0 to 2^63 - 1, as C2SP
-/// tlog-cosignature bounds them.
+/// Seconds since 1970-01-01 00:00:00 UTC, without leap seconds: 0 to 2^63 - 1, the range of C2SP
+/// tlog-cosignature.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(try_from = "u64", into = "u64")]
 pub struct UnixSeconds(u64);
 
-/// Milliseconds since 1970-01-01 00:00:00 UTC, without leap seconds.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct UnixMillis(pub u64);
-
-/// A time is beyond 2^63 - 1 seconds.
+/// A time exceeds 2^63 - 1 seconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("a time of {0} seconds exceeds 2^63 - 1")]
 pub struct TimeTooLarge(pub u64);
 
 impl UnixSeconds {
-    /// What a cosignature of type 0x06 carries that doesn't say when its tree was the largest.
+    /// Time in a cosignature of type 0x06 that does not state when its tree was the largest.
     pub const UNDATED: Self = Self(0);
 
-    /// Checks and takes a number of seconds.
+    /// Creates a time from a valid number of seconds.
     pub const fn new(seconds: u64) -> Result<Self, TimeTooLarge> {
         if seconds >> 63 == 0 { Ok(Self(seconds)) } else { Err(TimeTooLarge(seconds)) }
     }
@@ -37,7 +33,7 @@ impl UnixSeconds {
 }
 
 impl From<UnixMillis> for UnixSeconds {
-    /// The full seconds that have passed.
+    /// Rounds down to full seconds.
     fn from(time: UnixMillis) -> Self {
         Self(time.0 / 1000)
     }
@@ -58,12 +54,6 @@ impl From<UnixSeconds> for u64 {
 }
 
 impl fmt::Display for UnixSeconds {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
-}
-
-impl fmt::Display for UnixMillis {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
     }

@@ -1,34 +1,39 @@
-//! A tree held in memory with all its levels.
+//! A Merkle tree in memory, with all its levels.
 
 use alloc::{vec, vec::Vec};
 
 use jurat_crypto::Digest;
 
-use crate::{EMPTY_ROOT, Nodes, TreeSize, hash::push_parents, node_hash, nodes::tree_root};
+use crate::hash::push_parents;
+pub use crate::{
+    ConsistencyProof, EMPTY_ROOT, Frontier, FrontierError, InclusionProof, LeafIndex, Nodes, ProofError,
+    ProveError, RightEdge, SizeError, Subtree, SubtreeError, TreeSize, leaf_hash, leaf_hashes, node_hash,
+    tree_root, verify_inclusions,
+};
 
-/// A Merkle tree in memory: every perfect subtree's root, two hashes per leaf.
+/// A Merkle tree in memory: the roots of all perfect subtrees, about two hashes per leaf.
 ///
-/// For tests, small logs and comparing against. A log of any size needs only a
-/// [`RightEdge`](crate::RightEdge) and its tiles.
+/// Use it for tests, small logs and comparisons. A log of any size needs only a
+/// [`RightEdge`] and its tiles.
 #[derive(Clone, Debug)]
 pub struct Tree {
-    /// Per height the roots of the perfect subtrees; the leaves first, never empty itself.
+    /// The roots of the perfect subtrees at each height. The leaves come first; that level always exists.
     levels: Vec<Vec<Digest>>,
-    /// For each height the root over the leaves behind the last multiple of `2^(height + 1)`, if
-    /// there are any: every path to the root of the present size ends with one of these. Empty after
-    /// single appends, which would spend more on it than on the tree.
+    /// For each height, the root over the leaves after the last multiple of `2^(height + 1)`, if there are
+    /// any. Every path to the current root ends with one of these. Empty after single appends, for which
+    /// computing it would cost more than updating the tree.
     edge: Vec<Digest>,
 }
 
-/// The tree does not hold this perfect subtree.
+/// The tree does not contain this perfect subtree.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the tree of {size} leaves has no perfect subtree {index} of height {height}")]
 pub struct MissingNode {
-    /// The height asked for.
+    /// Height of the requested subtree.
     pub height: u8,
-    /// The subtree's number at this height.
+    /// Number of the subtree at this height.
     pub index: u64,
-    /// The tree's size.
+    /// Size of the tree.
     pub size: TreeSize,
 }
 
@@ -39,19 +44,19 @@ impl Default for Tree {
 }
 
 impl Tree {
-    /// The empty tree.
+    /// Creates an empty tree.
     #[must_use]
     pub fn new() -> Self {
         Self { levels: vec![Vec::new()], edge: Vec::new() }
     }
 
-    /// How many leaves the tree has.
+    /// Number of leaves in the tree.
     #[must_use]
     pub fn size(&self) -> TreeSize {
         TreeSize::of_len(self.levels[0].len())
     }
 
-    /// The root of the whole tree.
+    /// Root of the whole tree.
     #[must_use]
     pub fn root(&self) -> Digest {
         if let Some(root) = self.edge.last() {
@@ -62,7 +67,7 @@ impl Tree {
         edge.copied().reduce(|right, left| node_hash(&left, &right)).unwrap_or(EMPTY_ROOT)
     }
 
-    /// The root that the tree had when it was of this size.
+    /// Returns the root that the tree had at this size.
     pub fn root_at(&self, size: TreeSize) -> Result<Digest, MissingNode> {
         tree_root(self, size)
     }
@@ -91,7 +96,7 @@ impl Tree {
         }
     }
 
-    /// Completes the levels above the leaves.
+    /// Adds the missing nodes above the leaves.
     fn grow(&mut self) {
         let mut height = 0;
         while self.levels[height].len() > 1 {
@@ -124,7 +129,7 @@ impl Nodes for Tree {
     #[inline]
     fn siblings(&self, height: u8, index: u64, top: u8, path: &mut Vec<Digest>) -> Result<(), MissingNode> {
         let count = top.saturating_sub(height);
-        // The last of this height under the subtree that the path leads to. With it, all are there.
+        // The last node at this height that the siblings are computed from. If it exists, so do all siblings.
         let last = index | 1_u64.checked_shl(count.into()).map_or(u64::MAX, |bit| bit - 1);
         let missing = MissingNode { height, index: last, size: self.size() };
         let lowest = usize::from(height);
@@ -132,8 +137,8 @@ impl Nodes for Tree {
         if levels.first().is_some_and(|lowest| last >= lowest.len() as u64) {
             return Err(missing);
         }
-        // Of an iterator whose length is known each hash goes to its place at once, and the
-        // processor can be ahead by more than one proof.
+        // An iterator of known length writes each hash directly to its place, which lets the processor work
+        // on several proofs at once.
         let index = usize::try_from(index).unwrap_or(usize::MAX);
         path.extend(levels.iter().enumerate().map(|(above, level)| level[index >> above ^ 1]));
         Ok(())
@@ -180,7 +185,7 @@ mod tests {
                     assert_eq!(of(&batch), of(&single));
                 }
             }
-            // Appended to, by one and by many, it is no longer kept, or anew.
+            // A single append discards the edge, and appending several leaves computes it again.
             let mut grown = batch;
             grown.append(leaves[0]);
             single.append(leaves[0]);

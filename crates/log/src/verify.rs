@@ -1,4 +1,4 @@
-//! Checking a receipt offline: everything between a file and a council's signatures.
+//! Offline verification of receipts and subject proofs against a policy.
 
 use alloc::boxed::Box;
 use core::fmt;
@@ -12,90 +12,90 @@ use crate::{
     validate_attestation,
 };
 
-/// What a receipt proves, under the policy that it was checked against.
+/// A verified receipt: the facts that it proves under the given policy.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Verified {
-    /// Who attested. The key has signed; the name only if [`name_is_signed`](Self::name_is_signed).
+    /// The attestor. The key has signed; the name is signed only if [`name_is_signed`](Self::name_is_signed).
     pub attestor: Vkey,
-    /// What was attested.
+    /// The attested statement.
     pub statement: Statement,
-    /// The subject that the file is.
+    /// The statement's subject that matches the file.
     pub subject: Subject,
-    /// The entry's position in the log.
+    /// Position of the entry in the log.
     pub index: LeafIndex,
-    /// The entry's hash in the tree.
+    /// Hash of the entry as a leaf of the tree.
     pub leaf_hash: Digest,
-    /// The checkpoint, which log key signed it, and who cosigned it when.
+    /// The checkpoint with its signers, and the time of each cosignature.
     pub endorsement: Endorsement,
-    /// The batch that made the checkpoint, if the log is a council's and a quorum of its members
-    /// [agreed](Endorsement::extensions_agreed) on that. The entry was ordered in it or before.
+    /// The batch that completed the checkpoint's tree, if the log is a council's and a quorum of its members
+    /// [agreed](Endorsement::extensions_agreed) on the batch. The entry was ordered in this batch or earlier.
     pub batch: Option<BatchStamp>,
 }
 
-/// What a subject proof proves, under the policy that it was checked against.
+/// A verified subject proof: the facts that it proves under the given policy.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct VerifiedSubject {
-    /// The entries that name the file's digest, none if no entry of this log does before its size was that
-    /// of the checkpoint.
+    /// The entries that name the file's digest; `None` if there were none when the log had the checkpoint's
+    /// size.
     pub entries: Option<SubjectEntries>,
-    /// The checkpoint, which log key signed it, and who cosigned it when.
+    /// The checkpoint with its signers, and the time of each cosignature.
     pub endorsement: Endorsement,
-    /// The batch that made the checkpoint, if the log is a council's.
+    /// The batch that completed the checkpoint's tree, if the log is a council's.
     pub batch: Option<BatchStamp>,
 }
 
-/// What a receipt proves about an entry of which only the leaf hash is known.
+/// A verified receipt of an entry of which only the leaf hash is known.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct VerifiedLeaf {
-    /// The entry's position in the log.
+    /// Position of the entry in the log.
     pub index: LeafIndex,
-    /// The checkpoint, which log key signed it, and who cosigned it when.
+    /// The checkpoint with its signers, and the time of each cosignature.
     pub endorsement: Endorsement,
-    /// The batch that made the checkpoint, if the log is a council's and a quorum of its members
-    /// [agreed](Endorsement::extensions_agreed) on that. The entry was ordered in it or before.
+    /// The batch that completed the checkpoint's tree, if the log is a council's and a quorum of its members
+    /// [agreed](Endorsement::extensions_agreed) on the batch. The entry was ordered in this batch or earlier.
     pub batch: Option<BatchStamp>,
 }
 
-/// The checks that a receipt has to pass, in this order.
+/// The checks of a receipt, in the order in which they are made.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Check {
     /// The file is a receipt with a checkpoint.
     Receipt,
-    /// It carries an attestation that the log would take.
+    /// The receipt contains an attestation that the log would accept.
     Attestation,
-    /// The attestor has signed it.
+    /// The attestor has signed the attestation.
     AttestorSignature,
-    /// It is about the file in question.
+    /// The attestation is about the given file.
     Subject,
-    /// It is in the checkpoint's tree, or proven by the checkpoint's subject map.
+    /// The entry is in the checkpoint's tree, or proven by the checkpoint's subject map.
     Inclusion,
     /// The log has signed the checkpoint.
     LogSignature,
-    /// A quorum has cosigned it.
+    /// A quorum has cosigned the checkpoint.
     Quorum,
-    /// The policy is strong enough for a fork to be impossible.
+    /// The policy is strong enough to make a fork impossible.
     Policy,
 }
 
-/// Why a receipt proves nothing.
+/// An error verifying a receipt or a subject proof.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Failed {
     /// The bytes are not a receipt.
     #[error(transparent)]
     Receipt(#[from] ReceiptError),
     /// The receipt's checkpoint is not a note.
-    #[error("the receipt's checkpoint is no note: {0}")]
+    #[error("the receipt's checkpoint is not a signed note: {0}")]
     Note(#[from] NoteError),
-    /// The extra data is no envelope.
+    /// The extra data is not an envelope.
     #[error("the receipt's attestation can't be read: {0}")]
     Envelope(#[from] EnvelopeError),
-    /// The envelope is spelled in another way than the only one.
+    /// The envelope is not in its canonical form.
     #[error("the receipt's attestation is not in its canonical form; the receipt was altered")]
     NotCanonical,
-    /// The attestation is none that the log takes.
+    /// The log would not accept the attestation.
     #[error(transparent)]
     Statement(#[from] StatementError),
-    /// The attestor has not signed this.
+    /// The attestor's signature does not verify.
     #[error("the attestor's signature does not verify under the key of {0}")]
     AttestorSignature(Box<Vkey>),
     /// The attestation is about other files.
@@ -105,13 +105,13 @@ pub enum Failed {
     Subject {
         /// The file's digest.
         sha256: Digest,
-        /// How many subjects there are.
+        /// Number of subjects in the attestation.
         subjects: usize,
     },
     /// The entry is not in the checkpoint's tree.
     #[error("the entry is not in the checkpoint's tree: {0}")]
     Inclusion(#[from] ProofError),
-    /// The subject proof is malformed, or doesn't lead to the root in the checkpoint.
+    /// The subject proof is malformed or doesn't lead to the root in the checkpoint.
     #[error(transparent)]
     SubjectProof(#[from] SubjectProofError),
     /// The subject proof is about another file.
@@ -119,22 +119,22 @@ pub enum Failed {
     OtherSubject {
         /// The file's digest.
         sha256: Digest,
-        /// The digest that the proof is about.
+        /// Digest that the proof is about.
         proven: Digest,
     },
-    /// The checkpoint is not endorsed as the policy demands.
+    /// The checkpoint lacks signatures that the policy demands.
     #[error(transparent)]
     Endorsement(#[from] EndorsementError),
-    /// The checkpoint's lines for Jurat are malformed.
+    /// The checkpoint's batch stamp is malformed.
     #[error(transparent)]
     BatchStamp(#[from] BatchStampError),
-    /// What the log has about a file rests on an extension line that too few of its members signed.
+    /// The proof depends on an extension line that too few of the log's members have signed.
     #[error(
         "the policy can't prove what the log has about a file: only cosignatures (type 0x04) by a quorum of the \
          log's own members cover that, and the policy asks for others; verify with the council's own policy"
     )]
     NotAgreed,
-    /// The policy needs no cosignature at all.
+    /// The policy requires no cosignature at all.
     #[error("the policy says `quorum none`: without cosigners a log can show everyone another root")]
     NoQuorumRule,
     /// The policy is too weak for the council that it lists.
@@ -142,8 +142,8 @@ pub enum Failed {
     Weak(#[from] CouncilWeakness),
 }
 
-/// Checks that the attestation in a receipt is about the file with this SHA-256 digest and is in a
-/// log that the policy trusts. Needs no network, no clock and nothing but its arguments.
+/// Verifies that the attestation in a receipt is about the file with this SHA-256 digest and is in a log that
+/// the policy trusts. The result depends only on the arguments; no network or clock is needed.
 pub fn verify_receipt(receipt: &[u8], sha256: &Digest, policy: &Policy) -> Result<Verified, Failed> {
     let receipt = Receipt::parse(receipt)?;
     let note = Note::parse(receipt.checkpoint().as_bytes())?;
@@ -168,9 +168,9 @@ pub fn verify_receipt(receipt: &[u8], sha256: &Digest, policy: &Policy) -> Resul
     Ok(Verified { attestor, statement, subject, index, leaf_hash, endorsement, batch })
 }
 
-/// Checks that a receipt is about the entry with this leaf hash, of whatever kind, and that it is in a log
-/// that the policy trusts. Of what the entry says a leaf hash tells only who has the entry. Needs nothing but
-/// its arguments.
+/// Verifies that a receipt is about the entry with this leaf hash, of any kind, and that the entry is in a
+/// log that the policy trusts. A leaf hash reveals the content only to someone who already has the entry. The
+/// result depends only on the arguments.
 pub fn verify_leaf(receipt: &[u8], leaf_hash: &Digest, policy: &Policy) -> Result<VerifiedLeaf, Failed> {
     let receipt = Receipt::parse(receipt)?;
     let note = Note::parse(receipt.checkpoint().as_bytes())?;
@@ -183,8 +183,8 @@ pub fn verify_leaf(receipt: &[u8], leaf_hash: &Digest, policy: &Policy) -> Resul
     Ok(VerifiedLeaf { index, endorsement, batch })
 }
 
-/// Checks a [`SubjectProof`] with its checkpoint: what a log that the policy trusts has about the
-/// file with this SHA-256 digest, or that it has nothing. Needs nothing but its arguments.
+/// Verifies a [`SubjectProof`] with its checkpoint. It shows which entries a log that the policy trusts has
+/// about the file with this SHA-256 digest, or that it has none. The result depends only on the arguments.
 pub fn verify_subject(proof: &[u8], sha256: &Digest, policy: &Policy) -> Result<VerifiedSubject, Failed> {
     let proof = SubjectProof::parse(proof)?;
     let note = Note::parse(proof.checkpoint().ok_or(SubjectProofError::NoCheckpoint)?.as_bytes())?;
@@ -213,9 +213,19 @@ fn endorse(note: &Note, policy: &Policy) -> Result<Endorsement, Failed> {
     }
 }
 
+impl VerifiedSubject {
+    /// Returns true if nobody had attested the file when the log had the checkpoint's size. The absence of
+    /// the SHA-256 digest proves this only if the log [requires that digest](Checkpoint::has_all_digests) in
+    /// every attestation.
+    #[must_use]
+    pub fn is_absent(&self) -> bool {
+        self.entries.is_none() && self.endorsement.checkpoint.has_all_digests()
+    }
+}
+
 impl Verified {
-    /// Whether the attestor's name was signed along with the statement. If not, the key signed, and
-    /// the name is but what the receipt calls it.
+    /// Returns true if the attestor's name was signed along with the statement. Otherwise only the key has
+    /// signed, and the name is an unsigned label in the receipt.
     #[must_use]
     pub const fn name_is_signed(&self) -> bool {
         self.statement.attestor().is_some()
@@ -223,7 +233,7 @@ impl Verified {
 }
 
 impl Failed {
-    /// The check that was not passed; those before it were.
+    /// The check that failed. All checks before it have passed.
     #[must_use]
     pub const fn check(&self) -> Check {
         match self {
@@ -256,7 +266,7 @@ impl Failed {
 }
 
 impl Check {
-    /// The check's name, which stays the same from version to version.
+    /// The check's name, which stays the same in all versions.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {

@@ -1,12 +1,12 @@
-//! A witness (C2SP tlog-witness): cosigns a checkpoint of a log it follows if it extends the last
-//! one that it cosigned.
+//! Witnesses (C2SP tlog-witness). A witness cosigns a checkpoint of a known log if the checkpoint extends the
+//! last one that the witness cosigned.
 //!
-//! A cosignature is for ever, so it must not leave before the step it stands for is stored. The
-//! types see to that: [`Witness::decide`] gives a [`PendingCosignature`], whose lines come out of
-//! [`store`](PendingCosignature::store) only.
+//! A cosignature can't be revoked, so the new checkpoint must be stored before the cosignature is sent. The
+//! types enforce this: [`Witness::decide`] returns a [`PendingCosignature`], and only its method
+//! [`store`](PendingCosignature::store) releases the signature lines.
 //!
-//! What is stored, one record for each log, is the note that monitors are shown: the last
-//! checkpoint with the log's signatures that were checked and the witness's own.
+//! Each log has one stored record. It is the note served to monitors: the last checkpoint with the log's
+//! verified signatures and the witness's own.
 
 use alloc::{
     format,
@@ -20,9 +20,13 @@ use jurat_crypto::{MlDsaSigningKey, MlDsaVkey};
 
 #[cfg(feature = "ml-dsa")]
 use crate::MlDsaCosignature;
+pub use crate::{
+    AddCheckpoint, AddCheckpointError, ForkEvidence, ForkEvidenceError, ForkSigners, WitnessAnswer,
+    WitnessAnswerError,
+};
 use crate::{
-    AddCheckpoint, Checkpoint, CheckpointError, Cosignature, EMPTY_ROOT, Note, NoteError, NoteSignature,
-    NoteVerifyError, Origin, ProofError, TreeSize, UnixSeconds,
+    Checkpoint, CheckpointError, Cosignature, EMPTY_ROOT, Note, NoteError, NoteSignature, NoteVerifyError,
+    Origin, ProofError, TreeSize, UnixSeconds,
 };
 
 /// A witness's name and keys.
@@ -41,7 +45,7 @@ pub struct Cosigned {
     checkpoint: Checkpoint,
 }
 
-/// A cosignature that is made and may not be given away yet.
+/// A cosignature that must not be sent until its record is stored.
 #[derive(Debug)]
 #[must_use = "the log waits for the cosignature"]
 pub struct PendingCosignature {
@@ -50,53 +54,53 @@ pub struct PendingCosignature {
     lines: Lines,
 }
 
-/// Of type 0x04, and of type 0x06 if the witness has such a key.
+/// The signature line of type 0x04, and that of type 0x06 if the witness has such a key.
 type Lines = (NoteSignature, Option<NoteSignature>);
 
-/// What the caller is to do in one atomic, durable step: if the log's record is of a checkpoint of
-/// [`expected`](Self::expected) leaves, or missing where that is 0, then put `record` in its place.
+/// A step that the caller must execute atomically and durably: if the log's stored record has
+/// [`expected`](Self::expected) leaves, or is missing and `expected` is 0, replace it with `record`.
 #[derive(Clone, Copy, Debug)]
 pub struct CompareAndStore<'p> {
-    /// Whose record.
+    /// Origin of the log.
     pub origin: &'p Origin,
-    /// The size that the stored record must have; a log without one counts as 0.
+    /// The size that the stored record must have. A missing record counts as size 0.
     pub expected: TreeSize,
     /// The new record.
     pub record: &'p Cosigned,
 }
 
-/// How a [`CompareAndStore`] ended.
+/// Result of a [`CompareAndStore`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Stored {
     /// The record is durable.
     Yes,
-    /// Another request was faster; the record is of a checkpoint of this size.
+    /// Another request has changed the record, whose checkpoint has this size.
     Conflict(TreeSize),
 }
 
-/// The signature lines for the log, as they are sent with status 200.
+/// The witness's signature lines for the log, as sent with status 200.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Cosignatures {
-    /// Of type 0x04; not for a tree smaller than one that was signed.
+    /// The line of type 0x04; `None` if the witness has already signed a larger tree.
     dated: Option<NoteSignature>,
     ml_dsa: Option<NoteSignature>,
 }
 
-/// Why a witness does not cosign.
+/// Reasons for which a witness refuses to cosign.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// The witness doesn't follow this log.
+    /// The witness does not know this log.
     #[error("this witness does not follow the log {0}")]
     UnknownOrigin(Origin),
-    /// No known key of the log has signed, or the signature in the name of one fails.
+    /// No known key of the log has signed, or a signature in the name of a known key is invalid.
     #[error("the log {origin}: {reason}")]
     Untrusted {
         /// The log.
         origin: Origin,
-        /// What is wrong with the signatures.
+        /// The error in the signatures.
         reason: NoteVerifyError,
     },
-    /// The old size exceeds the checkpoint's.
+    /// The old size exceeds the checkpoint's size.
     #[error("the old size {old} exceeds the checkpoint's size {size}")]
     OldBeyondSize {
         /// The old size.
@@ -104,27 +108,29 @@ pub enum Refusal {
         /// The checkpoint's size.
         size: TreeSize,
     },
-    /// The old size is not that of the last cosigned checkpoint, which is this.
+    /// The old size differs from that of the last cosigned checkpoint, which is given here.
     #[error("the last cosigned checkpoint has {0} leaves: prove consistency from there")]
     Conflict(TreeSize),
     /// A checkpoint of size 0 has a root other than the empty one.
     #[error("the root of an empty log is the hash of the empty string")]
     EmptyRoot,
-    /// From nothing there is nothing to prove, yet the proof has hashes.
+    /// The log has no cosigned checkpoint yet, but the proof has hashes.
     #[error("a proof from the empty log has no hashes")]
     ProofFromNothing,
-    /// The proof does not hold: the log may have forked.
+    /// The proof is invalid: the log may have forked.
     #[error("the checkpoint is not consistent with the last cosigned one: {0}")]
     Inconsistent(#[from] ProofError),
-    /// The witness has signed larger checkpoints of its own log, and has no key for undated cosignatures.
-    #[error("this is not the largest checkpoint any more, and {0} leaves can't be cosigned as if it were")]
+    /// The witness has signed larger checkpoints of its own log and has no key for undated cosignatures.
+    #[error(
+        "the witness has cosigned a larger checkpoint since, and can't cosign one of {0} leaves any more"
+    )]
     Past(TreeSize),
-    /// The clock stands at 0, which a cosignature can't carry.
-    #[error("the witness has no time; set its clock")]
+    /// The clock shows time 0, which a cosignature can't contain.
+    #[error("the witness's clock is at zero: set it")]
     NoTime,
 }
 
-/// Why a stored record is not one of this witness.
+/// An error reading a stored record of this witness.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
     /// The record is not a note.
@@ -136,18 +142,18 @@ pub enum RecordError {
     /// The record is of another log.
     #[error("the witness's record is of the log {actual}, not {expected}")]
     Origin {
-        /// The log whose record was asked for.
+        /// The log whose record was requested.
         expected: Origin,
         /// The log that the record names.
         actual: Origin,
     },
-    /// The witness has not cosigned it: it was altered, or the witness's key was changed.
+    /// The witness has not cosigned the record: the record was altered, or the witness's key was changed.
     #[error("the witness's record: {0}")]
     Cosignature(#[from] NoteVerifyError),
 }
 
 impl Witness {
-    /// A witness that cosigns under this name with a key that serves no other purpose (type 0x04).
+    /// Creates a witness that cosigns under this name. The key (type 0x04) must serve no other purpose.
     #[must_use]
     pub fn new(name: KeyName, key: SigningKey) -> Self {
         let vkey = Vkey::new(name, SignatureType::CosignatureV1, key.verifying_key());
@@ -159,7 +165,7 @@ impl Witness {
         }
     }
 
-    /// The same witness, which cosigns with this key too (type 0x06).
+    /// Adds a key of type 0x06, with which the witness also cosigns.
     #[cfg(feature = "ml-dsa")]
     #[must_use]
     pub fn with_ml_dsa(mut self, key: MlDsaSigningKey) -> Self {
@@ -167,20 +173,20 @@ impl Witness {
         self
     }
 
-    /// The key by which others check the cosignatures.
+    /// The public key that verifies the cosignatures.
     #[must_use]
     pub const fn vkey(&self) -> &Vkey {
         &self.vkey
     }
 
-    /// The second key, of type 0x06.
+    /// The second public key, of type 0x06.
     #[cfg(feature = "ml-dsa")]
     #[must_use]
     pub fn ml_dsa_vkey(&self) -> Option<&MlDsaVkey> {
         self.ml_dsa.as_ref().map(|(vkey, _)| vkey)
     }
 
-    /// Takes up a log's record as it was stored, and checks that it is intact.
+    /// Parses a log's stored record and verifies that it is intact.
     pub fn load(&self, origin: &Origin, record: &[u8]) -> Result<Cosigned, RecordError> {
         let note = Note::parse(record)?;
         let checkpoint = Checkpoint::parse(note.text())?;
@@ -194,9 +200,9 @@ impl Witness {
         Ok(Cosigned { note, checkpoint })
     }
 
-    /// Decides on a request, in the order of C2SP tlog-witness: `log_keys` are those that the
-    /// witness trusts for the request's origin, none where it doesn't follow the log; `last` is
-    /// that log's record, if it has one.
+    /// Decides on a request with the checks of C2SP tlog-witness, in their order. `log_keys` are the keys
+    /// that the witness trusts for the request's origin; without any, the log is unknown. `last` is the log's
+    /// record, if it has one.
     pub fn decide<'k>(
         &self,
         request: &AddCheckpoint,
@@ -234,12 +240,13 @@ impl Witness {
         }
         let now = last.map_or(now, |last| self.date_after(&last.note, now));
         let lines = self.cosign(checkpoint, now);
-        // Lines by others don't enter the record: nobody has checked them.
+        // The record omits lines by other keys, because they were not verified.
         let is_trusted = |line: &&NoteSignature| log_keys.clone().any(|vkey| line.is_by(vkey));
         let trusted = request.note().signatures().iter().filter(is_trusted);
         let mut note = Note::new(request.note().text().clone(), lines.0.clone());
         for line in lines.1.iter().chain(trusted) {
-            // Lines more than the request has may be too many; the witness's own come first.
+            // The request's lines and the witness's own may together exceed the limit, so the witness's own
+            // come first.
             if note.add(line.clone()).is_err() {
                 break;
             }
@@ -247,8 +254,9 @@ impl Witness {
         Ok(PendingCosignature { old, cosigned: Cosigned { note, checkpoint: checkpoint.clone() }, lines })
     }
 
-    /// The date of a cosignature made `now`, after the witness's own in `earlier`: a clock that was set back
-    /// must not date a larger tree before a smaller one.
+    /// Returns the date for a cosignature made `now`, which is never before that of the witness's own
+    /// cosignature in `earlier`. If the clock was set back, a larger tree must still not have an earlier date
+    /// than a smaller one.
     #[must_use]
     pub fn date_after(&self, earlier: &Note, now: UnixSeconds) -> UnixSeconds {
         let own = earlier.signatures().iter().find(|line| line.is_by(&self.vkey));
@@ -256,15 +264,15 @@ impl Witness {
         own.map_or(now, |earlier| now.max(earlier.time()))
     }
 
-    /// Cosigns a checkpoint of a log that the witness keeps itself, whose history it need not be shown:
-    /// that this is one of its checkpoints, and that it has signed no larger one at this time, the caller
-    /// answers for.
+    /// Cosigns a checkpoint of a log that the witness itself keeps, without a consistency proof. The caller
+    /// must ensure that the checkpoint is one of this log's, and that the witness has not yet signed a larger
+    /// one.
     pub fn cosign_own(&self, checkpoint: &Checkpoint, now: UnixSeconds) -> Result<Cosignatures, Refusal> {
         if now.value() == 0 { Err(Refusal::NoTime) } else { Ok(self.cosign(checkpoint, now).into()) }
     }
 
-    /// Cosigns a checkpoint of such a log that is not its largest any more: without a date, which would
-    /// say that it is, and so with the key of type 0x06 only.
+    /// Cosigns an earlier checkpoint of a log that the witness itself keeps. The cosignature has no date,
+    /// because a date would state that the checkpoint is the largest. This requires a key of type 0x06.
     pub fn cosign_own_past(&self, checkpoint: &Checkpoint) -> Result<Cosignatures, Refusal> {
         #[cfg(feature = "ml-dsa")]
         if let Some((vkey, key)) = &self.ml_dsa {
@@ -289,7 +297,7 @@ impl Witness {
 }
 
 impl Cosigned {
-    /// How many leaves the checkpoint has.
+    /// Number of leaves in the checkpoint's tree.
     #[must_use]
     pub const fn size(&self) -> TreeSize {
         self.checkpoint.size()
@@ -301,7 +309,14 @@ impl Cosigned {
         &self.checkpoint
     }
 
-    /// Where monitors find it, below the monitoring prefix: the hex SHA-256 digest of the origin,
+    /// Number of the log's signatures on the checkpoint, by keys that the witness trusted when it cosigned.
+    #[must_use]
+    pub fn log_signatures(&self) -> usize {
+        let origin = self.checkpoint.origin().as_str();
+        self.note.signatures().iter().filter(|line| line.name().as_str() == origin).count()
+    }
+
+    /// Path of the record for monitors, below the monitoring prefix: the hex SHA-256 digest of the origin,
     /// then `/checkpoint`.
     #[must_use]
     pub fn monitoring_path(origin: &Origin) -> String {
@@ -309,7 +324,7 @@ impl Cosigned {
     }
 }
 
-/// Writes the record as it is stored and as monitors are shown it.
+/// Writes the record in the form that is stored and served to monitors.
 impl fmt::Display for Cosigned {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.note.fmt(f)
@@ -317,10 +332,10 @@ impl fmt::Display for Cosigned {
 }
 
 impl PendingCosignature {
-    /// Has the caller store the record, and gives the cosignature once that is durable.
+    /// Stores the record through the caller's function, then returns the cosignature.
     ///
-    /// The function must compare and store in one step. When it fails, nothing is known of the
-    /// record; the log asks again, and the witness looks at what is stored then.
+    /// The function must compare and store in one atomic step. If it fails, the state of the record is
+    /// unknown; the log will repeat its request, and the witness then reads the stored record.
     pub fn store<E: From<Refusal>>(
         self,
         compare_and_store: impl FnOnce(CompareAndStore<'_>) -> Result<Stored, E>,
@@ -335,7 +350,7 @@ impl PendingCosignature {
 }
 
 impl Refusal {
-    /// The HTTP status of the answer.
+    /// HTTP status of the response.
     #[must_use]
     pub const fn status(&self) -> u16 {
         match self {
@@ -348,7 +363,7 @@ impl Refusal {
         }
     }
 
-    /// The content type of the answer's [body](Self::body).
+    /// Content type of the response's [body](Self::body).
     #[must_use]
     pub const fn content_type(&self) -> &'static str {
         match self {
@@ -357,8 +372,8 @@ impl Refusal {
         }
     }
 
-    /// The answer's body: for a conflict the size of the last cosigned checkpoint, for others what
-    /// is wrong, in words.
+    /// Body of the response: the size of the last cosigned checkpoint for a conflict, or else an error
+    /// message.
     #[must_use]
     pub fn body(&self) -> String {
         match self {
@@ -374,7 +389,7 @@ impl From<Lines> for Cosignatures {
     }
 }
 
-/// Writes the answer's body, which [`NoteSignature::parse_lines`] reads.
+/// Writes the response's body, which [`NoteSignature::parse_lines`] parses.
 impl fmt::Display for Cosignatures {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.dated.iter().chain(&self.ml_dsa).try_for_each(|line| writeln!(f, "{line}"))

@@ -1,43 +1,43 @@
-//! What a witness answers a log that asks for its cosignature (C2SP tlog-witness).
+//! A witness's answer to a log's request for a cosignature (C2SP tlog-witness).
 
 use alloc::{string::String, vec::Vec};
 use core::str;
 
 use crate::{NoteError, NoteSignature, TreeSize};
 
-/// Characters of a refusal that are kept.
+/// Maximum length of a stored refusal message, in characters.
 const MAX_REASON_CHARS: usize = 200;
 
-/// An answer that a log can go on with.
+/// An answer that lets the log continue.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum WitnessAnswer {
-    /// The witness's signature lines, which are not checked.
+    /// The witness's signature lines, not yet verified.
     Cosigned(Vec<NoteSignature>),
-    /// The last checkpoint that it cosigned has this size: it asks for a proof from there.
+    /// The size of the last checkpoint that the witness cosigned. It asks for a consistency proof from there.
     ProveFrom(TreeSize),
 }
 
-/// Why a witness does not cosign.
+/// An error requesting a cosignature.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WitnessAnswerError {
-    /// What it sent instead of signature lines.
+    /// The signature lines are malformed.
     #[error("the witness's answer: {0}")]
     Lines(#[from] NoteError),
-    /// What it sent is neither signature lines nor a size.
-    #[error("the witness's answer makes no sense")]
+    /// The answer is neither signature lines nor a size.
+    #[error("the witness's answer is neither signature lines nor a size")]
     Malformed,
-    /// It refuses.
+    /// The witness refused to cosign.
     #[error("the witness answered {status}: {reason}")]
     Refused {
         /// The HTTP status.
         status: u16,
-        /// The beginning of what it says.
+        /// The beginning of its message.
         reason: String,
     },
 }
 
 impl WitnessAnswer {
-    /// Reads the answer to `POST /add-checkpoint`.
+    /// Parses the response to `POST /add-checkpoint`.
     pub fn read(status: u16, body: &[u8]) -> Result<Self, WitnessAnswerError> {
         let text = str::from_utf8(body);
         match status {

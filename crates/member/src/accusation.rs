@@ -1,4 +1,4 @@
-//! Accusations: what evidence against a member proves to all who have the council's history.
+//! Judges accusations: determines the member that evidence convicts, from the council's history.
 
 use std::sync::Arc;
 
@@ -8,8 +8,8 @@ use jurat_trust::{Act, CheckedOperation};
 
 use super::CouncilHistory;
 
-/// An operation as it is to be applied in this sequence: if it is an accusation whose evidence holds
-/// under the councils up to the sequence's own, with the member whom that convicts.
+/// Returns the operation as it must be applied at this sequence. If it is an accusation with valid evidence
+/// under the councils up to this sequence, the convicted member is added.
 #[must_use]
 pub fn judge_evidence(
     operation: &Arc<CheckedOperation>,
@@ -23,8 +23,8 @@ pub fn judge_evidence(
     }
 }
 
-/// The link key of the member whom evidence convicts. Councils that came later than the sequence are
-/// not looked at, so that whoever replays the log judges as those who executed it.
+/// Returns the link key of the member convicted by the evidence. Councils after the sequence are ignored, so
+/// that replaying the log gives the same result as the original execution.
 fn convicted<'h>(
     evidence: &[u8],
     history: &'h CouncilHistory,
@@ -35,7 +35,7 @@ fn convicted<'h>(
     if epoch > chain.council_at(sequence).epoch() {
         return None;
     }
-    // The council's digest and the network are in what was signed.
+    // The signed bytes include the council's digest and the network.
     let culprit = evidence.verify(chain.council_of(epoch)?).ok()?;
     Some(history.seat(culprit)?.member.link.key())
 }

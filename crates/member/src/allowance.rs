@@ -1,24 +1,27 @@
-//! What one member may ask of this node, and hand to it: whatever costs more to answer than to ask.
+//! Limits on the requests and data that one member may send: everything that costs more to process than to
+//! send.
 
 use jurat_gossip::{Budget, Verdict};
 
-/// Entries and decisions that a member may ask for: a second, and at once. Looking them up is work.
+/// Entries and decisions that a member may request: per second, and as a burst. Looking them up takes work.
 const LOOKUPS: (u64, u64) = (50_000, 100_000);
-/// Bytes that a member gets in answer to that.
+/// Bytes sent to a member in answer to these requests: per second, and as a burst.
 const ANSWERED_BYTES: (u64, u64) = (64 << 20, 128 << 20);
-/// Entries that a member may send. Each is hashed and looked up before anything else is known of it.
+/// Entries that a member may send: per second, and as a burst. Each is hashed and looked up before it is
+/// known to be useful.
 const ENTRIES: (u64, u64) = (100_000, 200_000);
-/// Certified checkpoints that a member may ask for, and send. Honest ones do so twice a second.
+/// Certified checkpoints that a member may request, and that it may send: per second, and as a burst. Honest
+/// members do so twice a second.
 const CHECKPOINTS: (u64, u64) = (10, 100);
-/// Private commitments that a member may hand in or pass on.
+/// Private commitments that a member may submit or forward: per second, and as a burst.
 const COMMITMENTS: (u64, u64) = (100, 2_000);
-/// Changes of the council that a member may hand in. Judging one takes a signature check for each of
-/// its signers.
+/// Changes of the council that a member may submit: per second, and as a burst. Judging one takes a signature
+/// check for each of its signers.
 const CHANGES: (u64, u64) = (1, 16);
-/// How often everything that waits is sent to a member whose link comes up.
+/// Times that all waiting entries are sent to a member whose link comes up: per second, and as a burst.
 const GREETINGS: (u64, u64) = (1, 8);
 
-/// What a member may still do.
+/// Remaining allowance of a member.
 #[derive(Debug)]
 pub(super) struct Allowance {
     lookups: Budget,
@@ -29,7 +32,7 @@ pub(super) struct Allowance {
     commitments: Budget,
     changes: Budget,
     greetings: Budget,
-    /// Entries, and bytes of them, taken from a node that has left the council.
+    /// Number and total bytes of the entries accepted from a node that has left the council.
     handed_over: (usize, usize),
 }
 
@@ -51,7 +54,8 @@ impl Allowance {
         }
     }
 
-    /// Whether the member may ask for so many of them, given the most bytes of one answer.
+    /// Returns true if the member may request this number of entries. `answer` is the maximum size of one
+    /// answer, in bytes.
     pub(super) fn may_look_up(&mut self, entries: u64, answer: u64, now: u64) -> bool {
         self.answered_bytes.left(now) >= answer && takes(&mut self.lookups, entries, now)
     }
@@ -60,8 +64,8 @@ impl Allowance {
         takes(&mut self.entries, 1, now)
     }
 
-    /// Whether a node that has left may hand over one more entry of so many bytes. Its pool held no more than
-    /// `most_entries` and `most_bytes`.
+    /// Returns true if a node that has left the council may hand over another entry of this size. Its pool
+    /// cannot have held more than `most_entries` and `most_bytes`.
     pub(super) const fn may_hand_over(
         &mut self,
         bytes: usize,
@@ -76,7 +80,7 @@ impl Allowance {
         fits
     }
 
-    /// The member was sent so many bytes of them.
+    /// Records the size of an answer sent to the member.
     pub(super) fn answered(&mut self, bytes: u64, now: u64) {
         let _ = self.answered_bytes.spend(bytes, now);
     }

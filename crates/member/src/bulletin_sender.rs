@@ -1,53 +1,54 @@
-//! Who says who they are when they post a bulletin: it costs less for those whom the receiver trusts.
+//! Identified senders of bulletins. They pay less if the receiver trusts them.
 
 use jurat_bulletin::{Header, Posting};
 use jurat_crypto::{Domain, NetworkId, Signature, VerifyingKey};
 use jurat_trust::{FederationId, KeyBytes, Registry, Status};
 
-/// What a sender signs: topic (32), content id (32) and time (4) of the bulletin.
+/// Domain label of a sender's signature over a bulletin's topic (32 bytes), content id (32) and time (4).
 pub const BULLETIN_SENDER: Domain = Domain::new("jurat/v1/bulletin-sender");
 
-/// Bytes of a header that its sender signs.
+/// Size of the signed part of a header, in bytes.
 const SIGNED_BYTES: usize = 32 + 32 + 4;
 
-/// A federation that posts.
+/// The federation that posts a bulletin, with its signature.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BulletinSender {
-    /// The federation.
+    /// Id of the federation.
     pub federation: FederationId,
-    /// One of its keys, its admin's or a team's.
+    /// A key of the federation's admin or of one of its teams.
     pub key: VerifyingKey,
-    /// By that key.
+    /// Signature by this key.
     pub signature: Signature,
 }
 
-/// Why a sender is not who they say.
+/// Reasons for which a sender is refused.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SenderRefusal {
-    /// The registry has none of this id that may act.
-    #[error("{0} is no active federation")]
+    /// The registry has no active federation with this id.
+    #[error("{0} is not an active federation")]
     Federation(FederationId),
-    /// The key is another's, or out of use.
-    #[error("{key} is no key in use of {federation}")]
+    /// The key belongs to someone else, or is out of use.
+    #[error("{key} is not a key that {federation} uses")]
     Key {
         /// The key.
         key: KeyBytes,
         /// The federation.
         federation: FederationId,
     },
-    /// The key has not signed this bulletin.
+    /// The signature is not valid for this bulletin.
     #[error("the signature does not verify for this bulletin and network")]
     Signature,
 }
 
-/// What a posting's sender signs of its header: all but the nonce.
+/// Returns the part of a posting's header that the sender signs: everything but the nonce.
 #[must_use]
 pub fn sender_body(header: &Header) -> [u8; SIGNED_BYTES] {
     let header = header.encode();
     std::array::from_fn(|i| header[i])
 }
 
-/// How much the federation of the node with this link key trusts another, 0 to 10 000: itself wholly.
+/// Returns the trust of a node's federation in another federation, from 0 to 10 000. `link` is the node's
+/// link key. A federation trusts itself fully.
 #[must_use]
 pub fn trust_of_node(registry: &Registry, link: &VerifyingKey, other: &FederationId) -> u16 {
     match registry.council_seat(link) {
@@ -58,7 +59,7 @@ pub fn trust_of_node(registry: &Registry, link: &VerifyingKey, other: &Federatio
 }
 
 impl BulletinSender {
-    /// Checks that the sender is who they say, and has signed this posting.
+    /// Verifies the sender's identity and its signature on this posting.
     pub fn check(
         &self,
         registry: &Registry,
@@ -104,7 +105,7 @@ mod tests {
         Registry::founded_by(NETWORK, founders.to_vec()).unwrap()
     }
 
-    /// What federation a does as its operation of a number in its domain.
+    /// Applies an operation by federation a; `sequence` is its number in the federation's domain.
     fn act(registry: &mut Registry, sequence: u64, act: Act, at: u64) {
         let mut signed =
             SignedOperation::new(Operation { federation: federation("fed:a"), sequence, act }).unwrap();
@@ -124,13 +125,13 @@ mod tests {
         let establish = Act::EstablishTrust { target, relationship, witness_allowed: false, score };
         act(&mut registry, 1, establish, DAY);
         assert_eq!(trust(&registry), 5_000);
-        // After a week of things that went well it is trusted.
+        // The federation is trusted after a week of successful interactions.
         for i in 0..4 {
             let went_well = Act::RecordInteraction { target: other.clone(), successful: true };
             act(&mut registry, 2 + i, went_well, (9 + i) * DAY);
         }
         assert_eq!(trust(&registry), 6_000);
-        // That is one way only.
+        // Trust works in one direction only.
         assert_eq!(trust_of_node(&registry, &key(2).verifying_key(), &federation("fed:a")), 0);
     }
 
@@ -148,7 +149,8 @@ mod tests {
         };
         let check = |sender: &BulletinSender, posting: &[u8]| sender.check(&registry, NETWORK, posting);
         assert_eq!(check(&good, &posting), Ok(()));
-        // Another price or nonce is the same bulletin; another topic, content or time is not.
+        // A different price or nonce leaves the bulletin the same; a different topic, content or time does
+        // not.
         let changed = |at: usize| {
             let mut posting = posting.clone();
             posting[at] ^= 1;
@@ -157,7 +159,7 @@ mod tests {
         assert_eq!([3, 72].map(changed), [Ok(()), Ok(())]);
         assert!([4, 36, 71].map(changed).iter().all(|checked| *checked == Err(SenderRefusal::Signature)));
         assert_eq!(check(&good, &posting[..71]), Err(SenderRefusal::Signature));
-        // With a solution ahead of it too.
+        // This also works for a header that begins with a solution.
         let solved = [&[0x80, 0, 0, 7, 17][..], &[9; 17], &posting[4..]].concat();
         assert_eq!(check(&good, &solved), Ok(()));
         let wrong_length = [&[0x80, 0, 0, 7, 16][..], &[9; 16], &posting[4..]].concat();

@@ -1,8 +1,8 @@
-//! What an entry must be before it is held, proposed or executed: the same on every member.
+//! Checks of entries before they are held, proposed or executed. All members make the same ones.
 
 use std::sync::Arc;
 
-use jurat_crypto::{NetworkId, SignatureBatch, VerifyingKey};
+use jurat_crypto::{KeyCache, NetworkId, SignatureBatch, VerifyingKey};
 use jurat_log::{
     Attestation, Entry, EntryError, OrderedTime, PrivateCommitment, SearchTerm, StatementError, UnixMillis,
     validate_attestation,
@@ -12,22 +12,21 @@ use rand_core::CryptoRng;
 
 use super::{CouncilChange, EntryBytes, LayoutError};
 
-/// An entry that passed every check. Only [`check_entries`] and the own journal make one.
+/// An entry that passed every check. It can only come from [`check_entries`] or from this node's own journal.
 #[derive(Clone, Debug)]
 pub struct CheckedEntry {
     leaf: jurat_crypto::Digest,
     bytes: EntryBytes,
     terms: Arc<[SearchTerm]>,
     content: Content,
-    /// Why the log's indexes would not find it, if so.
+    /// The reason, if the log's indexes would not find the entry.
     unfindable: Option<Arc<StatementError>>,
 }
 
-/// What executing an entry looks at.
-#[expect(clippy::large_enum_variant, reason = "nearly all entries are of the largest kind")]
+/// The part of an entry that its execution depends on.
 #[derive(Clone, Debug)]
 pub(super) enum Content {
-    /// An attestation by the holder of this key.
+    /// An attestation, with the attestor's key.
     Attestation(VerifyingKey),
     Operation(Arc<CheckedOperation>),
     PrivateCommitment,
@@ -44,30 +43,37 @@ impl PartialEq for CheckedEntry {
 impl Eq for CheckedEntry {}
 
 impl CheckedEntry {
-    /// Takes an entry from the own journal or records, where only checked ones are.
-    pub(super) fn from_journal(bytes: EntryBytes, network: NetworkId) -> Result<Self, EntryRefusal> {
-        read(bytes, network).map(|(entry, _)| entry)
+    /// Wraps an entry that was already checked, either by this node, whose journal contains it, or by a
+    /// quorum, which has committed it.
+    pub(super) fn assume_checked(
+        bytes: EntryBytes,
+        network: NetworkId,
+        keys: &mut KeyCache,
+    ) -> Result<Self, EntryRefusal> {
+        read(bytes, network, keys).map(|(entry, _)| entry)
     }
 
-    /// The entry of a private commitment, in which there is nothing to check.
+    /// Creates the entry of a private commitment, which needs no checks.
     #[must_use]
     pub fn commitment(private: PrivateCommitment) -> Self {
         let bytes = EntryBytes(Entry::PrivateCommitment(private).encode().into());
         Self::new(bytes, Vec::new(), Content::PrivateCommitment)
     }
 
-    /// Whether it is one.
+    /// Returns true if the entry is a private commitment.
     pub(super) const fn is_commitment(&self) -> bool {
         matches!(self.content, Content::PrivateCommitment)
     }
 
-    /// The entry that says when a batch was ordered. Those who execute it make it, all the same.
+    /// Creates the entry with the time at which a batch was ordered. All members that execute the batch
+    /// create the same entry.
     pub(super) fn ordered_time(sequence: u64, time: UnixMillis) -> Self {
         let bytes = EntryBytes(Entry::OrderedTime(OrderedTime { sequence, time }).encode().into());
         Self::new(bytes, Vec::new(), Content::OrderedTime)
     }
 
-    /// The entry as the log takes it once it was refused. It keeps its name, by which it is found.
+    /// Converts the entry to the form that is logged after a refusal. It keeps its leaf hash as submitted, by
+    /// which it is found.
     pub(super) fn into_refused(self) -> Self {
         let bytes = EntryBytes(jurat_log::refused_form(self.bytes.0.to_vec()).into());
         Self { bytes, terms: Vec::new().into(), ..self }
@@ -77,24 +83,25 @@ impl CheckedEntry {
         Self { leaf: jurat_log::leaf_hash(&bytes.0), bytes, terms: terms.into(), content, unfindable: None }
     }
 
-    /// Whether the log's indexes would find all that the entry is about. If not, a node takes it from no client;
-    /// members take it from each other, since the registry's first rules let it count.
+    /// Returns an error if the log's indexes would not find everything that the entry is about. Nodes refuse
+    /// such entries from clients. Members accept them from each other, because they count under the
+    /// registry's first rules.
     pub fn check_findable(&self) -> Result<(), StatementError> {
         self.unfindable.as_ref().map_or(Ok(()), |error| Err(StatementError::clone(error)))
     }
 
-    /// The leaf hash of the entry as it was submitted, which names it everywhere.
+    /// Leaf hash of the entry as it was submitted, which identifies it everywhere.
     #[must_use]
     pub const fn leaf(&self) -> &jurat_crypto::Digest {
         &self.leaf
     }
 
-    /// Whether the entry asks for a change of the council. That is cheaper to tell than for which.
+    /// Returns true if the entry asks for a change of the council. This is cheaper than decoding the change.
     pub(super) const fn is_council_change(&self) -> bool {
         matches!(self.content, Content::CouncilChange)
     }
 
-    /// The change of the council that the entry asks for, if it does.
+    /// Returns the change of the council that the entry asks for, if it is such an entry.
     #[must_use]
     pub fn council_change(&self) -> Option<CouncilChange> {
         if !self.is_council_change() {
@@ -110,51 +117,53 @@ impl CheckedEntry {
         &self.content
     }
 
-    /// The encoded entry, once it was refused in the form that the log takes.
+    /// The encoded entry. After a refusal, this is the form that is logged.
     #[must_use]
     pub const fn bytes(&self) -> &EntryBytes {
         &self.bytes
     }
 
-    /// By what the entry can be looked up.
+    /// Terms by which the entry can be searched for.
     #[must_use]
     pub const fn terms(&self) -> &Arc<[SearchTerm]> {
         &self.terms
     }
 }
 
-/// Why an entry is refused.
+/// Reasons for which an entry is refused.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EntryRefusal {
     /// The bytes are not a canonical entry.
     #[error(transparent)]
     Entry(#[from] EntryError),
-    /// The attestation does not say what one must.
+    /// The attestation's statement is invalid.
     #[error(transparent)]
     Statement(#[from] jurat_log::StatementError),
-    /// The attestor's signature does not hold.
+    /// The attestor's signature is invalid.
     #[error("the attestor's signature does not verify")]
     Signature,
-    /// The bytes are not a registry operation. Whether it is allowed is judged when it is executed.
+    /// The bytes are not a registry operation. Whether the operation is allowed is only judged when it is
+    /// executed.
     #[error("not a registry operation: {0}")]
     Operation(#[from] jurat_trust::DecodeError),
-    /// A signature on a registry operation does not hold.
+    /// A signature on a registry operation is invalid.
     #[error("the signature by key {0} does not verify for this operation and network")]
     OperationSignature(KeyBytes),
-    /// The bytes are not a council change. Whether it is allowed is judged when it is executed.
+    /// The bytes are not a council change. Whether the change is allowed is only judged when it is executed.
     #[error("not a council change: {0}")]
     Change(#[from] LayoutError),
-    /// An ordered time or a refused entry, which nobody submits.
-    #[error("ordered times and refused entries are made by those who order, nobody submits one")]
+    /// The entry is an ordered time or a refused entry, which clients can't submit.
+    #[error("ordered times and refused entries are written by the council and can't be submitted")]
     MadeInOrder,
 }
 
-/// The signatures that an entry stands on.
+/// The signatures that must be verified for an entry.
 #[expect(clippy::large_enum_variant, reason = "nearly all entries are of the largest kind")]
 enum Signatures {
     Attestor(Attestation),
     Signers(Vec<u8>, Vec<OperationSignature>),
-    /// A private commitment has none; those of a council change are judged when it is executed.
+    /// Nothing to verify: a private commitment has no signatures, and those of a council change are verified
+    /// when it is executed.
     None,
 }
 
@@ -188,9 +197,13 @@ impl Signatures {
     }
 }
 
-/// Checks all but the signatures, which it gives.
-fn read(bytes: EntryBytes, network: NetworkId) -> Result<(CheckedEntry, Signatures), EntryRefusal> {
-    let (terms, content, signatures) = match Entry::decode(&bytes.0)? {
+/// Checks everything except the signatures, and returns them.
+fn read(
+    bytes: EntryBytes,
+    network: NetworkId,
+    keys: &mut KeyCache,
+) -> Result<(CheckedEntry, Signatures), EntryRefusal> {
+    let (terms, content, signatures) = match Entry::decode_with(&bytes.0, keys)? {
         Entry::Attestation(attestation) => {
             let statement = validate_attestation(&attestation)?;
             let terms = SearchTerm::of_attestation(&attestation, &statement);
@@ -203,7 +216,7 @@ fn read(bytes: EntryBytes, network: NetworkId) -> Result<(CheckedEntry, Signatur
             let operation = SignedOperation::decode(operation.as_bytes())?;
             let signatures =
                 Signatures::Signers(operation.checks(network).message, operation.signatures().to_vec());
-            // Nothing is done with it before they are checked.
+            // The operation is not used before its signatures are verified.
             let content = Content::Operation(Arc::new(operation.assume_checked(network)));
             (Vec::new(), content, signatures)
         }
@@ -219,17 +232,27 @@ fn read(bytes: EntryBytes, network: NetworkId) -> Result<(CheckedEntry, Signatur
     Ok((CheckedEntry::new(bytes, terms, content), signatures))
 }
 
-/// Checks entries of a network's log, their signatures together. `rng` as
-/// [`SignatureBatch::verify`] asks for it.
+/// Checks entries of a network's log and verifies their signatures as one batch. `rng` must meet the
+/// requirements of [`SignatureBatch::verify`].
 pub fn check_entries(
     entries: Vec<EntryBytes>,
     network: NetworkId,
     rng: impl CryptoRng,
 ) -> Vec<Result<CheckedEntry, EntryRefusal>> {
+    check_entries_with(entries, network, rng, &mut KeyCache::new())
+}
+
+/// Like [`check_entries`], with a cache of attestors' keys that lasts from one call to the next.
+pub fn check_entries_with(
+    entries: Vec<EntryBytes>,
+    network: NetworkId,
+    rng: impl CryptoRng,
+    keys: &mut KeyCache,
+) -> Vec<Result<CheckedEntry, EntryRefusal>> {
     let mut batch = SignatureBatch::new();
     let mut decoded = Vec::with_capacity(entries.len());
     for bytes in entries {
-        let entry = read(bytes, network);
+        let entry = read(bytes, network, keys);
         if let Ok((_, signatures)) = &entry {
             signatures.add_to(&mut batch);
         }
@@ -240,7 +263,7 @@ pub fn check_entries(
         .into_iter()
         .map(|decoded| {
             let (entry, signatures) = decoded?;
-            // A batch tells only that one of them is bad, not which.
+            // A failed batch shows that a signature is invalid, but not which one.
             if !all_hold {
                 signatures.verify()?;
             }

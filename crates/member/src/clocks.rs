@@ -1,27 +1,29 @@
-//! This machine's clock against those of the other members and the log's last batch.
+//! Comparison of this machine's clock with those of the other members and with the time of the log's last
+//! batch.
 
 use std::{collections::BTreeMap, fmt};
 
 use jurat_pbft::ReplicaId;
 
-/// How long a clock must have been off before that counts, in milliseconds. After a pause, or when its disk kept
-/// it waiting, a node first reads what the others' clocks said long ago.
+/// Time for which a clock must differ before it counts, in milliseconds. After a pause or a slow disk write,
+/// a node first reads outdated times of the other members.
 const PERSISTENCE: u64 = 1_000;
 
-/// How long a member goes on after the others' clocks have left its own, in milliseconds. Clocks that were wrong
-/// together are corrected one after another.
+/// Time for which a member continues after the other clocks diverged from its own, in milliseconds. If
+/// several clocks were wrong together, they are corrected one after another.
 const PATIENCE: u64 = 60_000;
 
-/// What is odd about this machine's clock.
+/// A problem with this machine's clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ClockTrouble {
-    /// It is behind the time of the last batch by so many milliseconds. Ordering goes on.
+    /// The clock is behind the time of the last batch by this many milliseconds. Ordering continues.
     BehindLog(u64),
-    /// More members than can be faulty have another time.
+    /// The clock differs from those of more members than can be faulty.
     OffMembers {
-        /// Their clocks less this one, in milliseconds: the least difference.
+        /// The smallest difference between their clocks and this one, in milliseconds; positive if theirs are
+        /// ahead.
         offset: i64,
-        /// How many members say so.
+        /// Number of these members.
         members: usize,
     },
 }
@@ -46,29 +48,29 @@ impl fmt::Display for ClockTrouble {
     }
 }
 
-/// Where this machine's clock stands to clocks that differ from it by `offset`.
+/// Describes this machine's clock relative to clocks that differ from it by `offset`.
 pub(super) const fn direction(offset: i64) -> &'static str {
     if offset > 0 { "behind" } else { "ahead of" }
 }
 
-/// The clocks of members with a link.
+/// The clocks of connected members.
 #[derive(Debug, Default)]
 pub(super) struct Clocks {
     heard: BTreeMap<ReplicaId, Heard>,
-    /// When so many members last agreed with this clock that one of them is honest.
+    /// Time at which enough members last agreed with this clock for one of them to be honest.
     confirmed: Option<u64>,
 }
 
 #[derive(Debug)]
 struct Heard {
-    /// That clock less this one, in milliseconds.
+    /// Difference between that clock and this one, in milliseconds.
     offset: i64,
-    /// Since when it has been as far off, or as near.
+    /// Time since which the clock has been outside the limit on the same side, or within it.
     since: u64,
 }
 
 impl Clocks {
-    /// Takes what a member's clock said; `limit` is how far off a clock may be.
+    /// Records the time of a member's clock. `limit` is the maximum allowed difference.
     pub(super) fn hear(&mut self, member: ReplicaId, offset: i64, limit: i64, now: u64) {
         let side = |offset: i64| if offset.saturating_abs() > limit { offset.signum() } else { 0 };
         let before = self.heard.get(&member).filter(|heard| side(heard.offset) == side(offset));
@@ -76,13 +78,13 @@ impl Clocks {
         self.heard.insert(member, Heard { offset, since });
     }
 
-    /// Keeps the clocks of these members only.
+    /// Removes the clocks of all other members.
     pub(super) fn retain(&mut self, is_kept: impl Fn(ReplicaId) -> bool) {
         self.heard.retain(|member, _| is_kept(*member));
     }
 
-    /// Whether this clock has to be right by now: the others have not agreed with it for long, or never since the
-    /// start.
+    /// Returns true if this clock must be correct by now, because the others have not agreed with it for a
+    /// long time, or never since the start.
     pub(super) fn is_past_patience(&mut self, limit: i64, max_faulty: usize, now: u64) -> bool {
         let agreeing = self.heard.values().filter(|heard| heard.offset.saturating_abs() <= limit).count();
         if agreeing > max_faulty {
@@ -91,7 +93,8 @@ impl Clocks {
         self.confirmed.is_none_or(|confirmed| confirmed + PATIENCE < now)
     }
 
-    /// How far this clock is off and how many members say so, if these are more than can be faulty.
+    /// Returns the error of this clock and the number of members that report it, if they are more than can be
+    /// faulty.
     pub(super) fn verdict(&self, limit: i64, max_faulty: usize, now: u64) -> Option<(i64, usize)> {
         let lasting =
             || self.heard.values().filter(move |heard| now >= heard.since.saturating_add(PERSISTENCE));
@@ -99,7 +102,8 @@ impl Clocks {
             let agreeing =
                 lasting().map(|heard| heard.offset).filter(move |offset| offset.saturating_mul(sign) > limit);
             let members = agreeing.clone().count();
-            // At least one honest member says so, and the least of them is what all of them agree on.
+            // At least one of these members is honest, and all of them agree on at least the smallest
+            // difference.
             let least = agreeing.min_by_key(|offset| offset.unsigned_abs())?;
             (members > max_faulty).then_some((least, members))
         })

@@ -1,9 +1,9 @@
-//! Signing the log's checkpoints together: the own signatures, and collecting the others'.
+//! Cosigning of the log's checkpoints: signs them, and collects the signatures of the other members.
 //!
-//! After each batch that lets the log grow, every member signs the new checkpoint twice: as a log,
-//! under the origin's name, and as a cosigner, under its own. A quorum of cosignatures makes the
-//! checkpoint certified; receipts carry it. All members compute the same text, so only signatures
-//! travel.
+//! After each batch that adds entries to the log, every member signs the new checkpoint twice: as a log,
+//! under the origin's name, and as a cosigner, under its own name. A quorum of cosignatures makes the
+//! checkpoint certified, and receipts contain it. All members compute the same text, so only the signatures
+//! are sent.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,20 +17,20 @@ use serde::{Deserialize, Serialize};
 
 use super::{Record, electorate::Electorate};
 
-/// How many sizes may wait for their quorum, and how many signatures of one member that come
-/// before the batch was executed here.
+/// Maximum number of sizes that wait for their quorum, and of signatures per member that arrive before the
+/// batch was executed here.
 const MAX_PENDING: usize = 1024;
 
-/// The two signatures of a member on the checkpoint of a size.
+/// A member's two signatures on the checkpoint of one size.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct MemberSignatures {
-    /// The log's size.
+    /// Size of the log.
     pub size: u64,
-    /// The signature under the log's origin, over the checkpoint's text.
+    /// Signature over the checkpoint's text, under the log's origin.
     pub log: Signature,
-    /// The time of the cosignature, in seconds since the Unix epoch.
+    /// Time of the cosignature, in seconds since the Unix epoch.
     pub time: u64,
-    /// The cosignature over the checkpoint's text and the time.
+    /// Cosignature over the checkpoint's text and the time.
     pub cosignature: Signature,
 }
 
@@ -43,25 +43,28 @@ impl MemberSignatures {
     }
 }
 
-/// A checkpoint that waits for its quorum.
+/// A checkpoint that has no quorum of signatures yet.
 #[derive(Debug)]
 struct Pending {
     text: NoteText,
-    /// The members of the epoch that let the log grow to this size, and nobody else.
+    /// The members of the epoch in which the log grew to this size. Only their signatures count.
     electorate: Arc<Electorate>,
+    /// Signatures that hold.
     signatures: BTreeMap<ReplicaId, MemberSignatures>,
-    /// Members that sent a signature that does not hold: no more of theirs are checked.
+    /// Signatures to check once they suffice for a quorum.
+    unchecked: BTreeMap<ReplicaId, MemberSignatures>,
+    /// Members that sent an invalid signature. No further ones by them are verified.
     forgers: BTreeSet<ReplicaId>,
-    /// When the quorum was reached.
+    /// Time at which the quorum was reached.
     quorum_since: Option<u64>,
 }
 
-/// What was signed and when: no other root may ever be signed at this size, and nothing smaller.
+/// A record of signing. This member must never sign a different root at this size, nor a smaller size.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Mark {
     pub(super) size: TreeSize,
     pub(super) root: Digest,
-    /// Seconds since the Unix epoch. Signing again at the same time gives the same bytes.
+    /// Time in seconds since the Unix epoch. Signing again with the same time gives the same bytes.
     pub(super) time: u64,
 }
 
@@ -71,7 +74,7 @@ impl Mark {
     }
 }
 
-/// A root other than the one that was signed for this size.
+/// A root that differs from the one already signed for this size.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Conflict {
     pub(super) size: TreeSize,
@@ -83,21 +86,27 @@ pub(super) struct Conflict {
 pub(super) struct Cosigning {
     log_key: SigningKey,
     cosign_key: SigningKey,
-    /// What was signed and is not certified, and what was signed last.
+    /// Signed checkpoints that are not certified yet, and the last signed one.
     signed: BTreeMap<TreeSize, Mark>,
     pending: BTreeMap<TreeSize, Pending>,
-    /// Signatures for sizes that this member has not reached.
+    /// Signatures for sizes that this member has not reached yet.
     early: BTreeMap<ReplicaId, BTreeMap<u64, MemberSignatures>>,
     certified: TreeSize,
+    /// Members that once sent a signature that does not hold. Theirs are checked singly, since one of them fails a
+    /// whole joint check.
+    distrusted: BTreeSet<ReplicaId>,
+    /// Members' signatures that did not hold, since the last [`take_refused`](Self::take_refused).
+    refused: u64,
 }
 
-/// What a pending checkpoint still waits for.
+/// State of a pending checkpoint.
 pub(super) enum Progress {
-    /// For the quorum.
+    /// The quorum is incomplete.
     Open,
-    /// For members that are connected and have not signed, but not beyond this time.
+    /// The quorum is complete, but connected members have not signed yet. They are waited for until this
+    /// time.
     Grace(u64),
-    /// For nothing: it is certified.
+    /// The checkpoint is certified.
     Certified(Note),
 }
 
@@ -110,26 +119,32 @@ impl Cosigning {
             pending: BTreeMap::new(),
             early: BTreeMap::new(),
             certified: TreeSize::EMPTY,
+            distrusted: BTreeSet::new(),
+            refused: 0,
         }
     }
 
-    /// Takes a promise from the journal or the stored state.
+    /// Restores a record of signing from the journal or the stored state.
     pub(super) fn restore(&mut self, mark: Mark) {
-        self.signed.insert(mark.size, mark);
+        let known = self.signed.entry(mark.size).or_insert(mark);
+        // A damaged journal may end before the date that was stored with the log.
+        if known.time <= mark.time {
+            *known = mark;
+        }
     }
 
-    /// What was signed last.
+    /// The record of the largest signed checkpoint.
     pub(super) fn last_signed(&self) -> Option<Mark> {
         self.signed.last_key_value().map(|(_, mark)| *mark)
     }
 
-    /// The size of the last certified checkpoint.
+    /// Size of the last certified checkpoint.
     pub(super) const fn certified(&self) -> TreeSize {
         self.certified
     }
 
-    /// Forgets what a certified checkpoint makes pointless: it covers all smaller sizes. What was
-    /// signed last stays.
+    /// Records that the checkpoint of this size is certified. It covers all smaller sizes, so everything
+    /// about them is deleted, except for the last record of signing.
     pub(super) fn settle(&mut self, size: TreeSize) {
         self.certified = self.certified.max(size);
         self.pending.retain(|pending, _| *pending > size);
@@ -137,11 +152,12 @@ impl Cosigning {
         self.signed.retain(|signed, _| *signed > size || Some(*signed) == last);
     }
 
-    /// The date of an own cosignature for this checkpoint: the old one if it was signed before, `now` if
-    /// it is larger than all that was. None if it must not be signed any more.
+    /// Returns the date for this member's cosignature on a checkpoint: the original one if it was already
+    /// signed, or `now` if it is larger than all signed ones. Returns `None` if it must not be signed any
+    /// more.
     ///
-    /// A date says that nothing larger was signed by then. So a clock that was set back dates nothing
-    /// before what was signed last.
+    /// A date states that nothing larger was signed by then. So if the clock was set back, the date is still
+    /// not before that of the last signature.
     pub(super) fn may_sign(&self, size: TreeSize, root: Digest, now: u64) -> Result<Option<u64>, Conflict> {
         match self.signed.get(&size) {
             Some(mark) if mark.root != root => Err(Conflict { size, signed: mark.root, other: root }),
@@ -153,8 +169,26 @@ impl Cosigning {
         }
     }
 
-    /// Signs a checkpoint that [`may_sign`](Self::may_sign) allows. The record must be durable
-    /// before the signatures leave.
+    /// Chooses the date for one more cosignature on a tree that is at least as large as the last one signed. It is
+    /// never earlier than the last date. If the date is new, its record must be durable before the date is used.
+    /// Returns `None` if a larger tree or a different root was signed.
+    pub(super) fn date_again(
+        &mut self,
+        size: TreeSize,
+        root: Digest,
+        now: u64,
+    ) -> Option<(u64, Option<Record>)> {
+        let last = self.last_signed();
+        if last.is_some_and(|last| last.size > size || (last.size == size && last.root != root)) {
+            return None;
+        }
+        let mark = Mark { size, root, time: last.map_or(now, |last| now.max(last.time)) };
+        self.signed.insert(size, mark);
+        Some((mark.time, (last != Some(mark)).then(|| mark.record())))
+    }
+
+    /// Signs a checkpoint after [`may_sign`](Self::may_sign) has allowed it. The record must be durable
+    /// before the signatures are sent.
     pub(super) fn sign(&mut self, checkpoint: &Checkpoint, time: u64) -> Option<(Record, MemberSignatures)> {
         let seconds = UnixSeconds::new(time).ok()?;
         let (size, root) = (checkpoint.size(), *checkpoint.root());
@@ -165,13 +199,13 @@ impl Cosigning {
         Some((mark.record(), MemberSignatures { size: size.value(), log, time, cosignature }))
     }
 
-    /// The records that a shortened journal must hold.
+    /// Returns the records that a compacted journal must contain.
     pub(super) fn live_records(&self) -> impl Iterator<Item = Record> + '_ {
         self.signed.values().map(Mark::record)
     }
 
-    /// A batch was executed: its checkpoint waits for signatures. Gives the members' signatures
-    /// that came early, to be counted.
+    /// Starts to collect signatures for the checkpoint of an executed batch. Returns the members' signatures
+    /// that arrived early, for the caller to count.
     pub(super) fn expect(
         &mut self,
         checkpoint: &Checkpoint,
@@ -182,6 +216,7 @@ impl Cosigning {
             text,
             electorate,
             signatures: BTreeMap::new(),
+            unchecked: BTreeMap::new(),
             forgers: BTreeSet::new(),
             quorum_since: None,
         };
@@ -198,16 +233,14 @@ impl Cosigning {
         early
     }
 
-    /// Whether signatures of this member for this size would still change anything.
+    /// Returns true if signatures by this member for this size would still have an effect.
     pub(super) fn needs(&self, member: ReplicaId, size: TreeSize) -> bool {
-        self.pending.get(&size).is_some_and(|pending| {
-            pending.electorate.member(member).is_some()
-                && !pending.signatures.contains_key(&member)
-                && !pending.forgers.contains(&member)
-        })
+        self.pending
+            .get(&size)
+            .is_some_and(|pending| pending.electorate.member(member).is_some() && !pending.has_heard(member))
     }
 
-    /// Keeps signatures for a size that is not reached here, in the member's bounded share.
+    /// Stores signatures for a size that is not reached yet. The number stored per member is limited.
     pub(super) fn keep_early(&mut self, member: ReplicaId, signatures: MemberSignatures) {
         let kept = self.early.entry(member).or_default();
         kept.insert(signatures.size, signatures);
@@ -216,36 +249,39 @@ impl Cosigning {
         }
     }
 
-    /// Counts a member's signatures on a pending checkpoint, if both hold.
-    pub(super) fn count(&mut self, member: ReplicaId, signatures: MemberSignatures) -> bool {
-        let Ok(size) = TreeSize::new(signatures.size) else { return false };
-        let Some(pending) = self.pending.get_mut(&size) else { return false };
-        let Some(keys) = pending.electorate.member(member) else { return false };
-        let log = NoteSignature::by(&keys.log, &signatures.log.to_bytes());
-        let cosignature = NoteSignature::by(&keys.cosign, &signatures.cosignature_bytes());
-        let holds = log.verify(&pending.text, &keys.log).is_ok()
-            && cosignature.verify(&pending.text, &keys.cosign).is_ok();
-        if holds {
-            pending.signatures.entry(member).or_insert(signatures);
-        } else {
-            pending.forgers.insert(member);
+    /// Counts what [`sign`](Self::sign) made, which needs no check.
+    pub(super) fn count_own(&mut self, me: ReplicaId, signatures: MemberSignatures) {
+        let pending = TreeSize::new(signatures.size).ok().and_then(|size| self.pending.get_mut(&size));
+        if let Some(pending) = pending {
+            pending.signatures.entry(me).or_insert(signatures);
         }
-        holds
     }
 
-    /// Own signatures on checkpoints that are not certified yet, for members that may lack them.
+    /// Takes another member's signatures on a pending checkpoint. They are checked together with the others'.
+    pub(super) fn take(&mut self, member: ReplicaId, signatures: MemberSignatures) {
+        let pending = TreeSize::new(signatures.size).ok().and_then(|size| self.pending.get_mut(&size));
+        if let Some(pending) = pending {
+            pending.unchecked.entry(member).or_insert(signatures);
+        }
+    }
+
+    /// Number of members whose signatures did not hold, since the last call.
+    pub(super) const fn take_refused(&mut self) -> u64 {
+        std::mem::replace(&mut self.refused, 0)
+    }
+
+    /// Returns this member's signatures on uncertified checkpoints, for members that may lack them.
     pub(super) fn own_pending(&self, me: ReplicaId) -> impl DoubleEndedIterator<Item = &MemberSignatures> {
         self.pending.values().filter_map(move |pending| pending.signatures.get(&me))
     }
 
-    /// The pending sizes, smallest first.
+    /// Sizes of the pending checkpoints, smallest first.
     pub(super) fn pending_sizes(&self) -> impl DoubleEndedIterator<Item = TreeSize> + '_ {
         self.pending.keys().copied()
     }
 
-    /// Where a pending checkpoint stands. With the quorum it waits a moment for the other
-    /// connected members, so that a receipt names all who stand behind it and is the same at all
-    /// of them.
+    /// Returns the state of a pending checkpoint. After the quorum is complete, it waits for the other
+    /// connected members for a moment, so that receipts name all signers and are the same at all members.
     pub(super) fn progress(
         &mut self,
         size: TreeSize,
@@ -254,14 +290,21 @@ impl Cosigning {
         grace: u64,
     ) -> Progress {
         let Some(pending) = self.pending.get_mut(&size) else { return Progress::Open };
-        if pending.signatures.len() < pending.electorate.quorum() {
+        let quorum = pending.electorate.quorum();
+        if pending.signatures.len() + pending.unchecked.len() < quorum {
             return Progress::Open;
         }
         let since = *pending.quorum_since.get_or_insert(now);
-        let here = pending.electorate.ids().filter(|id| is_here(*id));
-        let all = here.into_iter().all(|id| pending.signatures.contains_key(&id));
+        let all = pending.electorate.ids().filter(|id| is_here(*id)).all(|id| pending.has_heard(id));
         if !all && now < since + grace {
             return Progress::Grace(since + grace);
+        }
+        let forgers = pending.check(&self.distrusted);
+        self.refused += forgers.len() as u64;
+        self.distrusted.extend(forgers);
+        if pending.signatures.len() < quorum {
+            pending.quorum_since = None;
+            return Progress::Open;
         }
         match pending.to_note() {
             Some(note) => Progress::Certified(note),
@@ -269,9 +312,9 @@ impl Cosigning {
         }
     }
 
-    /// The pending size that a note from a member certifies, with what is worth keeping of the note: the
-    /// signatures of that epoch's members that hold. Whoever sends a note can add lines to it, in anyone's
-    /// name.
+    /// Returns the pending size that a note from another member certifies, with a copy of the note that
+    /// contains only the valid signatures of that epoch's members. Whoever sends a note can add lines to it
+    /// in anyone's name.
     pub(super) fn certified_by(&self, note: &Note) -> Option<(TreeSize, Note)> {
         let (size, pending) = self.pending.iter().find(|(_, pending)| pending.text == *note.text())?;
         let signed = |key: &Vkey| {
@@ -293,11 +336,53 @@ impl Cosigning {
 }
 
 impl Pending {
-    /// The checkpoint with the log signature of the first signer, all cosignatures by place, and the log
-    /// signatures of the other signers: so who knows one member's log key can use it while others are down.
+    /// True if this member has signed, or tried to.
+    fn has_heard(&self, member: ReplicaId) -> bool {
+        self.signatures.contains_key(&member)
+            || self.unchecked.contains_key(&member)
+            || self.forgers.contains(&member)
+    }
+
+    /// Checks the unchecked signatures, together if they can be, and returns the members whose do not hold.
+    fn check(&mut self, distrusted: &BTreeSet<ReplicaId>) -> Vec<ReplicaId> {
+        let unchecked = std::mem::take(&mut self.unchecked);
+        let (alone, together): (BTreeMap<_, _>, _) =
+            unchecked.into_iter().partition(|(member, _)| distrusted.contains(member));
+        let mut forgers = Vec::new();
+        let mut sort = |pending: &mut Self, signed: BTreeMap<ReplicaId, MemberSignatures>, hold: bool| {
+            for (member, signatures) in signed {
+                if hold || pending.holds([(&member, &signatures)]) {
+                    pending.signatures.insert(member, signatures);
+                } else {
+                    pending.forgers.insert(member);
+                    forgers.push(member);
+                }
+            }
+        };
+        let all_hold = self.holds(&together);
+        sort(self, together, all_hold);
+        sort(self, alone, false);
+        forgers
+    }
+
+    /// True if both signatures of each of these members hold.
+    fn holds<'a>(&self, signed: impl IntoIterator<Item = (&'a ReplicaId, &'a MemberSignatures)>) -> bool {
+        let mut lines = Vec::new();
+        for (member, signatures) in signed {
+            let Some(keys) = self.electorate.member(*member) else { return false };
+            lines.push((NoteSignature::by(&keys.log, &signatures.log.to_bytes()), &keys.log));
+            lines.push((NoteSignature::by(&keys.cosign, &signatures.cosignature_bytes()), &keys.cosign));
+        }
+        let lines: Vec<_> = lines.iter().map(|(line, key)| (line, *key)).collect();
+        NoteSignature::verify_together(&self.text, &lines).is_ok()
+    }
+
+    /// Creates the certified note: the log signature of the first signer, all cosignatures in the order of
+    /// ids, and the log signatures of the other signers. With the latter, a reader that knows only one
+    /// member's log key can use the note while other members are down.
     ///
-    /// A note holds 100 signatures. From 51 members on, the last log signatures are left out, and of a
-    /// council of 100 the last cosignature; a quorum is far below.
+    /// A note holds 100 signatures. With 51 or more members, the last log signatures are omitted, and with
+    /// 100 members also the last cosignature. A quorum is far smaller.
     fn to_note(&self) -> Option<Note> {
         let log = |id: &ReplicaId, signed: &MemberSignatures| {
             Some(NoteSignature::by(&self.electorate.member(*id)?.log, &signed.log.to_bytes()))
@@ -326,6 +411,44 @@ mod tests {
     use crate::{CouncilHistory, Genesis, Member, MemberName};
 
     #[test]
+    fn who_forges_is_left_out_and_delays_nobody_else() {
+        let origin = Origin::new("log.example/council").unwrap();
+        let seeds: Vec<Seed> = (1..=7).map(|i| Seed::from_bytes([i; 32])).collect();
+        let member = |(i, seed)| Member::of_seed(MemberName::new(format!("m{i}")).unwrap(), &origin, seed);
+        let members = seeds.iter().enumerate().map(member).collect::<Result<_, _>>().unwrap();
+        let history = CouncilHistory::new(Genesis::new(origin.clone(), members).unwrap()).unwrap();
+        let electorate = Arc::new(Electorate::of(&history, Epoch(0)).unwrap().unwrap());
+        let mut cosigning = Cosigning::new(&seeds[0]);
+        for (size, refused) in [(1, 2), (2, 2)] {
+            let checkpoint =
+                Checkpoint::new(origin.clone(), TreeSize::new(size).unwrap(), Digest::of(b"root"));
+            cosigning.expect(&checkpoint, electorate.clone());
+            let (_, own) = cosigning.sign(&checkpoint, size).unwrap();
+            cosigning.count_own(ReplicaId(0), own);
+            let signed = |i: u16| {
+                let (_, signatures) = Cosigning::new(&seeds[usize::from(i)]).sign(&checkpoint, 1).unwrap();
+                signatures
+            };
+            // One signs another time than it says, and one with another member's key.
+            let forged = [MemberSignatures { time: 2, ..signed(1) }, signed(3)];
+            for (i, signatures) in (1..).zip(forged).chain((3..6).map(|i| (i, signed(i)))) {
+                cosigning.take(ReplicaId(i), signatures);
+            }
+            let size = checkpoint.size();
+            assert!(matches!(cosigning.progress(size, |_| true, 0, 10), Progress::Grace(10)));
+            // Only four of the five that are needed hold.
+            assert!(matches!(cosigning.progress(size, |_| true, 10, 10), Progress::Open));
+            assert_eq!(cosigning.take_refused(), refused);
+            assert!(!cosigning.needs(ReplicaId(1), size) && cosigning.needs(ReplicaId(6), size));
+            cosigning.take(ReplicaId(6), signed(6));
+            let Progress::Certified(note) = cosigning.progress(size, |_| true, 11, 10) else {
+                panic!("not certified");
+            };
+            assert_eq!(electorate.policy().check(&note).unwrap().cosigners.len(), 5);
+        }
+    }
+
+    #[test]
     fn the_largest_council_certifies_though_all_of_it_signs() {
         let origin = Origin::new("log.example/council").unwrap();
         let seeds: Vec<Seed> = (1..=u8::MAX).take(MAX_MEMBERS).map(|i| Seed::from_bytes([i; 32])).collect();
@@ -342,7 +465,7 @@ mod tests {
         first.expect(&checkpoint, Arc::new(electorate.unwrap().unwrap()));
         for (id, seed) in (0..).map(ReplicaId).zip(&seeds) {
             let (_, signatures) = Cosigning::new(seed).sign(&checkpoint, 1).unwrap();
-            assert!(first.count(id, signatures));
+            first.take(id, signatures);
         }
         let Progress::Certified(note) = first.progress(size, |_| true, 0, 10) else {
             panic!("not certified");

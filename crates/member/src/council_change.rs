@@ -1,5 +1,5 @@
-//! A change of the council: one member joins, leaves or takes another's place, because a quorum of the
-//! members signed it, or proposals were approved for it.
+//! Changes of the council: a member joins, leaves or is replaced. A quorum of the members must have signed
+//! the change, or proposals must have been approved for it.
 
 mod authority;
 mod layout;
@@ -11,27 +11,27 @@ use jurat_trust::{ActionProof, ProposalId};
 
 use super::{MemberName, Newcomer, NewcomerError};
 
-/// The label under which members sign a change, with their voting keys.
+/// Domain label of members' signatures on a change, made with their voting keys.
 const CHANGE: Domain = Domain::new("jurat/v1/council-change");
 
-/// Who joins or leaves.
+/// The joining and the leaving member of a change.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum MembershipChange {
-    /// Somebody joins, with the next id.
+    /// A node joins, with the next id.
     Add(Newcomer),
     /// A member leaves.
     Remove(ReplicaId),
-    /// A member leaves and somebody joins in its place, with the next id.
+    /// A member leaves, and a node joins in its place with the next id.
     Replace {
-        /// The member that leaves.
+        /// Id of the leaving member.
         leave: ReplicaId,
-        /// The node that joins.
+        /// The joining node.
         join: Newcomer,
     },
 }
 
 impl MembershipChange {
-    /// The node that joins.
+    /// The joining node.
     #[must_use]
     pub const fn joins(&self) -> Option<&Newcomer> {
         match self {
@@ -40,7 +40,7 @@ impl MembershipChange {
         }
     }
 
-    /// The member that leaves.
+    /// Id of the leaving member.
     #[must_use]
     pub const fn leaves(&self) -> Option<ReplicaId> {
         match self {
@@ -50,32 +50,31 @@ impl MembershipChange {
     }
 }
 
-/// Who wants a change.
+/// The authority for a change.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Authority {
-    /// These members, by strictly ascending ids.
+    /// Signatures of members, by strictly ascending ids.
     Members(Vec<(ReplicaId, Signature)>),
-    /// Who approved these proposals.
+    /// Approved proposals.
     Proposals(Approved),
 }
 
-/// The proposals that a change stands on. Where one is enough, both are the same.
+/// The proposals that authorise a change. If one suffices, both ids are the same.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Approved {
-    /// The proposal to add the node that joins.
+    /// Proposal to add the joining node.
     add: ProposalId,
-    /// The proposal to remove the member that leaves.
+    /// Proposal to remove the leaving member.
     remove: ProposalId,
-    /// Shows that the registry has carried out the first. Steps of a council's history have it, entries of
-    /// the log don't.
+    /// Proof that the registry has executed the first proposal. It is included in the steps of a council's
+    /// history, but not in log entries.
     proof: Option<Box<ActionProof>>,
 }
 
-/// A change of the council, with the signatures of members who want it or the proposals that were
-/// approved for it.
+/// A change of the council, with the signatures of the members that support it or with the proposals approved
+/// for it.
 ///
-/// It names the epoch that it ends, so it can be executed once at most, and only by the council
-/// that was meant.
+/// It names the epoch that it ends, so it can be executed at most once, and only by the intended council.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CouncilChange {
     epoch: Epoch,
@@ -83,90 +82,92 @@ pub struct CouncilChange {
     authority: Authority,
 }
 
-/// Why a change does not take effect.
+/// Reasons for which a change does not take effect.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ChangeRefusal {
-    /// The council is in another epoch than the one that it ends.
+    /// The change ends a different epoch from the council's current one.
     #[error(
         "the change ends epoch {change}, and the council is in epoch {council}: make a new request with the command that made this one"
     )]
     OtherEpoch {
-        /// The epoch that it ends.
+        /// Epoch that the change ends.
         change: Epoch,
-        /// The council's epoch.
+        /// Current epoch of the council.
         council: Epoch,
     },
-    /// Too few members signed.
+    /// Too few members have signed.
     #[error(
         "{have} of {of} members signed the change, {need} must: ask more of them to run 'jurat council sign'"
     )]
     TooFew {
-        /// How many signed.
+        /// Number of members that have signed.
         have: usize,
-        /// How many must.
+        /// Number of signatures needed.
         need: usize,
-        /// How many there are.
+        /// Number of members.
         of: usize,
     },
-    /// No such proposal was approved, or it was for something else.
+    /// The proposal was not approved, or was for a different change.
     #[error(
-        "proposal {0} is no approved one for this change: see 'jurat proposal check', and make the request anew if it was for other keys"
+        "proposal {0} is not approved, or is for another change: see 'jurat proposal check', and make a new request if the keys differ"
     )]
     NotProposed(ProposalId),
-    /// A signer is not a member.
-    #[error("replica {0} signed the change and is not a member in epoch {1}")]
+    /// A signer is not a member of the council.
+    #[error("replica {0} signed the change, but is not a member in epoch {1}")]
     NotAMember(ReplicaId, Epoch),
-    /// A signature does not hold.
-    #[error("the signature of member {0} on the change does not hold")]
+    /// A signature is invalid.
+    #[error("the signature of member {0} on the change is not valid")]
     Signature(MemberName),
-    /// The newcomer's description.
+    /// The description of the joining node is invalid.
     #[error(transparent)]
     Newcomer(#[from] NewcomerError),
-    /// The name is that of a member, or of a former one.
-    #[error("the name {0} is or was that of a member: the newcomer needs another")]
+    /// The name belongs to a current or former member.
+    #[error("a current or former member has the name {0}: choose another for the newcomer")]
     NameTaken(MemberName),
-    /// The policy by which receipts are verified can't have a member of this name.
+    /// The policy that verifies receipts can't contain a member of this name.
     #[error("{name} can't be a member's name, as nobody could verify receipts ({reason}): choose another")]
     Unnameable {
-        /// The newcomer's name.
+        /// Name of the joining node.
         name: MemberName,
-        /// Why not.
+        /// The policy's error.
         reason: String,
     },
-    /// A key is that of a member, or of a former one.
-    #[error("a key of {newcomer} is or was that of member {holder}: the newcomer needs a seed of its own")]
+    /// A key belongs to a current or former member.
+    #[error("a key of {newcomer} belongs or belonged to member {holder}: create a new seed for the newcomer")]
     KeyTaken {
-        /// Who wants to join.
+        /// Name of the joining node.
         newcomer: MemberName,
-        /// Whose key it is.
+        /// Name of the member that has the key.
         holder: MemberName,
     },
-    /// What it would lead to is no council.
+    /// The result would not be a valid council.
     #[error(transparent)]
     Change(#[from] ChangeError),
 }
 
 impl CouncilChange {
-    /// A change that nobody has signed yet.
+    /// Creates a change without signatures.
     #[must_use]
     pub const fn new(epoch: Epoch, change: MembershipChange) -> Self {
         Self { epoch, change, authority: Authority::Members(Vec::new()) }
     }
 
-    /// The same change, for which a proposal was approved. It needs no signatures of members.
+    /// Replaces the authority of the change with an approved proposal. It then needs no signatures of
+    /// members.
     #[must_use]
     pub fn by_proposal(self, proposal: ProposalId) -> Self {
         self.by_proposals(proposal, proposal)
     }
 
-    /// The same change, for which one proposal was approved to add the node that joins, and one to remove
-    /// the member that leaves. It needs no signatures of members.
+    /// Replaces the authority of the change with two approved proposals: one to add the joining node, and one
+    /// to remove the leaving member. It then needs no signatures of members.
     #[must_use]
     pub fn by_proposals(self, add: ProposalId, remove: ProposalId) -> Self {
         Self { authority: Authority::Proposals(Approved { add, remove, proof: None }), ..self }
     }
 
-    /// The proposal that was approved for it, if it stands on one: of a replacement, the one that adds.
+    /// Returns the proposal that authorises the change, if it is based on proposals. For a replacement, this
+    /// is the one that adds the node.
     #[must_use]
     pub const fn proposal(&self) -> Option<ProposalId> {
         match self.authority {
@@ -175,19 +176,20 @@ impl CouncilChange {
         }
     }
 
-    /// The epoch that it ends.
+    /// Epoch that the change ends.
     #[must_use]
     pub const fn epoch(&self) -> Epoch {
         self.epoch
     }
 
-    /// Who joins or leaves.
+    /// The joining and the leaving member.
     #[must_use]
     pub const fn change(&self) -> &MembershipChange {
         &self.change
     }
 
-    /// Whose signatures it has, in ascending order. Whether they hold, [`authorise`](Self::authorise) tells.
+    /// Ids of the signers, in ascending order. Their signatures are not verified;
+    /// [`authorise`](Self::authorise) does that.
     pub fn signers(&self) -> impl Iterator<Item = ReplicaId> + '_ {
         self.signatures().iter().map(|(id, _)| *id)
     }
@@ -199,13 +201,13 @@ impl CouncilChange {
         }
     }
 
-    /// Adds a member's signature, in place of one that it may have, and of a proposal.
+    /// Adds a member's signature. It replaces an earlier one by the same member, and any proposals.
     pub fn sign(&mut self, id: ReplicaId, vote: &SigningKey, network: NetworkId) {
         let signature = CHANGE.sign(vote, network, &self.body());
         self.insert(id, signature);
     }
 
-    /// Takes over the signatures of another copy of this change; false if it is another change.
+    /// Adds the signatures of another copy of this change. Returns false if the other change is different.
     pub fn merge(&mut self, other: &Self) -> bool {
         let same = self.body() == other.body();
         if same {
@@ -225,7 +227,7 @@ impl CouncilChange {
         self.authority = Authority::Members(signatures);
     }
 
-    /// The entry by which the change comes into the log.
+    /// Creates the log entry that submits the change.
     pub fn to_entry(&self) -> Result<Entry, EntryError> {
         OpaqueChange::new(self.encode()).map(Entry::CouncilChange)
     }

@@ -1,5 +1,5 @@
-//! All councils of a network, from its genesis, each proven by the one before: which members
-//! there are and were, and whose signatures count at which size of the log.
+//! The history of a network's councils from its genesis, each proven by the previous one. It lists current
+//! and former members, and determines whose signatures count at each size of the log.
 
 mod document;
 mod step;
@@ -16,94 +16,94 @@ use super::{
     layout::{Reader, push_block},
 };
 
-/// The most bytes of a stored or sent history: room for thousands of changes.
+/// Maximum size of a stored or sent history, in bytes: room for thousands of changes.
 pub const MAX_HISTORY_BYTES: usize = 16 << 20;
 
-/// A member's place in the history. Its id is never given to another, and nobody who left comes
-/// back under the same name or with one of the same keys.
+/// A member's place in the history. Its id is never reused, and a former member can't return with the same
+/// name or any of the same keys.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Seat {
-    /// Its id.
+    /// Id of the member.
     pub id: ReplicaId,
-    /// Its name and keys.
+    /// Name and keys of the member.
     pub member: Member,
-    /// Where members reach it, as its request to join said; founders made none.
+    /// Address for other members, from the member's request to join. Founders made no such request.
     pub peer: Option<PeerAddress>,
-    /// Where it serves the log, as its request to join said.
+    /// URL at which the member serves the log, from its request to join.
     pub http: Option<HttpUrl>,
-    /// Its first epoch.
+    /// First epoch of the membership.
     pub joined: Epoch,
-    /// The first epoch without it.
+    /// First epoch after the membership.
     pub left: Option<Epoch>,
 }
 
-/// Why bytes are not a history that holds.
+/// An error reading or verifying a history.
 #[derive(Debug, thiserror::Error)]
 pub enum HistoryError {
-    /// Too many bytes.
+    /// The history has too many bytes.
     #[error("a council's history has at most {MAX_HISTORY_BYTES} bytes, this one has {0}")]
     TooLarge(usize),
     /// The JSON is not a history.
     #[error("not a council's history: {0}")]
     Json(#[from] serde_json::Error),
-    /// The genesis.
+    /// The genesis is invalid.
     #[error("the genesis: {0}")]
     Genesis(#[from] GenesisError),
-    /// A step can't be read.
+    /// A step can't be decoded.
     #[error("the step that ends epoch {0} can't be read: {1}")]
     Layout(Epoch, LayoutError),
-    /// A step does not follow from the ones before.
-    #[error("the step that ends epoch {0} does not hold: {1}")]
+    /// A step does not follow from the previous ones.
+    #[error("the step that ends epoch {0} is not valid: {1}")]
     Step(Epoch, Box<StepError>),
-    /// The fields for people say something else than the steps, or are spelled in another way.
-    #[error("the readable fields say something else than the signed steps: the file was altered")]
+    /// The readable fields differ from the steps, or are not written in the only valid way.
+    #[error("the readable fields differ from the signed steps: the file was altered")]
     Altered,
 }
 
-/// Why it can't be said whose signatures count for a checkpoint.
+/// An error determining the epoch of a checkpoint.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EpochOfError {
-    /// The stamp is malformed.
+    /// The batch stamp is malformed.
     #[error(transparent)]
     Stamp(#[from] BatchStampError),
-    /// The checkpoint is of an epoch that the history does not reach.
+    /// The checkpoint belongs to an epoch that the history does not reach.
     #[error(
         "the checkpoint is of epoch {checkpoint}, and this history ends with epoch {last}: fetch a newer one \
          from a node, at /api/v1/council"
     )]
     Newer {
-        /// The checkpoint's epoch.
+        /// Epoch of the checkpoint.
         checkpoint: Epoch,
-        /// The last one of the history.
+        /// Last epoch of the history.
         last: Epoch,
     },
-    /// The stamp names another epoch than the one that the size belongs to.
+    /// The batch stamp names an epoch that differs from the one to which the size belongs.
     #[error("the checkpoint says epoch {stamp}, and a log of {size} entries is of epoch {epoch}")]
     OtherEpoch {
-        /// What the checkpoint says.
+        /// Epoch in the checkpoint's stamp.
         stamp: Epoch,
-        /// The log's size.
+        /// Size of the log.
         size: TreeSize,
-        /// The epoch of this size.
+        /// Epoch to which this size belongs.
         epoch: Epoch,
     },
-    /// At the end of an epoch the council certified another root.
+    /// The checkpoint is at the end of an epoch, and the council certified a different root there.
     #[error("the checkpoint's root is not the one that the council certified for {0} entries")]
     OtherRoot(TreeSize),
 }
 
-/// All councils of a network. There is none that was not verified from the genesis on.
+/// All councils of a network, verified from the genesis on.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CouncilHistory {
     genesis: Genesis,
     chain: EpochChain,
     steps: Vec<EpochStep>,
-    /// By id.
+    /// Current and former members, ordered by id.
     seats: Vec<Seat>,
 }
 
 impl CouncilHistory {
-    /// A network whose council never changed.
+    /// Creates the history of a network whose council has never changed.
     pub fn new(genesis: Genesis) -> Result<Self, GenesisError> {
         let chain = EpochChain::new(genesis.council()?);
         let founder = |(id, member): (u16, &Member)| Seat {
@@ -131,7 +131,7 @@ impl CouncilHistory {
         Ok(history)
     }
 
-    /// Adds the step that ends the last epoch, if it proves itself. After an error the history is as before.
+    /// Adds the step that ends the last epoch, if it proves itself. After an error the history is unchanged.
     pub fn push(&mut self, step: EpochStep) -> Result<&Council, StepError> {
         if let Some(newcomer) = step.change.change().joins()
             && !step.change.proves_newcomer(self, &step.registry)
@@ -141,7 +141,7 @@ impl CouncilHistory {
         self.push_executed(step)
     }
 
-    /// Adds a step that this node has executed, which may lack the proof that others need.
+    /// Adds a step that this node has executed. Such a step may lack the proof that others need.
     pub(super) fn push_executed(&mut self, step: EpochStep) -> Result<&Council, StepError> {
         if step.change.follow(self)? != step.link.change {
             return Err(StepError::OtherChange);
@@ -174,14 +174,14 @@ impl CouncilHistory {
         Ok(self.chain.last())
     }
 
-    /// The sizes at which somebody joined by a proposal and nothing proves to others who that is.
+    /// Returns the sizes at which a node joined by a proposal without proof of its identity for others.
     #[must_use]
     pub fn unproven(&self) -> Vec<TreeSize> {
         let is_proven = |step: &&EpochStep| step.change.proves_newcomer(self, &step.registry);
         self.steps.iter().filter(|step| !is_proven(step)).map(|step| step.size).collect()
     }
 
-    /// Adds the proof that is missing where an epoch ended with this registry.
+    /// Adds missing proofs to the steps whose epoch ended with this registry.
     pub fn prove(&mut self, registry: &Registry) {
         let digest = registry.digest();
         for step in self.steps.iter_mut().filter(|step| step.registry == digest) {
@@ -189,13 +189,13 @@ impl CouncilHistory {
         }
     }
 
-    /// The founding council.
+    /// The council that founded the network.
     #[must_use]
     pub const fn genesis(&self) -> &Genesis {
         &self.genesis
     }
 
-    /// The steps from each epoch to the next.
+    /// The steps between the epochs, in order.
     #[must_use]
     pub fn steps(&self) -> &[EpochStep] {
         &self.steps
@@ -207,7 +207,7 @@ impl CouncilHistory {
         &self.chain
     }
 
-    /// The consensus council of the last epoch.
+    /// Consensus council of the last epoch.
     #[must_use]
     pub fn council(&self) -> &Council {
         self.chain.last()
@@ -220,26 +220,26 @@ impl CouncilHistory {
     }
 }
 
-/// Members, those who left included.
+/// Current and former members.
 impl CouncilHistory {
-    /// All who are or were members, by id.
+    /// All current and former members, ordered by id.
     pub fn seats(&self) -> impl Iterator<Item = &Seat> {
         self.seats.iter()
     }
 
-    /// Who has or had this id.
+    /// Returns the current or former member with this id.
     #[must_use]
     pub fn seat(&self, id: ReplicaId) -> Option<&Seat> {
         self.seats.get(usize::from(id.0))
     }
 
-    /// Who authenticates with this link key.
+    /// Returns the current or former member with this link key.
     #[must_use]
     pub fn seat_with_link(&self, key: &VerifyingKey) -> Option<&Seat> {
         self.seats.iter().find(|seat| seat.member.link.key() == key)
     }
 
-    /// Whether this history goes on from another one: it has the same members, and maybe more.
+    /// Returns true if this history continues `earlier`: it has the same members, and possibly more.
     #[must_use]
     pub fn continues(&self, earlier: &Self) -> bool {
         let is_same =
@@ -250,7 +250,7 @@ impl CouncilHistory {
             && self.seats.iter().zip(&earlier.seats).all(is_same)
     }
 
-    /// The members of an epoch, by id; none in one that the history does not reach.
+    /// Returns the members in an epoch, ordered by id, or nothing if the history does not reach it.
     pub fn members_of(&self, epoch: Epoch) -> impl Iterator<Item = &Seat> {
         let reached = epoch <= self.epoch();
         self.seats.iter().filter(move |seat| reached && seat.is_member_in(epoch))
@@ -258,24 +258,24 @@ impl CouncilHistory {
 }
 
 impl Seat {
-    /// Whether it is a member in this epoch, as far as is known.
+    /// Returns true if the member belongs to the council in this epoch, as far as the history shows.
     #[must_use]
     pub fn is_member_in(&self, epoch: Epoch) -> bool {
         self.joined <= epoch && self.left.is_none_or(|left| epoch < left)
     }
 }
 
-/// Whose signatures count when.
+/// The signatures that count at each size of the log.
 impl CouncilHistory {
-    /// The epoch whose members sign checkpoints of this size. The size at which an epoch ends is
-    /// its own; what is larger belongs to the next.
+    /// Returns the epoch whose members sign checkpoints of this size. The last size of an epoch still belongs
+    /// to it; larger sizes belong to the next.
     #[must_use]
     pub fn epoch_at(&self, size: TreeSize) -> Epoch {
         Epoch(self.steps.partition_point(|step| step.size < size) as u64)
     }
 
-    /// The epoch whose members must have signed this checkpoint. The size decides, so that members
-    /// who left can't sign for the log of later; what the checkpoint says of itself must agree.
+    /// Returns the epoch whose members must have signed this checkpoint. The size decides, so that former
+    /// members can't sign for later states of the log. The checkpoint's own stamp must agree.
     pub fn epoch_of(&self, checkpoint: &Checkpoint) -> Result<Epoch, EpochOfError> {
         let (size, epoch) = (checkpoint.size(), self.epoch_at(checkpoint.size()));
         if let Some(stamp) = BatchStamp::of(checkpoint)? {
@@ -293,17 +293,30 @@ impl CouncilHistory {
         }
     }
 
-    /// The policy by which receipts of an epoch are verified; none if the history does not reach it.
+    /// Returns the policy that verifies receipts of an epoch, or `None` if the history does not reach it.
     pub fn policy_of(&self, epoch: Epoch) -> Result<Option<Policy>, GenesisError> {
+        self.policy_with(epoch, |_| None)
+    }
+
+    /// The same with the founders' URLs, which no history has. Verifying needs none.
+    pub fn policy_with(
+        &self,
+        epoch: Epoch,
+        url_of: impl Fn(&Member) -> Option<String>,
+    ) -> Result<Option<Policy>, GenesisError> {
         if epoch > self.epoch() {
             return Ok(None);
         }
-        let members = self.members_of(epoch);
-        policy_of_members(members.map(|seat| (&seat.member, seat.http.as_ref().map(HttpUrl::as_str))))
-            .map(Some)
+        let members = self.members_of(epoch).map(|seat| {
+            let url = seat.http.as_ref().map(ToString::to_string);
+            (&seat.member, url.or_else(|| url_of(&seat.member)))
+        });
+        let members: Vec<_> = members.collect();
+        policy_of_members(members.iter().map(|(member, url)| (*member, url.as_deref()))).map(Some)
     }
 
-    /// Checks that there is a policy for the last council with a newcomer, without the member that leaves.
+    /// Checks that a valid policy exists for the last council with the joining node and without the leaving
+    /// member.
     pub(super) fn check_policy_with(
         &self,
         newcomer: &Member,
@@ -316,9 +329,9 @@ impl CouncilHistory {
     }
 }
 
-/// As it is stored.
+/// The stored form of a history.
 impl CouncilHistory {
-    /// The steps in the layout of `docs/formats.md`; the genesis is kept apart.
+    /// Encodes the steps with the layout in `docs/formats.md`. The genesis is stored separately.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut out = Vec::new();
@@ -328,13 +341,12 @@ impl CouncilHistory {
         out
     }
 
-    /// Reads and verifies the steps of the network that begins with this genesis.
+    /// Decodes and verifies the steps of the network that begins with this genesis.
     pub fn decode(genesis: Genesis, bytes: &[u8]) -> Result<Self, HistoryError> {
         Self::decode_with(genesis, bytes, |history, step| history.push(step).map(drop))
     }
 
-    /// Reads the steps that this node has executed itself and stored, which may lack the proofs that others
-    /// need.
+    /// Decodes steps that this node has executed and stored. Such steps may lack the proofs that others need.
     pub fn decode_executed(genesis: Genesis, bytes: &[u8]) -> Result<Self, HistoryError> {
         Self::decode_with(genesis, bytes, |history, step| history.push_executed(step).map(drop))
     }
@@ -351,7 +363,7 @@ impl CouncilHistory {
         let mut reader = Reader::new(bytes);
         while !reader.is_empty() {
             let epoch = history.epoch();
-            let step = reader.block("step").and_then(EpochStep::decode);
+            let step = reader.part("step").and_then(EpochStep::decode);
             let step = step.map_err(|error| HistoryError::Layout(epoch, error))?;
             push(&mut history, step).map_err(|error| HistoryError::Step(epoch, Box::new(error)))?;
         }

@@ -1,4 +1,4 @@
-//! The members of one epoch, as the log's checkpoints need them.
+//! The members of an epoch in their role as signers of checkpoints.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use jurat_pbft::{Epoch, ReplicaId};
 
 use super::{CouncilHistory, GenesisError, Member};
 
-/// Who certifies the checkpoints of an epoch.
+/// The members that certify the checkpoints of an epoch.
 #[derive(Debug)]
 pub(super) struct Electorate {
     members: BTreeMap<ReplicaId, Member>,
@@ -16,7 +16,7 @@ pub(super) struct Electorate {
 }
 
 impl Electorate {
-    /// Those of an epoch, if the history reaches it.
+    /// Returns the members of an epoch, or `None` if the history does not reach it.
     pub(super) fn of(history: &CouncilHistory, epoch: Epoch) -> Option<Result<Self, GenesisError>> {
         let quorum = history.chain().council_of(epoch)?.quorum();
         let members = history.members_of(epoch).map(|seat| (seat.id, seat.member.clone())).collect();
@@ -24,27 +24,27 @@ impl Electorate {
         Some(policy.map(|policy| Self { members, quorum, policy }))
     }
 
-    /// A member with its keys.
+    /// Returns a member with its keys.
     pub(super) fn member(&self, id: ReplicaId) -> Option<&Member> {
         self.members.get(&id)
     }
 
-    /// All of them with their keys, by id.
+    /// All members with their keys, ordered by id.
     pub(super) fn members(&self) -> impl Iterator<Item = &Member> {
         self.members.values()
     }
 
-    /// The ids of all of them.
+    /// Ids of all members.
     pub(super) fn ids(&self) -> impl Iterator<Item = ReplicaId> + '_ {
         self.members.keys().copied()
     }
 
-    /// How many of them certify.
+    /// Number of members that must sign to certify a checkpoint.
     pub(super) const fn quorum(&self) -> usize {
         self.quorum
     }
 
-    /// What a note must satisfy that they certified.
+    /// The policy that a certified note must satisfy.
     pub(super) const fn policy(&self) -> &Policy {
         &self.policy
     }

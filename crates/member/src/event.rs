@@ -1,4 +1,4 @@
-//! What happens to a member, and what it asks of the runtime.
+//! Events that a member processes, and the effects that it asks of the runtime.
 
 use std::sync::Arc;
 
@@ -7,85 +7,92 @@ use jurat_log::TreeSize;
 use jurat_pbft::{Evidence, Recipient, ReplicaId, Sequence};
 use jurat_trust::{CheckedOperation, OrderedTime};
 
-use super::{CheckedEntry, CouncilHistory, EntryBytes, Frame, Halt, MemberSignatures, OrderRefusal, Record};
+use super::{
+    CheckedEntry, CouncilHistory, EntryBytes, Frame, Halt, MemberSignatures, OrderRefusal, ProtocolVersion,
+    Record,
+};
 
-/// What can happen to a member.
+/// An input of a member.
 #[derive(Clone, Debug)]
 pub enum Event {
-    /// A client's entries, checked.
+    /// Entries from a client, which passed all checks.
     Submitted(Vec<CheckedEntry>),
-    /// Entries that a member sent, checked; those that failed are counted only.
+    /// Entries from a member after they were checked. Those that failed are only counted.
     Checked {
-        /// Who sent them.
+        /// Id of the sender.
         from: ReplicaId,
-        /// Those that passed.
+        /// Entries that passed all checks.
         entries: Vec<CheckedEntry>,
-        /// How many did not.
+        /// Number of entries that failed a check.
         refused: usize,
     },
     /// A frame from a member.
     Frame(ReplicaId, Frame),
-    /// The link to a member is up.
+    /// The next link to a member uses this protocol version. This event precedes [`Event::Up`]; without it,
+    /// the member is assumed to run this program.
+    Speaks(ReplicaId, ProtocolVersion),
+    /// The link to a member was established.
     Up(ReplicaId),
-    /// The link to a member is down.
+    /// The link to a member was lost.
     Down(ReplicaId),
-    /// An own record became durable, so the own signatures may count ([`Sealed::Back`]).
+    /// The record of this member's signatures is durable, so they may now be counted ([`Sealed::Back`]).
     Signed(MemberSignatures),
-    /// Everything through this sequence is stored durably, apart from the journal.
+    /// Everything through this sequence is stored durably outside the journal.
     Stored(Sequence),
-    /// Time passed.
+    /// Time has passed without any other event.
     Tick,
 }
 
-/// Something that must wait until the journal is durable.
+/// An action that must wait until the journal is durable.
 #[derive(Clone, Debug)]
 pub enum Sealed {
     /// Send a frame.
     Send(Recipient, Frame),
-    /// Give an event back to [`Core::step`](super::Core::step).
+    /// Pass an event back to [`Core::step`](super::Core::step).
     Back(Event),
 }
 
-/// What a batch that let the log grow did to the registry. Replayed in order on the registry as it
-/// was, it makes the same registry again.
+/// The effect of a batch on the registry, for batches that added entries to the log. Replaying all of them in
+/// order on the earlier registry gives the same result.
 #[derive(Clone, Debug)]
 pub struct RegistryStep {
-    /// The batch's time.
+    /// Time of the batch.
     pub time: OrderedTime,
-    /// The operations that took effect, in order.
+    /// Operations that took effect, in order.
     pub operations: Vec<Arc<CheckedOperation>>,
-    /// The log's size after the batch.
+    /// Size of the log after the batch.
     pub size: TreeSize,
-    /// The log's root then.
+    /// Root of the log after the batch.
     pub root: Digest,
 }
 
-/// What the runtime must do, in the order of the fields.
+/// Effects that the runtime must perform, in the order of the fields.
 #[derive(Debug, Default)]
 pub struct Effects {
-    /// Append to the journal.
+    /// Records to append to the journal.
     pub records: Vec<Record>,
-    /// Send now.
+    /// Frames to send immediately.
     pub frames: Vec<(Recipient, Frame)>,
-    /// Do once all records so far are durable. If a write fails: stop, never do it.
+    /// Actions to perform once all records so far are durable. If a write fails, never perform them and stop
+    /// the member.
     pub sealed: Vec<Sealed>,
-    /// Check on a worker, and answer with [`Event::Checked`].
+    /// Received entries to check on a worker. Answer with [`Event::Checked`].
     pub check: Vec<(ReplicaId, Vec<EntryBytes>)>,
-    /// Entries that were executed, by their names, with the log's size after their batch.
+    /// Executed entries of each batch, by leaf hash as submitted, with the log's size after the batch.
     pub executed: Vec<(Vec<Digest>, TreeSize)>,
-    /// Those among them that were refused, and why. The log says of them that they were.
+    /// The refused ones among the executed entries, with the reasons. The log marks them as refused.
     pub refused: Vec<(Digest, OrderRefusal)>,
-    /// What executed batches did to the registry, and to the log.
+    /// Effects of executed batches on the registry and the log.
     pub registry: Vec<RegistryStep>,
-    /// The log is certified up to this size.
+    /// If set, the log is now certified up to this size.
     pub certified: Option<TreeSize>,
-    /// The council is another from here on: its history up to it.
+    /// If set, the council has changed. Contains its history up to the new one.
     pub council: Option<Arc<CouncilHistory>>,
-    /// Another node catches up before it joins, or none does any more: see
+    /// True if a different node, or none, is now catching up before it joins; see
     /// [`Core::learner`](super::Core::learner).
     pub learner_changed: bool,
-    /// Hand out: members are provably faulty.
+    /// Evidence to publish: members are provably faulty.
     pub evidence: Vec<Evidence>,
-    /// Stop.
+    /// If set, the member must be stopped.
     pub halt: Option<Halt>,
 }

@@ -1,5 +1,5 @@
-//! Founders of a council: each describes itself before there is a network, so that nobody ever holds the
-//! keys of two.
+//! Founders of a council. Each describes itself before the network exists, so that nobody ever holds the keys
+//! of two founders.
 
 use jurat_crypto::{Digest, NetworkId, Seed};
 use jurat_log::{Origin, UnixSeconds};
@@ -10,10 +10,10 @@ use super::{
     layout::push_text,
 };
 
-/// An organisation that wants to found a council with others, and has proven that it holds its keys.
+/// An organisation that wants to found a council with others and has proven that it holds its keys.
 ///
-/// It asks to join epoch 0 of a network that has no genesis yet. In place of the network's id its keys sign
-/// the log's origin and the time until which the others may count on it.
+/// Technically, it asks to join epoch 0 of a network without a genesis. Instead of a network id, its keys
+/// sign the log's origin and the time until which the offer is valid.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Founder {
     origin: Origin,
@@ -21,13 +21,13 @@ pub struct Founder {
     newcomer: Newcomer,
 }
 
-/// Why a founder's description can't be believed.
+/// An error verifying a founder's description.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FounderError {
-    /// It asks for something else.
+    /// The request is not one to found a council.
     #[error("it is not a request to found a council")]
     Other,
-    /// A signature does not hold, or a key has two uses.
+    /// A signature is invalid, or a key has two uses.
     #[error(transparent)]
     Newcomer(#[from] NewcomerError),
 }
@@ -48,7 +48,7 @@ impl Founder {
         Self { origin, until, newcomer }
     }
 
-    /// Takes a request that a founder signed for this origin and time.
+    /// Verifies a request that a founder signed for this origin and time.
     pub fn new(origin: Origin, until: UnixSeconds, request: &CouncilChange) -> Result<Self, FounderError> {
         let MembershipChange::Add(newcomer) = request.change() else { return Err(FounderError::Other) };
         let founder = Self { origin, until, newcomer: newcomer.clone() };
@@ -56,43 +56,43 @@ impl Founder {
             return Err(FounderError::Other);
         }
         founder.newcomer.verify(founding(&founder.origin, until), Epoch(0))?;
-        // Its name may be too long for the keys of this log.
+        // The member's name may be too long for the names of this log's keys.
         founder.newcomer.member(&founder.origin)?;
         Ok(founder)
     }
 
-    /// The request that its keys signed.
+    /// The request signed by the founder's keys.
     #[must_use]
     pub fn request(&self) -> CouncilChange {
         CouncilChange::new(Epoch(0), MembershipChange::Add(self.newcomer.clone()))
     }
 
-    /// The log that it wants to keep with others.
+    /// Origin of the log that the founder wants to keep with others.
     #[must_use]
     pub const fn origin(&self) -> &Origin {
         &self.origin
     }
 
-    /// The time until which a council can be founded with it.
+    /// Time until which the founder's offer is valid.
     #[must_use]
     pub const fn until(&self) -> UnixSeconds {
         self.until
     }
 
-    /// Its name and addresses.
+    /// Name, keys and addresses of the founder.
     #[must_use]
     pub const fn description(&self) -> &Newcomer {
         &self.newcomer
     }
 
-    /// The member that it is in the genesis.
+    /// Returns the member that the founder becomes in the genesis.
     pub fn member(&self) -> Result<Member, NewcomerError> {
         self.newcomer.member(&self.origin)
     }
 }
 
-/// What founders sign in place of a network's id: SHA-256 of the label `jurat/v1/founding` and LF, the time
-/// in seconds (8 bytes), and the origin behind its length (1).
+/// Returns the value that founders sign in place of a network id: SHA-256 of the label `jurat/v1/founding`
+/// and LF, the time in seconds (8 bytes), and the origin preceded by its length (1).
 fn founding(origin: &Origin, until: UnixSeconds) -> NetworkId {
     let mut out = b"jurat/v1/founding\n".to_vec();
     out.extend_from_slice(&until.value().to_be_bytes());

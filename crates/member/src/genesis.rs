@@ -1,4 +1,4 @@
-//! Genesis: the council that a network begins with, and the id that follows from it.
+//! Genesis: the first council of a network, from which the network's id is derived.
 
 mod work;
 
@@ -13,18 +13,18 @@ use serde::{Deserialize, Serialize};
 
 pub use work::{WorkError, WorkJson};
 
-/// The name of a member: 1 to 64 letters, digits, dots, dashes or underscores.
+/// Name of a member: 1 to 64 letters, digits, dots, dashes or underscores, not beginning with a dot.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct MemberName(String);
 
-/// Why a text can't name a member.
+/// The text is not a valid name for a member.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("a member's name has 1 to 64 letters, digits, '.', '-' or '_', not {0:?}")]
 pub struct MemberNameError(pub String);
 
 impl MemberName {
-    /// Checks and takes a name.
+    /// Creates a name if it is valid.
     pub fn new(name: impl Into<String>) -> Result<Self, MemberNameError> {
         let name = name.into();
         let fits = (1..=64).contains(&name.len())
@@ -33,7 +33,7 @@ impl MemberName {
         if fits { Ok(Self(name)) } else { Err(MemberNameError(name)) }
     }
 
-    /// The name's text.
+    /// The name as text.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
@@ -64,20 +64,20 @@ impl From<MemberName> for String {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Member {
-    /// Its name.
+    /// Name of the member.
     pub name: MemberName,
-    /// Identifies it to the others.
+    /// Key that authenticates the member on links.
     pub link: Vkey,
-    /// Votes.
+    /// Key that signs votes.
     pub vote: Vkey,
-    /// Signs checkpoints under the log's origin.
+    /// Key that signs checkpoints under the log's origin.
     pub log: Vkey,
-    /// Cosigns checkpoints under the member's own name.
+    /// Key that cosigns checkpoints under the member's own name.
     pub cosign: Vkey,
 }
 
 impl Member {
-    /// The public half of a seed, for a log of this origin.
+    /// Derives the member with the public keys of a seed, for a log of this origin.
     pub fn of_seed(name: MemberName, origin: &Origin, seed: &Seed) -> Result<Self, GenesisError> {
         let key = |key_use| seed.signing_key(key_use).verifying_key();
         let own = KeyName::new(name.as_str()).map_err(|_| GenesisError::Origin)?;
@@ -97,36 +97,39 @@ impl Member {
     }
 }
 
-/// Why a genesis is refused.
+/// An error creating or reading a genesis.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum GenesisError {
-    /// The number of members, or a repeated voting key.
+    /// The number of members is invalid, or two members have the same voting key.
     #[error(transparent)]
     Council(#[from] CouncilError),
-    /// The origin, with a member's name after it, can't name a key.
+    /// The origin, followed by a member's name, is not a valid key name.
     #[error("the origin can't name keys: no spaces, no '+', and at most 190 bytes")]
     Origin,
-    /// Two members have one name.
+    /// Two members have the same name.
     #[error("two members are named {0}")]
     SameName(MemberName),
-    /// A key of a member is used by another, or for two things.
+    /// A key of a member is also used by another member or for another purpose.
     #[error("member {0} has a key that is used for something else too")]
     SameKey(MemberName),
-    /// A member's vkey has another name or type than its use asks for.
+    /// A member's vkey does not have the name or type that its use requires.
     #[error("member {0}: the {1} key has the wrong name or type")]
     WrongVkey(MemberName, &'static str),
-    /// The rules about work make no sense.
+    /// The rules for proofs of work are invalid.
     #[error("what posting costs: {0}")]
     Work(#[from] WorkError),
-    /// The registry's rules are not known here, or the first, which are left out.
-    #[error("this program knows no version {0} of the registry's rules that a genesis names; update it")]
+    /// This program does not know this version of the registry's rules. The first version is also refused,
+    /// because a genesis must omit it.
+    #[error(
+        "a genesis can't name version {0} of the registry's rules; if that version is newer, update this program"
+    )]
     RegistryRules(u8),
-    /// A policy can't be made of the members.
-    #[error("no policy can be made of this council: {0}")]
+    /// No policy can be created for the members.
+    #[error("can't create a policy for this council: {0}")]
     Policy(String),
 }
 
-/// The council that a network begins with.
+/// The first council of a network.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(try_from = "GenesisFile", into = "GenesisFile")]
 pub struct Genesis {
@@ -137,15 +140,15 @@ pub struct Genesis {
     network: NetworkId,
 }
 
-/// The form of `genesis.json`.
+/// Content of `genesis.json`.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct GenesisFile {
     origin: String,
     members: Vec<Member>,
-    /// Those of early networks lack it: then it is the default.
+    /// Rules for proofs of work. Early networks lack this field and have the default.
     work: Option<WorkJson>,
-    /// The version of the registry's rules; the first if it is not said.
+    /// Version of the registry's rules; the first if missing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     registry_rules: Option<u8>,
 }
@@ -159,7 +162,8 @@ impl TryFrom<GenesisFile> for Genesis {
         let genesis = Self::with_work(origin, file.members, work)?;
         match file.registry_rules {
             None => Ok(genesis),
-            // It has one spelling, as its network has one id.
+            // The first version must be omitted, so that the genesis has one spelling, as its network has one
+            // id.
             Some(number) => match RegistryRules::numbered(number) {
                 Some(rules) if rules != RegistryRules::First => Ok(genesis.with_registry_rules(rules)),
                 _ => Err(GenesisError::RegistryRules(number)),
@@ -178,13 +182,13 @@ impl From<Genesis> for GenesisFile {
 }
 
 impl Genesis {
-    /// A council of 1, or of 4 to [`MAX_MEMBERS`], that keeps the log of this origin. Posting costs the
-    /// default.
+    /// Creates a council of 1 or 4 to [`MAX_MEMBERS`] members that keeps the log of this origin. Posting has
+    /// the default price.
     pub fn new(origin: Origin, members: Vec<Member>) -> Result<Self, GenesisError> {
         Self::with_work(origin, members, WorkRules::default())
     }
 
-    /// The same with rules about what posting costs.
+    /// Like [`new`](Self::new), with the given rules for proofs of work.
     pub fn with_work(origin: Origin, members: Vec<Member>, work: WorkRules) -> Result<Self, GenesisError> {
         let mut genesis = Self {
             network: NetworkId(Digest::of(b"")),
@@ -196,13 +200,13 @@ impl Genesis {
         genesis.check()?;
         genesis.network = genesis.derive_network();
         genesis.council()?;
-        // Nobody could verify a receipt of members that a policy can't name.
+        // Without a policy, nobody could verify receipts of these members.
         genesis.policy(&[])?;
         Ok(genesis)
     }
 
-    /// The same with a registry that begins with these rules. New networks take the
-    /// [latest](RegistryRules::LATEST); it is a part of the network's id.
+    /// Sets the rules with which the registry begins. New networks use the [latest](RegistryRules::LATEST)
+    /// ones. The version is included in the network's id.
     #[must_use]
     pub fn with_registry_rules(self, registry_rules: RegistryRules) -> Self {
         let mut genesis = Self { registry_rules, ..self };
@@ -243,10 +247,11 @@ impl Genesis {
         Ok(())
     }
 
-    /// SHA-256 of the label `jurat/v1/genesis` and LF, the origin (length in 2 bytes, big-endian,
-    /// first), the number of members (2), and for each its name (length in 1 byte first) and its
-    /// link, vote, log and cosigning keys (32 each); then what posting costs, if that is not the default;
-    /// then `registry` and the version of its rules (1), if that is not the first.
+    /// Computes SHA-256 over the label `jurat/v1/genesis` and LF, the origin (preceded by its length in 2
+    /// bytes, big-endian) and the number of members (2). For each member follow its name (preceded by its
+    /// length in 1 byte) and its link, vote, log and cosigning keys (32 each). Last come the rules for proofs
+    /// of work, unless they are the default, and then `registry` and the version of its rules (1), unless
+    /// that is the first.
     fn derive_network(&self) -> NetworkId {
         let mut out = b"jurat/v1/genesis\n".to_vec();
         let short = |n: usize| u16::try_from(n).unwrap_or(u16::MAX).to_be_bytes();
@@ -270,63 +275,64 @@ impl Genesis {
         NetworkId(Digest::of(&out))
     }
 
-    /// The network that begins here.
+    /// Id of the network.
     #[must_use]
     pub const fn network(&self) -> NetworkId {
         self.network
     }
 
-    /// What its bulletins and messages must keep to.
+    /// Rules for the network's bulletins and messages.
     #[must_use]
     pub fn rules(&self) -> Rules {
         Rules { work: self.work, ..Rules::new(self.network) }
     }
 
-    /// The rules that its registry begins with.
+    /// Rules with which the network's registry begins.
     #[must_use]
     pub const fn registry_rules(&self) -> RegistryRules {
         self.registry_rules
     }
 
-    /// The origin of the council's log.
+    /// Origin of the council's log.
     #[must_use]
     pub const fn origin(&self) -> &Origin {
         &self.origin
     }
 
-    /// The members, by their places.
+    /// The members, ordered by id.
     #[must_use]
     pub fn members(&self) -> &[Member] {
         &self.members
     }
 
-    /// A member by its place.
+    /// Returns a member by its id.
     #[must_use]
     pub fn member(&self, id: ReplicaId) -> Option<&Member> {
         self.members.get(usize::from(id.0))
     }
 
-    /// The member that authenticates with this link key.
+    /// Returns the member with this link key.
     #[must_use]
+    #[deprecated(note = "use `CouncilHistory::seat_with_link`, which knows later members too")]
     pub fn member_with_link(&self, key: &VerifyingKey) -> Option<ReplicaId> {
         let place = self.members.iter().position(|member| member.link.key() == key)?;
         u16::try_from(place).ok().map(ReplicaId)
     }
 
-    /// The voting council of epoch 0.
+    /// Returns the consensus council of epoch 0.
     pub fn council(&self) -> Result<Council, GenesisError> {
         let keys = self.members.iter().map(|member| *member.vote.key()).collect();
         Ok(Council::new(self.network, Epoch(0), keys)?)
     }
 
-    /// The policy by which this council's receipts are verified. `urls` are the members' HTTP
-    /// addresses, by place; missing ones are left out.
+    /// Returns the policy that verifies this council's receipts. `urls` are the members' HTTP addresses,
+    /// ordered by id; missing ones are omitted.
     pub fn policy(&self, urls: &[String]) -> Result<Policy, GenesisError> {
         let members = self.members.iter().enumerate();
         policy_of_members(members.map(|(i, member)| (member, urls.get(i).map(String::as_str))))
     }
 
-    /// The registry that the network begins with: each member a federation of its own.
+    /// Creates the network's first registry, in which each member is a separate federation.
     pub fn registry(&self) -> Result<Registry, GenesisError> {
         let founders = self.members.iter().map(|member| {
             let id = FederationId::new(format!("fed:{}", member.name));
@@ -339,7 +345,8 @@ impl Genesis {
     }
 }
 
-/// The policy by which receipts of these members are verified, each with where it serves the log.
+/// Creates the policy that verifies receipts of these members. Each member comes with the URL at which it
+/// serves the log.
 pub(super) fn policy_of_members<'a>(
     members: impl Iterator<Item = (&'a Member, Option<&'a str>)>,
 ) -> Result<Policy, GenesisError> {

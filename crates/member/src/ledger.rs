@@ -1,28 +1,28 @@
-//! What the core asks of the log that it appends to.
+//! The interface to the log that the core appends to.
 
 use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, SubjectRoot, TreeSize, UnixMillis};
 
 use super::{CheckedEntry, EntryBytes, LedgerError};
 
-/// Appending and looking up, answered at once. What is appended becomes durable later; the journal
-/// covers it until then.
+/// A log with synchronous appends and look-ups. Appended entries become durable later; until then, the
+/// journal contains them.
 pub trait Ledger {
-    /// The size and root.
+    /// Size and root of the log.
     fn head(&self) -> (TreeSize, Digest);
 
-    /// The root of the subject map over its entries.
+    /// Root of the subject map over the log's entries.
     fn subjects(&self) -> SubjectRoot;
 
-    /// Where an entry is, by its leaf hash as it was submitted, whether it was refused or not. Exactly:
-    /// in what is stored and in what was just appended.
+    /// Returns the index of an entry by its leaf hash as submitted, whether it was refused or not. The result
+    /// must be exact for both stored and just appended entries.
     fn index_of(&self, leaf: &Digest) -> Result<Option<LeafIndex>, LedgerError>;
 
-    /// An entry by that hash, as it was submitted.
+    /// Returns an entry in the form in which it was submitted, by its leaf hash as submitted.
     fn entry(&self, leaf: &Digest) -> Result<Option<EntryBytes>, LedgerError>;
 
-    /// Executes a sequence: appends its entries, whose names the log does not have, as of `time`, which
-    /// never goes back, and keeps `record`, from which members that fall behind are served.
+    /// Appends the entries of an executed sequence; the log must not contain them yet. `time` must never
+    /// decrease. `record` is stored, and used to serve members that are behind.
     fn append(
         &mut self,
         sequence: u64,
@@ -31,24 +31,31 @@ pub trait Ledger {
         entries: Vec<CheckedEntry>,
     ) -> Result<Appended, LedgerError>;
 
-    /// Whether more may be appended now. If not, what is appended must be stored first; the core
-    /// goes on when it is told so.
+    /// Returns true if more entries can be appended now. Otherwise the appended ones must be stored first;
+    /// the core continues when it is informed.
     fn has_room(&self) -> bool;
 
-    /// What [`append`](Self::append) was given for a sequence.
+    /// Returns the record that was passed to [`append`](Self::append) for a sequence.
     fn record(&self, sequence: u64) -> Result<Option<Vec<u8>>, LedgerError>;
 
-    /// Keeps a checkpoint that a quorum cosigned.
+    /// Returns the entries that a sequence added to the log, in order and as they were submitted. `leaves`
+    /// are the entries named by the sequence's batch.
+    fn entries_of(&self, sequence: u64, leaves: &[Digest]) -> Result<Vec<EntryBytes>, LedgerError> {
+        let _ = sequence;
+        leaves.iter().filter_map(|leaf| self.entry(leaf).transpose()).collect()
+    }
+
+    /// Stores a checkpoint that a quorum has cosigned.
     fn certify(&mut self, size: TreeSize, note: &str) -> Result<(), LedgerError>;
 
-    /// The size of the largest checkpoint that is kept.
+    /// Size of the largest stored checkpoint.
     fn certified(&self) -> TreeSize;
 
-    /// The kept checkpoint of the smallest size that is at least `size`.
+    /// Returns the stored checkpoint with the smallest size that is at least `size`.
     fn certified_from(&self, size: TreeSize) -> Result<Option<String>, LedgerError>;
 }
 
-/// The log after an append.
+/// State of the log after an append.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Appended {
     /// The new size.

@@ -18,16 +18,18 @@ mod layout;
 mod ledger;
 mod limits;
 mod member;
+mod member_address;
 mod neighbours;
 mod newcomer;
 mod pool;
+mod protocol;
 mod record;
 mod recovery;
 mod refusal;
 
 pub use accusation::judge_evidence;
 pub use bulletin_sender::{BULLETIN_SENDER, BulletinSender, SenderRefusal, sender_body, trust_of_node};
-pub use checking::{CheckedEntry, EntryRefusal, check_entries};
+pub use checking::{CheckedEntry, EntryRefusal, check_entries, check_entries_with};
 pub use clocks::ClockTrouble;
 pub use cosigning::MemberSignatures;
 pub use council_change::{ChangeRefusal, CouncilChange, MembershipChange};
@@ -36,25 +38,29 @@ pub use council_history::{
 };
 pub use event::{Effects, Event, RegistryStep, Sealed};
 pub use founder::{Founder, FounderError};
-pub use frame::Frame;
+pub use frame::{DecidedBatch, Frame};
 pub use genesis::{Genesis, GenesisError, Member, MemberName, MemberNameError, WorkError, WorkJson};
 pub use halt::Halt;
 pub use layout::LayoutError;
 pub use ledger::{Appended, Ledger};
 pub use limits::Limits;
 pub use member::{Core, Counters, Keys, Learner, Standing, View, judge_attestation, judge_attestor};
+pub use member_address::{AddressBook, AddressRefusal, MemberAddress};
 pub use neighbours::{MAX_FORMER_MEMBERS, Neighbour, former_members};
 pub use newcomer::{AddressError, HttpUrl, Newcomer, NewcomerError, PeerAddress};
+pub use protocol::{Hello, Incompatible, ProtocolVersion, Versions};
 pub use record::Record;
 pub use recovery::{Position, RecoverError, State, StateError, StateToStore};
 pub use refusal::OrderRefusal;
 
 pub use jurat_codec::EntryBytes;
 pub use jurat_exchange::{
-    Arrival, BulletinEffects, BulletinExchange, BulletinMessage, ExchangeCounts, GateChange, GateCounts,
-    GateExchange, GateNote, GateRow, GateState, GateView, INBOX_LIFE, ITEM_LIFE, ItemRefusal, LedgerError,
-    MAX_GATES, MAX_INBOX_OF_ONE, MAX_ITEM_BYTES_OF_ONE, MAX_ITEMS_OF_ONE, MAX_UNREAD, MAX_UNREAD_BYTES,
-    MAX_UNREAD_MESSAGES, MailChange, MailCounts, MailExchange, MailRow, NotDone, NotReceived, NotSent,
-    Outcome, PREKEY_LIFE, PersistedPosting, STORAGE_KEY_LIFE, Said, SentLetter, StorageKey, Stretch,
-    WaitingLetter, Writer,
+    AnswerLetter, Arrival, BulletinEffects, BulletinExchange, BulletinMessage, ExchangeCounts, GateChange,
+    GateCounts, GateExchange, GateNote, GateRow, GateState, GateView, INBOX_LIFE, ITEM_LIFE, Incoming,
+    ItemRefusal, LedgerError, MAX_ANSWER_BYTES, MAX_FILE_NAME_BYTES, MAX_GATES, MAX_INBOX_OF_ONE,
+    MAX_ITEM_BYTES_OF_ONE, MAX_ITEMS_OF_ONE, MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, MAX_UNREAD,
+    MAX_UNREAD_BYTES, MAX_UNREAD_MESSAGES, MailChange, MailCounts, MailExchange, MailRow, NotAnswered,
+    NotDone, NotReceived, NotSent, NotShared, Outcome, Outgoing, PREKEY_LIFE, PersistedPosting, READ_LIFE,
+    STORAGE_KEY_LIFE, Said, SentLetter, SentState, SentView, StorageKey, Stretch, WaitingLetter, Writer,
+    open_answers,
 };

@@ -1,31 +1,32 @@
-//! How a member behaves beyond consensus.
+//! Limits and intervals of a member, apart from consensus.
 
 use jurat_pbft::Config;
 
-/// How a member behaves beyond consensus; times in milliseconds.
+/// Limits and intervals of a member. All times are in milliseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Limits {
-    /// The replica.
+    /// Configuration of the consensus replica.
     pub consensus: Config,
-    /// Entries that wait here, at most; more are refused until some are ordered.
+    /// Maximum number of waiting entries. Above it, entries are refused until some are ordered.
     pub max_waiting_entries: usize,
-    /// Bytes of such entries, at most.
+    /// Maximum total size of waiting entries, in bytes.
     pub max_waiting_bytes: usize,
-    /// How long a checkpoint with its quorum waits for the other connected members.
+    /// Time for which a checkpoint with its quorum waits for the other connected members.
     pub cosign_grace: u64,
-    /// How often members compare clocks, and send again what should have been done with long ago.
+    /// Interval at which members compare their clocks, and send overdue messages again.
     pub housekeeping: u64,
-    /// How long an entry may wait before it is sent to the primary again.
+    /// Time for which an entry may wait before it is sent to the primary again.
     pub overdue: u64,
-    /// How long an entry that a proposal names may be on its way before it is asked for.
+    /// Time for which an entry named by a proposal may be in transit before it is requested.
     pub fetch_delay: u64,
-    /// How far the own clock may be off those of others.
+    /// Maximum difference between this machine's clock and those of other members.
     pub max_clock_offset: u64,
 }
 
 impl Limits {
-    /// How far this node's clock may be behind the last batch in its log, in milliseconds. Honest clocks may
-    /// differ by as much as a batch may be dated ahead of one of them.
+    /// Maximum time by which this node's clock may be behind the last batch in its log, in milliseconds. A
+    /// batch may be dated ahead of one honest clock, which may itself be ahead of another, each by up to
+    /// `max_clock_offset`.
     #[must_use]
     pub const fn max_behind_log(&self) -> u64 {
         2 * self.max_clock_offset
@@ -34,7 +35,9 @@ impl Limits {
 
 impl Default for Limits {
     fn default() -> Self {
-        let consensus = Config::default();
+        // Each batch costs every member a dozen signatures and three syncs. Eight batches in flight, this far
+        // apart, still cover the round trips of a council across continents.
+        let consensus = Config { batch_delay: 25, ..Config::default() };
         Self {
             consensus,
             max_waiting_entries: 100_000,

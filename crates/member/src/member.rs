@@ -1,7 +1,8 @@
-//! The composed state machine of one member.
+//! The state machine of one member, composed of consensus, log and registry.
 
 mod certifying;
 mod changing;
+mod copying;
 mod entries;
 mod folding;
 mod housekeeping;
@@ -13,13 +14,13 @@ use std::{
     sync::Arc,
 };
 
-use jurat_crypto::{Digest, KeyUse, Seed};
+use jurat_crypto::{Digest, KeyCache, KeyUse, Seed};
 use jurat_log::{BatchStamp, TreeSize};
 use jurat_pbft::{Decision, EpochLink, Input, Now, Recipient, Replica, ReplicaId, Sequence};
 use jurat_trust::Registry;
 
 use super::{
-    CouncilHistory, Effects, Event, Frame, Genesis, Halt, Ledger, Limits,
+    CouncilHistory, Effects, Event, Frame, Genesis, Halt, Ledger, Limits, ProtocolVersion,
     allowance::Allowance,
     clocks::Clocks,
     cosigning::{Cosigning, Mark},
@@ -33,104 +34,113 @@ pub use folding::{judge_attestation, judge_attestor};
 pub use waiting_changes::Learner;
 pub(crate) use waiting_changes::WaitingChange;
 
-/// The secrets of a member.
+/// Approximate number of entries executed in one step.
+const EXECUTED_AT_ONCE: usize = 4096;
+
+/// The secret keys of a member.
 #[derive(Debug, Clone)]
 pub struct Keys {
-    /// The seed from which all its keys follow.
+    /// Seed from which all keys are derived.
     pub seed: Seed,
 }
 
-/// What was not done, and how often.
+/// Counters of processed and refused messages and entries.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Counters {
     /// Entries from members that failed a check.
     pub bad_entries: u64,
-    /// Entries from members that were not taken because too many wait.
+    /// Entries from members that were refused because too many were waiting.
     pub overflowed_entries: u64,
-    /// Private commitments that were not taken because a member hands in too many.
+    /// Private commitments that were refused because the member submitted too many.
     pub overflowed_commitments: u64,
-    /// Entries from members that were known already.
+    /// Entries from members that were already known.
     pub repeated_entries: u64,
-    /// Requests for entries or checkpoints that were not answered because the member asks for too many.
+    /// Requests for entries or checkpoints that were not answered because the member sent too many.
     pub refused_fetches: u64,
-    /// Changes of the council from members that were not taken: the council would not make them now.
+    /// Changes of the council from members that were refused because the council would not make them at the
+    /// time.
     pub refused_changes: u64,
-    /// Signatures on checkpoints that did not hold.
+    /// Invalid signatures on checkpoints.
     pub bad_signatures: u64,
-    /// Checkpoints from members that were not certified or not the own.
+    /// Checkpoints from members that were not certified, or did not match this log.
     pub bad_checkpoints: u64,
-    /// Entries executed.
+    /// Executed entries.
     pub executed_entries: u64,
-    /// Entries in executed batches that were in the log already.
+    /// Entries in executed batches that were already in the log.
     pub duplicate_entries: u64,
-    /// Registry operations executed that took effect.
+    /// Executed registry operations that took effect.
     pub applied_operations: u64,
-    /// Registry operations in executed batches that the registry refused: logged as such.
+    /// Registry operations in executed batches that the registry refused. They are logged as refused.
     pub refused_operations: u64,
-    /// Attestations in executed batches whose key was out of use, or that nobody would find: logged as refused.
+    /// Attestations in executed batches that were refused because their key was out of use or they could not
+    /// be found later. They are logged as refused.
     pub refused_attestations: u64,
-    /// Changes of the council in executed batches that had no effect: too few members authorised
-    /// them, or they were meant for another epoch.
+    /// Changes of the council in executed batches that had no effect, because too few members authorised them
+    /// or they were meant for another epoch.
     pub ineffective_changes: u64,
-    /// Batches executed.
+    /// Executed batches.
     pub executed_batches: u64,
     /// Proofs that a member contradicted itself.
     pub evidence: u64,
 }
 
-/// Where a member stands, for people and programs.
+/// The current state of a member, for people and programs.
 #[derive(Debug, Clone)]
 pub struct View {
-    /// The log's size and root.
+    /// Size and root of the log.
     pub head: (TreeSize, Digest),
-    /// The size that a quorum cosigned.
+    /// Size of the last checkpoint that a quorum has cosigned.
     pub certified: TreeSize,
-    /// Entries that wait here.
+    /// Number of waiting entries.
     pub waiting_entries: usize,
-    /// Their bytes.
+    /// Total size of the waiting entries, in bytes.
     pub waiting_bytes: usize,
-    /// Whether enough members are connected to decide anything.
+    /// True if enough members are connected to decide anything.
     pub has_quorum: bool,
-    /// Whether more entries can be taken.
+    /// True if more entries can be accepted.
     pub accepts_entries: bool,
 }
 
-/// A member of a council.
+/// A member of a council, generic over its log.
 #[derive(Debug)]
 pub struct Core<L> {
-    /// The councils up to the one under which the next batch is executed.
+    /// History of the councils up to the one under which the next batch is executed.
     pub(super) history: Arc<CouncilHistory>,
-    /// The members of that one.
+    /// Members of this council.
     pub(super) electorate: Arc<Electorate>,
-    /// What ended that one's epoch, until it is certified.
+    /// Change that ended this council's epoch, until it is certified.
     pub(super) ending: Option<Ending>,
-    /// Links whose epochs' last batches are to be executed yet.
+    /// Links of epochs whose last batches are not executed yet.
     pub(super) links: VecDeque<EpochLink>,
     pub(super) limits: Limits,
     pub(super) replica: Replica,
     pub(super) ledger: L,
     pub(super) registry: Registry,
     pub(super) pool: Pool,
+    /// Keys of the attestors of entries that are copied or recovered.
+    pub(super) attestors: KeyCache,
     pub(super) cosigning: Cosigning,
-    /// The stamp of the last batch that let the log grow.
+    /// Stamp of the last batch that added entries to the log.
     pub(super) stamp: Option<BatchStamp>,
-    /// Decided batches that wait for room in the log.
+    /// Decided batches that wait until the log has room.
     decisions: VecDeque<Decision>,
-    /// Executed batches that are not stored yet, apart from the journal.
+    /// Executed batches that are stored only in the journal.
     pub(super) unstored: BTreeMap<Sequence, Executed>,
-    /// The last sequence that is.
+    /// Last sequence that is stored outside the journal.
     pub(super) stored: Sequence,
-    /// Entries to ask for, when, and whom.
+    /// Entries to request: time of the request, member to ask, and leaf hashes.
     fetches: Vec<(u64, ReplicaId, Vec<Digest>)>,
-    /// What each member may still ask for and hand in.
+    /// Remaining allowance of each member.
     allowances: BTreeMap<ReplicaId, Allowance>,
     /// Changes of the council that wait to be ordered, by leaf hash.
     pub(super) changes: BTreeMap<Digest, WaitingChange>,
-    /// Which of them brings in the node that catches up now.
+    /// Leaf hash of the waiting change whose new node is catching up.
     learner: Option<Digest>,
     clocks: Clocks,
-    /// When each member was heard last.
+    /// Time at which each member was last heard.
     heard: BTreeMap<ReplicaId, u64>,
+    /// Protocol versions of links, as far as the runtime has reported them.
+    versions: BTreeMap<ReplicaId, ProtocolVersion>,
     next_housekeeping: u64,
     next_certification: Option<u64>,
     pub(super) now: Now,
@@ -158,6 +168,7 @@ impl<L: Ledger> Core<L> {
             ledger,
             registry,
             pool: Pool::default(),
+            attestors: KeyCache::new(),
             cosigning: Cosigning::new(&keys.seed),
             stamp: None,
             decisions: VecDeque::new(),
@@ -169,6 +180,7 @@ impl<L: Ledger> Core<L> {
             learner: None,
             clocks: Clocks::default(),
             heard: BTreeMap::new(),
+            versions: BTreeMap::new(),
             next_housekeeping: 0,
             next_certification: None,
             now: Now::default(),
@@ -177,37 +189,43 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// Takes one event at one time.
+    /// Processes one event at the given time.
     pub fn step(&mut self, now: Now, event: Event) {
         self.now = now;
         match event {
             Event::Submitted(entries) => self.on_submitted(entries),
             Event::Checked { from, entries, refused } => self.on_checked(from, entries, refused),
             Event::Frame(from, frame) => self.on_frame(from, frame),
+            Event::Speaks(member, version) => {
+                self.versions.insert(member, version);
+            }
             Event::Up(member) => self.on_up(member),
             Event::Down(member) => self.on_down(member),
-            Event::Signed(signatures) => self.on_signatures(self.replica.id(), signatures),
+            Event::Signed(signatures) => self.cosigning.count_own(self.replica.id(), signatures),
             Event::Stored(sequence) => {
                 self.unstored.retain(|unstored, _| *unstored > sequence);
                 self.stored = self.stored.max(sequence);
             }
             Event::Tick => self.consensus(Input::Tick),
         }
-        self.execute_decisions();
+        self.execute_decisions(EXECUTED_AT_ONCE);
         self.send_fetches();
         self.offer_changes();
         self.keep_house();
         self.certify();
     }
 
-    /// Takes what the steps since the last call ask for.
+    /// Returns all effects since the last call.
     pub fn take_effects(&mut self) -> Effects {
         std::mem::take(&mut self.effects)
     }
 
-    /// When to step again at the latest, on the clock of [`Now::elapsed`].
+    /// Latest time for the next call of [`step`](Self::step), on the clock of [`Now::elapsed`].
     #[must_use]
     pub fn next_deadline(&self) -> u64 {
+        if !self.decisions.is_empty() && self.ledger.has_room() {
+            return self.now.elapsed;
+        }
         let next_fetch = self.fetches.iter().map(|(due, ..)| *due).min();
         let deadline = self.replica.next_deadline().min(self.next_housekeeping);
         [self.next_certification, next_fetch].into_iter().flatten().fold(deadline, u64::min)
@@ -227,12 +245,14 @@ impl<L: Ledger> Core<L> {
             Frame::Signatures(signatures) => self.on_signatures(from, signatures),
             Frame::FetchCheckpoint(size) => self.on_fetch_checkpoint(from, size),
             Frame::Checkpoint(note) => self.on_checkpoint(from, &note),
-            Frame::Bulletins(_) => {}
+            Frame::Bulletins(_) | Frame::Addresses(_) => {}
+            Frame::FetchBatches(first, last) => self.on_fetch_batches(from, first, last),
+            Frame::Batches(batches) => self.on_batches(from, batches),
         }
     }
 
     fn on_down(&mut self, member: ReplicaId) {
-        // What its clock said once must not count with what others say later.
+        // The member's last known time must not be compared with later times of the others.
         self.clocks.retain(|other| other != member);
         self.consensus(Input::Disconnected(member));
     }
@@ -240,11 +260,12 @@ impl<L: Ledger> Core<L> {
     fn on_up(&mut self, member: ReplicaId) {
         self.effects.frames.push((Recipient::One(member), Frame::Clock(self.now.wall.0)));
         for signatures in self.cosigning.own_pending(self.replica.id()).cloned().collect::<Vec<_>>() {
-            // Own signatures count as pending only after their record was durable.
+            // This member's signatures count as pending only after their record is durable.
             self.effects.frames.push((Recipient::One(member), Frame::Signatures(signatures)));
         }
         let now = self.now.elapsed;
-        // Only members order what waits, and one that comes and goes gets it from the primary.
+        // Only members order waiting entries. A member that reconnects often receives them from the primary
+        // instead.
         if self.history.council().contains(member) && self.allowance(member).may_be_greeted(now) {
             let waiting = self.pool.iter().map(|(_, entry)| entry.clone()).collect();
             self.spread(Recipient::One(member), waiting);
@@ -258,9 +279,9 @@ impl<L: Ledger> Core<L> {
     }
 }
 
-/// What others see.
+/// Read access to a member's state.
 impl<L: Ledger> Core<L> {
-    /// Where the member stands.
+    /// Returns the member's current state.
     #[must_use]
     pub fn view(&self) -> View {
         View {
@@ -273,10 +294,18 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// How long ago a member was heard, in milliseconds; none if it never was since the start.
+    /// Returns the time since a member was last heard, in milliseconds, or `None` if it has not been heard
+    /// since the start.
     #[must_use]
     pub fn silence(&self, member: ReplicaId) -> Option<u64> {
         Some(self.now.elapsed.saturating_sub(*self.heard.get(&member)?))
+    }
+
+    /// Protocol version of the current or last link to a member. Frames that this version lacks are not sent;
+    /// see [`Frame::since`].
+    #[must_use]
+    pub fn version_of(&self, member: ReplicaId) -> ProtocolVersion {
+        self.versions.get(&member).copied().unwrap_or(ProtocolVersion::NEWEST)
     }
 
     /// The consensus replica.
@@ -285,25 +314,25 @@ impl<L: Ledger> Core<L> {
         &self.replica
     }
 
-    /// How it behaves.
+    /// Limits and intervals of the member.
     #[must_use]
     pub const fn limits(&self) -> &Limits {
         &self.limits
     }
 
-    /// The genesis.
+    /// Genesis of the network.
     #[must_use]
     pub fn genesis(&self) -> &Genesis {
         self.history.genesis()
     }
 
-    /// The log that it appends to.
+    /// The log that the core appends to.
     #[must_use]
     pub const fn ledger(&self) -> &L {
         &self.ledger
     }
 
-    /// The log, for its owner to store. Only the core appends to it.
+    /// The log, for its owner to store. Only the core may append to it.
     pub const fn ledger_mut(&mut self) -> &mut L {
         &mut self.ledger
     }
@@ -314,13 +343,13 @@ impl<L: Ledger> Core<L> {
         &self.registry
     }
 
-    /// What was not done, and how often.
+    /// Counters of processed and refused messages and entries.
     #[must_use]
     pub const fn counters(&self) -> &Counters {
         &self.counters
     }
 
-    /// How far the member is.
+    /// Returns the member's progress, with everything needed to continue from there.
     #[must_use]
     pub fn position(&self) -> Position {
         Position {
@@ -333,8 +362,8 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// What to store together with everything executed so far, when the registry was stored last with
-    /// so many operations.
+    /// Returns the state to store together with everything executed so far. `stored` is the number of applied
+    /// operations at the last time that the registry was stored.
     #[must_use]
     pub fn state(&self, stored: Option<u64>) -> StateToStore {
         StateToStore::new(&self.position(), &self.registry, self.counters.applied_operations, stored)
@@ -342,7 +371,7 @@ impl<L: Ledger> Core<L> {
 }
 
 impl Keys {
-    /// The key that votes.
+    /// Returns the voting key.
     #[must_use]
     pub fn vote(&self) -> jurat_crypto::SigningKey {
         self.seed.signing_key(KeyUse::Vote)

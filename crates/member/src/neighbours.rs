@@ -1,25 +1,25 @@
-//! With whom a node keeps links: the members, those that left last, and the next to join.
+//! The nodes to which a node keeps links: the members, those that left last, and the next one to join.
 
 use jurat_pbft::{Message, ReplicaId};
 
 use super::{CouncilHistory, Frame};
 
-/// What a node with a link is to the council.
+/// Relation of a linked node to the council.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Neighbour {
-    /// A member.
+    /// The node is a member.
     Member,
-    /// It catches up before it joins.
+    /// The node is catching up before it joins.
     Learner,
-    /// It left.
+    /// The node has left the council.
     Former,
 }
 
-/// How many of those who left keep their links.
+/// Number of former members that keep their links.
 pub const MAX_FORMER_MEMBERS: usize = 4;
 
-/// The members that left last. Their links stay, to tell them so however late they come back, and
-/// for the signatures that checkpoints of their time may still lack.
+/// Returns the members that left last. Their links stay open, to inform them of their removal however late
+/// they return, and to collect signatures that checkpoints of their epochs may still lack.
 #[must_use]
 pub fn former_members(history: &CouncilHistory) -> Vec<ReplicaId> {
     let mut left: Vec<_> = history.seats().filter_map(|seat| Some((seat.left?, seat.id))).collect();
@@ -28,14 +28,15 @@ pub fn former_members(history: &CouncilHistory) -> Vec<ReplicaId> {
 }
 
 impl Frame {
-    /// Whether what goes to all members goes to those who left too: what keeps a link alive, and
-    /// what certifies the checkpoints of their time.
+    /// Returns true if a frame for all members is also sent to former ones: frames that keep a link alive,
+    /// and those needed to certify checkpoints of their epochs.
     #[must_use]
     pub const fn is_for_former_members(&self) -> bool {
         matches!(self, Self::Clock(_) | Self::Signatures(_) | Self::FetchCheckpoint(_))
     }
 
-    /// Whether what goes to all goes to this neighbour. A learner has to know how far the members are.
+    /// Returns true if a frame for all is also sent to this neighbour. A learner must know the members'
+    /// progress.
     #[must_use]
     pub const fn is_for(&self, neighbour: Neighbour) -> bool {
         match neighbour {

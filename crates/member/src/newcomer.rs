@@ -1,4 +1,4 @@
-//! Who wants to join a council: name, keys, addresses, and the proof that the keys are its own.
+//! Nodes that want to join a council: their name, keys and addresses, with proof that they hold the keys.
 
 use std::fmt;
 
@@ -9,30 +9,30 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     GenesisError, LayoutError, Member, MemberName,
-    layout::{Reader, push_text},
+    layout::{Read, Reader, push_text},
 };
 
-/// The label under which a newcomer signs, with each of its keys, that it wants to join.
+/// Domain label of a request to join, which the node signs with each of its keys.
 const JOIN: Domain = Domain::new("jurat/v1/council-join");
 
-/// Where the other members reach one: `host:port`, at most 255 printable ASCII characters.
+/// Address of a member for the other members: `host:port`, at most 255 printable ASCII characters.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct PeerAddress(String);
 
-/// Where a member serves the log: an `http` or `https` URL of at most 255 printable ASCII
-/// characters without a slash at its end.
+/// URL at which a member serves the log: `http` or `https`, at most 255 printable ASCII characters, without a
+/// trailing slash.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct HttpUrl(String);
 
-/// Why a text is no address of a member.
+/// The text is not a valid address of a member.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AddressError {
-    /// Not where members can be reached.
+    /// The text is not an address for other members.
     #[error("{0:?} is not HOST:PORT of at most 255 printable ASCII characters")]
     Peer(String),
-    /// Not where a log can be served.
+    /// The text is not a URL at which a log can be served.
     #[error(
         "{0:?} is not http://HOST:PORT or https://HOST, of at most 255 printable ASCII characters, without a slash at its end"
     )]
@@ -46,7 +46,7 @@ fn is_plain(text: &str) -> bool {
 }
 
 impl PeerAddress {
-    /// Checks and takes an address.
+    /// Creates an address if it is valid.
     pub fn new(address: impl Into<String>) -> Result<Self, AddressError> {
         let address = address.into();
         let (host, port) = address.rsplit_once(':').unwrap_or_default();
@@ -58,7 +58,7 @@ impl PeerAddress {
         }
     }
 
-    /// The address's text.
+    /// The address as text.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
@@ -66,7 +66,7 @@ impl PeerAddress {
 }
 
 impl HttpUrl {
-    /// Checks and takes a URL.
+    /// Creates a URL if it is valid.
     pub fn new(url: impl Into<String>) -> Result<Self, AddressError> {
         let url = url.into();
         let host = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://")).unwrap_or_default();
@@ -77,7 +77,7 @@ impl HttpUrl {
         }
     }
 
-    /// The URL's text.
+    /// The URL as text.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
@@ -111,40 +111,40 @@ macro_rules! text {
 text!(PeerAddress);
 text!(HttpUrl);
 
-/// The uses of a member's keys, in the order in which they are listed and sign.
+/// The uses of a member's keys, in the order in which the keys are listed and sign.
 const USES: [KeyUse; 4] = [KeyUse::Link, KeyUse::Vote, KeyUse::Log, KeyUse::Cosign];
 
-/// Who wants to join.
+/// A node that wants to join.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Newcomer {
-    /// Its name among the members.
+    /// Name of the node among the members.
     pub name: MemberName,
-    /// Its link, vote, log and cosigning keys.
+    /// Link, vote, log and cosigning keys of the node.
     keys: [VerifyingKey; 4],
-    /// Where members reach it.
+    /// Address for the other members.
     pub peer: PeerAddress,
-    /// Where it will serve the log.
+    /// URL at which the node will serve the log.
     pub http: HttpUrl,
-    /// One signature by each key, over the epoch and all of the above.
+    /// Signatures by each key over the epoch and all fields above.
     proofs: [Signature; 4],
 }
 
-/// Why a newcomer's description can't be believed.
+/// An error verifying the description of a joining node.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NewcomerError {
-    /// The log's origin with the name after it can't name a key.
+    /// The log's origin, followed by the name, is not a valid key name.
     #[error("{0} can't be named after this log's origin: {1}")]
     Name(MemberName, GenesisError),
-    /// One key is listed for two uses.
-    #[error("{0} has one key for two uses")]
+    /// The same key is listed for two uses.
+    #[error("{0} uses one key for two purposes")]
     SameKey(MemberName),
-    /// A key's holder has not signed.
+    /// The signature by one of the keys is missing or invalid.
     #[error("{0} has not proven that it holds its {1} key, for this epoch and network")]
     Unproven(MemberName, &'static str),
 }
 
 impl Newcomer {
-    /// Describes the holder of a seed, which thereby asks to join when this epoch ends.
+    /// Describes the holder of a seed, who thereby asks to join at the end of this epoch.
     #[must_use]
     pub fn of_seed(
         name: MemberName,
@@ -161,13 +161,13 @@ impl Newcomer {
         Self { name, keys, peer, http, proofs }
     }
 
-    /// Its link, vote, log and cosigning keys.
+    /// Link, vote, log and cosigning keys of the node.
     #[must_use]
     pub const fn keys(&self) -> &[VerifyingKey; 4] {
         &self.keys
     }
 
-    /// The member that it would be, in the council of this origin's log.
+    /// Returns the member that the node would be in the council of this origin's log.
     pub fn member(&self, origin: &Origin) -> Result<Member, NewcomerError> {
         let [link, vote, log, cosign] = self.keys;
         let key_name = |name: String| {
@@ -184,14 +184,14 @@ impl Newcomer {
         })
     }
 
-    /// The key that would vote.
+    /// Key that would sign votes.
     #[must_use]
     pub const fn vote(&self) -> &VerifyingKey {
         &self.keys[1]
     }
 
-    /// Checks that its four keys are distinct and that who holds each of them asks to join this
-    /// network when this epoch ends.
+    /// Verifies that the four keys are distinct, and that the holder of each asks to join this network at the
+    /// end of this epoch.
     pub fn verify(&self, network: NetworkId, epoch: Epoch) -> Result<(), NewcomerError> {
         if (1..USES.len()).any(|i| self.keys[..i].contains(&self.keys[i])) {
             return Err(NewcomerError::SameKey(self.name.clone()));
@@ -235,7 +235,7 @@ impl Newcomer {
     }
 }
 
-/// What each of the newcomer's keys signs.
+/// Returns the message that each of the node's keys signs.
 fn message(
     epoch: Epoch,
     name: &MemberName,

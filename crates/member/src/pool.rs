@@ -1,4 +1,4 @@
-//! Entries that are checked and wait to be ordered.
+//! Pool of checked entries that wait to be ordered.
 
 use std::collections::BTreeMap;
 
@@ -7,12 +7,12 @@ use jurat_pbft::ReplicaId;
 
 use super::{CheckedEntry, EntryBytes};
 
-/// Waiting entries by leaf hash.
+/// Waiting entries, by leaf hash as submitted.
 #[derive(Debug, Default)]
 pub(super) struct Pool {
-    entries: BTreeMap<Digest, Waiting>,
+    entries: BTreeMap<Digest, Box<Waiting>>,
     bytes: usize,
-    /// How many entries, and how many bytes of them, came first from each member.
+    /// Number and total size of the entries that each member was the first to send.
     shares: BTreeMap<ReplicaId, (usize, usize)>,
 }
 
@@ -24,7 +24,7 @@ struct Waiting {
 }
 
 impl Pool {
-    /// Holds an entry that a member handed in; says whether it is new here.
+    /// Adds an entry from a member; returns true if it is new.
     pub(super) fn insert(&mut self, entry: &CheckedEntry, from: ReplicaId, now: u64) -> bool {
         if self.entries.contains_key(entry.leaf()) {
             return false;
@@ -33,12 +33,12 @@ impl Pool {
         self.bytes += bytes;
         let share = self.shares.entry(from).or_default();
         *share = (share.0 + 1, share.1 + bytes);
-        self.entries.insert(*entry.leaf(), Waiting { entry: entry.clone(), from, since: now });
+        self.entries.insert(*entry.leaf(), Box::new(Waiting { entry: entry.clone(), from, since: now }));
         true
     }
 
-    /// Whether one more entry of a member fits. Each may hold as much as it leaves free, so one that
-    /// floods leaves room for everybody else.
+    /// Returns true if another entry from this member fits. A member's share may be as large as the remaining
+    /// space, so that a flood by one leaves room for all others.
     pub(super) fn has_room_for(&self, from: ReplicaId, max_entries: usize, max_bytes: usize) -> bool {
         let (entries, bytes) = self.shares.get(&from).copied().unwrap_or_default();
         entries < max_entries.saturating_sub(self.len()) && bytes < max_bytes.saturating_sub(self.bytes)
@@ -49,7 +49,7 @@ impl Pool {
     }
 
     pub(super) fn remove(&mut self, leaf: &Digest) -> Option<CheckedEntry> {
-        let Waiting { entry, from, .. } = self.entries.remove(leaf)?;
+        let Waiting { entry, from, .. } = *self.entries.remove(leaf)?;
         let bytes = entry.bytes().0.len();
         self.bytes -= bytes;
         if let Some(share) = self.shares.get_mut(&from) {
@@ -73,20 +73,30 @@ impl Pool {
         self.entries.iter().map(|(leaf, waiting)| (leaf, waiting.entry.bytes()))
     }
 
-    /// The entries with what was found when they were checked.
+    /// The entries with the results of their checks.
     pub(super) fn entries(&self) -> impl Iterator<Item = &CheckedEntry> {
         self.entries.values().map(|waiting| &waiting.entry)
     }
 
-    /// Up to `limit` entries that wait since before `before`, and wait anew from `now`.
-    pub(super) fn overdue(&mut self, before: u64, now: u64, limit: usize) -> Vec<EntryBytes> {
-        self.entries
-            .values_mut()
-            .filter(|waiting| waiting.since < before)
+    /// Returns up to `limit` entries and `bytes` bytes that have been waiting since before `before`, and restarts
+    /// their waiting time at `now`. The oldest are chosen, because the primary is judged by them.
+    pub(super) fn overdue(
+        &mut self,
+        before: u64,
+        now: u64,
+        limit: usize,
+        mut bytes: usize,
+    ) -> Vec<EntryBytes> {
+        let mut overdue: Vec<_> =
+            self.entries.values_mut().filter(|waiting| waiting.since < before).collect();
+        overdue.sort_by_cached_key(|waiting| waiting.since);
+        overdue
+            .into_iter()
             .take(limit)
-            .map(|waiting| {
+            .map_while(|waiting| {
+                bytes = bytes.checked_sub(waiting.entry.bytes().0.len())?;
                 waiting.since = now;
-                waiting.entry.bytes().clone()
+                Some(waiting.entry.bytes().clone())
             })
             .collect()
     }

@@ -1,26 +1,26 @@
-//! What a member writes into its journal.
+//! Records in a member's journal.
 
 use jurat_crypto::Digest;
 use serde::{Deserialize, Serialize};
 
 use super::EntryBytes;
 
-/// An entry of the journal, replayed in order after a crash.
+/// A record of the journal. After a crash, all records are replayed in order.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[expect(clippy::large_enum_variant, reason = "most records are of the largest kind")]
 pub enum Record {
-    /// Checked entries that are held. They stand behind every vote for a batch that names them.
+    /// Checked entries that are stored here. Written before any vote for a batch that names them.
     Entries(Vec<EntryBytes>),
-    /// A promise of the replica.
+    /// A record of the consensus replica.
     Consensus(jurat_pbft::Record),
-    /// About to sign the checkpoint of this size. Stands behind the cosignature, so that no other
-    /// root is ever signed at this size or below.
+    /// The member is about to sign the checkpoint of this size. Written before the cosignature is sent, so
+    /// that no other root is ever signed at this size, nor anything smaller.
     Cosigned {
-        /// The log's size.
+        /// Size of the log.
         size: u64,
-        /// Its root.
+        /// Root of the log.
         root: Digest,
-        /// The cosignature's time, in seconds since the Unix epoch.
+        /// Time of the cosignature, in seconds since the Unix epoch.
         time: u64,
     },
 }

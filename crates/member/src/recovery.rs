@@ -1,4 +1,4 @@
-//! Starting a member: from nothing, or from what its disk holds.
+//! Start of a member, either new or from the content of its disk.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -18,73 +18,74 @@ use super::{
 };
 use jurat_codec as codec;
 
-/// What a member has stored together with its log, so that the journal before it could go.
+/// The state that a member has stored together with its log, so that the earlier journal could be deleted.
 #[derive(Clone, Debug)]
 pub struct State {
-    /// How far it is.
+    /// Progress of the member.
     pub position: Position,
     /// The registry.
     pub registry: Registry,
 }
 
-/// The same as it goes to the disk: the registry, which may be long, only if it is another than the
-/// one stored before, except for its time.
+/// The encoded state to store. The registry may be large, so it is included only if anything but its time has
+/// changed since it was last stored.
 #[derive(Clone, Debug)]
 pub struct StateToStore {
-    /// The position, and the registry's digest.
+    /// The encoded position, with the registry's digest.
     pub state: Vec<u8>,
-    /// The registry.
+    /// The encoded registry, if it must be stored.
     pub snapshot: Option<Vec<u8>>,
-    /// How many operations the registry had taken since the start: two with as many, of one run, differ
-    /// in nothing but their time.
+    /// Number of operations that the registry had applied since the start. Two registries from one run with
+    /// equal numbers differ only in their time.
     pub operations: u64,
 }
 
-/// How far a member is, and what it needs to go on from there.
+/// A member's progress, with everything needed to continue from there.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Position {
-    /// The last executed sequence.
+    /// Last executed sequence.
     pub sequence: u64,
-    /// The time of the last batch, in milliseconds since the Unix epoch.
+    /// Time of the last batch, in milliseconds since the Unix epoch.
     pub time: u64,
-    /// The steps of the council up to the one under which the next batch is executed, encoded.
+    /// Encoded steps of the council's history, up to the council under which the next batch is executed.
     pub council: Vec<u8>,
-    /// What the last sequence changed of the council, if that is not certified yet.
+    /// Change of the council by the last sequence, if it is not certified yet.
     pub(super) ending: Option<Ending>,
-    /// The stamp of the last batch that let the log grow.
+    /// Stamp of the last batch that added entries to the log.
     pub stamp: Option<Stamp>,
-    /// The largest size that was signed, with its root and the cosignature's time.
+    /// Largest signed size, with its root and the cosignature's time.
     pub signed: Option<(u64, Digest, u64)>,
 }
 
-/// Why bytes are not a stored state.
+/// An error reading the stored state.
 #[derive(Debug, thiserror::Error)]
 pub enum StateError {
-    /// The position.
+    /// The position can't be decoded.
     #[error(transparent)]
     Position(#[from] codec::DecodeError),
-    /// The bytes end before the registry.
+    /// The bytes end before the end of a part.
     #[error("the state ends within its {0}")]
     Short(&'static str),
-    /// There is a position and no registry.
+    /// The position is stored, but the registry is missing.
     #[error("the state has no registry")]
     NoRegistry,
-    /// The stored registry, moved to the position's time, is not the one that the state names.
+    /// The stored registry, advanced to the position's time, does not have the digest named by the state.
     #[error("the stored registry has digest {actual} at the state's time, not {expected}")]
     OtherRegistry {
-        /// The digest in the state.
+        /// Digest in the state.
         expected: Digest,
-        /// The registry's.
+        /// Digest of the registry.
         actual: Digest,
     },
-    /// The registry.
+    /// The registry can't be decoded.
     #[error("the registry: {0}")]
     Registry(#[from] SnapshotError),
 }
 
 impl StateToStore {
-    /// The position in the codec, after its length in 4 bytes, then the registry's digest. Apart from
-    /// that, unless so many operations were stored already, the digest once more and the snapshot.
+    /// Encodes the position (preceded by its length in 4 bytes) and the registry's digest. The snapshot
+    /// consists of the digest again and the registry. It is omitted if the last stored one had the same
+    /// number of operations.
     #[must_use]
     pub fn new(position: &Position, registry: &Registry, operations: u64, stored: Option<u64>) -> Self {
         let mut state = Vec::new();
@@ -98,15 +99,15 @@ impl StateToStore {
 }
 
 impl State {
-    /// Reads a state. The registry must have the digest that stands before it, and, at the time of
-    /// the position, the one that stands there.
+    /// Decodes a state. The registry must match the digest at the start of the snapshot, and, after it is
+    /// advanced to the position's time, the digest in the state.
     pub fn decode(state: &[u8], snapshot: Option<&[u8]>) -> Result<Self, StateError> {
         let (position, expected) = Self::split(state)?;
         let mut reader = Reader::new(snapshot.ok_or(StateError::NoRegistry)?);
         let own = reader.digest("registry").map_err(|_| StateError::Short("registry"))?;
         let mut registry = Registry::restore(reader.rest(), &own)?;
-        // Only operations change more than that, and after any there was another snapshot. A time
-        // before the snapshot's changes nothing, so the digest is another.
+        // Everything but the time is changed only by operations, after which a new snapshot is stored. A time
+        // before the snapshot's has no effect here, so the digests then differ.
         let _ = registry.advance(OrderedTime(position.time));
         let actual = registry.settle();
         if actual != expected {
@@ -115,7 +116,7 @@ impl State {
         Ok(Self { position, registry })
     }
 
-    /// Reads the position alone.
+    /// Decodes only the position.
     pub fn position(state: &[u8]) -> Result<Position, StateError> {
         Ok(Self::split(state)?.0)
     }
@@ -123,13 +124,13 @@ impl State {
     fn split(state: &[u8]) -> Result<(Position, Digest), StateError> {
         let mut reader = Reader::new(state);
         let short = |_| StateError::Short("position");
-        let position = codec::decode(reader.block("position").map_err(short)?)?;
+        let position = codec::decode(reader.part("position").map_err(short)?)?;
         let digest = reader.digest("registry digest").map_err(|_| StateError::Short("registry digest"))?;
         Ok((position, digest))
     }
 }
 
-/// A [`BatchStamp`] as it is stored.
+/// A [`BatchStamp`] in its stored form.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Stamp {
     epoch: u64,
@@ -152,49 +153,55 @@ impl From<Stamp> for BatchStamp {
     }
 }
 
-/// A decided batch that was executed.
+/// A decided and executed batch.
 #[derive(Clone, Debug)]
 pub(super) struct Executed {
     pub(super) batch: Batch,
     pub(super) proof: CommitProof,
-    /// The entries that were not in the log before, as they were submitted.
+    /// Entries that were new to the log, as they were submitted.
     pub(super) entries: Vec<EntryBytes>,
 }
 
 impl Executed {
-    /// What the ledger keeps for the sequence: the batch with its proof in the codec. The entries are
-    /// in the log itself.
+    /// Encodes the record that the ledger stores for the sequence: the batch with its proof. The entries
+    /// themselves are in the log.
     pub(super) fn to_record(&self) -> Vec<u8> {
         codec::encode(&(&self.batch, &self.proof))
     }
 
-    /// Reads what [`to_record`](Self::to_record) made.
+    /// Decodes a record by [`to_record`](Self::to_record).
     pub(super) fn of_record(record: &[u8]) -> Result<(Batch, CommitProof), codec::DecodeError> {
         codec::decode(record)
     }
 }
 
-/// Why a member can't start.
+/// An error starting a member.
 #[derive(Debug, thiserror::Error)]
 pub enum RecoverError {
-    /// The genesis.
+    /// The genesis is invalid.
     #[error(transparent)]
     Genesis(#[from] GenesisError),
-    /// The stored history of the council.
+    /// The stored history of the council is invalid.
     #[error("the stored history of the council can't be used: {0}; start the version that wrote it")]
     History(#[from] HistoryError),
-    /// An entry in the journal is none that this program checked.
+    /// The journal contains an entry that this program can't read.
     #[error("the journal holds an entry that this version can't read: {0}; start the version that wrote it")]
     Entry(#[from] EntryRefusal),
-    /// What is on disk contradicts itself.
+    /// The journal contains statements that another member signed as its own.
+    #[error(
+        "the journal is that of {0}: put this node's own journal back. Without it the node's key must not be used \
+         again: docs/operating.md, \"A lost or an old data directory\""
+    )]
+    ForeignJournal(crate::MemberName),
+    /// The stored data is contradictory.
     #[error(transparent)]
     Halt(#[from] Halt),
 }
 
 impl<L: Ledger> Core<L> {
-    /// A node with what its disk holds: the log and its state, and the journal since. What the
-    /// journal decided and did not sign for is signed for now. Whose key no council has had yet is a
-    /// newcomer, and follows until one has.
+    /// Starts a node from the content of its disk: the log with its state, and the journal written since.
+    /// Checkpoints of batches that the journal decided but did not sign are signed now. If no council has
+    /// contained the node's key yet, it follows the council until one does.
     pub fn recover(
         genesis: Genesis,
         limits: Limits,
@@ -215,7 +222,7 @@ impl<L: Ledger> Core<L> {
         let epoch = history.council().epoch();
         let electorate = Electorate::of(&history, epoch).ok_or(Halt::Epoch(epoch.0))??;
         let vote = keys.vote();
-        // A member that was removed comes back to its last epoch.
+        // A removed member returns to its last epoch.
         let is_mine = |council: &&jurat_pbft::Council| council.id_of(&vote.verifying_key()).is_some();
         let council = history.chain().councils().rfind(is_mine).unwrap_or(history.council()).clone();
         let mut entries: BTreeMap<Digest, EntryBytes> = BTreeMap::new();
@@ -231,6 +238,14 @@ impl<L: Ledger> Core<L> {
                 Record::Consensus(record) => promises.push(record),
                 Record::Cosigned { size, root, time } => marks.push((size, root, time)),
             }
+        }
+        let mut authors = promises.iter().filter_map(|record| match record {
+            jurat_pbft::Record::Checkpoint(own, _) => history.seat(own.signer),
+            jurat_pbft::Record::ViewChange(own) => history.seat(own.signer),
+            _ => None,
+        });
+        if let Some(other) = authors.find(|seat| *seat.member.vote.key() != vote.verifying_key()) {
+            return Err(RecoverError::ForeignJournal(other.member.name.clone()));
         }
         let registry = registry.map_or_else(|| history.genesis().registry(), Ok)?;
         let mut replica = Replica::follow(limits.consensus, council, vote, executed, promises);
@@ -250,7 +265,7 @@ impl<L: Ledger> Core<L> {
         core.resume_signing()?;
         core.hold(entries)?;
         core.carry_out(ready);
-        core.execute_decisions();
+        core.execute_decisions(usize::MAX);
         if let Some(halt) = core.effects.halt.take() {
             return Err(halt.into());
         }
@@ -259,27 +274,26 @@ impl<L: Ledger> Core<L> {
         let waiting = waiting.map(|(leaf, entry)| (RequestDigest(*leaf), entry.0.len()));
         let waiting = Input::Requests(waiting.collect());
         core.replica.step(core.now, waiting);
-        // The journal has these records; the frames have nobody to go to yet.
+        // The journal already has these records, and there is nobody to receive the frames yet.
         core.effects.records.retain(|record| matches!(record, Record::Cosigned { .. }));
         core.effects.frames.clear();
         Ok(core)
     }
 
-    /// Holds entries of the journal that are not in the log.
+    /// Adds the journal's entries that are not in the log to the pool.
     fn hold(&mut self, entries: BTreeMap<Digest, EntryBytes>) -> Result<(), RecoverError> {
         let network = self.genesis().network();
         for (leaf, entry) in entries {
-            // Most are there, and reading an entry takes much longer than finding it.
+            // Most entries are in the log, and decoding an entry takes much longer than finding it.
             if self.ledger.index_of(&leaf).map_err(Halt::from)?.is_none() {
                 let own = self.replica.id();
-                self.pool.insert(&CheckedEntry::from_journal(entry, network)?, own, 0);
+                self.pool.insert(&CheckedEntry::assume_checked(entry, network, &mut self.attestors)?, own, 0);
             }
         }
         Ok(())
     }
 
-    /// Takes up the checkpoint of the log as it is stored, if it was not certified when the member
-    /// went down.
+    /// Signs the stored log's checkpoint again if it was not certified when the member stopped.
     fn resume_signing(&mut self) -> Result<(), RecoverError> {
         let (size, root) = self.ledger.head();
         self.cosigning.settle(self.ledger.certified());
@@ -292,7 +306,8 @@ impl<L: Ledger> Core<L> {
         Ok(())
     }
 
-    /// The records that a shortened journal must begin with, given what is stored by now.
+    /// Returns the records with which a compacted journal must begin, given everything that is already
+    /// stored.
     #[must_use]
     pub fn live_records(&self) -> Vec<Record> {
         let mut records: Vec<Record> = Vec::new();
@@ -303,8 +318,9 @@ impl<L: Ledger> Core<L> {
         }
         let waiting: Vec<EntryBytes> = self.pool.iter().map(|(_, entry)| entry.clone()).collect();
         records.extend(entry_records(&waiting));
-        // The replica gives the last link alone. What is stored may be more than one behind, and tells
-        // where to go on by the link that began its epoch: that of the last sequence, or the one before.
+        // The replica returns only its last link. The stored state may be more than one epoch behind, and
+        // continuing from it requires the link that began its epoch: one at the last stored sequence, or else
+        // the latest one before it.
         let before = |link: &&jurat_pbft::EpochLink| link.sequence() < self.stored;
         let from = self.links_from(Sequence(0)).take_while(before).last();
         let links = self.links_from(from.map_or(Sequence(0), jurat_pbft::EpochLink::sequence));
@@ -317,10 +333,11 @@ impl<L: Ledger> Core<L> {
     }
 }
 
-/// Bytes of entries in one record, about: far below what the codec takes, whatever a client sends.
+/// Approximate size of the entries in one record, in bytes. It is far below the codec's limit, whatever
+/// clients send.
 const RECORD_BYTES: usize = 1 << 20;
 
-/// The records that hold these entries.
+/// Creates the records that contain these entries.
 pub(super) fn entry_records(entries: &[EntryBytes]) -> Vec<Record> {
     let (mut records, mut record, mut bytes) = (Vec::new(), Vec::new(), 0);
     for entry in entries {
@@ -372,7 +389,7 @@ mod tests {
         assert!(StateToStore::new(&later, &registry, 8, Some(7)).snapshot.is_some());
 
         assert!(matches!(State::decode(&second.state, None), Err(StateError::NoRegistry)));
-        // A time that was not reached, or one before the snapshot's.
+        // Times that the registry has not reached, and times before the snapshot's.
         for time in [999, 4_999] {
             let other = StateToStore::new(&Position { time, ..position.clone() }, &registry, 7, Some(7));
             let read = State::decode(&other.state, snapshot);

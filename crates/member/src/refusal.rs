@@ -1,23 +1,23 @@
-//! Why an entry is refused when it is its turn.
+//! Refusals of entries at execution.
 
 use jurat_log::StatementError;
 use jurat_trust::{KeyBytes, OrderedTime, Rejection};
 
-/// Why an entry that was ordered counts for nothing.
+/// Reasons for which an ordered entry has no effect.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum OrderRefusal {
     /// The registry refuses the operation.
     #[error(transparent)]
     Operation(#[from] Rejection),
-    /// The attestor's key was rotated or revoked, and its grace is over.
+    /// The attestor's key was rotated or revoked, and its grace period has ended.
     #[error("the attestor's key {key} was rotated or revoked; it worked until {grace_until}")]
     RevokedKey {
-        /// Which.
+        /// The attestor's key.
         key: KeyBytes,
-        /// The last moment at which it worked.
+        /// Last time at which the key was valid.
         grace_until: OrderedTime,
     },
-    /// The attestation is about something that nobody would find.
+    /// A subject of the attestation could not be found in the log later.
     #[error(transparent)]
     Unfindable(#[from] StatementError),
 }

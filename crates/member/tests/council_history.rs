@@ -1,4 +1,5 @@
-//! A council's history: whoever has the genesis can tell which steps hold, and nothing else does.
+//! The history of a council: with the genesis, anyone can verify which steps are valid. Nothing else is
+//! accepted.
 
 #![expect(clippy::expect_used, reason = "a test fails by panicking")]
 
@@ -62,7 +63,7 @@ fn the_size_tells_the_epoch() {
     assert_eq!(history.epoch_of(&checkpoint(9, 0, any)), Ok(Epoch(0)));
     assert_eq!(history.epoch_of(&checkpoint(10, 0, last)), Ok(Epoch(0)));
     assert_eq!(history.epoch_of(&checkpoint(10, 0, any)), Err(EpochOfError::OtherRoot(size(10))));
-    // Members who left can't sign for the log of later by naming their epoch.
+    // Former members can't sign for later states of the log by naming their epoch.
     let (stamp, epoch) = (Epoch(0), Epoch(2));
     let late = EpochOfError::OtherEpoch { stamp, size: size(25), epoch };
     assert_eq!(history.epoch_of(&checkpoint(25, 0, any)), Err(late));
@@ -94,18 +95,18 @@ fn a_change_needs_a_quorum_of_the_members_of_its_epoch() {
     let (with, without) = signed(&history, change.clone(), 3).support(&history);
     assert_eq!((with, without), (vec![ReplicaId(0), ReplicaId(1), ReplicaId(2)], vec![ReplicaId(3)]));
 
-    // One bad signature spoils it, whatever the others are.
+    // One invalid signature makes the change invalid, whatever the others are.
     let mut forged = signed(&history, change.clone(), 4);
     forged.sign(ReplicaId(3), &seed(9).signing_key(KeyUse::Vote), history.genesis().network());
     assert_eq!(refused(&history, &forged), ChangeRefusal::Signature(support::name(4)));
     let mut stranger = signed(&history, change.clone(), 4);
     stranger.sign(ReplicaId(4), &seed(5).signing_key(KeyUse::Vote), history.genesis().network());
     assert_eq!(refused(&history, &stranger), ChangeRefusal::NotAMember(ReplicaId(4), Epoch(0)));
-    // The cosigning key of a member does not vote.
+    // A member's cosigning key can't vote.
     let mut other_use = signed(&history, change.clone(), 2);
     other_use.sign(ReplicaId(2), &seed(3).signing_key(KeyUse::Cosign), history.genesis().network());
     assert_eq!(refused(&history, &other_use), ChangeRefusal::Signature(support::name(3)));
-    // Signatures of another network or epoch are none.
+    // Signatures for another network are invalid.
     let mut elsewhere = change;
     for id in 0..3 {
         let vote = seed(id + 1).signing_key(KeyUse::Vote);
@@ -147,7 +148,7 @@ fn a_change_that_makes_no_sense_is_refused_however_many_sign() {
     let other = ChangeRefusal::OtherEpoch { change: Epoch(0), council: Epoch(3) };
     assert_eq!(refused(&history, &all(&history, old)), other);
 
-    // Another name does not help who brings the keys of a former member.
+    // A new name does not allow a node to reuse the keys of a former member.
     let (peer, http) = (newcomer(&history, 7).peer, newcomer(&history, 7).http);
     let (network, epoch) = (history.genesis().network(), history.epoch());
     let again = jurat_member::Newcomer::of_seed(support::name(7), peer, http, &seed(2), network, epoch);
@@ -155,7 +156,7 @@ fn a_change_that_makes_no_sense_is_refused_however_many_sign() {
     let (newcomer, holder) = (support::name(7), support::name(2));
     assert_eq!(refused(&history, &all(&history, again)), ChangeRefusal::KeyTaken { newcomer, holder });
 
-    // A description that was altered after the newcomer signed it.
+    // A description that was altered after the joining node had signed it.
     let mut moved = support::newcomer(&history, 7);
     moved.http = jurat_member::HttpUrl::new("http://elsewhere.example").expect("a URL");
     let moved = all(&history, CouncilChange::new(epoch, MembershipChange::Add(moved)));
@@ -211,7 +212,7 @@ fn what_is_stored_and_sent_comes_back() {
     let json = history.to_json();
     assert_eq!(CouncilHistory::from_json(json.as_bytes()).expect("it holds"), history);
     assert_eq!(CouncilHistory::from_json(founded().to_json().as_bytes()).expect("it holds"), founded());
-    // A label that lies beside a step that holds.
+    // Readable fields that contradict a valid step.
     for (said, lie) in
         [("\"after_size\": 20", "\"after_size\": 2000"), ("\"name\": \"node-2\"", "\"name\": \"node-3\"")]
     {

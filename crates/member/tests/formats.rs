@@ -1,4 +1,4 @@
-//! Holds `docs/formats.md` to the code: its worked example, its list of labels, the state digest.
+//! Compares `docs/formats.md` with the code: its worked example, its list of labels and the state digest.
 
 #![expect(clippy::expect_used, reason = "a test fails by panicking")]
 
@@ -31,7 +31,7 @@ use support::{ORIGIN, genesis, join, seed, sign, signed, step};
 
 const TIME: u64 = 1_700_000_000_000;
 
-/// The named blocks of the page, as in "```text NAME", without their final line feed.
+/// Returns the named blocks of the page (as in "```text NAME"), without their final line feed.
 fn blocks(page: &str) -> BTreeMap<String, String> {
     let mut blocks = BTreeMap::new();
     let mut rest = page;
@@ -52,7 +52,7 @@ fn page() -> String {
     fs::read_to_string(root().join("docs/formats.md")).expect("docs/formats.md")
 }
 
-/// 32 bytes a line.
+/// Writes bytes in hex, 32 to a line.
 fn hex(bytes: &[u8]) -> String {
     let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
     let lines = (0..digits.len()).step_by(64).map(|at| &digits[at..digits.len().min(at + 64)]);
@@ -67,7 +67,7 @@ fn attest(file: &[u8]) -> Attestation {
     Attestation::sign(&key, name, STATEMENT_PAYLOAD_TYPE, payload).expect("an attestation")
 }
 
-/// What the page's example must be, by block.
+/// Returns the expected content of the page's example, by block.
 fn examples() -> Vec<(&'static str, String)> {
     let mut examples = Vec::new();
     let mut show = |name, text: String| examples.push((name, text));
@@ -185,7 +185,7 @@ fn the_example_is_what_the_code_makes() {
     assert!(found.is_empty(), "blocks that nothing checks: {:?}", found.keys());
 }
 
-/// The labels in a text, such as `jurat/v1/key/link`.
+/// Returns the labels in a text, such as `jurat/v1/key/link`.
 fn labels(text: &str) -> BTreeSet<String> {
     let ends = |c: char| !(c.is_ascii_lowercase() || c == '/' || c == '-');
     let label = |rest: &str| format!("jurat/v1/{}", rest.split(ends).next().unwrap_or_default());
@@ -211,13 +211,13 @@ fn every_label_is_listed_and_no_other() {
     assert_eq!(labels(&page()), labels(&code));
 }
 
-/// By the page's words.
+/// Computes the digest as described on the page.
 fn state_digest(size: TreeSize, log_root: &Digest, registry: &Digest) -> Digest {
     let size = size.value().to_be_bytes();
     Digest::of_parts(&[b"jurat/v1/state\n", &size, log_root.as_bytes(), registry.as_bytes()])
 }
 
-/// A subject map's nodes in memory.
+/// The nodes of a subject map, in memory.
 #[derive(Default)]
 struct Nodes(Vec<SubjectNode>);
 
@@ -236,7 +236,7 @@ impl SubjectNodesMut for Nodes {
     }
 }
 
-/// The state that a member certifies, taken from a solo member's first stable checkpoint.
+/// The certified state is that of a single member's first stable checkpoint.
 #[test]
 fn a_member_certifies_the_state_digest_of_the_page() {
     let genesis = genesis(1);

@@ -1,4 +1,4 @@
-//! `jurat hashcash`, as the Python package would answer.
+//! Checks that `jurat hashcash` gives the same results as the Python package.
 
 #![expect(clippy::unwrap_used, reason = "tests fail by panicking")]
 
@@ -21,7 +21,7 @@ fn jurat(arguments: &[&str], input: &[u8]) -> Output {
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    // Who takes the preimage from elsewhere does not read this.
+    // This fails if the command takes the preimage from elsewhere and doesn't read its input.
     let _ = child.stdin.take().unwrap().write_all(input);
     child.wait_with_output().unwrap()
 }

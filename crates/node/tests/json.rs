@@ -1,4 +1,4 @@
-//! What `docs/json.md` shows is what the commands print, field by field.
+//! Checks that `docs/json.md` lists exactly the fields that the commands print.
 
 #![expect(clippy::unwrap_used, reason = "tests fail by panicking")]
 
@@ -106,9 +106,10 @@ fn commands_print_what_the_page_shows() {
         ("jurat log prune", vec![jurat(dir, "log prune copy --below 1 --json")]),
         ("jurat log import", vec![jurat(dir, &format!("log import {log} --node {node}"))]),
     ];
-    // Afterwards: the log has entries of other kinds then.
+    // Last, since these commands add entries of other kinds to the log.
     let (registry, letters) = (registry(dir, &node), letters(dir));
-    let leaf = leaf(dir, &node, &letters[1].1);
+    let leaf = leaf(dir, &node, &letters[2].1);
+    let source = source(dir, &node);
     drop(running);
     let fsck = jurat(dir, "log fsck council/node-1 --json");
     let outputs = outputs
@@ -116,6 +117,7 @@ fn commands_print_what_the_page_shows() {
         .chain(bulletins)
         .chain(registry)
         .chain(letters)
+        .chain(source)
         .chain([leaf, ("jurat log fsck", vec![fsck])]);
     for (command, printed) in outputs {
         let section = section(command);
@@ -130,7 +132,7 @@ fn commands_print_what_the_page_shows() {
     }
 }
 
-/// What is printed while four organisations found a council.
+/// Output of the commands with which four organisations found a council.
 fn founding(dir: &Path) -> [Value; 3] {
     let names = ["archive", "court", "lab", "press"];
     let prepared = names.map(|name| {
@@ -147,7 +149,7 @@ fn founding(dir: &Path) -> [Value; 3] {
     [prepare, found, accept]
 }
 
-/// What is printed of a bulletin here, and in a network of Equihash.
+/// Output of the commands for bulletins, in this network and in one that uses Equihash.
 fn bulletins(dir: &Path, node: &str) -> [(&'static str, Vec<Value>); 3] {
     let open = jurat(dir, "council new open --members 1 --algorithm equihash --json");
     let open = open["members"][0]["http"].as_str().unwrap().to_owned();
@@ -164,18 +166,24 @@ fn bulletins(dir: &Path, node: &str) -> [(&'static str, Vec<Value>); 3] {
     })
 }
 
-/// What is printed of a message, of one whose commitment is in the log, and of a gate.
-fn letters(dir: &Path) -> [(&'static str, Vec<Value>); 3] {
+/// Output of the commands for messages, with and without a commitment in the log, and for gates.
+fn letters(dir: &Path) -> [(&'static str, Vec<Value>); 4] {
     let send = "dm send council/node-1 --to node-1 --json --text";
     let sent = [jurat(dir, &format!("{send} one")), jurat(dir, &format!("{send} two --ordered"))];
+    fs::write(dir.join("note.txt"), "three").unwrap();
+    let id = sent[0]["id"].as_str().unwrap();
+    jurat(dir, &format!("dm send council/node-1 --reply-to {id} --file note.txt --json"));
     let started = Instant::now();
     loop {
-        let inbox = lines(dir, "dm inbox council/node-1 --keep --json");
-        if inbox.len() == 2 {
+        let mut inbox = lines(dir, "dm inbox council/node-1 --keep --json");
+        if inbox.len() == 3 {
+            // The message without a commitment has no field that the others lack.
+            inbox.remove(0);
             let gate = jurat(dir, "gate create council/node-1 snow --json");
             assert_eq!(lines(dir, "gate list council/node-1 --json"), std::slice::from_ref(&gate));
             return [
                 ("jurat dm send", sent.into()),
+                ("jurat dm sent", lines(dir, "dm sent council/node-1 --json").split_off(2)),
                 ("jurat dm inbox", inbox),
                 ("jurat gate list", vec![gate]),
             ];
@@ -184,7 +192,25 @@ fn letters(dir: &Path) -> [(&'static str, Vec<Value>); 3] {
     }
 }
 
-/// What is printed of the commitment to a message that came: with its own leaf hash, and with another.
+/// Output of the commands with which somebody without a node writes to one and is answered.
+fn source(dir: &Path, node: &str) -> [(&'static str, Vec<Value>); 4] {
+    let terms = jurat(dir, &format!("dm address --node {node} --json"));
+    let address = terms["address"].as_str().unwrap().to_owned();
+    let written = jurat(dir, &format!("dm write --node {node} --to {address} --text hello --json"));
+    let id = written["id"].as_str().unwrap();
+    let answered = jurat(dir, &format!("dm answer council/node-1 {id} --text hello --json"));
+    fs::write(dir.join("words"), written["words"].as_str().unwrap()).unwrap();
+    let fetched = jurat(dir, &format!("dm fetch --node {node} --from {address} --words-file words --json"));
+    [
+        ("jurat dm address", vec![terms]),
+        ("jurat dm write", vec![written]),
+        ("jurat dm answer", vec![answered]),
+        ("jurat dm fetch", vec![fetched]),
+    ]
+}
+
+/// Output of `jurat verify --leaf` for a received message's commitment, with the right leaf hash and with a
+/// wrong one.
 fn leaf(dir: &Path, node: &str, inbox: &[Value]) -> (&'static str, Vec<Value>) {
     let ordered = inbox.iter().find_map(|letter| letter.get("ordered")).unwrap();
     let index = &ordered["index"];
@@ -197,7 +223,7 @@ fn leaf(dir: &Path, node: &str, inbox: &[Value]) -> (&'static str, Vec<Value>) {
     ("jurat verify --leaf", vec![verified, verify(&"ab".repeat(32))])
 }
 
-/// What the commands about the registry print: of a proposal that one approval is missing for.
+/// Output of the commands about the registry, for a proposal that lacks one approval.
 fn registry(dir: &Path, node: &str) -> Vec<(&'static str, Vec<Value>)> {
     let ask = |arguments: &str| jurat(dir, &format!("{arguments} --node {node} --json"));
     for name in ["lab", "press", "court"] {
@@ -246,7 +272,7 @@ fn registry(dir: &Path, node: &str) -> Vec<(&'static str, Vec<Value>)> {
     printed
 }
 
-/// The part of the page about a command.
+/// Returns the section of the page about a command.
 fn section(command: &str) -> &'static str {
     let from = PAGE.find(&format!("## `{command}`\n")).unwrap();
     let rest = &PAGE[from + 3..];
@@ -258,7 +284,7 @@ fn examples(section: &str) -> Vec<Value> {
     blocks.map(|block| serde_json::from_str(block.split("```").next().unwrap()).unwrap()).collect()
 }
 
-/// The names of all fields, those in an array of objects as `members[].name`.
+/// Returns the names of all fields. Fields in an array of objects are named like `members[].name`.
 fn fields(value: &Value) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for (name, value) in value.as_object().into_iter().flatten() {
@@ -274,14 +300,14 @@ fn fields(value: &Value) -> BTreeSet<String> {
     names
 }
 
-/// The one line that a command prints.
+/// Runs a command that prints a single line, and returns that line.
 fn jurat(dir: &Path, arguments: &str) -> Value {
     let mut printed = lines(dir, arguments);
     assert_eq!(printed.len(), 1, "jurat {arguments}: {printed:?}");
     printed.remove(0)
 }
 
-/// What a command prints, line by line.
+/// Runs a command and returns the lines that it prints.
 fn lines(dir: &Path, arguments: &str) -> Vec<Value> {
     let output = command(dir, arguments).output().unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
@@ -296,13 +322,13 @@ fn command(dir: &Path, arguments: &str) -> Command {
     command
 }
 
-/// A node that ends with the test, whatever its outcome.
+/// A running node. It is stopped at the end of the test, whatever the result.
 struct Running(Child);
 
 impl Running {
-    /// Runs the only member of a council.
+    /// Starts the only member of a council.
     fn start(dir: &Path, council: &str) -> Self {
-        let run = format!("run {council}/node-1 --stop-with-stdin --log-level error");
+        let run = format!("run {council}/node-1 --stop-with-stdin --log-level error --mail-effort 1");
         let mut command = command(dir, &run);
         Self(command.stdin(Stdio::piped()).spawn().unwrap())
     }
@@ -315,7 +341,7 @@ impl Drop for Running {
     }
 }
 
-/// The status of a node, as soon as it gives one.
+/// Waits until a node answers, and returns its status.
 fn status_of_running(dir: &Path, node: &str) -> Value {
     let deadline = Instant::now() + PATIENCE;
     let mut command = command(dir, &format!("status --node {node} --json"));

@@ -10,29 +10,30 @@ use data_encoding::BASE64;
 const VERIFY: &str = include_str!("../assets/verify.html");
 const NODE: &str = include_str!("../assets/node.html");
 
-/// A policy for a page, under which receipts of one epoch of a council have to hold.
+/// The policy that a page applies to the receipts of one epoch of a council.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct EpochPolicy {
     /// The policy's text.
     pub policy: Vec<u8>,
-    /// Size and root of the log at the end of the epoch; none of the last one. Members who left can't sign for the
-    /// log of later.
+    /// Size and root of the log at the end of the epoch; `None` for the last epoch. Without this limit,
+    /// members who left the council could still sign for later states of the log.
     pub end: Option<(u64, [u8; 32])>,
 }
 
-/// Where a page keeps its policy, empty as built.
+/// The element that holds a page's policy, which is empty in the built page.
 const NO_POLICY: &str = "<meta name=\"jurat-policy\" content=\"\">";
 
-/// The page that checks a document against its receipt, with policies built in.
+/// Returns the page that checks a document against its receipt, with policies built in.
 ///
-/// There is one for each epoch, from the first on. Without any, the page's reader brings one. They are not checked
-/// here: a page whose policies can't be read trusts nothing.
+/// `policies` has one policy for each epoch, beginning with the first. Without any, the reader of the page
+/// supplies one. The policies are not checked here: a page with an unreadable policy trusts nothing.
 #[must_use]
 pub fn verify_page(policies: &[EpochPolicy]) -> String {
     with_policies(VERIFY, policies)
 }
 
-/// The page of a node, which asks the node that serves it, and checks receipts under these policies.
+/// Returns the page of a node. It queries the node that serves it, and checks receipts against these
+/// policies.
 #[must_use]
 pub fn node_page(policies: &[EpochPolicy]) -> String {
     with_policies(NODE, policies)
@@ -80,7 +81,7 @@ mod tests {
         for page in [VERIFY, NODE] {
             for needle in [" src=", "<link", "@import", "url(", "http://"] {
                 let places = page.matches(needle).count();
-                // The name of the namespace of SVG, and the arrow's head.
+                // The SVG namespace, and the reference to the arrowhead.
                 let known = usize::from(page == NODE && ["url(", "http://"].contains(&needle));
                 assert_eq!(places, known, "{needle}");
             }

@@ -1,12 +1,12 @@
-//! Four replicas of a sum, each on a thread of its own, with channels for links.
+//! Four replicas that compute a sum, each on its own thread, with channels as links.
 //!
-//! `cargo run -p jurat-pbft --example channels` adds the numbers from 1 to 1000 while the primary of
-//! view 0 is silent, and prints what each of the others has in the end.
+//! `cargo run -p jurat-pbft --example channels` adds the numbers from 1 to 1000 while the primary of view 0
+//! is silent, and prints the final sum of each other member.
 
 #![expect(
     clippy::disallowed_methods,
     clippy::print_stdout,
-    reason = "a program around the replica, not a part of it"
+    reason = "this program surrounds the replica and is not part of it"
 )]
 
 use std::{
@@ -26,20 +26,20 @@ use jurat_pbft::{
 const MEMBERS: u8 = 4;
 const NUMBERS: u64 = 1000;
 
-/// What comes out of a member's channel.
+/// Events received by a member.
 enum Event {
-    /// A client wants this number added.
+    /// A client's request to add this number.
     Add(u64),
-    /// Another member sent this.
+    /// A message from another member.
     Message(ReplicaId, Box<Message>),
 }
 
-/// A replica with what it needs around it.
+/// A replica with its links, journal and application.
 struct Member {
     replica: Replica,
     links: BTreeMap<ReplicaId, Sender<Event>>,
     start: Instant,
-    /// Here a vector; in earnest a file that is synced before anything sealed leaves.
+    /// A vector in this example. A real journal is a file, synced before any sealed message is sent.
     journal: Vec<Record>,
     numbers: BTreeMap<RequestDigest, u64>,
     done: BTreeSet<RequestDigest>,
@@ -53,7 +53,7 @@ impl Member {
         Now { elapsed: millis(self.start.elapsed()), wall: BatchTime(millis(calendar)) }
     }
 
-    /// Runs until everything was added.
+    /// Runs until all numbers were added.
     fn run(mut self, events: &Receiver<Event>) -> Self {
         for peer in self.links.keys().copied().collect::<Vec<_>>() {
             self.step(Input::Connected(peer));
@@ -74,20 +74,21 @@ impl Member {
         self
     }
 
-    /// One input, and all that follows from it.
+    /// Processes one input and everything that follows from it.
     fn step(&mut self, input: Input) {
         let mut inputs = vec![input];
         while let Some(input) = inputs.pop() {
             let now = self.now();
             self.replica.step(now, input);
-            // Nothing here lags far enough to be served or to fetch a state, and nobody lies.
+            // In this example, no member is far enough behind to need stored decisions or a state, and none
+            // is faulty.
             let Ready { records, messages, sealed, decisions, .. } = self.replica.take_ready();
             self.journal.extend(records);
             for Outbound { to, message } in messages.into_iter().chain(sealed) {
                 let me = self.replica.id();
                 for (peer, link) in &self.links {
                     if to == Recipient::All || to == Recipient::One(*peer) {
-                        // Who is done has gone.
+                        // A member that has finished no longer receives messages.
                         let _gone = link.send(Event::Message(me, Box::new(message.clone())));
                     }
                 }
@@ -123,7 +124,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         let links = senders.iter().filter(|(peer, _)| *peer != me).cloned().collect();
         let replica = Replica::new(Config::default(), council.clone(), key(id))?;
         if id == 0 {
-            // The primary of view 0 hears, and says nothing.
+            // The primary of view 0 receives messages but sends none.
             thread::spawn(move || events.into_iter().count());
             continue;
         }

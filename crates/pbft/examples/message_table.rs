@@ -1,11 +1,10 @@
-//! Messages and bytes per committed batch, counted in councils of several sizes, beside the paper's
-//! formula.
+//! Counts messages and bytes per committed batch in councils of several sizes, next to the paper's formula.
 //!
-//! `cargo run --release -p jurat-pbft --example message_table` prints a Markdown table. A batch has
-//! 100 requests. Bytes are those of a fixed-width codec without framing: integers as they are, 32 for
-//! a digest, 64 for a signature, 8 for a length, 4 for a variant.
+//! `cargo run --release -p jurat-pbft --example message_table` prints a Markdown table. A batch has 100
+//! requests. Sizes are those of a fixed-width codec without framing: integers at their width, 32 bytes for a
+//! digest, 64 for a signature, 8 for a length and 4 for a variant.
 
-#![expect(clippy::print_stdout, reason = "a program around the replica, not a part of it")]
+#![expect(clippy::print_stdout, reason = "this program surrounds the replica and is not part of it")]
 
 use std::{collections::BTreeMap, error::Error};
 
@@ -15,11 +14,11 @@ use jurat_pbft::{
     StateDigest,
 };
 
-/// How many batches are counted: as many as there are between two checkpoints, and one such.
+/// Number of counted batches: one checkpoint interval, so that exactly one checkpoint is included.
 const BATCHES: u64 = 32;
 const REQUESTS: u64 = 100;
 
-/// Bytes of a message that occurs when nothing goes wrong.
+/// Size in bytes of a message that occurs in the normal case.
 fn bytes(message: &Message) -> u64 {
     const VOTE: u64 = 2 + 4 + 8 + 8 + 32 + 64;
     4 + match message {
@@ -31,7 +30,7 @@ fn bytes(message: &Message) -> u64 {
     }
 }
 
-/// Which row of the table a message counts for.
+/// Returns true if the message counts towards the table's row for ordering.
 fn is_ordering(message: &Message) -> bool {
     matches!(message, Message::PrePrepare(..) | Message::Vote(_))
 }
@@ -67,7 +66,7 @@ fn count(n: u8) -> Result<Count, Box<dyn Error>> {
                         *id != to && (out.to == Recipient::All || out.to == Recipient::One(*id))
                     };
                     for id in council.members().filter(is_meant) {
-                        // What links say when they come up is not counted.
+                        // Messages sent when links come up are not counted.
                         if number > 0 {
                             let row = if is_ordering(&out.message) {
                                 &mut count.ordering

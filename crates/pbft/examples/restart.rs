@@ -1,12 +1,12 @@
-//! Four replicas of a counter, one of which dies and comes back.
+//! Four replicas of a counter. One of them crashes and recovers.
 //!
-//! `cargo run -p jurat-pbft --example restart` kills the primary of view 0, lets the others go on, starts
-//! it again from its journal, and prints what it has in the end.
+//! `cargo run -p jurat-pbft --example restart` kills the primary of view 0, lets the others continue,
+//! restarts it from its journal, and prints its final count.
 
 #![expect(
     clippy::print_stdout,
     clippy::unwrap_used,
-    reason = "a program around the replica, not a part of it"
+    reason = "this program surrounds the replica and is not part of it"
 )]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,7 +17,7 @@ use jurat_pbft::{
     Replica, ReplicaId, RequestDigest, Sequence, StateDigest,
 };
 
-/// A replica, its journal, and what it replicates. No replica while the process is down.
+/// A replica with its journal and replicated state. `replica` is `None` while the process is down.
 #[derive(Default)]
 struct Member {
     replica: Option<Replica>,
@@ -31,7 +31,8 @@ struct Member {
 struct Cluster {
     council: Council,
     members: Vec<Member>,
-    /// What to add. In earnest the application checks, journals and spreads these bodies.
+    /// The amounts to add. A real application validates these bodies, journals them and sends them to all
+    /// members.
     bodies: BTreeMap<RequestDigest, u64>,
     mail: Vec<(ReplicaId, ReplicaId, Message)>,
     clock: u64,
@@ -42,7 +43,7 @@ fn key(id: u16) -> SigningKey {
 }
 
 impl Cluster {
-    /// Starts a member from its journal, empty the first time, and links it to the others.
+    /// Starts a member from its journal, which is empty the first time, and connects it to the others.
     fn start(&mut self, id: ReplicaId) {
         let member = &mut self.members[usize::from(id.0)];
         let (council, journal) = (self.council.clone(), member.journal.clone());
@@ -60,7 +61,7 @@ impl Cluster {
         self.council.members().for_each(|id| self.step(id, Input::Requests(vec![(request, 8)])));
     }
 
-    /// One input, and everything that the replica asks for because of it.
+    /// Processes one input and all resulting output of the replica.
     fn step(&mut self, id: ReplicaId, input: Input) {
         let member = &mut self.members[usize::from(id.0)];
         let Some(replica) = &mut member.replica else { return };
@@ -68,7 +69,7 @@ impl Cluster {
         let ready = replica.take_ready();
         let mut answers = Vec::new();
 
-        // The journal first; a real one is synced before anything sealed leaves.
+        // The journal comes first. A real one is synced before any sealed message is sent.
         member.journal.extend(ready.records);
         for out in ready.messages.into_iter().chain(ready.sealed) {
             let is_meant =
@@ -80,7 +81,7 @@ impl Cluster {
             answers.push(if done { Input::Held(request) } else { Input::Requests(vec![(request, 8)]) });
         }
         for decision in ready.decisions {
-            // What was executed before is skipped here; the replica keeps no history.
+            // The replica keeps no history, so requests that were executed before are skipped here.
             for request in decision.batch.requests.iter().filter(|request| member.done.insert(**request)) {
                 member.counter += self.bodies[request];
             }
@@ -99,7 +100,7 @@ impl Cluster {
         }
     }
 
-    /// Delivers mail and lets time pass until all who run have counted so far.
+    /// Delivers messages and advances the clock until all running members have reached this count.
     fn run_until(&mut self, counter: u64) {
         while self.members.iter().any(|member| member.replica.is_some() && member.counter != counter) {
             for (from, to, message) in std::mem::take(&mut self.mail) {
@@ -122,14 +123,14 @@ fn main() -> Result<(), jurat_pbft::CouncilError> {
     cluster.add(10);
     cluster.run_until(40);
 
-    // The primary dies. After a timeout the others begin view 1, with another primary, and go on.
+    // The primary crashes. After a timeout the others begin view 1 with another primary and continue.
     cluster.members[0].replica = None;
     cluster.add(2);
     cluster.run_until(42);
     let view = cluster.members[1].replica.as_ref().map(Replica::view);
     println!("member 1 has {} and is in view {:?}", cluster.members[1].counter, view);
 
-    // It comes back with its journal and catches up.
+    // The member recovers from its journal and catches up.
     cluster.start(ReplicaId(0));
     cluster.run_until(42);
     println!("member 0 came back and has {}", cluster.members[0].counter);

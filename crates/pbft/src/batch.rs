@@ -1,4 +1,4 @@
-//! What is ordered: batches of requests, named by digest.
+//! Batches of requests, which consensus orders. They are identified by digest.
 
 use alloc::vec::Vec;
 
@@ -7,26 +7,28 @@ use serde::{Deserialize, Serialize};
 
 use crate::BatchTime;
 
-/// The digest that names a request. The application chooses it; equal digests are one request.
+/// Digest that identifies a request. The application chooses it; requests with equal digests are the same
+/// request.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct RequestDigest(pub Digest);
 
-/// The digest of a [`Batch`], by its layout in `docs/formats.md`.
+/// Digest of a [`Batch`], computed from its layout in `docs/formats.md`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct BatchDigest(pub Digest);
 
-/// The digest of the application's state after a sequence.
+/// Digest of the application's state after a sequence.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct StateDigest(pub Digest);
 
-/// Requests in the order in which they execute, and the time that the primary gave them.
+/// Requests in their order of execution, with a time assigned by the primary.
 ///
-/// Bodies travel apart: a batch holds digests, so a proposal is small whatever the requests are.
+/// The bodies of requests are sent separately. A batch contains only digests, so a proposal is small however
+/// large the requests are.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Batch {
-    /// When the primary proposed it.
+    /// Time at which the primary proposed the batch.
     pub time: BatchTime,
-    /// Digests of the requests, each at most once.
+    /// Digests of the requests, without duplicates.
     pub requests: Vec<RequestDigest>,
 }
 
@@ -37,19 +39,20 @@ impl Batch {
         Self { time: BatchTime(0), requests: Vec::new() }
     }
 
-    /// Whether this is the null batch.
+    /// Returns true if this is the null batch.
     #[must_use]
     pub const fn is_null(&self) -> bool {
         self.requests.is_empty()
     }
 
-    /// When this batch counts as ordered if it follows on one of that time. A later view may propose an
-    /// older batch again, so that batches' own times can step back; the order's time never does.
+    /// Returns the time at which this batch counts as ordered if the previous batch was ordered at `earlier`.
+    /// A later view may propose an older batch again, so the batches' own times can decrease; the time of the
+    /// order never does.
     pub(crate) fn time_after(&self, earlier: BatchTime) -> BatchTime {
         if self.is_null() { earlier } else { BatchTime(self.time.0.max(earlier.0.saturating_add(1))) }
     }
 
-    /// SHA-256 of the label `jurat/v1/batch` and LF, the time (8 bytes, big-endian), the number of
+    /// Computes SHA-256 over the label `jurat/v1/batch` and LF, the time (8 bytes, big-endian), the number of
     /// requests (8, big-endian) and their digests.
     #[must_use]
     pub fn digest(&self) -> BatchDigest {
@@ -60,7 +63,8 @@ impl Batch {
         BatchDigest(Digest::of_parts(&parts))
     }
 
-    /// Whether a primary may propose it: not null, dated, within the limit, no request twice.
+    /// Returns true if a primary may propose this batch: it is not null, has a time, is within the limit and
+    /// contains no request twice.
     #[must_use]
     pub fn is_well_formed(&self, max_requests: usize) -> bool {
         let mut sorted = self.requests.clone();

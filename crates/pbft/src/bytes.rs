@@ -1,107 +1,90 @@
-//! Strict reading of the layouts that others verify offline.
+//! Strict decoding of the layouts that others verify offline.
 
 use alloc::vec::Vec;
 
-use jurat_crypto::{Digest, KeyError, Signature, VerifyingKey};
+use jurat_crypto::{FieldError, FieldReader, KeyError};
 
 use crate::{Checkpoint, CheckpointCertificate, MAX_MEMBERS, ReplicaId, Sequence, Signatures, StateDigest};
 
-/// Why bytes are not what they should be.
+/// An error decoding a signed structure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
-    /// The bytes don't begin with the label of what they should be.
+    /// The bytes don't begin with the label of the expected format.
     #[error("the bytes do not begin with the label of this format")]
     Label,
     /// The bytes end too early.
-    #[error("the bytes end in the middle")]
+    #[error("the bytes end too early")]
     Short,
-    /// Something follows the end.
+    /// Bytes are left after the end.
     #[error("{0} bytes too many")]
     Trailing(usize),
-    /// A byte that says what follows says something unknown.
-    #[error("no meaning is given to {0} here")]
+    /// A byte that selects a variant has an unknown value.
+    #[error("{0} is not a known value here")]
     Unknown(u8),
-    /// More signatures than a council has members.
+    /// There are more signatures than a council can have members.
     #[error("{0} signatures, a council has at most {MAX_MEMBERS} members")]
     TooManySignatures(u16),
-    /// A key that nobody can vote with.
+    /// A voting key is not valid.
     #[error(transparent)]
     Key(#[from] KeyError),
-    /// The two statements of evidence are equal, or not in ascending order of their bytes.
+    /// The two statements of evidence are equal, or are not in ascending order of their bytes.
     #[error("the two statements are not different and in ascending order")]
     Order,
 }
 
-/// What is left to read.
-pub(crate) struct Reader<'a>(&'a [u8]);
-
-impl<'a> Reader<'a> {
-    pub(crate) const fn new(bytes: &'a [u8]) -> Self {
-        Self(bytes)
+impl FieldError for DecodeError {
+    fn truncated(_: &'static str) -> Self {
+        Self::Short
     }
 
-    fn take<const N: usize>(&mut self) -> Result<[u8; N], DecodeError> {
-        let (taken, rest) = self.0.split_first_chunk().ok_or(DecodeError::Short)?;
-        self.0 = rest;
-        Ok(*taken)
+    fn trailing(count: usize) -> Self {
+        Self::Trailing(count)
+    }
+}
+
+/// A reader with the errors of this crate.
+pub(crate) type Reader<'a> = FieldReader<'a, DecodeError>;
+
+/// Decoding of this crate's types.
+pub(crate) trait Read {
+    fn replica(&mut self) -> Result<ReplicaId, DecodeError>;
+
+    fn checkpoint(&mut self) -> Result<Checkpoint, DecodeError>;
+
+    fn signatures(&mut self) -> Result<Signatures, DecodeError>;
+
+    fn certificate(&mut self) -> Result<CheckpointCertificate, DecodeError>;
+}
+
+impl Read for Reader<'_> {
+    fn replica(&mut self) -> Result<ReplicaId, DecodeError> {
+        self.u16("number").map(ReplicaId)
     }
 
-    pub(crate) fn byte(&mut self) -> Result<u8, DecodeError> {
-        self.take().map(|[byte]| byte)
-    }
-
-    pub(crate) fn number(&mut self) -> Result<u64, DecodeError> {
-        self.take().map(u64::from_be_bytes)
-    }
-
-    fn short(&mut self) -> Result<u16, DecodeError> {
-        self.take().map(u16::from_be_bytes)
-    }
-
-    pub(crate) fn replica(&mut self) -> Result<ReplicaId, DecodeError> {
-        self.short().map(ReplicaId)
-    }
-
-    pub(crate) fn digest(&mut self) -> Result<Digest, DecodeError> {
-        self.take().map(Digest::from_bytes)
-    }
-
-    pub(crate) fn signature(&mut self) -> Result<Signature, DecodeError> {
-        self.take().map(Signature::from_bytes)
-    }
-
-    pub(crate) fn key(&mut self) -> Result<VerifyingKey, DecodeError> {
-        Ok(VerifyingKey::from_bytes(self.take()?)?)
-    }
-
-    pub(crate) fn checkpoint(&mut self) -> Result<Checkpoint, DecodeError> {
-        let sequence = Sequence(self.number()?);
-        let state = StateDigest(self.digest()?);
-        let next = match self.byte()? {
+    fn checkpoint(&mut self) -> Result<Checkpoint, DecodeError> {
+        let sequence = Sequence(self.u64("number")?);
+        let state = StateDigest(self.digest("digest")?);
+        let next = match self.u8("kind")? {
             0 => None,
-            1 => Some(self.digest()?),
+            1 => Some(self.digest("digest")?),
             unknown => return Err(DecodeError::Unknown(unknown)),
         };
         Ok(Checkpoint { sequence, state, next })
     }
 
     fn signatures(&mut self) -> Result<Signatures, DecodeError> {
-        let number = self.short()?;
+        let number = self.u16("number")?;
         if usize::from(number) > MAX_MEMBERS {
             return Err(DecodeError::TooManySignatures(number));
         }
         let mut signatures = Vec::with_capacity(usize::from(number));
         for _ in 0..number {
-            signatures.push((self.replica()?, self.signature()?));
+            signatures.push((self.replica()?, self.signature("signature")?));
         }
         Ok(signatures)
     }
 
-    pub(crate) fn certificate(&mut self) -> Result<CheckpointCertificate, DecodeError> {
+    fn certificate(&mut self) -> Result<CheckpointCertificate, DecodeError> {
         Ok(CheckpointCertificate { checkpoint: self.checkpoint()?, signatures: self.signatures()? })
-    }
-
-    pub(crate) fn end(self) -> Result<(), DecodeError> {
-        if self.0.is_empty() { Ok(()) } else { Err(DecodeError::Trailing(self.0.len())) }
     }
 }

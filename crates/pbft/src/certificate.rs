@@ -1,4 +1,4 @@
-//! Quorums of signatures that prove something to anyone who knows the council.
+//! Certificates: quorums of signatures that anyone who knows the council can verify.
 
 use alloc::vec::Vec;
 
@@ -10,34 +10,35 @@ use crate::{
     statement::verify,
 };
 
-/// Signatures of distinct members, in the order of their ids.
+/// Signatures of distinct members, ordered by the members' ids.
 pub type Signatures = Vec<(ReplicaId, Signature)>;
 
-/// Why a certificate proves nothing.
+/// An error verifying a certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, thiserror::Error)]
 pub enum CertificateError {
-    /// Too few members signed.
+    /// Too few members have signed.
     #[error("{have} signatures, the council's quorum is {need}")]
     TooFew {
-        /// Distinct signatures present.
+        /// Number of signatures present.
         have: usize,
-        /// Signatures needed.
+        /// Number of signatures needed.
         need: usize,
     },
-    /// A member appears twice, or members are out of order.
+    /// A member appears twice, or the members are out of order.
     #[error("signers must be distinct and ascending, replica {0} is not")]
     Unordered(ReplicaId),
-    /// The primary's Prepare, for which its PrePrepare already stands.
+    /// The certificate contains a Prepare by the primary, whose PrePrepare already counts as its Prepare.
     #[error("replica {0} is the primary of the view and can't prepare its own proposal")]
     PrimaryPrepared(ReplicaId),
-    /// A signature is missing its member or does not hold.
+    /// A signature is invalid, or its signer is not a member.
     #[error(transparent)]
     Statement(#[from] StatementError),
 }
 
-/// Checks `need` or more distinct, ascending signers and each signature over `statement`.
+/// Verifies that at least `need` distinct members, in ascending order, have signed `statement`.
 ///
-/// `known` tells that a signature was verified before; it saves the arithmetic, never the counting.
+/// `known` returns true for signatures that were already verified. They are not verified again, but they are
+/// still counted.
 fn check_signatures<S: Statement>(
     council: &Council,
     statement: &S,
@@ -61,38 +62,38 @@ fn check_signatures<S: Statement>(
     Ok(())
 }
 
-/// Proof that a batch is decided: a quorum of Commits in one view.
+/// Proof that a batch is decided: Commits by a quorum in one view.
 ///
-/// Decided batches never change: any later view re-proposes them.
+/// A decision is final: any later view proposes the same batch again.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct CommitProof {
-    /// The view of the Commits.
+    /// View of the Commits.
     pub view: View,
-    /// The sequence that is decided.
+    /// Sequence of the decision.
     pub sequence: Sequence,
-    /// The batch that it is decided for.
+    /// The decided batch.
     pub batch: BatchDigest,
-    /// The Commits' signatures.
+    /// Signatures of the Commits.
     pub commits: Signatures,
 }
 
 impl CommitProof {
-    /// Checks the proof against the council of its epoch; nothing else is needed.
+    /// Verifies the proof against the council of its epoch. Nothing else is needed.
     pub fn verify(&self, council: &Council) -> Result<(), CertificateError> {
         let vote = Vote { phase: Phase::Commit, view: self.view, sequence: self.sequence, batch: self.batch };
         check_signatures(council, &vote, &self.commits, council.quorum(), |_, _| false)
     }
 }
 
-/// Proof that no other batch can be decided at this sequence in this view: the primary's PrePrepare
-/// and Prepares that make it a quorum.
+/// Proof that no other batch can be decided at this sequence in this view. It consists of the primary's
+/// PrePrepare and enough Prepares to complete a quorum.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct PreparedCertificate {
-    /// The view.
+    /// View of the votes.
     pub view: View,
-    /// The sequence.
+    /// Sequence of the votes.
     pub sequence: Sequence,
-    /// The batch.
+    /// The prepared batch.
     pub batch: BatchDigest,
     /// The primary's signature on its PrePrepare.
     pub pre_prepare: Signature,
@@ -101,12 +102,12 @@ pub struct PreparedCertificate {
 }
 
 impl PreparedCertificate {
-    /// Checks the certificate against the council of its epoch.
+    /// Verifies the certificate against the council of its epoch.
     pub fn verify(&self, council: &Council) -> Result<(), CertificateError> {
         self.verify_with(council, |_, _, _| false)
     }
 
-    /// As [`verify`](Self::verify), skipping signatures that `known` says were verified before.
+    /// Like [`verify`](Self::verify), but skips signatures that were already verified according to `known`.
     pub(crate) fn verify_with(
         &self,
         council: &Council,
@@ -128,7 +129,7 @@ impl PreparedCertificate {
         Ok(())
     }
 
-    /// Appends the layout that a ViewChange signs.
+    /// Appends the layout that is signed as part of a ViewChange.
     pub(crate) fn layout(&self, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.view.0.to_be_bytes());
         out.extend_from_slice(&self.sequence.0.to_be_bytes());
@@ -138,37 +139,37 @@ impl PreparedCertificate {
     }
 }
 
-/// Proof of the state after a sequence: a quorum of equal Checkpoints.
+/// Proof of the state after a sequence: equal Checkpoints by a quorum.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct CheckpointCertificate {
-    /// What they agree on.
+    /// The checkpoint that the members agree on.
     pub checkpoint: Checkpoint,
-    /// The Checkpoints' signatures.
+    /// Signatures of the Checkpoints.
     pub signatures: Signatures,
 }
 
 impl CheckpointCertificate {
-    /// The sequence after which it is the state.
+    /// Last sequence that the state includes.
     #[must_use]
     pub const fn sequence(&self) -> Sequence {
         self.checkpoint.sequence
     }
 
-    /// Checks the certificate against the council of its epoch.
+    /// Verifies the certificate against the council of its epoch.
     pub fn verify(&self, council: &Council) -> Result<(), CertificateError> {
         check_signatures(council, &self.checkpoint, &self.signatures, council.quorum(), |_, _| false)
     }
 
-    /// Appends the layout that a ViewChange signs.
+    /// Appends the layout that is signed as part of a ViewChange.
     pub(crate) fn layout(&self, out: &mut Vec<u8>) {
         self.checkpoint.layout(out);
         signatures_layout(&self.signatures, out);
     }
 }
 
-/// Number of signatures (2 bytes, big-endian), then each signer's id (2) and signature (64).
+/// Appends the number of signatures (2 bytes, big-endian), then the id (2) and signature (64) of each signer.
 pub(crate) fn signatures_layout(signatures: &Signatures, out: &mut Vec<u8>) {
-    // A certificate with more than MAX_MEMBERS signatures never verifies, so the cast loses nothing.
+    // Certificates with more than MAX_MEMBERS signatures never verify, so the wrong count does no harm.
     out.extend_from_slice(&u16::try_from(signatures.len()).unwrap_or(u16::MAX).to_be_bytes());
     for (signer, signature) in signatures {
         out.extend_from_slice(&signer.0.to_be_bytes());

@@ -2,42 +2,44 @@
 
 use jurat_crypto::Digest;
 
-/// How a replica behaves. Members may differ in timeouts and batching; `checkpoint_interval`,
-/// `window`, `max_batch_requests` and `max_clock_skew` must be the same in a council.
+/// Configuration of a replica. Members may have different timeouts and batching limits, but
+/// `checkpoint_interval`, `window`, `max_batch_requests` and `max_clock_skew` must be equal in all of a
+/// council.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
-    /// A checkpoint after every so many sequences (K of the paper), at least 1.
+    /// Number of sequences between two checkpoints (K in the paper), at least 1.
     pub checkpoint_interval: u64,
-    /// How far the high watermark lies above the low one (L of the paper); a multiple of the interval.
-    /// What is less counts as the interval: no sequence above the window is ordered before the next
+    /// Distance between the low and the high watermark (L in the paper), a multiple of the interval. A
+    /// smaller value counts as the interval. No sequence above the window is ordered before the next
     /// checkpoint moves it.
     pub window: u64,
-    /// How many batches a primary has under way at once, at most; at least 1.
+    /// Maximum number of batches that a primary has in flight, at least 1.
     pub max_in_flight: u64,
-    /// How many requests a batch holds at most; at least 1.
+    /// Maximum number of requests in a batch, at least 1.
     pub max_batch_requests: usize,
-    /// How many bytes of request bodies a batch stands for at most, as told with each request.
-    /// One request alone may have more.
+    /// Maximum total size of a batch's request bodies, in bytes, as stated with each request. A larger
+    /// request gets a batch of its own.
     pub max_batch_bytes: usize,
-    /// How long a primary with batches under way waits for more requests, in milliseconds.
+    /// Time for which a primary with batches in flight waits for more requests, in milliseconds.
     pub batch_delay: u64,
-    /// How far a batch's time may lie from the own clock when first seen, in milliseconds. A batch may
-    /// always follow the one before by a millisecond if that is later, so that clocks set back stop
-    /// nobody; and it may be older by the present timeout, which it may have been on its way.
+    /// Maximum difference between a batch's time and this replica's clock when the batch is first seen, in
+    /// milliseconds. There are two exceptions. A batch may always be dated one millisecond after the previous
+    /// one, so that clocks that were set back stop nobody. And it may be older by the current timeout,
+    /// because it may have been in transit that long.
     pub max_clock_skew: u64,
-    /// How long a request may wait without progress before the view changes, in milliseconds.
-    /// Doubles with each view change, and goes back when a batch is executed: to the shortest that is
-    /// twice what the batch took from its proposal.
+    /// Time for which a request may wait without progress before the view changes, in milliseconds. It
+    /// doubles with each view change. When a batch is executed, it returns to the shortest of these timeouts
+    /// that is at least twice the time since the batch's proposal.
     pub view_change_timeout: u64,
-    /// Ceiling of the doubled timeout, in milliseconds.
+    /// Maximum of the doubled timeout, in milliseconds.
     pub max_view_change_timeout: u64,
-    /// How often a replica with something under way tells where it stands, in milliseconds; an idle
-    /// one does so ten times more rarely.
+    /// Interval at which a busy replica sends its status, in milliseconds. An idle replica sends it ten times
+    /// less often.
     pub status_interval: u64,
 }
 
 impl Config {
-    /// The nearest configuration with which a council gets on.
+    /// Returns the nearest configuration with which a council can work.
     pub(crate) fn workable(self) -> Self {
         let checkpoint_interval = self.checkpoint_interval.max(1);
         Self {
@@ -49,8 +51,8 @@ impl Config {
         }
     }
 
-    /// What members compare to tell whether they follow the same rules: the council's digest, together
-    /// with the rules where they are not the usual ones.
+    /// Returns the digest that members compare to detect different rules. It is the council's digest,
+    /// combined with the rules if they differ from the defaults.
     pub(crate) fn bound_to(&self, council: &Digest) -> Digest {
         let rules = |config: &Self| {
             let requests = config.max_batch_requests as u64;

@@ -1,4 +1,4 @@
-//! Who votes, and how many votes decide.
+//! Councils: the voting members and the size of a quorum.
 
 use alloc::vec::Vec;
 
@@ -6,65 +6,66 @@ use jurat_crypto::{Digest, NetworkId, VerifyingKey};
 
 use crate::{Change, ChangeError, Epoch, ReplicaId, Sequence, View};
 
-/// The largest council. Votes cost n² messages a batch; nobody gains from more.
+/// Maximum number of members in a council. Each batch costs n² messages, and a larger council has no benefit.
 pub const MAX_MEMBERS: usize = 100;
 
-/// How many of `n` replicas may fail in any way: the largest f with n >= 3f + 1.
+/// Number of faulty replicas that `n` replicas tolerate: the largest f with n >= 3f + 1.
 #[must_use]
 pub const fn max_faulty(n: usize) -> usize {
     n.saturating_sub(1) / 3
 }
 
-/// How many of `n` replicas decide: the smallest q such that any two groups of q share a replica
-/// that is not faulty, that is 2q - n >= f + 1.
+/// Size of a quorum among `n` replicas: the smallest q for which any two groups of q replicas have a
+/// non-faulty one in common, which means 2q - n >= f + 1.
 ///
-/// For n = 3f + 1 this is the 2f + 1 of the paper; for other n that number is too small.
+/// For n = 3f + 1 this equals the paper's 2f + 1; for other n, 2f + 1 is too small.
 #[must_use]
 pub const fn quorum(n: usize) -> usize {
     (n + max_faulty(n) + 1).div_ceil(2)
 }
 
-/// Why a set of keys can't be a council.
+/// An error creating a council.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, thiserror::Error)]
 pub enum CouncilError {
-    /// Two or three members tolerate no fault, yet stop when one fails: worse than one alone.
+    /// A council of two or three members tolerates no fault, but stops if one member fails, which is worse
+    /// than a single member.
     #[error(
         "insufficient peers: a council needs {needed} members to survive a fault, {actual} given; or 1, for a log kept alone"
     )]
     InsufficientPeers {
-        /// Members needed.
+        /// Smallest number of members that tolerates a fault.
         needed: usize,
-        /// Members given.
+        /// Actual number of members.
         actual: usize,
     },
-    /// More members than [`MAX_MEMBERS`].
+    /// The council has more than [`MAX_MEMBERS`] members.
     #[error("a council has at most {MAX_MEMBERS} members, {0} given")]
     TooMany(usize),
-    /// One key would vote twice.
+    /// Two members have the same key, which would vote twice.
     #[error("members {0} and {1} have the same key")]
     SameKey(ReplicaId, ReplicaId),
 }
 
-/// The members of one epoch of one network, by their voting keys.
+/// The members of a network in one epoch, with their voting keys.
 ///
-/// A member keeps its id as long as it is one, and no id is ever given twice: those of the first
-/// council count from 0, each later member gets the next.
+/// A member keeps its id while it belongs to the council, and an id is never reused. The first council has
+/// ids from 0 on, and each later member gets the next one.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Council {
     network: NetworkId,
     epoch: Epoch,
-    /// The last sequence of the epoch before.
+    /// Last sequence of the previous epoch.
     base: Sequence,
-    /// In the order of ids.
+    /// Members, ordered by id.
     members: Vec<(ReplicaId, VerifyingKey)>,
-    /// The id of who joins next.
+    /// Id of the next member to join.
     next_id: u16,
     digest: Digest,
 }
 
 impl Council {
-    /// A first council of 1, or of 4 to [`MAX_MEMBERS`], with distinct keys. Later ones follow from
-    /// it by [`Council::successor`].
+    /// Creates a network's first council, with distinct keys and 1 or 4 to [`MAX_MEMBERS`] members. Later
+    /// councils are derived from it with [`Council::successor`].
     pub fn new(network: NetworkId, epoch: Epoch, members: Vec<VerifyingKey>) -> Result<Self, CouncilError> {
         if members.len() > MAX_MEMBERS {
             return Err(CouncilError::TooMany(members.len()));
@@ -74,15 +75,15 @@ impl Council {
         Self::of(network, epoch, Sequence(0), members, next_id)
     }
 
-    /// The council that a change makes of this one, from the sequence after `base` on: the only
-    /// way from one epoch to the next.
+    /// Applies a change to this council and returns the next one, which decides the sequences after `base`.
+    /// There is no other way from one epoch to the next.
     ///
-    /// Who joins gets the next free id, which is nobody's and never was.
+    /// A new member gets the next id, which no other member has or had.
     pub fn successor(&self, change: &Change, base: Sequence) -> Result<Self, ChangeError> {
         let mut members = self.members.clone();
         let mut next_id = self.next_id;
         if let Some(join) = change.joins() {
-            // Compared with who leaves as well: nobody takes its own place under another id.
+            // The leaving member's key is compared too: a member can't replace itself under another id.
             if let Some(holder) = self.id_of(join) {
                 return Err(CouncilError::SameKey(holder, ReplicaId(next_id)).into());
             }
@@ -123,90 +124,90 @@ impl Council {
         Ok(Self { network, epoch, base, members, next_id, digest })
     }
 
-    /// The network.
+    /// Network of the council.
     #[must_use]
     pub const fn network(&self) -> NetworkId {
         self.network
     }
 
-    /// The epoch.
+    /// Epoch of the council.
     #[must_use]
     pub const fn epoch(&self) -> Epoch {
         self.epoch
     }
 
-    /// The last sequence of the epoch before; 0 for the first council. This one decides what
-    /// comes after it.
+    /// Last sequence of the previous epoch; 0 for the first council. This council decides the sequences after
+    /// it.
     #[must_use]
     pub const fn base(&self) -> Sequence {
         self.base
     }
 
-    /// SHA-256 over the members' keys in the order of ids. Every vote signs it, so that no vote counts in
-    /// another council.
+    /// SHA-256 over the members' keys, ordered by id. Every signed vote includes it, so that the vote is
+    /// invalid in any other council.
     #[must_use]
     pub const fn digest(&self) -> &Digest {
         &self.digest
     }
 
-    /// How many members there are.
+    /// Number of members.
     #[must_use]
     pub fn size(&self) -> usize {
         self.members.len()
     }
 
-    /// All members.
+    /// Ids of all members, in ascending order.
     pub fn members(&self) -> impl Iterator<Item = ReplicaId> + use<> {
         self.members.iter().map(|(id, _)| *id).collect::<Vec<_>>().into_iter()
     }
 
-    /// A member's voting key.
+    /// Returns a member's voting key.
     #[must_use]
     pub fn key(&self, id: ReplicaId) -> Option<&VerifyingKey> {
         let place = self.members.binary_search_by_key(&id, |(id, _)| *id).ok()?;
         Some(&self.members[place].1)
     }
 
-    /// Whether this is a member's id.
+    /// Returns true if this is the id of a member.
     #[must_use]
     pub fn contains(&self, id: ReplicaId) -> bool {
         self.key(id).is_some()
     }
 
-    /// Whether this is the id of a member, or was in an earlier epoch.
+    /// Returns true if this is the id of a current or former member.
     #[must_use]
     pub const fn knew(&self, id: ReplicaId) -> bool {
         id.0 < self.next_id
     }
 
-    /// Whether this is the id that the next member gets.
+    /// Returns true if the next new member gets this id.
     #[must_use]
     pub const fn is_next(&self, id: ReplicaId) -> bool {
         id.0 == self.next_id
     }
 
-    /// The member with this voting key.
+    /// Returns the member with this voting key.
     #[must_use]
     pub fn id_of(&self, key: &VerifyingKey) -> Option<ReplicaId> {
         self.members.iter().find(|(_, member)| member == key).map(|(id, _)| *id)
     }
 
-    /// f: how many members may fail.
+    /// Number of members that may be faulty (f).
     #[must_use]
     pub fn max_faulty(&self) -> usize {
         max_faulty(self.size())
     }
 
-    /// How many members decide.
+    /// Number of members in a quorum.
     #[must_use]
     pub fn quorum(&self) -> usize {
         quorum(self.size())
     }
 
-    /// The primary of a view: the members take turns (section 4.1 of the TOCS paper).
+    /// Returns the primary of a view. The members take turns (section 4.1 of the TOCS paper).
     #[must_use]
     pub fn primary(&self, view: View) -> ReplicaId {
-        // There is a member, and the remainder is below their number.
+        // A council has at least one member, and the remainder is below the number of members.
         let place = usize::try_from(view.0 % self.members.len() as u64).unwrap_or(0);
         self.members[place].0
     }
@@ -260,7 +261,7 @@ mod tests {
         }
     }
 
-    /// Both halves of the argument, for every size that a council can have.
+    /// Checks both safety and liveness for every possible size of a council.
     #[test]
     fn quorums_intersect_in_an_honest_replica_and_can_be_reached() {
         for n in (1..=1).chain(4..=MAX_MEMBERS) {

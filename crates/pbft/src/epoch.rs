@@ -1,4 +1,5 @@
-//! How one council follows another, in a way that anyone can check from the first.
+//! Epochs: each council is derived from the previous one, and anyone can verify this from the first council
+//! on.
 
 use alloc::vec::Vec;
 
@@ -7,18 +8,18 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     CertificateError, CheckpointCertificate, Council, CouncilError, DecodeError, Epoch, ReplicaId, Sequence,
-    bytes::Reader,
+    bytes::{Read, Reader},
 };
 
-/// The one change that lies between a council and the next.
+/// The change between a council and the next one.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Change {
     /// A member with this voting key joins.
     Add(VerifyingKey),
     /// A member leaves.
     Remove(ReplicaId),
-    /// A member leaves and another joins in its place, with the next id. The council keeps its size, so
-    /// that replacing a dead member never needs more votes than are there.
+    /// A member leaves, and another joins in its place with the next id. The council keeps its size, so that
+    /// replacing a dead member never needs more votes than are available.
     Replace {
         /// The member that leaves.
         leave: ReplicaId,
@@ -28,7 +29,7 @@ pub enum Change {
 }
 
 impl Change {
-    /// The member that leaves.
+    /// Id of the leaving member.
     #[must_use]
     pub const fn leaves(&self) -> Option<ReplicaId> {
         match self {
@@ -37,7 +38,7 @@ impl Change {
         }
     }
 
-    /// The voting key of the member that joins.
+    /// Voting key of the joining member.
     #[must_use]
     pub const fn joins(&self) -> Option<&VerifyingKey> {
         match self {
@@ -47,60 +48,60 @@ impl Change {
     }
 }
 
-/// Why a change can't be made.
+/// An error applying a change to a council.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, thiserror::Error)]
 pub enum ChangeError {
-    /// What it would lead to is no council.
+    /// The result would not be a valid council.
     #[error(transparent)]
     Council(#[from] CouncilError),
-    /// Who shall leave is not there.
+    /// The leaving replica is not a member.
     #[error("replica {0} is not a member of this council")]
     NoSuchMember(ReplicaId),
-    /// 65535 members have joined in the network's life.
+    /// No ids are left, because 65535 members have joined since the network began.
     #[error("no id is left for another member")]
     NoMoreIds,
     /// The epoch would end before it begins.
     #[error("an epoch that begins after sequence {previous} can't end with sequence {base}")]
     Backwards {
-        /// Where it would end.
+        /// Last sequence of the epoch.
         base: Sequence,
-        /// What it begins after.
+        /// Last sequence of the previous epoch.
         previous: Sequence,
     },
 }
 
-/// The end of an epoch: the change that its last batch made, and the old council's certificate over
-/// the checkpoint after it, which names the new council.
+/// Proof of the end of an epoch: the change made by its last batch, and the old council's certificate for the
+/// checkpoint after this batch, which names the new council.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct EpochLink {
     /// The change.
     pub change: Change,
-    /// The last checkpoint of the epoch.
+    /// Certificate for the last checkpoint of the epoch.
     pub certificate: CheckpointCertificate,
 }
 
-/// Why a link does not lead from a council to the next.
+/// An error verifying a link between two councils.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, thiserror::Error)]
 pub enum LinkError {
-    /// The change.
+    /// The change can't be applied.
     #[error(transparent)]
     Change(#[from] ChangeError),
-    /// The certificate.
+    /// The certificate is invalid.
     #[error("the link's certificate: {0}")]
     Certificate(#[from] CertificateError),
-    /// The certificate names another council than the change leads to, or none.
+    /// The certificate names no next council, or one that the change does not lead to.
     #[error("the certificate at sequence {0} does not name the council that the link leads to")]
     OtherCouncil(Sequence),
 }
 
 impl EpochLink {
-    /// The last sequence of the epoch that it ends.
+    /// Last sequence of the epoch.
     #[must_use]
     pub const fn sequence(&self) -> Sequence {
         self.certificate.checkpoint.sequence
     }
 
-    /// Checks the link against the council whose epoch it ends; gives the next.
+    /// Verifies the link against the council whose epoch it ends, and returns the next council.
     pub fn verify(&self, council: &Council) -> Result<Council, LinkError> {
         let next = council.successor(&self.change, self.sequence())?;
         if self.certificate.checkpoint.next != Some(*next.digest()) {
@@ -110,7 +111,7 @@ impl EpochLink {
         Ok(next)
     }
 
-    /// The layout of `docs/formats.md`.
+    /// Encodes the link with the layout in `docs/formats.md`.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut out = Vec::new();
@@ -133,13 +134,13 @@ impl EpochLink {
         out
     }
 
-    /// Reads the layout. What it reads encodes to the same bytes.
+    /// Decodes the layout strictly: a decoded link encodes to the same bytes.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes);
-        let change = match reader.byte()? {
-            1 => Change::Add(reader.key()?),
+        let change = match reader.u8("kind")? {
+            1 => Change::Add(reader.key("key")?),
             2 => Change::Remove(reader.replica()?),
-            3 => Change::Replace { leave: reader.replica()?, join: reader.key()? },
+            3 => Change::Replace { leave: reader.replica()?, join: reader.key("key")? },
             unknown => return Err(DecodeError::Unknown(unknown)),
         };
         let certificate = reader.certificate()?;
@@ -148,7 +149,7 @@ impl EpochLink {
     }
 }
 
-/// All councils of a network, from the first, each proven by the one before.
+/// All councils of a network, each proven by the previous one.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct EpochChain {
     first: Council,
@@ -156,13 +157,13 @@ pub struct EpochChain {
 }
 
 impl EpochChain {
-    /// A chain of the first council alone.
+    /// Creates a chain with only the first council.
     #[must_use]
     pub const fn new(first: Council) -> Self {
         Self { first, later: Vec::new() }
     }
 
-    /// Checks links from the first council on. Nothing else is needed.
+    /// Verifies links from the first council on. Nothing else is needed.
     pub fn verify(first: Council, links: impl IntoIterator<Item = EpochLink>) -> Result<Self, LinkError> {
         let mut chain = Self::new(first);
         for link in links {
@@ -171,7 +172,7 @@ impl EpochChain {
         Ok(chain)
     }
 
-    /// Adds the link that ends the last epoch; after an error the chain is as before.
+    /// Adds the link that ends the last epoch. After an error the chain is unchanged.
     pub fn push(&mut self, link: EpochLink) -> Result<&Council, LinkError> {
         let council = link.verify(self.last())?;
         self.later.push((link, council));
@@ -184,26 +185,26 @@ impl EpochChain {
         self.later.last().map_or(&self.first, |(_, council)| council)
     }
 
-    /// All councils, in order.
+    /// All councils, from the first to the last.
     pub fn councils(&self) -> impl DoubleEndedIterator<Item = &Council> {
         core::iter::once(&self.first).chain(self.later.iter().map(|(_, council)| council))
     }
 
-    /// The council of an epoch, if the chain reaches it.
+    /// Returns the council of an epoch, or `None` if the chain does not reach it.
     #[must_use]
     pub fn council_of(&self, epoch: Epoch) -> Option<&Council> {
         self.councils().find(|council| council.epoch() == epoch)
     }
 
-    /// The council that decides at a sequence: the one whose commit proofs count there. If the
-    /// chain lacks later links, that is not known beyond its end.
+    /// Returns the council that decides at a sequence, whose commit proofs are valid there. The result may be
+    /// wrong if the chain lacks later links.
     #[must_use]
     pub fn council_at(&self, sequence: Sequence) -> &Council {
         self.councils().rev().find(|council| council.base() < sequence).unwrap_or(&self.first)
     }
 
-    /// The links whose epochs end with this sequence or later: what who executed as far as the one
-    /// before it may lack.
+    /// Returns the links that end their epochs at this sequence or later. A replica that has executed
+    /// everything before this sequence may need them.
     pub fn links_from(&self, sequence: Sequence) -> impl Iterator<Item = &EpochLink> {
         self.later.iter().map(|(link, _)| link).filter(move |link| link.sequence() >= sequence)
     }

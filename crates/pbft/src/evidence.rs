@@ -1,4 +1,4 @@
-//! Proof that a member signed two things that exclude each other.
+//! Evidence that a member has signed two contradictory statements.
 
 use alloc::vec::Vec;
 
@@ -6,17 +6,18 @@ use jurat_crypto::{Digest, NetworkId};
 
 use crate::{
     BatchDigest, Checkpoint, Council, DecodeError, Epoch, Phase, ReplicaId, Sequence, Signed, Statement,
-    StatementError, View, Vote, bytes::Reader,
+    StatementError, View, Vote,
+    bytes::{Read, Reader},
 };
 
-/// What evidence begins with, so that a file of it can be told from others.
+/// Label at the start of all evidence, which identifies files of this format.
 const LABEL: &[u8] = b"jurat/v1/evidence\n";
 
-/// Two signed statements of one member for one slot that contradict. Anyone who knows the council
-/// can check it; an honest member can't be accused, because it never signs both.
+/// Two contradictory statements for one slot, signed by the same member. Anyone who knows the council can
+/// verify them. Honest members can't be accused, because they never sign both.
 ///
-/// It is made by a replica that received both, or decoded. Either way it says nothing until
-/// [`verify`](Self::verify) does.
+/// Evidence is created by a replica that received both statements, or decoded from bytes. It proves nothing
+/// until [`verify`](Self::verify) succeeds.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Evidence {
     network: NetworkId,
@@ -25,38 +26,37 @@ pub struct Evidence {
     contradiction: Contradiction,
 }
 
-/// The two statements, the one whose layout is smaller first, so that each contradiction has one
-/// form.
+/// The two statements, ordered by their layouts, so that each contradiction has only one encoding.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Contradiction {
-    /// Two PrePrepares, Prepares or Commits of one view and sequence for different batches.
+    /// PrePrepares, Prepares or Commits for different batches at one view and sequence.
     Votes(Signed<Vote>, Signed<Vote>),
-    /// Two states, or two next councils, after one sequence.
+    /// Checkpoints with different states or next councils after one sequence.
     Checkpoints(Signed<Checkpoint>, Signed<Checkpoint>),
 }
 
-/// Why evidence proves nothing.
+/// An error creating or verifying evidence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum EvidenceError {
-    /// The two statements have different signers, slots or rounds, or agree.
+    /// The two statements have different signers, slots or phases, or are equal.
     #[error("the two statements do not contradict each other")]
     NoContradiction,
-    /// It accuses a member of another network.
+    /// The accused belongs to a different network.
     #[error("the evidence is about a member of network {0}, another than this council's")]
     OtherNetwork(NetworkId),
-    /// It accuses a member of another council.
+    /// The accused belongs to a different council.
     #[error("the evidence is about a member of the council of epoch {0}, another than this one")]
     OtherCouncil(Epoch),
-    /// A signature does not hold.
+    /// A signature is invalid, or its signer is not a member.
     #[error(transparent)]
     Statement(#[from] StatementError),
 }
 
 impl Evidence {
-    /// The most bytes that evidence has: that of two checkpoints which both end an epoch.
+    /// Maximum size of evidence, in bytes: that of two checkpoints which both end an epoch.
     pub const MAX_BYTES: usize = LABEL.len() + 32 + 43 + 2 * (8 + 32 + 33 + 64);
 
-    /// Two votes of one member of `council`. They are not verified.
+    /// Creates evidence from two votes by a member of `council`. The signatures are not verified.
     pub fn of_votes(council: &Council, a: Signed<Vote>, b: Signed<Vote>) -> Result<Self, EvidenceError> {
         let slot = |vote: &Signed<Vote>| {
             (vote.signer, vote.statement.phase, vote.statement.view, vote.statement.sequence)
@@ -68,7 +68,7 @@ impl Evidence {
         Ok(Self::new(council, Contradiction::Votes(a, b)))
     }
 
-    /// Two checkpoints of one member of `council`. They are not verified.
+    /// Creates evidence from two checkpoints by a member of `council`. The signatures are not verified.
     pub fn of_checkpoints(
         council: &Council,
         a: Signed<Checkpoint>,
@@ -86,7 +86,7 @@ impl Evidence {
         Self { network, epoch, council, contradiction }
     }
 
-    /// Who is accused.
+    /// The accused member.
     #[must_use]
     pub const fn culprit(&self) -> ReplicaId {
         match &self.contradiction {
@@ -95,31 +95,31 @@ impl Evidence {
         }
     }
 
-    /// The network of which the accused is a member.
+    /// Network of the accused member.
     #[must_use]
     pub const fn network(&self) -> NetworkId {
         self.network
     }
 
-    /// The epoch whose council can tell whether it holds.
+    /// Epoch of the council that can verify the evidence.
     #[must_use]
     pub const fn epoch(&self) -> Epoch {
         self.epoch
     }
 
-    /// The [digest](Council::digest) of that council.
+    /// [Digest](Council::digest) of the council that can verify the evidence.
     #[must_use]
     pub const fn council(&self) -> &Digest {
         &self.council
     }
 
-    /// What was signed twice.
+    /// The two contradictory statements.
     #[must_use]
     pub const fn contradiction(&self) -> &Contradiction {
         &self.contradiction
     }
 
-    /// Checks that it convicts a member of this council, and says whom.
+    /// Verifies the evidence against the council and returns the faulty member.
     pub fn verify(&self, council: &Council) -> Result<ReplicaId, EvidenceError> {
         if self.network != council.network() {
             return Err(EvidenceError::OtherNetwork(self.network));
@@ -134,7 +134,7 @@ impl Evidence {
         Ok(self.culprit())
     }
 
-    /// The layout of `docs/formats.md`.
+    /// Encodes the evidence with the layout in `docs/formats.md`.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut out = Vec::with_capacity(Self::MAX_BYTES);
@@ -171,18 +171,18 @@ impl Evidence {
         out
     }
 
-    /// Whether bytes begin as evidence does.
+    /// Returns true if the bytes begin with the label of evidence.
     #[must_use]
     pub fn is_labelled(bytes: &[u8]) -> bool {
         bytes.starts_with(LABEL)
     }
 
-    /// Reads the layout. What it reads is a contradiction, and encodes to the same bytes.
+    /// Decodes the layout strictly: decoded evidence is a contradiction and encodes to the same bytes.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes.strip_prefix(LABEL).ok_or(DecodeError::Label)?);
-        let network = NetworkId(reader.digest()?);
-        let kind = reader.byte()?;
-        let (epoch, council) = (Epoch(reader.number()?), reader.digest()?);
+        let network = NetworkId(reader.digest("digest")?);
+        let kind = reader.u8("kind")?;
+        let (epoch, council) = (Epoch(reader.u64("number")?), reader.digest("digest")?);
         let signer = reader.replica()?;
         let phase = match kind {
             1 => Some(Phase::PrePrepare),
@@ -192,11 +192,11 @@ impl Evidence {
             unknown => return Err(DecodeError::Unknown(unknown)),
         };
         let contradiction = if let Some(phase) = phase {
-            let (view, sequence) = (View(reader.number()?), Sequence(reader.number()?));
+            let (view, sequence) = (View(reader.u64("number")?), Sequence(reader.u64("number")?));
             let mut vote = || {
-                let batch = BatchDigest(reader.digest()?);
+                let batch = BatchDigest(reader.digest("digest")?);
                 let statement = Vote { phase, view, sequence, batch };
-                Ok::<_, DecodeError>(Signed { signer, statement, signature: reader.signature()? })
+                Ok::<_, DecodeError>(Signed { signer, statement, signature: reader.signature("signature")? })
             };
             let (a, b) = (vote()?, vote()?);
             if a.statement.batch >= b.statement.batch {
@@ -206,7 +206,7 @@ impl Evidence {
         } else {
             let mut checkpoint = || {
                 let statement = reader.checkpoint()?;
-                Ok::<_, DecodeError>(Signed { signer, statement, signature: reader.signature()? })
+                Ok::<_, DecodeError>(Signed { signer, statement, signature: reader.signature("signature")? })
             };
             let (a, b) = (checkpoint()?, checkpoint()?);
             if a.statement.sequence != b.statement.sequence || a.statement >= b.statement {
@@ -219,7 +219,7 @@ impl Evidence {
     }
 }
 
-/// Both in the order of their layouts, which is that of the statements. Equal ones don't contradict.
+/// Orders two statements, which also orders their layouts. Equal statements don't contradict each other.
 fn ascending<S: Statement + Ord>(
     a: Signed<S>,
     b: Signed<S>,

@@ -1,4 +1,4 @@
-//! The numbers of the protocol, each with its own type.
+//! The protocol's numbers, each with its own type.
 
 use core::fmt;
 
@@ -27,25 +27,25 @@ macro_rules! number {
 }
 
 number!(
-    /// A member, for ever: founding members have their place in the first council, counted from 0;
-    /// whoever joins gets the next number, and none is given twice.
+    /// Permanent id of a member. The members of the first council are numbered from 0 in their order. Each
+    /// new member gets the next number, which is never reused.
     ReplicaId, u16, "r"
 );
 number!(
-    /// Which council orders: 0 is the genesis council, each change of membership begins the next.
+    /// Number of a council: 0 is the genesis council, and each change of membership begins the next epoch.
     Epoch, u64, "e"
 );
 number!(
-    /// A reign of one primary within an epoch, counted from 0.
+    /// Period of one primary within an epoch, counted from 0.
     View, u64, "v"
 );
 number!(
-    /// The place of a batch in the total order. The first batch has sequence 1; 0 is genesis.
+    /// Position of a batch in the total order. The first batch has sequence 1; 0 stands for genesis.
     Sequence, u64, "s"
 );
 number!(
-    /// When a batch was proposed, in milliseconds since the Unix epoch. Strictly increasing along
-    /// the order once executed; 0 stands for "none yet".
+    /// Time at which a batch was proposed, in milliseconds since the Unix epoch. It increases strictly along
+    /// the executed order; 0 stands for "none yet".
     BatchTime, u64, "t"
 );
 
@@ -71,11 +71,11 @@ impl Sequence {
     }
 }
 
-/// The two clocks of a step, both read by the caller.
+/// The two clocks of a step. The caller reads both.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Now {
-    /// Milliseconds on a clock that never goes back, from any origin. Drives timers.
+    /// Monotonic time in milliseconds, from any origin. It drives the timers.
     pub elapsed: u64,
-    /// The calendar, in milliseconds since the Unix epoch. Only dates batches.
+    /// Calendar time in milliseconds since the Unix epoch. It is used only to date and check batches.
     pub wall: BatchTime,
 }

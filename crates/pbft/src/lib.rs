@@ -32,8 +32,8 @@ pub use ids::{BatchTime, Epoch, Now, ReplicaId, Sequence, View};
 pub use message::{Message, Outbound, Recipient, Status};
 pub use record::Record;
 pub use replica::{
-    Decision, Executed, Halt, Input, MAX_LINKS_AHEAD, NotAMember, Ready, Refusal, Replica, Serve, Transfer,
-    ViewChangeReason, Wanted,
+    Decision, Executed, Halt, Input, MAX_LINKS_AHEAD, NotAMember, ProvenBatch, Ready, Refusal, Replica,
+    Serve, Transfer, ViewChangeReason, Wanted,
 };
 pub use statement::{Checkpoint, Phase, Signed, Statement, StatementError, Vote};
 pub use view_change::{NewView, ViewChange, ViewChangeError};

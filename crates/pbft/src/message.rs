@@ -1,4 +1,4 @@
-//! What replicas send each other.
+//! Messages between replicas.
 
 use jurat_crypto::Digest;
 use serde::{Deserialize, Serialize};
@@ -10,42 +10,42 @@ use crate::{
 
 /// A message between replicas.
 ///
-/// Whatever counts towards a decision is signed. `Status`, the two fetches and the bare batch are
-/// hints or are checked by digest; the link they come over must tell who sent them.
+/// Everything that counts towards a decision is signed. `Status`, the two fetch requests and the bare batch
+/// are hints or verified by digest; for these, the link must authenticate the sender.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Message {
-    /// A PrePrepare with the batch it proposes.
+    /// A PrePrepare with its proposed batch.
     PrePrepare(Signed<Vote>, Batch),
     /// A Prepare or Commit.
     Vote(Signed<Vote>),
-    /// The state after a sequence.
+    /// A member's state after a sequence.
     Checkpoint(Signed<Checkpoint>),
-    /// A quorum of Checkpoints, for a replica that missed them.
+    /// Equal Checkpoints by a quorum, for a replica that missed them.
     Stable(CheckpointCertificate),
     /// A call for a new view.
     ViewChange(Signed<ViewChange>),
     /// The start of a new view.
     NewView(Signed<NewView>),
-    /// Where the sender stands.
+    /// The sender's position in the protocol.
     Status(Status),
-    /// Asks for the decided batches from a sequence through another.
+    /// A request for the decided batches from the first sequence through the second.
     FetchDecided(Sequence, Sequence),
-    /// A decided batch, for a replica that fell behind.
+    /// A decided batch, for a replica that is behind.
     Decided(Batch, CommitProof),
-    /// Asks for a batch by digest, in the slot of this sequence.
+    /// A request for the batch with this digest, in the slot of this sequence.
     FetchBatch(Sequence, BatchDigest),
-    /// The batch that was asked for.
+    /// A requested batch.
     Batch(Sequence, Batch),
-    /// The end of an epoch, for a replica that is still in it or before it.
+    /// Proof of the end of an epoch, for a replica that has not left this epoch yet.
     Epoch(EpochLink),
 }
 
-/// About how many bytes a message has besides its lists, and a signature in a certificate.
+/// Approximate sizes, in bytes, of a message without its lists and of a signature in a certificate.
 const MESSAGE_BYTES: usize = 200;
 const SIGNATURE_BYTES: usize = 66;
 
 impl Message {
-    /// Whether it bears a signature of its sender, who must know after a crash what that promised.
+    /// Returns true if the message has a signature by its sender, who must remember it after a crash.
     pub(crate) const fn is_promise(&self) -> bool {
         matches!(
             self,
@@ -59,7 +59,7 @@ impl Message {
         )
     }
 
-    /// About how many bytes it takes on a link.
+    /// Approximate size of the message on a link, in bytes.
     pub(crate) fn weight(&self) -> u64 {
         let batch = |batch: &Batch| 32 * batch.requests.len();
         let call = |call: &ViewChange| {
@@ -88,37 +88,38 @@ impl Message {
     }
 }
 
-/// Where a replica stands, sent from time to time and on connecting. It drives retransmission.
+/// A replica's position in the protocol, sent regularly and after connecting. Others answer with the messages
+/// that it has missed.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Status {
-    /// Its epoch.
+    /// Current epoch of the sender.
     pub epoch: Epoch,
-    /// Its view.
+    /// Current view of the sender.
     pub view: View,
-    /// Whether it waits for that view to begin.
+    /// True if the sender is waiting for this view to begin.
     pub changing: bool,
-    /// The last sequence that it executed.
+    /// Last executed sequence.
     pub executed: Sequence,
-    /// Its last stable checkpoint.
+    /// Sequence of the last stable checkpoint.
     pub stable: Sequence,
-    /// The digest of the council it believes in, and of the rules in its configuration if they are not
-    /// the usual ones: who has others is noticed.
+    /// Digest of the sender's council, combined with its rules if they differ from the defaults. It reveals a
+    /// member with a different council or different rules.
     pub council: Digest,
 }
 
-/// Whom a message goes to.
+/// Recipients of a message.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Recipient {
     /// Every other member of the replica's council.
     All,
-    /// One member, or one that was a member in the epoch before.
+    /// One current member, or one from the previous epoch.
     One(ReplicaId),
 }
 
-/// A message on its way out.
+/// A message to send.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Outbound {
-    /// Whom it goes to.
+    /// Recipients of the message.
     pub to: Recipient,
     /// The message.
     pub message: Message,

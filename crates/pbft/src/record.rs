@@ -1,4 +1,4 @@
-//! What a replica writes down before it speaks.
+//! Records that a replica stores before it sends the messages that depend on them.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,28 +9,29 @@ use crate::{
 
 /// An entry of the replica's journal.
 ///
-/// Replayed in order after a crash, records restore every promise that a vote made. Votes
-/// themselves are not stored: signing is deterministic, so the same record gives the same bytes.
+/// Replayed in order after a crash, the records restore every promise made by a vote. The votes themselves
+/// are not stored: signing is deterministic, so the same record gives the same bytes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Record {
-    /// Accepted a proposal. Stands behind the PrePrepare of a primary and the Prepare of a backup.
+    /// A proposal was accepted. Stored before a primary's PrePrepare or a backup's Prepare is sent.
     Accepted(Signed<Vote>, Batch),
-    /// A batch that a prepared certificate names. Only a shortened journal needs it; in a whole one
-    /// the batch came with its proposal.
+    /// A batch named by a prepared certificate. Only a compacted journal needs this record; in a complete
+    /// one, the batch was stored with its proposal.
     Batch(Sequence, Batch),
-    /// Prepared. Stands behind a Commit.
+    /// A batch was prepared. Stored before the Commit is sent.
     Prepared(PreparedCertificate),
-    /// A batch is decided. Stands behind its execution.
+    /// A batch was decided. Stored before the batch is executed.
     Decided(Batch, CommitProof),
-    /// A checkpoint became stable: what lies below it can go.
+    /// A checkpoint became stable, so that everything below it can be deleted.
     Stable(CheckpointCertificate),
-    /// Left a view and called for this one. Stands behind the ViewChange.
+    /// The replica left its view and called for this one. Stored before the ViewChange is sent.
     ViewChange(Signed<ViewChange>),
-    /// A view began. Stands behind every vote in it.
+    /// A view began. Stored before any vote in it is sent.
     NewView(Signed<NewView>),
-    /// Reached a checkpoint; with the change that ends the epoch if it is its last. Stands behind the
-    /// Checkpoint that is sent, and keeps the application from ever having another state there.
+    /// The application reached a checkpoint, with the change of the council if this checkpoint ends the
+    /// epoch. Stored before the Checkpoint is sent, and prevents the application from ever having a different
+    /// state there.
     Checkpoint(Signed<Checkpoint>, Option<Change>),
-    /// An epoch ended and the next began. Stands behind every vote in it.
+    /// An epoch ended and the next began. Stored before any vote in the new epoch is sent.
     Epoch(EpochLink),
 }

@@ -1,4 +1,4 @@
-//! One member of a council: the state machine, its inputs and its outputs.
+//! The state machine of one council member, with its inputs and outputs.
 
 mod allowance;
 mod catching_up;
@@ -10,6 +10,7 @@ mod observing;
 mod ordering;
 mod peers;
 mod progress;
+mod proven;
 mod recovery;
 mod transferring;
 mod view_changing;
@@ -33,199 +34,214 @@ use epochs::EpochEnds;
 pub use epochs::MAX_LINKS_AHEAD;
 use peers::Peers;
 use progress::Progress;
+pub use proven::ProvenBatch;
 pub use recovery::Executed;
 pub use transferring::Transfer;
 use view_changing::Call;
 
-/// What can happen to a replica.
+/// Input of a replica.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Input {
-    /// A message came over the link of a member. The link authenticates the member; what counts
-    /// towards a decision is signed besides.
+    /// A message arrived over the link to a member. The link authenticates the member; everything that counts
+    /// towards a decision is also signed.
     Message(ReplicaId, Message),
-    /// Bodies of requests that wait to be ordered are here: checked by the application, and
-    /// journaled before anything that the replica emits from now on. Each with the bytes it has.
+    /// Bodies of requests that wait to be ordered are available, each with its size in bytes. The application
+    /// has validated them, and they are journaled before any later output of the replica is processed.
     Requests(Vec<(RequestDigest, usize)>),
-    /// The body of a request that a [`Ready::wanted`] asked for is here and journaled, but need not
-    /// be ordered: it was executed before.
+    /// The body of a request in [`Ready::wanted`] is available and journaled. The request was executed
+    /// before, so it need not be ordered.
     Held(RequestDigest),
-    /// A request that waits need not be ordered any more, and nobody else holds it. Its body stays until no
+    /// A decision verified by [`Replica::prove`], with bodies of its requests and their sizes in bytes. They
+    /// must be journaled like those of `Requests`. The application need not validate them, because a quorum
+    /// has.
+    Proven(ProvenBatch, Vec<(RequestDigest, usize)>),
+    /// A member has sent its complete answer to a [`Message::FetchDecided`]. The sequence is that of its first
+    /// decision, if there is one.
+    Answered(ReplicaId, Option<Sequence>),
+    /// A waiting request need not be ordered any more, and no other member has it. Keep its body until no
     /// proposal [names](Replica::is_named) it.
     Withdrawn(RequestDigest),
-    /// The application executed the decision of this sequence and has this state now.
+    /// The application has executed the decision at this sequence and now has this state.
     Executed(Sequence, StateDigest),
-    /// As `Executed`, and the batch changes the council: it is the last of its epoch. What the
-    /// change leads to must be a council; [`Council::successor`] tells beforehand.
+    /// Like `Executed`, for a batch that changes the council and therefore ends the epoch. The change must
+    /// lead to a valid council; check this in advance with [`Council::successor`].
     EpochEnded(Sequence, StateDigest, Change),
-    /// The application fetched a certified state and goes on from it: it has executed as much as
-    /// this certificate says. All waiting requests are forgotten, to be given again where they wait.
+    /// The application has installed a certified state and continues from it; it has executed everything up
+    /// to the certificate. The replica forgets all waiting requests, so those that still wait must be passed
+    /// in again.
     Installed(Executed, CheckpointCertificate),
-    /// The link to a member came up.
+    /// The link to a member was established.
     Connected(ReplicaId),
-    /// The link to a member went down.
+    /// The link to a member was lost.
     Disconnected(ReplicaId),
-    /// Nothing happened, but time passed.
+    /// Time has passed without any other event.
     Tick,
 }
 
-/// A batch that is decided, to be executed now. Sequences come in order, without a gap, and each
-/// only after the one before was executed: what that did to the council decides whether it counts.
+/// A decided batch that the application must execute now. Decisions come in order and without gaps. Each is
+/// given only after the previous one was executed, because a change of the council determines whether the
+/// next one is valid.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Decision {
-    /// Its place in the order.
+    /// Position of the batch in the total order.
     pub sequence: Sequence,
-    /// When it counts as ordered: later than every earlier batch, whoever proposed them. A null
-    /// batch has the time of the batch before it.
+    /// Time at which the batch counts as ordered, which is later than that of every earlier batch, whoever
+    /// proposed them. A null batch has the time of the previous batch.
     pub time: BatchTime,
-    /// What to execute. Requests that were executed before must be skipped: the replica keeps no
-    /// history, the application does.
+    /// The batch to execute. The application must skip requests that it has executed before, because the
+    /// replica keeps no history.
     pub batch: Batch,
-    /// The proof, worth keeping: it serves members that fall behind.
+    /// Proof of the decision. The application should store it, to serve members that are behind.
     pub proof: CommitProof,
 }
 
-/// A member asks for the decisions of a range that the application keeps, and for what leads to the
-/// councils that made them: send it [`Message::Epoch`] for the first [`MAX_LINKS_AHEAD`] links that
-/// end an epoch at `from - 1` or later ([`EpochChain::links_from`](crate::EpochChain::links_from)),
-/// then [`Message::Decided`] for each sequence. They may bear own votes, so they wait for the journal as
-/// [`Ready::sealed`] does: who shows a vote that its member forgets in a crash can part the council. What
-/// is not kept any more is left out: the member will notice, and fetch a state instead.
+/// A member's request for a range of decisions that the application stores, with the links to the councils
+/// that made them. First send [`Message::Epoch`] for the first [`MAX_LINKS_AHEAD`] links that end an epoch at
+/// `from - 1` or later ([`EpochChain::links_from`](crate::EpochChain::links_from)), then [`Message::Decided`]
+/// for each sequence. Like [`Ready::sealed`], these messages must wait until the journal is durable: they may
+/// contain votes of this member, and the council could split if others see a vote that this member forgets in
+/// a crash. Omit decisions that are no longer stored; the other member will notice and fetch a state instead.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Serve {
-    /// Who asks.
+    /// The requesting member.
     pub to: ReplicaId,
-    /// The first sequence.
+    /// First requested sequence.
     pub from: Sequence,
-    /// The last sequence; executed here.
+    /// Last requested sequence, which this replica has executed.
     pub through: Sequence,
 }
 
-/// Request bodies that are needed and not held.
+/// Missing request bodies that the replica needs.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Wanted {
-    /// The requests.
+    /// Digests of the requests.
     pub requests: Vec<RequestDigest>,
-    /// A member that should hold them.
+    /// A member that should have the bodies.
     pub ask: ReplicaId,
 }
 
-/// Why a replica must stop.
+/// Reasons for which a replica must stop.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, thiserror::Error)]
 pub enum Halt {
-    /// A quorum certified another state than this replica computed. Its data or program is wrong.
-    #[error("diverged at sequence {sequence}: the council's state is {}, the own one {}", certified.0, own.0)]
+    /// A quorum certified a state that differs from the one computed here, so this node's data or program is
+    /// wrong.
+    #[error("diverged at sequence {sequence}: the council's state is {}, this node's is {}", certified.0, own.0)]
     Diverged {
-        /// After which sequence.
+        /// Last sequence that the two states include.
         sequence: Sequence,
-        /// The state of the quorum.
+        /// State certified by the quorum.
         certified: StateDigest,
-        /// The state here.
+        /// State computed by this replica.
         own: StateDigest,
     },
-    /// Two batches are proven decided at one sequence: more than f members are faulty.
+    /// Two different batches are proven decided at one sequence, so more than f members are faulty.
     #[error("two batches are decided at sequence {0}: more than a third of the council is faulty")]
     Split(Sequence),
-    /// The application ended the epoch with a change that leads to no council.
+    /// The application ended the epoch with a change that does not lead to a valid council.
     #[error("the change that the application made can't end the epoch: {0}")]
     Change(ChangeError),
-    /// A quorum certified that the epoch ends here, and the application thought otherwise.
+    /// A quorum certified that the epoch ends at this sequence with a change that the application here did
+    /// not make.
     #[error(
-        "the council ended its epoch with sequence {0}, the application here did not, or with another change"
+        "the council ended its epoch with sequence {0}, but the application here did not, or ended it with another change"
     )]
     EpochEnd(Sequence),
-    /// The journal goes on in an epoch that does not follow from the council it was opened with.
+    /// The journal continues with an epoch that does not follow from the given council.
     #[error("the journal does not continue the epoch of the council given: {0}")]
     Journal(LinkError),
 }
 
-/// Why the replica did not act on a message.
+/// Reasons for which a replica ignores a message.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Refusal {
-    /// Signed by someone outside the council, or the signature does not hold.
+    /// The signer is not a member of the council, or the signature is invalid.
     BadSignature,
-    /// A certificate, ViewChange or NewView does not hold.
+    /// A certificate, ViewChange or NewView is invalid.
     BadCertificate,
-    /// A PrePrepare that is not the primary's.
+    /// A PrePrepare is not by the primary.
     NotPrimary,
-    /// A batch that is malformed or is not the one its digest names.
+    /// A batch is malformed or does not match its digest.
     BadBatch,
-    /// A batch whose time is not after its predecessor's or far from the own clock.
+    /// A batch's time is not after that of the previous batch, or is too far from this replica's clock.
     BadTime,
-    /// Below or above the watermarks.
+    /// The sequence is below or above the watermarks.
     OutOfWindow,
-    /// From a view that is over.
+    /// The message belongs to a previous view.
     StaleView,
-    /// From a view that has not begun here, and the member's share of the buffer is full; or the
-    /// member asks too often.
+    /// The message belongs to a view that has not begun here, and the member's share of the buffer is full;
+    /// or the member sends requests too often.
     Overflow,
-    /// Already known, or too late to change anything.
+    /// The content is already known, or comes too late to have an effect.
     NotNeeded,
-    /// Not asked for.
+    /// The replica did not request this.
     Unasked,
-    /// The member believes in another council.
+    /// The member has a different council.
     OtherCouncil,
 }
 
-/// What the caller must do after a step, in the order of the fields.
+/// Output of a replica: the caller must perform these actions after a step, in the order of the fields.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Ready {
-    /// Append to the journal, in order.
+    /// Records to append to the journal, in order.
     pub records: Vec<Record>,
-    /// Send now.
+    /// Messages to send immediately.
     pub messages: Vec<Outbound>,
-    /// Send once all records of this and earlier steps are durable. If a write fails, never: stop.
+    /// Messages to send once all records of this and earlier steps are durable. If a write fails, never send
+    /// them and stop the replica.
     pub sealed: Vec<Outbound>,
-    /// Fetch these bodies, and answer with [`Input::Requests`] or [`Input::Held`].
+    /// Request bodies to fetch. Answer with [`Input::Requests`] or [`Input::Held`].
     pub wanted: Vec<Wanted>,
-    /// Execute, and answer each with [`Input::Executed`].
+    /// Decisions to execute. Answer each with [`Input::Executed`].
     pub decisions: Vec<Decision>,
-    /// Send what the application keeps of these ranges, once the records are durable.
+    /// Ranges of stored decisions to send to other members, once the records are durable.
     pub serve: Vec<Serve>,
-    /// Keep: epochs ended, each with this link. After a restart some may be repeated.
+    /// Links of ended epochs to store. After a restart, some may be repeated.
     pub links: Vec<EpochLink>,
-    /// Fetch this state if decisions don't come before it does, and answer with
-    /// [`Input::Installed`]. Replaces what was asked for before.
+    /// A state to fetch, unless the missing decisions arrive first. Answer with [`Input::Installed`]. It
+    /// replaces any earlier request for a state.
     pub transfer: Option<Transfer>,
-    /// Hand out: a member is provably faulty.
+    /// Evidence to publish: a member is provably faulty.
     pub evidence: Vec<Evidence>,
-    /// Stop the replica.
+    /// If set, the replica must be stopped.
     pub halt: Option<Halt>,
 }
 
-/// Whether the replica takes part in its view or calls for it.
+/// A replica's role in its council and view.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum Mode {
     Active,
     Changing {
-        /// When to call for the next view: set once a quorum calls for this one.
+        /// Time at which to call for the next view. It is set once a quorum has called for this one.
         deadline: Option<u64>,
     },
-    /// Not a member yet. It votes on nothing, and executes what the councils before its own decided.
+    /// Not yet a member. The replica does not vote, and executes the decisions of earlier councils.
     Following,
-    /// Removed from the council. It votes no more, and helps those who still lag in its last epoch.
+    /// Removed from the council. The replica no longer votes, but helps members that are still in its last
+    /// epoch.
     Retired,
 }
 
-/// The id of who is no member: the one that no council can give ([`ChangeError::NoMoreIds`]).
+/// Id of a replica that is not a member. No council can assign it ([`ChangeError::NoMoreIds`]).
 const NOBODY: ReplicaId = ReplicaId(u16::MAX);
 
-/// Why this replica last called for a new view.
+/// Reason for this replica's last call for a new view.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum ViewChangeReason {
-    /// Requests waited, and nothing was executed for the timeout.
+    /// Requests were waiting, but none was executed within the timeout.
     NoProgress,
-    /// Others were executed, but the primary left one out, or got on too slowly for all that wait.
+    /// Other requests were executed, but the primary left one out or was too slow for all that were waiting.
     Starvation,
-    /// f + 1 members called for it.
+    /// f + 1 members had called for it.
     Joined,
-    /// The primary of the view that was called for did not begin it.
+    /// The primary of the requested view did not begin it in time.
     NewViewTimeout,
 }
 
-/// A replica of the protocol. Feed it with [`step`](Self::step), then carry out
-/// [`take_ready`](Self::take_ready), and step again at [`next_deadline`](Self::next_deadline).
+/// A replica of the consensus protocol. Pass inputs to [`step`](Self::step), process the output of
+/// [`take_ready`](Self::take_ready), and call `step` again no later than
+/// [`next_deadline`](Self::next_deadline).
 ///
-/// Replicas with equal hashes behave alike, which is what a model checker wants to know.
+/// Replicas with equal hashes behave alike, which lets a model checker recognise known states.
 #[derive(Clone, Hash, Debug)]
 pub struct Replica {
     config: Config,
@@ -237,30 +253,30 @@ pub struct Replica {
     mode: Mode,
     slots: BTreeMap<Sequence, Slot>,
     requests: Requests,
-    /// The next sequence to propose, as primary.
+    /// Next sequence that this replica proposes as primary.
     next_proposal: Sequence,
-    /// When this replica last proposed, as primary.
+    /// Time of this replica's last proposal as primary.
     last_proposal: u64,
     progress: Progress,
 
-    /// The last sequence handed to the application, and the time it counts as ordered.
+    /// Last sequence passed to the application, and the time at which it counts as ordered.
     delivered: Sequence,
     delivered_time: BatchTime,
-    /// The last sequence that the application executed.
+    /// Last sequence that the application has executed.
     executed: Sequence,
 
     /// The last stable checkpoint.
     stable: Option<CheckpointCertificate>,
     /// Each member's Checkpoints: those between the watermarks, and its latest.
     checkpoints: BTreeMap<Sequence, BTreeMap<ReplicaId, Signed<Checkpoint>>>,
-    /// Own states at checkpoint sequences above the stable one.
+    /// This replica's states at checkpoint sequences above the stable one.
     states: BTreeMap<Sequence, Checkpoint>,
 
     /// The latest ViewChange of each member.
     view_changes: BTreeMap<ReplicaId, Call>,
-    /// What began the current view, for members that missed it.
+    /// The NewView of the current view, for members that missed it.
     new_view: Option<Signed<NewView>>,
-    /// Messages of views that have not begun here, by member.
+    /// Messages for views that have not begun here, by member.
     early: BTreeMap<ReplicaId, VecDeque<Message>>,
 
     epoch: EpochEnds,
@@ -272,12 +288,12 @@ pub struct Replica {
     refused: Refused,
 }
 
-/// What was refused. It has no part in a replica's hash: replicas that differ in nothing else do the
-/// same from here on.
+/// Counters of refused messages. They are not part of a replica's hash, because they don't affect its
+/// behaviour.
 #[derive(Clone, Debug, Default)]
 struct Refused {
     by_reason: BTreeMap<Refusal, u64>,
-    /// Signatures that were checked in vain, at most.
+    /// Upper bound of the number of signatures that turned out to be invalid.
     checks: u64,
 }
 
@@ -285,16 +301,16 @@ impl Hash for Refused {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
-/// A [`Replica`] can't be made with this key.
+/// The voting key does not belong to a member, so no [`Replica`] can be created.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the voting key does not belong to a member of the council")]
 pub struct NotAMember;
 
 impl Replica {
-    /// The member of `council` that votes with `key`, with nothing executed in its epoch.
+    /// Creates the member of `council` that votes with `key`. It has not executed anything in its epoch.
     ///
-    /// A member that was here before must be restored from its journal ([`Replica::recover`]), or
-    /// it may contradict what it signed.
+    /// A member that has already voted must be restored from its journal with [`Replica::recover`], or it may
+    /// contradict its own signatures.
     pub fn new(config: Config, council: Council, key: SigningKey) -> Result<Self, NotAMember> {
         let id = council.id_of(&key.verifying_key()).ok_or(NotAMember)?;
         Ok(Self::with_voter(config, council, Voter::new(id, key), Mode::Active))
@@ -332,14 +348,16 @@ impl Replica {
         }
     }
 
-    /// Takes one input at one time. `now.elapsed` never goes back.
+    /// Processes one input. `now.elapsed` must never decrease.
     pub fn step(&mut self, now: Now, input: Input) {
         self.forgive_lateness(now.elapsed);
         self.now = Now { elapsed: now.elapsed.max(self.now.elapsed), wall: now.wall };
         match input {
             Input::Message(from, message) => self.on_message(from, message),
             Input::Requests(requests) => self.on_requests(requests),
-            Input::Held(digest) => self.on_held(&digest),
+            Input::Held(digest) => self.on_held(&digest, 0),
+            Input::Proven(proven, bodies) => self.on_proven(proven, bodies),
+            Input::Answered(member, first) => self.on_answered(member, first),
             Input::Withdrawn(digest) => self.requests.withdraw(&digest),
             Input::Executed(sequence, state) => self.on_executed(sequence, state, None),
             Input::EpochEnded(sequence, state, change) => self.on_executed(sequence, state, Some(change)),
@@ -351,46 +369,48 @@ impl Replica {
         self.deliver();
         self.go_on_fetching();
         self.propose();
-        // A member alone decides what it proposes at once, and so does one that was waited for.
+        // A single member decides its own proposals immediately, as does one whose vote completes a quorum.
         self.deliver();
         self.watch_progress();
         self.tell_status();
     }
 
-    /// Takes what the steps since the last call ask the caller to do.
+    /// Returns all output since the last call.
     #[must_use]
     pub fn take_ready(&mut self) -> Ready {
+        if let Some(decision) = self.ready.decisions.last() {
+            self.requests.begin_execution(&decision.batch.requests);
+        }
         core::mem::take(&mut self.ready)
     }
 
-    /// When to step again at the latest, on the clock of [`Now::elapsed`].
+    /// Latest time for the next call of [`step`](Self::step), on the clock of [`Now::elapsed`].
     #[must_use]
     pub fn next_deadline(&self) -> u64 {
         let timers = [self.batch_deadline(), self.progress_deadline()];
         timers.into_iter().flatten().fold(self.next_status, u64::min)
     }
 
-    /// Checking signatures is most of a replica's work, so whoever has too many of them checked in vain is
-    /// not heard for a moment.
+    /// Verifying signatures is most of a replica's work, so a member that has sent too many invalid ones is
+    /// ignored for a moment.
     fn on_message(&mut self, from: ReplicaId, message: Message) {
         let is_signed = !matches!(
             message,
             Message::Status(_) | Message::FetchDecided(..) | Message::FetchBatch(..) | Message::Batch(..)
         );
-        if is_signed && self.peers.mistakes.is_used_up(from, self.now.elapsed) {
-            return self.refuse(Refusal::Overflow);
-        }
-        let checks = self.refused.checks;
-        self.act_on(from, message);
-        if self.refused.checks > checks {
-            self.peers.mistakes.use_up(from, self.now.elapsed, self.refused.checks - checks);
+        if is_signed {
+            self.with_mistakes_of(from, self.now.elapsed, |replica| replica.act_on(from, message));
+        } else {
+            self.act_on(from, message);
         }
     }
 
     fn act_on(&mut self, from: ReplicaId, message: Message) {
-        // Who was removed may lag in an epoch in which it was a member; who joins next catches up first.
+        // A removed member may still be in an epoch to which it belonged, and the next member must catch up
+        // before it joins.
         let asks = matches!(message, Message::Status(_) | Message::FetchDecided(..));
-        // Who follows hears members of councils that it does not know yet. What they say proves itself.
+        // A replica that is not yet a member must accept messages from councils that it does not know yet.
+        // Their content proves itself.
         let heard = self.council.contains(from)
             || (asks && (self.council.knew(from) || self.council.is_next(from)))
             || self.is_following();
@@ -423,12 +443,32 @@ impl Replica {
         }
     }
 
+    /// Runs an action that may verify invalid signatures, unless the member has already caused too many.
+    fn with_mistakes_of<T>(
+        &mut self,
+        from: ReplicaId,
+        now: u64,
+        act: impl FnOnce(&mut Self) -> T,
+    ) -> Option<T> {
+        if self.peers.mistakes.is_used_up(from, now) {
+            self.refuse(Refusal::Overflow);
+            return None;
+        }
+        let checks = self.refused.checks;
+        let done = act(self);
+        if self.refused.checks > checks {
+            self.peers.mistakes.use_up(from, now, self.refused.checks - checks);
+        }
+        Some(done)
+    }
+
     fn refuse(&mut self, refusal: Refusal) {
         *self.refused.by_reason.entry(refusal).or_default() += 1;
         self.refused.checks += u64::from(matches!(refusal, Refusal::BadSignature | Refusal::BadCertificate));
     }
 
-    /// Refuses a certificate of so many signatures, of which the last may be the one that does not hold.
+    /// Refuses a certificate with this many signatures. All of them may have been verified before the invalid
+    /// one was found.
     fn refuse_certificate(&mut self, signatures: usize) {
         self.refuse(Refusal::BadCertificate);
         self.refused.checks += signatures.saturating_sub(1) as u64;
@@ -438,7 +478,7 @@ impl Replica {
         self.ready.messages.push(Outbound { to, message });
     }
 
-    /// Sends once everything journaled so far is durable. Every vote goes this way.
+    /// Sends a message once all records so far are durable. All votes are sent this way.
     fn send_sealed(&mut self, to: Recipient, message: Message) {
         self.ready.sealed.push(Outbound { to, message });
     }
@@ -447,24 +487,24 @@ impl Replica {
         self.mode == Mode::Active
     }
 
-    /// The low watermark h: the sequence of the last stable checkpoint, or the last of the epoch
-    /// before.
+    /// The low watermark h: the sequence of the last stable checkpoint, or else the last of the previous
+    /// epoch.
     fn low(&self) -> Sequence {
         self.stable.as_ref().map_or(self.council.base(), CheckpointCertificate::sequence)
     }
 
-    /// The high watermark h + L, or the last sequence of the epoch.
+    /// The high watermark h + L, or the last sequence of the epoch if that is lower.
     fn high(&self) -> Sequence {
         let high = self.low().plus(self.config.window);
         self.last_of_epoch().map_or(high, |last| last.min(high))
     }
 
-    /// Whether a sequence lies between the watermarks: above h, and at most h + L.
+    /// Returns true if a sequence is between the watermarks: above h, and at most h + L.
     fn in_window(&self, sequence: Sequence) -> bool {
         sequence > self.low() && sequence <= self.high()
     }
 
-    /// Hands out evidence against a member, the first time.
+    /// Outputs evidence against a member, but only once per member.
     fn accuse<E>(&mut self, evidence: Result<Evidence, E>) {
         if let Ok(evidence) = evidence
             && self.peers.accused.insert(evidence.culprit())

@@ -1,22 +1,27 @@
-//! The requests that wait to be ordered, in the order in which this replica learned of them.
+//! Requests that wait to be ordered, in the order in which this replica received them.
 
-use alloc::{collections::BTreeMap, vec::Vec};
+use alloc::{
+    collections::{BTreeMap, btree_map::Entry},
+    vec::Vec,
+};
 
 use crate::RequestDigest;
 
-/// Requests that are held here and not executed yet.
+/// Requests that are held here and not yet executed.
 #[derive(Clone, Hash, Debug, Default)]
 pub(crate) struct Requests {
     by_arrival: BTreeMap<u64, Waiting>,
     arrivals: BTreeMap<RequestDigest, u64>,
     next_arrival: u64,
     executed: u64,
-    /// Bytes of bodies of the requests that are not proposed.
+    /// Size of the request bodies that are not in any proposal, in bytes.
     unproposed_bytes: usize,
     unproposed: usize,
+    /// Requests that the application is executing, with the next arrival number at the time it got them.
+    executing: Option<(u64, Vec<RequestDigest>)>,
 }
 
-/// Requests that waited here and were executed: their number, and the bytes of their bodies.
+/// Executed requests that had been waiting here: their number and the total size of their bodies in bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Removed {
     pub(crate) requests: usize,
@@ -34,24 +39,22 @@ impl core::ops::AddAssign for Removed {
 struct Waiting {
     digest: RequestDigest,
     size: usize,
-    /// When it arrived, or when the current view began if that was later.
+    /// Time of the request's arrival, or of the beginning of the current view if that was later.
     since: u64,
-    /// How many requests must have executed before this one counts as overtaken.
+    /// Number of executed requests above which this one counts as overtaken.
     overtaken_at: u64,
     proposed: bool,
 }
 
 impl Requests {
-    /// Adds a request; `slack` is how many later ones may overtake it before it counts as starved.
-    /// Says whether it was new.
+    /// Adds a request; returns true if it is new. `slack` is the number of later requests that may overtake
+    /// it before it counts as starved.
     pub(crate) fn insert(&mut self, digest: RequestDigest, size: usize, now: u64, slack: usize) -> bool {
-        if self.arrivals.contains_key(&digest) {
-            return false;
-        }
+        let Entry::Vacant(vacant) = self.arrivals.entry(digest) else { return false };
         let arrival = self.next_arrival;
         self.next_arrival += 1;
         let overtaken_at = self.executed + (self.by_arrival.len() + slack) as u64;
-        self.arrivals.insert(digest, arrival);
+        vacant.insert(arrival);
         self.by_arrival.insert(arrival, Waiting { digest, size, since: now, overtaken_at, proposed: false });
         self.unproposed += 1;
         self.unproposed_bytes += size;
@@ -78,7 +81,7 @@ impl Requests {
         self.unproposed_bytes
     }
 
-    /// Takes the oldest requests that are in no proposal, and marks them as proposed.
+    /// Returns the oldest requests that are not in any proposal, and marks them as proposed.
     pub(crate) fn take(&mut self, max_requests: usize, max_bytes: usize) -> Vec<RequestDigest> {
         let mut taken = Vec::new();
         let mut bytes = 0;
@@ -95,7 +98,7 @@ impl Requests {
         taken
     }
 
-    /// Marks a request as part of a proposal that was accepted.
+    /// Marks a request as part of an accepted proposal.
     pub(crate) fn mark_proposed(&mut self, digest: &RequestDigest) {
         if let Some(waiting) = self.arrivals.get(digest).and_then(|arrival| self.by_arrival.get_mut(arrival))
             && !waiting.proposed
@@ -106,7 +109,7 @@ impl Requests {
         }
     }
 
-    /// Forgets all proposals, as a new view does, and starts every request's wait afresh.
+    /// Forgets all proposals for a new view, and restarts the waiting time of every request.
     pub(crate) fn begin_view(&mut self, now: u64) {
         self.unproposed = self.by_arrival.len();
         self.unproposed_bytes = 0;
@@ -117,22 +120,26 @@ impl Requests {
         }
     }
 
-    /// Forgets all requests: which of them wait is not known any more.
+    /// Excludes the last `count` removed requests from those that have overtaken waiting ones.
+    pub(crate) const fn excuse_overtaking(&mut self, count: usize) {
+        self.executed -= count as u64;
+    }
+
+    /// Removes all requests, because it is unknown which of them still wait.
     pub(crate) fn clear(&mut self) {
         self.by_arrival.clear();
         self.arrivals.clear();
         (self.unproposed, self.unproposed_bytes) = (0, 0);
     }
 
-    /// Removes a request that need not be executed.
+    /// Removes a request that need not be executed, without counting it as executed.
     pub(crate) fn withdraw(&mut self, digest: &RequestDigest) {
         let executed = self.executed;
         self.remove(digest);
         self.executed = executed;
     }
 
-    /// Removes an executed request. One that did not wait here counts for nothing: it was executed
-    /// before.
+    /// Removes an executed request. If it was not waiting here, it was executed before and does not count.
     pub(crate) fn remove(&mut self, digest: &RequestDigest) -> Removed {
         let waiting = self.arrivals.remove(digest).and_then(|arrival| self.by_arrival.remove(&arrival));
         let Some(waiting) = waiting else { return Removed::default() };
@@ -144,18 +151,35 @@ impl Requests {
         Removed { requests: 1, bytes: waiting.size }
     }
 
-    /// The number of the oldest request in the order of arrival.
+    /// Records that the application has received these requests for execution.
+    pub(crate) fn begin_execution(&mut self, requests: &[RequestDigest]) {
+        self.executing = Some((self.next_arrival, requests.to_vec()));
+    }
+
+    /// Removes requests that arrived again during their execution. The application still holds them as waiting
+    /// then, and passes them in if a proposal names them. No other member would order them.
+    pub(crate) fn end_execution(&mut self) {
+        if let Some((arrival, requests)) = self.executing.take()
+            && arrival != self.next_arrival
+        {
+            for request in &requests {
+                self.withdraw(request);
+            }
+        }
+    }
+
+    /// Arrival number of the oldest request.
     pub(crate) fn oldest(&self) -> Option<u64> {
         self.by_arrival.first_key_value().map(|(arrival, _)| *arrival)
     }
 
-    /// The number that the next request will have.
+    /// Arrival number of the next request.
     pub(crate) const fn next_arrival(&self) -> u64 {
         self.next_arrival
     }
 
-    /// Since when the oldest request waits, if many that came after it were executed: the primary
-    /// leaves it out.
+    /// Returns the start of the oldest request's wait if many later requests were executed, which means that
+    /// the primary leaves it out.
     pub(crate) fn starved_since(&self) -> Option<u64> {
         let (_, oldest) = self.by_arrival.first_key_value()?;
         (self.executed > oldest.overtaken_at).then_some(oldest.since)

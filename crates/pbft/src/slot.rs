@@ -1,4 +1,4 @@
-//! What a replica knows about one sequence.
+//! The state of one sequence.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -12,58 +12,61 @@ use crate::{
     Signed, View, Vote,
 };
 
-/// One sequence between the watermarks.
+/// The proposals, votes and batches of one sequence between the watermarks.
 #[derive(Clone, Hash, Debug, Default)]
 pub(crate) struct Slot {
-    /// The current view's proposal; the first of the primary, whatever came after.
+    /// Proposal in the current view. The first one from the primary is kept, whatever follows.
     pub(crate) proposal: Option<Proposal>,
-    /// Batches seen for this sequence that may still matter, by digest.
+    /// Batches for this sequence that may still be needed, by digest.
     batches: BTreeMap<BatchDigest, Batch>,
-    /// The current view's Prepares: the first valid one of each member.
+    /// Prepares in the current view: the first valid one of each member.
     prepares: BTreeMap<ReplicaId, Signed<Vote>>,
-    /// The current view's Commits: the first valid one of each member.
+    /// Commits in the current view: the first valid one of each member.
     commits: BTreeMap<ReplicaId, Signed<Vote>>,
-    /// The certificate of the highest view in which this replica prepared.
+    /// Certificate of the highest view in which this replica prepared a batch.
     pub(crate) prepared: Option<PreparedCertificate>,
-    /// Proof of the decision.
+    /// Proof of the decision, if there is one.
     pub(crate) decided: Option<CommitProof>,
-    /// Of each batch that was looked at: which requests' bodies are not held yet.
+    /// Requests whose bodies are missing, for each batch that was checked.
     pub(crate) missing: BTreeMap<BatchDigest, BTreeSet<RequestDigest>>,
+    /// Size of the request bodies that were fetched for the decision, in bytes.
+    pub(crate) fetched_bytes: usize,
 }
 
 /// A PrePrepare of the current view.
 #[derive(Clone, Hash, Debug)]
 pub(crate) struct Proposal {
     pub(crate) vote: Signed<Vote>,
-    /// Comes from the NewView, so its time is not judged again.
+    /// True if the proposal comes from the NewView, so that its time is not checked again.
     pub(crate) inherited: bool,
-    /// When it came here, or when its view began.
+    /// Time at which the proposal arrived, or at which its view began.
     pub(crate) since: u64,
     pub(crate) state: ProposalState,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum ProposalState {
-    /// Its batch, its predecessor or bodies are missing.
+    /// The batch, its predecessor or some of its bodies are missing.
     Waiting,
-    /// Journaled, and prepared for.
+    /// The proposal was journaled and prepared.
     Accepted,
-    /// Breaks a rule; kept so that another proposal for the slot is seen as equivocation.
+    /// The proposal breaks a rule. It is kept to detect equivocation if a different one arrives for the slot.
     Refused,
 }
 
-/// What became of a vote that was offered to a slot.
+/// Result of comparing a vote with those in a slot.
 pub(crate) enum Offered {
-    /// Counted.
+    /// The member has not voted in this phase yet.
     New,
-    /// The same vote is counted already.
+    /// The same vote is already counted.
     Known,
-    /// The member voted for another batch before.
+    /// The member has already voted for a different batch.
     Contradicts(Signed<Vote>),
 }
 
 impl Slot {
-    /// Makes room for another view, with what that proposes. What was prepared or decided stays.
+    /// Begins a new view with its proposal, if it has one for this slot. Prepared and decided batches are
+    /// kept.
     pub(crate) fn begin_view(&mut self, proposal: Option<Proposal>) {
         self.prepares.clear();
         self.commits.clear();
@@ -75,7 +78,7 @@ impl Slot {
         self.forget_spare_batches();
     }
 
-    /// Forgets batches that are neither proposed nor prepared nor decided.
+    /// Deletes batches that are neither proposed nor prepared nor decided.
     pub(crate) fn forget_spare_batches(&mut self) {
         let proposed = self.proposal.as_ref().map(|proposal| proposal.vote.statement.batch);
         let prepared = self.prepared.as_ref().map(|certificate| certificate.batch);
@@ -85,7 +88,7 @@ impl Slot {
         self.missing.retain(|digest, _| needed.contains(&Some(*digest)));
     }
 
-    /// Whether nothing in it outlasts its view.
+    /// Returns true if nothing in the slot is needed after its view.
     pub(crate) const fn is_empty(&self) -> bool {
         self.proposal.is_none() && self.prepared.is_none() && self.decided.is_none()
     }
@@ -98,35 +101,35 @@ impl Slot {
         self.batches.get(digest)
     }
 
-    /// Whether a batch that may still matter has this request.
+    /// Returns true if a batch in this slot contains the request.
     pub(crate) fn names(&self, request: &RequestDigest) -> bool {
         self.batches.values().any(|batch| batch.requests.contains(request))
     }
 
-    /// The accepted proposal's batch.
+    /// Batch of the accepted proposal.
     pub(crate) fn accepted_batch(&self) -> Option<&Batch> {
         let proposal = self.proposal.as_ref().filter(|p| p.state == ProposalState::Accepted)?;
         self.batches.get(&proposal.vote.statement.batch)
     }
 
-    /// The decided batch, once both the proof and the batch are here.
+    /// The decided batch with its proof, if both are available.
     pub(crate) fn decided_batch(&self) -> Option<(&Batch, &CommitProof)> {
         let proof = self.decided.as_ref()?;
         Some((self.batches.get(&proof.batch)?, proof))
     }
 
-    /// The decided batch, once its bodies are here too.
+    /// The decided batch with its proof, if its bodies are available too.
     pub(crate) fn deliverable(&self) -> Option<(&Batch, &CommitProof)> {
         self.decided_batch().filter(|(_, proof)| self.has_bodies_of(&proof.batch))
     }
 
-    /// Whether no body of a batch was missing when it was looked at, or all have come since.
+    /// Returns true if no bodies of this batch are known to be missing.
     pub(crate) fn has_bodies_of(&self, batch: &BatchDigest) -> bool {
         self.missing.get(batch).is_none_or(BTreeSet::is_empty)
     }
 
-    /// What is left of a slot at the beginning of an epoch, in a journal that is replayed: a decision
-    /// that was made and lost by the application.
+    /// Reduces a slot to its decision, for replaying a journal across the beginning of an epoch. Returns
+    /// `None` if there is no decision that the application may have lost.
     pub(crate) fn into_decision(mut self) -> Option<Self> {
         let proof = self.decided?;
         let batch = self.batches.remove(&proof.batch)?;
@@ -134,7 +137,7 @@ impl Slot {
         Some(Self { batches, decided: Some(proof), ..Self::default() })
     }
 
-    /// The batch that this slot waits for: named by a decision or proposal, but not here.
+    /// Returns the batch that this slot is waiting for: it is named by a decision or proposal, but missing.
     pub(crate) fn wanted_batch(&self) -> Option<BatchDigest> {
         let proposed = || {
             self.proposal
@@ -146,7 +149,7 @@ impl Slot {
         (!self.batches.contains_key(&digest)).then_some(digest)
     }
 
-    /// Whether a batch other than this one is decided.
+    /// Returns true if a different batch is decided.
     pub(crate) fn decided_otherwise(&self, batch: BatchDigest) -> bool {
         self.decided.as_ref().is_some_and(|proof| proof.batch != batch)
     }
@@ -157,7 +160,7 @@ impl Slot {
         }
     }
 
-    /// Requests whose bodies this slot waits for.
+    /// Requests whose bodies this slot is waiting for.
     pub(crate) fn missing_bodies(&self) -> BTreeSet<RequestDigest> {
         self.missing.values().flatten().copied().collect()
     }
@@ -166,16 +169,22 @@ impl Slot {
         self.missing.values().any(|missing| missing.contains(request))
     }
 
-    /// A body is here; says whether it was the last one missing of a batch.
-    pub(crate) fn take_body(&mut self, request: &RequestDigest) -> bool {
-        let mut is_last = false;
+    /// Records that a body of this size is available; returns true if it was the last missing one of a batch.
+    pub(crate) fn take_body(&mut self, request: &RequestDigest, size: usize) -> bool {
+        let (mut was_missing, mut is_last) = (false, false);
         for missing in self.missing.values_mut() {
-            is_last |= missing.remove(request) && missing.is_empty();
+            if missing.remove(request) {
+                was_missing = true;
+                is_last |= missing.is_empty();
+            }
+        }
+        if was_missing && self.decided.is_some() {
+            self.fetched_bytes += size;
         }
         is_last
     }
 
-    /// How many votes of a member are held.
+    /// Number of votes held from a member.
     pub(crate) fn votes_of(&self, member: ReplicaId) -> usize {
         let phases = [Phase::PrePrepare, Phase::Prepare, Phase::Commit];
         phases.into_iter().filter(|phase| self.vote_of(*phase, member).is_some()).count()
@@ -185,7 +194,7 @@ impl Slot {
         self.batches.len()
     }
 
-    /// What the member voted in this phase of the current view.
+    /// Returns the member's vote in this phase of the current view.
     pub(crate) fn vote_of(&self, phase: Phase, member: ReplicaId) -> Option<&Signed<Vote>> {
         match phase {
             Phase::PrePrepare => self.proposal.as_ref().map(|p| &p.vote).filter(|vote| vote.signer == member),
@@ -194,7 +203,7 @@ impl Slot {
         }
     }
 
-    /// Whether this member's very signature was verified before, for the current view or for the
+    /// Returns true if exactly this signature was already verified, for the current view or for the prepared
     /// certificate.
     pub(crate) fn knows(&self, signer: ReplicaId, vote: &Vote, signature: &Signature) -> bool {
         let counted = self
@@ -209,7 +218,7 @@ impl Slot {
             })
     }
 
-    /// Compares a Prepare or Commit with what the member said before, without checking it.
+    /// Compares a Prepare or Commit with the member's earlier vote, without verifying it.
     pub(crate) fn offer(&self, vote: &Signed<Vote>) -> Offered {
         match self.vote_of(vote.statement.phase, vote.signer) {
             None => Offered::New,
@@ -218,7 +227,7 @@ impl Slot {
         }
     }
 
-    /// Counts a verified Prepare or Commit of the current view; the first of a member stays.
+    /// Counts a verified Prepare or Commit of the current view. A member's first vote is kept.
     pub(crate) fn count(&mut self, vote: Signed<Vote>) {
         let votes = match vote.statement.phase {
             Phase::Prepare => &mut self.prepares,
@@ -228,8 +237,8 @@ impl Slot {
         votes.entry(vote.signer).or_insert(vote);
     }
 
-    /// The prepared certificate of the current view, if it stands: the accepted proposal and
-    /// Prepares for it of a quorum less one, for the primary's proposal is its Prepare.
+    /// Returns the prepared certificate of the current view if it is complete. It needs an accepted proposal,
+    /// which counts as the primary's Prepare, and matching Prepares by the rest of a quorum.
     pub(crate) fn prepared_now(&self, council: &Council) -> Option<PreparedCertificate> {
         let proposal = self.proposal.as_ref().filter(|p| p.state == ProposalState::Accepted)?;
         let Vote { view, sequence, batch, .. } = proposal.vote.statement;
@@ -238,7 +247,7 @@ impl Slot {
         Some(PreparedCertificate { view, sequence, batch, pre_prepare: proposal.vote.signature, prepares })
     }
 
-    /// The proof of decision, if a quorum of the current view's Commits agree.
+    /// Returns the proof of the decision if the current view's Commits by a quorum agree.
     pub(crate) fn committed_now(
         &self,
         council: &Council,
@@ -253,7 +262,7 @@ impl Slot {
         })
     }
 
-    /// Whether a Prepare or Commit of the current view can still change anything.
+    /// Returns true if a Prepare or Commit of the current view can still have an effect.
     pub(crate) fn needs(&self, phase: Phase, view: View) -> bool {
         match phase {
             Phase::PrePrepare => true,
@@ -263,7 +272,7 @@ impl Slot {
     }
 }
 
-/// The first `need` signatures for `batch`, or none if there are fewer.
+/// Returns the first `need` signatures for `batch`, or `None` if there are fewer.
 fn matching(
     votes: &BTreeMap<ReplicaId, Signed<Vote>>,
     batch: BatchDigest,
@@ -294,14 +303,14 @@ mod tests {
         Batch { time: BatchTime(time), requests: vec![RequestDigest(Digest::of(b"request"))] }
     }
 
-    /// A vote in view 0 at sequence 1; a slot counts, it verifies nothing.
+    /// A vote in view 0 at sequence 1. Its signature is invalid, because slots only count votes.
     fn vote(signer: u16, phase: Phase, batch: &Batch) -> Signed<Vote> {
         let statement = Vote { phase, view: View(0), sequence: Sequence(1), batch: batch.digest() };
         let signature = Signature::from_bytes([u8::try_from(signer).unwrap(); 64]);
         Signed { signer: ReplicaId(signer), statement, signature }
     }
 
-    /// A proposal of member 0, and the Prepares of these members for it.
+    /// A slot with a proposal by member 0 and Prepares for it by the given members.
     fn slot(state: ProposalState, prepares: &[u16]) -> Slot {
         let mut slot = Slot::default();
         slot.add_batch(batch(1).digest(), batch(1));
@@ -358,7 +367,7 @@ mod tests {
             vote(1, Phase::Prepare, &batch(2)),
             vote(1, Phase::Commit, &batch(1)),
         ];
-        // While its view lasts, and later as a part of the certificate.
+        // First during the signature's view, then as part of the certificate.
         for _ in 0..2 {
             assert!(knows(&slot, &genuine));
             for other in &others {

@@ -1,4 +1,4 @@
-//! What a replica signs, and how: votes and checkpoints.
+//! Signed statements of replicas: votes and checkpoints.
 
 use alloc::vec::Vec;
 use core::{fmt, hash};
@@ -8,49 +8,49 @@ use serde::{Deserialize, Serialize};
 
 use crate::{BatchDigest, Council, ReplicaId, Sequence, StateDigest, View};
 
-/// Something a replica signs.
+/// A statement that replicas sign.
 ///
-/// The signed bytes are the domain label, the network id, then epoch (8 bytes, big-endian),
-/// council digest (32), the signer's id (2) and the statement's own layout. A statement lifted
-/// into another network, epoch or council therefore fails, and so does one moved to another signer.
+/// The signed bytes are the domain label, the network id, the epoch (8 bytes, big-endian), the council digest
+/// (32), the signer's id (2) and the statement's own layout. The signature is therefore invalid in any other
+/// network, epoch or council, and for any other signer.
 pub trait Statement {
-    /// The label under which it is signed.
+    /// Domain label of the signature.
     fn domain(&self) -> Domain;
 
-    /// Appends the statement's own layout, given in `docs/formats.md`.
+    /// Appends the statement's own layout, defined in `docs/formats.md`.
     fn layout(&self, out: &mut Vec<u8>);
 }
 
-/// A statement with the signature of the member that made it. Not checked until [`Signed::verify`].
+/// A statement with a member's signature, which is unverified until [`Signed::verify`] succeeds.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Signed<S> {
-    /// Who signed.
+    /// Id of the signer.
     pub signer: ReplicaId,
-    /// What was signed.
+    /// The signed statement.
     pub statement: S,
     /// The signature.
     pub signature: Signature,
 }
 
-/// Why a signed statement is refused.
+/// An error verifying a signed statement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, thiserror::Error)]
 pub enum StatementError {
     /// The signer is not in the council.
     #[error("replica {0} is not a member of this council")]
     Stranger(ReplicaId),
-    /// The signature does not hold.
+    /// The signature is invalid.
     #[error("the signature of replica {0} does not verify")]
     BadSignature(ReplicaId),
 }
 
 impl<S: Statement> Signed<S> {
-    /// Checks the signature against the signer's key in `council`.
+    /// Verifies the signature with the signer's key in `council`.
     pub fn verify(&self, council: &Council) -> Result<(), StatementError> {
         verify(council, self.signer, &self.statement, &self.signature)
     }
 }
 
-/// Checks a signature that is kept apart from its statement, as in a certificate.
+/// Verifies a signature that is stored separately from its statement, as in a certificate.
 pub(crate) fn verify<S: Statement>(
     council: &Council,
     signer: ReplicaId,
@@ -111,18 +111,18 @@ impl fmt::Debug for Voter {
 /// The three rounds of a batch (section 4.3 of the TOCS paper).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub enum Phase {
-    /// The primary assigns a sequence to a batch. It stands for the primary's Prepare.
+    /// The primary assigns a sequence to a batch. This also counts as the primary's Prepare.
     PrePrepare,
     /// A backup accepts the assignment in this view.
     Prepare,
-    /// A replica has seen a quorum accept it.
+    /// A replica has received Prepares from a quorum.
     Commit,
 }
 
 /// A vote for a batch at a sequence in a view.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Vote {
-    /// Which round.
+    /// Phase of the vote.
     pub phase: Phase,
     /// The view.
     pub view: View,
@@ -158,7 +158,7 @@ pub struct Checkpoint {
     pub sequence: Sequence,
     /// The state.
     pub state: StateDigest,
-    /// If this sequence is the last of its epoch: the digest of the council of the next.
+    /// Digest of the next epoch's council, if this sequence is the last of its epoch.
     pub next: Option<Digest>,
 }
 

@@ -1,4 +1,4 @@
-//! ViewChange and NewView, and what a NewView must contain (section 4.4 of the TOCS paper).
+//! ViewChange and NewView messages, and the required content of a NewView (section 4.4 of the TOCS paper).
 
 use alloc::{collections::BTreeMap, vec::Vec};
 
@@ -11,26 +11,26 @@ use crate::{
     statement::{Voter, verify},
 };
 
-/// A replica's call for a new view, with all that it may have helped to decide.
+/// A replica's call for a new view, with proof of everything that it may have helped to decide.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct ViewChange {
-    /// The view to go to.
+    /// The requested view.
     pub view: View,
-    /// Its last stable checkpoint; none before the first of the epoch.
+    /// Last stable checkpoint of the replica; `None` before the first one of the epoch.
     pub stable: Option<CheckpointCertificate>,
-    /// For each later sequence that it prepared, in order, the certificate of the highest view.
+    /// For each later sequence that the replica prepared, the certificate of the highest view, in order.
     pub prepared: Vec<PreparedCertificate>,
 }
 
 impl ViewChange {
-    /// The sequence of the stable checkpoint, or the last of the epoch before.
+    /// Sequence of the stable checkpoint, or else the last of the previous epoch.
     #[must_use]
     pub fn low(&self, council: &Council) -> Sequence {
         self.stable.as_ref().map_or(council.base(), CheckpointCertificate::sequence)
     }
 
-    /// Refuses a call that is longer than any from an honest member, because storing and hashing it costs time in
-    /// proportion to its length.
+    /// Refuses a call that is longer than any by an honest member, because the cost of storing and hashing it
+    /// is proportional to its length.
     pub(crate) fn verify_length(&self, council: &Council, window: u64) -> Result<(), ViewChangeError> {
         let prepared = self.prepared.iter().map(|certificate| &certificate.prepares);
         let mut lists = prepared.chain(self.stable.iter().map(|certificate| &certificate.signatures));
@@ -39,21 +39,22 @@ impl ViewChange {
         if fits { Ok(()) } else { Err(ViewChangeError::TooLong) }
     }
 
-    /// How many signatures it bears, with its own.
+    /// Number of signatures in the call, including its own.
     fn signatures(&self) -> usize {
         let prepared = self.prepared.iter().map(|certificate| 1 + certificate.prepares.len());
         let stable = self.stable.iter().map(|certificate| certificate.signatures.len());
         1 + prepared.chain(stable).sum::<usize>()
     }
 
-    /// Checks all certificates: what costs nothing first, then the signatures that are not `known`.
+    /// Verifies all certificates. Cheap checks come first, then the signatures that are not `known` to be
+    /// valid.
     pub(crate) fn verify_certificates(
         &self,
         council: &Council,
         window: u64,
         known: impl Fn(ReplicaId, &Vote, &Signature) -> bool,
     ) -> Result<(), ViewChangeError> {
-        // An honest member is in the next epoch by then, and calls for no view of this one.
+        // An honest member has then entered the next epoch and does not call for a view of this one.
         if let Some(ending) = self.stable.as_ref().filter(|stable| stable.checkpoint.next.is_some()) {
             return Err(ViewChangeError::EndsEpoch(ending.sequence()));
         }
@@ -99,22 +100,22 @@ impl Statement for ViewChange {
     }
 }
 
-/// Why a ViewChange or NewView is refused.
+/// An error verifying a ViewChange or NewView.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ViewChangeError {
-    /// The signature of the message, or of a proposal in it, does not hold.
+    /// The signature of the message, or of a proposal in it, is invalid.
     #[error(transparent)]
     Statement(#[from] StatementError),
-    /// The stable checkpoint's certificate does not hold.
+    /// The certificate of the stable checkpoint is invalid.
     #[error("stable checkpoint: {0}")]
     Stable(CertificateError),
-    /// The stable checkpoint ends the epoch. What follows it is up to the next council.
-    #[error("the stable checkpoint at sequence {0} ends the epoch, no view of it can follow")]
+    /// The stable checkpoint ends the epoch, so only the next council decides further sequences.
+    #[error("the stable checkpoint at sequence {0} ends the epoch, so no other view can follow")]
     EndsEpoch(Sequence),
-    /// A prepared certificate does not hold.
+    /// A prepared certificate is invalid.
     #[error("prepared certificate at sequence {0}: {1}")]
     Prepared(Sequence, CertificateError),
-    /// Prepared certificates are not in order, lie outside the window, or are not from before the view.
+    /// A prepared certificate is out of order, outside the window, or not from an earlier view.
     #[error("prepared certificate at sequence {0} is out of order, window or view")]
     Misplaced(Sequence),
     /// The NewView is not signed by the primary of its view.
@@ -122,52 +123,52 @@ pub enum ViewChangeError {
     NotPrimary {
         /// The view.
         view: View,
-        /// Its primary.
+        /// Id of the view's primary.
         primary: ReplicaId,
-        /// Who signed.
+        /// Id of the actual signer.
         signer: ReplicaId,
     },
-    /// The ViewChanges in a NewView are not a quorum of distinct members.
+    /// The ViewChanges in a NewView are not by a quorum of distinct members.
     #[error("a NewView needs {need} ViewChanges of distinct members in order, it has {have}")]
     Quorum {
-        /// ViewChanges in order and distinct.
+        /// Number of ViewChanges present.
         have: usize,
-        /// ViewChanges needed.
+        /// Number of ViewChanges needed.
         need: usize,
     },
-    /// A ViewChange in a NewView calls for another view.
+    /// A ViewChange in a NewView calls for a different view.
     #[error("the ViewChange of replica {0} is for another view")]
     OtherView(ReplicaId),
-    /// There is more in it than there can be to say.
+    /// The message has more elements than an honest member's could have.
     #[error("more certificates, signatures or proposals than the window and the council allow")]
     TooLong,
-    /// The NewView's proposals are not those that follow from its ViewChanges.
+    /// The proposals of the NewView do not follow from its ViewChanges.
     #[error("the NewView's proposals do not follow from its ViewChanges")]
     WrongProposals,
 }
 
 impl Signed<ViewChange> {
-    /// Checks the signature and every certificate. `window` is the distance between watermarks.
+    /// Verifies the signature and every certificate. `window` is the distance between the watermarks.
     pub fn verify_contents(&self, council: &Council, window: u64) -> Result<(), ViewChangeError> {
         self.verify(council)?;
         self.statement.verify_certificates(council, window, |_, _, _| false)
     }
 }
 
-/// What a new view starts from: the proposals that follow from a quorum of ViewChanges.
+/// The start of a new view: the proposals that follow from a quorum of ViewChanges.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct StartingPoint {
-    /// The latest stable checkpoint among the ViewChanges.
+    /// Latest stable checkpoint in the ViewChanges.
     pub(crate) stable: Option<CheckpointCertificate>,
-    /// Its sequence, or the last of the epoch before.
+    /// Sequence of this checkpoint, or else the last of the previous epoch.
     pub(crate) low: Sequence,
-    /// From the sequence after it to the last prepared one: the batch of the highest view, or the
-    /// null batch.
+    /// Proposals from the next sequence to the last prepared one. Each is the batch that was prepared in the
+    /// highest view, or the null batch.
     pub(crate) proposals: BTreeMap<Sequence, BatchDigest>,
 }
 
 impl StartingPoint {
-    /// Computes min-s, max-s and O of the paper. The ViewChanges must have been verified.
+    /// Computes min-s, max-s and O of the paper. The ViewChanges must already be verified.
     pub(crate) fn compute(council: &Council, view_changes: &[Signed<ViewChange>]) -> Self {
         let view_changes = view_changes.iter().map(|change| &change.statement);
         let stable = view_changes
@@ -196,14 +197,14 @@ impl StartingPoint {
     }
 }
 
-/// The primary's proof that a new view may begin, and its proposals for what came before.
+/// The primary's proof that a new view may begin, with its proposals for the sequences that were in flight.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct NewView {
-    /// The view that begins.
+    /// The new view.
     pub view: View,
-    /// A quorum of ViewChanges for it, by member.
+    /// ViewChanges for this view by a quorum, ordered by member.
     pub view_changes: Vec<Signed<ViewChange>>,
-    /// PrePrepares of the new view, by sequence.
+    /// PrePrepares of the new view, ordered by sequence.
     pub pre_prepares: Vec<Signed<Vote>>,
 }
 
@@ -213,8 +214,8 @@ impl Statement for NewView {
         NEW_VIEW
     }
 
-    /// Binds each ViewChange by the digest of its layout and its signature, each PrePrepare by what
-    /// it says and its signature.
+    /// Includes each ViewChange as the digest of its layout and its signature, and each PrePrepare as its
+    /// statement and signature.
     fn layout(&self, out: &mut Vec<u8>) {
         let count = |n: usize| (n as u64).to_be_bytes();
         out.extend_from_slice(&self.view.0.to_be_bytes());
@@ -235,7 +236,7 @@ impl Statement for NewView {
 }
 
 impl NewView {
-    /// Makes the NewView of `view` from a quorum of verified ViewChanges, ordered by member.
+    /// Creates the NewView of `view` from a quorum of verified ViewChanges, ordered by member.
     pub(crate) fn build(
         council: &Council,
         voter: &Voter,
@@ -253,7 +254,7 @@ impl NewView {
         voter.sign(council, Self { view, view_changes, pre_prepares })
     }
 
-    /// How many signatures it bears, without its own.
+    /// Number of signatures in the message, excluding its own.
     pub(crate) fn signatures(&self) -> usize {
         let calls = self.view_changes.iter().map(|change| change.statement.signatures());
         calls.sum::<usize>() + self.pre_prepares.len()
@@ -261,15 +262,15 @@ impl NewView {
 }
 
 impl Signed<NewView> {
-    /// Checks everything: the primary's signature, each ViewChange with its certificates, and that
-    /// the proposals are exactly those that follow from them.
+    /// Verifies the whole message: the primary's signature, each ViewChange with its certificates, and that
+    /// the proposals are exactly those that follow from the ViewChanges.
     pub fn verify_contents(&self, council: &Council, window: u64) -> Result<(), ViewChangeError> {
         self.verify_origin(council, window)?;
         self.verify_calls(council, window, |_, _, _| false).map(|_| ())
     }
 
-    /// Checks the primary's signature, and before that what costs nothing. If this holds and the rest does
-    /// not, the primary is faulty.
+    /// Verifies the primary's signature, after all checks that cost nothing. If this succeeds and the rest
+    /// fails, the primary is faulty.
     pub(crate) fn verify_origin(&self, council: &Council, window: u64) -> Result<(), ViewChangeError> {
         let NewView { view, view_changes, pre_prepares } = &self.statement;
         let primary = council.primary(*view);
@@ -278,7 +279,8 @@ impl Signed<NewView> {
         }
         let ordered = view_changes.windows(2).all(|pair| pair[0].signer < pair[1].signer);
         let need = council.quorum();
-        // More than a quorum would let a primary choose among outcomes and make others check more.
+        // With more than a quorum, a primary could choose among several outcomes and cause more work for the
+        // others.
         if !ordered || view_changes.len() != need {
             return Err(ViewChangeError::Quorum { have: view_changes.len(), need });
         }
@@ -292,7 +294,8 @@ impl Signed<NewView> {
         Ok(self.verify(council)?)
     }
 
-    /// Checks each ViewChange and what follows from them; `known` names votes that were verified before.
+    /// Verifies each ViewChange and the proposals that follow from them. `known` recognises votes that were
+    /// already verified.
     pub(crate) fn verify_calls(
         &self,
         council: &Council,
@@ -301,7 +304,7 @@ impl Signed<NewView> {
     ) -> Result<StartingPoint, ViewChangeError> {
         let NewView { view, view_changes, pre_prepares } = &self.statement;
         let primary = council.primary(*view);
-        // Certificates are many, and only a quorum of calls is worth looking at them.
+        // There are many certificates, and verifying them is only worthwhile if all calls are signed.
         view_changes.iter().try_for_each(|change| change.verify(council))?;
         for change in view_changes {
             change.statement.verify_certificates(council, window, &known)?;
@@ -337,7 +340,7 @@ mod tests {
         BatchDigest(Digest::of(name))
     }
 
-    /// A ViewChange as if it were verified.
+    /// A ViewChange whose signatures count as verified.
     fn change(signer: u16, stable: Option<u64>, prepared: &[(u64, u64, &[u8])]) -> Signed<ViewChange> {
         let signature = Signature::from_bytes([0; 64]);
         let certificate = |&(sequence, view, name): &(u64, u64, &[u8])| PreparedCertificate {
@@ -363,8 +366,8 @@ mod tests {
         }
     }
 
-    /// The table of section 4.4: min-s is the latest stable checkpoint, each later sequence has the
-    /// batch of the highest view, and gaps are null batches.
+    /// The rules of section 4.4: min-s is the latest stable checkpoint, each later sequence has the batch of
+    /// the highest view, and gaps are null batches.
     #[test]
     fn a_view_starts_from_the_latest_checkpoint_and_the_highest_views() {
         let changes = [
@@ -372,7 +375,7 @@ mod tests {
             change(1, Some(4), &[(6, 3, b"high")]),
             change(2, None, &[(1, 5, b"settled"), (6, 2, b"middle")]),
         ];
-        // Whoever comes first.
+        // The order of the ViewChanges does not matter.
         for turn in 0..changes.len() {
             let mut changes = changes.clone();
             changes.rotate_left(turn);

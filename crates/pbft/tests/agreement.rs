@@ -1,5 +1,5 @@
-//! Councils under bad weather: whatever is lost, cut, crashed or lied about, honest members execute
-//! one order, and once the weather clears they execute everything.
+//! Councils under network faults, crashes and lies. Honest members always execute the same order, and once
+//! the faults end, they execute everything.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
@@ -148,7 +148,7 @@ fn partitions_heal() {
     }
 }
 
-/// No sequence above the window is ordered before a checkpoint moves it.
+/// No sequence above the window is ordered before a checkpoint moves the window.
 #[test]
 fn a_window_below_the_checkpoint_interval_stops_nobody() {
     for (checkpoint_interval, window) in [(32, 16), (8, 0), (0, 4)] {
@@ -161,7 +161,7 @@ fn a_window_below_the_checkpoint_interval_stops_nobody() {
     }
 }
 
-/// By more than a proposal's time may be off, on all machines.
+/// All clocks are set back by more than the allowed deviation of a proposal's time.
 #[test]
 fn clocks_set_back_stop_nobody() {
     let mut cluster = Cluster::new(4, 1, Weather::calm(), config());
@@ -187,7 +187,7 @@ fn a_dead_primary_is_replaced_within_two_timeouts() {
     assert!(took <= 2 * cluster.config.view_change_timeout, "{took} ms");
 }
 
-/// Messages take as long as the timeout, so that no batch is agreed on within it.
+/// Messages take as long as the timeout, so that no batch is agreed on in time.
 #[test]
 fn a_network_slower_than_the_timeout_costs_few_view_changes() {
     let config = Config { view_change_timeout: 200, ..config() };
@@ -203,7 +203,7 @@ fn a_network_slower_than_the_timeout_costs_few_view_changes() {
         let slow_views = views(&cluster);
         assert!((1..=8).contains(&slow_views), "seed {seed}: {slow_views} view changes for 30 batches");
 
-        // Once messages are fast, one batch brings the timeout back to where it began.
+        // Once messages are fast, a single batch restores the initial timeout.
         cluster.weather = Weather::calm();
         cluster.run_until(cluster.now + 1_000);
         submit_some(&mut cluster, &mut requests, 1);
@@ -217,8 +217,8 @@ fn a_network_slower_than_the_timeout_costs_few_view_changes() {
     }
 }
 
-/// Cuts off member 3 of 4 while the others decide some hundred batches; says how long it then takes to
-/// catch up, and what each of them sent.
+/// Disconnects member 3 of 4 while the others decide some hundred batches. Returns the time that it then
+/// takes to catch up, and the number of messages sent by each of the others.
 fn catch_up(lie: Option<Lie>, link: std::ops::Range<u64>) -> (u64, Vec<usize>) {
     let mut cluster =
         Cluster::new(4, 11, Weather::calm(), Config { max_batch_requests: 1, ..Config::default() });
@@ -289,7 +289,7 @@ fn equivocation_leaves_evidence() {
     assert!(cluster.evidence.iter().all(|evidence| evidence.culprit() == forge::id(0)));
 }
 
-/// With f + 1 liars the invariant must break, or it does not check anything.
+/// With f + 1 liars the invariant must break. Otherwise the test would check nothing.
 #[test]
 fn with_more_liars_than_f_agreement_breaks() {
     let broken = (400..460).any(|seed| {
@@ -298,7 +298,7 @@ fn with_more_liars_than_f_agreement_breaks() {
         cluster.nodes[2].lie = Some(Lie::Equivocation);
         let mut requests = Vec::new();
         for _ in 0..10 {
-            // Several at once, so that a batch has another order to show.
+            // Several at once, so that the batch can be shown in two different orders.
             submit_some(&mut cluster, &mut requests, 6);
             cluster.run_until(cluster.now + 200);
         }

@@ -1,5 +1,5 @@
-//! Every kind of message, wrong in every way that its kind allows: refused for a reason that is
-//! counted, without a vote, a record or a panic, and the replica goes on as if nothing had been.
+//! Invalid messages of every kind, with every error that the kind allows. Each must be refused and counted
+//! under its reason, without a vote, record or panic, and the replica must continue unaffected.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -37,7 +37,7 @@ fn fresh() -> Replica {
     connected(Config::default())
 }
 
-/// A replica that was led into view 1.
+/// A replica that has entered view 1.
 fn in_view_1() -> Replica {
     let mut replica = fresh();
     replica.step(at(0), Input::Message(id(1), Message::NewView(new_view(1, &[0, 1, 3], &[]))));
@@ -50,7 +50,7 @@ fn view_change(signer: usize, view: u64) -> Signed<ViewChange> {
     sign(&council(4), signer, ViewChange { view: View(view), stable: None, prepared: Vec::new() })
 }
 
-/// A NewView by the primary of the view, of ViewChanges that prepared nothing, and these proposals.
+/// A NewView by the view's primary, with ViewChanges that prepared nothing and these proposals.
 fn new_view(view: u64, members: &[usize], batches: &[Batch]) -> Signed<NewView> {
     let council = council(4);
     let primary = usize::from(council.primary(View(view)).0);
@@ -74,7 +74,7 @@ fn add() -> Change {
     Change::Add(key(9).verifying_key())
 }
 
-/// With one bit of its signature changed.
+/// Flips one bit of the signature.
 fn flip<S>(mut signed: Signed<S>, bit: usize) -> Signed<S> {
     let mut bytes = signed.signature.to_bytes();
     bytes[bit / 8] ^= 1 << (bit % 8);
@@ -82,7 +82,7 @@ fn flip<S>(mut signed: Signed<S>, bit: usize) -> Signed<S> {
     signed
 }
 
-/// As if another had signed it.
+/// Replaces the signer's id.
 fn claimed<S>(signed: Signed<S>, signer: usize) -> Signed<S> {
     Signed { signer: id(signer), ..signed }
 }
@@ -91,7 +91,7 @@ fn refused(replica: &Replica) -> BTreeMap<Refusal, u64> {
     replica.refused().clone()
 }
 
-/// Gives a message to a replica and sees that it does nothing but count why.
+/// Passes a message to a replica and checks that the only effect is a counted refusal.
 fn expect_refusal(mut replica: Replica, name: &str, from: ReplicaId, message: Message, reason: Refusal) {
     let before = refused(&replica);
     replica.step(at(1), Input::Message(from, message));
@@ -106,7 +106,7 @@ fn expect_refusal(mut replica: Replica, name: &str, from: ReplicaId, message: Me
     }
 }
 
-/// Orders a batch as it would have without what came before.
+/// Checks that the replica still orders a batch as if the earlier messages had not arrived.
 fn still_orders(mut replica: Replica, name: &str) {
     let (council, batch) = (council(4), batch(1, 0));
     let pre_prepare = sign(&council, 0, vote(Phase::PrePrepare, 0, 1, &batch));
@@ -188,7 +188,7 @@ fn votes() -> Vec<Case> {
         };
         pass("claimed by another", claimed(valid.clone(), 3));
         pass("of a stranger", claimed(valid.clone(), 4));
-        // Moved: the same signature in another place.
+        // The same signature with a changed statement.
         let moved = |change: fn(&mut jurat_pbft::Vote)| {
             let mut moved = valid.clone();
             change(&mut moved.statement);
@@ -291,7 +291,7 @@ fn view_changes() -> Vec<Case> {
     ]
 }
 
-/// ViewChanges to view 2 by member 1 that are rightly signed and name certificates which don't hold.
+/// ViewChanges to view 2 by member 1 that are correctly signed but contain invalid certificates.
 fn calls_on_bad_certificates() -> Vec<(&'static str, Signed<ViewChange>)> {
     let (home, elsewhere, batch) = (council(4), council_of("cluster", 1, 4), batch(1, 0));
     let with =
@@ -322,8 +322,8 @@ fn calls_on_bad_certificates() -> Vec<(&'static str, Signed<ViewChange>)> {
     ]
 }
 
-/// The primary of the next view looks at certificates when a quorum calls for it, and then goes without
-/// the call that has bad ones.
+/// The primary of the next view verifies certificates once a quorum has called, and then ignores the call
+/// with invalid ones.
 #[test]
 fn a_view_begins_without_calls_on_bad_certificates() {
     for (name, call) in calls_on_bad_certificates() {
@@ -338,7 +338,7 @@ fn a_view_begins_without_calls_on_bad_certificates() {
             (begun, refused(&replica))
         };
         assert_eq!(hear(1, call), (None, BTreeMap::new()), "{name}: checked for nothing");
-        // With its own call that makes three.
+        // Together with the replica's own call, there are now three.
         let bad = BTreeMap::from([(Refusal::BadCertificate, 1)]);
         assert_eq!(hear(3, view_change(3, 2)), (None, bad.clone()), "{name}");
         let (begun, refused) = hear(0, view_change(0, 2));
@@ -347,7 +347,7 @@ fn a_view_begins_without_calls_on_bad_certificates() {
     }
 }
 
-/// A call counts for what is in it, whatever its signer said before.
+/// A call is judged by its own content, whatever its signer sent before.
 #[test]
 fn each_view_change_in_a_new_view_is_checked() {
     for (name, call) in calls_on_bad_certificates() {
@@ -375,7 +375,8 @@ fn new_views() -> Vec<Case> {
         change(&mut statement);
         sign(&home, 1, statement)
     };
-    // One of the three prepared a batch at sequence 2, so that 1 is null and 2 is that batch.
+    // One of the three members prepared a batch at sequence 2, so sequence 1 gets the null batch and sequence
+    // 2 this batch.
     let prepared_2 =
         ViewChange { view: View(1), stable: None, prepared: vec![prepared(&home, &[1, 3], 0, 2, &batch)] };
     let with_proposals = |sequences: &[(u64, &Batch)]| {
@@ -436,8 +437,8 @@ fn new_views() -> Vec<Case> {
     .collect()
 }
 
-/// NewViews that follow from their ViewChanges, one of which has a certificate that does not hold.
-/// Whoever signed them, a traitor can find a signature for what it says itself.
+/// NewViews that follow from their ViewChanges, one of which has an invalid certificate. Traitors can sign
+/// such a ViewChange themselves.
 fn new_views_on_bad_certificates() -> Vec<Case> {
     let (home, elsewhere, batch) = (council(4), council_of("cluster", 1, 4), batch(1, 0));
     let new_view = |stable: Option<jurat_pbft::CheckpointCertificate>, certificates: Vec<_>| {
@@ -539,7 +540,8 @@ fn whatever_is_wrong_is_refused_and_counted() {
     assert!(kinds > 100);
 }
 
-/// The cases above must fail for what is wrong with them: what they were made of is taken.
+/// The valid messages from which the cases above are derived must be accepted, so that each case fails for
+/// its intended reason.
 #[test]
 fn what_is_right_is_not_refused() {
     let (home, batch) = (council(4), batch(1, 0));
@@ -586,8 +588,7 @@ fn votes_of_a_view_that_is_over_count_no_more() {
     expect_refusal(in_view_1(), "new view", id(1), message, Refusal::StaleView);
 }
 
-/// Whatever was captured in one epoch is nothing in the next, though most members and their keys are
-/// the same.
+/// Messages from one epoch are invalid in the next, even though most members and their keys are the same.
 #[test]
 fn what_was_signed_in_an_epoch_that_is_over_counts_no_more() {
     let (home, batch) = (council(4), batch(1, 0));
@@ -625,7 +626,7 @@ fn what_was_signed_in_an_epoch_that_is_over_counts_no_more() {
     }
 }
 
-/// What an application says it fetched is held to the council's signatures.
+/// A state that the application has fetched is checked against the council's signatures.
 #[test]
 fn a_state_that_is_not_certified_is_not_installed() {
     let (home, elsewhere) = (council(4), council_of("cluster", 1, 4));
@@ -645,7 +646,7 @@ fn a_state_that_is_not_certified_is_not_installed() {
     }
 }
 
-/// Prepares for one batch and Commits for another prove nothing together, and neither do those of a
+/// Prepares for one batch and Commits for another form no proof together, and neither do the votes of a
 /// quorum that disagrees.
 #[test]
 fn votes_for_other_batches_make_no_certificate() {
@@ -700,8 +701,9 @@ fn fingerprint(replica: &Replica) -> u64 {
     hasher.finish()
 }
 
-/// One member sends all it can sign, true and false, for every slot it can think of: what is held for
-/// it stays within the documented bound, nothing is dropped in silence, and others are still heard.
+/// One member sends everything that it can sign, true and false, for every possible slot. The messages held
+/// from it stay within the documented limit, every dropped one is counted, and the other members are still
+/// heard.
 #[test]
 fn a_flood_from_one_member_is_bounded_and_counted() {
     let config = Config { checkpoint_interval: 4, window: 16, max_in_flight: 4, ..Config::default() };
@@ -754,7 +756,7 @@ fn a_flood_from_one_member_is_bounded_and_counted() {
     }
 }
 
-/// A forged second Checkpoint accuses nobody; a genuine one does, once.
+/// A forged second Checkpoint accuses nobody; a genuine one does, but only once.
 #[test]
 fn only_what_was_signed_twice_is_evidence() {
     let council = council(4);
@@ -775,7 +777,7 @@ fn only_what_was_signed_twice_is_evidence() {
     assert_eq!(accused(checkpoint(b"a third")), (0, 1));
 }
 
-/// Prepares alone prove nothing: the primary's own signature belongs to the certificate.
+/// Prepares alone are not enough: the certificate must include the primary's signature.
 #[test]
 fn a_prepared_certificate_needs_the_proposal_that_the_primary_signed() {
     let council = council(4);
@@ -785,8 +787,8 @@ fn a_prepared_certificate_needs_the_proposal_that_the_primary_signed() {
     assert!(certificate.verify(&council).is_err());
 }
 
-/// Checking signatures is most of the work, so whoever sends many that don't hold is not heard for a
-/// moment. The others are.
+/// Verifying signatures is most of the work, so a member that sends many invalid ones is ignored for a
+/// moment. The others are still heard.
 #[test]
 fn a_member_whose_signatures_fail_is_heard_less() {
     let (home, batch, mut replica) = (council(4), batch(1, 0), fresh());

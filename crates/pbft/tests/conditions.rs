@@ -1,4 +1,4 @@
-//! What must be there before one replica goes a step further.
+//! Conditions that must be met before a replica takes its next step.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -14,7 +14,7 @@ use jurat_pbft::{
     StateDigest, Status, View, ViewChange,
 };
 
-/// A backup that holds no request.
+/// A backup without any requests.
 fn backup(config: Config) -> Replica {
     let mut replica = Replica::new(config, council(4), key(2)).unwrap();
     for other in [0, 1, 3] {
@@ -49,7 +49,7 @@ fn prepares(ready: &Ready) -> usize {
     ready.sealed.iter().filter(|out| is_prepare(&out.message)).count()
 }
 
-/// Each member that is ahead is asked for a range of its own, while the others' are under way.
+/// Each member that is ahead is asked for its own range while the other requests are still open.
 #[test]
 fn decisions_are_asked_of_all_who_are_ahead() {
     let (home, mut replica) = (council(4), backup(Config::default()));
@@ -68,6 +68,226 @@ fn decisions_are_asked_of_all_who_are_ahead() {
     assert_eq!(asked, expected.map(|(member, from, through)| (Recipient::One(id(member)), from, through)));
 }
 
+/// A busy council's new entries arrive faster than a member that was away executes old ones.
+#[test]
+fn waiting_requests_do_not_slow_down_fetching() {
+    let (home, mut replica) = (council(4), backup(Config::default()));
+    let _ = step(&mut replica, Input::Requests(vec![(request(1000), 100 << 20)]));
+    let mut asked = Vec::new();
+    for member in [0, 1, 3] {
+        let (epoch, digest) = (home.epoch(), *home.digest());
+        let [executed, stable] = [Sequence(100), Sequence(96)];
+        let status = Status { epoch, view: View(0), changing: false, executed, stable, council: digest };
+        asked.extend(questions(&step(&mut replica, Input::Message(id(member), Message::Status(status)))));
+    }
+    let expected = [(0, 1, 16), (1, 17, 32), (3, 33, 48)];
+    assert_eq!(asked, expected.map(|(member, from, through)| (Recipient::One(id(member)), from, through)));
+    // Bodies of later decisions do: only the next range may then be requested, and that is under way.
+    for sequence in 17..=32 {
+        let batch = batch(sequence, sequence);
+        let proof = commit_proof(&home, &[0, 1, 3], 0, sequence, &batch);
+        let proven = replica.prove(at(0), id(1), batch, proof).unwrap();
+        let bodies = vec![(request(sequence), 2 << 20)];
+        assert_eq!(questions(&step(&mut replica, Input::Proven(proven, bodies))), []);
+    }
+}
+
+/// A member that calls for a new view alone has no vote until the others do too, which may be never.
+#[test]
+fn a_member_that_catches_up_does_not_blame_the_primary() {
+    // The claim of a single member may be a lie to protect the primary, and so may that of a learner.
+    for (ahead, is_excused) in [(&[0, 1][..], true), (&[0], false), (&[0, 4], false)] {
+        let mut replica = backup(Config::default());
+        let _ = step(&mut replica, held(0));
+        for member in ahead {
+            let _ = step(&mut replica, Input::Connected(id(*member)));
+            let _ = step(&mut replica, claim(*member, 100));
+        }
+        // This takes longer than the oldest request may wait, and more requests overtake it than may.
+        for sequence in 1..=100 {
+            let requests: Vec<_> = (100 * sequence..).take(100).map(request).collect();
+            let bodies = Input::Requests(requests.iter().map(|request| (*request, 8)).collect());
+            let executed = Input::Executed(Sequence(sequence), StateDigest(Digest::of(b"state")));
+            for input in [bodies, decided(sequence, &Batch { requests, ..batch(0, sequence) }), executed] {
+                replica.step(at(100 * sequence), input);
+            }
+        }
+        assert_eq!((replica.executed(), replica.is_changing_view()), (Sequence(100), !is_excused));
+        (101..=111).for_each(|tick| replica.step(at(100 * tick), Input::Tick));
+        assert!(replica.is_changing_view(), "the request is still waiting after the member has caught up");
+    }
+}
+
+/// Returns the requests for decisions, with their recipients.
+fn questions(ready: &Ready) -> Vec<(Recipient, u64, u64)> {
+    let asked = ready.messages.iter().filter_map(|out| match out.message {
+        Message::FetchDecided(from, through) => Some((out.to, from.0, through.0)),
+        _ => None,
+    });
+    asked.collect()
+}
+
+/// A silent member can delay the others for only a quarter of its time.
+#[test]
+fn who_holds_up_the_others_loses_its_range() {
+    let (home, mut replica) = (council(4), backup(Config::default()));
+    let mut asked = Vec::new();
+    for member in [0, 1, 3] {
+        let (epoch, digest) = (home.epoch(), *home.digest());
+        let [executed, stable] = [Sequence(100), Sequence(96)];
+        let status = Status { epoch, view: View(0), changing: false, executed, stable, council: digest };
+        asked.extend(questions(&step(&mut replica, Input::Message(id(member), Message::Status(status)))));
+    }
+    let silent = Recipient::One(id(0));
+    assert_eq!(asked[0], (silent, 1, 16));
+    while let Some((member, from, through)) = asked.pop() {
+        if member == silent {
+            continue;
+        }
+        for sequence in from..=through {
+            let batch = batch(sequence, sequence);
+            let proof = commit_proof(&home, &[0, 1, 3], 0, sequence, &batch);
+            let proven = replica.prove(at(0), id(1), batch, proof).unwrap();
+            let bodies = vec![(request(sequence), 8)];
+            asked.extend(questions(&step(&mut replica, Input::Proven(proven, bodies))));
+        }
+    }
+    for time in [200, 249] {
+        replica.step(at(time), Input::Tick);
+    }
+    assert_eq!(questions(&replica.take_ready()), []);
+    replica.step(at(251), Input::Tick);
+    let again = questions(&replica.take_ready());
+    assert!(again.iter().any(|(member, from, _)| *member != silent && *from == 1), "{again:?}");
+}
+
+/// The next range is requested from a member when its last decision arrives, before its answer ends. The end of
+/// that answer must not count as an empty answer to the new request.
+#[test]
+fn an_answer_ends_only_its_own_request() {
+    let (home, mut replica) = (council(4), backup(Config::default()));
+    for member in [0, 1, 3] {
+        let (epoch, digest) = (home.epoch(), *home.digest());
+        let [executed, stable] = [Sequence(100), Sequence(96)];
+        let status = Status { epoch, view: View(0), changing: false, executed, stable, council: digest };
+        let _ = step(&mut replica, Input::Message(id(member), Message::Status(status)));
+    }
+    let mut bring = |member: usize, from: u64| {
+        let mut asked = Vec::new();
+        for sequence in from..from + 16 {
+            let batch = batch(sequence, sequence);
+            let proof = commit_proof(&home, &[0, 1, 3], 0, sequence, &batch);
+            let proven = replica.prove(at(0), id(member), batch, proof).unwrap();
+            asked.extend(questions(&step(&mut replica, Input::Proven(proven, vec![(request(sequence), 8)]))));
+        }
+        let answered = Input::Answered(id(member), Some(Sequence(from)));
+        asked.extend(questions(&step(&mut replica, answered)));
+        asked
+    };
+    assert_eq!(bring(1, 17), [(Recipient::One(id(1)), 49, 64)]);
+    assert_eq!(bring(3, 33), [(Recipient::One(id(3)), 65, 80)]);
+}
+
+/// A status in which a node claims to have executed this many sequences.
+fn claim(node: usize, executed: u64) -> Input {
+    let (home, executed, stable) = (council(4), Sequence(executed), Sequence(0));
+    let (epoch, council) = (home.epoch(), *home.digest());
+    let status = Status { epoch, view: View(0), changing: false, executed, stable, council };
+    Input::Message(id(node), Message::Status(status))
+}
+
+/// Lets time pass, and returns the requests for decisions made meanwhile.
+fn wait(replica: &mut Replica, from: u64, until: u64) -> Vec<(Recipient, u64, u64)> {
+    for time in (from..=until).step_by(50) {
+        replica.step(at(time), Input::Tick);
+    }
+    questions(&replica.take_ready())
+}
+
+/// Member 0 claims decisions that nobody has made, and is late with them until it has the longest time.
+#[test]
+fn a_member_gains_no_time_by_being_late() {
+    let mut replica = backup(Config::default());
+    let _ = step(&mut replica, claim(0, 100));
+    assert_eq!(wait(&mut replica, 0, 16_000).len(), 4, "after 1, 3, 7 and 15 s");
+    replica.step(at(16_000), claim(1, 5));
+    assert!(wait(&mut replica, 16_000, 17_000).contains(&(Recipient::One(id(1)), 1, 5)));
+}
+
+#[test]
+fn members_get_more_time_if_all_are_slow() {
+    let mut replica = backup(Config::default());
+    for member in [0, 1, 3] {
+        let _ = step(&mut replica, claim(member, 16));
+    }
+    wait(&mut replica, 0, 32_000);
+    assert_eq!(wait(&mut replica, 32_000, 64_000).len(), 2, "one request in 16 s");
+}
+
+/// Member 0 answers with a single decision, at a time of its choice.
+#[test]
+fn the_rest_of_a_range_is_requested_from_another_member() {
+    for time in (0..1_000).step_by(100) {
+        let (mut replica, batch) = (backup(Config::default()), batch(1, 0));
+        for member in [0, 1, 3] {
+            let _ = step(&mut replica, claim(member, 16));
+        }
+        assert_eq!(wait(&mut replica, 0, time), []);
+        for input in [held(1), decided(1, &batch), Input::Answered(id(0), Some(Sequence(1)))] {
+            replica.step(at(time), input);
+        }
+        let asked = questions(&replica.take_ready());
+        assert!(matches!(asked[..], [(to, 2, 16)] if to != Recipient::One(id(0))), "{time} ms: {asked:?}");
+    }
+}
+
+/// Learners and former members have links, but don't count among the f.
+#[test]
+fn decisions_are_requested_only_from_members() {
+    let mut replica = backup(Config::default());
+    let _ = step(&mut replica, Input::Connected(id(4)));
+    assert_eq!(questions(&step(&mut replica, claim(4, 100))), []);
+    assert!(replica.status_of(id(4)).is_some() && !replica.is_behind());
+}
+
+/// Otherwise a few bytes would cause the work for a full batch, as often as they fit in a frame.
+#[test]
+fn a_known_decision_is_proven_only_with_its_batch() {
+    let (mut replica, batch) = (backup(Config::default()), batch(1, 0));
+    let _ = step(&mut replica, decided(1, &batch));
+    let unsigned = commit_proof(&council(4), &[], 0, 1, &batch);
+    assert_eq!(replica.prove(at(0), id(0), Batch::null(), unsigned), None);
+}
+
+/// The primary proposes a request again, to one member, while that member executes it. No other member would
+/// order the request, so this one would leave every view.
+#[test]
+fn a_request_that_arrives_again_during_its_execution_does_not_wait() {
+    let mut replica = backup(Config::default());
+    let _ = step(&mut replica, held(1));
+    let _ = step(&mut replica, proposal(2, &batch(1, 1)));
+    let ready = step(&mut replica, decided(1, &batch(1, 0)));
+    assert_eq!((ready.decisions.len(), &ready.wanted[0].requests[..]), (1, &[request(1)][..]));
+    for input in [held(1), held(2), Input::Executed(Sequence(1), StateDigest(Digest::of(b"state")))] {
+        let _ = step(&mut replica, input);
+    }
+    assert_eq!([1, 2].map(|number| replica.is_waiting(&request(number))), [false, true]);
+}
+
+#[test]
+fn bodies_that_one_member_keeps_back_are_taken_from_another() {
+    let (home, mut replica, batch) = (council(4), backup(Config::default()), batch(1, 0));
+    let proof = commit_proof(&home, &[0, 1, 3], 0, 1, &batch);
+    let proven = replica.prove(at(0), id(1), batch.clone(), proof.clone()).unwrap();
+    assert_eq!(step(&mut replica, Input::Proven(proven, Vec::new())).decisions, []);
+    let proven = replica.prove(at(0), id(3), batch.clone(), proof.clone()).unwrap();
+    let ready = step(&mut replica, Input::Proven(proven, vec![(request(1), 8)]));
+    assert_eq!(ready.decisions.len(), 1);
+    assert_eq!(replica.prove(at(0), id(3), batch.clone(), proof.clone()), None, "it is delivered");
+    let forged = jurat_pbft::CommitProof { sequence: Sequence(2), ..proof };
+    assert_eq!(replica.prove(at(0), id(3), batch, forged), None, "the signatures are for another sequence");
+}
+
 #[test]
 fn a_proposal_is_accepted_when_its_bodies_are_held() {
     let mut replica = backup(Config::default());
@@ -81,7 +301,7 @@ fn heard(phase: Phase, signer: usize, sequence: u64, batch: &Batch) -> Input {
     Input::Message(id(signer), Message::Vote(sign(&council(4), signer, vote(phase, 0, sequence, batch))))
 }
 
-/// Has two others call for a view; gives this replica's own call.
+/// Makes two other members call for a view, and returns this replica's own call.
 fn called_for(replica: &mut Replica, view: u64) -> Option<Signed<ViewChange>> {
     let mut own = None;
     for member in [0, 3] {
@@ -98,8 +318,8 @@ fn called_for(replica: &mut Replica, view: u64) -> Option<Signed<ViewChange>> {
     own
 }
 
-/// Makes the first checkpoint stable, prepares the batch after it and accepts another, then comes back from
-/// its journal: whole, or shortened.
+/// Makes the first checkpoint stable, prepares the next batch and accepts another one, then recovers from the
+/// journal, both complete and compacted.
 #[test]
 fn what_was_promised_is_known_after_a_restart_and_in_the_next_view() {
     let (home, config) = (council(4), Config { checkpoint_interval: 1, ..Config::default() });
@@ -141,8 +361,8 @@ fn what_was_promised_is_known_after_a_restart_and_in_the_next_view() {
     }
 }
 
-/// A faulty member may name a batch, or requests in one, that nobody else has any more. Whoever is honest
-/// supplies both.
+/// A faulty member may name a batch, or requests in a batch, that nobody else has any more. An honest member
+/// sends both on request.
 #[test]
 fn a_call_counts_once_all_that_it_names_is_here() {
     let (home, hidden) = (council(4), batch(9, 0));
@@ -182,7 +402,7 @@ fn a_call_counts_once_all_that_it_names_is_here() {
     }
 }
 
-/// A view that starts from a checkpoint: its number, and calls of members 0 and 3 for it.
+/// Calls by members 0 and 3 for a view that starts from the checkpoint at sequence `stable`.
 fn calls_from(stable: u64, view: u64, prepared: &[PreparedCertificate]) -> [Signed<ViewChange>; 2] {
     let home = council(4);
     let state = StateDigest(Digest::of(b"own"));
@@ -192,7 +412,7 @@ fn calls_from(stable: u64, view: u64, prepared: &[PreparedCertificate]) -> [Sign
     [0, 3].map(|member| sign(&home, member, call.clone()))
 }
 
-/// Has a replica learn and execute a sequence that the others decided; gives all that it says meanwhile.
+/// Makes a replica learn and execute a sequence that the others decided. Returns all its output.
 fn learn(replica: &mut Replica, sequence: u64) -> Ready {
     let _ = step(replica, held(sequence));
     let mut ready = step(replica, decided(sequence, &batch(sequence, sequence)));
@@ -202,7 +422,7 @@ fn learn(replica: &mut Replica, sequence: u64) -> Ready {
     ready
 }
 
-/// What it proposed before would be lost, and the requests with it until the next view.
+/// Earlier proposals would be lost, together with their requests, until the next view.
 #[test]
 fn a_primary_that_lags_proposes_when_it_has_caught_up() {
     let mut replica = backup(Config { checkpoint_interval: 1, ..Config::default() });
@@ -223,7 +443,7 @@ fn a_primary_that_lags_proposes_when_it_has_caught_up() {
     assert_eq!(proposed(learn(&mut replica, 3)), [(4, vec![request(9)])]);
 }
 
-/// It has all that a proposal needs before its own window reaches that far.
+/// The replica has everything that the proposal needs before its own window reaches the sequence.
 #[test]
 fn what_was_above_the_window_is_prepared_when_it_lies_within() {
     let home = council(4);
@@ -245,7 +465,7 @@ fn what_was_above_the_window_is_prepared_when_it_lies_within() {
     assert_eq!(prepared, 1);
 }
 
-/// More than f members are faulty, and it shows.
+/// This happens only if more than f members are faulty.
 #[test]
 fn two_batches_proven_decided_at_one_sequence_stop_a_replica() {
     let mut replica = backup(Config::default());
@@ -255,7 +475,7 @@ fn two_batches_proven_decided_at_one_sequence_stop_a_replica() {
     assert_eq!(step(&mut replica, decided(1, &batch(2, 0))).halt, Some(Halt::Split(Sequence(1))));
 }
 
-/// What executing a batch does to the council decides whether the next counts.
+/// A batch may change the council, which determines whether the next one is valid.
 #[test]
 fn a_decision_waits_until_the_one_before_is_executed() {
     let (state, add) = (StateDigest(Digest::of(b"own")), Change::Add(key(9).verifying_key()));
@@ -273,7 +493,7 @@ fn a_decision_waits_until_the_one_before_is_executed() {
     }
 }
 
-/// Whether or not the first could be accepted yet.
+/// This holds whether or not the first proposal could already be accepted.
 #[test]
 fn a_second_proposal_for_a_sequence_is_evidence_and_nothing_else() {
     for first_is_accepted in [true, false] {
@@ -304,7 +524,7 @@ fn a_decision_is_delivered_when_its_bodies_are_held() {
     assert_eq!(step(&mut replica, held(1)).decisions.len(), 1);
 }
 
-/// What is decided is decided, though a replica that learned it from a proof never voted on it.
+/// A decision is final, even if the replica learned it from a proof and never voted on it.
 #[test]
 fn nothing_is_prepared_where_a_batch_was_delivered() {
     let mut replica = backup(Config::default());
@@ -316,7 +536,8 @@ fn nothing_is_prepared_where_a_batch_was_delivered() {
     assert_eq!(replica.refused().get(&Refusal::NotNeeded), Some(&1));
 }
 
-/// A view that starts from a checkpoint which a replica has not reached proposes beyond its watermark.
+/// A view that starts from a checkpoint which this replica has not reached contains proposals above its high
+/// watermark.
 #[test]
 fn nothing_is_prepared_above_the_high_watermark() {
     let home = council(4);
@@ -345,7 +566,7 @@ fn nothing_is_prepared_above_the_high_watermark() {
     assert_eq!(sequences.collect::<Vec<_>>(), (33..=128).collect::<Vec<_>>());
 }
 
-/// Executed here, but not yet certified by the others: the last batch of the epoch.
+/// A replica that has executed the last batch of the epoch, before the others certify the result.
 fn at_the_end_of_its_epoch() -> (Replica, Council, Checkpoint) {
     let mut replica = backup(Config::default());
     let _ = step(&mut replica, held(1));
@@ -358,8 +579,8 @@ fn at_the_end_of_its_epoch() -> (Replica, Council, Checkpoint) {
     (replica, next, ending)
 }
 
-/// The old council may have decided more by the time that its last batch is executed. Nobody executes that,
-/// and neither does a newcomer that restarts there and is shown it first.
+/// The old council may have decided further batches before its last one is executed. Nobody executes them,
+/// not even a new member that restarts at this point and receives them first.
 #[test]
 fn what_was_decided_beyond_the_end_of_an_epoch_is_void_after_a_restart() {
     let (home, state) = (council(4), StateDigest(Digest::of(b"own")));
@@ -386,7 +607,7 @@ fn what_was_decided_beyond_the_end_of_an_epoch_is_void_after_a_restart() {
     }
 }
 
-/// The proposals of an epoch that is over, taken for those of the next, would be signed again there.
+/// If proposals of an old epoch were taken for those of the next, they would be signed again there.
 #[test]
 fn nobody_is_led_into_the_next_epoch_by_a_view_of_this_one() {
     let (mut replica, next, ending) = at_the_end_of_its_epoch();
@@ -403,13 +624,13 @@ fn nobody_is_led_into_the_next_epoch_by_a_view_of_this_one() {
     let new_view = sign(&home, 1, NewView { view: View(1), view_changes, pre_prepares });
     let ready = step(&mut replica, Input::Message(id(1), Message::NewView(new_view)));
     assert_eq!((prepares(&ready), ready.links.len()), (0, 0));
-    // Its link does lead there.
+    // The link, however, does lead to the next epoch.
     let link = EpochLink { change: Change::Add(key(9).verifying_key()), certificate: ending };
     let ready = step(&mut replica, Input::Message(id(1), Message::Epoch(link)));
     assert_eq!((ready.links.len(), replica.council()), (1, &next));
 }
 
-/// Calls, votes, checkpoints, and what came early for the next view.
+/// This includes calls, votes, checkpoints and early messages for the next view.
 #[test]
 fn nothing_that_a_member_said_outlives_the_epoch() {
     let (mut replica, next, ending) = at_the_end_of_its_epoch();
@@ -434,7 +655,7 @@ fn nothing_that_a_member_said_outlives_the_epoch() {
     assert_eq!((replica.council(), replica.held(id(0))), (&next, 0));
 }
 
-/// Alone there is nobody to wait for.
+/// A single member has nobody to wait for.
 #[test]
 fn a_member_alone_decides_at_once() {
     let mut replica = Replica::new(Config::default(), council(1), key(0)).unwrap();
@@ -446,7 +667,7 @@ fn a_member_alone_decides_at_once() {
     }
 }
 
-/// Whoever follows other rules is noticed as if it were of another council.
+/// A member with different rules is detected as if it belonged to a different council.
 #[test]
 fn members_compare_their_rules() {
     let status_with = |config| {
@@ -476,8 +697,8 @@ fn members_compare_their_rules() {
     }
 }
 
-/// All clocks are set back by two minutes: the next batch follows the last by a millisecond. That is no
-/// leave to date batches long ago.
+/// All clocks are set back by two minutes, so the next batch follows the last one by a millisecond. This does
+/// not permit batches that are dated far in the past.
 #[test]
 fn a_batch_may_follow_at_once_on_one_from_the_future() {
     let minutes = |count: u64| count * 60_000;
@@ -499,8 +720,8 @@ fn a_batch_may_follow_at_once_on_one_from_the_future() {
     }
 }
 
-/// Statuses of the last epoch and this one in turns, and one question again and again: the answers are
-/// large, so there are few.
+/// A member alternates between statuses of the last epoch and the current one, and repeats a request. The
+/// answers are large, so only a few are sent.
 #[test]
 fn who_asks_often_is_answered_now_and_then() {
     let (replica, next, ending) = at_the_end_of_its_epoch();
@@ -511,7 +732,7 @@ fn who_asks_often_is_answered_now_and_then() {
     };
     let _ = step(&mut replica, Input::Message(id(1), Message::Epoch(link)));
     assert_eq!(replica.council(), &next);
-    // Full batches that wait for votes.
+    // Full batches that are waiting for votes.
     let proposed = |sequence: u64| {
         let requests: Vec<_> = (0..2048).map(|number| request(10_000 * sequence + number)).collect();
         Batch { time: BatchTime(EPOCH_MS + sequence), requests }
@@ -544,8 +765,8 @@ fn who_asks_often_is_answered_now_and_then() {
     assert!(replica.refused()[&Refusal::Overflow] > 3_000, "what is left out is counted");
 }
 
-/// A NewView on old certificates, the last signature of which is wrong, takes hundreds of checks; so do
-/// Checkpoints of the far future, all of them right.
+/// A NewView with old certificates, of which only the last signature is invalid, takes hundreds of checks. So
+/// do valid Checkpoints of the far future.
 #[test]
 fn whoever_has_much_checked_in_vain_is_not_heard_for_a_while() {
     let home = council(4);
@@ -573,13 +794,13 @@ fn whoever_has_much_checked_in_vain_is_not_heard_for_a_while() {
     }
     let _ = step(&mut replica, heard(Phase::Prepare, 1, 1, &batch(1, 0)));
     assert_eq!(replica.held(id(1)), 1, "the last Checkpoint, and no vote");
-    // Others are heard, and so is it a moment later.
+    // The other members are heard, and after a moment this one is too.
     let _ = step(&mut replica, heard(Phase::Prepare, 3, 1, &batch(1, 0)));
     replica.step(at(10), heard(Phase::Prepare, 1, 1, &batch(1, 0)));
     assert_eq!([1, 3].map(|member| replica.held(id(member))), [2, 1]);
 }
 
-/// A proposal that waited for the batch before it comes too late once another is proven decided.
+/// A proposal that was waiting for the previous batch comes too late if a different one is proven decided.
 #[test]
 fn nothing_is_prepared_where_another_batch_is_decided() {
     for other_is_decided in [false, true] {
@@ -627,8 +848,8 @@ fn a_replica_whose_state_is_not_the_certified_one_stops() {
     }
 }
 
-/// Decisions learned from proofs may be dated as a later view chose; the order's time never steps
-/// back.
+/// Batches learned from proofs have the times chosen by a later view. The time of the order still never
+/// decreases.
 #[test]
 fn time_goes_forward_whatever_batches_say() {
     let mut replica = backup(Config::default());

@@ -1,5 +1,6 @@
-//! What one faulty member can't do, however well it knows the others' patience and disks. The test plays
-//! it: it hears everything, chooses whom to tell what and when, and signs with its own key alone.
+//! Attacks by one faulty member that knows the others' timeouts and disks exactly. The test controls this
+//! member: it receives everything, chooses the recipients and times of its messages, and signs only with its
+//! own key.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -14,7 +15,8 @@ use jurat_pbft::{
     ReplicaId, RequestDigest, Sequence, Signed, View, ViewChange, Vote,
 };
 
-/// A council whose member 0 is played, and the primary of view 0. Messages and disks take a millisecond.
+/// A council whose member 0, the primary of view 0, is controlled by the test. Messages and disks take a
+/// millisecond.
 fn with_puppet(n: usize) -> Cluster {
     let weather = Weather { loss: 0.0, repeat: 0.0, latency: 1..2, sync: 1..2, skew: 0 };
     let mut cluster = Cluster::new(n, 1, weather, Config::default());
@@ -27,7 +29,7 @@ fn batch(requests: impl IntoIterator<Item = u64>, time: u64) -> Batch {
     Batch { time: BatchTime(EPOCH_MS + time), requests: requests.into_iter().map(request).collect() }
 }
 
-/// Member 0 proposes a batch in view 0 to some.
+/// Member 0 proposes a batch in view 0 to some members.
 fn propose(
     cluster: &mut Cluster,
     to: &[usize],
@@ -40,7 +42,7 @@ fn propose(
     vote
 }
 
-/// What others signed of a vote, as far as member 0 heard it.
+/// Returns the signatures on a vote that member 0 has received.
 fn heard(cluster: &Cluster, vote: Vote) -> Vec<(ReplicaId, Signature)> {
     let mut signatures: Vec<_> = cluster.nodes[0]
         .heard
@@ -68,9 +70,10 @@ fn execute_all(mut cluster: Cluster, requests: &[RequestDigest], within: u64) {
     outcome.unwrap();
 }
 
-/// Member 4 of five leaves. Member 0 completes the certificate of the last checkpoint, shows it to some
-/// in a ViewChange together with what was prepared beyond, and to the others as its Checkpoint. Those
-/// whom the ViewChange led into the next epoch would count it there, against what is decided in it.
+/// Member 4 of five leaves. Member 0 completes the certificate of the last checkpoint. It shows the
+/// certificate to some members in a ViewChange, together with batches prepared after it, and to the others as
+/// its Checkpoint. If the ViewChange led its receivers into the next epoch, they would count it there,
+/// against the decisions of that epoch.
 #[test]
 fn a_call_from_the_epoch_before_outvotes_nobody() {
     let (mut cluster, old) = (with_puppet(5), forge::council(5));
@@ -105,14 +108,14 @@ fn a_call_from_the_epoch_before_outvotes_nobody() {
     cluster.say(0, &[3], &Message::Checkpoint(own));
     cluster.run_until(24);
 
-    // In the new epoch it is the primary again. Member 3 alone learns what is decided, a moment before
-    // the others lose patience.
+    // In the new epoch, member 0 is the primary again. Only member 3 learns the decision, a moment before the
+    // others' timeouts end.
     let new = old.successor(&leave, Sequence(1)).unwrap();
     let other = batch([3], 23);
     propose(&mut cluster, &[2, 3], &new, 2, &other);
     cluster.run_until(1_020);
     cluster.say(0, &[3], &Message::Vote(sign(&new, 0, vote(Phase::Commit, 0, 2, &other))));
-    // It helps the next view along.
+    // Member 0 supports the next view.
     for _ in 0..100 {
         cluster.run_until(cluster.now + 1);
         cluster.say(0, &[1, 2], &Message::Batch(Sequence(2), beyond.clone()));
@@ -123,8 +126,8 @@ fn a_call_from_the_epoch_before_outvotes_nobody() {
     execute_all(cluster, &requests, 10_000);
 }
 
-/// Member 0 shows a batch to two a moment before their patience ends, so that it alone learns that both
-/// prepared it. They forget the batch. It names its certificate whenever a view is called for.
+/// Member 0 shows a batch to two members a moment before their timeouts end, so that only member 0 learns
+/// that both prepared it. They forget the batch. Member 0 presents its certificate in every call for a view.
 #[test]
 fn a_certificate_for_a_batch_that_nobody_else_has_holds_up_nobody() {
     let (mut cluster, council) = (with_puppet(4), forge::council(4));
@@ -154,8 +157,9 @@ fn a_certificate_for_a_batch_that_nobody_else_has_holds_up_nobody() {
     assert!([1, 2, 3].iter().all(done), "nothing is executed in {} ms", cluster.now);
 }
 
-/// Member 0 has member 1 decide with a vote that is not on its disk yet, and asks for the decision. Member 1
-/// then loses power. Whoever has the proof could show it to one while the others decide otherwise.
+/// Member 0 makes member 1 decide with a vote that is not yet on its disk, and asks for the decision. Member
+/// 1 then loses power. With the proof, member 0 could convince one member while the others decide
+/// differently.
 #[test]
 fn nobody_is_shown_a_vote_that_may_be_forgotten() {
     let (mut cluster, council) = (with_puppet(4), forge::council(4));
@@ -163,7 +167,7 @@ fn nobody_is_shown_a_vote_that_may_be_forgotten() {
     cluster.run_until(12);
     let proposed = batch([1], 12);
     propose(&mut cluster, &[1, 2], &council, 1, &proposed);
-    // Its disk has the Prepare, and is slow with the Commit.
+    // The disk has stored the Prepare, but is slow to store the Commit.
     cluster.run_until(14);
     cluster.nodes[1].sync = Some(100);
     cluster.say(0, &[1], &Message::Vote(sign(&council, 0, vote(Phase::Commit, 0, 1, &proposed))));
@@ -180,7 +184,7 @@ fn nobody_is_shown_a_vote_that_may_be_forgotten() {
     if let Some(proof) = cluster.nodes[0].heard.iter().find(is_proof).cloned() {
         cluster.say(0, &[2], &proof);
     }
-    // It helps the next view along, in which members 1 and 3 know nothing of the batch.
+    // Member 0 supports the next view, in which members 1 and 3 know nothing of the batch.
     let call = ViewChange { view: View(1), stable: None, prepared: Vec::new() };
     cluster.say(0, &[1, 3], &Message::ViewChange(sign(&council, 0, call)));
     let mut helped = 0;
@@ -203,7 +207,8 @@ fn nobody_is_shown_a_vote_that_may_be_forgotten() {
     execute_all(cluster, &[wanted], 5_000);
 }
 
-/// Says how long a primary keeps its place that proposes a batch of `next` every 0.9 s while others wait.
+/// Returns the time for which a primary stays in place if it proposes a batch of `next` every 0.9 s while
+/// other requests wait.
 fn reign(waiting: u64, next: impl Fn(u64) -> u64) -> u64 {
     let (mut cluster, council) = (with_puppet(4), forge::council(4));
     cluster.submit(1, 0);
@@ -236,7 +241,7 @@ fn a_primary_that_trickles_loses_its_place() {
     assert!(reign(3_000, |sequence| sequence - 1) < 5_000);
 }
 
-/// It gets on fast enough with all requests but one.
+/// The primary orders all requests but one fast enough.
 #[test]
 fn a_primary_that_leaves_one_request_out_loses_its_place() {
     let (mut cluster, council) = (with_puppet(4), forge::council(4));
@@ -258,8 +263,8 @@ fn a_primary_that_leaves_one_request_out_loses_its_place() {
     execute_all(cluster, &[left_out], 1);
 }
 
-/// Its last batch is dated as late as the others allow. The honest clock that is behind sees it, and what
-/// must follow it, too far ahead.
+/// The primary's last batch has the latest time that the others allow. For an honest member whose clock is
+/// behind, this time and that of the following batch are too far ahead.
 #[test]
 fn batches_dated_as_late_as_allowed_hold_up_nobody() {
     for behind in [0, 5_000, 20_000] {

@@ -1,4 +1,4 @@
-//! Councils that change while they work: members join and leave under load, whatever the weather.
+//! Councils that change during operation: members join and leave under load and network faults.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
@@ -9,7 +9,8 @@ use cluster::{Cluster, Lie, Weather};
 use jurat_pbft::{Change, Config, RequestDigest};
 use rand::RngExt;
 
-/// More seeds than CI runs: `PBFT_SEEDS=2000 cargo test -p jurat-pbft --test membership`.
+/// Number of seeds if it differs from that in CI: `PBFT_SEEDS=2000 cargo test -p jurat-pbft --test
+/// membership`.
 const SEEDS: Option<&str> = option_env!("PBFT_SEEDS");
 
 fn seeds(usual: u64) -> std::ops::Range<u64> {
@@ -26,7 +27,7 @@ fn config() -> Config {
     }
 }
 
-/// A council, what it was asked to do, and the numbers that are used up.
+/// A council with the requests submitted to it so far.
 struct Story {
     cluster: Cluster,
     requests: Vec<RequestDigest>,
@@ -60,11 +61,11 @@ impl Story {
         }
     }
 
-    /// Asks for the next member to be added, for one of the honest to leave, or for both at once.
+    /// Submits a random change: the next member joins, an honest member leaves, or both at once.
     fn change_something(&mut self) {
         let chain = self.cluster.chain();
         let council = chain.last();
-        // The id that it gets, and with it its key, follows from how many were there before.
+        // The new member's id, and therefore its key, depends on the number of earlier members.
         let next = chain.councils().flat_map(jurat_pbft::Council::members).max().unwrap().0 + 1;
         let join = forge::key(usize::from(next)).verifying_key();
         let honest: Vec<_> = council
@@ -139,8 +140,9 @@ fn a_member_joins_and_another_leaves_without_a_view_change() {
     }
 }
 
-/// A dead member of four leaves no vote to spare. Replaced in one change, nobody waits for anybody but
-/// the newcomer; added first, the newcomer would have to vote before anything is decided.
+/// With one of four members dead, every remaining vote is needed. If the member is replaced in one change,
+/// the others can continue without waiting for the new one. If the new member were added first, nothing could
+/// be decided before it votes.
 #[test]
 fn a_dead_member_is_replaced_in_one_change() {
     let mut story = Story::new(4, 2, Weather::calm());
@@ -152,7 +154,7 @@ fn a_dead_member_is_replaced_in_one_change() {
     story.run(1_000);
     let council = story.cluster.chain().last().clone();
     assert_eq!(council.members().collect::<Vec<_>>(), [0, 1, 2, 4].map(forge::id));
-    // The three that are left are a quorum already.
+    // The remaining three members already form a quorum.
     let request = story.cluster.submit(0, 1_000);
     story.run(1_000);
     assert!((0..3).all(|i| story.cluster.nodes[i].app.done.contains(&request)));
@@ -233,14 +235,14 @@ fn who_joins_with_nothing_executes_all_that_was_decided_before_it_votes() {
         story.submit(60);
         story.run(1_000);
     }
-    // It comes when the council has gone on for long, and one that it never knew has joined since.
+    // The member starts long after its addition, and a member that it does not know has joined since.
     assert_eq!(story.cluster.chain().last().size(), 6);
     assert_eq!(story.cluster.welcome(), Some(4));
     let newcomer = story.cluster.nodes[4].replica.as_ref().unwrap();
     assert!(newcomer.is_following());
     assert!(!newcomer.has_quorum(), "it decides nothing yet");
     for _ in 0..3 {
-        // What it has executed and journaled is kept, whenever it is interrupted.
+        // Executed and journaled batches are kept whenever the member is interrupted.
         story.run(15);
         story.cluster.save(4);
         story.cluster.kill(4);
@@ -250,7 +252,7 @@ fn who_joins_with_nothing_executes_all_that_was_decided_before_it_votes() {
     assert_eq!(story.cluster.welcome(), Some(5));
     story.submit(20);
     story.run(2_000);
-    // Two of six may be away, and the newcomers' votes count.
+    // Two of six members may be down, and the new members' votes count.
     story.cluster.kill(0);
     story.submit(20);
     let cluster = story.end();
@@ -305,7 +307,7 @@ fn a_removed_member_that_lagged_learns_of_it() {
     story.cluster.heal();
     story.run(3_000);
     assert!(story.cluster.nodes[4].is_retired());
-    // It stays so, and still knows when it comes back.
+    // The member stays removed, and still knows this after a restart.
     story.cluster.kill(4);
     story.cluster.start(4);
     assert!(story.cluster.nodes[4].is_retired());

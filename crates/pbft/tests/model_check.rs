@@ -1,19 +1,20 @@
-//! A bounded model check of the shipped replica with `stateright`: small councils, every order of delivery,
-//! loss and timeout up to a depth, over two view changes and the end of an epoch. With as many traitors as a
-//! council survives agreement holds; with one more it must break, or the check checks nothing.
+//! A bounded model check of the shipped replica with `stateright`. It covers small councils with every order
+//! of delivery, loss and timeout up to a depth, over two view changes and the end of an epoch. With as many
+//! traitors as a council tolerates, agreement must hold; with one more it must break, which shows that the
+//! check can fail.
 //!
-//! Each scenario is searched breadth first. Depth counts deliveries and timeouts beyond where it
-//! begins; a message that is not delivered within it is a message that was lost. A message for a view or an
-//! epoch that its receiver has not begun waits in the network: the replica would have kept it until then.
-//! Random walks go on from there until nothing is left to happen.
+//! Each scenario is searched breadth first. The depth counts deliveries and timeouts after the scenario's
+//! start, and a message that is not delivered within the depth counts as lost. A message for a view or epoch
+//! that its recipient has not begun waits in the network, because the replica would have stored it until
+//! then. Random walks then continue until no step is left.
 //!
-//! An honest member that stops, or that can be convicted by its votes, counts as broken agreement.
+//! Agreement also counts as broken if an honest member halts or can be convicted by its votes.
 
 #![expect(
     clippy::unwrap_used,
     clippy::panic,
     clippy::print_stdout,
-    reason = "a test fails by panicking, and shows what it found"
+    reason = "a test fails by panicking, and prints its findings"
 )]
 
 mod forge;
@@ -22,7 +23,7 @@ mod model;
 use model::{Case, DECIDED_IN, TWO_SEQUENCES, World, counterexample, explore, walk};
 use stateright::Checker as _;
 
-/// Four members, of which some are traitors.
+/// A council of four members with these traitors.
 fn four(traitors: &[usize]) -> World {
     World::new(Case { size: 4, traitors: traitors.to_vec(), leaves: None, asleep: None, view_changes: 2 })
 }
@@ -35,11 +36,11 @@ const PREPARED: [&str; 5] = [
     "1 -> 2: Prepare A at 1 in view 0",
     "2 -> 1: Prepare A at 1 in view 0",
 ];
-/// Then 1 decides A, with the help of the traitor.
+/// Afterwards, member 1 decides A with the help of the traitor.
 const DECIDED: [&str; 2] = ["0 -> 1: Commit A at 1 in view 0", "2 -> 1: Commit A at 1 in view 0"];
-/// Then 2 and 3 go to the next view.
+/// Members 2 and 3 then leave for the next view.
 const LEFT: [&str; 2] = ["2 loses patience", "3 loses patience"];
-/// Then 1 follows them and begins it, in ignorance of what the traitor knows; both prepare again.
+/// Member 1 then joins them and begins this view without knowing what the traitor knows; both prepare again.
 const BEGUN: [&str; 6] = [
     "2 -> 1: ViewChange to 1",
     "3 -> 1: ViewChange to 1",
@@ -48,7 +49,7 @@ const BEGUN: [&str; 6] = [
     "2 -> 1: Prepare A at 1 in view 1",
     "0 -> 1: Prepare A at 1 in view 1",
 ];
-/// Then 3 begins it too, and goes on to a second view with 2, which leads that.
+/// Member 3 then begins the view too, and leaves for a second view, led by member 2.
 const LEFT_AGAIN: [&str; 4] =
     ["1 -> 3: NewView 1", "2 loses patience", "3 loses patience", "3 -> 2: ViewChange to 2"];
 
@@ -74,7 +75,7 @@ fn with_one_traitor_agreement_holds() {
     assert_eq!(decided, [true; 2], "both views decide something within reach");
 }
 
-/// As deep as a history goes, which a search of everything does not reach.
+/// Random walks reach the full depth of a history, which an exhaustive search does not.
 #[test]
 fn with_one_traitor_agreement_holds_wherever_one_walks() {
     let report = walk(four(&[0]), 20_000);
@@ -85,7 +86,7 @@ fn with_one_traitor_agreement_holds_wherever_one_walks() {
     }
 }
 
-/// What finds nothing above finds what is there with one traitor more.
+/// The same search must find a counterexample with one more traitor.
 #[test]
 fn with_two_traitors_a_counterexample_is_found() {
     let start = four(&[0, 2]).play(&[
@@ -110,13 +111,14 @@ fn with_two_traitors_a_counterexample_is_found() {
     println!("after {} worlds, from the beginning:\n{}", report.state_count(), steps.join("\n"));
 }
 
-/// Lines about what these members get, for [`World::play_all`].
+/// Descriptions of a message to each of these members, for [`World::play_all`].
 fn told(members: &[usize], what: &str) -> Vec<String> {
     members.iter().map(|member| format!("-> {member}: {what}")).collect()
 }
 
-/// Five members, of which 0 is a traitor and leads. Batch A removes member 4, which hears nothing. The others
-/// execute A and prepare C after it; the traitor's Checkpoint is the last that the end of the epoch lacks.
+/// Five members, of which member 0 is a traitor and the primary. Batch A removes member 4, which receives
+/// nothing. The others execute A and prepare C after it. Only the traitor's Checkpoint is missing to end the
+/// epoch.
 fn ending() -> World {
     let case = Case { size: 5, traitors: vec![0], leaves: Some(4), asleep: Some(4), view_changes: 2 };
     let said =
@@ -125,8 +127,8 @@ fn ending() -> World {
     World::new(case).play_all(&script)
 }
 
-/// The traitor shows the end of the epoch to 1 and 2 in a call for a view, and to 3 as it should. Then it
-/// has 3 alone decide D.
+/// The traitor shows the end of the epoch to members 1 and 2 in a call for a view, and to member 3 as a
+/// Checkpoint. It then makes only member 3 decide D.
 fn crossed() -> World {
     let calls = told(&[1, 2], "ViewChange to 1, prepared [\"C\"], stable 1, the last");
     let checkpoints = told(&[1, 2, 3], "Checkpoint 1");
@@ -139,7 +141,8 @@ fn crossed() -> World {
     world.play(&["1 loses patience", "2 loses patience"])
 }
 
-/// Then 1 begins the next view with the calls that it has, and prepares with 2 what follows from them.
+/// Member 1 then begins the next view with the available calls, and prepares the resulting proposals together
+/// with member 2.
 fn crossed_and_begun() -> World {
     let begun = ["2 -> 1: ViewChange to 1", "0 -> 1: ViewChange to 1", "-> 1: Batch", "1 -> 2: NewView 1"];
     let prepared = told(&[1, 2], "Prepare C at 2 in view 1 of epoch 1");
@@ -147,9 +150,9 @@ fn crossed_and_begun() -> World {
     crossed().play_all(&script)
 }
 
-/// Member 0 leads and leaves; 1 is a traitor and leads next. 4 executes the last batch of the epoch in view
-/// 0, the others in view 1. The traitor begins that view for 4 with the proof that the epoch is over. In the
-/// next epoch it falls silent, and 2 leads view 1.
+/// Member 0 is the primary and leaves; member 1 is a traitor and the next primary. Member 4 executes the last
+/// batch of the epoch in view 0, the others in view 1. The traitor begins view 1 for member 4 with the proof
+/// that the epoch is over. In the next epoch the traitor is silent, and member 2 leads view 1.
 fn begun_with_the_end() -> World {
     let case = Case { size: 5, traitors: vec![1], leaves: Some(0), asleep: None, view_changes: 2 };
     let said = ["PrePrepare A at 1", "PrePrepare D at 2", "Prepare A at 1", "Prepare D at 2"];

@@ -1,5 +1,5 @@
-//! What third parties verify offline: evidence against members, and the chain of councils. Both are
-//! taken for what they are, in one spelling, and for nothing else.
+//! Proofs that third parties verify offline: evidence against members, and the chain of councils. Both have
+//! exactly one encoding, and altered ones must fail.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -17,10 +17,10 @@ fn checkpoint(sequence: u64, state: &[u8], next: Option<Digest>) -> Checkpoint {
     Checkpoint { sequence: Sequence(sequence), state: StateDigest(Digest::of(state)), next }
 }
 
-/// How long the part of evidence is that all kinds share: label, network, kind, epoch, council, id.
+/// Length of the part that all kinds of evidence share: label, network, kind, epoch, council and id.
 const HEAD: usize = 18 + 32 + 1 + 8 + 32 + 2;
 
-/// Evidence of each kind against member 1.
+/// Evidence of the given kind against member 1.
 fn evidence(council: &Council, kind: usize) -> Evidence {
     if kind == 3 {
         let (a, b) = (checkpoint(32, b"a", None), checkpoint(32, b"a", Some(Digest::of(b"next"))));
@@ -47,7 +47,7 @@ fn evidence_convicts_by_its_bytes_alone() {
         }
         let elsewhere = council_of("other", 0, 4);
         assert_eq!(decoded.verify(&elsewhere), Err(EvidenceError::OtherNetwork(council.network())));
-        // The network that it names is one thing, the network for which was signed another.
+        // The evidence names one network, but its signatures were made for another.
         let mut moved = bytes.clone();
         moved[18..50].copy_from_slice(elsewhere.network().0.as_bytes());
         let moved = Evidence::decode(&moved).unwrap();
@@ -98,7 +98,7 @@ fn the_order_in_which_the_two_were_seen_does_not_matter() {
     assert_eq!(Evidence::decode(&bytes), Err(DecodeError::Order), "one contradiction has one spelling");
     let same = [&bytes[..HEAD + 16 + 96], &bytes[HEAD + 16..HEAD + 16 + 96]].concat();
     assert_eq!(Evidence::decode(&same), Err(DecodeError::Order), "a statement does not contradict itself");
-    // The number of the second checkpoint's sequence.
+    // The byte that holds the sequence number of the second checkpoint.
     let mut apart = evidence(&council, 3).encode();
     apart[HEAD + 41 + 64 + 7] += 1;
     assert_eq!(Evidence::decode(&apart), Err(DecodeError::Order), "two sequences are no contradiction");
@@ -112,7 +112,7 @@ enum Kind {
 }
 use Kind::{Add, Remove, Replace};
 
-/// A chain of councils as its links, from changes drawn at random: those that can't be are skipped.
+/// A chain of councils with its links, created from random changes. Impossible changes are skipped.
 fn chain(choices: &[(Kind, usize)]) -> (Council, Vec<EpochLink>) {
     let genesis = council(4);
     let (mut now, mut links, mut joined) = (genesis.clone(), Vec::new(), 4);
@@ -173,7 +173,7 @@ fn a_member_is_replaced_in_one_change() {
     }
 }
 
-/// Links are stored for ever: each kind of change keeps its bytes.
+/// Links are stored for ever, so the encoding of each kind of change must not change.
 #[test]
 fn links_have_the_layout_of_the_formats_page() {
     let (_, links) = chain(&[(Add, 0), (Remove, 1), (Replace, 0)]);
@@ -187,7 +187,7 @@ fn links_have_the_layout_of_the_formats_page() {
     }
 }
 
-/// A certificate of another epoch with the same members proves nothing.
+/// A certificate from another epoch proves nothing, even with the same members.
 #[test]
 fn links_hold_only_in_their_place() {
     let (genesis, links) = chain(&[(Add, 0), (Add, 0), (Remove, 1), (Replace, 0)]);

@@ -1,4 +1,4 @@
-//! When a replica gives up on its primary, and when it must not.
+//! Timeouts: cases in which a replica must give up on its primary, and cases in which it must not.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -10,20 +10,20 @@ use jurat_pbft::{
     ViewChange,
 };
 
-/// A backup with links to all others and a request that its primary never proposes, since time 1.
+/// A backup with links to all others. Since time 1 it has a request that its primary never proposes.
 fn waiting_backup() -> Replica {
     let mut replica = Replica::new(Config::default(), council(4), key(2)).unwrap();
     for other in [0, 1, 3] {
         replica.step(at(0), Input::Connected(id(other)));
     }
-    // Idle, with its next status far away, when the request comes.
+    // The replica is idle when the request arrives, and its next status is far in the future.
     replica.step(at(1), Input::Tick);
     replica.step(at(1), Input::Requests(vec![(request(1), 1)]));
     let _ = replica.take_ready();
     replica
 }
 
-/// Steps the replica when it asks to be, until it calls for a view; says when.
+/// Steps the replica at its deadlines until it calls for a view. Returns the time of the call.
 fn gives_up(replica: &mut Replica) -> u64 {
     loop {
         let now = replica.next_deadline();
@@ -39,8 +39,9 @@ fn a_request_without_progress_makes_a_replica_call_for_a_view_in_time() {
     assert_eq!(gives_up(&mut waiting_backup()), 1 + Config::default().view_change_timeout);
 }
 
-/// Leads a backup that gave up on its primary through view 1 to a batch that takes so long from its
-/// proposal to its execution; says how long it waits for the next.
+/// Makes a backup give up on its primary, then leads it through view 1 to a batch that takes `took`
+/// milliseconds from its proposal to its execution. Returns the time for which the backup then waits for the
+/// next batch.
 fn patience_after_a_batch_of(took: u64) -> u64 {
     let council = council(4);
     let mut replica = waiting_backup();
@@ -52,7 +53,7 @@ fn patience_after_a_batch_of(took: u64) -> u64 {
     let mut hear = |from, now, message| replica.step(at(now), Input::Message(id(from), message));
     hear(1, begin, Message::NewView(sign(&council, 1, new_view)));
     let batch = batch(1, begin);
-    // That the primary lets it wait says nothing of the network.
+    // The primary's delay before the proposal does not show how fast the network is.
     let (proposed, end) = (begin + 900, begin + 900 + took);
     let proposal = sign(&council, 1, vote(Phase::PrePrepare, 1, 1, &batch));
     hear(1, proposed, Message::PrePrepare(proposal, batch.clone()));
@@ -75,7 +76,7 @@ fn a_timeout_goes_back_as_far_as_the_batches_allow() {
     }
 }
 
-/// The process was stopped, say: for all it knows the others went on, and their messages wait.
+/// The process may have been stopped. The others may have continued, and their messages may be waiting.
 #[test]
 fn a_replica_does_not_blame_the_primary_for_its_own_absence() {
     for absence in [2_000, 60_000] {
@@ -89,7 +90,7 @@ fn a_replica_does_not_blame_the_primary_for_its_own_absence() {
     }
 }
 
-/// What it called for is in its journal, and so is what it left: it votes there no more.
+/// The journal contains the call and the view that the replica left, in which it no longer votes.
 #[test]
 fn a_replica_that_comes_back_calls_for_the_view_it_called_for() {
     let (mut replica, mut records, mut now) = (waiting_backup(), Vec::new(), 0);
@@ -107,7 +108,7 @@ fn a_replica_that_comes_back_calls_for_the_view_it_called_for() {
         let left = sign(&council(4), 0, vote(Phase::PrePrepare, 0, 1, &batch));
         again.step(at(now), Input::Message(id(0), Message::PrePrepare(left, batch)));
         assert_eq!(again.refused().get(&Refusal::StaleView), Some(&1));
-        // Whoever asks hears the same call, not another.
+        // A member that asks receives the same call again, not a new one.
         let mut status = None;
         again.step(at(now), Input::Connected(id(1)));
         for out in again.take_ready().messages {
@@ -122,7 +123,7 @@ fn a_replica_that_comes_back_calls_for_the_view_it_called_for() {
     }
 }
 
-/// The call of one member for one view after the other costs little and changes nothing.
+/// Many calls by one member, each for a later view, cost little and have no effect.
 #[test]
 fn one_member_calls_so_often_and_no_more() {
     let mut replica = waiting_backup();
@@ -132,13 +133,13 @@ fn one_member_calls_so_often_and_no_more() {
     }
     assert_eq!((replica.view(), replica.is_changing_view()), (View(0), false));
     assert!(replica.refused()[&Refusal::Overflow] > 980);
-    // Others are heard as before: with the call of another there is an honest one.
+    // Other members are still heard: of two callers, at least one is honest.
     let call = sign(&council(4), 0, ViewChange { view: View(1), stable: None, prepared: Vec::new() });
     replica.step(at(2), Input::Message(id(0), Message::ViewChange(call)));
     assert_eq!((replica.view(), replica.is_changing_view()), (View(1), true));
 }
 
-/// That the application is slow is not the primary's doing.
+/// The primary is not responsible for a slow application.
 #[test]
 fn the_time_that_executing_takes_is_not_the_primarys() {
     let mut replica = waiting_backup();
@@ -155,7 +156,8 @@ fn the_time_that_executing_takes_is_not_the_primarys() {
     assert_eq!(gives_up(&mut replica), 9_500 + patience);
 }
 
-/// The next view's primary has its time once a quorum calls, for before that it can't begin.
+/// The time of the next view's primary starts when a quorum has called, because it can't begin the view
+/// earlier.
 #[test]
 fn a_view_has_its_time_from_a_quorum_of_calls_on() {
     let mut replica = waiting_backup();

@@ -1,14 +1,21 @@
-//! The bulletins of a running node: one thread checks them, stores them and passes them on.
+//! The bulletins of a running node. One thread checks them, stores them and passes them on.
 //!
-//! All that waits is taken together and shares one sync of the disk. Readers wait for that too: what
-//! they see is durable.
+//! The thread takes all waiting jobs together, and they share one sync of the disk. Readers wait for the sync
+//! too: everything they see is durable.
 
+mod answers;
+mod council_price;
 mod gate_requests;
+mod letters;
 mod owner;
 mod owner_answers;
+mod owner_events;
+mod owner_http;
+mod owner_tcp;
 mod queue;
 mod rows;
 mod secret_files;
+mod storage_keys;
 mod streams;
 
 use std::{
@@ -21,18 +28,20 @@ use std::{
     thread::JoinHandle,
 };
 
-use jurat_bulletin::{BoardLimits, BulletinKey, Header, Posting, Refusal, Rules, TopicId, UnixSeconds};
-use jurat_client::message_json::MessageTermsJson;
-use jurat_codec as codec;
+use hyper::body::Bytes;
+use jurat_bulletin::{
+    BoardLimits, BulletinKey, Effort, Header, Posting, Refusal, Rules, TopicId, UnixSeconds, WorkRules,
+};
+use jurat_client::{key_file, message_json::MessageTermsJson};
 use jurat_crypto::{Digest, SealingKey, SigningKey, VerifyingKey};
 use jurat_member::{
-    BulletinEffects, BulletinExchange, BulletinMessage, Frame, INBOX_LIFE, NotReceived, PersistedPosting,
-    StorageKey,
+    BulletinEffects, BulletinExchange, BulletinMessage, Frame, GateRow, INBOX_LIFE, MailRow, NotReceived,
+    PersistedPosting, StorageKey,
 };
 use jurat_pbft::{Now, ReplicaId};
 use jurat_store::{BulletinChanges, BulletinStore, BulletinStoreError, DataDir};
 use rand::{SeedableRng, rngs::StdRng};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 use tracing::{error, info, warn};
 use zeroize::Zeroizing;
 
@@ -40,77 +49,97 @@ use super::{
     RunError,
     clock::Clock,
     commitments::Commitments,
+    config::MailConfig,
     driver::Back,
-    link::{Known, Lane, Peers},
+    link::{Known, Parcel, Peers},
+    registry_view::RegistryView,
 };
-pub use gate_requests::{GateAnswer, GateJson, GateRequest, NoteJson, OutcomeJson};
-pub use owner::{LetterJson, OrderedJson, OwnerAnswer, OwnerRequest, SentJson, socket};
+use answers::AnswerCache;
+use council_price::CouncilPrice;
+pub use gate_requests::{
+    GateAnswer, GateJson, GateRequest, NoteJson, OutcomeJson, PlacedNoteJson, PostedJson,
+};
+pub use letters::{LetterJson, OrderedJson, SentJson};
+pub use owner::{OwnerAnswer, OwnerRequest, socket};
 pub(crate) use owner::{listen, serve};
+pub(crate) use owner_tcp::{Token, serve_tcp};
 use queue::{Job, Queue};
 use rows::{Row, changes, row_of};
 use secret_files::SecretFiles;
+use storage_keys::StorageKeys;
 use streams::Streams;
 pub(crate) use streams::{LastSeen, MAX_STREAMS, MAX_STREAMS_OF_ONE, StreamItem, StreamQueue};
 
-/// Directories of secrets.
+/// Names of the directories of secrets.
 const PREKEYS: &str = "prekeys";
 const STORAGE_KEYS: &str = "storage-keys";
 
-/// What the rest of the node has of its bulletins.
+/// Access to the bulletins for the rest of the node.
 pub(crate) struct Bulletins {
     pub(crate) rules: Rules,
     exchange: RwLock<BulletinExchange>,
+    answers: AnswerCache,
     clock: Clock,
     queue: Queue,
     streams: AtomicU64,
     missed: AtomicU64,
     syncs: AtomicU64,
+    private_syncs: AtomicU64,
+    /// Notified when there may be news for the owner.
+    changed: watch::Sender<()>,
 }
 
-/// Why a posting or a message was not taken.
+/// An error submitting a posting or a message.
 #[derive(Debug)]
 pub(crate) enum NotTaken<R> {
-    /// It is refused.
+    /// It was refused.
     Refused(R),
-    /// Too many wait.
+    /// Too many jobs are waiting.
     Busy,
-    /// The node stops.
+    /// The node is stopping.
     Stopping,
 }
 
-/// What the metrics tell besides the counts of the exchange.
+/// Metrics about bulletins, besides the counters of the exchange.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct BulletinGauges {
-    /// Streams that are open.
+    /// Number of open streams.
     pub(crate) streams: u64,
-    /// Bulletins that slow readers of streams missed.
+    /// Number of bulletins that slow readers of streams missed.
     pub(crate) missed: u64,
-    /// Messages of members that found the queue full.
+    /// Number of members' messages that were dropped because the queue was full.
     pub(crate) dropped: u64,
-    /// Syncs of the disk.
+    /// Number of syncs of the disk that stored or removed bulletins.
     pub(crate) syncs: u64,
+    /// Number of syncs of the disk that stored or removed letters or gates.
+    pub(crate) private_syncs: u64,
 }
 
 impl Bulletins {
-    /// Takes back what is stored and alive, and starts the thread.
+    /// Restores everything stored that has not expired, and starts the thread.
     pub(crate) fn start(
         dir: &DataDir,
-        (rules, limits, max_messages): (Rules, BoardLimits, usize),
+        (rules, limits, mail): (Rules, BoardLimits, &MailConfig),
         (name, key): (String, SigningKey),
         clock: Clock,
         peers: Arc<Peers>,
-        commitments: Commitments,
+        (commitments, registry): (Commitments, Arc<RegistryView>),
         back: mpsc::UnboundedSender<Back>,
     ) -> Result<(Arc<Self>, JoinHandle<()>), RunError> {
         let store = BulletinStore::open(dir)?;
-        let entropy = StdRng::from_rng(&mut rand::rng());
-        let mut exchange = BulletinExchange::new(rules, limits, key.clone(), entropy);
-        exchange.limit_messages(max_messages);
+        owner::make_private_file(&BulletinStore::path(dir))
+            .map_err(|error| RunError::Owner { path: BulletinStore::path(dir), error })?;
+        let mut exchange = BulletinExchange::new(rules, limits, key.clone(), fresh_entropy());
+        exchange.limit_messages(mail.from_anybody);
+        exchange.price_messages(mail.effort.map_or_else(|| rules.work.message_price(), Effort::new));
+        exchange.keep_read(mail.keep_read_days.saturating_mul(24 * 3600));
+        exchange.tell_when_read(mail.read_receipts);
         let own = key.verifying_key();
         let private = owner::private_dir(dir.path());
         let unusable = |error| RunError::Owner { path: private.clone(), error };
+        owner::make_private_dir(&private).map_err(unusable)?;
         let prekeys = SecretFiles::open(&private, PREKEYS).map_err(unusable)?;
-        let storage_keys = SecretFiles::open(&private, STORAGE_KEYS).map_err(unusable)?;
+        let storage_keys = StorageKeys::new(SecretFiles::open(&private, STORAGE_KEYS).map_err(unusable)?);
         let known = peers.all();
         exchange.set_council(known.own_id(), &others(&known), clock.now());
         let mut streams = Streams::default();
@@ -120,37 +149,38 @@ impl Bulletins {
         }
         let restored = restored.len();
         let now = seconds(clock.now());
-        // Late mail comes to an older prekey.
+        // Late mail may be sealed to an older prekey.
         let secrets = prekeys.read(|until| until.saturating_add(INBOX_LIFE) >= now).map_err(unusable)?;
         for (until, secret) in secrets {
             exchange.restore_secret(SealingKey::from_bytes(&secret), until);
         }
-        let keys = storage_keys.read(|_| true).map_err(unusable)?;
+        let keys = storage_keys.read(now).map_err(unusable)?;
         restore_mail(&mut exchange, &store, keys, &clock)?;
-        if let Some(number) = exchange.wants_storage_key(clock.now()) {
-            let key = owner_answers::new_storage_key(&storage_keys, number).map_err(unusable)?;
-            exchange.use_storage_key(key);
-        }
         info!(bulletins = restored, "bulletins are back");
         let bulletins = Arc::new(Self {
             rules,
             exchange: RwLock::new(exchange),
+            answers: AnswerCache::default(),
             clock,
             queue: Queue::default(),
             streams: AtomicU64::default(),
             missed: AtomicU64::default(),
             syncs: AtomicU64::default(),
+            private_syncs: AtomicU64::default(),
+            changed: watch::Sender::default(),
         });
         let keeper = Keeper {
             bulletins: bulletins.clone(),
             name,
             own,
             prekeys,
+            prekey_due: 0,
             storage_keys,
             store,
             clock,
             peers,
             commitments,
+            council_price: CouncilPrice::new(registry),
             streams,
         };
         let thread = std::thread::Builder::new().name("bulletins".into()).spawn(move || {
@@ -162,22 +192,31 @@ impl Bulletins {
         Ok((bulletins, thread))
     }
 
-    /// Posts for somebody in whom this node has so much trust, 0 to 10 000; answered when it is durable,
-    /// or refused.
+    /// Submits a posting and waits until it is durable or refused. `trust` is this node's trust in the
+    /// sender, 0 to 10 000.
     pub(crate) async fn post(&self, posting: Vec<u8>, trust: u16) -> Result<BulletinKey, NotTaken<Refusal>> {
         self.hand_in(|asker| Job::Post(posting, trust, asker)).await
     }
 
-    /// Takes a message of anybody; answered with its id when it is durable, or refused.
+    /// Submits a message from a stranger and waits until it is durable or refused. Returns the message's id.
     pub(crate) async fn receive(&self, message: Vec<u8>) -> Result<Digest, NotTaken<NotReceived>> {
         self.hand_in(|asker| Job::Message(message, asker)).await
     }
 
-    /// What it takes to write to this node; none if it takes no messages. May wait for the disk, as `read`.
+    /// Returns the requirements for writing to this node, or `None` if it accepts no messages. May wait for
+    /// the disk, like [`read`](Self::read).
     pub(crate) fn message_terms(&self) -> Option<MessageTermsJson> {
         let exchange = self.read();
         let (prekey, effort) = exchange.mail().message_terms(UnixSeconds(seconds(self.clock.now())))?;
-        Some(MessageTermsJson::new(prekey, effort, &self.rules))
+        let work = WorkRules { messages: exchange.mail().least_price(), ..self.rules.work };
+        let max_message = Some(exchange.mail().longest_message());
+        let terms = MessageTermsJson::new(prekey, effort, &Rules { work, ..self.rules });
+        Some(MessageTermsJson { max_message, ..terms })
+    }
+
+    /// Returns all answers to people outside the network. May wait for the disk, like [`read`](Self::read).
+    pub(crate) fn answers(&self) -> Bytes {
+        self.answers.get(self.read().gates())
     }
 
     async fn hand_in<T, R>(
@@ -191,8 +230,8 @@ impl Bulletins {
         answer.await.map_err(|_| NotTaken::Stopping)?.map_err(NotTaken::Refused)
     }
 
-    /// A stream of what comes on these topics from now on, or since the bulletin that was seen last, to this
-    /// address; none if there are too many.
+    /// Opens a stream of new bulletins on these topics for a reader at this address. It begins after the
+    /// bulletin `last`, or now. Returns `None` if there are too many streams.
     pub(crate) async fn subscribe(
         &self,
         topics: Vec<TopicId>,
@@ -206,53 +245,62 @@ impl Bulletins {
         answer.await.ok().flatten()
     }
 
-    /// Ends a stream.
+    /// Closes a stream.
     pub(crate) fn unsubscribe(&self, stream: u64) {
         self.queue.push(Job::Unsubscribe(stream));
     }
 
-    /// Answers the node's owner.
-    pub(crate) async fn owner_asks(&self, request: OwnerRequest) -> OwnerAnswer {
-        let (asker, answer) = oneshot::channel();
-        let stops = || OwnerAnswer::Refused("the node stops".into());
-        if !self.queue.push(Job::Owner(request, asker)) {
-            return stops();
+    /// Answers a request of the node's owner. Returns `None` if the node is stopping.
+    pub(crate) async fn owner_asks(self: &Arc<Self>, request: OwnerRequest) -> Option<OwnerAnswer> {
+        if matches!(request, OwnerRequest::Metrics) {
+            return Some(owner::metrics(self.clone()).await);
         }
-        answer.await.unwrap_or_else(|_| stops())
+        let (asker, answer) = oneshot::channel();
+        if !self.queue.push(Job::Owner(request, asker)) {
+            return None;
+        }
+        answer.await.ok()
     }
 
-    /// There is a link to a member now, or none any more.
+    /// Returns a receiver that is notified when there may be news for the owner.
+    pub(crate) fn changes(&self) -> watch::Receiver<()> {
+        self.changed.subscribe()
+    }
+
+    /// Reports that the link to a member was established or lost.
     pub(crate) fn linked(&self, member: ReplicaId, up: bool) {
         self.queue.push(Job::Linked(member, up));
     }
 
-    /// A member said something, in so many bytes. Never waits: votes come over the same link.
+    /// Queues a member's message of `bytes` bytes. Never blocks, since votes arrive over the same link.
     pub(crate) fn heard(&self, member: ReplicaId, message: BulletinMessage, bytes: usize) {
         self.queue.push(Job::Heard(member, message, bytes));
     }
 
-    /// What there is, all of it durable. May wait for the disk: not for threads that serve sockets.
+    /// Locks the bulletins for reading. All of them are durable. May wait for the disk, so don't call this on
+    /// a thread that serves sockets.
     pub(crate) fn read(&self) -> RwLockReadGuard<'_, BulletinExchange> {
         self.exchange.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// For metrics.
+    /// Returns the current values for metrics.
     pub(crate) fn gauges(&self) -> BulletinGauges {
         BulletinGauges {
             streams: self.streams.load(Relaxed),
             missed: self.missed.load(Relaxed),
             dropped: self.queue.dropped(),
             syncs: self.syncs.load(Relaxed),
+            private_syncs: self.private_syncs.load(Relaxed),
         }
     }
 
-    /// Ends the thread.
+    /// Stops the thread.
     pub(crate) fn stop(&self) {
         self.queue.stop();
     }
 }
 
-/// Reads what there is of bulletins, mail and gates in a data directory, and makes nothing.
+/// Checks that the stored bulletins, mail and gates in a data directory can be read. Creates nothing.
 pub(crate) fn check(dir: &DataDir) -> Result<(), RunError> {
     if BulletinStore::exists(dir)? {
         BulletinStore::open(dir)?.read_mail(|_, _| {})?;
@@ -264,7 +312,7 @@ pub(crate) fn check(dir: &DataDir) -> Result<(), RunError> {
     Ok(())
 }
 
-/// Takes back what is alive, the oldest first, and removes the rest from the disk.
+/// Restores bulletins that have not expired, oldest first, and removes the others from the disk.
 fn restore(
     exchange: &mut BulletinExchange,
     store: &BulletinStore,
@@ -289,11 +337,11 @@ fn restore(
     Ok(restored)
 }
 
-/// Takes back mail and gates, and removes from the disk what is over.
+/// Restores mail and gates, and removes expired rows from the disk.
 fn restore_mail(
     exchange: &mut BulletinExchange,
     store: &BulletinStore,
-    keys: Vec<(u32, Zeroizing<[u8; 32]>)>,
+    keys: Vec<StorageKey>,
     clock: &Clock,
 ) -> Result<(), BulletinStoreError> {
     let (mut mail, mut gates) = (Vec::new(), Vec::new());
@@ -302,40 +350,54 @@ fn restore_mail(
         Some(Row::Gate(row)) => gates.push((row, value.to_vec())),
         None => {}
     })?;
-    exchange.restore_mail(clock.now(), mail);
-    let keys = keys.into_iter().map(|(number, key)| StorageKey { number, key }).collect();
+    exchange.restore_storage_keys(&keys);
+    let letters = exchange.restore_mail(clock.now(), mail);
     let unreadable = exchange.restore_gates(clock.now(), keys, gates);
-    if unreadable > 0 {
+    if letters + unreadable > 0 {
         error!(
-            rows = unreadable,
-            "part of what is stored of gates can't be read; if data/owner is not the one that belongs to \
-             this directory, bring that back, else have this node removed from its gates and invited again"
+            letters,
+            gates = unreadable,
+            "some stored messages or gates can't be read; if data/owner does not belong to this directory, \
+             restore the right one, else have this node removed from its gates and invited again"
         );
     }
     let effects = exchange.take_effects();
     store.change(&changes(&effects))
 }
 
-/// The other members of the present council.
+/// Returns the other members of the present council.
 fn others(known: &Known) -> BTreeMap<ReplicaId, VerifyingKey> {
     known.iter().filter(|(_, peer)| peer.is_member()).map(|(id, peer)| (id, peer.link_key)).collect()
+}
+
+/// Returns a random number generator for sealing, seeded by the system.
+fn fresh_entropy() -> StdRng {
+    let mut seed = Zeroizing::new([0; 32]);
+    // If the system fails to provide entropy, a generator that was seeded before is used.
+    if key_file::fill(&mut *seed).is_err() {
+        rand::fill(&mut seed[..]);
+    }
+    StdRng::from_seed(*seed)
 }
 
 fn seconds(now: Now) -> u32 {
     u32::try_from(now.wall.0 / 1000).unwrap_or(u32::MAX)
 }
 
-/// The thread.
+/// State of the thread that keeps the bulletins.
 struct Keeper {
     bulletins: Arc<Bulletins>,
     name: String,
     own: VerifyingKey,
     prekeys: SecretFiles,
-    storage_keys: SecretFiles,
+    /// Time at which the next prekey's secret has to be erased, in seconds since the Unix epoch.
+    prekey_due: u32,
+    storage_keys: StorageKeys,
     store: BulletinStore,
     clock: Clock,
     peers: Arc<Peers>,
     commitments: Commitments,
+    council_price: CouncilPrice,
     streams: Streams,
 }
 
@@ -354,11 +416,16 @@ impl Keeper {
         while let Some(jobs) = bulletins.queue.take(self.clock.instant(deadline)) {
             let now = self.clock.now();
             let (mut answers, mut received, mut owner_answers) = (Vec::new(), Vec::new(), Vec::new());
+            let price = self.council_price.changed(&bulletins.rules.work, now.elapsed);
             let mut exchange = bulletins.exchange.write().unwrap_or_else(PoisonError::into_inner);
             let all = self.peers.all();
             if known.as_ref().is_none_or(|known| !Arc::ptr_eq(known, &all)) {
                 exchange.set_council(all.own_id(), &others(&all), now);
                 known = Some(all);
+            }
+            exchange.renew_entropy(fresh_entropy());
+            if let Some(price) = price {
+                exchange.board_mut().ask_at_least(price);
             }
             for job in jobs {
                 match job {
@@ -381,23 +448,25 @@ impl Keeper {
                         }
                     }
                     Job::Owner(request, asker) => {
-                        owner_answers.push((asker, self.answer_owner(request, &mut exchange, now)));
+                        exchange.renew_entropy(fresh_entropy());
+                        let erases = request.erases(exchange.mail().read_life() == 0);
+                        owner_answers.push((asker, erases, self.answer_owner(request, &mut exchange, now)));
                     }
                     Job::Unsubscribe(id) => self.streams.close(exchange.board_mut(), id),
                 }
             }
             self.publish_prekey(&mut exchange, now);
+            self.erase_prekeys(now);
             let more = self.follow_log(&mut exchange, now);
-            let new_key = self.renew_storage_key(&mut exchange, now);
+            let renewed = self.storage_keys.renew(&mut exchange, now);
             exchange.wake(now);
             deadline = if more { now.elapsed } else { exchange.next_wake(now) };
             let effects = exchange.take_effects();
             self.make_durable(&effects)?;
             drop(exchange);
-            if let Some(number) = new_key
-                && let Err(error) = self.storage_keys.read(|key| key >= number)
-            {
-                warn!(%error, "a former storage key can't be erased");
+            let key_error = renewed.and(self.storage_keys.erase_former()).err();
+            if let Some(error) = &key_error {
+                warn!(%error, "the storage key can't be replaced; this is tried again");
             }
             self.tell(effects);
             for (asker, answer) in answers {
@@ -406,8 +475,10 @@ impl Keeper {
             for (asker, answer) in received {
                 let _ = asker.send(answer);
             }
-            for (asker, answer) in owner_answers {
-                let _ = asker.send(answer);
+            for (asker, erases, answer) in owner_answers {
+                let error =
+                    key_error.as_ref().filter(|_| erases && !matches!(answer, OwnerAnswer::Refused(_)));
+                let _ = asker.send(error.map_or(answer, owner_answers::not_erased));
             }
         }
         Ok(())
@@ -419,15 +490,23 @@ impl Keeper {
             return Ok(());
         }
         self.store.change(&changes)?;
-        self.bulletins.syncs.fetch_add(1, Relaxed);
+        // Public metrics count only syncs for bulletins, so strangers learn nothing about mail and gates.
+        let is_public = !changes.stored.is_empty() || !changes.removed.is_empty();
+        self.bulletins.syncs.fetch_add(is_public.into(), Relaxed);
+        self.bulletins.private_syncs.fetch_add((!changes.mail.is_empty()).into(), Relaxed);
+        let is_news = effects.mail.iter().any(|(row, _)| matches!(row, MailRow::Kept(_) | MailRow::Sent(_)))
+            || effects.gates.iter().any(|(row, _)| matches!(row, GateRow::Note(_)));
+        if is_news {
+            self.bulletins.changed.send_replace(());
+        }
         Ok(())
     }
 
-    /// Reads on in the log where that means something to a gate; whether there is more to read.
+    /// Reads further in the log for entries that concern gates. Returns true if there is more to read.
     fn follow_log(&self, exchange: &mut BulletinExchange, now: Now) -> bool {
         let read = |from| self.commitments.stretch(from);
         exchange.follow_log(read, now).unwrap_or_else(|error| {
-            // The driver stops the node when its log can't be read.
+            // The driver stops the node if its log can't be read.
             warn!(%error, "the log can't be read for gates");
             false
         })
@@ -448,8 +527,7 @@ impl Keeper {
         self.bulletins.streams.store(self.streams.len() as u64, Relaxed);
         for (member, message) in send {
             if let Some(peer) = self.peers.peer(member) {
-                let frame = codec::encode(&Frame::Bulletins(message));
-                peer.outbox.push(Lane::Bulletins, frame.into());
+                peer.outbox.push(Parcel::new(&Frame::Bulletins(message)));
             }
         }
     }

@@ -1,10 +1,10 @@
-//! Checking entries on worker threads, as many at once as wait.
+//! Verification of entries on worker threads, in batches of waiting ones.
 //!
-//! One signature check costs more than all else that happens to an entry, and a batch of them half
-//! as much each. So whoever comes while the workers are busy is checked together with the others
-//! who came.
+//! Verifying a signature costs more than everything else that happens to an entry, and in a batch about half
+//! as much. So entries that arrive while the workers are busy are verified together.
 
 mod member_queues;
+mod pace;
 
 use std::sync::{
     Arc,
@@ -12,20 +12,23 @@ use std::sync::{
 };
 
 use jurat_crypto::NetworkId;
-use jurat_member::{CheckedEntry, EntryBytes, EntryRefusal, Event, check_entries};
+use jurat_member::{CheckedEntry, EntryBytes, EntryRefusal, Event, check_entries_with};
 use jurat_pbft::ReplicaId;
-use rand::{SeedableRng, rngs::StdRng};
-use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::{
+    sync::{Semaphore, mpsc, oneshot},
+    time::Instant,
+};
 
-use super::driver::QueuedEvent;
+use super::{attestors, driver::QueuedEvent};
 use member_queues::MemberQueues;
+use pace::Pace;
 
-/// Entries in one batch check. More would only make the first wait longer.
+/// Maximum number of entries in a batch. A larger one would only delay its first entries.
 const BATCH: usize = 256;
-/// Requests of clients that may wait.
+/// Maximum number of waiting requests of clients.
 const QUEUE: usize = 4096;
 
-/// The verdicts on one job's entries, in their order.
+/// The verdicts on a job's entries, in the same order.
 pub(crate) type Verdicts = Vec<Result<CheckedEntry, EntryRefusal>>;
 
 struct Job {
@@ -38,7 +41,7 @@ enum Asker {
     Member(ReplicaId),
 }
 
-/// Takes entries to be checked.
+/// A handle for submitting entries to be checked.
 #[derive(Clone)]
 pub(crate) struct Checker {
     clients: mpsc::Sender<Job>,
@@ -46,19 +49,19 @@ pub(crate) struct Checker {
     stats: Arc<CheckerStats>,
 }
 
-/// What was checked.
+/// Counters of checked entries.
 #[derive(Debug, Default)]
 pub(crate) struct CheckerStats {
-    /// Entries checked.
+    /// Number of checked entries.
     pub(crate) checked: AtomicU64,
-    /// Batches in which they were.
+    /// Number of batches in which they were checked.
     pub(crate) batches: AtomicU64,
-    /// Entries of members dropped because too many waited.
+    /// Number of members' entries that were dropped because too many were waiting.
     pub(crate) dropped: AtomicU64,
 }
 
 impl Checker {
-    /// Starts checking on `workers` threads; members' verdicts go to `events`.
+    /// Starts `workers` threads. Verdicts on members' entries go to `events`.
     pub(crate) fn start(
         workers: usize,
         network: NetworkId,
@@ -72,14 +75,14 @@ impl Checker {
         (checker, stats)
     }
 
-    /// Checks a client's entries. None if the node stops.
+    /// Checks a client's entries. Returns `None` if the node is stopping.
     pub(crate) async fn check(&self, entries: Vec<EntryBytes>) -> Option<Verdicts> {
         let (asker, verdicts) = oneshot::channel();
         self.clients.send(Job { entries, asker: Asker::Client(asker) }).await.ok()?;
         verdicts.await.ok()
     }
 
-    /// Has a member's entries checked, unless too many of them wait.
+    /// Queues a member's entries for checking. Drops them if too many of this member's are waiting.
     pub(crate) fn check_for(&self, member: ReplicaId, entries: &[EntryBytes]) {
         if !self.members.push(member, entries) {
             self.stats.dropped.fetch_add(entries.len() as u64, Ordering::Relaxed);
@@ -87,15 +90,15 @@ impl Checker {
     }
 }
 
-/// What waits of clients and of members. Neither keeps the other waiting.
+/// Waiting jobs of clients and members. Neither can delay the other.
 struct Queues {
     clients: mpsc::Receiver<Job>,
     members: Arc<MemberQueues>,
 }
 
 impl Queues {
-    /// The next batch of jobs: clients and members may fill half of it each, and what the others leave. None
-    /// if the node stops.
+    /// Waits for the next batch of jobs. Clients and members may fill half of it each, and any space that the
+    /// others leave. Returns `None` if the node is stopping.
     async fn next(&mut self) -> Option<Vec<Job>> {
         let mut jobs = Vec::new();
         loop {
@@ -116,7 +119,7 @@ impl Queues {
     }
 }
 
-/// Adds jobs until there are so many entries.
+/// Adds jobs until they have `limit` entries.
 fn fill(jobs: &mut Vec<Job>, limit: usize, mut next: impl FnMut() -> Option<Job>) {
     let mut count: usize = jobs.iter().map(|job| job.entries.len()).sum();
     while count < limit
@@ -135,8 +138,9 @@ async fn dispatch(
     stats: Arc<CheckerStats>,
 ) {
     let free = Arc::new(Semaphore::new(workers));
+    let (mut pace, started) = (Pace::default(), Instant::now());
     loop {
-        // A worker first, then whatever has come by then.
+        // Wait for a free worker first, and then take all jobs that have arrived by then.
         let Ok(worker) = free.clone().acquire_owned().await else { return };
         let Some(jobs) = queues.next().await else { return };
         let count: usize = jobs.iter().map(|job| job.entries.len()).sum();
@@ -151,10 +155,14 @@ async fn dispatch(
             }
             drop(worker);
         });
+        if let Some(pause) = pace.pause_after(count, started.elapsed()) {
+            tokio::time::sleep(pause).await;
+        }
     }
 }
 
-/// Checks all entries of some jobs, answers the clients and returns what members' jobs came to.
+/// Checks all entries of some jobs, answers the clients, and returns events with the verdicts on members'
+/// entries.
 fn check(jobs: Vec<Job>, network: NetworkId) -> Vec<Event> {
     let mut entries = Vec::new();
     let mut askers = Vec::new();
@@ -164,7 +172,9 @@ fn check(jobs: Vec<Job>, network: NetworkId) -> Vec<Event> {
     }
     let mut verdicts = entries
         .chunks(BATCH)
-        .flat_map(|chunk| check_entries(chunk.to_vec(), network, StdRng::from_rng(&mut rand::rng())))
+        .flat_map(|chunk| {
+            attestors::with_keys(|keys| check_entries_with(chunk.to_vec(), network, rand::rng(), keys))
+        })
         .collect::<Vec<_>>()
         .into_iter();
     let mut events = Vec::new();
@@ -172,7 +182,7 @@ fn check(jobs: Vec<Job>, network: NetworkId) -> Vec<Event> {
         let verdicts: Verdicts = verdicts.by_ref().take(count).collect();
         match asker {
             Asker::Client(client) => {
-                // The client may have gone.
+                // The client may have disconnected.
                 let _ = client.send(verdicts);
             }
             Asker::Member(from) => {

@@ -1,4 +1,4 @@
-//! The two clocks that the core is given.
+//! The monotonic and the calendar time for the node's core.
 
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
@@ -9,7 +9,7 @@ use jurat_pbft::{BatchTime, Now};
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Clock {
     start: Instant,
-    /// The calendar at the start.
+    /// Calendar time at the start, in milliseconds since the Unix epoch.
     wall: u64,
 }
 
@@ -26,21 +26,21 @@ impl Clock {
         u64::try_from(self.start.elapsed().as_millis()).unwrap_or(u64::MAX)
     }
 
-    /// The calendar as it was at the start, with what has passed since: waiting for such a time ends on
-    /// time, whoever sets the calendar meanwhile.
+    /// Returns the calendar time at the start plus the time elapsed since then. Waiting for such a time ends
+    /// as planned, even if somebody sets the calendar meanwhile.
     pub(crate) fn steady(&self) -> UnixMillis {
         UnixMillis(self.wall.saturating_add(self.elapsed()))
     }
 
-    /// The instant at which `elapsed` reaches a value.
+    /// Returns the instant at which `elapsed` reaches a value.
     pub(crate) fn instant(&self, elapsed: u64) -> Instant {
-        // A timer that far away never matters; the sum must not overflow.
+        // Limit the delay, so that the sum can't overflow. A timer that far away never matters.
         let year = 365 * 24 * 60 * 60 * 1_000;
         self.start + std::time::Duration::from_millis(elapsed.min(year))
     }
 }
 
-/// The calendar, in milliseconds since the Unix epoch; 0 before it.
+/// Returns the calendar time in milliseconds since the Unix epoch, or 0 before it.
 pub fn unix_millis() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)

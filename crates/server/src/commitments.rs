@@ -1,13 +1,13 @@
-//! Private commitments of this node: handed to the core, and found in the log.
+//! Private commitments of this node: submitting them, and finding them in the log.
 
-use jurat_log::{Entry, LeafIndex, PrivateCommitment};
+use jurat_log::{Entry, LeafIndex, PrivateCommitment, UnixMillis};
 use jurat_member::{CheckedEntry, LedgerError, Stretch};
 use jurat_store::{LogReader, MAX_ENTRIES_READ};
 use tokio::sync::{mpsc, oneshot};
 
 use super::driver::Request;
 
-/// The way into the log for what this node commits to.
+/// Access to the log for this node's private commitments.
 pub(crate) struct Commitments {
     reader: LogReader,
     requests: mpsc::Sender<Request>,
@@ -18,31 +18,37 @@ impl Commitments {
         Self { reader, requests }
     }
 
-    /// Has commitments ordered that are not in the log. Never waits: what finds no room is to be handed
-    /// in again.
+    /// Submits those commitments that are not in the log yet. Never blocks: if the queue is full, the caller
+    /// has to submit them again.
     pub(crate) fn submit(&self, commitments: impl IntoIterator<Item = PrivateCommitment>) {
         let entries = commitments.into_iter().map(CheckedEntry::commitment);
         let new =
             |entry: &CheckedEntry| self.reader.index_of(entry.leaf()).is_ok_and(|index| index.is_none());
         let entries: Vec<CheckedEntry> = entries.filter(new).collect();
         if !entries.is_empty() {
-            // Nobody waits for the journal: who holds the event hands its commitment in until it is logged.
+            // Nobody needs the journal's confirmation: commitments are submitted again until they are in the
+            // log.
             let _ = self.requests.try_send(Request::Submit(entries, oneshot::channel().0));
         }
     }
 
-    /// Where a commitment is in the log; none while it is not ordered.
+    /// Returns the index of a commitment in the log, or `None` if it has not been ordered.
     pub(crate) fn place_of(&self, private: &PrivateCommitment) -> Result<Option<LeafIndex>, LedgerError> {
         let leaf = Entry::PrivateCommitment(*private).leaf_hash();
         self.reader.index_of(&leaf).map_err(|error| LedgerError(error.to_string()))
     }
 
-    /// How many entries the log has.
+    /// Returns the time at which the council ordered an entry.
+    pub(crate) fn time_of(&self, index: LeafIndex) -> Option<UnixMillis> {
+        self.reader.batch_of(index).ok().map(|batch| batch.time)
+    }
+
+    /// Returns the number of entries in the log.
     pub(crate) fn log_size(&self) -> u64 {
         self.reader.head().size.value()
     }
 
-    /// The private commitments of a stretch of the log.
+    /// Returns the private commitments in a range of the log that begins at `from`.
     pub(crate) fn stretch(&self, from: u64) -> Result<Stretch, LedgerError> {
         let range = from..from.saturating_add(MAX_ENTRIES_READ as u64);
         let entries = self.reader.entries(range).map_err(|error| LedgerError(error.to_string()))?;
@@ -71,7 +77,7 @@ mod tests {
         PrivateCommitment { commitment, tag: Digest::of(tag.as_bytes()) }
     }
 
-    /// A member that keeps its log alone.
+    /// A member that runs its log alone.
     struct Solo {
         core: Core<StoredLedger>,
         log: Commitments,
@@ -96,7 +102,8 @@ mod tests {
             Self { core, log: Commitments::new(reader, sender), requests, now }
         }
 
-        /// Gives the core what was handed in, and time to order it; how many entries that was.
+        /// Passes submitted entries to the core and gives it time to order them. Returns the number of
+        /// entries.
         fn run(&mut self) -> usize {
             let mut handed_in = 0;
             while let Ok(Request::Submit(entries, _)) = self.requests.try_recv() {
@@ -124,7 +131,7 @@ mod tests {
         let index = |index| LeafIndex::new(index).unwrap();
         assert_eq!(solo.log.place_of(&first), Ok(Some(index(1))));
         assert_eq!(solo.log.place_of(&second), Ok(None));
-        // Handed in again; what is in the log is not.
+        // Commitments are submitted again, but not those in the log.
         solo.log.submit([first, second, other]);
         assert_eq!(solo.run(), 1);
         assert_eq!(solo.log.place_of(&first), Ok(Some(index(1))));

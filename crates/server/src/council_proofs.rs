@@ -1,7 +1,8 @@
-//! Proofs of who joined a council by a proposal, for histories that were stored without.
+//! Proofs that members joined a council by a proposal, for histories that were stored without them.
 //!
-//! Others take a step of a council's history only with such a proof. Version 0.1.0 began without, so a node
-//! makes those that are missing from its log: once, since the history is then stored with them.
+//! Others accept a step of a council's history only with such a proof. Version 0.1.0 did not store proofs, so
+//! a node creates the missing ones from its log. This happens once, since the history is then stored with
+//! them.
 
 use std::sync::Arc;
 
@@ -11,7 +12,8 @@ use jurat_pbft::Sequence;
 use jurat_store::LogReader;
 use jurat_trust::{OrderedTime, Registry, SignedOperation};
 
-/// Adds what is missing to a stored position; an error in words if the log does not have it.
+/// Adds the missing proofs to a stored position. Fails with a message if the log doesn't have the required
+/// entries.
 pub fn add_council_proofs(genesis: &Genesis, position: &mut Position, log: &LogReader) -> Result<(), String> {
     let mut history = CouncilHistory::decode_executed(genesis.clone(), &position.council)
         .map_err(|error| error.to_string())?;
@@ -43,7 +45,7 @@ pub fn add_council_proofs(genesis: &Genesis, position: &mut Position, log: &LogR
     if history.unproven().is_empty() { Ok(()) } else { Err("the registry was another then".into()) }
 }
 
-/// Does to the registry what an entry of the log did.
+/// Applies an entry of the log to the registry.
 fn fold(
     registry: &mut Registry,
     history: &CouncilHistory,
@@ -56,7 +58,7 @@ fn fold(
             registry.advance(OrderedTime(ordered.time.0)).ok()?;
         }
         Entry::RegistryOperation(operation) => {
-            // It was checked before it was logged.
+            // The signatures were verified before the entry was logged.
             let operation = SignedOperation::decode(operation.as_bytes()).ok()?;
             let operation = Arc::new(operation.assume_checked(registry.network()));
             let operation = judge_evidence(&operation, history, *sequence);

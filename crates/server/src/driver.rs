@@ -1,4 +1,5 @@
-//! The task that owns the core: gives it events and the time, and carries out what it asks for.
+//! The task that owns the core. It passes events and the time to the core and carries out the resulting
+//! effects.
 
 use std::{
     mem::discriminant,
@@ -6,7 +7,8 @@ use std::{
     time::Instant,
 };
 
-use jurat_codec as codec;
+use jurat_crypto::Digest;
+use jurat_log::TreeSize;
 use jurat_member::{Core, CouncilHistory, Effects, Event, Frame, Halt, MemberName, Sealed};
 use jurat_pbft::{Recipient, Sequence};
 use jurat_store::LogHead;
@@ -17,31 +19,44 @@ use super::{
     checker::Checker,
     clock::Clock,
     evidence::Accusation,
+    flush_pace::{self, FlushPace},
     journal_writer::{Job, JournalStats},
     ledger::StoredLedger,
-    link::{Lane, Peers, Room},
+    link::{Parcel, Peers, Room},
     registry_view::RegistryView,
     status::Detail,
     waiters::Waiters,
 };
 
-/// Events taken at once, so that what they cause shares a sync and a frame.
+/// Maximum number of events taken at once, so that their effects share a sync and a frame.
 const EVENTS_AT_ONCE: usize = 256;
-/// How often the log is stored, in milliseconds.
-const STORE_INTERVAL: u64 = 1_000;
-/// How often others are told where this node stands, in milliseconds.
+/// Interval between updates of the node's status, in milliseconds.
 const STATUS_INTERVAL: u64 = 20;
 
-/// What a client asks of the driver, besides events.
+/// A client's request to the driver.
 pub(crate) enum Request {
-    /// Take these entries in; answered once they are durable here.
+    /// Submit these entries. The sender is notified once they are durable on this node.
     Submit(Vec<jurat_member::CheckedEntry>, oneshot::Sender<()>),
+    /// Date the log's tree once more.
+    Date(DateRequest),
 }
 
-/// An event that waits for the driver; a frame with the room that it takes.
+/// A request for the date of one more cosignature on the whole log: see [`Core::date_again`].
+pub(crate) struct DateRequest {
+    pub(crate) size: TreeSize,
+    pub(crate) root: Digest,
+    /// In seconds since the Unix epoch.
+    pub(crate) now: u64,
+    /// Told the date, or that the log has another tree.
+    pub(crate) date: oneshot::Sender<Option<u64>>,
+    /// Told when the date may be used.
+    pub(crate) durable: oneshot::Sender<()>,
+}
+
+/// An event that waits for the driver. A frame comes with the room that it occupies.
 pub(crate) type QueuedEvent = (Event, Option<Room>);
 
-/// Sends frames to members, encoded once however many they go to.
+/// Sends frames to members. Each frame is encoded only once, however many members it goes to.
 #[derive(Clone)]
 pub(crate) struct Postman {
     pub(crate) peers: Arc<Peers>,
@@ -49,30 +64,26 @@ pub(crate) struct Postman {
 
 impl Postman {
     pub(crate) fn send(&self, to: Recipient, frame: &Frame) {
-        let lane = match frame {
-            Frame::Entries(_) | Frame::Consensus(jurat_pbft::Message::Decided(..)) => Lane::Bulk,
-            _ => Lane::Urgent,
-        };
-        let bytes: Arc<[u8]> = codec::encode(frame).into();
+        let parcel = Parcel::new(frame);
         match to {
             Recipient::All => {
                 let peers = self.peers.all();
                 let meant = peers.iter().filter(|(_, peer)| frame.is_for(peer.kind));
-                meant.for_each(|(_, peer)| peer.outbox.push(lane, bytes.clone()));
+                meant.for_each(|(_, peer)| peer.outbox.push(parcel.clone()));
             }
             Recipient::One(member) => {
                 if let Some(peer) = self.peers.peer(member) {
-                    peer.outbox.push(lane, bytes);
+                    peer.outbox.push(parcel);
                 }
             }
         }
     }
 }
 
-/// Why the driver ended.
+/// The reason for which the driver stopped.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Stopped {
-    /// The core says so.
+    /// The core can't continue.
     #[error(transparent)]
     Halt(#[from] Halt),
     /// The journal or the log can't be written.
@@ -86,10 +97,10 @@ pub(crate) struct Driver {
     pub(crate) clock: Clock,
     pub(crate) events: mpsc::Receiver<QueuedEvent>,
     pub(crate) requests: mpsc::Receiver<Request>,
-    /// What comes back from the journal thread and from storing.
+    /// Messages from the journal thread and from the thread that stores the log.
     pub(crate) back: mpsc::UnboundedReceiver<Back>,
     pub(crate) journal: std_mpsc::Sender<Job>,
-    /// To the thread that stores the log.
+    /// Jobs for the thread that stores the log.
     pub(crate) stored_later: std_mpsc::Sender<StoreJob>,
     pub(crate) journal_stats: Arc<JournalStats>,
     pub(crate) postman: Postman,
@@ -100,34 +111,34 @@ pub(crate) struct Driver {
     pub(crate) history: watch::Sender<Arc<CouncilHistory>>,
 }
 
-/// What the thread behind the journal does.
+/// A job for the thread that stores the log.
 pub(crate) enum StoreJob {
-    /// Writes a part of the log.
+    /// Write a part of the log.
     Flush(jurat_store::FlushPlan),
-    /// Keeps evidence.
+    /// Store evidence.
     Keep(Box<Accusation>),
 }
 
-/// What other threads tell the driver.
+/// A message from another thread to the driver.
 #[expect(clippy::large_enum_variant, reason = "most of what comes back is of the largest kind")]
 pub(crate) enum Back {
-    /// A sealed event, now durable.
+    /// A sealed event that is now durable.
     Event(Event),
-    /// A flush of the log was written.
+    /// A flush of the log was completed.
     Stored(LogHead),
     /// The disk failed.
     Failed(String),
 }
 
 impl Driver {
-    /// Runs until `stop` changes or the node can't go on.
+    /// Runs until `stop` changes or the node can't continue.
     pub(crate) async fn run(mut self, mut stop: watch::Receiver<bool>) -> Result<(), Stopped> {
         let started = Instant::now();
         let mut events = Vec::new();
         let mut requests = Vec::new();
         let mut acks = Vec::new();
-        let (mut next_store, mut next_status) = (STORE_INTERVAL, 0);
-        let (mut storing, mut told) = (false, false);
+        let (mut next_store, mut next_status) = (flush_pace::MIN_INTERVAL, 0);
+        let (mut storing, mut told, mut pace) = (false, false, FlushPace::default());
         let effects = self.core.take_effects();
         self.carry_out(effects, &mut acks)?;
         loop {
@@ -144,7 +155,7 @@ impl Driver {
                 Some(request) = self.requests.recv() => requests.push(request),
                 () = sleep => {}
             }
-            // Whatever else has come by now, of both kinds: neither may starve the other.
+            // Take everything that has arrived by now, of both kinds, so that neither can starve the other.
             events.extend(std::iter::from_fn(|| self.events.try_recv().ok()).take(EVENTS_AT_ONCE));
             requests.extend(std::iter::from_fn(|| self.requests.try_recv().ok()).take(EVENTS_AT_ONCE));
             let now = self.clock.now();
@@ -154,11 +165,12 @@ impl Driver {
                     Back::Failed(message) => return Err(Stopped::Disk(message)),
                     Back::Stored(head) => {
                         storing = false;
+                        pace.end(now.elapsed);
                         let sequence = Sequence(head.sequence.unwrap_or(0));
                         self.core.step(now, Event::Stored(sequence));
                         if self.journal_stats.should_rotate() {
-                            // Effects of this step so far must be in the journal before what
-                            // replaces it is computed.
+                            // The effects of this step have to be in the journal before the records that
+                            // replace them are computed.
                             let effects = self.core.take_effects();
                             self.carry_out(effects, &mut acks)?;
                             let _ = self.journal.send(Job::Rotate(self.core.live_records()));
@@ -170,9 +182,23 @@ impl Driver {
             for (event, _room) in events.drain(..) {
                 self.core.step(now, event);
             }
-            for Request::Submit(entries, ack) in requests.drain(..) {
-                self.core.step(now, Event::Submitted(entries));
-                acks.push(ack);
+            // Submissions make one event, so that they share a frame and a proposal.
+            let mut submitted = Vec::new();
+            for request in requests.drain(..) {
+                acks.push(match request {
+                    Request::Submit(entries, ack) => {
+                        submitted.extend(entries);
+                        ack
+                    }
+                    Request::Date(DateRequest { size, root, now, date, durable }) => {
+                        // The client may have gone.
+                        let _ = date.send(self.core.date_again(size, root, now));
+                        durable
+                    }
+                });
+            }
+            if !submitted.is_empty() {
+                self.core.step(now, Event::Submitted(submitted));
             }
             if self.core.next_deadline() <= now.elapsed {
                 self.core.step(now, Event::Tick);
@@ -180,9 +206,11 @@ impl Driver {
             let effects = self.core.take_effects();
             self.carry_out(effects, &mut acks)?;
             if now.elapsed >= next_store {
-                next_store = now.elapsed + STORE_INTERVAL;
+                next_store = now.elapsed + flush_pace::MIN_INTERVAL;
                 self.waiters.sweep();
-                if !storing {
+                let unflushed = self.core.ledger().reader().unflushed_bytes();
+                if !storing && pace.is_due(now.elapsed, unflushed) {
+                    pace.begin(now.elapsed);
                     storing = self.store()?;
                 }
             }
@@ -190,7 +218,12 @@ impl Driver {
             if told {
                 next_status = now.elapsed + STATUS_INTERVAL;
                 self.registry.catch_up();
-                let detail = Detail::of(&self.core, &self.name, started.elapsed().as_secs());
+                let detail = Detail::of(
+                    &self.core,
+                    &self.name,
+                    &self.postman.peers.all(),
+                    started.elapsed().as_secs(),
+                );
                 let before = self.detail.send_replace(Arc::new(detail));
                 if let Some(trouble) = self.core.clock_trouble()
                     && before.clock.is_none_or(|before| discriminant(&before) != discriminant(&trouble))
@@ -202,7 +235,7 @@ impl Driver {
         self.wind_down(storing).await
     }
 
-    /// Stores what there is once more, so that the next start has nothing to replay.
+    /// Stores the rest of the log, so that the next start has nothing to replay.
     async fn wind_down(mut self, mut storing: bool) -> Result<(), Stopped> {
         loop {
             if !storing && !self.store()? {
@@ -212,14 +245,14 @@ impl Driver {
             match self.back.recv().await {
                 Some(Back::Stored(_)) => storing = false,
                 Some(Back::Failed(message)) => return Err(Stopped::Disk(message)),
-                // Nothing that comes now can be answered any more.
+                // Events can't be handled any more.
                 Some(Back::Event(_)) => {}
                 None => return Ok(()),
             }
         }
     }
 
-    /// Plans a flush of the log; says whether there was anything to store.
+    /// Plans a flush of the log. Returns false if there is nothing to store.
     fn store(&mut self) -> Result<bool, Stopped> {
         let state = self.core.state(self.core.ledger().stored_operations());
         let plan = self.core.ledger_mut().plan_flush(state).map_err(|e| Stopped::Disk(e.to_string()))?;
@@ -248,7 +281,7 @@ impl Driver {
             halt,
         } = effects;
         if learner_changed || council.is_some() {
-            // Before the frames: some are for who came with it.
+            // Update the peers before sending the frames, since some frames may go to a new peer.
             self.postman.peers.update(self.core.history(), self.core.learner());
         }
         if let Some(history) = council {
@@ -257,7 +290,7 @@ impl Driver {
         }
         if !records.is_empty() || !sealed.is_empty() || !acks.is_empty() {
             let acks = std::mem::take(acks);
-            // If the thread is gone, its last word is on the way.
+            // If the thread has ended, its last message is on the way.
             let _ = self.journal.send(Job::Write { records, sealed, acks });
         }
         for (to, frame) in frames {
@@ -266,7 +299,7 @@ impl Driver {
         for (member, entries) in check {
             self.checker.check_for(member, &entries);
         }
-        // Before anybody is told that it is done.
+        // Update the registry before anybody is notified of the result.
         self.registry.push(registry);
         for (leaf, reason) in refused {
             self.waiters.refused(leaf, reason);
@@ -281,7 +314,7 @@ impl Driver {
             let culprit = evidence.culprit();
             let seat = self.core.history().seat(culprit);
             let member = seat.map_or_else(|| culprit.to_string(), |seat| seat.member.name.to_string());
-            // The thread ends after the driver does.
+            // The thread outlives the driver.
             let accusation = Accusation { member, evidence };
             let _ = self.stored_later.send(StoreJob::Keep(accusation.into()));
         }
@@ -292,18 +325,18 @@ impl Driver {
     }
 }
 
-/// Gives a released effect to where it goes.
+/// Carries out an effect that was released by the journal.
 pub(crate) fn release(postman: &Postman, back: &mpsc::UnboundedSender<Back>, sealed: Sealed) {
     match sealed {
         Sealed::Send(to, frame) => postman.send(to, &frame),
         Sealed::Back(event) => {
-            // The driver is gone when the node stops.
+            // This fails only if the driver has stopped with the node.
             let _ = back.send(Back::Event(event));
         }
     }
 }
 
-/// Writes a flush and tells the driver.
+/// Writes a flush of the log and notifies the driver.
 pub(crate) fn write_flush(back: &mpsc::UnboundedSender<Back>, plan: jurat_store::FlushPlan) {
     let told = match plan.write() {
         Ok(head) => Back::Stored(head),

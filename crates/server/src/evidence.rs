@@ -1,4 +1,4 @@
-//! Keeping evidence against members, for the operator to hand to others.
+//! Storage of evidence against members, which the operator can hand to others.
 
 use std::sync::{
     Arc,
@@ -9,25 +9,27 @@ use jurat_pbft::{Contradiction, Evidence, Phase};
 use jurat_store::{DataDir, EvidenceDir, Kept};
 use tracing::{error, warn};
 
-/// What became of evidence.
+/// Counters of stored and dropped evidence.
 #[derive(Debug, Default)]
 pub(crate) struct EvidenceStats {
-    /// Files that there are, those of earlier runs included.
+    /// Number of evidence files, including those of earlier runs.
     pub(crate) files: AtomicU64,
-    /// Pieces written since the start.
+    /// Number of pieces written since the start.
     pub(crate) kept: AtomicU64,
-    /// Pieces not written, because of this member there is enough or the disk failed.
+    /// Number of pieces that were not written, because there is enough evidence against the member or the
+    /// disk failed.
     pub(crate) dropped: AtomicU64,
 }
 
-/// Evidence against a member, whose name the council's history tells.
+/// Evidence against a member, with the member's name from the council's history.
 #[derive(Debug)]
 pub(crate) struct Accusation {
     pub(crate) member: String,
     pub(crate) evidence: Evidence,
 }
 
-/// Writes evidence into the data directory. What can't be written stops nobody: others saw it too.
+/// Writes evidence into the data directory. A failure does not stop the node, since others saw the
+/// contradiction too.
 #[derive(Debug)]
 pub(crate) struct EvidenceKeeper {
     dir: EvidenceDir,
@@ -71,7 +73,7 @@ impl EvidenceKeeper {
     }
 }
 
-/// What a contradiction is about, as the name of its file.
+/// Returns the subject of a contradiction, as a name for its file.
 fn slot(evidence: &Evidence) -> String {
     let epoch = evidence.epoch();
     match evidence.contradiction() {

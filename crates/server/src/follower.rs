@@ -1,8 +1,8 @@
-//! A node outside a council that follows its log: mirrors it, serves it as a member would, cosigns
-//! what it verified as a witness, and passes submissions on to the council.
+//! A node outside a council that follows its log. It mirrors the log, serves it like a member, cosigns it as
+//! a witness after verification, and passes submissions on to the council.
 //!
-//! Nothing that it says of the log rests on a source's word: the mirror verifies what it stores, the
-//! copy is indexed from there, and a receipt that the council answers with is checked before it goes on.
+//! It never relies on a source's word: the mirror verifies everything that it stores, the index is built from
+//! that copy, and the council's receipts are checked before they are passed on.
 
 mod copy;
 mod council_nodes;
@@ -18,7 +18,7 @@ use jurat_crypto::{Digest, NetworkId, Seed};
 use jurat_log::{Origin, TreeSize};
 use jurat_member::Member;
 use jurat_store::{DataDir, LogError, LogStore, MirroredLog, StdFs};
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 use tracing::info;
 
 pub(crate) use council_nodes::CouncilNodes;
@@ -33,12 +33,14 @@ use super::{
     publisher::{Place, Progress, Publisher},
     reach_proxy,
     receipts::Receipts,
+    startup,
     status::FollowingStatus,
+    version,
     witness::{NodeWitness, WitnessedLog, follower_witness},
 };
 use copy::{Copy, keep_copying};
 
-/// What request handlers of a follower share.
+/// State shared by a follower's request handlers.
 pub(crate) struct Following {
     name: String,
     origin: Origin,
@@ -48,19 +50,38 @@ pub(crate) struct Following {
     pub(crate) rules: Rules,
     pub(crate) witness: NodeWitness,
     pub(crate) mirrors: Mirrors,
-    /// How publishing goes, if the node publishes its copy.
+    /// Progress of publishing, if the node publishes its copy.
     pub(crate) publishing: Option<Progress>,
     pub(crate) council: CouncilNodes,
     pub(crate) bodies: Bodies,
     pub(crate) http_stats: HttpStats,
 }
 
-/// Runs a node that follows a log until `stop` changes. `ready` is called once it listens.
+/// Runs a node that follows a log until `stop` changes. Calls `ready` once it listens.
 pub async fn run_follower(
     config: Config,
     seed: Seed,
-    mut stop: watch::Receiver<bool>,
+    stop: watch::Receiver<bool>,
     ready: impl FnOnce(Listening),
+) -> Result<(), RunError> {
+    startup::supervise(|listens| follower_server(config, seed, stop, listens), ready).await
+}
+
+#[inline(never)]
+fn follower_server(
+    config: Config,
+    seed: Seed,
+    stop: watch::Receiver<bool>,
+    listens: oneshot::Sender<Listening>,
+) -> startup::Server {
+    Box::pin(serve_follower(config, seed, stop, listens))
+}
+
+async fn serve_follower(
+    config: Config,
+    seed: Seed,
+    mut stop: watch::Receiver<bool>,
+    listens: oneshot::Sender<Listening>,
 ) -> Result<(), RunError> {
     let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
     reach_proxy(&config.outgoing).await?;
@@ -70,11 +91,11 @@ pub async fn run_follower(
     let log = followed(&config, &mirrors)?;
     let origin = log.origin().clone();
     let dir = open_data(&config, &origin, &seed)?;
-    let http_listener = listen("HTTP", config.http.listen, "--http-listen").await?;
+    let http_listener = listen("HTTP", config.http.listen, "--http-listen")?;
     let (store, _) = LogStore::open(&dir).map_err(|error| match error {
-        // Unlike a member's, it can be made again.
+        // A follower's index can be rebuilt, unlike a member's.
         LogError::NoIndex { path } | LogError::Index { path, .. } => RunError::Stopped(format!(
-            "the index {} is missing or damaged: remove {}, which is made anew from the copy of the log",
+            "the index {} is missing or damaged: remove {}, which is rebuilt from the copy of the log",
             path.display(),
             config.data.display()
         )),
@@ -126,7 +147,8 @@ pub async fn run_follower(
     let max_connections = config.http.max_connections;
     let http_task = tokio::spawn(http::serve(http_listener, router, max_connections, refused, stopped));
     info!(name = %following.name, log = %following.origin, http = %listening.http, "follower runs");
-    ready(listening);
+    // The receiver lives as long as the server.
+    let _ = listens.send(listening);
     let copied = tokio::select! {
         _ = stop.changed() => None,
         copied = &mut copy_task => Some(copied),
@@ -144,7 +166,7 @@ pub async fn run_follower(
     copied.map_err(|error| RunError::Stopped(error.to_string()))?.map_err(RunError::Stopped)
 }
 
-/// Checks a follower's files without starting it. Gives the followed log's origin.
+/// Checks a follower's files without starting it. Returns the origin of the followed log.
 pub fn check_follower(config: &Config) -> Result<String, RunError> {
     let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
     Place::of(config, &outgoing)?;
@@ -155,7 +177,7 @@ pub fn check_follower(config: &Config) -> Result<String, RunError> {
     Ok(log.origin().to_string())
 }
 
-/// The followed log, as it is mirrored.
+/// Returns the mirrored copy of the followed log.
 fn followed(config: &Config, mirrors: &Mirrors) -> Result<MirroredLog, RunError> {
     let origin = config.followed()?.ok_or_else(|| RunError::Stopped("follow is not set".into()))?;
     let log = mirrors.added(&origin).map_err(|error| RunError::Stopped(error.to_string()))?;
@@ -166,9 +188,10 @@ fn followed(config: &Config, mirrors: &Mirrors) -> Result<MirroredLog, RunError>
     })
 }
 
-/// The index of the copy, which belongs to this node alone.
+/// Opens the index of the copy, which belongs to this node alone.
 fn open_data(config: &Config, origin: &Origin, seed: &Seed) -> Result<DataDir, RunError> {
-    // A follower of a log by a policy alone knows no genesis: the log's name stands for its network.
+    // A follower that has only the log's policy does not know the genesis. The log's name stands for the
+    // network.
     let network = NetworkId(Digest::of(origin.as_str().as_bytes()));
     let own = Member::of_seed(config.name.clone(), origin, seed)
         .map_err(|error| RunError::Stopped(error.to_string()))?;
@@ -176,12 +199,12 @@ fn open_data(config: &Config, origin: &Origin, seed: &Seed) -> Result<DataDir, R
 }
 
 impl Following {
-    /// How the followed log does.
+    /// Returns the state of the followed log's mirror.
     pub(crate) fn shown(&self) -> Option<LogShown> {
         self.mirrors.log(self.origin.as_str())
     }
 
-    /// What must not be overlooked.
+    /// Returns alarms that need the operator's attention.
     pub(crate) fn alarms(&self) -> Vec<String> {
         let mut alarms = http::fork_alarms(&self.mirrors, &self.witness);
         alarms.extend(
@@ -190,7 +213,7 @@ impl Following {
         alarms
     }
 
-    /// The answer to `GET /status`. What only members have is 0 or empty.
+    /// Returns the answer to `GET /status`. Fields that only members have are 0 or empty.
     pub(crate) fn status(&self) -> Status {
         let head = self.log.reader.head();
         let shown = self.shown();
@@ -204,6 +227,7 @@ impl Following {
         Status {
             name: self.name.clone(),
             origin: self.origin.to_string(),
+            network: self.rules.history().map(|history| history.genesis().network().to_string()),
             role: "follower".into(),
             log_size: head.size.value(),
             root: head.root.to_string(),
@@ -228,7 +252,9 @@ impl Following {
             learner: None,
             members: Vec::new(),
             uptime: self.started.elapsed().as_secs(),
-            version: env!("CARGO_PKG_VERSION").into(),
+            version: version().into(),
+            protocol: None,
+            registry_rules: None,
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The HTTP interface.
 
+mod answers;
 mod attestations;
 mod bulletin_metrics;
 mod bulletins;
@@ -28,6 +29,7 @@ mod topics;
 mod witness;
 
 pub(crate) use attestations::{Answer, Wait, certified_by};
+pub(crate) use bulletin_metrics::private_metrics;
 pub(crate) use follower::router as follower_router;
 pub(crate) use intake::Bodies;
 pub(crate) use pages::HTML;
@@ -47,23 +49,23 @@ use tokio::sync::Semaphore;
 
 use super::mirror::Mirrors;
 
-/// The turns of those who ask the registry.
+/// Limits the number of concurrent queries to the registry.
 pub(crate) fn registry_turns() -> Arc<Semaphore> {
     Arc::new(Semaphore::new(registry::AT_ONCE))
 }
 
-/// The turns of simple peers that read the log.
+/// Limits the number of simple peers that read the log at a time.
 pub(crate) fn simple_turns() -> Arc<Semaphore> {
     Arc::new(Semaphore::new(records::AT_ONCE))
 }
 
-/// The turns of those who read bulletins.
+/// Limits the number of clients that read bulletins at a time.
 pub(crate) fn bulletin_turns() -> Arc<Semaphore> {
     Arc::new(Semaphore::new(topics::AT_ONCE))
 }
 
-/// All routes of a node. `openapi.json` describes each of them.
-fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 42] {
+/// Returns all routes of a node. `openapi.json` describes each of them.
+fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 43] {
     [
         ("/", get(read::front_page)),
         ("/checkpoint", get(read::checkpoint)),
@@ -101,6 +103,7 @@ fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 42] {
         ("/api/v1/topics/{topic}", get(topics::bulletins)),
         ("/api/v1/topics/{topic}/price", get(topics::price)),
         ("/api/v1/messages", get(messages::terms).post(messages::receive)),
+        ("/api/v1/answers", get(answers::all)),
         ("/api/v1/events", get(events::events)),
         ("/status", get(read::status)),
         ("/healthz", get(read::healthz)),
@@ -110,7 +113,7 @@ fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 42] {
     ]
 }
 
-/// Serves all routes, and answers everything else.
+/// Creates a router with all routes of a node, and with answers for all other requests.
 pub(crate) fn router(shared: Arc<Shared>) -> Router {
     let routes = routes().into_iter();
     routes
@@ -120,7 +123,7 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         .with_state(shared)
 }
 
-/// The routes of a server that only mirrors: those of a node, as far as it has them.
+/// Creates a router for a server that only mirrors. It has a subset of a node's routes.
 pub(crate) fn mirror_router(mirrors: Mirrors) -> Router {
     Router::new()
         .route("/logs", get(mirrors::list))
@@ -144,7 +147,7 @@ mod tests {
     fn the_description_has_the_same_paths_as_the_router() {
         let description: serde_json::Value = serde_json::from_str(read::OPENAPI).unwrap();
         let described: BTreeSet<String> = description["paths"].as_object().unwrap().keys().cloned().collect();
-        // OpenAPI has no sign for a parameter that spans slashes.
+        // OpenAPI has no notation for a parameter that spans slashes.
         let served: BTreeSet<String> = routes().map(|(path, _)| path.replace("{*", "{")).into();
         assert_eq!(described, served);
     }

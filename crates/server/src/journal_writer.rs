@@ -1,4 +1,5 @@
-//! The thread that makes records durable, many in one sync, and lets go what waited for them.
+//! The thread that makes records durable, many with one sync, and then releases the effects that waited for
+//! them.
 
 use std::{
     sync::{
@@ -7,6 +8,7 @@ use std::{
         mpsc,
     },
     thread,
+    time::{Duration, Instant},
 };
 
 use jurat_codec as codec;
@@ -15,71 +17,75 @@ use jurat_store::{FlushPlan, Journal};
 use tokio::sync::oneshot;
 use tracing::{debug, error};
 
-/// Work for the journal, in order. An `A` tells a client that its entries are durable.
+/// A job for the journal. Jobs are done in order. An `A` notifies a client that its entries are durable.
 #[derive(Debug)]
 pub enum Job<A = oneshot::Sender<()>> {
-    /// Append records; once durable, release what they sealed.
+    /// Append records. Once they are durable, release the sealed effects.
     Write {
-        /// What to append.
+        /// Records to append.
         records: Vec<Record>,
-        /// What may not happen before.
+        /// Effects that may not happen before the records are durable.
         sealed: Vec<Sealed>,
-        /// Who waits for it.
+        /// Clients waiting for the records.
         acks: Vec<A>,
     },
-    /// Once everything before is durable, hand on a flush of the log: it must not store what the
+    /// Release a flush of the log once all earlier jobs are durable: the log must not store anything that the
     /// journal could still lose.
     Flush(FlushPlan),
-    /// Begin anew with these records, and forget everything before.
+    /// Replace the whole journal by these records.
     Rotate(Vec<Record>),
 }
 
-/// What is free to go, since all that was to be durable before it is.
+/// An effect that can be released, because all records before it are durable.
 #[derive(Debug)]
 pub enum Released<A = oneshot::Sender<()>> {
-    /// Effects and answers that waited for their records.
+    /// Effects, and notifications of clients, that waited for their records.
     Sealed(Vec<Sealed>, Vec<A>),
     /// A flush of the log.
     Flush(FlushPlan),
 }
 
-/// Bytes of the journal after which it is worth shortening.
+/// Size in bytes from which on the journal is shortened.
 const ROTATE_BYTES: u64 = 64 << 20;
 
-/// Bytes that are appended before a sync at most, well within what the journal takes.
+/// Maximum number of bytes appended before a sync, well below the journal's limit.
 const MAX_UNSYNCED: usize = 32 << 20;
 
-/// What the journal thread tells the rest of the node.
+/// Maximum delay of records for which nothing waits. Entries from other members are such records: they share
+/// the sync of the vote that follows them.
+const MAX_DELAY: Duration = Duration::from_millis(20);
+
+/// Callbacks by which the journal thread reports to the rest of the node.
 pub(crate) struct JournalHooks {
-    /// Takes what became free to go.
+    /// Carries out a released effect.
     pub(crate) release: Box<dyn Fn(Sealed) + Send>,
-    /// Takes a flush whose journal is durable.
+    /// Writes a flush of the log whose journal is durable.
     pub(crate) flush: Box<dyn Fn(FlushPlan) + Send>,
-    /// Called once when a write fails; nothing is released after that.
+    /// Called once if a write fails. Nothing is released after that.
     pub(crate) failed: Box<dyn Fn(String) + Send>,
-    /// Counts syncs and bytes.
+    /// Counters of syncs and bytes.
     pub(crate) stats: Arc<JournalStats>,
 }
 
-/// What the journal did.
+/// Counters of the journal.
 #[derive(Debug, Default)]
 pub struct JournalStats {
-    /// Syncs.
+    /// Number of syncs.
     pub syncs: AtomicU64,
-    /// Records.
+    /// Number of records.
     pub records: AtomicU64,
-    /// Bytes since the journal was last shortened.
+    /// Number of bytes since the journal was last shortened.
     pub bytes: AtomicU64,
 }
 
 impl JournalStats {
-    /// Whether the journal has grown enough to be shortened.
+    /// Returns true if the journal has grown enough to be shortened.
     pub(crate) fn should_rotate(&self) -> bool {
         self.bytes.load(Relaxed) > ROTATE_BYTES
     }
 }
 
-/// Starts the thread. It ends when the sender is dropped, after what was sent is done.
+/// Starts the thread. It completes all jobs and ends when the sender is dropped.
 pub(crate) fn spawn(
     mut journal: Journal,
     hooks: JournalHooks,
@@ -87,9 +93,7 @@ pub(crate) fn spawn(
     let (sender, receiver) = mpsc::channel();
     let thread = thread::Builder::new().name("journal".into()).spawn(move || {
         while let Ok(job) = receiver.recv() {
-            // Everything that queued up during the last sync shares the next one.
-            let jobs = std::iter::once(job).chain(receiver.try_iter()).collect();
-            match write_jobs(&mut journal, &hooks.stats, jobs) {
+            match write_jobs(&mut journal, &hooks.stats, gather(job, &receiver, MAX_DELAY)) {
                 Ok(released) => released.into_iter().for_each(|released| hooks.let_go(released)),
                 Err(message) => {
                     error!(error = message, "the journal can't be written: this node stops");
@@ -103,13 +107,27 @@ pub(crate) fn spawn(
     Ok((sender, thread))
 }
 
+/// Returns the jobs that share the next sync: all that have arrived by the time that something waits for one of
+/// them, or else after `delay`.
+fn gather<A>(first: Job<A>, receiver: &mpsc::Receiver<Job<A>>, delay: Duration) -> Vec<Job<A>> {
+    let (mut jobs, start) = (vec![first], Instant::now());
+    while matches!(jobs.last(), Some(Job::Write { sealed, acks, .. }) if sealed.is_empty() && acks.is_empty())
+        && let Some(left) = delay.checked_sub(start.elapsed())
+        && let Ok(job) = receiver.recv_timeout(left)
+    {
+        jobs.push(job);
+    }
+    jobs.extend(receiver.try_iter());
+    jobs
+}
+
 impl JournalHooks {
     fn let_go(&self, released: Released) {
         match released {
             Released::Sealed(sealed, acks) => {
                 sealed.into_iter().for_each(&self.release);
                 for ack in acks {
-                    // The client may have gone.
+                    // The client may have disconnected.
                     let _ = ack.send(());
                 }
             }
@@ -118,8 +136,8 @@ impl JournalHooks {
     }
 }
 
-/// Does some jobs with as few syncs as can be, and gives back what they waited for, in order. On an
-/// error nothing may be released, and the node must stop: what the disk holds is unknown.
+/// Does some jobs with as few syncs as possible, and returns the released effects in order. After an error,
+/// nothing may be released and the node must stop, because the state of the disk is unknown.
 pub fn write_jobs<A>(
     journal: &mut Journal,
     stats: &JournalStats,
@@ -149,7 +167,7 @@ pub fn write_jobs<A>(
             }
             Job::Flush(plan) => released.push(Released::Flush(plan)),
             Job::Rotate(records) => {
-                // A rotation is durable by itself, and so is all it stands for.
+                // A rotation is durable by itself, and so are all records that it replaces.
                 let records: Vec<Vec<u8>> = records.iter().map(codec::encode).collect();
                 let bytes: usize = records.iter().map(Vec::len).sum();
                 journal.rotate(records.iter().map(Vec::as_slice)).map_err(|error| error.to_string())?;
@@ -162,4 +180,23 @@ pub fn write_jobs<A>(
         sync(journal)?;
     }
     Ok(released)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn records_are_delayed_only_while_nothing_waits_for_them() {
+        let write = |acks| Job::Write { records: Vec::new(), sealed: Vec::new(), acks };
+        let ((sender, receiver), never) = (mpsc::sync_channel(0), Duration::from_hours(1));
+        assert_eq!(gather(write(vec![()]), &receiver, never).len(), 1);
+        assert_eq!(gather(write(Vec::new()), &receiver, Duration::from_millis(1)).len(), 1);
+        thread::scope(|scope| {
+            scope.spawn(|| [Vec::new(), vec![()]].map(|acks| sender.send(write(acks)).is_ok()));
+            let gathered = gather(write(Vec::new()), &receiver, never);
+            drop(receiver);
+            assert_eq!(gathered.len(), 3);
+        });
+    }
 }

@@ -1,6 +1,6 @@
-//! The store's log, as the core wants it.
+//! Adapts the stored log to the interface of the core.
 
-use std::borrow::Cow;
+use std::{borrow::Cow, sync::Arc};
 
 use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, SubjectRoot, TreeSize, UnixMillis};
@@ -13,29 +13,31 @@ pub struct StoredLedger {
     store: LogStore,
     reader: LogReader,
     certified: TreeSize,
-    /// With how many operations the registry was stored last, since the start.
+    /// Number of operations in the registry when it was last stored since the start.
     operations: Option<u64>,
 }
 
-/// Bytes that may wait to be stored, of entries and of what is derived from them. A disk that can't keep up slows the node down; it must not
-/// fill the memory, nor the journal that covers them.
+/// Maximum size of the entries, and of the data derived from them, that wait to be stored, in bytes. A disk
+/// that can't keep up slows the node down, but does not fill the memory or the journal that covers the
+/// entries.
 const MAX_UNSTORED: usize = 256 << 20;
 
 impl StoredLedger {
-    /// The ledger over an open log.
+    /// Creates a ledger over an open log.
     pub fn new(store: LogStore) -> Result<Self, LogError> {
         let reader = store.reader();
         let certified = reader.latest_checkpoint()?.map_or(TreeSize::EMPTY, |(size, _)| size);
         Ok(Self { store, reader, certified, operations: None })
     }
 
-    /// The log, for reading.
+    /// Returns a reader of the log.
     #[must_use]
     pub const fn reader(&self) -> &LogReader {
         &self.reader
     }
 
-    /// Plans to store everything appended so far. None if there is nothing, or a flush is under way.
+    /// Plans a flush of everything appended so far. Returns `None` if there is nothing to store, or if a
+    /// flush is under way.
     pub fn plan_flush(&mut self, state: StateToStore) -> Result<Option<FlushPlan>, LogError> {
         let plan = self.store.plan_flush(state.state, state.snapshot.map(Into::into))?;
         if plan.is_some() {
@@ -44,7 +46,8 @@ impl StoredLedger {
         Ok(plan)
     }
 
-    /// With how many operations the registry was stored last, since the start; none if it was not.
+    /// Returns the number of operations in the registry when it was last stored, or `None` if it was not
+    /// stored since the start.
     #[must_use]
     pub const fn stored_operations(&self) -> Option<u64> {
         self.operations
@@ -54,6 +57,14 @@ impl StoredLedger {
 #[expect(clippy::needless_pass_by_value, reason = "the form that map_err takes")]
 fn ledger_error(error: LogError) -> LedgerError {
     LedgerError(error.to_string())
+}
+
+/// Returns an entry of the log as it was submitted. The log stores refused entries in another form.
+fn as_submitted(bytes: Arc<[u8]>) -> EntryBytes {
+    EntryBytes(match jurat_log::submitted_form(&bytes) {
+        Cow::Borrowed(_) => bytes,
+        Cow::Owned(submitted) => submitted.into(),
+    })
 }
 
 impl Ledger for StoredLedger {
@@ -73,10 +84,7 @@ impl Ledger for StoredLedger {
     fn entry(&self, leaf: &Digest) -> Result<Option<EntryBytes>, LedgerError> {
         let Some(index) = self.index_of(leaf)? else { return Ok(None) };
         let bytes = self.reader.entry(index).map_err(ledger_error)?;
-        Ok(Some(EntryBytes(match jurat_log::submitted_form(&bytes) {
-            Cow::Borrowed(_) => bytes,
-            Cow::Owned(submitted) => submitted.into(),
-        })))
+        Ok(Some(as_submitted(bytes)))
     }
 
     fn append(
@@ -102,6 +110,23 @@ impl Ledger for StoredLedger {
     fn record(&self, sequence: u64) -> Result<Option<Vec<u8>>, LedgerError> {
         let record = self.reader.sequence_record(sequence).map_err(ledger_error)?;
         Ok(record.map(|record| record.record.to_vec()))
+    }
+
+    fn entries_of(&self, sequence: u64, _: &[Digest]) -> Result<Vec<EntryBytes>, LedgerError> {
+        let Some(record) = self.reader.sequence_record(sequence).map_err(ledger_error)? else {
+            return Ok(Vec::new());
+        };
+        let (mut next, end) = (record.first.value(), record.first.value() + record.count);
+        let mut entries = Vec::new();
+        while next < end {
+            let read = self.reader.entries(next..end).map_err(ledger_error)?;
+            if read.is_empty() {
+                break;
+            }
+            next += read.len() as u64;
+            entries.extend(read.into_iter().map(as_submitted));
+        }
+        Ok(entries)
     }
 
     fn certify(&mut self, size: TreeSize, note: &str) -> Result<(), LedgerError> {

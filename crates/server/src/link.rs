@@ -1,21 +1,32 @@
-//! Links between members: TCP, Noise XX inside, and bounded queues.
+//! Links between members: TCP connections with Noise XX and bounded queues.
 //!
-//! The member with the lower id dials, the other listens, so that there is one link for each pair. A
-//! link authenticates both ends by the link keys of the council's members, and of the last few who
-//! left; whoever has none of those keys is turned away before it can send a byte that anyone looks at.
+//! The member with the lower id connects to the one with the higher id, so that there is one link for each
+//! pair. A link authenticates both ends by the link keys of the council's members and of those that left
+//! recently. A connection without such a key is closed before any of its other data is processed.
+//!
+//! The first frames agree on a version of the protocol, which determines the frames that may be sent.
+//! `jurat_member` describes the versions, and how to add a frame.
 
+mod addresses;
 mod admission;
-mod channel;
 mod connections;
 mod counters;
-mod handshake;
+mod dialling;
+mod greeting;
 mod inflow;
 mod outbox;
 mod peers;
-mod primitives;
 
-pub(crate) use connections::Links;
+pub(crate) use addresses::Addresses;
+pub use addresses::addresses_of_members;
+pub(crate) use connections::{Identity, Links};
 pub(crate) use counters::LinkCounters;
+pub(crate) use greeting::Greeting;
 pub(crate) use inflow::{Inflow, Room};
-pub(crate) use outbox::{Lane, Outbox};
+pub(crate) use outbox::{Outbox, Parcel};
 pub(crate) use peers::{Known, Peers};
+
+use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
+
+type Sender = jurat_link::Sender<OwnedWriteHalf>;
+type Receiver = jurat_link::Receiver<OwnedReadHalf>;

@@ -1,40 +1,54 @@
-//! Parts of a node's data that are missing or damaged and don't keep it from starting.
+//! Missing or damaged data that does not keep a node from starting.
+
+mod keys;
 
 use std::{fmt, sync::Arc};
 
-use jurat_store::{MirrorDir, StdFs};
+use jurat_store::{Journal, MirrorDir, StdFs};
 
 use super::Config;
 
-/// What is missing or damaged, in words, and what to do.
+/// A description of missing or damaged data, with advice.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Loss {
-    /// Of messages and gates.
+    /// Data of messages and gates.
     Messages(String),
-    /// Of a mirrored log.
+    /// Data of a mirrored log.
     Mirror(String),
+    /// The record of how much of the journal was synced.
+    Mark(String),
 }
 
 impl fmt::Display for Loss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Messages(loss) | Self::Mirror(loss) => f.write_str(loss),
+            Self::Messages(loss) | Self::Mirror(loss) | Self::Mark(loss) => f.write_str(loss),
         }
     }
 }
 
-/// What is missing or damaged of a node's data that it can start without.
+/// Returns descriptions of missing or damaged data that does not keep the node from starting.
 #[must_use]
 pub fn losses(config: &Config) -> Vec<Loss> {
     let (data, mut losses) = (&config.data, Vec::new());
     let lacks = |name: &str| !data.join(name).exists();
-    // The index is the first of them that a node makes, and the keys are the last.
+    // A node creates the index first and the keys last.
     if config.follow.is_none() && !lacks("index.redb") {
+        losses.extend(Journal::lost_mark(&StdFs, data).map(|mark| {
+            Loss::Mark(format!(
+                "{} is {}, so a shortened or old journal may go unnoticed. This is harmless after a power cut, or an \
+                 upgrade from a version without this file. If files were copied, restored or damaged, don't run the \
+                 node: docs/operating.md, \"A lost or an old data directory\"",
+                mark.display(),
+                if mark.exists() { "damaged" } else { "missing" }
+            ))
+        }));
         let lost = if lacks("bulletins.redb") {
             Some(("bulletins.redb", "unread messages and the node's gates"))
         } else if lacks("owner") {
             Some(("owner", "the keys to unread messages and to the node's gates"))
         } else {
+            losses.extend(keys::lost(config).into_iter().flatten().map(Loss::Messages));
             None
         };
         losses.extend(lost.map(|(name, content)| {

@@ -1,4 +1,4 @@
-//! Mirroring other logs: a thread for each, started and stopped as logs are added and removed.
+//! Mirroring of other logs. Each has a thread, which is started and stopped as logs are added and removed.
 
 mod council;
 mod fetch;
@@ -33,11 +33,11 @@ pub(crate) use worker::WorkerError;
 use super::config::MirrorConfig;
 use worker::{Event, Until, Worker};
 
-/// How often it is looked whether logs were added or removed.
+/// Interval at which the node checks whether logs were added or removed.
 const LOOK: Duration = Duration::from_secs(1);
-/// How long a log rests whose copy can't be written.
+/// Delay before a log is mirrored again after an error writing its copy.
 const REST: Duration = Duration::from_secs(30);
-/// Logs that are mirrored at the same time; each has a thread.
+/// Maximum number of mirrored logs. Each has a thread.
 pub const MAX_MIRRORS: usize = 64;
 
 /// The mirrored logs of a process.
@@ -50,24 +50,24 @@ struct Inner {
     times: SyncTimes,
     getter: Getter,
     shown: Mutex<BTreeMap<String, LogShown>>,
-    /// Counts what is shown.
+    /// Number of updates of the shown states.
     news: watch::Sender<u64>,
-    /// The log that this node follows, of which it needs each entry.
+    /// The log that this node follows. The node needs all of its entries.
     followed: Option<Origin>,
 }
 
-/// A log that a thread works on.
+/// A log with a running thread.
 struct Running {
     log: MirroredLog,
     stop: mpsc::Sender<Event>,
     thread: JoinHandle<()>,
     started: Instant,
-    /// It was told to stop, and will.
+    /// True if the thread was told to stop.
     is_stopped: bool,
 }
 
 impl Mirrors {
-    /// The logs in a directory. `outgoing` gets what is not on this machine.
+    /// Creates the mirrors of the logs in a directory. `outgoing` makes requests to other machines.
     pub(crate) fn new(dir: PathBuf, config: &MirrorConfig, outgoing: Outgoing) -> Self {
         Self::following(None, dir, config, outgoing)
     }
@@ -83,7 +83,7 @@ impl Mirrors {
         let defaults = SyncTimes::default();
         let times = SyncTimes {
             after_success: interval,
-            // Who asks often wants to know soon.
+            // A short interval means that the user wants to know soon.
             after_failure: defaults.after_failure.min(interval),
             ceiling: defaults.ceiling,
         };
@@ -97,47 +97,47 @@ impl Mirrors {
         }))
     }
 
-    /// How all logs do, by origin.
+    /// Returns the states of all logs, by origin.
     pub(crate) fn shown(&self) -> MirrorsShown {
         MirrorsShown { logs: self.lock().values().cloned().collect() }
     }
 
-    /// How one log does.
+    /// Returns the state of one log.
     pub(crate) fn log(&self, origin: &str) -> Option<LogShown> {
         self.lock().get(origin).cloned()
     }
 
-    /// Changes whenever there is something new to show.
+    /// Returns a receiver that is notified whenever a state changes.
     pub(crate) fn news(&self) -> watch::Receiver<u64> {
         self.0.news.subscribe()
     }
 
-    /// A log with its policy and sources, as it was added; nothing if it is not mirrored.
+    /// Returns a log with its policy and sources as it was added, or `None` if it is not mirrored.
     pub(crate) fn added(&self, origin: &Origin) -> Result<Option<MirroredLog>, MirrorDirError> {
         self.0.dir.log(origin)
     }
 
-    /// Where submissions for a log go, if peers are named for that.
+    /// Returns the peers to which submissions for a log are passed on. May be empty.
     pub(crate) fn takers(&self, log: &MirroredLog) -> Vec<String> {
         Peers { dir: &self.0.dir, log }.takers()
     }
 
-    /// The last verified checkpoint of the log whose origin has this SHA-256 digest.
+    /// Returns the last verified checkpoint of the log whose origin has this SHA-256 digest.
     pub(crate) fn checkpoint(&self, origin: &Digest) -> Result<Option<Vec<u8>>, DiskError> {
         self.0.dir.checkpoint(origin)
     }
 
-    /// The history of the council whose log that is, if it is followed.
+    /// Returns the history of the log's council, if the mirror follows it.
     pub(crate) fn council(&self, origin: &Digest) -> Result<Option<Vec<u8>>, DiskError> {
         self.0.dir.council(origin)
     }
 
-    /// A tile or bundle of it.
+    /// Returns a tile or bundle of a mirrored log.
     pub(crate) fn tile(&self, origin: &Digest, coord: TileCoord) -> Result<Option<Vec<u8>>, DiskError> {
         self.0.dir.tile(origin, coord)
     }
 
-    /// Mirrors until `stop` changes.
+    /// Mirrors all logs until `stop` changes.
     pub(crate) async fn run(self, mut stop: watch::Receiver<bool>) {
         let mut running: BTreeMap<String, Running> = BTreeMap::new();
         loop {
@@ -165,7 +165,7 @@ impl Mirrors {
         let _ = tokio::task::spawn_blocking(join).await;
     }
 
-    /// Starts and stops threads, so that they are those of the logs that are mirrored now.
+    /// Starts and stops threads to match the logs that are mirrored now.
     fn look(&self, running: &mut BTreeMap<String, Running>, tasks: &Handle) {
         let logs = match self.0.dir.logs() {
             Ok(logs) => logs,
@@ -182,7 +182,7 @@ impl Mirrors {
                 log.is_stopped = true;
                 let _ = log.stop.send(Event::Stop);
             }
-            // One that ended by itself has failed, and rests before it is tried again.
+            // A thread that ended by itself has failed, and is restarted after a delay.
             !log.thread.is_finished() || !log.is_stopped && log.started.elapsed() < REST
         });
         self.lock().retain(|origin, _| logs.contains_key(origin));
@@ -208,7 +208,8 @@ impl Mirrors {
         Ok(Running { log, stop, thread, started: Instant::now(), is_stopped: false })
     }
 
-    /// One round for each log, one after the other; what came of it. `say` is told what it waits for.
+    /// Runs one round for each log, one after the other, and returns the resulting states. Calls `say` with
+    /// the reason for any waiting.
     pub(crate) fn sync_once(&self, tasks: &Handle, say: &dyn Fn(String)) -> Result<Vec<LogShown>, DiskError> {
         let mut logs = Vec::new();
         for log in self.0.dir.logs()? {

@@ -1,4 +1,4 @@
-//! Mirroring without a node: the same copies, served under the same paths.
+//! Mirroring without a node, with the same copies under the same paths.
 
 use std::{
     net::SocketAddr,
@@ -9,7 +9,9 @@ use jurat_store::DiskError;
 use tokio::{runtime::Handle, sync::watch};
 use tracing::info;
 
-use super::{LogShown, MirrorConfig, Outgoing, RunError, http, listen, local_address, mirror::Mirrors};
+use super::{
+    LogShown, MirrorConfig, Outgoing, RunError, http, listen, local_address, mirror::Mirrors, startup::Server,
+};
 
 /// Mirrors the logs in a directory and serves them, until `stop` changes.
 pub async fn serve_mirrors(
@@ -18,24 +20,36 @@ pub async fn serve_mirrors(
     outgoing: Outgoing,
     address: SocketAddr,
     max_connections: usize,
-    mut stop: watch::Receiver<bool>,
+    stop: watch::Receiver<bool>,
 ) -> Result<(), RunError> {
-    let listener = listen("HTTP", address, "--listen").await?;
-    let address = local_address(&listener)?;
-    let mirrors = Mirrors::new(dir, config, outgoing);
-    let (stop_tasks, stopped) = watch::channel(false);
-    let mirror_task = tokio::spawn(mirrors.clone().run(stopped.clone()));
-    let router = http::mirror_router(mirrors);
-    let http_task = tokio::spawn(http::serve(listener, router, max_connections, || {}, stopped));
-    info!(http = %address, "mirror runs");
-    let _ = stop.changed().await;
-    let _ = stop_tasks.send(true);
-    let _ = tokio::join!(mirror_task, http_task);
-    info!("mirror stopped");
-    Ok(())
+    mirror_server(Mirrors::new(dir, config, outgoing), address, max_connections, stop).await
 }
 
-/// One round for each log in a directory; how they stand then. `say` is told what it waits for.
+#[inline(never)]
+fn mirror_server(
+    mirrors: Mirrors,
+    address: SocketAddr,
+    max_connections: usize,
+    mut stop: watch::Receiver<bool>,
+) -> Server {
+    Box::pin(async move {
+        let listener = listen("HTTP", address, "--listen")?;
+        let address = local_address(&listener)?;
+        let (stop_tasks, stopped) = watch::channel(false);
+        let mirror_task = tokio::spawn(mirrors.clone().run(stopped.clone()));
+        let router = http::mirror_router(mirrors);
+        let http_task = tokio::spawn(http::serve(listener, router, max_connections, || {}, stopped));
+        info!(http = %address, "mirror runs");
+        let _ = stop.changed().await;
+        let _ = stop_tasks.send(true);
+        let _ = tokio::join!(mirror_task, http_task);
+        info!("mirror stopped");
+        Ok(())
+    })
+}
+
+/// Runs one round for each log in a directory and returns the resulting states. Calls `say` with the reason
+/// for any waiting.
 pub async fn sync_mirrors(
     dir: PathBuf,
     config: &MirrorConfig,

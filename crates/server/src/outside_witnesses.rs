@@ -1,8 +1,8 @@
-//! Cosignatures of witnesses outside the council on the checkpoint that this node shows.
+//! Cosignatures of witnesses outside the council on the checkpoint that this node serves.
 //!
-//! The operator names a policy as readers have it. Whoever it lists as a witness, with a URL, and has not
-//! signed the latest certified checkpoint is asked to (C2SP tlog-witness). A checkpoint that satisfies the
-//! policy then is shown until a newer one does.
+//! The operator configures the policy that readers use. Witnesses for which the policy has a URL are asked to
+//! cosign the latest certified checkpoint if they have not done so (C2SP tlog-witness). A checkpoint that
+//! then satisfies the policy is served until a newer one does.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -21,20 +21,21 @@ use jurat_store::LogReader;
 use tokio::{sync::watch, task::JoinSet, time::sleep};
 use tracing::warn;
 
-/// Time between two looks at the latest checkpoint.
+/// Interval between checks for a new checkpoint.
 const PAUSE: Duration = Duration::from_secs(1);
-/// The longest pause, in milliseconds, after witnesses have failed.
+/// Longest delay after witnesses have failed, in milliseconds.
 const LONGEST_PAUSE: u64 = 30_000;
-/// How long a witness may take for an answer.
+/// Maximum time for a witness's answer.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Longest time that a checkpoint is shown in place of newer ones, which witnesses have not cosigned.
+/// Maximum time for which a checkpoint is served in place of newer ones without enough cosignatures.
 const SHOWN_FOR: Duration = Duration::from_mins(1);
-/// How often a witness is told what it saw last. It may be asked by others at the same time.
+/// Maximum number of attempts to match the size that a witness saw last. Others may submit checkpoints to it
+/// at the same time.
 const ATTEMPTS: usize = 4;
-/// An answer has a line or two.
+/// Maximum size of an answer in bytes. It has only a line or two.
 const MAX_ANSWER: usize = 64 * 1024;
 
-/// The last checkpoint that satisfies the policy, if one does.
+/// The last checkpoint that satisfied the policy, if there is one.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Witnessed(Arc<RwLock<Option<Shown>>>);
 
@@ -46,7 +47,7 @@ struct Shown {
 }
 
 impl Witnessed {
-    /// The checkpoint to show while this is the latest.
+    /// Returns the checkpoint to serve while `latest` is the latest certified one.
     pub(crate) fn or_latest(&self, size: TreeSize, latest: Arc<str>) -> Arc<str> {
         match &*self.0.read().unwrap_or_else(PoisonError::into_inner) {
             Some(shown) if shown.size == size || shown.since.elapsed() < SHOWN_FOR => shown.note.clone(),
@@ -64,13 +65,13 @@ impl Witnessed {
     }
 }
 
-/// Asks the witnesses.
+/// Requests cosignatures from the witnesses.
 pub(crate) struct OutsideWitnesses {
     policy: Policy,
     reader: LogReader,
     outgoing: Outgoing,
     witnessed: Witnessed,
-    /// The size that each witness cosigned last, by its URL.
+    /// Size of the log that each witness cosigned last, by its URL.
     cosigned: BTreeMap<String, TreeSize>,
 }
 
@@ -79,7 +80,7 @@ impl OutsideWitnesses {
         Self { policy, reader, outgoing, witnessed, cosigned: BTreeMap::new() }
     }
 
-    /// Keeps the shown checkpoint cosigned until `stop` changes. Without a policy there is nothing to do.
+    /// Keeps the served checkpoint cosigned until `stop` changes. Does nothing without a policy.
     pub(crate) async fn run(asking: Option<Self>, mut stop: watch::Receiver<bool>) {
         let Some(mut asking) = asking else { return };
         let mut backoff = Backoff::new(1_000, LONGEST_PAUSE);
@@ -110,7 +111,7 @@ impl OutsideWitnesses {
         }
     }
 
-    /// Has the latest checkpoint cosigned, if that is a new one.
+    /// Requests cosignatures for the latest checkpoint if it is new.
     async fn renew(&mut self) -> Result<(), String> {
         let latest = self.reader.latest_checkpoint().map_err(|error| error.to_string())?;
         let Some((size, note)) = latest.filter(|(size, _)| self.witnessed.size() != Some(*size)) else {
@@ -147,7 +148,7 @@ impl OutsideWitnesses {
     }
 }
 
-/// Where those can be asked who are listed with a URL and have not signed.
+/// Returns the URLs of those witnesses in the policy that have not signed.
 fn missing(policy: &Policy, note: &Note) -> BTreeSet<String> {
     let has_signed = |witness: &PolicyWitness| {
         let (name, id) = (witness.vkey.name(), witness.vkey.id());
@@ -157,7 +158,8 @@ fn missing(policy: &Policy, note: &Note) -> BTreeSet<String> {
     witnesses.filter_map(|witness| Some(witness.url.as_ref()?.to_string())).collect()
 }
 
-/// Has one witness cosign, which saw the log at the size `old` last. What it says of that counts.
+/// Requests a cosignature from one witness, which last saw the log at the size `old`. If the witness names
+/// another size, that one counts.
 async fn ask(
     outgoing: &Outgoing,
     url: &str,

@@ -1,11 +1,11 @@
-//! What the pages for browsers need to know of a council.
+//! Data about a council for the browser pages.
 
 use jurat_pages::EpochPolicy;
 use jurat_pbft::Epoch;
 
 use jurat_member::{CouncilHistory, GenesisError};
 
-/// The policy of each epoch, from the first on.
+/// Returns the policy of each epoch, beginning with the first.
 pub fn policies_of(history: &CouncilHistory) -> Result<Vec<EpochPolicy>, GenesisError> {
     let ends = history.steps().iter().map(|step| Some((step.size.value(), *step.root.as_bytes())));
     let mut policies = Vec::new();

@@ -1,4 +1,4 @@
-//! Places for connections. There are few, and whoever keeps the node waiting gives way to the next.
+//! A limited number of places for connections. Connections that keep the node waiting give way to new ones.
 
 use std::{
     cmp::Reverse,
@@ -11,10 +11,10 @@ use tokio::sync::Notify;
 
 /// Places for a limited number of connections.
 ///
-/// When all are taken, a new connection displaces one that keeps the node waiting, for a request or for
-/// somebody to read the answer: of the address with the most places the one that has done so for longest.
-/// So slow and silent clients keep nobody out, however many they are, and one address may have all places
-/// as long as no other needs them. A reverse proxy is one address.
+/// When all are taken, a new connection displaces one that keeps the node waiting, for a request or for the
+/// client to read the answer. It displaces the one that has done so for longest, among those of the address
+/// with the most places. So slow and silent clients can't lock others out, however many they are. One address
+/// may have all places as long as no other needs them, since a reverse proxy is one address.
 #[derive(Clone, Debug)]
 pub(crate) struct Places(Arc<Inner>);
 
@@ -26,35 +26,36 @@ struct Inner {
 
 #[derive(Debug, Default)]
 struct Table {
-    /// Counts connections and what they do, for the order in which that was.
+    /// Number of events so far. It orders the events of connections.
     events: u64,
     taken: HashMap<u64, Taken>,
-    /// What each address has. A crowd comes from few, and each newcomer looks here for a place.
+    /// Places of each address. Even many connections come from few addresses, so a search for a place is
+    /// quick.
     holders: HashMap<IpAddr, Holder>,
 }
 
 #[derive(Debug, Default)]
 struct Holder {
     places: usize,
-    /// Connections that keep the node waiting: since which event, and their ids.
+    /// Connections that keep the node waiting: the event at which that began, and their ids.
     idle: BTreeSet<(u64, u64)>,
 }
 
 #[derive(Debug)]
 struct Taken {
     address: IpAddr,
-    /// The event since which the node waits for the client; none while the client waits for the node.
+    /// The event since which the node waits for the client; `None` while the client waits for the node.
     idle_since: Option<u64>,
     displaced: Arc<Notify>,
 }
 
-/// The place of one connection, until this is dropped.
+/// The place of one connection. Dropping it frees the place.
 #[derive(Debug)]
 pub(crate) struct Place {
     places: Places,
     id: u64,
     displaced: Arc<Notify>,
-    /// Another connection had to go for it.
+    /// True if this connection displaced another.
     pub(crate) displaces: bool,
 }
 
@@ -63,7 +64,8 @@ impl Places {
         Self(Arc::new(Inner { limit, table: Mutex::default() }))
     }
 
-    /// A place for a connection from this address; none if all are taken by clients that wait for the node.
+    /// Takes a place for a connection from this address. Returns `None` if all places belong to clients that
+    /// wait for the node.
     pub(crate) fn take(&self, address: IpAddr) -> Option<Place> {
         let mut table = self.lock();
         let displaces = table.taken.len() >= self.0.limit;
@@ -118,7 +120,7 @@ impl Table {
         Some(taken)
     }
 
-    /// Notes since when a connection keeps the node waiting, if it does.
+    /// Records the event since which a connection keeps the node waiting, or that it doesn't.
     fn set_idle(&mut self, id: u64, idle_since: Option<u64>) {
         let Some(taken) = self.taken.get_mut(&id) else { return };
         let before = std::mem::replace(&mut taken.idle_since, idle_since);
@@ -132,17 +134,17 @@ impl Table {
 }
 
 impl Place {
-    /// Returns when another connection has got this place.
+    /// Waits until another connection displaces this one.
     pub(crate) async fn displaced(&self) {
         self.displaced.notified().await;
     }
 
-    /// From now on the client waits for the node, and keeps its place.
+    /// Records that the client waits for the node from now on. It then keeps its place.
     pub(crate) fn serve(&self) {
         self.places.lock().set_idle(self.id, None);
     }
 
-    /// The node waits for the client, from now on or longer.
+    /// Records that the node waits for the client from now on, unless it already does.
     pub(crate) fn wait(&self) {
         let mut table = self.places.lock();
         let now = table.next_event();
@@ -159,7 +161,8 @@ impl Drop for Place {
     }
 }
 
-/// Whoever has one IPv6 address has the 2^64 beside it as well.
+/// Returns the address by which places are counted. The holder of one IPv6 address has all 2^64 addresses of
+/// its network.
 fn owner_of(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
@@ -188,7 +191,7 @@ mod tests {
         let places = Places::new(4);
         let take = |from| places.take(address(from)).unwrap();
         let (patient, first, second, third) = (take(1), take(2), take(2), take(2));
-        // It had something to do since: now the second has been idle for longer.
+        // The first connection was served in between, so the second has been idle for longer.
         first.serve();
         first.wait();
         let newcomer = take(3);

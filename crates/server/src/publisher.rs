@@ -1,9 +1,10 @@
-//! Publishing the log: a thread copies what is certified to a place where readers find it, whether the node
-//! runs or not.
+//! Publishing of the log. A thread copies everything certified to a place where readers find it even while
+//! the node is down.
 //!
-//! The checkpoint comes last, so nobody sees one whose tiles are missing. It also says how far the copy is:
-//! after a failure or a restart the publisher goes on from there, without a list of what is stored. While much
-//! is copied at once, as at first, the file `stored` says the same after each run of 65 536 entries.
+//! The checkpoint is copied last, so readers never see one whose tiles are missing. It also records the size
+//! of the copy: after a failure or a restart, the publisher continues from there and needs no list of stored
+//! files. During long copies, such as the first one, the file `stored` records the size after each run of 65
+//! 536 entries.
 
 mod bucket;
 mod keys;
@@ -32,9 +33,12 @@ use crate::{Config, receipts::Cosigners};
 use place::PublishError;
 use source::{Source, There};
 
-/// The longest rest after failures, in milliseconds.
+/// Longest delay after failures, in milliseconds.
 const LONGEST_REST: u64 = 5 * 60 * 1_000;
-/// How far tiles are stored, as the text of a checkpoint that nobody signed.
+/// Rounds without news after which the node compares the place with the log anyway: somebody may have emptied it, or
+/// a late request may have restored an older checkpoint.
+const IDLE_ROUNDS: u32 = 30;
+/// File with the size up to which tiles are stored, in the form of an unsigned checkpoint.
 const STORED: &str = "stored";
 
 /// Publishes a log at one place.
@@ -43,14 +47,16 @@ pub(crate) struct Publisher {
     place: Place,
     interval: Duration,
     progress: Progress,
-    /// The last checkpoint that was published.
+    /// The last published checkpoint.
     shown: Option<Arc<str>>,
-    /// How many epochs the published pages know.
+    /// Rounds since the node last looked at the place.
+    idle_rounds: u32,
+    /// Number of epochs covered by the published pages.
     epochs: Option<usize>,
 }
 
 impl Publisher {
-    /// Publishes a log there, as far as the configuration has it public.
+    /// Creates a publisher for the part of the log that is configured to be public.
     pub(crate) fn new(place: Place, config: &Config, log: LogReader, cosigners: Cosigners) -> Self {
         let minimum = TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX);
         let interval = config.publish.as_ref().map_or(1, |publish| publish.interval.max(1));
@@ -60,11 +66,12 @@ impl Publisher {
             place,
             interval: Duration::from_secs(interval),
             shown: None,
+            idle_rounds: 0,
             epochs: None,
         }
     }
 
-    /// Tells how publishing goes.
+    /// Returns a handle to the publisher's progress.
     pub(crate) fn progress(&self) -> Progress {
         self.progress.clone()
     }
@@ -96,18 +103,20 @@ impl Publisher {
         }
     }
 
-    /// Copies what is certified and not there yet.
+    /// Copies everything that is certified and not published yet.
     fn publish(&mut self, tasks: &Handle, stop: &watch::Receiver<bool>) -> Result<(), PublishError> {
         let Some((size, text)) = self.source.log.latest_checkpoint()? else { return Ok(()) };
-        if self.shown.as_ref() == Some(&text) {
+        let is_known = self.shown.as_ref() == Some(&text);
+        if is_known && self.idle_rounds < IDLE_ROUNDS {
+            self.idle_rounds += 1;
             return Ok(());
         }
         let note = Note::parse(text.as_bytes()).map_err(|_| PublishError::Damaged(size))?;
         let checkpoint = Checkpoint::parse(note.text()).map_err(|_| PublishError::Damaged(size))?;
         let mut writer = self.place.open(&self.progress, tasks, stop)?;
         let There { shown, stored } = self.source.there(&mut *writer, checkpoint.origin())?;
-        if shown <= size {
-            // What another node has stored beyond this size lacks the partial tiles of this size.
+        if shown < size || (shown == size && !is_known) {
+            // Tiles that another node stored beyond this size don't include the partial tiles of this size.
             let mut at = if stored <= size { stored } else { shown };
             while at < size {
                 let run_end = TreeSize::new((at.value() / LOOKUP_RUN + 1) * LOOKUP_RUN);
@@ -120,9 +129,9 @@ impl Publisher {
                 }
                 at = end;
             }
-            // Before the first checkpoint of a new epoch.
+            // Publish the pages before the first checkpoint of a new epoch, and where somebody has emptied the place.
             let (epochs, pages) = self.source.pages()?;
-            if self.epochs != Some(epochs) {
+            if self.epochs != Some(epochs) || shown == TreeSize::EMPTY {
                 for (name, content) in pages {
                     writer.put_page(name, content)?;
                 }
@@ -133,6 +142,7 @@ impl Publisher {
         }
         self.progress.reached(shown.max(size));
         self.shown = Some(text);
+        self.idle_rounds = 0;
         Ok(())
     }
 }

@@ -1,64 +1,66 @@
-//! Receipts, made from the stored log.
+//! Creation of receipts from the stored log.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
 use jurat_crypto::Digest;
-use jurat_log::{BatchStamp, Checkpoint, Entry, InclusionProof, LeafIndex, Note, Policy, Receipt, TreeSize};
+use jurat_log::{
+    BatchStamp, Checkpoint, Entry, InclusionProof, LeafIndex, Note, Policy, Receipt, TreeSize, UnixMillis,
+};
 use jurat_member::CouncilHistory;
 use jurat_store::{LogError, LogReader};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-/// A receipt with what programs want to know of it.
+/// A receipt with details for programs.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ReceiptAnswer {
-    /// Whether the log has the entry as one that was refused, so that it counts for nothing.
+    /// True if the log has the entry as refused, which makes it void.
     #[serde(skip)]
     pub is_refused: bool,
-    /// Where the entry is in the log.
+    /// Index of the entry in the log.
     pub index: u64,
-    /// Its leaf hash, in hex.
+    /// The entry's leaf hash, in hex.
     pub leaf_hash: String,
-    /// The size of the log that the checkpoint is about.
+    /// Size of the log in the checkpoint.
     pub log_size: u64,
-    /// When the council ordered the entry's batch: RFC 3339.
+    /// Time at which the council ordered the entry's batch, in RFC 3339.
     pub batch_time: Option<String>,
-    /// The members that cosigned the checkpoint.
+    /// Names of the cosigners of the checkpoint.
     pub cosigners: Vec<String>,
-    /// The receipt itself, as it is kept in a file.
+    /// The receipt itself, in the format of a receipt file.
     pub receipt: String,
 }
 
-/// Why there is no receipt.
+/// An error creating a receipt.
 #[derive(Debug, thiserror::Error)]
 pub enum NoReceipt {
     /// The log can't be read.
     #[error(transparent)]
     Log(#[from] LogError),
-    /// What is stored does not make sense.
+    /// The stored data is damaged.
     #[error("the stored log is damaged: {0}")]
     Damaged(&'static str),
 }
 
-/// A certified checkpoint, taken apart once for all entries of its batch.
+/// A certified checkpoint, parsed once for all entries of its batch.
 struct Certified {
     size: TreeSize,
-    note: Note,
+    note: String,
     batch_time: Option<String>,
     cosigners: Vec<String>,
 }
 
-/// Whose cosignatures are named, and how.
+/// The keys whose cosignatures are named in answers.
 #[derive(Clone, Debug)]
 pub(crate) enum Cosigners {
-    /// The members that a council has had.
+    /// The present and former members of a council.
     Council(watch::Receiver<Arc<CouncilHistory>>),
-    /// The witnesses of a policy.
+    /// The witnesses in a policy.
     Policy(Policy),
 }
 
 impl Cosigners {
-    /// The names of those who signed the note of a checkpoint of this size. Their signatures are not checked
+    /// Returns the names of the cosigners of a checkpoint of this size. Their signatures are not verified
     /// here.
     fn of(&self, note: &Note, size: TreeSize) -> Vec<String> {
         match self {
@@ -82,38 +84,51 @@ impl Cosigners {
     }
 }
 
-/// Makes receipts.
+impl Cosigners {
+    /// Returns the time at which a checkpoint's batch was ordered, if the log's members agreed on it. Under a
+    /// policy that requires other signatures, a single member could have written the time.
+    pub(crate) fn batch_time(&self, note: &Note, checkpoint: &Checkpoint) -> Option<UnixMillis> {
+        let is_agreed = match self {
+            Self::Council(_) => true,
+            Self::Policy(policy) => policy.check(note).is_ok_and(|endorsement| endorsement.extensions_agreed),
+        };
+        BatchStamp::of(checkpoint).ok().flatten().filter(|_| is_agreed).map(|stamp| stamp.time)
+    }
+}
+
+/// Creates receipts from the stored log.
 pub struct Receipts {
     reader: LogReader,
     cosigners: Cosigners,
-    /// The checkpoint used last, and the first index that it does not serve: entries of one batch
-    /// are asked for together.
+    /// The last used checkpoint, and the lowest index for which it was used. Entries of a batch are usually
+    /// requested together.
     last: Mutex<Option<(LeafIndex, Arc<Certified>)>>,
 }
 
 impl Receipts {
-    /// Receipts from this log, by the members that its council has had.
+    /// Creates receipts from this log, with cosigners named by the council's history.
     #[must_use]
     pub const fn new(reader: LogReader, history: watch::Receiver<Arc<CouncilHistory>>) -> Self {
         Self::naming(reader, Cosigners::Council(history))
     }
 
-    /// Receipts from this log, by whom that names.
+    /// Creates receipts from this log, with cosigners named by `cosigners`.
     pub(crate) const fn naming(reader: LogReader, cosigners: Cosigners) -> Self {
         Self { reader, cosigners, last: Mutex::new(None) }
     }
 
-    /// The receipt of the entry at an index: by the first certified checkpoint that covers it, so
-    /// it is the same whenever it is asked for. None while there is no such checkpoint.
+    /// Returns the receipt of the entry at an index. It uses the first certified checkpoint that covers the
+    /// entry, so it is always the same. Returns `None` if there is no such checkpoint yet.
     pub fn receipt(&self, index: LeafIndex) -> Result<Option<ReceiptAnswer>, NoReceipt> {
         let Some(certified) = self.certified(index)? else { return Ok(None) };
         let bytes = self.reader.entry(index)?;
-        let entry = Entry::decode(&bytes).map_err(|_| NoReceipt::Damaged("an entry can't be read"))?;
+        let entry = crate::attestors::with_keys(|keys| Entry::decode_with(&bytes, keys))
+            .map_err(|_| NoReceipt::Damaged("an entry can't be read"))?;
         let proof = self.reader.inclusion_proof(index, certified.size)?;
         Ok(Some(certified.answer(&bytes, &entry, index, proof)))
     }
 
-    /// The receipt of the entry that was submitted with this leaf hash, if it is in the log and
+    /// Returns the receipt of the entry that was submitted with this leaf hash, if it is in the log and
     /// certified.
     pub fn receipt_of(&self, leaf: &Digest) -> Result<Option<ReceiptAnswer>, NoReceipt> {
         match self.reader.index_of(leaf)? {
@@ -131,33 +146,32 @@ impl Receipts {
             return Ok(Some(certified.clone()));
         }
         let Some((size, text)) = self.reader.checkpoint_covering(index)? else { return Ok(None) };
+        if let Some((from, certified)) = &mut *last
+            && *certified.note == *text
+        {
+            *from = index;
+            return Ok(Some(certified.clone()));
+        }
         let damaged = |_| NoReceipt::Damaged("a checkpoint can't be read");
         let note =
             Note::parse(text.as_bytes()).map_err(|_| NoReceipt::Damaged("a checkpoint can't be read"))?;
         let checkpoint = Checkpoint::parse(note.text()).map_err(damaged)?;
-        let certified = Arc::new(Certified::new(size, note, &checkpoint, &self.cosigners));
+        let certified = Arc::new(Certified::new(size, &note, &checkpoint, &self.cosigners));
         *last = Some((index, certified.clone()));
         Ok(Some(certified))
     }
 }
 
 impl Certified {
-    fn new(size: TreeSize, note: Note, checkpoint: &Checkpoint, cosigners: &Cosigners) -> Self {
-        let stamp = BatchStamp::of(checkpoint).ok().flatten();
-        let cosigners = cosigners.of(&note, size);
-        Self {
-            size,
-            note,
-            batch_time: stamp.map(|stamp| jurat_client::time::rfc3339(stamp.time.0)),
-            cosigners,
-        }
+    fn new(size: TreeSize, note: &Note, checkpoint: &Checkpoint, cosigners: &Cosigners) -> Self {
+        let batch_time = cosigners.batch_time(note, checkpoint);
+        let batch_time = batch_time.map(|time| jurat_client::time::rfc3339(time.0));
+        let cosigners = cosigners.of(note, size);
+        Self { size, note: note.to_string(), batch_time, cosigners }
     }
 
     fn answer(&self, bytes: &[u8], entry: &Entry, index: LeafIndex, proof: InclusionProof) -> ReceiptAnswer {
-        let receipt = match entry {
-            Entry::Attestation(attestation) => Receipt::new(attestation, index, proof, &self.note),
-            _ => Receipt::without_extra(index, proof, &self.note),
-        };
+        let receipt = Receipt::of_entry(entry, index, proof, &self.note);
         ReceiptAnswer {
             is_refused: matches!(entry, Entry::Refused(_)),
             index: index.value(),
@@ -170,8 +184,8 @@ impl Certified {
     }
 }
 
-/// The receipt of an entry that another node made, as the own answer: nothing of it is taken unchecked.
-/// `judge` says which checkpoints count.
+/// Verifies every part of another node's receipt for an entry, and returns it as this node's own answer.
+/// `judge` decides which checkpoints count.
 pub(crate) fn verified(
     told: &ReceiptAnswer,
     bytes: &[u8],
@@ -186,6 +200,36 @@ pub(crate) fn verified(
     told.proof()
         .verify(told.index(), size, &leaf, checkpoint.root())
         .map_err(|error| format!("the entry is not in the checkpoint's tree: {error}"))?;
-    let certified = Certified::new(size, note, &checkpoint, cosigners);
+    let certified = Certified::new(size, &note, &checkpoint, cosigners);
     Ok(certified.answer(bytes, &entry, told.index(), told.proof().clone()))
+}
+
+#[cfg(test)]
+mod tests {
+    use jurat_crypto::{KeyName, SignatureType, SigningKey, Vkey};
+    use jurat_log::{Cosignature, Origin, SubjectRoot, UnixSeconds};
+
+    use super::*;
+
+    #[test]
+    fn a_time_that_one_member_wrote_is_not_passed_on() {
+        let (origin, key) = (Origin::new("log.example").unwrap(), |seed| SigningKey::from_seed(&[seed; 32]));
+        let (log, witness) = (KeyName::new("log.example").unwrap(), KeyName::new("w.example").unwrap());
+        let (root, registry) = (Digest::of(b"root"), Digest::of(b"registry"));
+        let stamp = BatchStamp { epoch: 0, sequence: 1, time: UnixMillis(7), registry };
+        let size = TreeSize::new(1).unwrap();
+        let checkpoint = Checkpoint::stamped(origin, size, root, stamp, &SubjectRoot::EMPTY);
+        let text = checkpoint.to_text();
+        let mut note = Note::new(text.clone(), text.sign(log.clone(), &key(0)));
+        let cosignature = Cosignature::sign(&checkpoint, &key(9), UnixSeconds::new(1).unwrap());
+        note.add(cosignature.to_line(witness.clone(), key(9).verifying_key())).unwrap();
+        let member = |seed| Vkey::new(log.clone(), SignatureType::Ed25519, key(seed).verifying_key());
+        let logs: String = (0..4).map(|seed| format!("log {}\n", member(seed))).collect();
+        let outside = Vkey::new(witness, SignatureType::CosignatureV1, key(9).verifying_key());
+        let policy = Policy::parse(format!("{logs}witness w {outside}\nquorum w\n").as_bytes()).unwrap();
+        let cosigners = Cosigners::Policy(policy);
+        assert_eq!(cosigners.batch_time(&note, &checkpoint), None);
+        (1..3).for_each(|seed| note.add(text.sign(log.clone(), &key(seed))).unwrap());
+        assert_eq!(cosigners.batch_time(&note, &checkpoint), Some(UnixMillis(7)));
+    }
 }

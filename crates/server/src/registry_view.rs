@@ -1,8 +1,8 @@
-//! The registry for those who ask about it.
+//! A copy of the registry for queries.
 //!
-//! The core's own can't be lent out: a query of a second would hold up the order. So there is a
-//! second one beside it, which replays what the core executed. The core only leaves word of that;
-//! who reads brings it up to date first.
+//! Queries can't use the core's own registry, since one that takes a second would delay the ordering of
+//! entries. So there is a second registry, which replays the operations that the core executed. The core only
+//! queues them. Readers apply them before they read.
 
 use std::sync::{Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
@@ -14,36 +14,38 @@ use tracing::error;
 
 use crate::clock::unix_millis;
 
-/// How long answers are given for one time: each new one waits for those who read.
+/// Maximum age of the time for which queries are answered, in milliseconds. An update has to wait for
+/// readers.
 const FRESH_MS: u64 = 1_000;
 
-/// The registry as of a size of the log.
+/// The registry at a size of the log.
 pub(crate) struct Seen {
     pub(crate) registry: Registry,
     pub(crate) size: TreeSize,
     pub(crate) root: Digest,
 }
 
-/// The registry that is read.
+/// The copy of the registry for queries.
 pub(crate) struct RegistryView {
     seen: RwLock<Seen>,
-    /// What was executed since. Locked only for moments, so the core never waits for a reader.
+    /// Operations executed since the last update. The lock is held only for moments, so the core never waits
+    /// for a reader.
     pending: Mutex<Vec<RegistryStep>>,
 }
 
 impl RegistryView {
-    /// The registry as the core has it now.
+    /// Copies the core's present registry.
     pub(crate) fn new<L: Ledger>(core: &Core<L>) -> Self {
         let (size, root) = core.view().head;
         let seen = Seen { registry: core.registry().clone(), size, root };
         Self { seen: RwLock::new(seen), pending: Mutex::default() }
     }
 
-    /// Leaves word of executed batches.
+    /// Queues executed batches.
     pub(crate) fn push(&self, steps: Vec<RegistryStep>) {
         let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
         for step in steps {
-            // Time may go in one step as well as in many.
+            // Batches without operations only advance the time, so they can be merged.
             match pending.last_mut() {
                 Some(last) if last.operations.is_empty() => *last = step,
                 _ => pending.push(step),
@@ -51,15 +53,15 @@ impl RegistryView {
         }
     }
 
-    /// Brings the registry up to date if nobody reads it just now.
+    /// Updates the registry unless somebody is reading it.
     pub(crate) fn catch_up(&self) {
         if let Ok(seen) = self.seen.try_write() {
             self.replay(seen);
         }
     }
 
-    /// The registry with everything executed so far. May wait for other readers: not for the
-    /// threads that serve sockets.
+    /// Returns the registry with everything executed so far. May wait for other readers, so don't call this
+    /// on a thread that serves sockets.
     pub(crate) fn read(&self) -> RwLockReadGuard<'_, Seen> {
         let is_behind = !self.pending.lock().unwrap_or_else(PoisonError::into_inner).is_empty();
         let answers_for = self.seen.read().unwrap_or_else(PoisonError::into_inner).registry.now().0;
@@ -69,7 +71,7 @@ impl RegistryView {
         self.seen.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The registry as it was lately, if that takes no waiting.
+    /// Returns a recent state of the registry, or `None` if that would require waiting.
     pub(crate) fn glance(&self) -> Option<RwLockReadGuard<'_, Seen>> {
         self.seen.try_read().ok()
     }
@@ -82,7 +84,7 @@ impl RegistryView {
                 outcome = outcome.and(seen.registry.apply(operation, time).map(drop));
             }
             if let Err(error) = outcome {
-                // Both are the same fold over the same batches.
+                // This can't happen: both registries execute the same operations.
                 error!(%error, "the registry that is read differs from the one that is executed");
             }
             (seen.size, seen.root) = (size, root);

@@ -1,4 +1,4 @@
-//! Finding attestations in the log by what they are about, who attests, and when.
+//! Search for attestations in the log by subject, attestor and time.
 
 use std::ops::Range;
 
@@ -8,68 +8,68 @@ use jurat_log::{Entry, LeafIndex, SearchTerm, UnixMillis, leaf_hash, validate_at
 use jurat_store::{LogError, LogReader};
 use serde::{Deserialize, Serialize};
 
-/// Attestations in one answer at most.
+/// Maximum number of attestations in one answer.
 pub const MAX_SEARCH_RESULTS: usize = 1000;
-/// Entries that are read for one answer at most.
+/// Maximum number of entries read for one answer.
 const MAX_LOOKED_AT: usize = 4096;
 
-/// What to look for; everything that is given must hold.
+/// Criteria of a search. Attestations have to match all that are set.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Search {
-    /// Attestations about a file with this SHA-256 digest.
+    /// SHA-256 digest of a file that the attestation is about.
     pub subject: Option<Digest>,
-    /// Attestations by this key, under this name.
+    /// Key of the attestor, with its name.
     pub attestor: Option<Vkey>,
-    /// Ordered at this time or later.
+    /// Earliest time at which the attestation was ordered.
     pub since: Option<UnixMillis>,
-    /// Ordered before this time.
+    /// Time before which the attestation was ordered.
     pub until: Option<UnixMillis>,
-    /// Only what lies behind this entry.
+    /// Search only after this entry.
     pub after: Option<LeafIndex>,
-    /// Attestations in the answer, at most [`MAX_SEARCH_RESULTS`].
+    /// Maximum number of attestations in the answer, up to [`MAX_SEARCH_RESULTS`].
     pub limit: usize,
 }
 
-/// What was found, in the order of the log.
+/// The result of a search, in the order of the log.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Found {
-    /// The size of the log that was searched.
+    /// Size of the log that was searched.
     pub log_size: u64,
-    /// Its root, in hex.
+    /// Root of the log, in hex.
     pub root: String,
-    /// What matches.
+    /// The matching attestations.
     pub attestations: Vec<FoundAttestation>,
-    /// If there may be more: what to ask for as [`Search::after`].
+    /// Value of [`Search::after`] for the next page; `None` if there are no more matches.
     pub next: Option<u64>,
 }
 
 /// An attestation in the log.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct FoundAttestation {
-    /// Where it is in the log.
+    /// Index of the entry in the log.
     pub index: u64,
-    /// Its leaf hash, in hex: the name of its receipt.
+    /// The entry's leaf hash in hex, which names its receipt.
     pub leaf_hash: String,
     /// The attestor's vkey.
     pub attestor: String,
-    /// When the council ordered it: RFC 3339.
+    /// Time at which the council ordered the attestation, in RFC 3339.
     pub batch_time: String,
-    /// The URI of what kind of claim it is.
+    /// URI of the kind of claim.
     pub predicate_type: String,
-    /// What it is about.
+    /// The files that the attestation is about.
     pub subjects: Vec<FoundSubject>,
 }
 
-/// What an attestation is about.
+/// A file that an attestation is about.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct FoundSubject {
-    /// What the attestor calls it.
+    /// The attestor's name for the file.
     pub name: Option<String>,
-    /// The SHA-256 digest of its content, in hex.
+    /// SHA-256 digest of the file's content, in hex.
     pub sha256: Option<String>,
 }
 
-/// Searches the log.
+/// Searches the log for attestations.
 pub fn search(reader: &LogReader, search: &Search) -> Result<Found, LogError> {
     let head = reader.head();
     let begin = search.after.map_or(0, |after| after.size_through().value());
@@ -86,7 +86,7 @@ pub fn search(reader: &LogReader, search: &Search) -> Result<Found, LogError> {
         attestations.extend(look_at(reader, search, index)?);
         next = Some(index.value());
     }
-    // Everything was looked at if the last candidate was, and there were not as many as there may be.
+    // The search is complete if the last candidate was read and the number of candidates was not limited.
     let all_seen = next == candidates.last().map(|last| last.value());
     if all_seen && (candidates.len() < MAX_LOOKED_AT || next.is_some_and(|last| last + 1 >= range.end)) {
         next = None;
@@ -94,7 +94,7 @@ pub fn search(reader: &LogReader, search: &Search) -> Result<Found, LogError> {
     Ok(Found { log_size: head.size.value(), root: head.root.to_string(), attestations, next })
 }
 
-/// The entries of a range that may match, at most [`MAX_LOOKED_AT`].
+/// Returns the entries in a range that may match, at most [`MAX_LOOKED_AT`].
 fn candidates(reader: &LogReader, search: &Search, range: Range<u64>) -> Result<Vec<LeafIndex>, LogError> {
     let subject = search.subject.map(SearchTerm::Subject);
     let Some(term) = subject.or_else(|| search.attestor.as_ref().map(SearchTerm::attestor)) else {
@@ -114,14 +114,14 @@ fn candidates(reader: &LogReader, search: &Search, range: Range<u64>) -> Result<
     Ok(found)
 }
 
-/// Reads an entry; gives it if it matches.
+/// Reads an entry. Returns the attestation if it matches.
 fn look_at(
     reader: &LogReader,
     search: &Search,
     index: LeafIndex,
 ) -> Result<Option<FoundAttestation>, LogError> {
     let bytes = reader.entry(index)?;
-    // Of attestations only valid ones are ever ordered; nothing else is searched for.
+    // Only valid attestations are ordered, and only attestations can match.
     let Ok(Entry::Attestation(attestation)) = Entry::decode(&bytes) else { return Ok(None) };
     let Ok(statement) = validate_attestation(&attestation) else { return Ok(None) };
     let by = search.attestor.as_ref().is_none_or(|attestor| attestor == attestation.attestor());

@@ -1,122 +1,229 @@
-//! What a node tells about itself.
+//! The node's own status.
 
-use jurat_member::{ClockTrouble, Core, Counters, Ledger, MemberName, Standing};
+use std::collections::BTreeMap;
+
+use jurat_member::{
+    ClockTrouble, Core, Counters, Incompatible, Ledger, MemberName, ProtocolVersion, Standing,
+};
 use jurat_pbft::Refusal;
+use jurat_trust::RegistryRules;
 use serde::{Deserialize, Serialize};
 
-use super::mirror::SourceShown;
+use super::{
+    link::{Greeting, Known},
+    mirror::SourceShown,
+    version,
+};
 
-/// The answer to `GET /status`, and of `jurat status --json`.
+/// The answer to `GET /status`, and the output of `jurat status --json`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Status {
     /// The node's name.
     pub name: String,
-    /// The origin of its log.
+    /// Origin of the node's log.
     pub origin: String,
-    /// What it is: `member` of a council, `solo`, `newcomer` that is not a member yet, `former member`, or
-    /// `follower` of a log that others keep.
+    /// Id of its network, in hex. A follower that uses a policy has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub network: Option<String>,
+    /// Role of the node: `member` of a council, `solo`, `newcomer` that is not a member yet, `former member`,
+    /// or `follower` of a log that others run.
     pub role: String,
-    /// Entries in the log.
+    /// Number of entries in the log.
     pub log_size: u64,
     /// The log's root, in hex.
     pub root: String,
-    /// Entries covered by a checkpoint that a quorum cosigned.
+    /// Number of entries covered by a checkpoint that a quorum cosigned.
     pub certified_size: u64,
-    /// The epoch of the council.
+    /// The present epoch of the council.
     pub epoch: u64,
     /// The consensus view.
     pub view: u64,
-    /// Whether the node waits for that view to begin.
+    /// True if the node waits for this view to begin.
     pub changing_view: bool,
-    /// The last executed sequence.
+    /// The last executed sequence number.
     pub sequence: u64,
-    /// The last stable checkpoint: the low watermark of consensus.
+    /// Sequence number of the last stable checkpoint, which is the low watermark of consensus.
     pub stable_sequence: u64,
-    /// The high watermark: no sequence above it is voted on before the next stable checkpoint.
+    /// The high watermark. Members don't vote on higher sequence numbers before the next stable checkpoint.
     pub high_watermark: u64,
-    /// Who proposes batches in this view.
+    /// The member that proposes batches in this view.
     pub primary: String,
-    /// Whether enough members are connected to order anything.
+    /// True if enough members are connected to order entries.
     pub has_quorum: bool,
-    /// How many members, this one included, make a quorum.
+    /// Number of members that form a quorum, this one included.
     pub quorum: usize,
-    /// Entries that wait to be ordered.
+    /// Number of entries that wait to be ordered.
     pub waiting_entries: usize,
-    /// Members that something is waiting for: not connected, or silent for long, while there is no
-    /// quorum or entries wait.
+    /// Members that delay the order: those not connected, or silent for long, while there is no quorum or
+    /// entries wait.
     pub waiting_for: Vec<String>,
-    /// View changes that this node called for since it started.
+    /// Number of view changes that this node started since its own start.
     pub view_changes: u64,
-    /// Why it did last.
+    /// Reason for the last view change that this node started.
     pub last_view_change: Option<String>,
-    /// What is odd about the machine's clock, in words.
+    /// Description of a problem with the machine's clock, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clock: Option<String>,
-    /// What must not be overlooked, in words: evidence that a log has forked or that a member contradicted
-    /// itself. Empty as a rule.
+    /// Alarms that need the operator's attention: evidence that a log has forked, or that a member
+    /// contradicted itself. Normally empty.
     #[serde(default)]
     pub alarms: Vec<String>,
-    /// Of a node that follows a log: where it reads that, and how far it is behind.
+    /// Progress of following a log; absent unless the node is a follower.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub following: Option<FollowingStatus>,
-    /// Of a node that publishes its log: where, and how far that is.
+    /// Progress of publishing the log; absent unless the node publishes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub publishing: Option<PublishingStatus>,
     /// All members, this one included.
     pub members: Vec<MemberStatus>,
-    /// The node that joins as soon as it has caught up, if one does.
+    /// The node that joins the council as soon as it has caught up, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub learner: Option<MemberStatus>,
-    /// Seconds since the node started.
+    /// Number of seconds since the node started.
     pub uptime: u64,
     /// The program's version.
     pub version: String,
+    /// Versions of the protocol that the node speaks with other members; absent on a follower.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub protocol: Option<ProtocolStatus>,
+    /// The newest version of the registry's rules that it knows; a follower has no registry.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub registry_rules: Option<u8>,
 }
 
-/// How a node follows a log.
+impl Status {
+    /// Says in words which members have another genesis than this node, if any has.
+    #[must_use]
+    pub fn other_networks(&self) -> Option<String> {
+        let mut others = BTreeMap::<&str, Vec<&str>>::new();
+        for member in &self.members {
+            if let Some(network) = &member.other_network {
+                others.entry(network).or_default().push(&member.name);
+            }
+        }
+        let others = others.into_iter().map(|(network, names)| format!("{} of {network}", names.join(", ")));
+        let others: Vec<String> = others.collect();
+        let own = self.network.as_deref().filter(|_| !others.is_empty())?;
+        Some(format!("this node is of network {own}, and {}", others.join(", ")))
+    }
+}
+
+/// Advice for members of one council that have different genesis files.
+pub const OTHER_NETWORK_ADVICE: &str = "their genesis files differ: compare the words that 'jurat council show DIR' \
+    prints. Whoever has the wrong genesis stops the node, runs 'jurat council accept' with the right one, and starts it";
+
+/// The versions of the protocol between members that a program speaks: all from the oldest to the newest.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub struct ProtocolStatus {
+    /// The oldest version.
+    pub oldest: u16,
+    /// The newest version.
+    pub newest: u16,
+}
+
+impl ProtocolStatus {
+    const OWN: Self =
+        Self { oldest: ProtocolVersion::OLDEST.number(), newest: ProtocolVersion::NEWEST.number() };
+}
+
+/// Progress of following a log.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct FollowingStatus {
-    /// Entries that a source has, and this node not yet; null before any source has answered.
+    /// Number of entries that a source has but not this node; null before any source has answered.
     pub lag: Option<u64>,
-    /// When a source was last found to have the same log: RFC 3339.
+    /// Time at which a source was last found to have the same log, in RFC 3339.
     pub last_success: Option<String>,
-    /// Where the log is read, and submissions go.
+    /// The log's sources, to which submissions are passed on, too.
     pub sources: Vec<SourceShown>,
 }
 
-/// How a node publishes its log.
+/// Progress of publishing the log.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct PublishingStatus {
-    /// The directory or URL.
+    /// The directory or URL where the log is published.
     pub to: String,
-    /// Entries that readers find there; null before this node has looked.
+    /// Number of published entries; null before this node has checked.
     pub log_size: Option<u64>,
-    /// When the log was last published: RFC 3339.
+    /// Time at which the log was last published, in RFC 3339.
     pub last_success: Option<String>,
-    /// What went wrong since.
+    /// The last error since then.
     pub last_error: Option<String>,
-    /// Attempts in a row that failed.
+    /// Number of consecutive failed attempts.
     pub failures: u32,
 }
 
-/// A member as this node sees it.
+/// The status of a member, as seen by this node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct MemberStatus {
-    /// Its name.
+    /// The member's name.
     pub name: String,
-    /// Whether there is a link to it; true for the node itself.
+    /// True if there is a link to the member, and for the node itself.
     pub connected: bool,
-    /// How many sequences it is behind the member that is furthest; null if it never said.
+    /// Number of sequence numbers by which it is behind the most advanced member; null if it never reported.
     pub lag: Option<u64>,
-    /// Milliseconds since it was heard; null if it never was since the start, 0 for the node itself.
+    /// Milliseconds since its last frame; null if there was none since the start, 0 for the node itself.
     pub silence: Option<u64>,
+    /// Version of its program; null if there was no link since the start, or if it didn't report one.
+    #[serde(default)]
+    pub version: Option<String>,
+    /// Version of the protocol on the present or last link; null if there was none.
+    #[serde(default)]
+    pub protocol: Option<u16>,
+    /// Reason for which the two nodes can't communicate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub incompatible: Option<String>,
+    /// The id of the network that it is of, if that is not this node's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub other_network: Option<String>,
+    /// The newest version of the registry's rules that its program knows; null if it did not say.
+    #[serde(default)]
+    pub registry_rules: Option<u8>,
 }
 
-/// Members compare clocks twice a second; one that is silent for longer than this, in milliseconds,
-/// does not run.
+impl MemberStatus {
+    /// A member as far as its links tell. What consensus knows of it is to be filled in.
+    fn of_peer(name: String, greeting: Option<Greeting>) -> Self {
+        let mut member = Self {
+            name,
+            connected: false,
+            lag: None,
+            silence: None,
+            version: None,
+            protocol: None,
+            incompatible: None,
+            other_network: None,
+            registry_rules: None,
+        };
+        if let Some(Greeting { program, registry_rules, agreed }) = greeting {
+            (member.version, member.registry_rules) = (program, registry_rules);
+            match agreed {
+                Ok(protocol) => member.protocol = Some(protocol.number()),
+                Err(reason) => {
+                    member.incompatible = Some(reason.to_string());
+                    if let Incompatible::OtherNetwork { theirs, .. } = reason {
+                        member.other_network = Some(theirs.to_string());
+                    }
+                }
+            }
+        }
+        member
+    }
+
+    /// This node itself.
+    fn own(name: String) -> Self {
+        let greeting = Greeting {
+            program: Some(version().into()),
+            registry_rules: Some(RegistryRules::LATEST.number()),
+            agreed: Ok(ProtocolVersion::NEWEST),
+        };
+        Self { connected: true, silence: Some(0), ..Self::of_peer(name, Some(greeting)) }
+    }
+}
+
+/// Silence in milliseconds after which a member is considered down. Members compare clocks twice a second.
 const LONG_SILENCE: u64 = 2_000;
 
-/// What metrics need beyond [`Status`].
+/// Data for metrics in addition to [`Status`].
 #[derive(Debug, Clone)]
 pub(crate) struct Detail {
     pub(crate) status: Status,
@@ -129,7 +236,7 @@ pub(crate) struct Detail {
 }
 
 impl Detail {
-    pub(crate) fn of<L: Ledger>(core: &Core<L>, own_name: &MemberName, uptime: u64) -> Self {
+    pub(crate) fn of<L: Ledger>(core: &Core<L>, own_name: &MemberName, peers: &Known, uptime: u64) -> Self {
         let standing = core.standing();
         let (view, replica, history) = (core.view(), core.replica(), core.history());
         let name = |id| history.seat(id).map_or_else(String::new, |seat| seat.member.name.to_string());
@@ -137,7 +244,7 @@ impl Detail {
             let known = replica.status_of(id).map(|status| status.executed.0);
             if id == replica.id() { Some(replica.executed().0) } else { known }
         };
-        // The replica of who was removed stays in its last epoch.
+        // The replica of a removed node stays in its last epoch, so use the history.
         let council = if standing == Standing::Former { history.council() } else { replica.council() };
         let ids: Vec<_> = council.members().collect();
         let role = match standing {
@@ -149,11 +256,18 @@ impl Detail {
         let furthest = ids.iter().filter_map(|id| executed(*id)).max().unwrap_or(0);
         let members: Vec<MemberStatus> = ids
             .iter()
-            .map(|id| MemberStatus {
-                name: name(*id),
-                connected: *id == replica.id() || replica.is_connected(*id),
-                lag: executed(*id).map(|executed| furthest.saturating_sub(executed)),
-                silence: if *id == replica.id() { Some(0) } else { core.silence(*id) },
+            .map(|id| {
+                let lag = executed(*id).map(|executed| furthest.saturating_sub(executed));
+                if *id == replica.id() {
+                    return MemberStatus { lag, ..MemberStatus::own(name(*id)) };
+                }
+                let (connected, silence) = (replica.is_connected(*id), core.silence(*id));
+                MemberStatus {
+                    connected,
+                    lag,
+                    silence,
+                    ..MemberStatus::of_peer(name(*id), peers.greeting(*id))
+                }
             })
             .collect();
         let waits = standing == Standing::Member && (!view.has_quorum || view.waiting_entries > 0);
@@ -166,6 +280,7 @@ impl Detail {
         let status = Status {
             name: own_name.to_string(),
             origin: core.genesis().origin().to_string(),
+            network: Some(core.genesis().network().to_string()),
             role: role.into(),
             log_size: view.head.0.value(),
             root: view.head.1.to_string(),
@@ -184,19 +299,21 @@ impl Detail {
             view_changes,
             last_view_change: reason.map(|reason| format!("{reason:?}")),
             clock: clock.map(|trouble| trouble.to_string()),
-            // The core knows of none; who answers adds them.
+            // The core has no alarms. Request handlers add them.
             alarms: Vec::new(),
             following: None,
             publishing: None,
             members,
             learner: core.learner().map(|learner| MemberStatus {
-                name: learner.node.name.to_string(),
                 connected: replica.is_connected(learner.id),
                 lag: core.lag_of(learner.id),
                 silence: core.silence(learner.id),
+                ..MemberStatus::of_peer(learner.node.name.to_string(), peers.greeting(learner.id))
             }),
             uptime,
-            version: env!("CARGO_PKG_VERSION").into(),
+            version: version().into(),
+            protocol: Some(ProtocolStatus::OWN),
+            registry_rules: Some(RegistryRules::LATEST.number()),
         };
         Self {
             status,
@@ -209,13 +326,13 @@ impl Detail {
         }
     }
 
-    /// In words: why an entry was not ordered in time although there is a quorum.
+    /// Describes why an entry was not ordered in time although there is a quorum.
     pub(crate) fn why_late(&self) -> String {
         let clock = self.status.clock.iter().map(|trouble| format!("; {trouble}"));
         format!("the council has not ordered it in time{}", clock.collect::<String>())
     }
 
-    /// In words: why this node orders nothing, if it is no member.
+    /// Describes why this node orders nothing if it is not a member.
     pub(crate) fn no_member(&self) -> Option<String> {
         let epoch = self.status.epoch;
         match self.standing {
@@ -229,7 +346,7 @@ impl Detail {
         }
     }
 
-    /// In words: which members are missing for a quorum, or that this node does not count.
+    /// Describes which members are missing for a quorum, or why this node does not count.
     pub(crate) fn lacking_quorum(&self) -> Option<String> {
         let status = &self.status;
         if let Some(reason) = self.no_member() {

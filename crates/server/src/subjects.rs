@@ -1,4 +1,5 @@
-//! Proofs of what the log has about a file, or that it has nothing, made from the stored log.
+//! Proofs of everything that the log has about a file, or that it has nothing. They are created from the
+//! stored log.
 
 use jurat_client::time::rfc3339;
 use jurat_crypto::Digest;
@@ -6,24 +7,24 @@ use jurat_log::{BatchStamp, Checkpoint, LeafIndex, Note, SubjectProofError, Subj
 use jurat_store::{LogError, LogReader};
 use serde::{Deserialize, Serialize};
 
-/// A proof with what programs want to know of it.
+/// A proof with details for programs.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ProvenSubject {
-    /// The SHA-256 digest of the file's content, in hex.
+    /// SHA-256 digest of the file's content, in hex.
     pub sha256: String,
-    /// The size of the log that the checkpoint is about.
+    /// Size of the log in the checkpoint.
     pub log_size: u64,
-    /// When the council ordered the last batch that the proof covers: RFC 3339.
+    /// Time at which the council ordered the last batch covered by the proof, in RFC 3339.
     pub batch_time: Option<String>,
-    /// The index of the first entry about the file; null if there is none.
+    /// Index of the first entry about the file; null if there is none.
     pub first_index: Option<u64>,
-    /// How many entries are about the file.
+    /// Number of entries about the file.
     pub entries: u64,
-    /// The proof itself, with its checkpoint, as it is kept in a file.
+    /// The proof itself with its checkpoint, in the format of a proof file.
     pub proof: String,
 }
 
-/// Why there is no proof.
+/// An error creating a proof.
 #[derive(Debug, thiserror::Error)]
 pub enum NoProof {
     /// There is no certified checkpoint.
@@ -35,24 +36,24 @@ pub enum NoProof {
         next.map_or_else(String::new, |next| format!("; the next one has size {next}"))
     )]
     NotCertified {
-        /// The size asked for.
+        /// The requested size.
         size: TreeSize,
-        /// The smallest certified one behind it.
+        /// The next larger certified size.
         next: Option<TreeSize>,
     },
-    /// The checkpoint was made before the log committed to a subject map.
-    #[error("the checkpoint of size {0} does not commit to a subject map; ask for a later one")]
+    /// The checkpoint doesn't commit to a subject map, since it is older than such maps.
+    #[error("the checkpoint of size {0} does not commit to a subject map; use a later one")]
     NotCommitted(TreeSize),
     /// The log can't be read.
     #[error(transparent)]
     Log(#[from] LogError),
-    /// What is stored does not make sense.
+    /// The stored data is damaged.
     #[error("the stored log is damaged: {0}")]
     Damaged(String),
 }
 
-/// Proves what the log has about the file with this digest, against the certified checkpoint of a
-/// size, or the latest one.
+/// Proves everything that the log has about the file with this digest. The proof is against the certified
+/// checkpoint of the given size, or against the latest one.
 pub fn prove(reader: &LogReader, sha256: &Digest, size: Option<TreeSize>) -> Result<ProvenSubject, NoProof> {
     let (size, note) = certified(reader, size)?;
     let damaged = |error: &dyn std::fmt::Display| NoProof::Damaged(format!("checkpoint of {size}: {error}"));

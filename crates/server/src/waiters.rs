@@ -1,4 +1,4 @@
-//! Who waits for an entry's receipt.
+//! Clients waiting for receipts.
 
 use std::{
     collections::{BTreeMap, HashMap, VecDeque},
@@ -10,10 +10,10 @@ use jurat_log::TreeSize;
 use jurat_member::OrderRefusal;
 use tokio::sync::oneshot;
 
-/// Reasons of refusals that are remembered, for who asks later.
+/// Number of refusals whose reasons are remembered for later requests.
 const REMEMBERED: usize = 4096;
 
-/// Clients that wait until entries are executed and their checkpoint is certified.
+/// Clients waiting for entries to be executed and certified.
 #[derive(Debug, Default)]
 pub(crate) struct Waiters {
     state: Mutex<State>,
@@ -21,11 +21,11 @@ pub(crate) struct Waiters {
 
 #[derive(Debug, Default)]
 struct State {
-    /// By leaf hash, until the entry is executed.
+    /// Clients by the leaf hash of their entry, until it is executed.
     executing: HashMap<Digest, Vec<oneshot::Sender<()>>>,
-    /// By the size of the log after their batch, until that is certified.
+    /// Clients by the size of the log after their batch, until it is certified.
     certifying: BTreeMap<TreeSize, Vec<oneshot::Sender<()>>>,
-    /// Why entries were refused lately, and the order in which they were.
+    /// Reasons of the latest refusals, and the order in which these happened.
     refused: HashMap<Digest, OrderRefusal>,
     refused_order: VecDeque<Digest>,
 }
@@ -35,7 +35,7 @@ impl Waiters {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits for an entry. The caller looks into the log afterwards: the entry may be there already.
+    /// Waits for an entry. The caller has to search the log afterwards, since the entry may be there already.
     pub(crate) fn wait_for(&self, leaf: Digest) -> oneshot::Receiver<()> {
         let (sender, receiver) = oneshot::channel();
         self.state().executing.entry(leaf).or_default().push(sender);
@@ -49,7 +49,7 @@ impl Waiters {
         receiver
     }
 
-    /// Entries were executed; the log has this size with their batch.
+    /// Records that entries were executed in a batch after which the log has this size.
     pub(crate) fn executed(&self, leaves: &[Digest], size: TreeSize) {
         let mut state = self.state();
         for leaf in leaves {
@@ -59,7 +59,7 @@ impl Waiters {
         }
     }
 
-    /// An entry was refused when it was its turn. Who waits for it is told once that is certified.
+    /// Records that an entry was refused in order. Its clients are notified once that is certified.
     pub(crate) fn refused(&self, leaf: Digest, reason: OrderRefusal) {
         let mut state = self.state();
         if state.refused.insert(leaf, reason).is_none() {
@@ -72,26 +72,26 @@ impl Waiters {
         }
     }
 
-    /// Why an entry was refused, if that was lately.
+    /// Returns the reason for which an entry was refused, if it is still remembered.
     pub(crate) fn why_refused(&self, leaf: &Digest) -> Option<OrderRefusal> {
         self.state().refused.get(leaf).cloned()
     }
 
-    /// The log is certified up to a size.
+    /// Notifies the clients whose entries are certified by a checkpoint of this size.
     pub(crate) fn certified(&self, size: TreeSize) {
         let mut state = self.state();
         let mut done = state.certifying.split_off(&size);
-        // split_off gives what lies at or above; what lies above goes on waiting.
+        // `split_off` returns this size and larger ones. Clients of larger ones continue to wait.
         let at = done.remove(&size);
         let below = std::mem::replace(&mut state.certifying, done);
         drop(state);
         for waiter in below.into_values().flatten().chain(at.into_iter().flatten()) {
-            // The client may have gone.
+            // The client may have disconnected.
             let _ = waiter.send(());
         }
     }
 
-    /// Forgets clients that went away.
+    /// Removes clients that have disconnected.
     pub(crate) fn sweep(&self) {
         let listening = |waiters: &mut Vec<oneshot::Sender<()>>| {
             waiters.retain(|waiter| !waiter.is_closed());
@@ -102,7 +102,7 @@ impl Waiters {
         state.certifying.retain(|_, waiters| listening(waiters));
     }
 
-    /// Entries that somebody waits for.
+    /// Returns the number of entries with waiting clients.
     pub(crate) fn len(&self) -> usize {
         self.state().executing.len()
     }
@@ -157,7 +157,7 @@ mod tests {
         assert_eq!(waiters.state().refused.len(), REMEMBERED);
     }
 
-    /// A council without a quorum certifies nothing, and clients come and go.
+    /// Without a quorum nothing is certified, while clients come and go.
     #[test]
     fn clients_that_went_away_are_forgotten() {
         let waiters = Waiters::default();

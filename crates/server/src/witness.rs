@@ -1,4 +1,4 @@
-//! Cosigning the checkpoints of other logs, and once more those of the own one.
+//! Cosigning of other logs' checkpoints, and additional cosignatures for those of the node's own log.
 
 use std::{
     path::PathBuf,
@@ -16,12 +16,16 @@ use jurat_log::{
 };
 use jurat_member::MemberName;
 use jurat_store::{DiskError, Kept, LogError, LogReader, StdFs, WitnessDir, WitnessDirError};
+use tokio::sync::{mpsc, oneshot};
 use tracing::error;
 
-use super::clock::unix_millis;
+use super::{
+    clock::unix_millis,
+    driver::{DateRequest, Request},
+};
 
-/// The witness that every node is: it has the node's cosigning key, and a directory for what it
-/// promised to whom.
+/// The witness that is part of every node. It uses the node's cosigning key, and stores its last cosigned
+/// checkpoint of each log in a directory.
 #[derive(Clone, Debug)]
 pub(crate) struct NodeWitness(Arc<Inner>);
 
@@ -31,53 +35,55 @@ struct Inner {
     dir: WitnessDir,
     log: WitnessedLog,
     forks: AtomicU64,
-    /// Checkpoints of the followed log whose subject map is false, those of earlier runs included.
+    /// Number of checkpoints of the followed log with a false subject map, including those of earlier runs.
     false_subjects: AtomicU64,
 }
 
-/// The log that the node itself has to do with.
+/// The log to which the node itself belongs.
 #[derive(Debug)]
 pub(crate) enum WitnessedLog {
-    /// The one that it keeps with its council. Of that only what the council has certified is cosigned
-    /// here, as it is stored: for the signatures of type 0x06, which the council makes none of.
-    Own(Origin, LogReader),
-    /// The one that it follows, with the keys of that by now, and its copy.
+    /// The log that the node keeps with its council. The witness cosigns only checkpoints that the council
+    /// certified, exactly as they are stored. It adds signatures of type 0x06, which the council doesn't
+    /// make. The driver chooses the dates.
+    Own(Origin, LogReader, mpsc::Sender<Request>),
+    /// The log that the node follows, with its present keys and the node's copy.
     Followed(Origin, RwLock<Vec<Vkey>>, LogReader),
 }
 
-/// Whom others know a node by as a witness, with its keys of both types.
+/// Creates the witness with this name and the node's keys of both types.
 pub fn witness_named(name: KeyName, seed: &Seed) -> Witness {
     Witness::new(name, seed.signing_key(KeyUse::Cosign)).with_ml_dsa(seed.ml_dsa_cosigning_key())
 }
 
-/// The name of a follower as a witness, which is no member's. An origin and a node's name make one.
+/// Creates the witness of a follower. Its name consists of the log's origin and the node's name, and differs
+/// from all names of members.
 pub fn follower_witness(origin: &Origin, name: &MemberName, seed: &Seed) -> Result<Witness, String> {
     let name = KeyName::new(format!("{origin}/followers/{name}")).map_err(|error| error.to_string())?;
     Ok(witness_named(name, seed))
 }
 
-/// Why a request is not answered with cosignatures.
+/// An error cosigning a checkpoint.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum WitnessError {
-    /// The request is none.
+    /// The request is malformed.
     #[error(transparent)]
     Malformed(#[from] AddCheckpointError),
-    /// The witness must not.
+    /// The rules for witnesses forbid the cosignature.
     #[error(transparent)]
     Refused(#[from] Refusal),
-    /// The own log has no such checkpoint, or not here yet.
+    /// The checkpoint is not one that the council certified, as far as this member knows.
     #[error("the council has certified no such checkpoint of {size} entries, as far as this member knows")]
     NotCertified {
-        /// The size that the request's has.
+        /// Size of the log in the request.
         size: TreeSize,
     },
-    /// The followed log's copy here is not as large yet, so its subject map can't be compared.
+    /// The followed log's copy is not as large yet, so the subject map can't be compared.
     #[error("the copy of the log here has no {size} entries yet: ask again")]
     NotCopied {
-        /// The size that the request's has.
+        /// Size of the log in the request.
         size: TreeSize,
     },
-    /// The checkpoint has another root than the followed log's entries make.
+    /// The checkpoint's root differs from that of the followed log's entries.
     #[error(
         "the log that this node follows has another root at {size} entries than the checkpoint: somebody has \
          signed a history that the council has not certified"
@@ -86,20 +92,20 @@ pub(crate) enum WitnessError {
         /// The checkpoint's size.
         size: TreeSize,
     },
-    /// So few keys have signed that all of them may be of faulty members.
+    /// So few keys have signed that all of them may belong to faulty members.
     #[error(
         "{have} of the {known} keys that this witness knows of the log have signed the checkpoint, {need} must: \
-         ask with a checkpoint that more members signed"
+         submit a checkpoint that more members signed; for an old receipt 'jurat log prove' makes a newer one"
     )]
     TooFewSigners {
-        /// How many have signed.
+        /// Number of keys that have signed.
         have: usize,
-        /// How many must.
+        /// Number of keys that have to sign.
         need: usize,
-        /// How many there are.
+        /// Number of the log's known keys.
         known: usize,
     },
-    /// The checkpoint commits to another subject map than the followed log's entries make.
+    /// The checkpoint commits to another subject map than that of the followed log's entries.
     #[error(
         "the checkpoint of {size} entries commits to a subject map that does not follow from them: somebody lies \
          about which files were attested"
@@ -108,13 +114,16 @@ pub(crate) enum WitnessError {
         /// The checkpoint's size.
         size: TreeSize,
     },
-    /// The own log can't be read.
+    /// The driver has ended.
+    #[error("the node stops")]
+    Stopping,
+    /// The node's own log can't be read.
     #[error(transparent)]
     Log(#[from] LogError),
-    /// What was stored can't be read or written.
+    /// The witness's directory can't be read or written.
     #[error(transparent)]
     Dir(#[from] WitnessDirError),
-    /// What was stored is not what this witness wrote.
+    /// A stored record is not one that this witness wrote.
     #[error(transparent)]
     Record(#[from] RecordError),
 }
@@ -125,16 +134,20 @@ impl From<DiskError> for WitnessError {
     }
 }
 
-/// Checks that one honest member at least has signed as the log, if these keys are those of a council: any
-/// of them can sign any history.
-fn check_signers(note: &Note, keys: &[Vkey]) -> Result<(), WitnessError> {
+/// Checks that at least one honest member has signed as the log, if the keys belong to a council. Any member
+/// can sign any history.
+///
+/// Members with an earlier version of the program show only one member's signature. A witness that has
+/// cosigned such a checkpoint continues to do so until it sees one that more members signed.
+fn check_signers(note: &Note, last: Option<&Cosigned>, keys: &[Vkey]) -> Result<(), WitnessError> {
     let (have, known) = (note.verify(keys).map_or(0, |signers| signers.len()), keys.len());
     let need = known.saturating_sub(1) / 3 + 1;
-    if have >= need { Ok(()) } else { Err(WitnessError::TooFewSigners { have, need, known }) }
+    let was_enough = last.is_some_and(|last| last.log_signatures() <= have);
+    if have >= need || was_enough { Ok(()) } else { Err(WitnessError::TooFewSigners { have, need, known }) }
 }
 
 impl NodeWitness {
-    /// A witness, which keeps what it promised in a directory.
+    /// Creates a witness that stores its records in a directory.
     pub(crate) fn new(witness: Witness, log: WitnessedLog, dir: PathBuf) -> Self {
         let dir = WitnessDir::new(Arc::new(StdFs), dir);
         let known = match &log {
@@ -145,15 +158,15 @@ impl NodeWitness {
         Self(Arc::new(Inner { witness, dir, log, forks: AtomicU64::new(0), false_subjects }))
     }
 
-    /// Answers a request: everything from looking at the last checkpoint to storing the next one
-    /// is one step for each log, and only what is stored durably is signed for.
+    /// Cosigns the checkpoint in a request. Everything from reading the last checkpoint to storing the new
+    /// one is one step for each log, and only durably stored checkpoints are signed.
     pub(crate) fn add_checkpoint(&self, body: &[u8]) -> Result<Cosignatures, WitnessError> {
         self.answer(&AddCheckpoint::parse(body)?)
     }
 
-    /// Cosigns a checkpoint of the followed log that was verified by other means: it extends what was
-    /// cosigned last by `proof`, which is asked for if one is needed. `keys` are the log's from now on.
-    /// `false` if it was cosigned before, or a later one was.
+    /// Cosigns a checkpoint of the followed log that was verified by other means. `proof` is called if a
+    /// proof is needed that the checkpoint extends the last cosigned one. `keys` are the log's keys from now
+    /// on. Returns `false` if this checkpoint or a later one was already cosigned.
     pub(crate) fn cosign_followed(
         &self,
         note: &Note,
@@ -177,7 +190,9 @@ impl NodeWitness {
     fn answer(&self, request: &AddCheckpoint) -> Result<Cosignatures, WitnessError> {
         let origin = request.checkpoint().origin();
         let keys = match &self.0.log {
-            WitnessedLog::Own(own, log) if own == origin => return self.cosign_own(log, request),
+            WitnessedLog::Own(own, log, driver) if own == origin => {
+                return self.cosign_own(log, driver, request);
+            }
             WitnessedLog::Followed(followed, keys, _) if followed == origin => {
                 keys.read().unwrap_or_else(PoisonError::into_inner).clone()
             }
@@ -191,12 +206,12 @@ impl NodeWitness {
                 self.keep_evidence(request, last);
             }
         })?;
-        // Only now it is known that the log has signed this.
+        // Only now has the log's signature been verified.
         match &self.0.log {
             WitnessedLog::Followed(followed, ..) if followed == origin => {
                 self.compare_with_copy(request.note(), request.checkpoint())?;
             }
-            _ => check_signers(request.note(), &keys)?,
+            _ => check_signers(request.note(), last.as_ref(), &keys)?,
         }
         pending.store(|step| {
             record.replace(step.record.to_string().as_bytes())?;
@@ -204,15 +219,16 @@ impl NodeWitness {
         })
     }
 
-    /// Checks a signed checkpoint of the followed log against the entries, which this node has: their root,
-    /// and the subject map if it commits to one. A false map is kept, and the operator is told.
+    /// Compares a signed checkpoint of the followed log with the entries in this node's copy: their root, and
+    /// the subject map if the checkpoint commits to one. Stores a checkpoint with a false map as evidence,
+    /// and tells the operator.
     pub(crate) fn compare_with_copy(&self, note: &Note, checkpoint: &Checkpoint) -> Result<(), WitnessError> {
         let WitnessedLog::Followed(origin, _, copy) = &self.0.log else { return Ok(()) };
         let size = checkpoint.size();
         if copy.head().size < size {
             return Err(WitnessError::NotCopied { size });
         }
-        // Each member can sign as the log. What the copy has, a quorum of them signed.
+        // Each member can sign as the log, but the copy has only what a quorum signed.
         if copy.root_at(size)? != *checkpoint.root() {
             return Err(WitnessError::OtherRoot { size });
         }
@@ -220,13 +236,13 @@ impl NodeWitness {
             Err(SubjectProofError::NoRoot) => return Ok(()),
             claimed => claimed.ok(),
         };
-        // A proof about any subject leads to the root of the map that the entries make.
+        // A proof about any subject leads to the root of the map that follows from the entries.
         let proof = copy.subject_proof(&Digest::of(b""), size)?;
         if claimed.is_some_and(|claimed| proof.verify(&claimed).is_ok()) {
             return Ok(());
         }
         match self.0.dir.keep_false_subjects(origin, note.to_string().as_bytes()) {
-            // The mirror shows the same checkpoint again and again.
+            // The mirror presents the same checkpoint repeatedly.
             Ok(Kept::Before(_)) => {}
             Ok(kept) => {
                 let path = kept.path();
@@ -241,34 +257,40 @@ impl NodeWitness {
         Err(WitnessError::FalseSubjects { size })
     }
 
-    /// Cosigns what the council has certified, word for word. No record is kept of it: whatever is
-    /// certified is one history.
+    /// Cosigns a checkpoint that the council has certified, if the text is identical. All certified checkpoints
+    /// belong to one history.
     ///
-    /// A date says that this is the largest tree which the member has signed by then, so only the tree
-    /// of all that is executed gets one.
-    fn cosign_own(&self, log: &LogReader, request: &AddCheckpoint) -> Result<Cosignatures, WitnessError> {
-        let size = request.checkpoint().size();
+    /// A date in a cosignature states that the tree is the largest one that the member had signed by then. So
+    /// only the tree of all executed entries gets a date. The core chooses it, because it also dates the trees
+    /// that follow.
+    fn cosign_own(
+        &self,
+        log: &LogReader,
+        driver: &mpsc::Sender<Request>,
+        request: &AddCheckpoint,
+    ) -> Result<Cosignatures, WitnessError> {
+        let (witness, checkpoint) = (&self.0.witness, request.checkpoint());
+        let size = checkpoint.size();
         let last = size.value().checked_sub(1).and_then(|last| LeafIndex::new(last).ok());
         let certified = last.map(|last| log.checkpoint_covering(last)).transpose()?.flatten();
         let certified = certified.and_then(|(_, text)| Note::parse(text.as_bytes()).ok());
         let Some(certified) = certified.filter(|note| note.text() == request.note().text()) else {
             return Err(WitnessError::NotCertified { size });
         };
-        // The clock comes first: what is executed afterwards is signed at this time or later.
-        let now = UnixSeconds::from(jurat_log::UnixMillis(unix_millis()));
-        let (witness, checkpoint) = (&self.0.witness, request.checkpoint());
-        let now = witness.date_after(&certified, now);
-        let is_largest = log.head().size == size;
-        let lines = if is_largest {
-            witness.cosign_own(checkpoint, now)
-        } else {
-            witness.cosign_own_past(checkpoint)
+        let now = witness.date_after(&certified, UnixSeconds::from(jurat_log::UnixMillis(unix_millis())));
+        let ((date, dated), (durable, stored)) = (oneshot::channel(), oneshot::channel());
+        let asked = DateRequest { size, root: *checkpoint.root(), now: now.value(), date, durable };
+        driver.blocking_send(Request::Date(asked)).map_err(|_| WitnessError::Stopping)?;
+        let date = dated.blocking_recv().map_err(|_| WitnessError::Stopping)?;
+        let Some(date) = date.and_then(|date| UnixSeconds::new(date).ok()) else {
+            return Ok(witness.cosign_own_past(checkpoint)?);
         };
-        Ok(lines?)
+        stored.blocking_recv().map_err(|_| WitnessError::Stopping)?;
+        Ok(witness.cosign_own(checkpoint, date)?)
     }
 
-    /// A request whose signatures hold and that contradicts what was cosigned may prove that the
-    /// log has forked. Then that is kept, and the operator is told.
+    /// Checks whether a request proves that the log has forked: its signatures are valid, and it contradicts
+    /// the last cosigned checkpoint. Stores the evidence and tells the operator.
     fn keep_evidence(&self, request: &AddCheckpoint, last: &Cosigned) {
         let Ok(cosigned) = Note::parse(last.to_string().as_bytes()) else { return };
         let evidence = if last.size() == request.checkpoint().size() {
@@ -276,7 +298,7 @@ impl NodeWitness {
         } else {
             ForkEvidence::different_sizes(cosigned, request.note().clone(), request.proof().clone())
         };
-        // A proof that fails may just be wrong.
+        // A proof that fails may simply be wrong.
         let Ok(evidence) = evidence else { return };
         let origin = request.checkpoint().origin();
         self.0.forks.fetch_add(1, Ordering::Relaxed);
@@ -288,17 +310,17 @@ impl NodeWitness {
         }
     }
 
-    /// Requests that proved a fork.
+    /// Returns the number of requests that proved a fork.
     pub(crate) fn forks(&self) -> u64 {
         self.0.forks.load(Ordering::Relaxed)
     }
 
-    /// Checkpoints of the followed log that are kept because their subject map is false.
+    /// Returns the number of stored checkpoints of the followed log with a false subject map.
     pub(crate) fn false_subjects(&self) -> u64 {
         self.0.false_subjects.load(Ordering::Relaxed)
     }
 
-    /// The last checkpoint that was cosigned of the log whose origin has this SHA-256 digest.
+    /// Returns the last cosigned checkpoint of the log whose origin has this SHA-256 digest.
     pub(crate) fn checkpoint(&self, origin: &Digest) -> Result<Option<Vec<u8>>, DiskError> {
         self.0.dir.record_by_digest(origin)
     }

@@ -1,9 +1,9 @@
-//! Measures the journal and the log store on a real disk, beside a bare `fdatasync` loop.
+//! Measures the journal and the log store on a real disk, and compares them with a plain `fdatasync` loop.
 //!
-//! `cargo run --release -p jurat-store --example figures -- DIRECTORY` uses a new directory under
-//! the given one and removes it.
+//! `cargo run --release -p jurat-store --example figures -- DIRECTORY` creates a new directory in the given
+//! one and removes it at the end.
 
-#![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "it measures and prints")]
+#![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "it measures time and prints results")]
 
 use std::{
     error::Error,
@@ -36,6 +36,7 @@ fn main() -> Result<()> {
     fs::create_dir(&root)?;
     let result = match args.next().as_deref() {
         Some("subjects") => subjects(&root),
+        Some("growth") => growth(&root),
         _ => journal(&root).and_then(|()| log(&root.join("log"))).and_then(|()| subjects(&root)),
     };
     fs::remove_dir_all(&root)?;
@@ -46,7 +47,7 @@ fn open(root: &Path) -> Result<DataDir> {
     Ok(DataDir::open(Arc::new(StdFs), root, NetworkId(Digest::of(b"figures")))?)
 }
 
-/// Repeats `act` for a while and says how often a second it was done.
+/// Repeats `act` for the given time and returns the number of repetitions per second.
 fn rate(time: Duration, mut act: impl FnMut() -> Result<()>) -> Result<f64> {
     let (mut count, start) = (0_u32, Instant::now());
     while start.elapsed() < time {
@@ -56,7 +57,7 @@ fn rate(time: Duration, mut act: impl FnMut() -> Result<()>) -> Result<f64> {
     Ok(f64::from(count) / start.elapsed().as_secs_f64())
 }
 
-/// Writes a group at a time to a bare file and syncs it.
+/// Returns a function that writes one group to a plain file and syncs it.
 fn bare(path: &Path, bytes: usize, preallocated: u64) -> Result<impl FnMut() -> Result<()> + use<>> {
     let file = File::create(path)?;
     if preallocated > 0 {
@@ -74,7 +75,7 @@ fn bare(path: &Path, bytes: usize, preallocated: u64) -> Result<impl FnMut() -> 
     })
 }
 
-/// Appends a group of records at a time to a journal and syncs it.
+/// Returns a function that appends one group of records to a journal and syncs it.
 fn grouped(root: &Path, records: u32) -> Result<impl FnMut() -> Result<()> + use<>> {
     let mut journal = Journal::open(&open(root)?)?.journal;
     Ok(move || {
@@ -99,7 +100,7 @@ fn journal(root: &Path) -> Result<()> {
         ("journal, 100 records", 100.0, Box::new(grouped(&root.join("hundred"), 100)?)),
         ("journal, rotation", 0.0, Box::new(|| Ok(rotating.rotate([&[7; ENTRY_BYTES][..]])?))),
     ];
-    // In turns, so that whatever else the disk has to do is the same for all.
+    // The candidates take turns, so that other load on the disk affects all of them equally.
     let mut rates = [0.0; 7];
     for _ in 0..ROUNDS {
         for (rate_so_far, (_, _, act)) in rates.iter_mut().zip(&mut candidates) {
@@ -148,7 +149,7 @@ fn log(root: &Path) -> Result<()> {
         let (appended, flushed) = (per_second(appending), per_second(flushing));
         println!("flushed every {batch:7} {appended:10.0} {flushed:10.0} {both:10.0}");
     }
-    // In a process of its own, whose memory is that of an opened log.
+    // This runs in a separate process, whose memory use is then that of an opened log.
     Command::new(std::env::current_exe()?).arg(root).arg("read").status()?;
     Ok(())
 }
@@ -188,8 +189,8 @@ fn read(root: &Path) -> Result<()> {
     Ok(())
 }
 
-/// What the subject map costs: entries with two search terms each, once with a subject among them,
-/// once with none. Flushed every 20 batches, as a node does about once a second.
+/// Measures the cost of the subject map with entries that have two search terms each, once with a subject and
+/// once without. The log is flushed every 20 batches, like that of a node about once a second.
 fn subjects(root: &Path) -> Result<()> {
     println!(
         "\nentries with a new subject each, without the map and with it: per second, bytes of index an entry"
@@ -237,12 +238,62 @@ fn subjects(root: &Path) -> Result<()> {
     Ok(())
 }
 
+/// Measures the cost of an entry as the log grows. The entries are attestations of 420 bytes, each of a new
+/// file, in batches of 1000, flushed every 5 batches.
+fn growth(root: &Path) -> Result<()> {
+    println!(
+        "entries, bytes on disk an entry, of these in the index, processor time an entry since the line before"
+    );
+    let (mut store, _) = LogStore::open(&open(root)?)?;
+    let mut time = 0;
+    for size in (0..TOTAL).step_by(1_000) {
+        let mut batch = subject_batch_of(420, size, 1_000, true)?;
+        // The digests of the batch's entries, and three signatures.
+        batch.record = Arc::from(vec![7; 32 * 1_000 + 300]);
+        let flushes = batch.sequence.is_multiple_of(5);
+        let before = processor_time();
+        store.append(batch)?;
+        if flushes {
+            store.plan_flush(*b"state", None)?.map(FlushPlan::write).transpose()?;
+        }
+        time += processor_time() - before;
+        let size = size + 1_000;
+        if size.is_multiple_of(100_000) {
+            let index = fs::metadata(root.join("index.redb"))?.len();
+            let (all, index) = ((bytes_in(&root.join("log"))? + index) / size, index / size);
+            println!("{size:9} {all:6} {index:6} {:8} ns", time / 100_000);
+            time = 0;
+        }
+    }
+    Ok(())
+}
+
+fn bytes_in(dir: &Path) -> Result<u64> {
+    let mut bytes = 0;
+    for entry in fs::read_dir(dir)? {
+        let (path, metadata) = entry.and_then(|entry| Ok((entry.path(), entry.metadata()?)))?;
+        bytes += if metadata.is_dir() { bytes_in(&path)? } else { metadata.len() };
+    }
+    Ok(bytes)
+}
+
+/// Returns the running time of this thread in nanoseconds, if Linux reports it. Other programs don't affect
+/// it.
+fn processor_time() -> u64 {
+    let text = fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
+    text.split(' ').next().and_then(|time| time.parse().ok()).unwrap_or(0)
+}
+
 fn subject_batch(first: u64, count: u64, with: bool) -> Result<Batch> {
+    subject_batch_of(ENTRY_BYTES, first, count, with)
+}
+
+fn subject_batch_of(length: usize, first: u64, count: u64, with: bool) -> Result<Batch> {
     let entry = |i: u64| {
         let digest = Digest::of(&i.to_be_bytes());
         let term = if with { SearchTerm::Subject(digest) } else { SearchTerm::Attestor(digest) };
         let terms = [term, SearchTerm::Attestor(Digest::of(b"ana"))];
-        let bytes = i.to_be_bytes().repeat(ENTRY_BYTES.div_ceil(8))[..ENTRY_BYTES].to_vec();
+        let bytes = i.to_be_bytes().repeat(length.div_ceil(8))[..length].to_vec();
         Ok(LogEntry::with_terms(bytes.into(), Arc::from(terms))?)
     };
     let entries = (first..first + count).map(entry).collect::<Result<_>>()?;
@@ -250,7 +301,7 @@ fn subject_batch(first: u64, count: u64, with: bool) -> Result<Batch> {
     Ok(Batch { sequence, time: UnixMillis(sequence), record: Arc::from(vec![0; 100]), entries })
 }
 
-/// This process's resident memory, where Linux says so.
+/// Returns the resident memory of this process, if Linux reports it.
 fn resident() -> String {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap_or("unknown").trim().to_owned()

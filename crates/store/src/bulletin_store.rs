@@ -1,46 +1,56 @@
-//! The bulletins that a node keeps until they expire, in one file of redb.
+//! Storage of a node's bulletins until they expire, in one redb file.
 
-use std::{fmt, path::PathBuf};
+use std::{
+    fmt,
+    path::{Path, PathBuf},
+};
 
 use redb::{Database, ReadableDatabase as _, ReadableTable as _, TableDefinition};
 
-use crate::{DataDir, DiskError, Lock, log_store::open_redb};
+use crate::{DataDir, DiskError, Lock, ScratchFs, StdFs, Vfs as _, VfsFile, integrity, log_store::open_redb};
 
 const FILE: &str = "bulletins.redb";
 
-/// Memory for pages of the file, in bytes.
+/// Size of the database's page cache, in bytes.
 const CACHE_BYTES: usize = 8 << 20;
 
-/// Name of a posting to the posting.
+/// Postings, by name.
 const POSTINGS: TableDefinition<'_, &[u8; NAME_BYTES], &[u8]> = TableDefinition::new("postings");
 
-/// Name of a piece of mail to it: sealed, or keys that are public.
+/// Mail, by name. Each value is a sealed letter, or public keys.
 const MAIL: TableDefinition<'_, &[u8; MAIL_NAME_BYTES], &[u8]> = TableDefinition::new("mail");
 
-/// Bytes of the name of a piece of mail.
+/// A single row with the number of changes to the mail.
+const CHANGES: TableDefinition<'_, u64, u64> = TableDefinition::new("changes");
+
+/// The file with a copy of that number and its complement, by which an old database is recognised. It is never
+/// synced, so it may be behind, but not ahead.
+const MARK: &str = "bulletins.mark";
+
+/// Size of a mail item's name, in bytes.
 const MAIL_NAME_BYTES: usize = 1 + 32;
 
-/// The name of a piece of mail in the store: its kind, and 32 bytes.
+/// Name of a mail item in the store: its kind, followed by 32 bytes.
 pub type MailName = [u8; MAIL_NAME_BYTES];
 
-/// What is stored and removed together.
+/// Changes that are stored together.
 #[derive(Debug, Default)]
 pub struct BulletinChanges<'a> {
     /// Postings to store.
     pub stored: Vec<(PostingName, &'a [u8])>,
     /// Postings to remove.
     pub removed: Vec<PostingName>,
-    /// Mail to store, or with nothing to remove.
+    /// Mail to store, or to remove if the value is `None`.
     pub mail: Vec<(MailName, Option<&'a [u8]>)>,
 }
 
-/// Bytes of a posting's name.
+/// Size of a posting's name, in bytes.
 const NAME_BYTES: usize = 32 + 4 + 32;
 
-/// The name of a posting in the store: topic id, time (big-endian), content id.
+/// Name of a posting in the store: topic id, time (big-endian) and content id.
 pub type PostingName = [u8; NAME_BYTES];
 
-/// Why bulletins can't be read or written.
+/// An error reading or writing bulletins.
 #[derive(Debug, thiserror::Error)]
 pub enum BulletinStoreError {
     /// The disk failed.
@@ -52,7 +62,7 @@ pub enum BulletinStoreError {
         /// The file.
         path: PathBuf,
     },
-    /// The file is damaged, or the disk failed below it.
+    /// The file is damaged, or the disk failed while accessing it.
     #[error(
         "the bulletins in {path:?} can't be read or written: {source}; if the disk is well, put the file back, or move it alone \
          away: bulletins come again from other members, but unread messages are lost, and the node has to be removed from its \
@@ -61,31 +71,78 @@ pub enum BulletinStoreError {
     Database {
         /// The file.
         path: PathBuf,
-        /// What is wrong.
+        /// The reason.
         source: redb::Error,
     },
 }
 
-/// The file. What is expired in it is for its user to remove.
+/// The open database file. Its user must remove expired content.
 pub struct BulletinStore {
-    // Closed before the lock is given up.
+    // Declared first, so that the database is closed before the lock is released.
     database: Database,
     _lock: Lock,
+    /// `None` if the mark can't be written. It only serves a warning, so the node goes on without it.
+    mark: Option<Box<dyn VfsFile>>,
     path: PathBuf,
 }
 
 impl BulletinStore {
-    /// Whether a data directory has the file.
+    /// Returns true if a data directory contains the file.
     pub fn exists(dir: &DataDir) -> Result<bool, BulletinStoreError> {
         Ok(dir.vfs().file_len(&dir.join(FILE))?.is_some())
     }
 
-    /// Opens the file, or makes an empty one.
+    /// Returns the path of the file.
+    #[must_use]
+    pub fn path(dir: &DataDir) -> PathBuf {
+        dir.join(FILE)
+    }
+
+    /// Reads the whole file in the data directory at this path and verifies its checksums, without changing it.
+    /// The file must not be open. A missing file passes.
+    pub fn check_file(data: &Path) -> Result<(), BulletinStoreError> {
+        let path = data.join(FILE);
+        integrity::check(&path)?.map_err(|source| BulletinStoreError::Database { path, source })
+    }
+
+    /// Like [`read_mail`](Self::read_mail) for the data directory at this path, without changing the file.
+    pub fn peek_mail(data: &Path, mut take: impl FnMut(&MailName, &[u8])) -> Result<(), BulletinStoreError> {
+        let path = data.join(FILE);
+        let Some(_lock) = ScratchFs::default().try_lock(&path)? else {
+            return Err(BulletinStoreError::InUse { path });
+        };
+        let read = integrity::examine(&path, |database| {
+            for row in database.begin_read()?.open_table(MAIL)?.iter()? {
+                let (name, value) = row?;
+                take(name.value(), value.value());
+            }
+            Ok(())
+        });
+        read?.map_err(|source| BulletinStoreError::Database { path, source })
+    }
+
+    /// Returns true if the file in the data directory at this path lacks changes to the mail that it once had.
+    #[must_use]
+    pub fn is_outdated(data: &Path) -> bool {
+        let mark = StdFs.read(&data.join(MARK), 16).unwrap_or_default();
+        let &[marked, complement] = mark.as_chunks().0 else { return false };
+        let [marked, complement] = [marked, complement].map(u64::from_be_bytes);
+        let stored = integrity::peek(&data.join(FILE), |database| {
+            let transaction = database.begin_read()?;
+            transaction.open_table(MAIL)?;
+            // Files of data format 1 may lack this table.
+            let Ok(table) = transaction.open_table(CHANGES) else { return Ok(0) };
+            Ok(table.get(0)?.map_or(0, |count| count.value()))
+        });
+        marked == !complement && stored.is_some_and(|stored| stored < marked)
+    }
+
+    /// Opens the file, or creates an empty one.
     pub fn open(dir: &DataDir) -> Result<Self, BulletinStoreError> {
         let path = dir.join(FILE);
         dir.make_if_missing(FILE, |staging| Self::open_at(dir, staging.to_owned()).map(drop))?;
         if dir.vfs().file_len(&path)? == Some(0) {
-            // The database would take it for a new one.
+            // The database would treat an empty file as a new one.
             return Err(BulletinStoreError::Database {
                 path,
                 source: redb::Error::Corrupted("it is empty".into()),
@@ -100,12 +157,15 @@ impl BulletinStore {
             Ok(database) => database,
             Err(source) => return Err(BulletinStoreError::Database { path, source }),
         };
-        let store = Self { database, _lock: lock, path };
+        let (vfs, mark) = (dir.vfs(), dir.join(MARK));
+        let mark =
+            vfs.open(&mark).or_else(|_| vfs.create(&mark)).ok().filter(|mark| mark.set_len(16).is_ok());
+        let store = Self { database, _lock: lock, mark, path };
         store.change(&BulletinChanges::default())?;
         Ok(store)
     }
 
-    /// Makes changes, durably and as a whole or not at all.
+    /// Applies changes durably and atomically.
     pub fn change(&self, changes: &BulletinChanges<'_>) -> Result<(), BulletinStoreError> {
         let change = || {
             let mut transaction = self.database.begin_write()?;
@@ -126,17 +186,28 @@ impl BulletinStore {
                     };
                 }
             }
-            Ok(transaction.commit()?)
+            let mut table = transaction.open_table(CHANGES)?;
+            let count = table.get(0)?.map_or(0, |count| count.value()).saturating_add(1);
+            if !changes.mail.is_empty() {
+                table.insert(0, count)?;
+            }
+            drop(table);
+            transaction.commit()?;
+            Ok(count)
         };
-        self.done(change())
+        let count = self.done(change())?;
+        if let Some(mark) = self.mark.as_ref().filter(|_| !changes.mail.is_empty()) {
+            let _ = mark.write_at(0, [count, !count].map(u64::to_be_bytes).as_flattened());
+        }
+        Ok(())
     }
 
-    /// Gives all postings with their names to `take`, in the order of the names.
+    /// Passes all postings with their names to `take`, ordered by name.
     pub fn read(&self, take: impl FnMut(&PostingName, &[u8])) -> Result<(), BulletinStoreError> {
         self.read_all(POSTINGS, take)
     }
 
-    /// Gives all mail with its names to `take`.
+    /// Passes all mail with its names to `take`, ordered by name.
     pub fn read_mail(&self, take: impl FnMut(&MailName, &[u8])) -> Result<(), BulletinStoreError> {
         self.read_all(MAIL, take)
     }
@@ -237,5 +308,22 @@ mod tests {
                 assert!(matches!(names[..], [] | [1 | 2]) && (!done || names == [2]), "{at}: {names:?}");
             }
         }
+    }
+
+    #[test]
+    fn a_file_without_the_latest_mail_is_outdated() {
+        let root = tempfile::tempdir().unwrap();
+        let network = jurat_crypto::NetworkId(jurat_crypto::Digest::of(b"network"));
+        let dir = DataDir::open(std::sync::Arc::new(StdFs), root.path(), network).unwrap();
+        let copies = [1, 2].map(|kind| {
+            let changes =
+                BulletinChanges { mail: vec![([kind; 33], Some(b"letter"))], ..BulletinChanges::default() };
+            BulletinStore::open(&dir).unwrap().change(&changes).unwrap();
+            assert!(!BulletinStore::is_outdated(root.path()));
+            StdFs.read(&dir.join(FILE), 1 << 30).unwrap()
+        });
+        StdFs.remove_file(&dir.join(FILE)).unwrap();
+        StdFs.create(&dir.join(FILE)).unwrap().write_at(0, &copies[0]).unwrap();
+        assert!(BulletinStore::is_outdated(root.path()));
     }
 }

@@ -1,4 +1,4 @@
-//! A node's data directory: one node, one process, one format.
+//! The data directory of a node. Each one belongs to one node, is used by one process and has one format.
 
 use std::{
     fmt, io,
@@ -13,29 +13,30 @@ use crate::{
     vfs::{replace_file, sync_parent},
 };
 
-/// The version of the layout that this crate reads and writes.
+/// Version of the layout that this crate reads and writes.
 const VERSION: u32 = 1;
 
-/// A marker has some 250 bytes, with a long name 500; a longer file isn't one.
+/// Maximum size of the marker file, in bytes. A marker has about 250 bytes, or 500 with a long name.
 const MAX_MARKER: u64 = 1024;
 
 const MARKER: &str = "format";
 const LOCK: &str = "lock";
 const STAGING: &str = "staging";
 
-/// An open data directory. It stays locked until all clones, and all that was opened in it, are
-/// dropped.
+/// An open data directory. It stays locked until all clones are dropped, and everything that was opened in
+/// it.
 ///
 /// ```text
-/// format      which version, network and node; written once
+/// format      version, network and node; written once
 /// lock        locked by the process that has the directory open
 /// staging/    files being prepared; emptied at each start
 /// journal/    see `Journal`
-/// synced      how far the journal was synced
+/// synced      length of the synced part of the journal
 /// log/        the log's tiles, bundles and checkpoint, for any web server: see `LogStore`
 /// index.redb  see `LogStore`
 /// bulletins.redb  see `BulletinStore`
-/// evidence/   against members: see `EvidenceDir`; not there before the first piece
+/// damaged/    files that a repair replaced, if any
+/// evidence/   evidence against members, if any: see `EvidenceDir`
 /// ```
 #[derive(Clone)]
 pub struct DataDir(Arc<Inner>);
@@ -47,18 +48,21 @@ struct Inner {
 }
 
 impl DataDir {
-    /// Opens a node's data directory, or makes one if there is nothing under that name or an
-    /// empty directory.
+    /// The version of the layout that this program reads and writes.
+    pub const FORMAT: u32 = VERSION;
+
+    /// Opens a node's data directory. If the path does not exist or is an empty directory, a new one is
+    /// created.
     ///
-    /// A directory that is in use, of another network, of a newer version or no data directory at
-    /// all is refused, and nothing in it is changed. Whose it is doesn't matter here, and one that
-    /// is made belongs to nobody: see [`open_for`](Self::open_for).
+    /// Refuses a directory that is in use, belongs to another network, has a newer version or is not a data
+    /// directory, without changing anything in it. The owner is not checked, and a new directory has no
+    /// owner; see [`open_for`](Self::open_for).
     pub fn open(vfs: Arc<dyn Vfs>, root: &Path, network: NetworkId) -> Result<Self, DataDirError> {
         Self::open_as(vfs, root, network, None)
     }
 
-    /// The same for a node with a key of its own: the directory remembers it, and one of another
-    /// node is refused. A node that took up another's memory would have lost its own promises.
+    /// Like [`open`](Self::open), for a node with its own key. The directory stores the key, and directories
+    /// of other nodes are refused: a node with another node's state would have lost its own promises.
     pub fn open_for(
         vfs: Arc<dyn Vfs>,
         root: &Path,
@@ -68,13 +72,26 @@ impl DataDir {
         Self::open_as(vfs, root, network, Some(owner))
     }
 
+    /// Opens an existing data directory of any node. If there is none yet, returns `None` and creates nothing: a node
+    /// refuses a directory that belongs to nobody.
+    pub fn open_existing(
+        vfs: Arc<dyn Vfs>,
+        root: &Path,
+        network: NetworkId,
+    ) -> Result<Option<Self>, DataDirError> {
+        if check(&*vfs, root, network, None)? == Found::Nothing {
+            return Ok(None);
+        }
+        Self::open(vfs, root, network).map(Some)
+    }
+
     fn open_as(
         vfs: Arc<dyn Vfs>,
         root: &Path,
         network: NetworkId,
         owner: Option<&Vkey>,
     ) -> Result<Self, DataDirError> {
-        // Looked at first without the lock, because taking it makes a file.
+        // The first check is made without the lock, because locking creates a file.
         check(&*vfs, root, network, owner)?;
         vfs.create_dir_all(root)?;
         let lock = vfs.try_lock(&root.join(LOCK))?;
@@ -88,7 +105,13 @@ impl DataDir {
         Ok(dir)
     }
 
-    /// Where the directory is.
+    /// Returns the node to which the data directory at this path belongs, if its marker names one.
+    pub fn owner(vfs: &dyn Vfs, root: &Path) -> Option<Vkey> {
+        let marker = String::from_utf8(vfs.read(&root.join(MARKER), MAX_MARKER).ok()?).ok()?;
+        marker.lines().find_map(|line| line.strip_prefix("node "))?.parse().ok()
+    }
+
+    /// Path of the directory.
     pub fn path(&self) -> &Path {
         &self.0.root
     }
@@ -97,19 +120,19 @@ impl DataDir {
         &self.0.vfs
     }
 
-    /// Where the file or directory `name` is.
+    /// Returns the path of the file or directory `name`.
     pub(crate) fn join(&self, name: &str) -> PathBuf {
         self.0.root.join(name)
     }
 
-    /// Where a file is prepared before it's renamed. Whoever prepares files uses a name of their
-    /// own.
+    /// Returns the path at which a file is prepared before it is renamed. Each user of the staging directory
+    /// must choose a name of its own.
     pub(crate) fn staging(&self, name: &str) -> PathBuf {
         self.0.root.join(STAGING).join(name)
     }
 
-    /// Makes a file that is not there yet, as a whole or not at all: `fill` gets an empty one in
-    /// staging, and has closed it when it returns.
+    /// Creates a file atomically if it does not exist yet. `fill` receives the path of an empty file in the
+    /// staging directory, and must have closed the file when it returns.
     pub(crate) fn make_if_missing<E: From<DiskError>>(
         &self,
         name: &str,
@@ -126,7 +149,7 @@ impl DataDir {
         Ok(())
     }
 
-    /// What is found in staging was interrupted by a crash, and nothing depends on it.
+    /// Removes files that a crash left in the staging directory. Nothing depends on them.
     fn empty_staging(&self) -> Result<(), DiskError> {
         let staging = self.join(STAGING);
         self.0.vfs.create_dir_all(&staging)?;
@@ -136,11 +159,12 @@ impl DataDir {
         Ok(())
     }
 
-    /// A crash in here leaves a directory that `check` takes for an empty one.
+    /// Writes the marker of a new directory. After a crash in this function, `check` treats the directory as
+    /// empty.
     fn initialise(&self, network: NetworkId, owner: Option<&Vkey>) -> Result<(), DiskError> {
         for dir in self.0.root.ancestors() {
             match sync_parent(&*self.0.vfs, dir) {
-                // A directory that may not be opened isn't one that was just made.
+                // A directory that can't be opened was not created just now.
                 Err(error) if error.source.kind() == io::ErrorKind::PermissionDenied => break,
                 result => result?,
             }
@@ -163,7 +187,7 @@ enum Found {
     DataDir,
 }
 
-/// Whether `root` is a data directory that this program may use, and this owner, if there is one.
+/// Checks that this program may use `root` as a data directory, for this owner if there is one.
 fn check(
     vfs: &dyn Vfs,
     root: &Path,
@@ -222,25 +246,28 @@ fn check(
     }
 }
 
-/// Why a directory can't be used as a node's data directory. Unless it's a [`DiskError`], nothing
-/// was changed.
+/// The marker has no checksum, so a changed character in it looks like a foreign directory.
+const OR_DAMAGED: &str = "If this node has run with this directory, the file `format` in it may be damaged instead: \
+    correct that file (docs/reference.md, \"Errors and what to do\"), and don't start with another directory";
+
+/// An error opening a data directory. Nothing was changed, unless it is a [`DiskError`].
 #[derive(Debug, thiserror::Error)]
 pub enum DataDirError {
-    /// Another process has it open.
+    /// Another process has the directory open.
     #[error("data directory {path:?} is in use by another process: stop that one; no node may run twice")]
     InUse {
         /// The directory.
         path: PathBuf,
     },
-    /// It holds something else.
+    /// The directory contains something else.
     #[error(
-        "{path:?} is neither empty nor a Jurat data directory: name this node's own, or an empty one if it has never run"
+        "{path:?} is neither empty nor a Jurat data directory: name this node's data directory, or an empty one if it has never run"
     )]
     Foreign {
         /// The directory.
         path: PathBuf,
     },
-    /// The file that says whose it is can't be read, and the rest is there.
+    /// The marker can't be read, but the rest of a data directory exists.
     #[error(
         "{path:?} is missing or damaged, and the rest of a data directory is there: put the file back; docs/reference.md, \
          \"Errors and what to do\", says what is in it. Don't start with another directory: this one has the node's promises"
@@ -249,36 +276,42 @@ pub enum DataDirError {
         /// The file.
         path: PathBuf,
     },
-    /// It was written by another version of this program.
+    /// The directory was written by a different version of this program.
     #[error(
-        "data directory {path:?} has format {found}, this program knows format {VERSION}: use the program that wrote it"
+        "data directory {path:?} has format {found}, this program knows format {VERSION}: use the program that wrote it. \
+         {OR_DAMAGED}"
     )]
     Version {
         /// The directory.
         path: PathBuf,
-        /// The version in its marker.
+        /// Version in the directory's marker.
         found: u32,
     },
-    /// It belongs to a node of another network.
-    #[error("data directory {path:?} belongs to network {found}, not {expected}: name this node's own")]
+    /// The directory belongs to a node of another network.
+    #[error(
+        "data directory {path:?} belongs to network {found}, not {expected}: name this node's data directory; if it began \
+         with a wrong genesis, 'jurat council accept' with the right one puts the data aside. \
+         {OR_DAMAGED}"
+    )]
     OtherNetwork {
         /// The directory.
         path: PathBuf,
-        /// The network in its marker.
+        /// Network in the directory's marker.
         found: NetworkId,
-        /// The network it was to be opened for.
+        /// Network for which the directory was to be opened.
         expected: NetworkId,
     },
-    /// It belongs to another node of the network.
+    /// The directory belongs to another node of the network.
     #[error(
-        "data directory {path:?} belongs to {found}, not to {expected}: each node has its own, which no other can take over"
+        "data directory {path:?} belongs to {found}, not to {expected}: each node has its own, which no other can take over. \
+         {OR_DAMAGED}"
     )]
     OtherNode {
         /// The directory.
         path: PathBuf,
-        /// The node in its marker.
+        /// Node in the directory's marker.
         found: String,
-        /// The node it was to be opened for.
+        /// Node for which the directory was to be opened.
         expected: String,
     },
     /// The disk failed.
@@ -352,6 +385,18 @@ mod tests {
     }
 
     #[test]
+    fn where_nothing_is_yet_nothing_is_made() {
+        let fs = MemFs::new();
+        let existing = || {
+            DataDir::open_existing(Arc::new(fs.clone()), Path::new("/srv/jurat"), network("home")).unwrap()
+        };
+        assert!(existing().is_none());
+        assert_eq!(fs.steps(), 0);
+        open(&fs).unwrap();
+        assert!(existing().is_some());
+    }
+
+    #[test]
     fn a_directory_of_another_node_is_refused_untouched() {
         let node = |name: &str| {
             let key = SigningKey::from_seed(Digest::of(name.as_bytes()).as_bytes()).verifying_key();
@@ -367,7 +412,7 @@ mod tests {
         let refused = open_for("node-2").unwrap_err().to_string();
         assert!(refused.contains("belongs to node-1+"), "{refused}");
         assert_eq!(fs.steps(), steps);
-        // For tools, whose it is doesn't matter; for a node, one that is nobody's isn't its own.
+        // Tools may open any node's directory, but a node may not use a directory without an owner.
         open(&fs).unwrap();
         let fs = MemFs::new();
         open(&fs).unwrap();

@@ -1,34 +1,34 @@
-//! What can go wrong between this crate and the disk.
+//! Errors of this crate that concern the disk.
 
 use std::{
     io,
     path::{Path, PathBuf},
 };
 
-/// What to do about data that only this node had.
+/// Advice for errors about data that only this node had.
 pub(crate) const LOST: &str = "put the very same file back. Without it this data directory is lost, and the node's key must not \
                                be used again: docs/operating.md, \"A lost or an old data directory\"";
 
-/// The disk refused an operation. What that leaves behind is said by the function that returns it.
+/// A disk operation failed. The function that returns this error documents the resulting state.
 #[derive(Debug, thiserror::Error)]
 #[error("can't {action} {path:?}: {source}")]
 pub struct DiskError {
-    /// What was tried: `read`, `write`, `sync`, ...
+    /// The attempted operation, such as `read`, `write` or `sync`.
     pub action: &'static str,
-    /// The file or directory it was tried on.
+    /// Path of the file or directory.
     pub path: PathBuf,
-    /// The operating system's reason.
+    /// Reason given by the operating system.
     pub source: io::Error,
 }
 
 impl DiskError {
-    /// An error about `path`.
+    /// Creates an error about `path`.
     #[must_use]
     pub fn new(action: &'static str, path: &Path, source: io::Error) -> Self {
         Self { action, path: path.to_owned(), source }
     }
 
-    /// Whether the reason is that the file or directory doesn't exist.
+    /// Returns true if the file or directory doesn't exist.
     #[must_use]
     pub fn is_not_found(&self) -> bool {
         self.source.kind() == io::ErrorKind::NotFound
@@ -36,7 +36,7 @@ impl DiskError {
 }
 
 impl From<DiskError> for io::Error {
-    /// Keeps the kind, and path and action in the text.
+    /// Keeps the kind of the error; the text contains the path and the operation.
     fn from(error: DiskError) -> Self {
         Self::new(error.source.kind(), error)
     }

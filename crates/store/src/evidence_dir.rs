@@ -1,4 +1,4 @@
-//! Evidence against members, as a node keeps it in its data directory.
+//! Storage of evidence against members in a node's data directory.
 
 use crate::{
     DataDir, DiskError,
@@ -7,25 +7,25 @@ use crate::{
 
 const EVIDENCE: &str = "evidence";
 
-/// The evidence in a data directory: `evidence/<member>/<slot>.evidence`, at most 16 files of a
-/// member. It is never read back: it is there to be handed to others.
+/// The evidence in a data directory: `evidence/<member>/<slot>.evidence`, at most 16 files per member. The
+/// node never reads it back; it is stored to be given to others.
 #[derive(Clone, Debug)]
 pub struct EvidenceDir(DataDir);
 
 impl EvidenceDir {
-    /// That of a data directory, which stays locked as long as this is held.
+    /// Returns the evidence of a data directory, which stays locked until this value is dropped.
     #[must_use]
     pub fn of(dir: &DataDir) -> Self {
         Self(dir.clone())
     }
 
-    /// Keeps a piece durably. Of one slot of a member one is enough. Both names become names of
-    /// files, so they hold no slash and are neither `.` nor `..`.
+    /// Stores a piece of evidence durably. One piece per slot of a member is enough. Both names become file
+    /// names, so they must not contain a slash, and must not be `.` or `..`.
     pub fn keep(&self, member: &str, slot: &str, evidence: &[u8]) -> Result<Kept, DiskError> {
         keep(&**self.0.vfs(), &self.0.join(EVIDENCE).join(member), slot, evidence)
     }
 
-    /// How many pieces are kept, against all members.
+    /// Returns the number of stored pieces against all members.
     pub fn count(&self) -> Result<usize, DiskError> {
         let (vfs, root) = (&**self.0.vfs(), self.0.join(EVIDENCE));
         match vfs.list(&root) {

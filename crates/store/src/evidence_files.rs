@@ -1,5 +1,6 @@
-//! Files of evidence, few in a directory: of forks, kept beside what is known of a log as
-//! `forks/<hex SHA-256>.evidence`, and against members (see [`EvidenceDir`](crate::EvidenceDir)).
+//! Evidence files, of which each directory holds only a few. Evidence of forks is stored with the other data
+//! of a log, as `forks/<hex SHA-256>.evidence`; for evidence against members, see
+//! [`EvidenceDir`](crate::EvidenceDir).
 
 use std::path::{Path, PathBuf};
 
@@ -10,27 +11,27 @@ use crate::{
     vfs::{replace_file, sync_parent},
 };
 
-/// The most pieces of evidence that a directory holds; one would do.
+/// Maximum number of evidence files in a directory. A single one would suffice.
 const MAX_FILES: usize = 16;
 
 const FORKS: &str = "forks";
 
-/// Checkpoints that commit to a subject map which does not follow from the log's entries.
+/// Directory of checkpoints that commit to a subject map which does not follow from the log's entries.
 const FALSE_SUBJECTS: &str = "false-subjects";
 
-/// What became of evidence that was to be kept.
+/// Result of storing evidence.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Kept {
-    /// It is durable, in this file.
+    /// The evidence is now stored durably in this file.
     New(PathBuf),
-    /// This file of the same name was there before, and stays as it is.
+    /// A file of this name already existed, and was not changed.
     Before(PathBuf),
-    /// Of this log or member as much is kept as there may be.
+    /// The maximum number of files for this log or member is already stored.
     NoRoom,
 }
 
 impl Kept {
-    /// The file that holds it, if one does.
+    /// Path of the file with the evidence, if there is one.
     #[must_use]
     pub fn path(self) -> Option<PathBuf> {
         match self {
@@ -40,8 +41,8 @@ impl Kept {
     }
 }
 
-/// Keeps evidence durably as `<name>.evidence` in a directory, which is made with the one above it
-/// if need be. A crash leaves the file whole, or none.
+/// Stores evidence durably as `<name>.evidence` in a directory. The directory and its parent are created if
+/// needed. A crash leaves either the complete file or none.
 pub(crate) fn keep(vfs: &dyn Vfs, dir: &Path, name: &str, evidence: &[u8]) -> Result<Kept, DiskError> {
     let path = dir.join(format!("{name}.evidence"));
     if vfs.file_len(&path)?.is_some() {
@@ -58,7 +59,7 @@ pub(crate) fn keep(vfs: &dyn Vfs, dir: &Path, name: &str, evidence: &[u8]) -> Re
     Ok(Kept::New(path))
 }
 
-/// The evidence in a directory.
+/// Returns the paths of all evidence in a directory.
 pub(crate) fn files(vfs: &dyn Vfs, dir: &Path) -> Result<Vec<PathBuf>, DiskError> {
     match vfs.list(dir) {
         Err(error) if error.is_not_found() => Ok(Vec::new()),
@@ -69,30 +70,31 @@ pub(crate) fn files(vfs: &dyn Vfs, dir: &Path) -> Result<Vec<PathBuf>, DiskError
     }
 }
 
-/// Keeps evidence of a fork in the directory of a log, and says where, or nothing if enough is kept.
+/// Stores evidence of a fork in a log's directory. Returns the path, or `None` if enough evidence is already
+/// stored.
 pub(crate) fn keep_fork(vfs: &dyn Vfs, log: &Path, evidence: &[u8]) -> Result<Option<PathBuf>, DiskError> {
     keep(vfs, &log.join(FORKS), &Digest::of(evidence).to_string(), evidence).map(Kept::path)
 }
 
-/// Keeps a signed checkpoint whose subject map is false, in the directory of a log.
+/// Stores a signed checkpoint with a false subject map in a log's directory.
 pub(crate) fn keep_false_subjects(vfs: &dyn Vfs, log: &Path, checkpoint: &[u8]) -> Result<Kept, DiskError> {
     keep(vfs, &log.join(FALSE_SUBJECTS), &Digest::of(checkpoint).to_string(), checkpoint)
 }
 
-/// The checkpoints with false subject maps that are kept of a log.
+/// Returns the stored checkpoints of a log with false subject maps.
 pub(crate) fn false_subjects(vfs: &dyn Vfs, log: &Path) -> Result<Vec<PathBuf>, DiskError> {
     files(vfs, &log.join(FALSE_SUBJECTS))
 }
 
-/// The forks of a log that are kept.
+/// Returns the stored evidence of a log's forks.
 pub(crate) fn forks(vfs: &dyn Vfs, log: &Path) -> Result<Vec<PathBuf>, DiskError> {
     files(vfs, &log.join(FORKS))
 }
 
-/// Replaces a file of which there is one writer; a crash leaves the old one or the new one.
+/// Replaces a file that has a single writer. A crash leaves either the old file or the new one.
 pub(crate) fn replace(vfs: &dyn Vfs, path: &Path, content: &[u8]) -> Result<(), DiskError> {
     let staging = path.with_extension("new");
-    // What a crash left there.
+    // A crash may have left this file.
     if vfs.file_len(&staging)?.is_some() {
         vfs.remove_file(&staging)?;
     }

@@ -1,92 +1,95 @@
-//! The journal: records that must be durable before something else may happen.
+//! The journal: records that must be durable before dependent actions.
 
 mod mark;
 mod segment;
 
-use std::{fmt, path::PathBuf};
+use std::{
+    fmt,
+    path::{Path, PathBuf},
+};
 
 use mark::{Mark, MarkFile};
 
-use crate::{DataDir, DiskError, Lock, VfsFile, error::LOST, vfs::sync_parent};
+use crate::{DataDir, DiskError, Lock, Vfs, VfsFile, error::LOST, vfs::sync_parent};
 
-/// The longest record, in bytes.
+/// Maximum size of a record, in bytes.
 pub const MAX_RECORD_BYTES: usize = 16 << 20;
 
-/// The most that may wait for one sync, in bytes, so that a disk that doesn't keep up is noticed.
+/// Maximum size of the records that wait for one sync, in bytes. Reaching it shows that the disk is too slow.
 pub const MAX_UNSYNCED_BYTES: usize = 64 << 20;
 
-/// The longest segment, in bytes: how far the journal may grow before it's rotated.
+/// Maximum size of a segment, in bytes. The journal must be rotated before it grows beyond this.
 pub const MAX_SEGMENT_BYTES: u64 = 1 << 30;
 
 const FOLDER: &str = "journal";
 
-/// Space is filled with zeros in steps of this many bytes, because a sync that needn't record new
-/// blocks and a new length is quicker: 1.8 times at 4 KiB a group on ext4. Larger steps gain
-/// nothing more and cost large groups something.
+/// Step by which a segment is extended with zeros, in bytes. A sync is faster if it need not record new
+/// blocks and a new length: 1.8 times for groups of 4 KiB on ext4. Larger steps have no further benefit, and
+/// slow down large groups.
 const PREALLOCATED: usize = 1 << 20;
 
-/// A durable log of records that replaces itself.
+/// A durable log of records that can be replaced by a new one.
 ///
-/// Records are appended in memory; [`sync`](Self::sync) writes all of them as one group and
-/// makes them durable, at the cost of one. [`rotate`](Self::rotate) begins anew with the records
-/// that are still needed. On the disk there is one file at a time, a *segment*; and outside of the journal a
-/// mark of how far it was synced, so that one which was shortened or replaced by an older one is refused.
+/// Records are appended in memory; [`sync`](Self::sync) writes all of them as one group and makes them
+/// durable at the cost of a single sync. [`rotate`](Self::rotate) starts a new file with the records that are
+/// still needed. There is only one file at a time, called a *segment*. A mark outside the journal records how
+/// far the journal was synced, so that a shortened or outdated journal is refused.
 ///
-/// **A failed write or sync ends the journal.** What the disk holds is unknown from then on, and
-/// a second sync that succeeds proves nothing, so every later call fails with
-/// [`JournalError::Stopped`]; the replica must stop, and find out by opening the journal anew.
+/// **A failed write or sync ends the journal.** The content of the disk is then unknown, and a later
+/// successful sync proves nothing. Therefore every later call fails with [`JournalError::Stopped`]. The
+/// replica must stop, and open the journal again to find out what was written.
 ///
-/// Memory: the records not yet synced.
+/// Memory use: the records that are not synced yet.
 pub struct Journal {
     dir: DataDir,
     _lock: Lock,
-    /// Of the segment in force.
+    /// Id of the current segment.
     id: u64,
     file: Option<Box<dyn VfsFile>>,
     mark: MarkFile,
-    /// Of the next group.
+    /// Number of the next group.
     number: u64,
-    /// Where the next group goes.
+    /// Offset of the next group.
     end: u64,
-    /// The length of the file.
+    /// Length of the file, in bytes.
     allocated: u64,
-    /// The payload of the next group.
+    /// Payload of the next group.
     unsynced: Vec<u8>,
     appended: Position,
 }
 
-/// The place of a record among those appended to a journal since it was opened.
+/// Position of a record among those appended to a journal since it was opened.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Position(u64);
 
-/// What [`Journal::open`] found.
+/// Result of [`Journal::open`].
 #[derive(Debug)]
 pub struct Recovered {
-    /// The journal, ready to go on.
+    /// The journal, ready for new records.
     pub journal: Journal,
-    /// The records in it, oldest first: all that were acknowledged, and perhaps the ones that were
-    /// being synced at the end. All of them are durable now.
+    /// Records of the journal, oldest first: all that were acknowledged, and possibly those of an interrupted
+    /// last sync. All of them are now durable.
     pub records: Vec<Vec<u8>>,
-    /// Whether a sync was cut short, which means no more than that.
+    /// The end of an interrupted sync, if there was one. This is harmless.
     pub torn_tail: Option<TornTail>,
 }
 
-/// The end of a journal that was being written when the power failed. It was never acknowledged
-/// and has been dropped.
+/// The end of a journal that was being written when the power failed. It was never acknowledged, and has been
+/// removed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TornTail {
-    /// The segment.
+    /// Path of the segment.
     pub path: PathBuf,
-    /// Where in it the torn part begins, in bytes.
+    /// Offset of the incomplete part within the segment, in bytes.
     pub offset: u64,
 }
 
 impl Journal {
-    /// Opens the journal of a data directory, or begins one, and reads all its records.
+    /// Opens the journal of a data directory, or creates one, and reads all its records.
     ///
-    /// The records are then written to a segment of their own. So whatever this returns is
-    /// durable, even where it was only in the operating system's cache and an earlier process died
-    /// of a failed sync. On an error the old segment is as it was.
+    /// The records are then written to a new segment. So all returned records are durable, even if they were
+    /// only in the operating system's cache after a failed sync of an earlier process. After an error the old
+    /// segment is unchanged.
     pub fn open(dir: &DataDir) -> Result<Recovered, JournalError> {
         let folder = dir.join(FOLDER);
         dir.vfs().create_dir_all(&folder)?;
@@ -94,7 +97,7 @@ impl Journal {
         let lock = dir.vfs().try_lock(&folder.join("lock"))?.ok_or(JournalError::InUse)?;
         let names = dir.vfs().list(&folder)?;
         let newest = names.iter().filter_map(|name| parse_name(name)).max();
-        let mark = Mark::read(dir)?;
+        let mark = Mark::read(&**dir.vfs(), dir.path())?;
         if let Some(Mark { segment, .. }) = mark.filter(|mark| newest.is_none_or(|id| id < mark.segment)) {
             return Err(match newest {
                 None => JournalError::Missing { path: folder },
@@ -111,6 +114,14 @@ impl Journal {
             let end = content.end;
             if let Some(Mark { end: synced, .. }) = mark.filter(|mark| mark.segment == id && end < mark.end) {
                 return Err(JournalError::Shortened { path, found: end, synced });
+            }
+            // Without a mark, a cut still shows if it took the zeros that were synced behind the records.
+            let len = bytes.len() as u64;
+            if mark.is_none() && (content.is_torn || len == end) {
+                let synced = segment::least_len(id, &bytes, PREALLOCATED);
+                if len < synced {
+                    return Err(JournalError::Shortened { path, found: end, synced });
+                }
             }
             torn_tail = content.is_torn.then_some(TornTail { path, offset: end });
             records = content.records;
@@ -131,8 +142,8 @@ impl Journal {
         Ok(Recovered { journal, records, torn_tail })
     }
 
-    /// Opens the journal of a data directory that must have one: beginning anew would be to forget
-    /// what was promised.
+    /// Opens the journal of a data directory that must have one. Creating a new journal would lose the node's
+    /// promises.
     pub fn open_existing(dir: &DataDir) -> Result<Recovered, JournalError> {
         if Self::is_begun(dir)? {
             Self::open(dir)
@@ -141,7 +152,7 @@ impl Journal {
         }
     }
 
-    /// Whether a data directory has a journal, in whatever state.
+    /// Returns true if a data directory has a journal, in any state.
     pub fn is_begun(dir: &DataDir) -> Result<bool, JournalError> {
         match dir.vfs().list(&dir.join(FOLDER)) {
             Err(error) if error.is_not_found() => Ok(false),
@@ -149,7 +160,14 @@ impl Journal {
         }
     }
 
-    /// Adds a record. It's not durable before the next [`sync`](Self::sync).
+    /// Returns the path of the mark of what was synced, if the data directory at `data` has a journal whose mark
+    /// is missing or damaged. Opening the journal writes a new mark.
+    pub fn lost_mark(vfs: &dyn Vfs, data: &Path) -> Option<PathBuf> {
+        let is_begun = vfs.list(&data.join(FOLDER)).ok()?.iter().any(|name| parse_name(name).is_some());
+        (is_begun && Mark::read(vfs, data).ok()?.is_none()).then(|| data.join(mark::FILE))
+    }
+
+    /// Appends a record. It is not durable before the next [`sync`](Self::sync).
     pub fn append(&mut self, record: &[u8]) -> Result<Position, JournalError> {
         if self.file.is_none() {
             return Err(JournalError::Stopped);
@@ -170,10 +188,10 @@ impl Journal {
         Ok(position)
     }
 
-    /// Makes everything appended durable. Returns the position behind it: whatever
-    /// [`append`](Self::append) gave a smaller one is safe now.
+    /// Makes all appended records durable. Returns the position after them: all records for which
+    /// [`append`](Self::append) returned a lower one are now durable.
     pub fn sync(&mut self) -> Result<Position, JournalError> {
-        // Put back at the end: a journal whose disk failed has no file.
+        // The file is put back at the end, so that a journal whose disk failed has none.
         let file = self.file.take().ok_or(JournalError::Stopped)?;
         if !self.unsynced.is_empty() {
             let mut group = Vec::with_capacity(segment::group_len(self.unsynced.len()));
@@ -194,10 +212,10 @@ impl Journal {
         Ok(self.appended)
     }
 
-    /// Begins a new segment with `records`, durably, and drops the old one.
+    /// Starts a new segment with `records` durably, and deletes the old one.
     ///
-    /// They stand for everything that was appended before, synced or not. A crash leaves either
-    /// the old segment in force, with what was synced, or the new one.
+    /// `records` replace everything appended so far, whether synced or not. After a crash, either the old
+    /// segment with its synced records is valid, or the new one.
     pub fn rotate<'a>(&mut self, records: impl IntoIterator<Item = &'a [u8]>) -> Result<(), JournalError> {
         if self.file.is_none() {
             return Err(JournalError::Stopped);
@@ -208,7 +226,7 @@ impl Journal {
     }
 
     fn install(&mut self, segment: &Segment) -> Result<(), JournalError> {
-        // Put back at the end, as in `sync`.
+        // The file is put back at the end, as in `sync`.
         self.file = None;
         let vfs = &**self.dir.vfs();
         let (staging, path) = (self.dir.staging("journal"), segment_path(&self.dir, segment.id));
@@ -216,8 +234,8 @@ impl Journal {
         file.write_at(0, &segment.bytes)?;
         file.sync()?;
         vfs.rename(&staging, &path)?;
-        // A crash before this is done may leave the old segment only, one behind it both; the
-        // newer one is in force, and the next start removes the other.
+        // A crash before this sync may leave only the old segment, and one after it may leave both. The newer
+        // one is then valid, and the next start removes the other.
         sync_parent(vfs, &path)?;
         self.mark.write(Mark { segment: segment.id, end: segment.bytes.len() as u64 })?;
         for name in vfs.list(&self.dir.join(FOLDER))? {
@@ -243,10 +261,10 @@ impl fmt::Debug for Journal {
     }
 }
 
-/// A segment to begin with: all its groups are sealed.
+/// A new segment, all of whose groups are sealed.
 struct Segment {
     id: u64,
-    /// How many groups it has, the header being one.
+    /// Number of groups, including the header.
     groups: u64,
     bytes: Vec<u8>,
 }
@@ -285,17 +303,17 @@ fn parse_name(name: &str) -> Option<u64> {
     (name.len() == 20 && name.bytes().all(|byte| byte.is_ascii_digit())).then(|| name.parse().ok())?
 }
 
-/// Why the journal can't go on, or couldn't be opened.
+/// An error opening or writing the journal.
 #[derive(Debug, thiserror::Error)]
 pub enum JournalError {
-    /// The disk failed. The journal has stopped; what was appended since the last sync may or
-    /// may not be found when it's opened again.
+    /// The disk failed and the journal has stopped. Records appended since the last sync may or may not be
+    /// found when it is opened again.
     #[error("the journal failed and has stopped: {0}")]
     Disk(#[from] DiskError),
-    /// The journal is open already, in this process.
+    /// The journal is already open in this process.
     #[error("the journal is open already: a data directory has one journal")]
     InUse,
-    /// It stopped at an earlier error. Nothing was changed.
+    /// The journal has stopped at an earlier error. Nothing was changed.
     #[error(
         "the journal has stopped at an earlier error: stop the node, and start it again once the disk is well"
     )]
@@ -303,39 +321,39 @@ pub enum JournalError {
     /// A record is too long. Nothing was changed.
     #[error("a journal record has {len} bytes, at most {MAX_RECORD_BYTES} are allowed")]
     RecordTooLong {
-        /// Its length in bytes.
+        /// Length of the record in bytes.
         len: usize,
     },
-    /// Too much is waiting. Nothing was changed.
+    /// Too many bytes are waiting for a sync. Nothing was changed.
     #[error("more than {MAX_UNSYNCED_BYTES} bytes wait to be written to the journal: sync first")]
     NotSynced,
     /// The segment is full. Nothing was changed.
     #[error("the journal would have more than {MAX_SEGMENT_BYTES} bytes: rotate it first")]
     NotRotated,
-    /// There is no segment, and there must be one. Nothing was changed.
+    /// There is no segment, although there must be one. Nothing was changed.
     #[error("the journal in {path:?} is missing, and with it what this node promised the others: {LOST}")]
     Missing {
         /// The journal's directory.
         path: PathBuf,
     },
-    /// Records that were acknowledged can't be read. Nothing was changed.
+    /// Acknowledged records can't be read. Nothing was changed.
     #[error("journal segment {path:?} is damaged at byte {offset}: {LOST}")]
     Damaged {
         /// The segment.
         path: PathBuf,
-        /// Where the damage begins, in bytes.
+        /// Offset at which the damage begins, in bytes.
         offset: u64,
     },
-    /// The end of what was synced is gone. Nothing was changed.
+    /// The end of the synced part is missing. Nothing was changed.
     #[error(
         "journal segment {path:?} can be read up to byte {found}, and {synced} bytes were synced: {LOST}"
     )]
     Shortened {
         /// The segment.
         path: PathBuf,
-        /// Where its last group ends, in bytes.
+        /// Offset at which the last group ends, in bytes.
         found: u64,
-        /// Where it did.
+        /// Offset at which the synced part ended, in bytes.
         synced: u64,
     },
     /// The journal is older than the rest of the data directory. Nothing was changed.
@@ -343,9 +361,9 @@ pub enum JournalError {
     Outdated {
         /// The journal's directory.
         path: PathBuf,
-        /// Its newest segment.
+        /// Newest segment of the journal.
         found: u64,
-        /// The one that was in use last.
+        /// Segment that was last in use.
         last: u64,
     },
 }

@@ -1,16 +1,19 @@
 #![doc = include_str!("../README.md")]
 
+mod address_file;
 mod bulletin_store;
 mod data_dir;
 mod error;
 mod evidence_dir;
 mod evidence_files;
+mod integrity;
 mod journal;
 mod log_store;
 mod mirror_dir;
 mod vfs;
 mod witness_dir;
 
+pub use address_file::AddressFile;
 pub use bulletin_store::{BulletinChanges, BulletinStore, BulletinStoreError, MailName, PostingName};
 pub use data_dir::{DataDir, DataDirError};
 pub use error::DiskError;
@@ -23,9 +26,11 @@ pub use journal::{
 pub use log_store::{
     Batch, BatchOrigin, Damage, Finding, FlushPlan, FsckReport, LogEntry, LogError, LogHead, LogReader,
     LogStore, MAX_CHECKPOINT_BYTES, MAX_ENTRIES_READ, MAX_ENTRY_BYTES_READ, MAX_FINDINGS, MAX_FOUND,
-    MAX_SEQUENCE_RECORD_BYTES, MAX_SNAPSHOT_BYTES, MAX_STATE_BYTES, MAX_UNFLUSHED_BYTES, SequenceRecord,
-    fsck,
+    MAX_SEQUENCE_RECORD_BYTES, MAX_SNAPSHOT_BYTES, MAX_STATE_BYTES, MAX_UNFLUSHED_BYTES, REPAIR_ADVICE,
+    RepairReport, SequenceRecord, fsck, repair, scrub,
 };
 pub use mirror_dir::{MAX_SOURCE_BYTES, MAX_SOURCES, MirrorDir, MirrorDirError, MirrorWriter, MirroredLog};
-pub use vfs::{Fault, Lock, MemFs, Operation, ScratchFs, StdFs, Step, Survivors, Vfs, VfsFile};
+#[cfg(feature = "mem-fs")]
+pub use vfs::{Fault, MemFs, Operation, Step, Survivors};
+pub use vfs::{Lock, ScratchFs, StdFs, Vfs, VfsFile};
 pub use witness_dir::{FollowedLog, LogRecord, MAX_LOG_KEYS, WitnessDir, WitnessDirError};

@@ -1,25 +1,28 @@
-//! The log on disk: appended to in memory, written behind.
+//! Storage of the log on disk. Entries are appended in memory and written later.
 
+mod copies;
 mod error;
 mod files;
 mod flush;
 mod fsck;
 mod index;
 mod memory;
-mod new_leaves;
 mod reader;
+mod rows;
+mod scrub;
 mod shared;
 mod subjects;
 mod tile_cache;
 
 pub(crate) use index::open_redb;
 
-use std::{fmt, sync::Arc};
+use std::{fmt, path::Path, sync::Arc};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    EMPTY_ROOT, EntryTooLong, LeafIndex, MAX_ENTRY_BYTES, RightEdge, SearchTerm, SubjectRoot, TILE_WIDTH,
-    Tile, TileCoord, TileKind, TreeSize, UnixMillis, is_refused, leaf_hash, split_bundle, submitted_form,
+    Checkpoint, EMPTY_ROOT, EntryTooLong, LeafIndex, MAX_ENTRY_BYTES, Note, PagedSubjects, RightEdge,
+    SearchTerm, SubjectRoot, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize, UnixMillis, is_refused,
+    leaf_hash, split_bundle, submitted_form,
 };
 
 use self::{
@@ -28,65 +31,67 @@ use self::{
     index::Index,
     memory::{Flush, Memory},
     shared::Shared,
-    subjects::{Subjects, subjects_of},
+    subjects::subjects_of,
 };
 pub use self::{
-    error::{Damage, LogError},
+    error::{Damage, LogError, REPAIR_ADVICE},
     flush::FlushPlan,
     fsck::{Finding, FsckReport, MAX_FINDINGS, fsck},
     reader::{LogReader, MAX_ENTRIES_READ, MAX_ENTRY_BYTES_READ, MAX_FOUND},
+    scrub::{RepairReport, repair, scrub},
 };
-use crate::DataDir;
+use crate::{DataDir, StdFs, Vfs as _};
 
-/// The longest record of a sequence, in bytes: as much as a frame between members holds.
+/// Maximum size of a sequence's record, in bytes; the same as that of a frame between members.
 pub const MAX_SEQUENCE_RECORD_BYTES: usize = 16 << 20;
 
-/// The longest checkpoint note, in bytes: room for a hundred signatures of the longest kind.
+/// Maximum size of a checkpoint note, in bytes: room for a hundred signatures of the longest kind.
 pub const MAX_CHECKPOINT_BYTES: usize = 1 << 20;
 
-/// The longest state that a caller may keep with a flush, in bytes.
+/// Maximum size of the caller's state in a flush, in bytes.
 pub const MAX_STATE_BYTES: usize = 64 << 20;
 
-/// The longest snapshot that a caller may keep with a flush, in bytes.
+/// Maximum size of the caller's snapshot in a flush, in bytes.
 pub const MAX_SNAPSHOT_BYTES: usize = 1 << 30;
 
-/// The most entries, records and checkpoints that may wait to be flushed, in bytes.
+/// Maximum total size of entries, records and checkpoints that wait for a flush, in bytes.
 pub const MAX_UNFLUSHED_BYTES: usize = 1 << 30;
 
-/// The log of a node: one writer, to whom this belongs, and any number of [`LogReader`]s.
+/// The log of a node, owned by a single writer, with any number of [`LogReader`]s.
 ///
-/// [`append`](Self::append) is done in memory, at once. [`plan_flush`](Self::plan_flush) marks
-/// what was appended so far, and writing that plan, on any thread, makes it durable; until then
-/// it's the journal that keeps the batches.
+/// [`append`](Self::append) works in memory and returns immediately. [`plan_flush`](Self::plan_flush)
+/// collects everything appended so far, and writing this plan, on any thread, makes it durable. Until then,
+/// the journal must keep the batches.
 ///
-/// On disk, `log/` holds tiles, entry bundles and the latest checkpoint as plain files, as C2SP
-/// tlog-tiles has them, so that a web server can serve that directory. `index.redb` holds the
-/// rest: the index of each leaf hash, the indices for each search term, the subject map, the record
-/// of each sequence, the time of each batch, the certified checkpoints, and what was flushed last.
-/// The index is written last; what it says was flushed is there.
+/// On disk, `log/` contains tiles, entry bundles and the latest checkpoint as plain files in the layout of
+/// C2SP tlog-tiles, so that any web server can serve the directory. `index.redb` contains everything else:
+/// the index of each leaf hash, the indices for each search term, the subject map, the record of each
+/// sequence, the time of each batch, the certified checkpoints and the state of the last flush. The index is
+/// written last, so everything that it lists as flushed exists.
 ///
-/// Memory: the entries, hashes and records not flushed yet, at most [`MAX_UNFLUSHED_BYTES`] besides
-/// the hashes; up to 255 entries of the last bundle; a right edge of at most 64 KiB; at most 1024
-/// tiles (17 MB); at most 16 MiB of the subject map; and 64 MiB of pages of the index. It doesn't grow with the log.
+/// Memory use: the entries, hashes and records that are not flushed yet, at most [`MAX_UNFLUSHED_BYTES`] plus
+/// the hashes; up to 255 entries of the last bundle; a right edge of at most 64 KiB; at most 1024 tiles (17
+/// MB); the last bundle that was read; and 64 MiB for the index's page cache. It does not grow with the
+/// log.
 pub struct LogStore {
     shared: Arc<Shared>,
-    subjects: Subjects,
+    subjects: PagedSubjects,
 }
 
-/// What one sequence of the consensus adds to the log.
+/// The entries that one consensus sequence adds to the log.
 #[derive(Clone, Debug)]
 pub struct Batch {
-    /// Its number. The next batch has the next one.
+    /// Number of the sequence. The next batch must have the next number.
     pub sequence: u64,
-    /// When it was ordered. Times never go back.
+    /// Time at which the batch was ordered. It must not be before that of the previous batch.
     pub time: UnixMillis,
-    /// What is kept with it, for others to catch up; the log doesn't look into it.
+    /// Record stored with the batch, to serve members that are behind. The log doesn't interpret it.
     pub record: Arc<[u8]>,
-    /// The entries, none of which the log has already. There may be none.
+    /// New entries, possibly none. The log must not contain any of them yet.
     pub entries: Vec<LogEntry>,
 }
 
-/// An entry, its leaf hash, and by what it can be looked up.
+/// An entry with its leaf hash and search terms.
 #[derive(Clone)]
 pub struct LogEntry {
     leaf_hash: Digest,
@@ -96,15 +101,16 @@ pub struct LogEntry {
 }
 
 impl LogEntry {
-    /// Reads and hashes an entry of at most 65 535 bytes. What is not an entry that
-    /// [`jurat_log`] can read is found by its leaf hash and index only.
+    /// Hashes an entry of at most 65 535 bytes and determines its search terms. Bytes that [`jurat_log`]
+    /// can't decode as an entry can only be found by leaf hash and index.
     pub fn new(bytes: impl Into<Arc<[u8]>>) -> Result<Self, LogError> {
         let bytes = bytes.into();
         let terms = SearchTerm::of_entry(&bytes).into();
         Self::with_terms(bytes, terms)
     }
 
-    /// The same for a caller who knows the terms, which are those of [`SearchTerm::of_entry`].
+    /// Like [`new`](Self::new), for callers that know the search terms. They must be those of
+    /// [`SearchTerm::of_entry`].
     pub fn with_terms(bytes: Arc<[u8]>, terms: Arc<[SearchTerm]>) -> Result<Self, LogError> {
         if bytes.len() > MAX_ENTRY_BYTES {
             return Err(too_long(EntryTooLong(bytes.len())));
@@ -114,23 +120,23 @@ impl LogEntry {
         Ok(Self { leaf_hash, name, bytes, terms })
     }
 
-    /// The hash of the entry as a leaf.
+    /// Hash of the entry as a leaf.
     pub fn leaf_hash(&self) -> Digest {
         self.leaf_hash
     }
 
-    /// The hash by which it's found: that of the entry as it was submitted. Only one that was
-    /// refused has another as a leaf.
+    /// Leaf hash of the entry as it was submitted, by which it is found. It differs from
+    /// [`leaf_hash`](Self::leaf_hash) only for refused entries.
     pub fn name(&self) -> Digest {
         self.name
     }
 
-    /// The entry.
+    /// The encoded entry.
     pub fn bytes(&self) -> &Arc<[u8]> {
         &self.bytes
     }
 
-    /// By what it can be looked up, besides leaf hash and index.
+    /// Search terms of the entry, besides its leaf hash and index.
     pub fn terms(&self) -> &[SearchTerm] {
         &self.terms
     }
@@ -142,68 +148,85 @@ impl fmt::Debug for LogEntry {
     }
 }
 
-/// The hash by which an entry with this leaf hash is found.
+/// Returns the hash by which an entry with this leaf hash is found.
 fn name_of(entry: &[u8], leaf_hash: Digest) -> Digest {
     if is_refused(entry) { jurat_log::leaf_hash(&submitted_form(entry)) } else { leaf_hash }
 }
 
-/// Where a log stands.
+/// The state of a log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LogHead {
-    /// How many leaves it has.
+    /// Number of leaves.
     pub size: TreeSize,
-    /// Its root.
+    /// Root of the tree.
     pub root: Digest,
-    /// The root of the subject map over its entries.
+    /// Root of the subject map over the log's entries.
     pub subjects: SubjectRoot,
-    /// The last sequence appended, if any was.
+    /// Last appended sequence, if there is one.
     pub sequence: Option<u64>,
 }
 
 impl LogHead {
-    /// Where every log begins.
+    /// The state of an empty log.
     pub const EMPTY: Self =
         Self { size: TreeSize::EMPTY, root: EMPTY_ROOT, subjects: SubjectRoot::EMPTY, sequence: None };
 }
 
-/// Which batch appended a leaf, and when.
+/// The batch that appended a leaf, with its time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct BatchOrigin {
-    /// The batch's sequence.
+    /// Sequence of the batch.
     pub sequence: u64,
-    /// When it was ordered.
+    /// Time at which the batch was ordered.
     pub time: UnixMillis,
-    /// Its first leaf.
+    /// Index of the batch's first leaf.
     pub first: LeafIndex,
 }
 
-/// The record of one sequence, and which leaves it appended.
+/// The record of one sequence, with the leaves that it appended.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SequenceRecord {
-    /// The size of the log before it, which is the index of its first leaf.
+    /// Size of the log before the sequence, which is the index of its first leaf.
     pub first: TreeSize,
-    /// How many leaves it appended.
+    /// Number of appended leaves.
     pub count: u64,
-    /// What was kept with it.
+    /// Record that was stored with the sequence.
     pub record: Arc<[u8]>,
 }
 
 impl LogStore {
-    /// Opens the log of a data directory, or begins one. Returns with it the state that the caller
-    /// kept with the last flush, empty if there was none.
+    /// Opens the log of a data directory, or creates one. Also returns the state that the caller stored with
+    /// the last flush, which is empty if there was none.
     ///
-    /// The right edge is read and its root compared with the recorded one; of everything else it's
-    /// checked that the files are there. Nothing that is damaged is repaired by dropping it: the
-    /// error names the file, and the log is left as it was.
+    /// The right edge is read, and its root is compared with the recorded one. For everything else, only the
+    /// existence of the files is checked. Damaged data is never repaired by deleting it: the error names the
+    /// file, and the log is unchanged.
     pub fn open(dir: &DataDir) -> Result<(Self, Arc<[u8]>), LogError> {
-        // An index that went missing must not turn a log into an empty one.
+        // If the index is lost, an existing log must not turn into an empty one.
         let has_tiles = LogFiles::new(dir).has_tiles()?;
         Self::with_index(dir, if has_tiles { Index::open_existing(dir)? } else { Index::open(dir)? })
     }
 
-    /// Opens the log of a data directory that must have one, though it may be empty.
+    /// Opens the log of a data directory that must have one. The log may be empty.
     pub fn open_existing(dir: &DataDir) -> Result<(Self, Arc<[u8]>), LogError> {
         Self::with_index(dir, Index::open_existing(dir)?)
+    }
+
+    /// Reads the whole index of the data directory at this path and verifies its checksums, without changing it.
+    /// The log must not be open. A missing index passes.
+    pub fn check_index(data: &Path) -> Result<(), LogError> {
+        let path = data.join(index::FILE);
+        crate::integrity::check(&path)?.map_err(|error| LogError::Index { path, source: Box::new(error) })
+    }
+
+    /// Returns the log's size by the index and by the published checkpoint, if the index in the data directory at this
+    /// path is the older of the two. A flush writes the index first, so one of them was put there by other means.
+    #[must_use]
+    pub fn outdated_index(data: &Path) -> Option<(u64, u64)> {
+        let note = StdFs.read(&data.join("log/checkpoint"), MAX_CHECKPOINT_BYTES as u64).ok()?;
+        let published = Checkpoint::parse(Note::parse(&note).ok()?.text()).ok()?.size().value();
+        let indexed = crate::integrity::peek(&data.join(index::FILE), index::flushed_size)?;
+        (indexed < published).then_some((indexed, published))
     }
 
     fn with_index(dir: &DataDir, index: Index) -> Result<(Self, Arc<[u8]>), LogError> {
@@ -216,24 +239,23 @@ impl LogStore {
         let open_bundle = read_open_bundle(&files, &edge)?;
         let shared = Arc::new(Shared::new(files, index, Memory::new(flushed.head, edge, open_bundle)));
         shared.tidy_up(flushed.previous, size)?;
-        let subjects = Subjects::new(shared.index.subject_map(size)?, shared.index.subject_page_end()?);
+        let subjects = shared.index.subject_map(size)?;
         Ok((Self { shared, subjects }, flushed.state))
     }
 
-    /// The snapshot that was flushed last, if there is one.
+    /// Returns the snapshot of the last flush that had one, if there is any.
     pub fn snapshot(&self) -> Result<Option<Arc<[u8]>>, LogError> {
         self.shared.index.snapshot()
     }
 
-    /// A handle for reading.
+    /// Returns a handle for reading.
     pub fn reader(&self) -> LogReader {
         LogReader(Arc::clone(&self.shared))
     }
 
-    /// Appends a batch, in memory, and returns where the log stands now. On an error nothing was
-    /// appended.
+    /// Appends a batch in memory and returns the new state of the log. After an error nothing was appended.
     ///
-    /// The first batch of a log may have any number; each other one follows the one before.
+    /// The first batch of a log may have any number; each later one must have the next.
     pub fn append(&mut self, batch: Batch) -> Result<LogHead, LogError> {
         if batch.record.len() > MAX_SEQUENCE_RECORD_BYTES {
             let (what, len) = ("the record of a sequence", batch.record.len());
@@ -245,23 +267,23 @@ impl LogStore {
         {
             return Err(LogError::Sequence { last, got: batch.sequence });
         }
-        // Reads the disk, so it's done before the memory is locked.
+        // This may read from the disk, so it comes before the memory is locked.
         let pairs = subjects_of(head.size.value(), &batch.entries);
-        let load = |place| self.shared.subject_node(place);
-        let grown = self.subjects.grow(&pairs, load, || self.shared.index.damaged_subjects())?;
+        let grown = self.subjects.extend(&mut &*self.shared, &pairs)?;
+        let map = grown.map;
         let mut memory = self.shared.memory_mut();
-        memory.append(batch, &grown)?;
-        self.subjects.take(grown);
+        memory.append(batch, grown)?;
+        self.subjects = map;
         Ok(memory.head())
     }
 
-    /// Plans to flush everything appended and all checkpoints put so far. `state` is kept with it
-    /// and returned by [`open`](Self::open): whatever the caller needs to go on from this point. What
-    /// of that is long and changes seldom goes into `snapshot`; without one, that of an earlier flush
-    /// stays.
+    /// Plans to flush all batches and checkpoints added so far. `state` is stored with them and returned by
+    /// [`open`](Self::open); it should contain everything that the caller needs to continue from this point.
+    /// `snapshot` is for large parts of this state that rarely change; without one, the snapshot of the
+    /// earlier flush is kept.
     ///
-    /// `None` if there is nothing to flush, or while another flush is under way. If an earlier plan
-    /// was dropped unwritten it's returned again, so look at [`FlushPlan::head`].
+    /// Returns `None` if there is nothing to flush, or while another flush is in progress. If an earlier plan
+    /// was dropped before it was written, it is returned again, so check [`FlushPlan::head`].
     pub fn plan_flush(
         &mut self,
         state: impl Into<Arc<[u8]>>,
@@ -288,7 +310,7 @@ impl LogStore {
     }
 }
 
-/// The entries of the last bundle, if it isn't full, checked against their hashes.
+/// Reads the entries of the last bundle if it is partial, and verifies them against their hashes.
 fn read_open_bundle(files: &LogFiles, edge: &RightEdge) -> Result<Vec<LogEntry>, LogError> {
     let Some(coord) = TileCoord::partial(TileKind::Entries, edge.size()) else { return Ok(Vec::new()) };
     let bundle = files.read(coord)?;

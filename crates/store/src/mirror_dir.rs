@@ -1,21 +1,21 @@
-//! Copies of other logs: a directory for each, which any web server can serve (C2SP tlog-tiles).
+//! Copies of other logs, each in its own directory, which any web server can serve (C2SP tlog-tiles).
 //!
 //! ```text
-//! <hex SHA-256 of the origin>/policy       whose checkpoints are accepted
-//! <hex SHA-256 of the origin>/sources      where the log is read, a URL or an absolute path a line
-//! <hex SHA-256 of the origin>/peers        how the sources have fared, and other peers
-//! <hex SHA-256 of the origin>/peers.damaged-..   one that could not be read, set aside
-//! <hex SHA-256 of the origin>/api/v1/council   of a council's log: the history of its members, if
-//!                                          that says whose checkpoints are accepted
-//! <hex SHA-256 of the origin>/checkpoint   the last one that was verified
-//! <hex SHA-256 of the origin>/tile/..      what it covers, and perhaps more
+//! <hex SHA-256 of the origin>/policy       rules for accepting checkpoints
+//! <hex SHA-256 of the origin>/sources      URLs and absolute paths of the log, one per line
+//! <hex SHA-256 of the origin>/peers        record of the sources, and other peers
+//! <hex SHA-256 of the origin>/peers.damaged-..   a damaged peers file, renamed
+//! <hex SHA-256 of the origin>/api/v1/council   history of the log's council, if it determines the
+//!                                          accepted checkpoints
+//! <hex SHA-256 of the origin>/checkpoint   last verified checkpoint
+//! <hex SHA-256 of the origin>/tile/..      tiles that it covers, and possibly more
 //! <hex SHA-256 of the origin>/forks/<hex SHA-256 of the evidence>.evidence
 //! ```
 //!
-//! Policy and sources are written by whoever runs the mirror, and the first history of a council; all
-//! else by the one process that holds the log's lock. The history lies where a node serves it, so that
-//! a copy can be followed as a node can. A file appears whole or not at all, whatever crashes, and the checkpoint
-//! after all that it covers.
+//! The operator of the mirror writes the policy, the sources and the first history of a council. Everything
+//! else is written only by the process that holds the log's lock. The history is stored at the path where a
+//! node serves it, so that others can mirror the copy like a node. Each file appears atomically, even in a
+//! crash, and the checkpoint appears after everything that it covers.
 
 use std::{
     collections::BTreeSet,
@@ -35,28 +35,28 @@ use crate::{
     vfs::{replace_file, sync_parent},
 };
 
-/// The most sources that a log may have.
+/// Maximum number of sources for a log.
 pub const MAX_SOURCES: usize = 32;
-/// The longest URL or path of a source, in bytes.
+/// Maximum length of a source's URL or path, in bytes.
 pub const MAX_SOURCE_BYTES: usize = 2048;
-/// A bundle of 256 of the largest entries; tiles of hashes are smaller.
+/// Maximum size of a tile, in bytes: a bundle of 256 of the largest entries. Tiles of hashes are smaller.
 const MAX_TILE_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
 
 const POLICY: &str = "policy";
 const COUNCIL: &str = "api/v1/council";
-/// A council's history may have so many bytes.
+/// Maximum size of a council's history, in bytes.
 const MAX_COUNCIL_BYTES: usize = 16 << 20;
 const SOURCES: &str = "sources";
 const CHECKPOINT: &str = "checkpoint";
 const PEERS: &str = "peers";
 const PEERS_LOCK: &str = "peers.lock";
 const DAMAGED_PEERS: &str = "peers.damaged-";
-/// As the peers' own layout has it.
+/// Maximum size of the peers' file, in bytes, as defined by its own format.
 const MAX_PEERS_BYTES: usize = 32 << 20;
 const LOCK: &str = "lock";
 const STAGING: &str = "staging";
 
-/// Why a directory of mirrors can't be used.
+/// An error using a directory of mirrors.
 #[derive(Debug, thiserror::Error)]
 pub enum MirrorDirError {
     /// The disk failed.
@@ -67,51 +67,51 @@ pub enum MirrorDirError {
     Policy {
         /// The file.
         path: PathBuf,
-        /// What is wrong.
+        /// The error in the policy.
         error: PolicyTextError,
     },
-    /// A policy has no log.
+    /// A policy lists no log.
     #[error("the policy lists no log")]
     NoLog,
-    /// A policy has several logs; a mirror is of one.
+    /// A policy lists several logs, but a mirror copies only one.
     #[error("the policy lists the logs {first} and {other}; a mirror needs a policy for one log")]
     SeveralLogs {
-        /// One.
+        /// Origin of the first log.
         first: String,
-        /// Another.
+        /// Origin of another log.
         other: String,
     },
-    /// The log's name is no origin.
+    /// The log's name is not a valid origin.
     #[error("a log can't be called {name}: {error}")]
     NotAnOrigin {
         /// The name.
         name: String,
-        /// Why not.
+        /// The error in the name.
         error: CheckpointError,
     },
     /// There are no sources, or too many.
     #[error("a mirrored log has 1 to {MAX_SOURCES} sources, not {0}")]
     Sources(usize),
-    /// A source can't be kept.
+    /// A source is not a single line, is empty or is too long.
     #[error("a source is a line of at most {MAX_SOURCE_BYTES} bytes: {0:?}")]
     Source(String),
-    /// Another process writes the copy.
+    /// Another process is writing to the copy.
     #[error("{path:?} is written by another process: stop that one first")]
     InUse {
         /// The log's directory.
         path: PathBuf,
     },
     /// The stored checkpoint is damaged.
-    #[error("{path:?}: {error}; put back the file, or remove the log's directory and mirror it anew")]
+    #[error("{path:?}: {error}; put back the file, or remove the log's directory and mirror it again")]
     Checkpoint {
         /// The file.
         path: PathBuf,
-        /// What is wrong.
+        /// The error in the checkpoint.
         error: NoteError,
     },
 }
 
-/// A log that is mirrored.
+/// A mirrored log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct MirroredLog {
     origin: Origin,
@@ -127,7 +127,7 @@ pub struct MirrorDir {
     root: PathBuf,
 }
 
-/// The copy of one log, which nobody else writes while this is held.
+/// The copy of one log, open for writing. It is locked while this value exists.
 #[derive(Debug)]
 pub struct MirrorWriter {
     vfs: Arc<dyn Vfs>,
@@ -138,7 +138,8 @@ pub struct MirrorWriter {
 }
 
 impl MirroredLog {
-    /// Checks and takes a policy for one log, and where to read that.
+    /// Creates a mirrored log from a policy that lists exactly one log, and the sources from which to read
+    /// it.
     pub fn new(policy: Policy, sources: Vec<String>) -> Result<Self, MirrorDirError> {
         let name = policy.origins().next().ok_or(MirrorDirError::NoLog)?.as_str();
         if let Some(other) = policy.origins().map(KeyName::as_str).find(|other| *other != name) {
@@ -158,37 +159,38 @@ impl MirroredLog {
         }
     }
 
-    /// The same, of a council whose history says whose checkpoints are accepted.
+    /// Marks the log as that of a council, whose history determines the accepted checkpoints.
     #[must_use]
     pub fn of_council(self) -> Self {
         Self { follows_council: true, ..self }
     }
 
-    /// Whether a council's history says whose checkpoints are accepted, rather than the policy.
+    /// Returns true if a council's history, and not the policy, determines the accepted checkpoints.
     #[must_use]
     pub const fn follows_council(&self) -> bool {
         self.follows_council
     }
 
-    /// The log's name.
+    /// Origin of the log.
     #[must_use]
     pub const fn origin(&self) -> &Origin {
         &self.origin
     }
 
-    /// Whose checkpoints are accepted; of a log that follows a council, whose were when it was added.
+    /// Policy for accepting checkpoints. For the log of a council, this is the policy from the time when the
+    /// log was added.
     #[must_use]
     pub const fn policy(&self) -> &Policy {
         &self.policy
     }
 
-    /// The same log, read elsewhere.
+    /// Replaces the sources of the log.
     pub fn read_from(self, sources: Vec<String>) -> Result<Self, MirrorDirError> {
         let follows_council = self.follows_council;
         Ok(Self { follows_council, ..Self::new(self.policy, sources)? })
     }
 
-    /// Where the log is read: URLs and paths.
+    /// URLs and paths from which the log is read.
     #[must_use]
     pub fn sources(&self) -> &[String] {
         &self.sources
@@ -196,14 +198,14 @@ impl MirroredLog {
 }
 
 impl MirrorDir {
-    /// A directory, which need not exist before the first log is added.
+    /// Returns the mirrors in a directory, which need not exist before the first log is added.
     #[must_use]
     pub fn new(vfs: Arc<dyn Vfs>, root: impl Into<PathBuf>) -> Self {
         Self { vfs, root: root.into() }
     }
 
-    /// Mirrors a log from now on, or changes its policy and sources. What was copied before stays.
-    /// `council` is the history of a log that [follows a council](MirroredLog::follows_council).
+    /// Adds a mirrored log, or changes its policy and sources. Existing copies are kept. `council` is the
+    /// history of a log that [follows a council](MirroredLog::follows_council).
     pub fn add(&self, log: &MirroredLog, council: &[u8]) -> Result<(), DiskError> {
         let dir = self.dir_of(&log.origin);
         self.vfs.create_dir_all(&dir)?;
@@ -217,32 +219,32 @@ impl MirrorDir {
             sync_parent(&*self.vfs, &history)?;
         }
         self.put_sources(log)?;
-        // The policy is what makes the log a mirrored one, so it comes last.
+        // The policy marks the log as mirrored, so it is written last.
         replace(&*self.vfs, &dir.join(POLICY), log.policy.to_string().as_bytes())
     }
 
-    /// Changes where a log is read.
+    /// Changes the sources of a log.
     pub fn put_sources(&self, log: &MirroredLog) -> Result<(), DiskError> {
         let sources: String = log.sources.iter().map(|source| format!("{source}\n")).collect();
         replace(&*self.vfs, &self.dir_of(&log.origin).join(SOURCES), sources.as_bytes())
     }
 
-    /// The file of a log's peers, if there is one.
+    /// Returns the content of a log's peers file, if it exists.
     pub fn peers(&self, origin: &Origin) -> Result<Option<Vec<u8>>, DiskError> {
         read(&*self.vfs, &self.dir_of(origin).join(PEERS), MAX_PEERS_BYTES)
     }
 
-    /// Held while the file of a log's peers is read and replaced; nothing while somebody else does.
+    /// Locks a log's peers file for reading and replacing it. Returns `None` if someone else has locked it.
     pub fn lock_peers(&self, origin: &Origin) -> Result<Option<Lock>, DiskError> {
         self.vfs.try_lock(&self.dir_of(origin).join(PEERS_LOCK))
     }
 
-    /// Replaces the file of a log's peers, durably.
+    /// Replaces a log's peers file durably.
     pub fn put_peers(&self, origin: &Origin, bytes: &[u8]) -> Result<(), DiskError> {
         replace(&*self.vfs, &self.dir_of(origin).join(PEERS), bytes)
     }
 
-    /// Sets the file of a log's peers aside, and says under which name; `mark` tells several apart.
+    /// Renames a damaged peers file and returns its new path. `mark` distinguishes several such files.
     pub fn set_peers_aside(&self, origin: &Origin, mark: u64) -> Result<PathBuf, DiskError> {
         let dir = self.dir_of(origin);
         let aside = dir.join(format!("{DAMAGED_PEERS}{mark}"));
@@ -251,15 +253,15 @@ impl MirrorDir {
         Ok(aside)
     }
 
-    /// Files of a log's peers that were set aside.
+    /// Returns the paths of a log's damaged peers files.
     pub fn damaged_peers(&self, origin: &Origin) -> Result<Vec<PathBuf>, DiskError> {
         let dir = self.dir_of(origin);
         let names = self.vfs.list(&dir)?.into_iter();
         Ok(names.filter(|name| name.starts_with(DAMAGED_PEERS)).map(|name| dir.join(name)).collect())
     }
 
-    /// Stops mirroring a log. What was copied stays where this says, so that the log goes on there if
-    /// it is added again; nothing if the log is not mirrored.
+    /// Stops mirroring a log. The copy is kept in the returned directory, and is continued if the log is
+    /// added again. Returns `None` if the log is not mirrored.
     pub fn remove(&self, origin: &Origin) -> Result<Option<PathBuf>, DiskError> {
         let dir = self.dir_of(origin);
         let mut is_removed = false;
@@ -273,7 +275,7 @@ impl MirrorDir {
         Ok(is_removed.then_some(dir))
     }
 
-    /// The policies that are missing of logs which were added and not removed.
+    /// Returns the paths of missing policies, for logs that were added and not removed.
     pub fn without_policy(&self) -> Result<Vec<PathBuf>, DiskError> {
         let names = match self.vfs.list(&self.root) {
             Err(error) if error.is_not_found() => return Ok(Vec::new()),
@@ -289,7 +291,7 @@ impl MirrorDir {
         Ok(missing)
     }
 
-    /// All logs that are mirrored; one whose files are damaged does not keep the others.
+    /// Returns all mirrored logs. Damaged files of one log don't affect the others.
     pub fn logs(&self) -> Result<Vec<Result<MirroredLog, MirrorDirError>>, DiskError> {
         let names = match self.vfs.list(&self.root) {
             Err(error) if error.is_not_found() => return Ok(Vec::new()),
@@ -298,32 +300,32 @@ impl MirrorDir {
         Ok(names.iter().filter_map(|name| self.read_log(&self.root.join(name)).transpose()).collect())
     }
 
-    /// A log as it was added, with its sources of now; none if it was not.
+    /// Returns a log with its current sources, or `None` if it is not mirrored.
     pub fn log(&self, origin: &Origin) -> Result<Option<MirroredLog>, MirrorDirError> {
         self.read_log(&self.dir_of(origin))
     }
 
-    /// Takes up the copy of a log, to write to it.
+    /// Opens the copy of a log for writing.
     pub fn open(&self, origin: &Origin) -> Result<MirrorWriter, MirrorDirError> {
         MirrorWriter::open(self.vfs.clone(), self.dir_of(origin))
     }
 
-    /// The last checkpoint that was verified of the log whose origin has this SHA-256 digest.
+    /// Returns the last verified checkpoint of the log whose origin has this SHA-256 digest.
     pub fn checkpoint(&self, origin: &Digest) -> Result<Option<Vec<u8>>, DiskError> {
         self.served(origin, CHECKPOINT, MAX_NOTE_BYTES)
     }
 
-    /// The history of the council whose log that is, if it is followed.
+    /// Returns the history of the council that keeps this log, if the mirror follows a council.
     pub fn council(&self, origin: &Digest) -> Result<Option<Vec<u8>>, DiskError> {
         self.served(origin, COUNCIL, MAX_COUNCIL_BYTES)
     }
 
-    /// A tile or bundle of that log.
+    /// Returns a tile or bundle of the log whose origin has this SHA-256 digest.
     pub fn tile(&self, origin: &Digest, coord: TileCoord) -> Result<Option<Vec<u8>>, DiskError> {
         self.served(origin, &coord.path(), MAX_TILE_BYTES)
     }
 
-    /// Evidence that the log has forked.
+    /// Returns the paths of stored evidence that the log has forked.
     pub fn forks(&self, origin: &Origin) -> Result<Vec<PathBuf>, DiskError> {
         forks(&*self.vfs, &self.dir_of(origin))
     }
@@ -352,7 +354,7 @@ impl MirrorDir {
 }
 
 impl MirrorWriter {
-    /// Takes up a log's own directory, such as one that a web server shows.
+    /// Opens a log's own directory, for example one that a web server publishes.
     pub fn at(vfs: Arc<dyn Vfs>, log: &Path) -> Result<Self, MirrorDirError> {
         vfs.create_dir_all(log)?;
         sync_parent(&*vfs, log)?;
@@ -370,51 +372,50 @@ impl MirrorWriter {
         Ok(Self { vfs, log, unsynced: BTreeSet::new(), _lock: lock })
     }
 
-    /// The last checkpoint that was published, if one was.
+    /// Returns the last published checkpoint, if there is one.
     pub fn checkpoint(&self) -> Result<Option<Note>, MirrorDirError> {
         let path = self.log.join(CHECKPOINT);
         let Some(note) = read(&*self.vfs, &path, MAX_NOTE_BYTES)? else { return Ok(None) };
         Note::parse(&note).map(Some).map_err(|error| MirrorDirError::Checkpoint { path, error })
     }
 
-    /// The history of the council that is followed, if one is.
+    /// Returns the history of the followed council, if there is one.
     pub fn council(&self) -> Result<Option<Vec<u8>>, DiskError> {
         read(&*self.vfs, &self.log.join(COUNCIL), MAX_COUNCIL_BYTES)
     }
 
-    /// Replaces the council's history, durably.
+    /// Replaces the council's history durably.
     pub fn put_council(&mut self, history: &[u8]) -> Result<(), DiskError> {
         put_council(&*self.vfs, &self.log, history)
     }
 
-    /// A file of at most `max` bytes beside the tiles.
+    /// Returns a file of at most `max` bytes that is stored next to the tiles.
     pub fn page(&self, name: &str, max: usize) -> Result<Option<Vec<u8>>, DiskError> {
         read(&*self.vfs, &self.log.join(name), max)
     }
 
-    /// Replaces a file beside the tiles, durably; what was stored before is durable by then.
+    /// Replaces a file next to the tiles durably. Everything stored earlier becomes durable first.
     pub fn put_page(&mut self, name: &str, content: &[u8]) -> Result<(), DiskError> {
         self.sync_names()?;
         put_page(&*self.vfs, &self.log, name, content)
     }
 
-    /// A tile or bundle that is stored.
+    /// Returns a stored tile or bundle.
     pub fn tile(&self, coord: TileCoord) -> Result<Option<Vec<u8>>, DiskError> {
         read(&*self.vfs, &self.log.join(coord.path()), MAX_TILE_BYTES)
     }
 
-    /// Stores a tile or bundle. It is there whole or not at all, and durable once the checkpoint is
-    /// [published](Self::publish).
+    /// Stores a tile or bundle atomically. It is durable once the checkpoint is [published](Self::publish).
     pub fn put(&mut self, coord: TileCoord, bytes: &[u8]) -> Result<(), DiskError> {
         self.put_file(&coord.path(), bytes)
     }
 
-    /// Stores a file that never changes, as [`put`](Self::put) does with tiles.
+    /// Stores a file that never changes, in the same way as [`put`](Self::put) stores tiles.
     pub fn put_file(&mut self, name: &str, bytes: &[u8]) -> Result<(), DiskError> {
         let path = self.log.join(name);
         let above = path.ancestors().skip(1).take_while(|dir| dir.starts_with(&self.log));
         self.unsynced.extend(above.map(Path::to_owned));
-        // What a sync that was cut off has left; its name may not be durable yet.
+        // An interrupted copy may have left the file, whose name may not be durable yet.
         let is_there = self.vfs.file_len(&path)? == Some(bytes.len() as u64);
         if is_there && self.page(name, bytes.len())?.as_deref() == Some(bytes) {
             return Ok(());
@@ -426,16 +427,16 @@ impl MirrorWriter {
         if self.vfs.file_len(&staging)?.is_some() {
             self.vfs.remove_file(&staging)?;
         }
-        // Written in full before it has its name: nobody ever sees a part of it.
+        // The file is complete before it gets its name, so nobody ever sees a part of it.
         let file = self.vfs.create(&staging)?;
         file.write_at(0, bytes)?;
         file.sync()?;
         self.vfs.rename(&staging, &path)
     }
 
-    /// Makes what was stored durable, then replaces the checkpoint, then takes away the partial tiles
-    /// of the `old` size that are full at the `new` one. A crash leaves the old checkpoint or the new
-    /// one, with all that it covers, and perhaps a partial tile too many.
+    /// Makes everything stored so far durable, replaces the checkpoint, and then deletes the partial tiles of
+    /// size `old` that are full at size `new`. A crash leaves either the old checkpoint or the new one, with
+    /// everything that it covers and possibly a superfluous partial tile.
     pub fn publish(&mut self, note: &Note, old: TreeSize, new: TreeSize) -> Result<(), DiskError> {
         self.sync_names()?;
         let (staging, path) = (self.log.join(STAGING).join(CHECKPOINT), self.log.join(CHECKPOINT));
@@ -470,8 +471,8 @@ impl MirrorWriter {
         self.vfs.remove_dir(dir)
     }
 
-    /// Keeps evidence that the log has forked, durably, and says where. One that is kept already is
-    /// not written again, and of one log no more than a few are kept: nothing, then.
+    /// Stores evidence that the log has forked durably, and returns its path. Evidence that is already stored
+    /// is not written again. Returns `None` if the maximum number of files for this log is reached.
     pub fn keep_fork(&self, evidence: &[u8]) -> Result<Option<PathBuf>, DiskError> {
         evidence_files::keep_fork(&*self.vfs, &self.log, evidence)
     }

@@ -1,89 +1,88 @@
-//! The few things this crate needs from a file system, so that a simulator can be one.
+//! The file system operations that this crate needs, as traits that a simulator can implement.
 
+#[cfg(feature = "mem-fs")]
 mod mem_fs;
 mod scratch_fs;
 mod std_fs;
 
 use std::{any::Any, fmt, path::Path};
 
-pub use self::{
-    mem_fs::{Fault, MemFs, Operation, Step, Survivors},
-    scratch_fs::ScratchFs,
-    std_fs::StdFs,
-};
+#[cfg(feature = "mem-fs")]
+pub use self::mem_fs::{Fault, MemFs, Operation, Step, Survivors};
+pub use self::{scratch_fs::ScratchFs, std_fs::StdFs};
 use crate::DiskError;
 
-/// A file system with the promises of POSIX, and no more than those.
+/// A file system with the guarantees of POSIX, and no others.
 ///
-/// Nothing survives a power cut for certain but what was synced: a file's bytes by
-/// [`VfsFile::sync`], its name by [`Vfs::sync_dir`] on the directory that holds it. A sync that
-/// failed has lost what it was to make durable, even if a later one succeeds.
+/// After a power cut, only synced data is certain to exist: the content of a file after [`VfsFile::sync`],
+/// and its name after [`Vfs::sync_dir`] on its directory. Data of a failed sync is lost, even if a later sync
+/// succeeds.
 pub trait Vfs: fmt::Debug + Send + Sync {
-    /// Makes a new file, empty; it's an error when the name is taken.
+    /// Creates a new, empty file. Returns an error if the name exists.
     fn create(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError>;
 
     /// Opens an existing file for reading and writing.
     fn open(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError>;
 
-    /// Reads a whole file; it's an error when it has more than `max` bytes.
+    /// Reads a whole file. Returns an error if it has more than `max` bytes.
     fn read(&self, path: &Path, max: u64) -> Result<Vec<u8>, DiskError>;
 
-    /// The length of a file in bytes, or `None` if there is no such file.
+    /// Returns the length of a file in bytes, or `None` if there is no such file.
     fn file_len(&self, path: &Path) -> Result<Option<u64>, DiskError>;
 
-    /// Renames a file, taking the place of a file that has the new name, in one step.
+    /// Renames a file atomically. An existing file with the new name is replaced.
     fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError>;
 
     /// Removes a file.
     fn remove_file(&self, path: &Path) -> Result<(), DiskError>;
 
-    /// Makes a directory and those above it, as far as they don't exist.
+    /// Creates a directory and its missing parents.
     fn create_dir_all(&self, path: &Path) -> Result<(), DiskError>;
 
     /// Removes an empty directory.
     fn remove_dir(&self, path: &Path) -> Result<(), DiskError>;
 
-    /// The names in a directory, sorted.
+    /// Returns the names in a directory, sorted.
     fn list(&self, path: &Path) -> Result<Vec<String>, DiskError>;
 
-    /// Makes the names in a directory durable: what was created, renamed into it and removed.
+    /// Makes changes to the names in a directory durable: created, renamed and removed files.
     fn sync_dir(&self, path: &Path) -> Result<(), DiskError>;
 
-    /// Makes the contents of several files durable, as [`VfsFile::sync`] does with each; in which order
-    /// is not said. On an error some may be.
+    /// Makes the contents of several files durable, like [`VfsFile::sync`] for each one, in any order. After
+    /// an error, some of them may be durable.
     fn sync_files(&self, files: &[Box<dyn VfsFile>]) -> Result<(), DiskError> {
         files.iter().try_for_each(|file| file.sync())
     }
 
-    /// Makes the names in several directories durable, as [`sync_dir`](Self::sync_dir) does in each; in
-    /// which order is not said. On an error some may be.
+    /// Makes the names in several directories durable, like [`sync_dir`](Self::sync_dir) for each one, in any
+    /// order. After an error, some of them may be durable.
     fn sync_dirs(&self, dirs: &[&Path]) -> Result<(), DiskError> {
         dirs.iter().try_for_each(|dir| self.sync_dir(dir))
     }
 
-    /// Takes the exclusive lock on a file, making the file if need be; `None` if another holder
-    /// has it. The lock lasts until the value is dropped or its process ends, however it ends.
+    /// Takes an exclusive lock on a file, which is created if needed. Returns `None` if the file is already
+    /// locked. The lock is released when the value is dropped or its process ends in any way.
     fn try_lock(&self, path: &Path) -> Result<Option<Lock>, DiskError>;
 }
 
-/// An open file. Many threads may use it at once, each at its own offset.
+/// An open file. Several threads may use it at the same time, each at its own offset.
 pub trait VfsFile: fmt::Debug + Send + Sync {
-    /// The length in bytes.
+    /// Length of the file in bytes.
     fn len(&self) -> Result<u64, DiskError>;
 
-    /// Fills `buffer` from `offset` on; an error when the file ends before.
+    /// Fills `buffer` with the bytes from `offset` on. Returns an error if the file ends earlier.
     fn read_at(&self, offset: u64, buffer: &mut [u8]) -> Result<(), DiskError>;
 
-    /// Writes all of `data` at `offset`, extending the file as needed.
+    /// Writes all of `data` at `offset`, and extends the file if needed.
     fn write_at(&self, offset: u64, data: &[u8]) -> Result<(), DiskError>;
 
-    /// Cuts or extends the file; what is added reads as zeros.
+    /// Truncates or extends the file. The added part reads as zeros.
     fn set_len(&self, len: u64) -> Result<(), DiskError>;
 
-    /// Makes the content durable, and the length with it (`fdatasync`).
+    /// Makes the content and the length durable (`fdatasync`).
     fn sync(&self) -> Result<(), DiskError>;
 
-    /// Whether the file has no bytes.
+    /// Returns true if the file has no bytes.
     fn is_empty(&self) -> Result<bool, DiskError> {
         Ok(self.len()? == 0)
     }
@@ -98,12 +97,10 @@ impl fmt::Debug for Lock {
     }
 }
 
-/// Makes a file with the given content appear under `path` in one step, durably, replacing what
-/// is there.
+/// Creates a file with the given content at `path`, atomically and durably. An existing file is replaced.
 ///
-/// `staging` is the name under which the file is prepared, in a directory of the same file
-/// system. A crash leaves the old file or the new one, and perhaps one under `staging`, which
-/// must not exist when this is called.
+/// `staging` is the path at which the file is prepared, on the same file system. It must not exist yet. A
+/// crash leaves either the old file or the new one, and possibly one at `staging`.
 pub(crate) fn replace_file(
     vfs: &dyn Vfs,
     staging: &Path,

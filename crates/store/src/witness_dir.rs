@@ -1,15 +1,15 @@
-//! What a witness remembers of the logs it follows: a directory for each log.
+//! Storage of a witness's records of other logs, with a directory for each log.
 //!
 //! ```text
-//! <hex SHA-256 of the origin>/keys         the log's keys, a vkey a line
-//! <hex SHA-256 of the origin>/checkpoint   the last checkpoint that the witness cosigned
+//! <hex SHA-256 of the origin>/keys         the log's keys, one vkey per line
+//! <hex SHA-256 of the origin>/checkpoint   last checkpoint cosigned by the witness
 //! <hex SHA-256 of the origin>/forks/<hex SHA-256 of the evidence>.evidence
 //! <hex SHA-256 of the origin>/false-subjects/<hex SHA-256 of the checkpoint>.evidence
 //! ```
 //!
-//! Keys are written by whoever runs the witness and read for each request, so a log can be added
-//! to a running witness. The checkpoint is replaced in one step, so a crash leaves the old one or
-//! the new one.
+//! The operator of the witness writes the keys. They are read for each request, so a log can be added while
+//! the witness is running. The checkpoint is replaced atomically, so a crash leaves either the old one or the
+//! new one.
 
 use std::{
     path::{Path, PathBuf},
@@ -25,27 +25,27 @@ use crate::{
     vfs::sync_parent,
 };
 
-/// The most keys that one log may have.
+/// Maximum number of keys for one log.
 pub const MAX_LOG_KEYS: usize = 100;
 
-/// The longest vkey string of a log: a name of 255 bytes, and what follows it.
+/// Maximum length of a log's vkey string, in bytes: a name of 255 bytes and the rest.
 const MAX_KEY_LINE: usize = 400;
 
 const KEYS: &str = "keys";
 const CHECKPOINT: &str = "checkpoint";
 
-/// Why a witness's directory can't be used.
+/// An error using a witness's directory.
 #[derive(Debug, thiserror::Error)]
 pub enum WitnessDirError {
     /// The disk failed.
     #[error(transparent)]
     Disk(#[from] DiskError),
-    /// A key of a log can't be read.
-    #[error("{path:?}: {error}; put back the file, or name the log's keys anew")]
+    /// A log's key is malformed.
+    #[error("{path:?}: {error}; put back the file, or name the log's keys again")]
     Key {
         /// The file.
         path: PathBuf,
-        /// What is wrong.
+        /// The error in the key.
         error: VkeyError,
     },
     /// The keys of one log have different names.
@@ -53,43 +53,43 @@ pub enum WitnessDirError {
     Origins {
         /// The file.
         path: PathBuf,
-        /// One name.
+        /// Name of the first key.
         first: String,
-        /// Another.
+        /// Name of another key.
         other: String,
     },
-    /// A key's name is no origin.
+    /// A key's name is not a valid origin.
     #[error("a log can't be called {name}: {error}")]
     NotAnOrigin {
         /// The name.
         name: String,
-        /// Why not.
+        /// The error in the name.
         error: CheckpointError,
     },
     /// A log has too many keys.
-    #[error("a log has at most {MAX_LOG_KEYS} keys, {0} has that many")]
+    #[error("{0} has {MAX_LOG_KEYS} keys already, which is the maximum for a log")]
     TooManyKeys(Origin),
 }
 
-/// The directory. One process writes checkpoints to it; any may add keys.
+/// The directory of a witness. Only one process may write checkpoints to it, but any may add keys.
 #[derive(Debug)]
 pub struct WitnessDir {
     vfs: Arc<dyn Vfs>,
     root: PathBuf,
-    /// Held while a checkpoint is looked at and replaced.
+    /// Locked while a checkpoint is read and replaced.
     replacing: Mutex<()>,
 }
 
-/// A log that the witness follows.
+/// A log known to the witness.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FollowedLog {
-    /// Its origin.
+    /// Origin of the log.
     pub origin: Origin,
-    /// Its keys, one at least.
+    /// Keys of the log, at least one.
     pub keys: Vec<Vkey>,
 }
 
-/// The record of one log, which nobody else can replace while this is held.
+/// The record of one log. Nobody else can replace it while this value exists.
 #[derive(Debug)]
 pub struct LogRecord<'d> {
     dir: &'d WitnessDir,
@@ -98,13 +98,13 @@ pub struct LogRecord<'d> {
 }
 
 impl WitnessDir {
-    /// A directory, which need not exist before the first log is added.
+    /// Returns the witness's records in a directory, which need not exist before the first log is added.
     #[must_use]
     pub fn new(vfs: Arc<dyn Vfs>, root: impl Into<PathBuf>) -> Self {
         Self { vfs, root: root.into(), replacing: Mutex::default() }
     }
 
-    /// Follows a log: takes one of its keys. Its name is the log's origin.
+    /// Adds a key of a log. The key's name is the log's origin.
     pub fn trust(&self, key: &Vkey) -> Result<FollowedLog, WitnessDirError> {
         let name = key.name().as_str();
         let origin =
@@ -121,7 +121,8 @@ impl WitnessDir {
         Ok(FollowedLog { origin, keys })
     }
 
-    /// Stops following a log. What was cosigned last stays: followed again, the log goes on there.
+    /// Removes a log's keys; returns false if it had none. The last cosigned checkpoint is kept, and
+    /// cosigning continues from there if the log is added again.
     pub fn forget(&self, origin: &Origin) -> Result<bool, WitnessDirError> {
         let path = self.dir_of(origin).join(KEYS);
         if self.vfs.file_len(&path)?.is_none() {
@@ -132,12 +133,12 @@ impl WitnessDir {
         Ok(true)
     }
 
-    /// The keys of a log; none if it is not followed.
+    /// Returns the keys of a log; empty if the log is unknown.
     pub fn keys(&self, origin: &Origin) -> Result<Vec<Vkey>, WitnessDirError> {
         Ok(self.read_keys(&self.dir_of(origin))?.map_or_else(Vec::new, |log| log.keys))
     }
 
-    /// All logs that are followed.
+    /// Returns all known logs.
     pub fn logs(&self) -> Result<Vec<FollowedLog>, WitnessDirError> {
         let names = match self.vfs.list(&self.root) {
             Err(error) if error.is_not_found() => return Ok(Vec::new()),
@@ -147,31 +148,31 @@ impl WitnessDir {
         logs.filter_map(Result::transpose).collect()
     }
 
-    /// The record of a log, to be read and replaced in one step.
+    /// Locks the record of a log for reading and replacing it.
     pub fn record(&self, origin: &Origin) -> LogRecord<'_> {
         let path = self.dir_of(origin).join(CHECKPOINT);
         let replacing = self.replacing.lock().unwrap_or_else(PoisonError::into_inner);
         LogRecord { dir: self, path, _replacing: replacing }
     }
 
-    /// Keeps evidence that a log has forked, durably, and says where. One that is kept already is
-    /// not written again, and of one log no more than a few are kept: nothing, then.
+    /// Stores evidence that a log has forked durably, and returns its path. Evidence that is already stored
+    /// is not written again. Returns `None` if the maximum number of files for this log is reached.
     pub fn keep_fork(&self, origin: &Origin, evidence: &[u8]) -> Result<Option<PathBuf>, DiskError> {
         keep_fork(&*self.vfs, &self.dir_of(origin), evidence)
     }
 
-    /// Keeps a signed checkpoint that commits to another subject map than the log's entries make, as
-    /// [`keep_fork`](Self::keep_fork) keeps forks. Whoever has the entries can make the map again.
+    /// Stores a signed checkpoint whose subject map does not follow from the log's entries, in the same way
+    /// as [`keep_fork`](Self::keep_fork) stores forks. Anyone with the entries can compute the correct map.
     pub fn keep_false_subjects(&self, origin: &Origin, checkpoint: &[u8]) -> Result<Kept, DiskError> {
         keep_false_subjects(&*self.vfs, &self.dir_of(origin), checkpoint)
     }
 
-    /// The checkpoints with false subject maps that are kept of a log.
+    /// Returns the stored checkpoints of a log with false subject maps.
     pub fn false_subjects(&self, origin: &Origin) -> Result<Vec<PathBuf>, DiskError> {
         false_subjects(&*self.vfs, &self.dir_of(origin))
     }
 
-    /// The record of the log with this SHA-256 digest of its origin, as monitors ask for it.
+    /// Returns the record of the log whose origin has this SHA-256 digest, as requested by monitors.
     pub fn record_by_digest(&self, origin: &Digest) -> Result<Option<Vec<u8>>, DiskError> {
         self.read(&self.root.join(origin.to_string()).join(CHECKPOINT))
     }
@@ -217,13 +218,13 @@ impl WitnessDir {
 }
 
 impl LogRecord<'_> {
-    /// What was stored last; nothing if nothing ever was.
+    /// Returns the stored record, if there is one.
     pub fn read(&self) -> Result<Option<Vec<u8>>, DiskError> {
         self.dir.read(&self.path)
     }
 
-    /// Puts another record in its place. Durable once this returns; on an error the old one or the
-    /// new one is there.
+    /// Replaces the record. The new one is durable when this returns; after an error, either the old or the
+    /// new one exists.
     pub fn replace(&self, record: &[u8]) -> Result<(), DiskError> {
         self.dir.replace(&self.path, record)
     }

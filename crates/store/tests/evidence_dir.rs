@@ -1,4 +1,5 @@
-//! Evidence against members: kept once, within bounds, and whole after any fault.
+//! Evidence against members: each piece is stored only once, within limits, and completely in spite of any
+//! fault.
 
 #![allow(clippy::unwrap_used)]
 

@@ -1,4 +1,4 @@
-//! The fault table: a node's whole use of its disk, with a fault at every step.
+//! The table of faults: everything that a node does with its disk, with a fault at every step.
 
 #![allow(clippy::unwrap_used, clippy::panic)]
 
@@ -18,24 +18,24 @@ use jurat_store::{
 use proptest::prelude::*;
 use support::{Model, ROOT, data_dir, flush, flushed, note, open, outcomes, size};
 
-/// A journal and a log, used as a node uses them: a batch is journalled, then appended; what was
-/// flushed leaves the journal.
+/// A journal and a log, used as in a node: a batch is written to the journal, then appended to the log, and
+/// removed from the journal after a flush.
 struct Node {
     journal: Journal,
     store: LogStore,
 }
 
-/// What was done, and how much of it has been promised to outlast any fault.
+/// The history of the node, with the part that must survive any fault.
 #[derive(Clone, Default)]
 struct Promised {
     model: Model,
-    /// Sequences whose journal record was synced.
+    /// Number of sequences whose journal record was synced.
     synced: usize,
-    /// Checkpoints put before the last flush that succeeded.
+    /// Number of checkpoints that were added before the last successful flush.
     checkpoints: usize,
 }
 
-/// The journal record of a batch: its sequence and how many entries it has.
+/// Journal record of a batch: its sequence and the number of its entries.
 fn journal_record(sequence: u64, count: u64) -> Vec<u8> {
     [sequence.to_be_bytes(), count.to_be_bytes()].concat()
 }
@@ -46,13 +46,14 @@ fn read_journal_record(record: &[u8]) -> (u64, u64) {
 }
 
 impl Node {
-    /// Starts after whatever happened, and shows what was found.
+    /// Starts the node after any fault, and returns the recovered history.
     fn start(fs: &MemFs) -> Result<(Self, Model), Box<dyn Error>> {
         let dir: DataDir = data_dir(fs.clone(), Path::new(ROOT))?;
         let (mut store, state) = LogStore::open(&dir)?;
         let Recovered { journal, records, .. } = Journal::open(&dir)?;
         let mut model = Model::default();
-        // The state kept with the flush says how the log came about, and ends with the snapshot's number.
+        // The state stored with the flush contains the log's history, and ends with the number of the
+        // snapshot.
         let (counts, number) = state.split_last_chunk().unwrap_or((&[], &[0; 8]));
         if store.snapshot()?.unwrap_or_else(|| Arc::from([0; 8])) != Arc::from(*number) {
             return Err("the snapshot isn't that of the state".into());
@@ -88,7 +89,7 @@ impl Node {
 
     fn plan(&mut self, model: &Model) -> Result<Option<FlushPlan>, Box<dyn Error>> {
         let counts: Vec<[u8; 8]> = model.sequences.iter().map(|(_, count)| count.to_be_bytes()).collect();
-        // Another snapshot with every second sequence; else what is there stays.
+        // Every second sequence has a new snapshot; otherwise the existing one is kept.
         let number = model.sequences.len() as u64;
         let snapshot: Option<Arc<[u8]>> = number.is_multiple_of(2).then(|| Arc::from(number.to_be_bytes()));
         let stored = self.store.snapshot()?;
@@ -124,7 +125,7 @@ impl Node {
     }
 }
 
-/// A run that does everything a node does with its disk, over several starts.
+/// A run that does everything a node does with its disk, with several starts.
 fn script(fs: &MemFs, promised: &mut Promised) -> Result<(), Box<dyn Error>> {
     let (mut node, _) = Node::start(fs)?;
     node.append(promised, 3)?;
@@ -149,14 +150,14 @@ fn script(fs: &MemFs, promised: &mut Promised) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Whether every promise holds in what a fault left behind, and the node can go on.
+/// Checks that every promise holds after a fault, and that the node can continue.
 fn check(fs: &MemFs, promised: &Promised) -> Result<(), String> {
     let (mut node, found) = Node::start(fs).map_err(|error| format!("doesn't start: {error}"))?;
     let sequences = found.sequences.len();
     if sequences < promised.synced {
         return Err(format!("{} sequences were synced, {sequences} are left", promised.synced));
     }
-    // Sequences, entries, proofs and roots are those of the run, as far as it's there.
+    // Sequences, entries, proofs and roots must be those of the run, as far as they exist.
     if promised.model.sequences.get(..sequences) != Some(&found.sequences) {
         return Err("the sequences aren't those of the run".into());
     }
@@ -184,8 +185,8 @@ fn check(fs: &MemFs, promised: &Promised) -> Result<(), String> {
     Ok(())
 }
 
-/// Runs `act` with a fault at step `at`, counted from now. Says which step it was and what came of
-/// it; `None` if there is no such step.
+/// Runs `act` with a fault at step `at`, counted from now. Returns the affected step with the result, or
+/// `None` if there is no such step.
 fn disturb<T>(fs: &MemFs, at: u64, fault: Fault, act: impl FnOnce() -> T) -> Option<(Step, T)> {
     let struck = Arc::new(Mutex::new(None));
     let (seen, at) = (Arc::clone(&struck), fs.steps() + at);
@@ -200,7 +201,7 @@ fn disturb<T>(fs: &MemFs, at: u64, fault: Fault, act: impl FnOnce() -> T) -> Opt
     step.map(|step| (step, result))
 }
 
-/// The ways to go on that differ after this fault.
+/// Returns the outcomes that can differ after this fault.
 fn outcomes_of(fault: Fault, fs: &MemFs, seed: u64) -> Vec<(String, MemFs)> {
     let mut outcomes = outcomes(fs, seed);
     if fault != Fault::PowerCut {
@@ -216,7 +217,7 @@ fn a_fault_at_any_step_breaks_no_promise(fault: Fault) {
             assert!(at > 300, "the script is too short to show anything");
             return;
         };
-        // The database tells nobody when closing it fails, and needn't.
+        // The database does not report errors while it is closed, and need not.
         let in_index = step.path.extension().is_some_and(|extension| extension == "redb");
         assert!(result.is_err() || in_index, "{step:?} failed unnoticed");
         for (outcome, fs) in outcomes_of(fault, &fs, at) {
@@ -229,8 +230,8 @@ fn a_fault_at_any_step_breaks_no_promise(fault: Fault) {
     }
 }
 
-/// Whether each tile and bundle below a directory, as any web server may serve it before the node
-/// starts again, has all that its name says.
+/// Checks that each tile and bundle in a directory is complete according to its name, because a web server
+/// may serve it before the node starts again.
 fn all_whole(fs: &MemFs, dir: &Path) -> Result<(), String> {
     for name in fs.list(dir).unwrap_or_default() {
         let path = dir.join(name);
@@ -251,8 +252,8 @@ fn all_whole(fs: &MemFs, dir: &Path) -> Result<(), String> {
     Ok(())
 }
 
-/// More files than are synced together, so that some have their names while others are being
-/// written.
+/// The flush has more files than are synced together, so that some have their final names while others are
+/// still being written.
 #[test]
 fn a_power_cut_in_a_large_flush_breaks_no_promise() {
     let run = |fs: &MemFs, promised: &mut Promised| {
@@ -266,7 +267,8 @@ fn a_power_cut_in_a_large_flush_breaks_no_promise() {
     run(&fs, &mut promised).unwrap();
     let steps = fs.steps();
     check(&fs.after_power_cut(Survivors::Nothing), &promised).unwrap();
-    // All outcomes of some steps of the flush; their number has no factor in common with 64.
+    // All outcomes for some steps of the flush. The distance between these steps has no common factor with
+    // 64.
     for at in (0..steps).rev().step_by(37).take_while(|at| at * 4 > steps) {
         let (fs, mut promised) = (MemFs::new(), Promised::default());
         let (step, _) = disturb(&fs, at, Fault::PowerCut, || run(&fs, &mut promised)).unwrap();
@@ -299,7 +301,7 @@ fn a_power_cut_breaks_no_promise() {
     a_fault_at_any_step_breaks_no_promise(Fault::PowerCut);
 }
 
-/// Recovery is interrupted as well: a start after a power cut meets a fault at each of its steps.
+/// A start after a power cut meets another fault, at each of its steps.
 #[test]
 fn a_fault_while_recovering_breaks_no_promise() {
     let (broken, mut promised) = (MemFs::new(), Promised::default());
@@ -327,7 +329,7 @@ fn a_fault_while_recovering_breaks_no_promise() {
     }
 }
 
-/// The checks above notice a disk that reports syncs it hasn't done, wherever it does.
+/// The checks above must detect a disk that reports a sync without making it, whichever sync that is.
 #[test]
 fn lost_syncs_are_noticed() {
     let kinds = [
@@ -343,7 +345,7 @@ fn lost_syncs_are_noticed() {
         let (fs, mut promised) = (MemFs::new(), Promised::default());
         fs.set_faults(move |step| {
             let (place, parent) = (step.path.to_str().unwrap(), step.path.parent());
-            // Tiles in staging are numbered.
+            // Tiles in the staging directory are numbered.
             let is_numbered = place.strip_prefix(path).is_some_and(|rest| rest.starts_with('-'));
             let there = place == path || is_numbered || parent == Some(Path::new(path));
             (step.operation == operation && there).then_some(Fault::SyncLost)
@@ -418,7 +420,7 @@ proptest! {
                     };
                     let found;
                     (node, found) = Node::start(&fs).unwrap();
-                    // Every batch was journalled, and nothing was being written.
+                    // Every batch was written to the journal, and no write was in progress.
                     prop_assert_eq!(&found.sequences, &promised.model.sequences);
                     let reader = node.store.reader();
                     promised.model.checkpoints.retain(|leaves, _| {

@@ -1,4 +1,4 @@
-//! The journal against faults at every step, and against a model.
+//! Tests the journal with faults at every step, and against a model.
 
 use std::{error::Error, path::Path, sync::Arc};
 
@@ -11,12 +11,12 @@ fn open(fs: &MemFs) -> Result<Recovered, Box<dyn Error>> {
     Ok(Journal::open(&DataDir::open(Arc::new(fs.clone()), Path::new("/data"), network)?)?)
 }
 
-/// What the journal has promised, and what it may have kept besides.
+/// Records that the journal must keep, and those that it may keep in addition.
 #[derive(Clone, Debug, Default)]
 struct Promised {
     synced: Vec<Vec<u8>>,
     appended: Vec<Vec<u8>>,
-    /// The records of a rotation that was begun: they may be in force instead.
+    /// Records of a rotation that has begun and may already be valid.
     rotating: Option<Vec<Vec<u8>>>,
 }
 
@@ -40,7 +40,8 @@ impl Promised {
         Ok(())
     }
 
-    /// All that was synced, and at most one group more; or all that was rotated to.
+    /// Returns true if the journal has everything that was synced and at most one more group, or everything
+    /// from a rotation.
     fn is_kept_by(&self, found: &[Vec<u8>]) -> bool {
         found == self.synced || found == self.appended || self.rotating.as_deref() == Some(found)
     }
@@ -66,7 +67,7 @@ fn script(fs: &MemFs, promised: &mut Promised) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Whether every promise holds in what a fault left behind, and the work can go on.
+/// Returns true if every promise holds after a fault and the journal can be continued.
 fn holds(fs: &MemFs, promised: &Promised) -> bool {
     let Ok(Recovered { mut journal, mut records, .. }) = open(fs) else { return false };
     let kept = promised.is_kept_by(&records);
@@ -77,7 +78,7 @@ fn holds(fs: &MemFs, promised: &Promised) -> bool {
     kept && durable && goes_on && open(fs).is_ok_and(|again| again.records == records)
 }
 
-/// Every way the machine may go on after a fault in step `seed`.
+/// Returns every way in which the machine can continue after a fault in step `seed`.
 fn outcomes(fs: &MemFs, seed: u64) -> Vec<(String, MemFs)> {
     let mut outcomes = vec![("kill".to_owned(), fs.after_kill())];
     let mut add = |survivors| outcomes.push((format!("{survivors:?}"), fs.after_power_cut(survivors)));
@@ -99,7 +100,7 @@ fn a_fault_at_any_step_breaks_no_promise() {
         for fault in [Fault::NoEffect, Fault::Unreported, Fault::DiskFull, Fault::PowerCut] {
             let (fs, mut promised) = (MemFs::new(), Promised::default());
             fs.set_faults(move |step| (step.number == at).then_some(fault));
-            // The data directory's own faults have their own test.
+            // Faults while opening the data directory have a separate test.
             let Ok(result) =
                 std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| script(&fs, &mut promised)))
             else {
@@ -113,7 +114,7 @@ fn a_fault_at_any_step_breaks_no_promise() {
     }
 }
 
-/// The checks above notice a disk that doesn't do what it says, for each kind of sync.
+/// The checks above must detect a disk that reports a sync without making it, for each kind of sync.
 #[test]
 fn a_lost_sync_is_noticed() {
     for operation in [Operation::Sync, Operation::SyncDir] {
@@ -184,7 +185,7 @@ fn damage_to_what_was_acknowledged_is_named_and_nothing_changes() {
     assert_eq!(fs.read(segment, 1 << 30).unwrap(), before);
 }
 
-/// A power cut takes only what was not synced; whoever takes more has lost promises.
+/// A power cut loses only unsynced records. If more is missing, promises were lost.
 #[test]
 fn a_journal_that_was_shortened_or_replaced_is_refused() {
     let (fs, first) = (MemFs::new(), Path::new("/data/journal/00000000000000000001"));
@@ -200,13 +201,17 @@ fn a_journal_that_was_shortened_or_replaced_is_refused() {
     assert!(matches!(refusal(&fs), JournalError::Shortened { found: 8192, synced: 12_288, .. }));
     fs.open(first).unwrap().write_at(0, &whole).unwrap();
     assert_eq!(open(&fs).unwrap().records, [b"one", b"two"]);
-    // The segment that took its place goes, and the old one is back.
+    // The current segment is deleted, and the previous one restored.
     fs.remove_file(Path::new("/data/journal/00000000000000000002")).unwrap();
     assert!(matches!(refusal(&fs), JournalError::Missing { .. }));
     fs.create(first).unwrap().write_at(0, &whole).unwrap();
     assert!(matches!(refusal(&fs), JournalError::Outdated { found: 1, last: 2, .. }));
-    // Earlier versions left no mark.
+    // Earlier versions wrote no mark.
     fs.remove_file(Path::new("/data/synced")).unwrap();
+    assert!(Journal::lost_mark(&fs, Path::new("/data")).is_some());
+    fs.open(first).unwrap().set_len(3 * 4096).unwrap();
+    assert!(matches!(refusal(&fs), JournalError::Shortened { found: 12_288, .. }));
+    fs.open(first).unwrap().write_at(0, &whole).unwrap();
     assert_eq!(open(&fs).unwrap().records, [b"one", b"two"]);
 }
 
@@ -242,7 +247,7 @@ fn a_journal_that_must_be_there_is_not_begun_anew() {
     assert_eq!(fs.steps(), steps, "nothing was changed");
     drop(Journal::open(&dir).unwrap());
     drop(Journal::open_existing(&dir).unwrap());
-    // Its folder alone, with the lock in it, is no journal.
+    // The journal's directory with only the lock file is not a journal.
     fs.remove_file(Path::new("/data/journal/00000000000000000002")).unwrap();
     assert!(matches!(Journal::open_existing(&dir), Err(JournalError::Missing { .. })));
 }

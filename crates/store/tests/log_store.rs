@@ -1,17 +1,19 @@
-//! What a user of the log store can observe, on a disk that behaves.
+//! The observable behaviour of the log store on a working disk.
 
 mod support;
 
 use std::{path::Path, sync::Arc};
 
-use jurat_log::{TileCoord, TileKind, UnixMillis};
+use jurat_log::{Fetch, TileCoord, TileKind, UnixMillis};
 use jurat_store::{
-    Batch, DataDirError, Journal, JournalError, LogEntry, LogError, LogHead, LogStore, MemFs, StdFs,
-    Vfs as _, fsck,
+    Batch, DataDirError, DiskError, Fault, Journal, JournalError, LogEntry, LogError, LogHead, LogStore,
+    MemFs, StdFs, Vfs as _, fsck, repair, scrub,
 };
-use support::{Model, batch, bundle, data_dir, entry, flush, flushed, index, note, open, record, size};
+use support::{
+    Model, batch, bundle, data_dir, entry, flush, flushed, index, note, open, outcomes, record, size,
+};
 
-/// Sizes of batches that cross the edges of bundles and tiles, and empty ones.
+/// Sizes of batches that cross the boundaries of bundles and tiles, including empty ones.
 const COUNTS: [u64; 12] = [0, 1, 254, 1, 1, 0, 300, 700, 255, 0, 513, 13];
 
 #[test]
@@ -38,7 +40,7 @@ fn the_log_reads_the_same_in_memory_on_disk_and_after_reopening() {
             (store, state) = open(&fs).unwrap();
             assert_eq!(*state, *format!("state {}", n - (n + 2) % 3).into_bytes());
             assert_eq!(store.reader().head(), flushed);
-            // The journal's part: what wasn't flushed is appended again.
+            // Like a node with its journal, append everything again that was not flushed.
             let mut replayed = model.back_to(usize::try_from(flushed.sequence.unwrap()).unwrap());
             while replayed.sequences.len() < model.sequences.len() {
                 let count = model.sequences[replayed.sequences.len()].1;
@@ -63,7 +65,7 @@ fn a_web_server_finds_all_that_a_client_of_the_checkpoint_asks_for() {
     for (n, count) in COUNTS.into_iter().enumerate() {
         store.append(model.next_batch(count)).unwrap();
         model.append(count);
-        // Checkpoints are certified some time after their batch, not always before the flush.
+        // Checkpoints are certified some time after their batch, and not always before the flush.
         let certified = model.sequences[n.saturating_sub(n % 3)].0;
         store.reader().put_checkpoint(size(certified), &note(certified)).unwrap();
         if n % 2 == 0 {
@@ -72,7 +74,7 @@ fn a_web_server_finds_all_that_a_client_of_the_checkpoint_asks_for() {
             let published: u64 =
                 str::from_utf8(&published).unwrap().strip_prefix("checkpoint of ").unwrap().parse().unwrap();
             assert!(published <= model.size());
-            // A partial tile may be gone once it's full; clients fall back.
+            // A partial tile may be deleted once the full one exists; clients then request that one.
             for coord in TileCoord::tree_tiles(size(published)) {
                 let served = read(coord).or_else(|_| read(coord.full())).unwrap();
                 assert!(served.starts_with(&model.tile(coord).to_bytes()));
@@ -83,7 +85,7 @@ fn a_web_server_finds_all_that_a_client_of_the_checkpoint_asks_for() {
             }
         }
     }
-    // The partial versions of full tiles are gone, and nothing is left of preparations.
+    // The partial versions of full tiles are deleted, and the staging directory is empty.
     for kind in ["tile/0", "tile/entries"] {
         let names = fs.list(&Path::new("/data/log").join(kind)).unwrap();
         let expected: Vec<String> =
@@ -108,7 +110,7 @@ fn appending_and_reading_go_on_while_a_flush_is_written() {
     append(&mut store, &mut model, 300);
     assert!(store.plan_flush(*b"900", None).unwrap().is_none(), "one at a time");
     model.check(&store.reader()).unwrap();
-    // Given up and planned again, it's the same one.
+    // If the plan is dropped, the next one is the same.
     drop(plan);
     model.check(&store.reader()).unwrap();
     let plan = store.plan_flush(*b"900", None).unwrap().unwrap();
@@ -188,7 +190,7 @@ fn what_the_log_does_not_have_is_refused() {
 #[test]
 fn appending_ends_when_nothing_is_flushed() {
     let (mut store, _) = open(&MemFs::new()).unwrap();
-    // Fills what may wait without a rest.
+    // Fills the limit for unflushed data exactly.
     let record: Arc<[u8]> = vec![0; jurat_store::MAX_UNFLUSHED_BYTES / 64].into();
     let batch = |sequence| Batch {
         sequence,
@@ -220,7 +222,7 @@ fn a_data_directory_has_one_log_and_one_journal() {
     assert!(matches!(Journal::open(&dir), Err(JournalError::InUse)));
     let reader = store.reader();
     drop((store, journal, dir));
-    // Reading needs the index.
+    // Readers need the index, so the directory stays locked.
     assert!(matches!(open(&fs).unwrap_err().downcast_ref(), Some(DataDirError::InUse { .. })));
     drop(reader);
     open(&fs).unwrap();
@@ -264,7 +266,7 @@ fn a_missing_file_is_named_when_the_log_is_opened() {
         fs.remove_file(&path).unwrap();
         for _ in 0..2 {
             let error = open(&fs).unwrap_err().to_string();
-            // Others have the same tiles, but not this node's index.
+            // Other members have the same tiles, but not this node's index.
             let told = if path.ends_with("index.redb") {
                 format!("the index {path:?} is missing: ")
             } else {
@@ -330,7 +332,7 @@ fn silent_damage_becomes_an_error_that_names_the_file() {
             let found = result.unwrap_err().to_string();
             assert!(found.starts_with(error), "{found}");
         }
-        // The rest goes on.
+        // The undamaged parts are still readable.
         reader.inclusion_proof(index(0), size(256)).unwrap();
         reader.inclusion_proof(index(699), size(700)).unwrap();
         assert_eq!(*reader.entry(index(600)).unwrap(), entry(600));
@@ -370,14 +372,14 @@ fn fsck_reports_each_difference() {
         ["\"/data/log/tile/0/000\": it's missing", "\"/data/log/tile/1/000.p/2\": it's missing"]
     );
 
-    // The tile stands in for the bundle, so that nothing else is reported.
+    // The tile is used instead of the bundle, so that nothing else is reported.
     let damaged = fs.after_kill();
     damaged.open(Path::new("/data/log/tile/entries/001")).unwrap().set_len(600).unwrap();
     let found = findings(&damaged);
     assert_eq!(found.len(), 1, "{found:?}");
     assert!(found[0].starts_with("\"/data/log/tile/entries/001\": tile/entries/001 ends within entry "));
 
-    // An entry that was changed shows in the index, the tiles and the root.
+    // A changed entry causes findings for the index, the tiles and the root.
     let damaged = fs.after_kill();
     assert!(damaged.damage(Path::new("/data/log/tile/entries/000"), 2, b"X"));
     let found = findings(&damaged);
@@ -388,7 +390,45 @@ fn fsck_reports_each_difference() {
     assert!(found[3].starts_with("\"/data/index.redb\": the root is recorded as"));
 }
 
-/// On the real disk, at a size where anything that grows with the log would show.
+struct Backup(MemFs);
+
+impl Fetch for Backup {
+    type Error = DiskError;
+
+    fn fetch(&mut self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, DiskError> {
+        Ok(self.0.read(&Path::new("/data/log").join(path), limit as u64).ok())
+    }
+}
+
+#[test]
+fn a_repair_from_a_longer_log_survives_a_power_cut_at_every_step() {
+    let (damaged, model) = flushed();
+    let mut sources = [Backup(damaged.after_kill())];
+    let (mut longer, _) = open(&sources[0].0).unwrap();
+    longer.append(model.next_batch(100)).unwrap();
+    flush(&mut longer, b"").unwrap();
+    for name in ["0/001", "entries/001", "0/002.p/188", "entries/002.p/188"] {
+        assert!(damaged.damage(&Path::new("/data/log/tile").join(name), 40, b"damaged"));
+    }
+    let dir = |fs: &MemFs| data_dir(fs.clone(), Path::new("/data"));
+    let whole = damaged.after_kill();
+    let first = whole.steps();
+    assert_eq!(repair(&dir(&whole).unwrap(), &mut sources).unwrap().left.findings, []);
+    for at in first..whole.steps() {
+        let fs = damaged.after_kill();
+        fs.set_faults(move |step| (step.number == at).then_some(Fault::PowerCut));
+        let is_done = dir(&fs).is_ok_and(|dir| repair(&dir, &mut sources).is_ok());
+        for (name, fs) in outcomes(&fs, at) {
+            let dir = dir(&fs).unwrap();
+            if !is_done {
+                repair(&dir, &mut sources).unwrap();
+            }
+            assert_eq!(scrub(&dir).unwrap().findings, [], "step {at}, {name}");
+        }
+    }
+}
+
+/// Uses the real disk, with enough entries to reveal anything that grows with the log.
 #[test]
 fn a_hundred_thousand_entries_on_a_real_disk() {
     let dir = tempfile::tempdir().unwrap();
@@ -412,4 +452,31 @@ fn a_hundred_thousand_entries_on_a_real_disk() {
     }
     drop((store, reader));
     assert_eq!(fsck(&data_dir(StdFs, dir.path()).unwrap()).unwrap().findings, []);
+}
+
+#[test]
+fn records_that_list_leaf_hashes_are_read_as_they_were_written() {
+    let fs = MemFs::new();
+    let (mut store, _) = open(&fs).unwrap();
+    let mut records = Vec::new();
+    for sequence in 0..6_u64 {
+        let entries = (0..150).map(|i| LogEntry::new((150 * sequence + i).to_be_bytes()).unwrap());
+        let entries: Vec<_> = entries.collect();
+        let list: Vec<u8> = entries.iter().flat_map(|entry| *entry.leaf_hash().as_bytes()).collect();
+        let record: Arc<[u8]> = match sequence {
+            0 => list,
+            1 => list[..list.len() - 1].to_vec(),
+            2 => [&list[..64], b"between", &list[64..]].concat(),
+            _ => [b"time", &list[..], b"proof"].concat(),
+        }
+        .into();
+        records.push(record.clone());
+        store.append(Batch { sequence, time: UnixMillis(0), record, entries }).unwrap();
+    }
+    flush(&mut store, b"").unwrap();
+    drop(store);
+    let reader = open(&fs).unwrap().0.reader();
+    for (sequence, record) in (0..).zip(records) {
+        assert_eq!(reader.sequence_record(sequence).unwrap().unwrap().record, record);
+    }
 }

@@ -1,4 +1,4 @@
-//! Copies of other logs, with a fault at every step.
+//! Tests copies of other logs with a fault at every step.
 
 #![allow(clippy::unwrap_used, clippy::cast_possible_truncation)]
 
@@ -20,7 +20,7 @@ use jurat_store::{
 use support::{outcomes, size};
 
 const NAME: &str = "a.example/log";
-/// What the copy grows to, one publication each: the partial tiles of the first become full.
+/// Sizes of the copy, with one publication each. The partial tiles of the first size become full.
 const SIZES: [u64; 3] = [200, 300, 520];
 
 fn vkey(name: &str) -> (KeyName, SigningKey, Vkey) {
@@ -55,7 +55,7 @@ fn note(leaves: u64) -> Note {
     Note::new(text, signature)
 }
 
-/// What the log has at a place; its bundles are told by their length alone.
+/// Returns the log's content at these coordinates. The content of bundles is simplified.
 fn content(coord: TileCoord) -> Vec<u8> {
     match coord.kind() {
         TileKind::Entries => vec![coord.index() as u8; coord.width()],
@@ -67,7 +67,7 @@ fn new_tiles(old: TreeSize, new: TreeSize) -> impl Iterator<Item = TileCoord> {
     TileCoord::new_entry_tiles(old, new).chain(TileCoord::new_tree_tiles(old, new))
 }
 
-/// Grows the copy; gives the size that was acknowledged last.
+/// Extends the copy. Returns the last acknowledged size.
 fn script(fs: &MemFs) -> u64 {
     let mut acknowledged = 0;
     let mut grow = || -> Result<(), MirrorDirError> {
@@ -88,7 +88,7 @@ fn script(fs: &MemFs) -> u64 {
     acknowledged
 }
 
-/// The size that the copy has, with everything that this covers and nothing torn.
+/// Returns the published size, after checking that everything covered by it exists and is complete.
 fn published(fs: &MemFs, what: &str) -> u64 {
     let mirrors = MirrorDir::new(Arc::new(fs.clone()), "/node/mirrors");
     let digest = Digest::of(NAME.as_bytes());
@@ -98,7 +98,7 @@ fn published(fs: &MemFs, what: &str) -> u64 {
         let stored = mirrors.tile(&digest, coord).unwrap();
         assert_eq!(stored, Some(content(coord)), "{what}: {coord} at {}", checkpoint.size());
     }
-    // Whatever else is there is whole: in this script, tiles of a later size.
+    // All other files must be complete too. In this script, they are tiles of a later size.
     for coord in new_tiles(checkpoint.size(), size(SIZES[2])) {
         if let Some(stored) = mirrors.tile(&digest, coord).unwrap() {
             assert_eq!(stored, content(coord), "{what}: {coord}");
@@ -124,14 +124,14 @@ fn logs_are_added_changed_and_removed() {
     writer.publish(&note(0), size(0), size(0)).unwrap();
     let digest = Digest::of(NAME.as_bytes());
     assert!(mirrors.checkpoint(&digest).unwrap().is_some());
-    // Removed, nothing is served; added again, it goes on.
+    // After its removal, the log is not served. If it is added again, the copy is continued.
     assert!(mirrors.remove(first.origin()).unwrap().unwrap().ends_with(digest.to_string()));
     assert!(mirrors.remove(first.origin()).unwrap().is_none());
     assert!(mirrors.without_policy().unwrap().is_empty());
     assert!(mirrors.checkpoint(&digest).unwrap().is_none());
     mirrors.add(&first, b"").unwrap();
     assert!(mirrors.checkpoint(&digest).unwrap().is_some());
-    // One damaged policy does not keep the others.
+    // One damaged policy does not affect the other logs.
     assert!(fs.damage(Path::new(&format!("/node/mirrors/{digest}/policy")), 0, b"X"));
     let listed = mirrors.logs().unwrap();
     assert_eq!((listed.len(), listed.iter().filter(|log| log.is_ok()).count()), (2, 1));
@@ -188,7 +188,7 @@ fn a_published_checkpoint_and_all_it_covers_outlast_any_fault() {
     }
 }
 
-/// A page may say how much is stored: whatever happens, it is not there before that.
+/// A page may state how much is stored, so it must not appear before that data.
 #[test]
 fn a_page_comes_after_all_that_was_stored_before() {
     let www = Path::new("/www/log");
@@ -221,7 +221,7 @@ fn a_page_comes_after_all_that_was_stored_before() {
     }
 }
 
-/// The check above notices a disk that reports syncs it hasn't done.
+/// The check above must detect a disk that reports a sync without making it.
 #[test]
 fn lost_syncs_are_noticed() {
     for operation in [Operation::Sync, Operation::SyncDir] {

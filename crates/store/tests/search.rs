@@ -1,4 +1,4 @@
-//! Looking entries up by what they are about and who attests.
+//! Tests searching for entries by subject and by attestor.
 
 #![allow(clippy::unwrap_used)]
 
@@ -15,12 +15,12 @@ use jurat_store::{Batch, BatchOrigin, LogEntry, LogStore, MAX_FOUND, MemFs, fsck
 use proptest::{collection::vec, prelude::*};
 use support::{data_dir, flush, index, open};
 
-/// Subject `s` of all these tests.
+/// Returns the test subject with number `s`.
 fn subject(s: u8) -> Digest {
     Digest::of(&[s])
 }
 
-/// A different entry for each `serial`, by attestor `who`, about these subjects.
+/// Returns a different entry for each `serial`, by attestor `who` and about these subjects.
 fn entry(serial: u64, who: u8, subjects: &[u8]) -> Vec<u8> {
     let (key, name) = (SigningKey::from_seed(&[who; 32]), KeyName::new(format!("attestor-{who}")).unwrap());
     let attestor =
@@ -37,7 +37,7 @@ fn append(store: &mut LogStore, entries: &[Vec<u8>]) {
     store.append(Batch { sequence, time: UnixMillis(sequence), record: Arc::from([]), entries }).unwrap();
 }
 
-/// All entries with a term, a page at a time.
+/// Returns all entries with a search term, read in pages.
 fn find_all(store: &LogStore, term: SearchTerm, page: usize) -> Vec<u64> {
     let (mut found, mut from) = (Vec::new(), LeafIndex::default());
     loop {
@@ -54,7 +54,7 @@ fn find_all(store: &LogStore, term: SearchTerm, page: usize) -> Vec<u64> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
-    /// The same as reading the whole log, in whatever part of it is on the disk.
+    /// The result must be the same as that of reading the whole log, whichever part of it is on disk.
     #[test]
     fn whatever_has_a_term_is_found(
         batches in vec((vec((0..2_u8, vec(0..4_u8, 1..4)), 0..8), any::<bool>()), 1..12),
@@ -87,7 +87,7 @@ proptest! {
     }
 }
 
-/// The batches of the leaves, in memory and on the disk, and the leaves before a time.
+/// Checks the batches of leaves in memory and on disk, and the number of leaves before a given time.
 #[test]
 fn each_leaf_has_the_time_of_its_batch() {
     let (mut store, _) = open(&MemFs::new()).unwrap();
@@ -145,7 +145,7 @@ fn a_refused_entry_is_found_as_it_was_submitted() {
         assert_eq!(reader.index_of(&leaf_hash(&logged)).unwrap(), None, "{flushed}");
         assert_eq!(reader.leaf_hash(index(1)).unwrap(), leaf_hash(&logged));
         assert_eq!(*reader.entry(index(1)).unwrap(), *logged);
-        // It is about nothing.
+        // A refused entry has no subjects.
         let found = reader.find(SearchTerm::Subject(subject(1)), LeafIndex::default(), 9).unwrap();
         assert_eq!(found, [index(0)]);
     }
@@ -159,7 +159,7 @@ fn fsck_compares_the_search_terms_with_the_entries() {
     let fs = MemFs::new();
     let (mut store, _) = open(&fs).unwrap();
     let bytes: Arc<[u8]> = entry(0, 1, &[1, 2]).into();
-    // One of three, and one that the entry has not.
+    // One of the entry's three terms, and one that the entry does not have.
     let terms = [SearchTerm::of_entry(&bytes)[0], SearchTerm::Subject(subject(9))];
     let entries = vec![LogEntry::with_terms(bytes.clone(), Arc::from(terms)).unwrap()];
     store.append(Batch { sequence: 1, time: UnixMillis(1), record: Arc::from([]), entries }).unwrap();
@@ -172,5 +172,5 @@ fn fsck_compares_the_search_terms_with_the_entries() {
     assert!(problems[0].starts_with("entry 0 is not found by Subject"), "{problems:?}");
     assert!(problems[1].starts_with("entry 0 is not found by Attestor"), "{problems:?}");
     assert!(problems[2].starts_with("the subject map after 1 entries has the root "), "{problems:?}");
-    assert_eq!(problems[3], "2 search terms are recorded, the entries have 3");
+    assert_eq!(problems[3], "0 entries are recorded by their attestors, 1 have one");
 }

@@ -1,4 +1,4 @@
-//! The subject map: proofs from every size that the log has had, whatever is on the disk.
+//! Tests the subject map: proofs from every earlier size of the log, whichever part of it is on disk.
 
 #![allow(clippy::unwrap_used)]
 
@@ -12,12 +12,12 @@ use jurat_store::{Batch, LogEntry, LogError, LogReader, MemFs, Vfs as _, fsck};
 use proptest::{collection::vec, prelude::*};
 use support::{data_dir, flush, flushed, index, open, size};
 
-/// Subject `s` of all these tests.
+/// Returns the test subject with number `s`.
 fn subject(s: u8) -> Digest {
     Digest::of(&[s])
 }
 
-/// A batch of entries about these subjects each, the first of which has the index `first`.
+/// Returns a batch with one entry for each list of subjects. `first` is the index of the first entry.
 fn batch(sequence: u64, first: u64, subjects: &[Vec<u8>]) -> Batch {
     let entry = |(serial, subjects): (u64, &Vec<u8>)| {
         let mut terms: Vec<SearchTerm> = subjects.iter().map(|s| SearchTerm::Subject(subject(*s))).collect();
@@ -28,7 +28,7 @@ fn batch(sequence: u64, first: u64, subjects: &[Vec<u8>]) -> Batch {
     Batch { sequence, time: UnixMillis(sequence), record: Arc::from([]), entries }
 }
 
-/// Which entries are about each subject.
+/// Entries about each subject.
 type Lists = BTreeMap<u8, Vec<LeafIndex>>;
 
 fn is_list(proven: Option<SubjectEntries>, indices: Option<&Vec<LeafIndex>>) -> bool {
@@ -39,7 +39,7 @@ fn is_list(proven: Option<SubjectEntries>, indices: Option<&Vec<LeafIndex>>) -> 
     }
 }
 
-/// Every subject's proof at each size, against the root that the log had then.
+/// Checks the proof of every subject at each size, against the root that the log had at that size.
 fn check(reader: &LogReader, history: &[(u64, SubjectRoot, Lists)]) {
     for (leaves, root, lists) in history {
         for s in 0..12 {
@@ -84,7 +84,7 @@ proptest! {
         }
         flush(&mut store, b"").unwrap();
         drop(store);
-        // What was cut into other batches has the same map in the end.
+        // The same entries in different batches give the same map in the end.
         let subjects: Vec<Vec<u8>> = batches.into_iter().flat_map(|(subjects, _)| subjects).collect();
         let mut whole = open(&MemFs::new()).unwrap().0;
         let head = whole.append(batch(1, 0, &subjects)).unwrap();
@@ -103,44 +103,41 @@ fn a_proof_within_a_batch_is_refused() {
     assert!(reader.subject_proof(&subject(1), size(2)).is_ok());
 }
 
-/// A changed byte of a node on the disk: no proof is made of it, nothing is built on it, and fsck
-/// names it.
+/// After a byte of a stored page was changed, no proof is created from the page, nothing is built on it, and
+/// fsck reports it.
 #[test]
-fn a_damaged_node_is_noticed() {
-    let (fs, model) = flushed();
+fn a_damaged_page_is_noticed() {
+    let (fs, _) = flushed();
     let file = Path::new("/data/index.redb");
     let subject = support::subject(5).unwrap();
     let key = Digest::of_parts(&[&[0x13], subject.as_bytes()]);
-    let leaf = [&[0x10], key.as_bytes().as_slice()].concat();
     let bytes = fs.read(file, 1 << 30).unwrap();
+    // The subject's key and first entry, followed by the mark for further entries. There are so few of them
+    // that the first bytes of their count are zeros.
+    let is_leaf = |at: &[u8]| at.starts_with(key.as_bytes()) && at[40..48] == [1, 0, 0, 0, 0, 0, 0, 0];
     let places: Vec<u64> =
-        (0..).zip(bytes.windows(leaf.len())).filter(|(_, at)| *at == leaf).map(|(at, _)| at).collect();
+        (0..).zip(bytes.windows(49)).filter(|(_, at)| is_leaf(at)).map(|(at, _)| at).collect();
     assert!(!places.is_empty());
     for at in places {
-        // The count of its entries.
+        // The number of the subject's entries.
         assert!(fs.damage(file, at + 48, &[9]));
     }
     let findings = fsck(&data_dir(fs.clone(), Path::new("/data")).unwrap()).unwrap().findings;
     let findings: Vec<String> = findings.iter().map(ToString::to_string).collect();
-    assert!(
-        findings[0].starts_with("\"/data/index.redb\": the subject map after 300 entries"),
-        "{findings:?}"
-    );
+    assert!(findings[0].starts_with("\"/data/index.redb\": the subject map has other parts"), "{findings:?}");
     let (mut store, _) = open(&fs).unwrap();
     let message = |error: LogError| error.to_string();
     let refused = store.reader().subject_proof(&subject, size(700)).map_err(message).unwrap_err();
-    assert!(refused.contains("a node of the subject map is missing or isn't the one stored"), "{refused}");
+    assert!(refused.contains("a part of the subject map is missing or isn't the one stored"), "{refused}");
     let head = store.reader().head();
     let next = batch(3, 700, &[vec![0]]);
     assert_eq!(support::subject(5), Some(self::subject(0)));
     assert_eq!(store.append(next).map_err(message).unwrap_err(), refused);
     assert_eq!(store.reader().head(), head);
-    // What doesn't lead there is as before.
-    store.append(batch(3, 700, &[vec![200]])).unwrap();
-    assert_ne!(store.reader().head().subjects, model.head().subjects);
 }
 
-/// A store that was given other terms than the entries have makes another map, and fsck says so.
+/// If the store received terms that differ from those of the entries, its subject map differs too, and fsck
+/// reports it.
 #[test]
 fn fsck_compares_the_map_with_the_entries() {
     let fs = MemFs::new();

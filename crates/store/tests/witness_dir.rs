@@ -1,4 +1,4 @@
-//! What a witness remembers, with a fault at every step.
+//! Tests the records of a witness with a fault at every step.
 
 #![allow(clippy::unwrap_used)]
 
@@ -90,7 +90,8 @@ fn a_damaged_file_of_keys_is_named() {
     assert!(error.contains(&path), "{error}");
 }
 
-/// Records of one log, each after the one before was acknowledged. Gives what was acknowledged.
+/// Writes several records of one log, each after the previous one was acknowledged. Returns what was
+/// acknowledged.
 fn script(fs: &MemFs) -> (bool, usize) {
     let witness = witness(&fs.clone());
     let log = origin("a.example/log");
@@ -145,7 +146,7 @@ fn an_acknowledged_record_outlasts_any_fault() {
     }
 }
 
-/// The check above notices a disk that reports syncs it hasn't done.
+/// The check above must detect a disk that reports a sync without making it.
 #[test]
 fn lost_syncs_are_noticed() {
     for operation in [Operation::Sync, Operation::SyncDir] {

@@ -1,4 +1,4 @@
-//! Actions that the network obeys once their proposal is approved.
+//! Actions that the network carries out once their proposal is approved.
 //!
 //! | action type | payload |
 //! |---|---|
@@ -8,7 +8,7 @@
 //! | `registry.rules` | version of the rules (1) |
 //! | `policy.set` | number of values (1), for each: parameter (1), value (4, big-endian); parameters ascend |
 //!
-//! Any other type is recorded only, whatever its payload.
+//! Actions of other types are only recorded, whatever their payload.
 
 use alloc::{boxed::Box, vec::Vec};
 
@@ -17,13 +17,13 @@ use jurat_crypto::{KeyName, VerifyingKey};
 use crate::{
     ActionType, DecodeError, FederationId, KeyBytes, KeySet, PolicyChange, PolicyError, RegistryRules,
     TextError,
-    wire::{Reader, Write},
+    wire::{Read, Reader, Write},
 };
 
-/// The most bytes in a proposal's payload.
+/// Maximum size of a proposal's payload in bytes.
 ///
-/// An entry of the log has at most 65 535 bytes with its signatures and all, so what comes through
-/// a log is a little smaller.
+/// An entry of the log has at most 65 535 bytes, signatures included, so payloads that pass through a log are
+/// slightly smaller.
 pub const MAX_PAYLOAD_BYTES: usize = 64 * 1024;
 
 const COUNCIL_ADD: &str = "council.add";
@@ -34,121 +34,129 @@ const POLICY_SET: &str = "policy.set";
 const RECOVER: &str = "federation.recover";
 const RULES: &str = "registry.rules";
 
-/// Why an action can't be.
+/// An error reading or checking an action.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ActionError {
     /// The payload is too long.
-    #[error("the payload has {0} bytes, at most {MAX_PAYLOAD_BYTES} are taken")]
+    #[error("the payload has {0} bytes, the limit is {MAX_PAYLOAD_BYTES}")]
     PayloadTooLong(usize),
     /// The payload does not have the layout of its action type.
-    #[error("the payload of {action} has not its layout: {problem}")]
+    #[error("not a valid payload for {action}: {problem}")]
     Payload {
         /// The action type.
         action: &'static str,
-        /// What is wrong with the payload.
+        /// The fault in the payload.
         problem: Box<DecodeError>,
     },
-    /// The policy that would follow can't be.
+    /// The changed policy would be invalid.
     #[error(transparent)]
     Policy(#[from] PolicyError),
-    /// The federation stands where the action can't take it from.
+    /// The federation's status does not allow the action.
     #[error("{action}: federation {federation} is {status}")]
     Status {
         /// The action type.
         action: &'static str,
-        /// Which federation.
+        /// The federation.
         federation: FederationId,
-        /// Where it stands.
+        /// Its status.
         status: crate::Status,
     },
-    /// The federation did not choose at its registration that this can be done.
-    #[error("federation.recover: federation {0} did not opt in at its registration")]
+    /// The federation has not opted in to recovery.
+    #[error("federation.recover: federation {0} has not chosen that the council can replace its admin keys")]
     NotRecoverable(FederationId),
-    /// A key that would come in is, or once was, somebody's.
-    #[error("federation.recover: key {0} is in use or was once; bring a new one")]
+    /// A new key is, or once was, registered.
+    #[error("federation.recover: key {0} is or was in use; choose a new one")]
     KeyTaken(KeyBytes),
-    /// The rules are in force already, or older than those that are.
+    /// The requested rules are in force already, or older than the current ones.
     #[error("registry.rules: version {asked} can't follow version {current}")]
     OldRules {
-        /// The version that was asked for.
+        /// The requested version.
         asked: RegistryRules,
         /// The version in force.
         current: RegistryRules,
     },
-    /// No such federation.
+    /// The federation does not exist.
     #[error("{action}: there is no federation {federation}")]
     Unknown {
         /// The action type.
         action: &'static str,
-        /// Which federation.
+        /// The federation.
         federation: FederationId,
     },
-    /// The federation is on the council already, or is not.
+    /// The federation is already on the council when it should be added, or not on it when it should be
+    /// removed.
     #[error("federation {federation} is {} the council", if *.member { "already on" } else { "not on" })]
     Membership {
-        /// Which federation.
+        /// The federation.
         federation: FederationId,
-        /// Whether it is on the council.
+        /// True if the federation is on the council.
         member: bool,
     },
-    /// The node is, or was, another federation's.
-    #[error("council.add: link key {0} is or was that of another federation's node")]
+    /// The node belongs, or once belonged, to another federation.
+    #[error("council.add: link key {0} belongs or belonged to another federation's node")]
     LinkTaken(KeyBytes),
-    /// The federation came and went too often.
-    #[error("council.add: federation {0} has come and gone {max} times, which is the most", max = crate::MAX_SEATS)]
+    /// The federation was added to the council too often.
+    #[error("council.add: federation {0} was added to the council {max} times already, which is the maximum", max = crate::MAX_SEATS)]
     TooManySeats(FederationId),
-    /// The council would have a size that can't order safely.
-    #[error("a council of {0} can't order safely; it has 4 to 100 members")]
+    /// The council would have a size with which it can't order entries safely.
+    #[error("a council of {0} members can't order entries safely; it needs 4 to 100")]
     CouncilSize(usize),
+    /// The council changed while the proposal was pending, and its approvers are no longer a quorum.
+    #[error("{0}: the federations that approved are no longer a quorum of the council; propose it again")]
+    QuorumLost(&'static str),
 }
 
-/// Who would join the council, and with which keys.
+/// A new member of the council, with its keys.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NewMember {
     /// The federation that runs the node.
     pub federation: FederationId,
     /// The node's name.
     pub name: KeyName,
-    /// Identifies the node to its peers.
+    /// The key that identifies the node to its peers.
     pub link: VerifyingKey,
-    /// Votes in consensus.
+    /// The key that signs votes in consensus.
     pub vote: VerifyingKey,
-    /// Signs checkpoints as the log.
+    /// The key that signs checkpoints as the log.
     pub log: VerifyingKey,
-    /// Cosigns checkpoints.
+    /// The key that cosigns checkpoints.
     pub cosign: VerifyingKey,
 }
 
-/// Which federation gets which admin keys.
+/// The recovery of a federation that lost control of its admin keys.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Recovery {
-    /// Which federation.
+    /// The federation.
     pub federation: FederationId,
-    /// Who speaks for it from then on. They sign the proposal.
+    /// Its new admin keys. They sign the proposal too.
     pub admin: KeySet,
 }
 
-/// What an approved proposal does besides being on record.
+/// The effect of an approved proposal, besides being on record.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Action {
-    /// A federation's node joins those that order the log.
+    /// Adds a federation's node to the council.
     CouncilAdd(Box<NewMember>),
-    /// A federation's node leaves them.
+    /// Removes a federation's node from the council.
     CouncilRemove(FederationId),
-    /// A federation is stopped for a while.
+    /// Suspends a federation until it is reinstated.
     Suspend(FederationId),
-    /// A suspended or quarantined federation is active again.
+    /// Makes a suspended or quarantined federation active again.
     Reinstate(FederationId),
-    /// The registry's numbers change.
+    /// Changes the policy of the registry.
     SetPolicy(PolicyChange),
-    /// A federation that lost its admin keys, or had them stolen, gets others.
+    /// Replaces the admin keys of a federation that lost them, or had them stolen.
     Recover(Box<Recovery>),
-    /// The registry judges by newer rules.
+    /// Makes the registry judge by newer rules.
     AdoptRules(RegistryRules),
+    /// Adopts a version of the rules that only later programs know. Members with this program record the
+    /// proposal like the others, and stop if it is approved: see [`Registry::later_rules`](crate::Registry::later_rules).
+    AdoptLaterRules(u8),
 }
 
 impl Action {
-    /// What a proposal of this type and payload would do; `None` if it is recorded only.
+    /// Parses the action of a proposal from its type and payload. Returns `None` if the type is only
+    /// recorded.
     pub fn read(action: &ActionType, payload: &[u8]) -> Result<Option<Self>, ActionError> {
         let mut reader = Reader::new(payload);
         let (name, read) = match action.as_str() {
@@ -160,30 +168,31 @@ impl Action {
             REINSTATE => (REINSTATE, reader.federation().map(Self::Reinstate)),
             POLICY_SET => (POLICY_SET, PolicyChange::read(&mut reader).map(Self::SetPolicy)),
             RECOVER => (RECOVER, read_recovery(&mut reader).map(|recovery| Self::Recover(recovery.into()))),
-            RULES => (RULES, read_rules(&mut reader).map(Self::AdoptRules)),
+            RULES => (RULES, read_rules(&mut reader)),
             _ => return Ok(None),
         };
-        read.and_then(|action| reader.finish().map(|()| Some(action)))
+        read.and_then(|action| reader.end().map(|()| Some(action)))
             .map_err(|problem| ActionError::Payload { action: name, problem: problem.into() })
     }
 
-    /// Whether a type was recorded only until [`Draft::with_witness`](crate::Draft::with_witness) came.
+    /// Returns true for the types that were only recorded until
+    /// [`Draft::with_witness`](crate::Draft::with_witness) was introduced.
     pub(crate) fn is_later(action: &ActionType) -> bool {
         [RECOVER, RULES].contains(&action.as_str())
     }
 
-    /// The federation that it is about.
+    /// Returns the federation that the action is about.
     #[must_use]
     pub fn subject(&self) -> Option<&FederationId> {
         match self {
             Self::CouncilAdd(member) => Some(&member.federation),
             Self::CouncilRemove(subject) | Self::Suspend(subject) | Self::Reinstate(subject) => Some(subject),
             Self::Recover(recovery) => Some(&recovery.federation),
-            Self::SetPolicy(_) | Self::AdoptRules(_) => None,
+            Self::SetPolicy(_) | Self::AdoptRules(_) | Self::AdoptLaterRules(_) => None,
         }
     }
 
-    /// The action's type.
+    /// Returns the name of the action's type.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {
@@ -193,16 +202,16 @@ impl Action {
             Self::Reinstate(_) => REINSTATE,
             Self::SetPolicy(_) => POLICY_SET,
             Self::Recover(_) => RECOVER,
-            Self::AdoptRules(_) => RULES,
+            Self::AdoptRules(_) | Self::AdoptLaterRules(_) => RULES,
         }
     }
 
-    /// The action's type, for a proposal.
+    /// Returns the action's type, for a proposal.
     pub fn action_type(&self) -> Result<ActionType, TextError> {
         ActionType::new(self.name())
     }
 
-    /// The payload for a proposal of the action's type.
+    /// Encodes the action as the payload of a proposal.
     #[must_use]
     pub fn payload(&self) -> Vec<u8> {
         let mut out = Vec::new();
@@ -223,6 +232,7 @@ impl Action {
                 recovery.admin.layout(&mut out);
             }
             Self::AdoptRules(rules) => out.u8(rules.number()),
+            Self::AdoptLaterRules(number) => out.u8(*number),
         }
         out
     }
@@ -232,17 +242,21 @@ fn read_recovery(reader: &mut Reader<'_>) -> Result<Recovery, DecodeError> {
     Ok(Recovery { federation: reader.federation()?, admin: KeySet::read(reader)? })
 }
 
-fn read_rules(reader: &mut Reader<'_>) -> Result<RegistryRules, DecodeError> {
+fn read_rules(reader: &mut Reader<'_>) -> Result<Action, DecodeError> {
     let number = reader.u8("version of the rules")?;
-    let what = "version of the rules that this program knows";
-    RegistryRules::numbered(number).ok_or(DecodeError::Value { what, value: number.into() })
+    match RegistryRules::numbered(number) {
+        Some(rules) => Ok(Action::AdoptRules(rules)),
+        None if number > RegistryRules::LATEST.number() => Ok(Action::AdoptLaterRules(number)),
+        None => Err(DecodeError::Value { what: "version of the rules", value: number.into() }),
+    }
 }
 
 fn read_member(reader: &mut Reader<'_>) -> Result<NewMember, DecodeError> {
     let federation = reader.federation()?;
     let name = reader.short("member name")?;
     let name = KeyName::new(name).map_err(|_| DecodeError::Value { what: "member name", value: 0 })?;
-    let (link, vote, log, cosign) = (reader.key()?, reader.key()?, reader.key()?, reader.key()?);
+    let (link, vote, log, cosign) =
+        (reader.key("key")?, reader.key("key")?, reader.key("key")?, reader.key("key")?);
     Ok(NewMember { federation, name, link, vote, log, cosign })
 }
 
@@ -253,7 +267,7 @@ mod tests {
     use super::*;
     use crate::Parameter;
 
-    fn actions() -> [Action; 7] {
+    fn actions() -> [Action; 8] {
         let federation = FederationId::new("fed:lab").unwrap();
         let key = |seed| SigningKey::from_seed(&[seed; 32]).verifying_key();
         let name = KeyName::new("lab").unwrap();
@@ -267,6 +281,7 @@ mod tests {
             Action::Reinstate(federation.clone()),
             Action::Recover(Recovery { federation, admin: KeySet::new([link, vote], 2).unwrap() }.into()),
             Action::AdoptRules(RegistryRules::Second),
+            Action::AdoptLaterRules(u8::MAX),
             Action::SetPolicy(PolicyChange::new([(Parameter::REFUSE, 0)]).unwrap()),
         ]
     }

@@ -1,4 +1,4 @@
-//! Applying operations: first a plan that only reads, then steps that can't fail.
+//! Applying operations: first a plan, which only reads, then changes that can't fail.
 
 use alloc::{boxed::Box, vec::Vec};
 
@@ -16,7 +16,7 @@ use crate::{
     trust::{Pace, Trust},
 };
 
-/// What is to be done, with everything looked up.
+/// A planned change, with all records already looked up.
 #[derive(Debug)]
 pub(crate) enum Step<'a> {
     Register(&'a Registration),
@@ -84,7 +84,7 @@ pub(crate) enum Step<'a> {
     },
 }
 
-/// A step with who takes it. A registration has no author yet.
+/// A planned change with its author. A registration has no author yet.
 struct Plan<'a> {
     author: Option<Index<Federation>>,
     in_grace: Vec<KeyBytes>,
@@ -92,7 +92,7 @@ struct Plan<'a> {
 }
 
 impl Registry {
-    /// Applies an operation at the time that was ordered with it. When it is refused nothing has
+    /// Applies an operation at the time that was ordered with it. If the operation is refused, nothing has
     /// changed, not even the time.
     pub fn apply(&mut self, operation: &CheckedOperation, at: OrderedTime) -> Result<Vec<Event>, Rejection> {
         let plan = self.plan(operation, at)?;
@@ -104,7 +104,7 @@ impl Registry {
         Ok(events)
     }
 
-    /// What [`apply`](Self::apply) would say, without doing it.
+    /// Checks whether [`apply`](Self::apply) would accept an operation, without applying it.
     pub fn check(&self, operation: &CheckedOperation, at: OrderedTime) -> Result<(), Rejection> {
         self.plan(operation, at).map(|_| ())
     }
@@ -123,19 +123,21 @@ impl Registry {
         }
         let author = self.find_author(id, act)?;
         let last = self.activity.at(Index::new(author.value())).sequences[act.domain() as usize];
-        require_sequence(id, last, act.domain(), *sequence)?;
+        require_sequence(self.rules, id, last, act.domain(), *sequence)?;
         let authorise = |needs: &Needs<'_>| self.authorise(author, checked, at, needs);
         let authorise_admins = || authorise(&Needs::default());
         let authorise_teams = |teams: &[u8]| authorise(&Needs { teams, ..Needs::default() });
         let authorise_newcomers = |newcomers| authorise(&Needs { newcomers, ..Needs::default() });
-        // Authority comes before everything that needs looking up, so that a forged operation is
-        // told that it is forged.
+        // Check authority before anything that needs a lookup, so that a forged operation is refused as
+        // forged.
         let (in_grace, step) = match act {
             // Handled above.
             Act::Register(_) => return Err(Rejection::FederationExists(id.clone())),
             Act::Configure(settings) => {
                 let in_grace = authorise_admins()?;
-                if settings.is_recoverable() && !self.federations.at(author).settings.is_recoverable() {
+                let federation = self.federations.at(author);
+                let may_choose = self.rules.are_third() && federation.is_founder();
+                if settings.is_recoverable() && !federation.settings.is_recoverable() && !may_choose {
                     return Err(Rejection::RecoveryTooLate(id.clone()));
                 }
                 (in_grace, Step::Configure(settings))
@@ -171,7 +173,7 @@ impl Registry {
                 self.require_operational(author)?;
                 let team = self.find_active_team(author, &draft.team)?;
                 let action = draft.obeyed();
-                // Keys that would come in prove themselves now: later nobody signs for them.
+                // New keys have to prove themselves now: nobody signs for them later.
                 let newcomers = match &action {
                     Ok(Some(Action::Recover(recovery))) => recovery.admin.keys(),
                     _ => &[],
@@ -206,7 +208,7 @@ impl Registry {
         Ok(Plan { author: Some(author), in_grace, step })
     }
 
-    /// Who asks. A federation that was stopped can still look after its keys, and go.
+    /// Finds the author. A suspended or quarantined federation can still change its keys, and dissolve.
     fn find_author(&self, id: &FederationId, act: &Act) -> Result<Index<Federation>, Rejection> {
         let author = self.find(id)?;
         let stays_possible = matches!(act, Act::Dissolve) || act.domain() == SequenceDomain::Keys;
@@ -238,8 +240,9 @@ impl Registry {
             Step::Register(_) => {}
             Step::Configure(settings) => {
                 let federation = self.federations.at_mut(author);
-                // Decided once: whoever has a stolen key must not get rid of the way back.
-                let recoverable = federation.settings.is_recoverable();
+                // This can't be changed later: whoever has a stolen key must not be able to disable the
+                // recovery.
+                let recoverable = federation.settings.is_recoverable() || settings.is_recoverable();
                 federation.settings = settings.clone().with_recovery(recoverable);
                 events.push(Event::FederationConfigured(id.clone()));
             }
@@ -293,7 +296,7 @@ impl Registry {
                     partner: self.federations.at(partner).id.clone(),
                 }));
                 if self.rules.are_second() {
-                    // Who signed the proposal would sign its approval.
+                    // The signers of the proposal would sign its approval as well.
                     self.approve(author, index, 1 << team, at, events);
                 }
             }

@@ -1,29 +1,29 @@
-//! Who may do what: the signers of an operation against the keys on record.
+//! Authorization: checks the signers of an operation against the registered keys.
 
 use alloc::vec::Vec;
 
 use jurat_crypto::VerifyingKey;
 
 use crate::{
-    FederationId, KeyBytes, KeyGroup, OrderedTime, Registry, Rejection, SequenceDomain,
-    federation::Federation, keys::Role, operation::CheckedOperation, sequence::MAX_SEQUENCE_STEP,
-    table::Index,
+    FederationId, KeyBytes, KeyGroup, OrderedTime, Registry, RegistryRules, Rejection, SequenceDomain,
+    federation::Federation, keys::Role, operation::CheckedOperation, sequence::highest_after, table::Index,
 };
 
-/// Whose signatures an operation needs, besides the federation's admin threshold.
+/// Signatures that an operation needs in addition to those of the federation's admins.
 #[derive(Default)]
 pub(crate) struct Needs<'a> {
-    /// The thresholds of these teams.
+    /// Teams whose thresholds have to be met.
     pub(crate) teams: &'a [u8],
-    /// Keys that come in with it: whoever holds one shows so by signing.
+    /// Keys that the operation registers. Their holders prove possession by signing.
     pub(crate) newcomers: &'a [VerifyingKey],
 }
 
 impl Registry {
-    /// Checks that exactly those signed who must, and gives the keys that were in their grace.
+    /// Checks that all required signers signed, and nobody else. Returns the keys that were in their grace
+    /// period.
     ///
-    /// More signatures of a group than its threshold are fine; one by a key that has no part in
-    /// this operation is not, nor are two by one person.
+    /// A group may have more signatures than its threshold. Signatures of keys without a part in this
+    /// operation are refused, and so are two signatures of one person.
     pub(crate) fn authorise(
         &self,
         author: Index<Federation>,
@@ -32,7 +32,7 @@ impl Registry {
         needs: &Needs<'_>,
     ) -> Result<Vec<KeyBytes>, Rejection> {
         self.require_newcomers(operation, needs.newcomers)?;
-        // A key is mostly revoked because somebody else has it.
+        // Most keys are revoked because somebody else has them.
         let changes_federation =
             matches!(operation.operation.act.domain(), SequenceDomain::Federation | SequenceDomain::Keys);
         let (mut admins, mut teams) = (0_u8, [0_u8; crate::operation::MAX_TEAMS]);
@@ -82,7 +82,7 @@ impl Registry {
         Ok(in_grace)
     }
 
-    /// Checks that keys (ascending) are new to the registry, different, and have signed.
+    /// Checks that keys (ascending) are new to the registry, distinct, and among the signers.
     pub(crate) fn require_newcomers(
         &self,
         operation: &CheckedOperation,
@@ -104,8 +104,9 @@ impl Registry {
     }
 }
 
-/// Checks that a sequence is above the last one, and not out of reach of those to come.
+/// Checks that a sequence number is above the last one, and not so far above it that it uses up the domain.
 pub(crate) fn require_sequence(
+    rules: RegistryRules,
     federation: &FederationId,
     last: u64,
     domain: SequenceDomain,
@@ -114,7 +115,7 @@ pub(crate) fn require_sequence(
     if given <= last {
         return Err(Rejection::StaleSequence { federation: federation.clone(), domain, last, given });
     }
-    if given - last > MAX_SEQUENCE_STEP {
+    if given > highest_after(last, rules) {
         return Err(Rejection::SequenceTooFar { federation: federation.clone(), domain, last, given });
     }
     Ok(())

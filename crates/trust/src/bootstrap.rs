@@ -1,4 +1,4 @@
-//! Earning trust: the caps on a score, and what it takes to rise.
+//! How trust is earned: the caps on a score, and the requirements for higher ones.
 
 use serde::Serialize;
 
@@ -6,17 +6,17 @@ use crate::{
     FederationId, OrderedTime, Parameter, Policy, Registry, Rejection, Score, policy::LEVELS, trust::Trust,
 };
 
-/// How high a score may be, by each of the two things that earn it.
+/// The caps on a score, one for each way of earning trust.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 pub struct Caps {
-    /// By the target's age.
+    /// The cap set by the target's age.
     pub by_age: Score,
-    /// By the pair's successful interactions.
+    /// The cap set by the pair's successful interactions.
     pub by_successes: Score,
 }
 
 impl Caps {
-    /// The highest levels that were reached. Levels are steps; nothing lies between them.
+    /// Returns the highest levels reached. Levels are steps: there is nothing between them.
     pub(crate) fn of(policy: &Policy, target_created: OrderedTime, successes: u32, at: OrderedTime) -> Self {
         let days = at.days_since(target_created);
         let reached = |enough: &dyn Fn((Score, u64, u64)) -> bool| {
@@ -29,49 +29,49 @@ impl Caps {
         }
     }
 
-    /// The lower of the two.
+    /// Returns the lower of the two caps.
     #[must_use]
     pub fn effective(&self) -> Score {
         self.by_age.min(self.by_successes)
     }
 }
 
-/// What a higher cap still takes.
+/// The requirements of the next higher cap.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 pub struct NextLevel {
-    /// The cap that comes next.
+    /// The next higher cap.
     pub cap: Score,
-    /// Successful interactions that are still missing.
+    /// Number of missing successful interactions.
     pub successes_needed: u64,
-    /// Days of the target's age that are still missing.
+    /// Number of days missing from the target's age.
     pub days_needed: u64,
 }
 
-/// How far trust has come and what it still takes.
+/// Progress of one federation's trust in another.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct BootstrapStatus {
-    /// The score now.
+    /// The current score.
     pub score: Score,
     /// The target's age in whole days.
     pub age_days: u64,
     /// Both caps.
     pub caps: Caps,
-    /// The lower of them.
+    /// The lower of the two caps.
     pub effective_cap: Score,
-    /// Interactions that went well.
+    /// Number of successful interactions.
     pub successful: u32,
-    /// Those of them that earn trust: one a day.
+    /// Number of successful interactions that earn trust: one a day.
     pub counted: u32,
-    /// Interactions that did not.
+    /// Number of failed interactions.
     pub failed: u32,
-    /// The next level; `None` at the last.
+    /// The next level; `None` at the highest.
     pub next: Option<NextLevel>,
-    /// Whether a success now would raise the score.
+    /// True if a successful interaction would raise the score now.
     pub can_rise: bool,
 }
 
 impl Registry {
-    /// How far the trust of `source` in `target` has come.
+    /// Returns the progress of the trust of `source` in `target`.
     pub fn bootstrap_status(
         &self,
         source: &FederationId,
@@ -81,8 +81,9 @@ impl Registry {
         Ok(self.status_of(trust, self.now()))
     }
 
-    /// How far it would have come if this many more interactions went well, as soon as each counts and no
-    /// later than `until`; and the time for which this holds: `until`, or that of the last of them.
+    /// Forecasts the progress after `successes` more successful interactions, each as early as it counts but
+    /// no later than `until`. Also returns the time of the forecast: `until`, or the time of the last assumed
+    /// interaction.
     pub fn bootstrap_forecast(
         &self,
         source: &FederationId,

@@ -1,7 +1,7 @@
-//! Collusion: pairs of federations that mostly serve each other.
+//! Detection of collusion: pairs of federations that mostly serve each other.
 //!
-//! What a pair did lately is kept as times, oldest first, by exact ids; a count over the window is
-//! a binary search. Nothing here is part of the state: it follows from the proposals on record.
+//! Recent activity of each pair is kept as times, oldest first, indexed by exact ids. Counting the events of
+//! a window is a binary search. None of this is part of the state: it is derived from the recorded proposals.
 
 use alloc::{
     collections::{BTreeMap, VecDeque},
@@ -19,7 +19,7 @@ use crate::{
     table::Index,
 };
 
-/// Times, oldest first.
+/// Times of events, oldest first.
 #[derive(Clone, Default, Debug)]
 struct Times(VecDeque<OrderedTime>);
 
@@ -32,7 +32,7 @@ impl Times {
         self.0.push_back(at);
     }
 
-    /// Takes one back, if it is not forgotten already.
+    /// Removes an event, unless it is too old to be listed.
     fn forget(&mut self, at: OrderedTime) {
         let place = self.0.partition_point(|time| *time < at);
         if self.0.get(place) == Some(&at) {
@@ -40,22 +40,22 @@ impl Times {
         }
     }
 
-    /// How many are not before `from`.
+    /// Returns the number of events at `from` or later.
     fn since(&self, from: OrderedTime) -> u64 {
         (self.0.len() - self.0.partition_point(|time| *time < from)) as u64
     }
 }
 
-/// What one federation did that concerned another.
+/// Recent activity of one federation that concerned another.
 #[derive(Clone, Default, Debug)]
 struct Towards {
-    /// Proposals of the one that affect the other.
+    /// Proposals of the first federation that affect the other.
     proposals: Times,
-    /// Approvals by the one of the other's proposals.
+    /// Approvals by the first federation of the other's proposals.
     approvals: Times,
 }
 
-/// What all federations did lately.
+/// Recent activity of all federations.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Windows {
     made: BTreeMap<Index<Federation>, Times>,
@@ -81,7 +81,7 @@ impl Windows {
         }
     }
 
-    /// Takes a proposal back, with the approvals that it had.
+    /// Removes a proposal and its approvals.
     fn forget(&mut self, proposal: &Proposal, served: &[Index<Federation>]) {
         let Proposal { proposer, created_at, approvals, .. } = proposal;
         self.made.entry(*proposer).or_default().forget(*created_at);
@@ -93,7 +93,8 @@ impl Windows {
         }
     }
 
-    /// Both sides of a pair get an entry, so that each finds the other.
+    /// Returns the activity of `one` towards `other`. Creates entries for both directions, so that each finds
+    /// the other among its partners.
     fn towards(&mut self, one: Index<Federation>, other: Index<Federation>) -> &mut Towards {
         self.pairs.entry((other, one)).or_default();
         self.pairs.entry((one, other)).or_default()
@@ -114,7 +115,7 @@ impl Windows {
         self.made.get(&proposer).map_or(0, |times| times.since(from))
     }
 
-    /// All pairs with what they did, each once, the lower number first.
+    /// Returns the figures of all pairs, each once, the lower index first.
     fn all(
         &self,
         (rules, from): (RegistryRules, OrderedTime),
@@ -129,13 +130,13 @@ impl Windows {
         })
     }
 
-    /// Whether either did anything that concerned the other.
+    /// Returns true if either federation did anything since `from` that concerned the other.
     fn met(&self, one: Index<Federation>, other: Index<Federation>, from: OrderedTime) -> bool {
         let did = |towards: &Towards| towards.proposals.since(from) + towards.approvals.since(from) > 0;
         [(one, other), (other, one)].iter().any(|pair| self.pairs.get(pair).is_some_and(did))
     }
 
-    /// Those that a federation had to do with, or that had to do with it.
+    /// Returns the federations that a federation interacted with, in either direction.
     fn partners(&self, one: Index<Federation>) -> impl Iterator<Item = Index<Federation>> + '_ {
         let first = (one, Index::new(0));
         let last = (one, Index::new(u32::MAX));
@@ -143,18 +144,19 @@ impl Windows {
     }
 }
 
-/// What a pair did for each other within the window, seen from one side.
+/// Activity of a pair within the window, seen from one side.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 pub struct Figures {
-    /// Proposals of either that affect the other. Under the [second rules](RegistryRules::Second) those that
-    /// affect the two alone, as far as either did the same for the other: of five there and two back, four.
+    /// Number of proposals of either federation that affect the other. Under the [second
+    /// rules](RegistryRules::Second), only proposals that affect nobody else count, and only as far as the
+    /// other side did the same: five in one direction and two in the other count as four.
     pub mutual_proposals: u64,
-    /// All proposals of both; under the second rules without those that the network obeys, and those that
-    /// were withdrawn, rejected or expired.
+    /// Number of proposals of both federations. The second rules leave out proposals for actions that the
+    /// network carries out, and those that were withdrawn, rejected or expired.
     pub all_proposals: u64,
-    /// Approvals of the other's proposals.
+    /// Number of approvals given to the other's proposals.
     pub approvals_given: u64,
-    /// The other's approvals of own proposals.
+    /// Number of approvals received from the other.
     pub approvals_received: u64,
 }
 
@@ -178,25 +180,25 @@ impl Figures {
         }
     }
 
-    /// The same, seen from the other side.
+    /// Returns the same figures, seen from the other side.
     const fn turned(self) -> Self {
         Self { approvals_given: self.approvals_received, approvals_received: self.approvals_given, ..self }
     }
 
-    /// Mutual of all proposals, rounded down; 0 if there are none.
+    /// Returns the share of mutual proposals in all proposals, rounded down; 0 if there are none.
     #[must_use]
     pub fn mutual_share(&self) -> Score {
         Score::ratio(self.mutual_proposals, self.all_proposals).unwrap_or(Score::ZERO)
     }
 
-    /// The smaller of given and received by the larger, rounded down; 0 if there are none.
+    /// Returns the smaller number of approvals divided by the larger, rounded down; 0 if there are none.
     #[must_use]
     pub fn approval_ratio(&self) -> Score {
         let (given, received) = (self.approvals_given, self.approvals_received);
         Score::ratio(given.min(received), given.max(received)).unwrap_or(Score::ZERO)
     }
 
-    /// Whether the two do little else than this for each other.
+    /// Returns true if most proposals of the two federations serve each other.
     fn is_most(&self, policy: &Policy) -> bool {
         let value = |parameter| u64::from(policy.value(parameter));
         self.all_proposals >= value(Parameter::PROPOSALS_LEAST)
@@ -219,81 +221,81 @@ impl Figures {
         self.proposals_flag(judged_by) || self.approvals_flag(judged_by)
     }
 
-    /// Exactly, not by the rounded ratio.
+    /// Compares the exact ratio, not the rounded one.
     fn exceeds(&self, basis_points: u64) -> bool {
         let (given, received) = (self.approvals_given, self.approvals_received);
         given.min(received) * 10_000 > basis_points * given.max(received)
     }
 }
 
-/// What a federation's report says about one partner.
+/// A federation's report on one partner.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Reciprocity {
     /// The other federation.
     pub partner: FederationId,
-    /// What the two did.
+    /// Activity of the pair.
     #[serde(flatten)]
     pub figures: Figures,
-    /// Mutual of all proposals.
+    /// Share of mutual proposals in all proposals.
     pub mutual_share: Score,
-    /// Given to received approvals, or the other way round.
+    /// The smaller number of approvals divided by the larger.
     pub approval_ratio: Score,
-    /// Whether their proposals are flagged.
+    /// True if the pair is flagged for its proposals.
     pub proposals_flagged: bool,
-    /// Whether their approvals are flagged.
+    /// True if the pair is flagged for its approvals.
     pub approvals_flagged: bool,
 }
 
 impl Reciprocity {
-    /// Whether the pair is flagged for anything.
+    /// Returns true if the pair is flagged for its proposals or its approvals.
     #[must_use]
     pub const fn is_flagged(&self) -> bool {
         self.proposals_flagged || self.approvals_flagged
     }
 }
 
-/// Whether there are rings.
+/// Overall result of a collusion report.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Health {
-    /// There are none.
+    /// There are no rings.
     Healthy,
-    /// There are some.
+    /// There is at least one ring.
     Warning,
 }
 
-/// The report over all federations.
+/// The collusion report of all federations.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct CollusionReport {
-    /// How many federations there are; dissolved ones don't count.
+    /// Number of federations, without dissolved ones.
     pub federations: usize,
-    /// Pairs of which both flag the other, each once, by ids.
+    /// Pairs of federations that flag each other, each listed once, by ids.
     pub rings: Vec<(FederationId, FederationId)>,
-    /// Whether there are rings.
+    /// Overall result.
     pub health: Health,
 }
 
-/// What an approval would make of a pair.
+/// Collusion risk of approving a proposal.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "kebab-case", tag = "risk")]
 pub enum Risk {
-    /// It is the proposer's own approval.
+    /// There is no risk: the approver is the proposer.
     None,
-    /// There were too few approvals between the two to say: low.
+    /// The risk is low, since the two federations gave each other too few approvals to judge.
     LowNotEnoughHistory,
-    /// Nothing out of the ordinary.
+    /// The risk is low.
     Low {
-        /// The ratio after the approval.
+        /// Ratio of approvals after this one.
         ratio: Score,
     },
-    /// Much.
+    /// The ratio of approvals is high, but does not flag the pair.
     Medium {
-        /// The ratio after the approval.
+        /// Ratio of approvals after this one.
         ratio: Score,
     },
-    /// So much that the pair would be flagged.
+    /// The approval would flag the pair.
     High {
-        /// The ratio after the approval.
+        /// Ratio of approvals after this one.
         ratio: Score,
     },
 }
@@ -307,7 +309,8 @@ impl Registry {
         (self.rules, &self.policy)
     }
 
-    /// Whom a proposal serves besides its proposer, as far as this check counts it; `None` if it does not.
+    /// Returns the federations that a proposal serves besides its proposer, or `None` if it does not count in
+    /// this check.
     pub(crate) fn served_by(&self, proposal: &Proposal) -> Option<Vec<Index<Federation>>> {
         let others = || proposal.affected.iter().copied().filter(|other| *other != proposal.proposer);
         if !self.rules.are_second() {
@@ -320,7 +323,7 @@ impl Registry {
         Some(if proposal.affected.len() == 2 { others().collect() } else { Vec::new() })
     }
 
-    /// Leaves a proposal out that comes to nothing.
+    /// Stops counting a proposal that was withdrawn, rejected or expired.
     pub(crate) fn forget_service(&mut self, index: Index<Proposal>) {
         let proposal = self.proposals.at(index);
         if let Some(served) = self.served_by(proposal) {
@@ -328,8 +331,8 @@ impl Registry {
         }
     }
 
-    /// Those among the affected whose proposals and the author's are flagged already; an error
-    /// where the policy refuses such proposals.
+    /// Returns those affected federations whose proposals and the author's are flagged already. Fails if the
+    /// policy refuses such proposals.
     pub(crate) fn check_reciprocity(
         &self,
         author: Index<Federation>,
@@ -372,7 +375,7 @@ impl Registry {
         self.indexes.windows.figures(one, other, self.window(self.now())).flag(self.judged_by())
     }
 
-    /// What a federation and each of its partners did for each other within the window, by id.
+    /// Returns a federation's reports on each partner that it interacted with in the window, by id.
     pub fn reciprocity_of(&self, federation: &FederationId) -> Result<Vec<Reciprocity>, Rejection> {
         let one = self.find(federation)?;
         let (windows, (_, from)) = (&self.indexes.windows, self.window(self.now()));
@@ -382,7 +385,7 @@ impl Registry {
         Ok(report)
     }
 
-    /// The report over all federations but dissolved ones.
+    /// Returns the collusion report of all federations except dissolved ones.
     #[must_use]
     pub fn collusion_report(&self) -> CollusionReport {
         let stays = |index: Index<Federation>| self.federations.at(index).status != Status::Dissolved;
@@ -404,7 +407,7 @@ impl Registry {
         }
     }
 
-    /// What it would mean if a federation approved a proposal now.
+    /// Returns the collusion risk of a federation approving a proposal now.
     pub fn approval_risk(&self, approver: &FederationId, id: &ProposalId) -> Result<Risk, Rejection> {
         let approver = self.find(approver)?;
         let index = *self.indexes.proposals.get(id).ok_or(Rejection::UnknownProposal(*id))?;
@@ -419,7 +422,7 @@ impl Registry {
         }
         let counts =
             self.served_by(self.proposals.at(index)).is_some_and(|served| served.contains(&approver));
-        // Under the first rules anybody's question is answered as if they were affected.
+        // Under the first rules, every approver is treated as if the proposal affected it.
         let more = u64::from(counts || !self.rules.are_second());
         let after = Figures { approvals_given: now.approvals_given + more, ..now };
         let ratio = after.approval_ratio();

@@ -1,8 +1,8 @@
-//! The council and what proposals do to it, to federations and to the policy.
+//! The council, and the effects of approved proposals on it, on federations and on the policy.
 //!
-//! An action that everybody must live with needs more than whom its proposer happens to name: a
-//! quorum of the council's federations must be among the affected, the one that it is about not
-//! counted. So whatever proposal passes has the same majority behind it that orders the log.
+//! An action that concerns the whole network needs more than the approval of the federations that its
+//! proposer names: the affected federations must include a quorum of the council, without counting the
+//! action's subject. So every approved action has the same majority behind it that orders the log.
 
 use alloc::{collections::BTreeSet, vec::Vec};
 
@@ -15,20 +15,20 @@ use crate::{
     federation::Federation,
     operation::CheckedOperation,
     table::Index,
-    wire::{Reader, Write},
+    wire::{Read, Reader, Write},
 };
 
-/// The most places on the council that a federation has in its life.
+/// Maximum number of times that a federation can join the council.
 pub const MAX_SEATS: usize = 64;
 
-/// A place of a federation's node on the council.
+/// One membership of a federation's node in the council.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CouncilSeat {
-    /// The key by which the node is known to its peers.
+    /// The link key, which identifies the node to its peers.
     pub link: KeyBytes,
-    /// By which proposal it came; none for a founder.
+    /// The proposal that added the node; `None` for a founder.
     pub added_by: Option<ProposalId>,
-    /// By which proposal it went.
+    /// The proposal that removed the node.
     pub removed_by: Option<ProposalId>,
 }
 
@@ -51,28 +51,33 @@ impl CouncilSeat {
     }
 }
 
-/// The most members of a council.
+/// Maximum number of members of a council.
 pub const MAX_COUNCIL: usize = 100;
-/// The fewest members that a council of more than one can have: below it tolerates no fault.
+/// Minimum number of members of a council with more than one. A smaller council tolerates no fault.
 pub const MIN_COUNCIL: usize = 4;
 
-/// How many of n must agree so that any two such groups share an honest member:
-/// ceil((n + f + 1) / 2) with f = floor((n - 1) / 3).
+/// Returns the smallest number of members such that any two groups of this size share an honest one: ceil((n
+/// + f + 1) / 2) with f = floor((n - 1) / 3).
 const fn quorum(members: usize) -> usize {
     let faulty = members.saturating_sub(1) / 3;
     (members + faulty + 1).div_ceil(2)
 }
 
 impl Registry {
-    /// The federations whose nodes order the log, by id: the founders, those added since, less
-    /// those removed.
+    /// Returns the federations whose nodes order the log, by id: the founders and those added later, without
+    /// those that were removed.
     pub fn council(&self) -> impl Iterator<Item = &FederationId> {
         let members = self.indexes.federations.iter().filter(|(_, index)| self.is_on_council(**index));
         members.map(|(id, _)| id)
     }
 
-    fn is_on_council(&self, index: Index<Federation>) -> bool {
+    pub(crate) fn is_on_council(&self, index: Index<Federation>) -> bool {
         self.federations.at(index).is_on_council()
+    }
+
+    /// Returns the number of the council's federations that form a quorum.
+    pub(crate) fn council_quorum(&self) -> usize {
+        quorum(self.voters())
     }
 
     pub(crate) fn require_council_quorum(
@@ -82,16 +87,31 @@ impl Registry {
     ) -> Result<(), Rejection> {
         let subject = action.subject().map(|subject| self.find(subject)).transpose()?;
         let counts = |index: &&Index<Federation>| self.is_on_council(**index) && Some(**index) != subject;
-        let (present, needed) = (affected.iter().filter(counts).count(), quorum(self.voters()));
+        let (present, needed) = (affected.iter().filter(counts).count(), self.council_quorum());
         if present < needed {
             return Err(Rejection::CouncilQuorum { action: action.name(), present, needed });
         }
         Ok(())
     }
 
-    /// The federations of the council that can have a say. Those that dissolved can't, though their nodes go
-    /// on until they are removed; those that are stopped for a while still count, or a few could stop the
-    /// others one by one.
+    /// Checks that the approvers of an action are still a quorum. A proposal can stay pending for years, and former
+    /// members must not govern through one that they made while they were on the council.
+    pub(crate) fn check_approvers(
+        &self,
+        action: &Action,
+        approvers: &[Index<Federation>],
+    ) -> Result<(), ActionError> {
+        if !self.rules.are_third() {
+            return Ok(());
+        }
+        let stays = |index: &Index<Federation>| self.federations.at(*index).status != Status::Dissolved;
+        let approvers: Vec<_> = approvers.iter().copied().filter(stays).collect();
+        self.require_council_quorum(action, &approvers).map_err(|_| ActionError::QuorumLost(action.name()))
+    }
+
+    /// Returns the number of the council's federations that can vote. Dissolved federations can't, though
+    /// their nodes stay until they are removed. Suspended and quarantined ones still count: otherwise a few
+    /// could stop the others one by one.
     fn voters(&self) -> usize {
         if !self.rules.are_second() {
             return self.indexes.council;
@@ -101,7 +121,7 @@ impl Registry {
         members.into_iter().filter(|index| self.is_on_council(*index) && stays(index)).count()
     }
 
-    /// Whether an action could be carried out now.
+    /// Checks that an action can be carried out now.
     pub(crate) fn check_action(&self, action: &Action) -> Result<(), ActionError> {
         let name = action.name();
         let find = |federation: &FederationId| {
@@ -167,11 +187,11 @@ impl Registry {
             Action::AdoptRules(asked) if *asked <= self.rules => {
                 Err(ActionError::OldRules { asked: *asked, current: self.rules })
             }
-            Action::AdoptRules(_) => Ok(()),
+            Action::AdoptRules(_) | Action::AdoptLaterRules(_) => Ok(()),
         }
     }
 
-    /// Carries out an action that was checked.
+    /// Carries out an action that [`check_action`](Self::check_action) accepted.
     pub(crate) fn carry_out_action(&mut self, action: &Action, proposal: ProposalId) {
         match action {
             Action::CouncilAdd(member) => {
@@ -204,11 +224,12 @@ impl Registry {
                 }
             }
             Action::AdoptRules(rules) => self.adopt(*rules),
+            Action::AdoptLaterRules(number) => self.later_rules = Some(*number),
         }
     }
 
-    /// The federation whose node has, or had, this link key as a member, and how it came and went. A
-    /// member that joined without a proposal is not known here.
+    /// Returns the federation whose node has, or had, this link key on the council, and that membership.
+    /// Members that joined without a proposal are not known to the registry.
     #[must_use]
     pub fn council_seat(&self, link: &VerifyingKey) -> Option<(&FederationId, &CouncilSeat)> {
         let link = KeyBytes::from(link);
@@ -216,7 +237,7 @@ impl Registry {
         Some((&federation.id, federation.seats.iter().rfind(|seat| seat.link == link)?))
     }
 
-    /// What a proposal did that was approved and could be carried out.
+    /// Returns the action of an approved proposal, if it was carried out.
     #[must_use]
     pub fn carried_out(&self, proposal: &ProposalId) -> Option<Action> {
         let proposal = self.proposals.at(*self.indexes.proposals.get(proposal)?);
@@ -230,8 +251,8 @@ impl Registry {
         }
     }
 
-    /// Stops a federation whose misbehaviour was proved. Whoever calls this has verified the
-    /// evidence, of which this is the digest; the same evidence counts once.
+    /// Quarantines a federation whose misbehaviour was proved. The caller has verified the evidence, of which
+    /// this is the digest. The same evidence counts once.
     pub fn quarantine(
         &mut self,
         federation: &FederationId,
@@ -248,7 +269,8 @@ impl Registry {
         Ok(events)
     }
 
-    /// Who is accused, if its federation can be stopped for it.
+    /// Plans the quarantine of the accused member's federation. Fails if it can't be quarantined for this
+    /// evidence.
     pub(crate) fn plan_accusation(
         &self,
         operation: &CheckedOperation,

@@ -1,4 +1,4 @@
-//! Making and deciding proposals.
+//! Creating proposals and deciding them.
 
 use alloc::vec::Vec;
 
@@ -88,7 +88,7 @@ impl Registry {
         index
     }
 
-    /// A proposal that can still change at this time.
+    /// Finds a proposal that is still pending at this time.
     pub(crate) fn find_pending(
         &self,
         id: &ProposalId,
@@ -115,7 +115,7 @@ impl Registry {
         Ok(Step::End { proposal: index, status: ProposalStatus::Withdrawn })
     }
 
-    /// A pending proposal that this federation may still decide about.
+    /// Finds a pending proposal on which this federation may still decide.
     pub(crate) fn find_undecided(
         &self,
         author: Index<Federation>,
@@ -127,7 +127,7 @@ impl Registry {
         if proposal.affected.binary_search(&author).is_err() {
             return Err(Rejection::NotAffected { proposal: *id, federation: federation.clone() });
         }
-        // Under the second rules a proposer approves by proposing. It may do so again, with more teams.
+        // Under the second rules, proposing is approving. The proposer may approve again to add more teams.
         let has_only_proposed = self.rules.are_second() && proposal.proposer == author;
         if proposal.is_approved_by(author) && !has_only_proposed {
             return Err(Rejection::DecidedAlready { proposal: *id, federation: federation.clone() });
@@ -135,7 +135,7 @@ impl Registry {
         Ok(index)
     }
 
-    /// The places of named teams, all of them active.
+    /// Returns the places of the named teams. Fails if one of them is not active.
     pub(crate) fn active_teams(
         &self,
         author: Index<Federation>,
@@ -168,7 +168,7 @@ impl Registry {
         self.complete(index, events);
     }
 
-    /// Approves a proposal that has all it needs, and carries out its action.
+    /// Approves a proposal if all its requirements are met, and carries out its action.
     pub(crate) fn complete(&mut self, index: Index<Proposal>, events: &mut Vec<Event>) {
         if !self.proposals.at(index).is_complete() {
             return;
@@ -176,7 +176,9 @@ impl Registry {
         self.end(index, ProposalStatus::Approved, events);
         let (id, obeyed) = (self.proposals.at(index).id, self.proposals.at(index).obeyed());
         let Some(action) = obeyed else { return };
-        self.proposals.at_mut(index).outcome = match self.check_action(&action) {
+        let approvers = &self.proposals.at(index).affected;
+        let verdict = self.check_action(&action).and_then(|()| self.check_approvers(&action, approvers));
+        self.proposals.at_mut(index).outcome = match verdict {
             Ok(()) => {
                 self.carry_out_action(&action, id);
                 events.push(Event::ActionCarriedOut { proposal: id, action });
@@ -189,7 +191,7 @@ impl Registry {
         };
     }
 
-    /// Gives a pending proposal its last status.
+    /// Gives a pending proposal its final status.
     pub(crate) fn end(&mut self, index: Index<Proposal>, status: ProposalStatus, events: &mut Vec<Event>) {
         if self.rules.are_second() && status != ProposalStatus::Approved {
             self.forget_service(index);
@@ -208,7 +210,7 @@ impl Registry {
         events.push(Event::ProposalEnded { proposal: id, status });
     }
 
-    /// Ends the proposals whose time is over.
+    /// Ends the proposals whose deadline has passed.
     pub(crate) fn expire(&mut self, at: OrderedTime, events: &mut Vec<Event>) {
         while let Some((deadline, index)) = self.indexes.deadlines.first().copied()
             && deadline < at

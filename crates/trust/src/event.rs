@@ -1,4 +1,4 @@
-//! Events: what an operation changed, for whoever acts on it or tells people.
+//! Events: the effects of an operation, for code that reacts to them and for people.
 
 use alloc::vec::Vec;
 
@@ -9,106 +9,106 @@ use crate::{
     TeamId,
 };
 
-/// Something that happened.
+/// An effect of an operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Event {
     /// A federation was registered.
     FederationRegistered(FederationId),
     /// A federation changed its settings.
     FederationConfigured(FederationId),
-    /// A federation is gone for good.
+    /// A federation was dissolved.
     FederationDissolved(FederationId),
-    /// A federation was stopped by evidence.
+    /// A federation was quarantined.
     FederationQuarantined {
-        /// Which.
+        /// The federation.
         federation: FederationId,
         /// The digest of the evidence.
         evidence: Digest,
     },
-    /// A federation has a new team, or switched one on or off.
+    /// A team was added, activated or deactivated.
     TeamSet {
-        /// Which federation.
+        /// The federation.
         federation: FederationId,
-        /// Which team.
+        /// The team.
         team: TeamId,
-        /// Whether it is active now.
+        /// True if the team is active now.
         active: bool,
     },
-    /// Keys were added to a group, or attestors' keys vouched for.
+    /// Keys were added to a group, or attestors' keys were vouched for.
     KeysAdded {
-        /// Whose.
+        /// The federation.
         federation: FederationId,
         /// The keys.
         keys: Vec<KeyBytes>,
     },
-    /// A group has a threshold.
+    /// The threshold of a group was set.
     ThresholdSet {
-        /// Whose.
+        /// The federation.
         federation: FederationId,
-        /// Which group.
+        /// The group.
         group: KeyGroup,
-        /// How many of it must sign.
+        /// Number of the group's keys that have to sign.
         threshold: u8,
     },
-    /// A key took the place of another.
+    /// A key was replaced by another.
     KeyRotated {
-        /// Whose.
+        /// The federation.
         federation: FederationId,
-        /// The old key.
+        /// The replaced key.
         key: KeyBytes,
-        /// The new one.
+        /// The new key.
         replaced_by: KeyBytes,
-        /// How long the old one still works.
+        /// Grace period of the replaced key.
         revocation: Revocation,
     },
-    /// A key was taken away.
+    /// A key was revoked.
     KeyRevoked {
-        /// Whose.
+        /// The federation.
         federation: FederationId,
         /// The key.
         key: KeyBytes,
-        /// How long it still works.
+        /// Grace period of the key.
         revocation: Revocation,
     },
-    /// A signature counted though its key was rotated or revoked: the grace is not over.
+    /// A signature by a replaced or revoked key counted, since the key was in its grace period.
     SignedInGrace {
-        /// Whose.
+        /// The federation.
         federation: FederationId,
         /// The key.
         key: KeyBytes,
     },
     /// Trust was established.
     TrustEstablished {
-        /// Of whom.
+        /// The trusting federation.
         source: FederationId,
-        /// In whom.
+        /// The trusted federation.
         target: FederationId,
     },
-    /// Relationship or permission to witness of an established trust were set.
+    /// The relationship of an established trust, or its permission to witness, was set.
     TrustChanged {
-        /// Of whom.
+        /// The trusting federation.
         source: FederationId,
-        /// In whom.
+        /// The trusted federation.
         target: FederationId,
     },
-    /// An interaction was entered.
+    /// An interaction was recorded.
     Interaction {
-        /// By whom.
+        /// The federation that recorded it.
         source: FederationId,
-        /// With whom.
+        /// The other federation.
         target: FederationId,
-        /// Whether it went well.
+        /// True if the interaction was successful.
         successful: bool,
         /// The score before.
         from: Score,
         /// The score after.
         to: Score,
     },
-    /// A score was set outright.
+    /// A score was set directly.
     ScoreSet {
-        /// By whom.
+        /// The trusting federation.
         source: FederationId,
-        /// Of whom.
+        /// The trusted federation.
         target: FederationId,
         /// The score before.
         from: Score,
@@ -117,48 +117,48 @@ pub enum Event {
     },
     /// A proposal was made.
     Proposed(ProposalId),
-    /// A proposal would have been refused for reciprocity, had the policy not only asked for a flag.
+    /// A proposal was flagged for reciprocity. Under a stricter policy it would have been refused.
     ReciprocityFlagged {
-        /// Which proposal.
+        /// The proposal.
         proposal: ProposalId,
         /// The proposer's partner.
         partner: FederationId,
     },
     /// A federation approved a proposal.
     ProposalApprovedBy {
-        /// Which.
+        /// The proposal.
         proposal: ProposalId,
-        /// Who.
+        /// The approving federation.
         federation: FederationId,
     },
     /// A team witnessed a proposal.
     ProposalWitnessed {
-        /// Which.
+        /// The proposal.
         proposal: ProposalId,
-        /// Whose team.
+        /// The witness team's federation.
         federation: FederationId,
-        /// Which team.
+        /// The witness team.
         team: TeamId,
     },
-    /// A proposal has its last status.
+    /// A proposal reached its final status.
     ProposalEnded {
-        /// Which.
+        /// The proposal.
         proposal: ProposalId,
-        /// Which status.
+        /// The final status.
         status: ProposalStatus,
     },
-    /// An approved proposal's action was carried out: the node acts on it.
+    /// An approved proposal's action was carried out. The node acts on it.
     ActionCarriedOut {
-        /// Which proposal.
+        /// The proposal.
         proposal: ProposalId,
-        /// What it does.
+        /// The action.
         action: Action,
     },
     /// An approved proposal's action could no longer be carried out.
     ActionVoid {
-        /// Which proposal.
+        /// The proposal.
         proposal: ProposalId,
-        /// Why not.
+        /// The reason.
         reason: ActionError,
     },
 }

@@ -1,4 +1,4 @@
-//! Federations: the organisations of the network.
+//! Federations, the organisations of the network.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -15,25 +15,25 @@ use crate::{
     operation::{CheckedOperation, KeySet, MAX_TEAMS},
     table::{Index, Record},
     team::Team,
-    wire::{Reader, Write},
+    wire::{Read, Reader, Write},
 };
 
-/// The most federations of a network.
+/// Maximum number of federations in a network.
 pub const MAX_FEDERATIONS: u32 = 1 << 16;
-/// The most pieces of evidence that are kept against a federation.
+/// Maximum number of pieces of evidence kept against a federation.
 pub const MAX_EVIDENCE: usize = 64;
 
-/// Where a federation stands.
+/// Status of a federation.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Status {
-    /// Takes part.
+    /// It takes part in the network.
     Active,
-    /// Stopped by a proposal, for a while.
+    /// It was suspended by a proposal and can be reinstated.
     Suspended,
-    /// Stopped by evidence against it.
+    /// It was stopped because of evidence against it.
     Quarantined,
-    /// Gone for good.
+    /// It was dissolved, which is final.
     Dissolved,
 }
 
@@ -69,24 +69,29 @@ impl fmt::Display for Status {
     }
 }
 
-/// A federation as it is stored.
+/// The stored record of a federation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Federation {
     pub(crate) id: FederationId,
     pub(crate) created_at: OrderedTime,
     pub(crate) status: Status,
-    /// Its places on the council, past ones included; the last may be held still.
+    /// Its memberships in the council, past ones included. Only the last can be current.
     pub(crate) seats: Vec<CouncilSeat>,
     pub(crate) settings: Settings,
     pub(crate) threshold: u8,
     pub(crate) teams: Vec<Team>,
-    /// What it was quarantined for, so that the same evidence does not count again.
+    /// Digests of the evidence for which it was quarantined, so that the same evidence does not count again.
     pub(crate) evidence: Vec<Digest>,
 }
 
 impl Federation {
     pub(crate) fn is_on_council(&self) -> bool {
         self.seats.last().is_some_and(|seat| seat.removed_by.is_none())
+    }
+
+    /// Whether it was there from the beginning, and so never registered.
+    pub(crate) fn is_founder(&self) -> bool {
+        self.seats.first().is_some_and(|seat| seat.added_by.is_none())
     }
 
     pub(crate) fn active_teams(&self) -> usize {
@@ -132,10 +137,11 @@ impl Record for Federation {
     }
 }
 
-/// What a federation did, apart from what it is: this changes with every operation.
+/// The activity of a federation. It is stored apart from the federation itself, since it changes with every
+/// operation.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub(crate) struct Activity {
-    /// The last sequence of each domain.
+    /// The last sequence number of each domain.
     pub(crate) sequences: [u64; SequenceDomain::ALL.len()],
     pub(crate) proposals: u32,
     pub(crate) decided: u32,
@@ -166,37 +172,38 @@ impl Activity {
     }
 }
 
-/// A federation, for whoever asks.
+/// Details of a federation.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct FederationView {
-    /// Its id.
+    /// The federation's id.
     pub id: FederationId,
-    /// When it was registered; 0 for founders.
+    /// Time of its registration; 0 for founders.
     pub created_at: OrderedTime,
-    /// Where it stands.
+    /// Status of the federation.
     pub status: Status,
-    /// Whether it has enough active teams to propose, approve and witness.
+    /// True if it has enough active teams to propose, approve and witness.
     pub operational: bool,
-    /// Whether its node is among those that order the log.
+    /// True if its node is among those that order the log.
     pub on_council: bool,
-    /// What it decides about itself.
+    /// Its settings.
     #[serde(flatten)]
     pub settings: Settings,
-    /// How many of its admin keys must sign.
+    /// Number of admin keys that have to sign.
     pub threshold: u8,
     /// The admin keys in use.
     pub admin_keys: Vec<KeyBytes>,
-    /// Its teams, in the order in which they came.
+    /// Its teams, in the order in which they were added.
     pub teams: Vec<TeamView>,
-    /// What those who trust it make of it.
+    /// Its reputation among the federations that trust it.
     pub reputation: Score,
-    /// How many proposals it made.
+    /// Number of proposals that it made.
     pub proposal_count: u32,
-    /// Approved of those that were approved, rejected or expired, rounded down; a half if none was.
+    /// Share of approved proposals in those approved, rejected or expired, rounded down; a half if there are
+    /// none.
     pub success_rate: Score,
-    /// The last sequence in each domain.
+    /// The last sequence number of each domain.
     pub sequences: [(SequenceDomain, u64); SequenceDomain::ALL.len()],
-    /// Digests of what it was quarantined for.
+    /// Digests of the evidence for which it was quarantined.
     pub evidence: Vec<Digest>,
 }
 
@@ -205,7 +212,7 @@ impl Registry {
         self.indexes.federations.get(id).copied().ok_or_else(|| Rejection::UnknownFederation(id.clone()))
     }
 
-    /// A federation that may be asked for something or trusted.
+    /// Finds an active federation. Only such federations can be affected by proposals or newly trusted.
     pub(crate) fn find_active(&self, id: &FederationId) -> Result<Index<Federation>, Rejection> {
         let index = self.find(id)?;
         match self.federations.at(index).status {
@@ -242,7 +249,7 @@ impl Registry {
         Err(Rejection::InactiveTeam { federation: federation.id.clone(), team: id.clone() })
     }
 
-    /// Registration: the one operation whose federation is not there yet.
+    /// Plans a registration. It is the only operation whose federation does not exist yet.
     pub(crate) fn plan_registration<'a>(
         &self,
         operation: &'a CheckedOperation,
@@ -255,7 +262,7 @@ impl Registry {
         if self.federations.len() >= MAX_FEDERATIONS {
             return Err(Rejection::Full("federations"));
         }
-        require_sequence(id, 0, SequenceDomain::Federation, operation.operation.sequence)?;
+        require_sequence(self.rules, id, 0, SequenceDomain::Federation, operation.operation.sequence)?;
         for (place, team) in registration.teams.iter().enumerate() {
             if registration.teams[..place].iter().any(|other| other.id == team.id) {
                 return Err(Rejection::TeamExists { federation: id.clone(), team: team.id.clone() });
@@ -327,13 +334,13 @@ impl Registry {
         }
     }
 
-    /// A federation by its exact id.
+    /// Returns the federation with exactly this id.
     #[must_use]
     pub fn federation(&self, id: &FederationId) -> Option<FederationView> {
         self.find(id).ok().map(|index| self.view_federation(index))
     }
 
-    /// Federations by id, from the one after `after`.
+    /// Returns the federations whose ids sort after `after`, by id.
     pub fn federations_after(
         &self,
         after: Option<&FederationId>,

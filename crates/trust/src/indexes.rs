@@ -1,4 +1,4 @@
-//! What follows from the state and is kept so that nothing has to be searched for.
+//! Indexes derived from the state, which make searches unnecessary.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -15,17 +15,17 @@ use crate::{
     trust::Trust,
 };
 
-/// What belongs to one federation.
+/// Records that belong to one federation.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Links {
-    /// Keys in use.
+    /// Admin keys in use.
     pub(crate) admins: Vec<Index<Key>>,
-    /// Keys in use, by team.
+    /// Team keys in use, by team.
     pub(crate) teams: Vec<Vec<Index<Key>>>,
     attestors: Vec<Index<Key>>,
     pub(crate) trusted_by: Vec<Index<Trust>>,
     pub(crate) proposed: Vec<Index<Proposal>>,
-    /// Pending proposals that affect it.
+    /// Pending proposals that affect the federation.
     pub(crate) awaiting: BTreeSet<Index<Proposal>>,
 }
 
@@ -47,19 +47,19 @@ impl Links {
     }
 }
 
-/// All indexes. None of them is hashed or stored: a restored registry makes them anew.
+/// All indexes. None of them is hashed or stored: a restored registry rebuilds them.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Indexes {
     pub(crate) federations: BTreeMap<FederationId, Index<Federation>>,
     pub(crate) links: Vec<Links>,
     pub(crate) trusts: BTreeMap<(Index<Federation>, Index<Federation>), Index<Trust>>,
     pub(crate) proposals: BTreeMap<ProposalId, Index<Proposal>>,
-    /// Pending proposals by the last moment at which they can be decided.
+    /// Pending proposals by their deadlines.
     pub(crate) deadlines: BTreeSet<(OrderedTime, Index<Proposal>)>,
     pub(crate) windows: Windows,
-    /// Whose the link keys of members are and were, as far as the registry knows.
+    /// The federation of each link key that a member has, or had, as far as the registry knows.
     pub(crate) seats: BTreeMap<KeyBytes, Index<Federation>>,
-    /// How many federations are on the council.
+    /// Number of federations on the council.
     pub(crate) council: usize,
 }
 
@@ -77,7 +77,7 @@ impl Indexes {
         self.links[trust.target.place()].trusted_by.push(index);
     }
 
-    /// All about a proposal but its windows, which want their times in order.
+    /// Indexes a proposal, but not its collusion windows, which need their times in order.
     pub(crate) fn add_proposal(&mut self, index: Index<Proposal>, proposal: &Proposal) {
         self.proposals.insert(proposal.id, index);
         self.links[proposal.proposer.place()].proposed.push(index);

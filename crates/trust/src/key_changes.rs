@@ -8,14 +8,14 @@ use crate::{
     Event, FederationId, KeyBytes, KeyGroup, KeyStanding, OrderedTime, Registry, Rejection, Revocation,
     apply::Step,
     federation::Federation,
-    keys::{Key, MAX_ATTESTORS, MAX_GRACE_DAYS, Role},
+    keys::{Key, MAX_ATTESTORS, MAX_GRACE_DAYS, ROTATION_INTERVAL_DAYS, Role},
     operation::{CheckedOperation, KeySet, MAX_KEYS, Rotation},
     table::Index,
 };
 
 impl Registry {
-    /// Where a key stands now. Attestors' keys that nobody vouched for are
-    /// [unknown](KeyStanding::Unknown), which is nothing against them.
+    /// Returns the current standing of a key. Attestors' keys that no federation vouches for are
+    /// [unknown](KeyStanding::Unknown), which is not held against them.
     #[must_use]
     pub fn key_standing(&self, key: &VerifyingKey) -> KeyStanding {
         self.keys.standing(&KeyBytes::from(key), self.now())
@@ -53,7 +53,7 @@ impl Registry {
         Ok(Step::ChangeKeys { role: Role::Attestor, add: keys, threshold: None })
     }
 
-    /// A rotation is between the two keys: nobody else's signature is needed or taken.
+    /// Plans a rotation. Only the old key and the new one sign it.
     pub(crate) fn plan_rotation<'a>(
         &self,
         author: Index<Federation>,
@@ -72,10 +72,19 @@ impl Registry {
         if let Some(signer) = operation.signers.iter().find(stray) {
             return Err(Rejection::StraySigner(KeyBytes(*signer)));
         }
+        if self.rules.are_third()
+            && let Some(predecessor) = self.keys.chain(index).nth_back(1)
+            && let Some(Revocation { revoked_at, .. }) = self.keys.table.at(predecessor).revocation
+            && let earliest = revoked_at.plus_days(ROTATION_INTERVAL_DAYS)
+            && at < earliest
+        {
+            return Err(Rejection::RotationTooSoon { key: KeyBytes::from(old), earliest });
+        }
         Ok(Step::RotateKey { old: index, new, grace_until })
     }
 
-    /// A revocation must leave enough keys for the group's threshold.
+    /// Plans a revocation. It has to leave enough keys for the group's threshold. The grace period of a
+    /// replaced key can be ended early: whoever has stolen the key could use it until then.
     pub(crate) fn plan_revocation<'a>(
         &self,
         author: Index<Federation>,
@@ -83,7 +92,15 @@ impl Registry {
         key: &VerifyingKey,
         grace_until: OrderedTime,
     ) -> Result<Step<'a>, Rejection> {
-        let index = self.own_key(author, key)?;
+        let index = self.known_key(author, key)?;
+        if let Some(Revocation { grace_until: known, .. }) = self.keys.table.at(index).revocation {
+            let works = self.rules.are_third() && at <= known;
+            let sooner = works.then(|| self.end_of_grace(at, grace_until)).transpose()?;
+            return match sooner.filter(|sooner| *sooner < known) {
+                Some(grace_until) => Ok(Step::RevokeKey { key: index, grace_until }),
+                None => Err(Rejection::RevokedKey { key: KeyBytes::from(key), grace_until: known }),
+            };
+        }
         let grace_until = self.end_of_grace(at, grace_until)?;
         let federation = self.federations.at(author);
         let role = self.keys.table.at(index).role;
@@ -102,9 +119,9 @@ impl Registry {
         Ok(Step::RevokeKey { key: index, grace_until })
     }
 
-    /// The last moment at which a key works that is replaced or revoked at this time.
+    /// Returns the last moment at which a key's signatures count if it is replaced or revoked at this time.
     fn end_of_grace(&self, at: OrderedTime, asked: OrderedTime) -> Result<OrderedTime, Rejection> {
-        // Nobody knows beforehand when an operation is ordered, so any past time means at once.
+        // The signer can't know when the operation will be ordered, so any past time means "immediately".
         if self.rules.are_second() && asked <= at {
             return Ok(just_before(at));
         }
@@ -117,18 +134,22 @@ impl Registry {
         Ok(asked)
     }
 
-    /// A key of this federation that is in use.
+    /// Finds a key in use of this federation.
     fn own_key(&self, author: Index<Federation>, key: &VerifyingKey) -> Result<Index<Key>, Rejection> {
-        let bytes = KeyBytes::from(key);
-        let found = self.keys.find(&bytes).filter(|index| self.keys.table.at(*index).federation == author);
-        let index = found.ok_or_else(|| Rejection::UnknownKey {
-            federation: self.federations.at(author).id.clone(),
-            key: bytes,
-        })?;
+        let index = self.known_key(author, key)?;
         match self.keys.table.at(index).revocation {
             None => Ok(index),
-            Some(Revocation { grace_until, .. }) => Err(Rejection::RevokedKey { key: bytes, grace_until }),
+            Some(Revocation { grace_until, .. }) => {
+                Err(Rejection::RevokedKey { key: KeyBytes::from(key), grace_until })
+            }
         }
+    }
+
+    /// A key that this federation has or had.
+    fn known_key(&self, author: Index<Federation>, key: &VerifyingKey) -> Result<Index<Key>, Rejection> {
+        let key = KeyBytes::from(key);
+        let found = self.keys.find(&key).filter(|index| self.keys.table.at(*index).federation == author);
+        found.ok_or_else(|| Rejection::UnknownKey { federation: self.federations.at(author).id.clone(), key })
     }
 
     pub(crate) fn change_keys(
@@ -180,15 +201,39 @@ impl Registry {
         revocation: Revocation,
         events: &mut Vec<Event>,
     ) {
-        self.retire_key(index, revocation);
-        let (federation, key) = (self.federations.at(author).id.clone(), self.keys.table.at(index).bytes);
-        events.push(Event::KeyRevoked { federation, key, revocation });
+        let mut revoked = alloc::vec![index];
+        if self.rules.are_third() {
+            // The person could otherwise go on signing with an earlier key that is still in its grace period.
+            let outlasts = |key: &Index<Key>| {
+                self.keys
+                    .table
+                    .at(*key)
+                    .revocation
+                    .is_some_and(|known| known.grace_until > revocation.grace_until)
+            };
+            revoked.extend(self.keys.chain(index).take_while(|key| *key != index).filter(outlasts));
+        }
+        for index in revoked {
+            let revocation = self.retire_key(index, revocation);
+            let (federation, key) = (self.federations.at(author).id.clone(), self.keys.table.at(index).bytes);
+            events.push(Event::KeyRevoked { federation, key, revocation });
+        }
     }
 
-    /// Puts other admin keys in the place of all that there are.
+    /// Replaces all admin keys of a federation.
     pub(crate) fn replace_admins(&mut self, federation: Index<Federation>, admin: &KeySet) {
         let revocation = Revocation { revoked_at: self.time(), grace_until: just_before(self.time()) };
-        for key in self.keys_in_use(federation, Role::Admin).to_vec() {
+        let mut former = self.keys_in_use(federation, Role::Admin).to_vec();
+        if self.rules.are_third() {
+            let works = |key: &Key| key.revocation.is_some_and(|known| known.grace_until >= self.time());
+            let admins = self
+                .keys
+                .table
+                .iter()
+                .filter(|(_, key)| (key.federation, key.role) == (federation, Role::Admin) && works(key));
+            former.extend(admins.map(|(index, _)| index));
+        }
+        for key in former {
             self.retire_key(key, revocation);
         }
         for key in admin.keys() {
@@ -197,11 +242,16 @@ impl Registry {
         self.federations.at_mut(federation).threshold = admin.threshold();
     }
 
-    fn retire_key(&mut self, index: Index<Key>, revocation: Revocation) {
+    /// Takes a key out of use, and returns the recorded revocation. Shortening a grace period keeps the original
+    /// time of revocation.
+    fn retire_key(&mut self, index: Index<Key>, revocation: Revocation) -> Revocation {
         let key = self.keys.table.at_mut(index);
+        let revoked_at = key.revocation.map_or(revocation.revoked_at, |known| known.revoked_at);
+        let revocation = Revocation { revoked_at, ..revocation };
         key.revocation = Some(revocation);
         let (author, role) = (key.federation, key.role);
         self.indexes.links[author.place()].keys_mut(role).retain(|other| *other != index);
+        revocation
     }
 
     pub(crate) fn insert_key(
@@ -220,24 +270,27 @@ impl Registry {
     }
 }
 
-/// A grace that ends here is none, not even for what is ordered in the same batch.
+/// Returns the end of an empty grace period, which does not even cover operations of the same batch.
 const fn just_before(at: OrderedTime) -> OrderedTime {
     OrderedTime(at.0.saturating_sub(1))
 }
 
-/// A key that was replaced or revoked.
+/// A replaced or revoked key.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RetiredKey {
     /// The key.
     pub key: KeyBytes,
-    /// Whose it was.
+    /// The group that it belonged to.
     pub group: KeyGroup,
-    /// When, and until when it still works.
+    /// Time of its revocation, and end of its grace period.
     pub revocation: Revocation,
+    /// The key in use that replaced it, by one rotation or several.
+    pub successor: Option<KeyBytes>,
 }
 
 impl Registry {
-    /// The keys of a federation's admins and teams that were replaced or revoked, the latest to come first.
+    /// Returns the replaced and revoked keys of a federation's admins and teams, the most recently added
+    /// first.
     pub fn retired_keys(&self, federation: &FederationId) -> Result<Vec<RetiredKey>, Rejection> {
         let index = self.find(federation)?;
         let teams = &self.federations.at(index).teams;
@@ -247,7 +300,9 @@ impl Registry {
                 Role::Team(place) => KeyGroup::Team(teams[usize::from(place)].id.clone()),
                 Role::Attestor => return None,
             };
-            Some(RetiredKey { key: key.bytes, group, revocation: key.revocation? })
+            let latest = self.keys.table.at(self.keys.chain(key.person).next_back()?);
+            let successor = latest.revocation.is_none().then_some(latest.bytes);
+            Some(RetiredKey { key: key.bytes, group, revocation: key.revocation?, successor })
         };
         let keys = self.keys.table.iter().map(|(_, key)| key).filter(|key| key.federation == index);
         let mut keys: Vec<_> = keys.filter_map(retired).collect();

@@ -1,8 +1,8 @@
-//! Keys: whose they are, who replaced whom, and from when one no longer counts.
+//! Keys: their holders, their successors and their revocation.
 //!
-//! A key belongs to one holder for ever. One that could be in two groups, or in two federations,
-//! would let one person count for several; one that could come back after its revocation would
-//! undo it. So every key that was ever registered stays on record.
+//! A key belongs to one holder for ever. A key in two groups or two federations would let one person count
+//! several times, and a key that could be registered again after its revocation would undo it. So every key
+//! that was ever registered stays on record.
 
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
 use core::fmt;
@@ -14,15 +14,18 @@ use crate::{
     DecodeError, OrderedTime,
     federation::Federation,
     table::{Index, Record, Table},
-    wire::{self, Reader, Write},
+    wire::{self, Read, Reader, Write},
 };
 
-/// The longest grace that a key can be left after it was rotated or revoked, in days.
+/// Maximum grace period of a replaced or revoked key, in days.
 pub const MAX_GRACE_DAYS: u64 = 365;
-/// The most attestors' keys that a federation vouches for at one time.
+/// Minimum time between two rotations by one person, in days, from the third rules on. A rotation needs no admin, so
+/// a thief could otherwise replace a stolen key faster than the admins can sign its revocation.
+pub(crate) const ROTATION_INTERVAL_DAYS: u64 = 1;
+/// Maximum number of attestors' keys that a federation vouches for at a time.
 pub const MAX_ATTESTORS: usize = 4096;
 
-/// A key by its bytes. They were checked to be a key when they came in.
+/// The bytes of a key, which were validated when it was registered.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct KeyBytes(pub [u8; 32]);
 
@@ -51,32 +54,32 @@ impl Serialize for KeyBytes {
     }
 }
 
-/// What a key is for, within its federation.
+/// Role of a key within its federation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Role {
     Admin,
-    /// The team at this place in the federation's list.
+    /// Signs for the team at this place in the federation's list.
     Team(u8),
     Attestor,
 }
 
-/// How a key was taken out of use.
+/// The revocation of a key, by replacement or outright.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 pub struct Revocation {
-    /// When.
+    /// Time of the revocation.
     pub revoked_at: OrderedTime,
-    /// The last moment at which it still works.
+    /// Last moment at which the key's signatures count.
     pub grace_until: OrderedTime,
 }
 
-/// One key for ever.
+/// The permanent record of a key.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Key {
     pub(crate) bytes: KeyBytes,
     pub(crate) federation: Index<Federation>,
     pub(crate) role: Role,
-    /// The first key of the chain of rotations that this one continues: who signs with any of
-    /// them is one person.
+    /// The first key in the chain of rotations that leads to this one. All keys of a chain belong to one
+    /// person.
     pub(crate) person: Index<Self>,
     pub(crate) revocation: Option<Revocation>,
 }
@@ -123,25 +126,27 @@ impl Key {
     }
 }
 
-/// Where a key stands at a time.
+/// Standing of a key at a given time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "kebab-case", tag = "standing")]
 pub enum KeyStanding {
-    /// The registry knows nothing of it, so nothing against it.
+    /// The registry does not know the key, which is not held against it.
     Unknown,
-    /// It is in use.
+    /// The key is in use.
     InUse,
-    /// It was rotated or revoked and still works.
+    /// The key was replaced or revoked, and its signatures still count.
     InGrace(Revocation),
-    /// It was rotated or revoked and works no more.
+    /// The key was replaced or revoked, and its signatures no longer count.
     Revoked(Revocation),
 }
 
-/// All keys, found by their bytes.
+/// All keys, indexed by their bytes.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Keys {
     pub(crate) table: Table<Key>,
     by_key: BTreeMap<KeyBytes, Index<Key>>,
+    /// The keys that followed a person's first key, oldest first.
+    successors: BTreeMap<Index<Key>, Vec<Index<Key>>>,
 }
 
 impl PartialEq for Keys {
@@ -155,14 +160,17 @@ impl Keys {
         self.by_key.get(key).copied()
     }
 
-    /// Adds a key that is not there yet; false if it is.
+    /// Adds a stored key. Returns false if it was there already.
     pub(crate) fn restore(&mut self, key: Key) -> bool {
-        let bytes = key.bytes;
+        let (bytes, person) = (key.bytes, key.person);
         let index = self.table.push(key);
+        if person != index {
+            self.successors.entry(person).or_default().push(index);
+        }
         self.by_key.insert(bytes, index).is_none()
     }
 
-    /// Adds a key. Without a predecessor it is a person of its own.
+    /// Adds a key. Without a predecessor, it belongs to a new person.
     pub(crate) fn add(
         &mut self,
         key: KeyBytes,
@@ -172,9 +180,14 @@ impl Keys {
     ) -> Index<Key> {
         let index = self.table.next_index();
         let person = predecessor.map_or(index, |predecessor| self.table.at(predecessor).person);
-        self.table.push(Key { bytes: key, federation, role, person, revocation: None });
-        self.by_key.insert(key, index);
+        self.restore(Key { bytes: key, federation, role, person, revocation: None });
         index
+    }
+
+    /// Returns all keys of this key's person, oldest first.
+    pub(crate) fn chain(&self, key: Index<Key>) -> impl DoubleEndedIterator<Item = Index<Key>> {
+        let first = self.table.at(key).person;
+        core::iter::once(first).chain(self.successors.get(&first).into_iter().flatten().copied())
     }
 
     pub(crate) fn standing(&self, key: &KeyBytes, at: OrderedTime) -> KeyStanding {

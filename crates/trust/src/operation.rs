@@ -1,4 +1,4 @@
-//! Operations: everything that can be asked of the registry, signed by those who ask.
+//! Operations: signed requests that change the registry.
 
 mod layout;
 mod signed;
@@ -15,137 +15,137 @@ use crate::{
     OrderedTime, ProposalId, Relationship, Score, SequenceDomain, TeamId,
 };
 
-/// The most keys that an admin group or team has at one time.
+/// Maximum number of keys of an admin group or team at a time.
 pub const MAX_KEYS: usize = 64;
-/// The most teams of a federation, inactive ones included.
+/// Maximum number of teams of a federation, inactive ones included.
 pub const MAX_TEAMS: usize = 64;
-/// The most bytes of evidence in an accusation.
+/// Maximum size of the evidence in an accusation, in bytes.
 pub const MAX_ACCUSATION_BYTES: usize = 1024;
-/// The most federations that a proposal affects, the proposer included.
+/// Maximum number of federations that a proposal affects, the proposer included.
 pub const MAX_AFFECTED: usize = 64;
 
-/// What a federation asks for.
+/// A federation's request to change the registry.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Operation {
-    /// Who asks.
+    /// The requesting federation.
     pub federation: FederationId,
-    /// Above the last one of the same federation and [domain](Act::domain).
+    /// Sequence number, above the last one of the same federation and [domain](Act::domain).
     pub sequence: u64,
-    /// What it asks for.
+    /// The requested change.
     pub act: Act,
 }
 
-/// The kinds of operations. Who must sign is said with each.
+/// The change requested by an operation. Each variant names the required signers.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Act {
-    /// Enters the federation. Signed by every key that it brings.
+    /// Registers the federation. Signed by every key that it brings.
     Register(Registration),
-    /// Changes what a federation decides about itself. Signed by its admin threshold, as are the
-    /// following unless they say otherwise.
+    /// Changes the federation's settings. Signed by its admin threshold, like all variants below that don't
+    /// say otherwise.
     Configure(Settings),
     /// Adds a team. The team's keys sign too.
     AddTeam(NewTeam),
-    /// Switches a team on or off.
+    /// Activates or deactivates a team.
     SetTeam {
-        /// Which team.
+        /// The team.
         team: TeamId,
-        /// Whether it is active from now on.
+        /// True to activate it.
         active: bool,
     },
-    /// Ends the federation for good.
+    /// Dissolves the federation for good.
     Dissolve,
     /// Adds keys to a group and sets its threshold. The added keys sign too.
     ChangeKeys {
-        /// Whose keys.
+        /// The group.
         group: KeyGroup,
         /// The keys to add, strictly ascending; may be empty.
         add: Vec<VerifyingKey>,
-        /// The threshold from now on.
+        /// The new threshold.
         threshold: u8,
     },
-    /// Vouches for keys that sign attestations. They sign too.
+    /// Vouches for keys that sign attestations. These keys sign too.
     AddAttestors {
         /// The keys, strictly ascending, at least one.
         keys: Vec<VerifyingKey>,
     },
-    /// Puts a new key in the place of an old one, whatever the old one is for. Signed by these two
-    /// and nobody else.
+    /// Replaces a key, whatever its role. Signed by the old key and the new one, and by nobody else.
     RotateKey(Box<Rotation>),
-    /// Takes a key away.
+    /// Revokes a key.
     RevokeKey {
         /// The key.
         key: VerifyingKey,
-        /// Until when it still works.
+        /// Last moment at which the key's signatures count.
         grace_until: OrderedTime,
     },
-    /// Enters trust in another federation, or changes its kind.
+    /// Establishes trust in another federation, or changes the relationship.
     EstablishTrust {
         /// The other federation.
         target: FederationId,
-        /// How the two relate.
+        /// The relationship between the two federations.
         relationship: Relationship,
-        /// Whether the other may witness proposals of this one.
+        /// True if the other federation may witness proposals of this one.
         witness_allowed: bool,
-        /// What a new relationship starts with. Counts only if there was none.
+        /// Initial score of a new relationship. Ignored if there already was one.
         score: Score,
     },
-    /// Enters how an interaction with a trusted federation went.
+    /// Records an interaction with a trusted federation, which moves the score.
     RecordInteraction {
         /// The other federation.
         target: FederationId,
-        /// Whether it went well.
+        /// True if the interaction was successful.
         successful: bool,
     },
-    /// Enters how an interaction went, without moving the score.
+    /// Records an interaction without moving the score.
     NoteInteraction {
         /// The other federation.
         target: FederationId,
-        /// Whether it went well.
+        /// True if the interaction was successful.
         successful: bool,
     },
-    /// Sets a score outright, within the caps.
+    /// Sets a score directly, within the caps.
     SetScore {
         /// The other federation.
         target: FederationId,
-        /// The score.
+        /// The new score.
         score: Score,
     },
-    /// Makes a proposal. The proposing team signs too.
+    /// Creates a proposal. The proposing team signs too.
     Propose(Draft),
-    /// Takes an own proposal back.
+    /// Withdraws one of the federation's proposals.
     Withdraw {
-        /// Which.
+        /// The proposal.
         proposal: ProposalId,
     },
     /// Approves a proposal that affects the federation. Each named team signs too.
     Approve {
-        /// Which.
+        /// The proposal.
         proposal: ProposalId,
-        /// The federation's teams that approve, strictly ascending, at least one.
+        /// The federation's approving teams, strictly ascending, at least one.
         teams: Vec<TeamId>,
     },
     /// Rejects a proposal that affects the federation, which ends it.
     Reject {
-        /// Which.
+        /// The proposal.
         proposal: ProposalId,
     },
     /// Witnesses a proposal that does not affect the federation. The team signs too.
     Witness {
-        /// Which.
+        /// The proposal.
         proposal: ProposalId,
-        /// The federation's team that witnesses.
+        /// The federation's witnessing team.
         team: TeamId,
     },
-    /// Hands in evidence that a member of the council contradicted itself, which quarantines its
-    /// federation. Whoever applies it has verified it before: see [`CheckedOperation::accusing`].
+    /// Submits evidence that a member of the council contradicted itself, which quarantines the member's
+    /// federation. The evidence has to be verified before the operation is applied: see
+    /// [`CheckedOperation::accusing`].
     Accuse {
-        /// The evidence, 1 to [`MAX_ACCUSATION_BYTES`] bytes that the registry does not look into.
+        /// The evidence, 1 to [`MAX_ACCUSATION_BYTES`] bytes. The registry does not interpret it.
         evidence: Vec<u8>,
     },
 }
 
 impl Act {
-    /// Whose sequence the operation counts in.
+    /// Returns the domain in whose sequence the operation is numbered.
     #[must_use]
     pub const fn domain(&self) -> SequenceDomain {
         match self {
@@ -169,12 +169,12 @@ impl Act {
     }
 }
 
-/// A group of keys of a federation that signs with a threshold.
+/// A group of a federation's keys that signs with a threshold.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum KeyGroup {
-    /// Those who speak for the federation.
+    /// The admin keys, which sign for the federation.
     Admin,
-    /// A team.
+    /// The keys of a team.
     Team(TeamId),
 }
 
@@ -187,7 +187,7 @@ impl core::fmt::Display for KeyGroup {
     }
 }
 
-/// Keys with how many of them must sign: 1 to 64 different keys, and a threshold that they can meet.
+/// A set of 1 to 64 distinct keys, with a threshold that they can meet.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct KeySet {
     keys: Vec<VerifyingKey>,
@@ -195,8 +195,7 @@ pub struct KeySet {
 }
 
 impl KeySet {
-    /// Sorts, checks and takes keys. The same key twice is refused: it would let one person count
-    /// for two.
+    /// Sorts and checks keys. Duplicates are refused: they would let one person count twice.
     pub fn new(keys: impl IntoIterator<Item = VerifyingKey>, threshold: u8) -> Result<Self, DecodeError> {
         let mut keys: Vec<_> = keys.into_iter().collect();
         keys.sort_unstable();
@@ -220,70 +219,70 @@ impl KeySet {
         &self.keys
     }
 
-    /// How many must sign.
+    /// Returns the number of keys that have to sign.
     #[must_use]
     pub const fn threshold(&self) -> u8 {
         self.threshold
     }
 }
 
-/// A team to be.
+/// A team to be added.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NewTeam {
-    /// Its id, new in the federation.
+    /// The team's id, which is new in the federation.
     pub id: TeamId,
-    /// Who signs for it.
+    /// The team's keys.
     pub keys: KeySet,
 }
 
-/// A federation to be.
+/// A federation to be registered.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Registration {
-    /// Who speaks for it.
+    /// Its admin keys.
     pub admin: KeySet,
     /// Its first teams, at most [`MAX_TEAMS`].
     pub teams: Vec<NewTeam>,
-    /// What it decides about itself.
+    /// Its settings.
     pub settings: Settings,
 }
 
-/// What a federation decides about itself.
+/// Settings that a federation chooses for itself.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Settings {
-    /// Its name for people.
+    /// Display name.
     pub name: Name,
     min_team_count: u8,
-    /// Whether proposals that affect it need a witness from outside.
+    /// True if proposals that affect the federation need a witness from outside.
     pub requires_external_witness: bool,
     #[serde(default)]
     recoverable: bool,
 }
 
-/// Below how many active teams a federation is not operational, unless it says otherwise.
+/// Default for the minimum number of active teams with which a federation is operational.
 pub const DEFAULT_MIN_TEAM_COUNT: u8 = 3;
 
 impl Settings {
-    /// Settings with the defaults: 3 teams, and a witness required.
+    /// Creates the default settings: at least 3 active teams, and a witness required.
     #[must_use]
     pub const fn new(name: Name) -> Self {
         let min_team_count = DEFAULT_MIN_TEAM_COUNT;
         Self { name, min_team_count, requires_external_witness: true, recoverable: false }
     }
 
-    /// Says whether a quorum of the council can replace the federation's admin keys if they are lost or stolen.
-    /// Only a registration decides that.
+    /// Sets whether a quorum of the council can replace the federation's admin keys if they are lost or
+    /// stolen. This can only be chosen at the registration.
     #[must_use]
     pub fn with_recovery(self, recoverable: bool) -> Self {
         Self { recoverable, ..self }
     }
 
-    /// Whether a quorum of the council can replace the federation's admin keys.
+    /// Returns true if a quorum of the council can replace the federation's admin keys.
     #[must_use]
     pub const fn is_recoverable(&self) -> bool {
         self.recoverable
     }
 
-    /// Sets the least number of active teams, 1 to [`MAX_TEAMS`].
+    /// Sets the minimum number of active teams, 1 to [`MAX_TEAMS`].
     pub fn with_min_team_count(self, min_team_count: u8) -> Result<Self, DecodeError> {
         if min_team_count == 0 || usize::from(min_team_count) > MAX_TEAMS {
             return Err(DecodeError::Value { what: "least number of teams", value: min_team_count.into() });
@@ -291,49 +290,50 @@ impl Settings {
         Ok(Self { min_team_count, ..self })
     }
 
-    /// Below how many active teams the federation is not operational.
+    /// Returns the minimum number of active teams with which the federation is operational.
     #[must_use]
     pub const fn min_team_count(&self) -> u8 {
         self.min_team_count
     }
 }
 
-/// A key in the place of another.
+/// The replacement of a key by another.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Rotation {
-    /// The key that goes.
+    /// The replaced key.
     pub old: VerifyingKey,
-    /// The key that comes.
+    /// The new key.
     pub new: VerifyingKey,
-    /// Until when the old key still works.
+    /// Last moment at which the old key's signatures count.
     pub grace_until: OrderedTime,
 }
 
-/// A proposal to be.
+/// A proposal to be created.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Draft {
-    /// The proposing federation's team.
+    /// The proposing team.
     pub team: TeamId,
     affected: Vec<FederationId>,
-    /// What kind of action it is for.
+    /// The kind of action proposed.
     pub action: ActionType,
-    /// What it says to people.
+    /// Description for people.
     pub description: Description,
     payload: Vec<u8>,
-    /// The last moment at which it can be decided.
+    /// Last moment at which the proposal can be decided.
     pub expires_at: OrderedTime,
     witness: Option<WitnessRule>,
 }
 
-/// Whether a proposal needs a witness from outside.
+/// A proposal's requirement of a witness from outside.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub enum WitnessRule {
-    /// If the settings of an affected federation ask for one.
+    /// A witness is required if the settings of an affected federation ask for one.
     #[default]
     BySettings,
-    /// In any case.
+    /// A witness is always required.
     Required,
-    /// No; refused if the settings of an affected federation ask for one.
+    /// No witness is required. Such a proposal is refused if the settings of an affected federation ask for
+    /// one.
     Waived,
 }
 
@@ -342,8 +342,8 @@ impl WitnessRule {
 }
 
 impl Draft {
-    /// A draft. `affected` may have the same federation twice, and the proposer is affected
-    /// whether named or not; at most [`MAX_AFFECTED`] can be named.
+    /// Creates a draft. `affected` may contain duplicates, and the proposer is affected whether named or not.
+    /// At most [`MAX_AFFECTED`] federations can be named.
     pub fn new(
         team: TeamId,
         affected: Vec<FederationId>,
@@ -362,20 +362,21 @@ impl Draft {
         Ok(Self { team, affected, action, description, payload, expires_at, witness: None })
     }
 
-    /// Says whether it needs a witness. Only proposals that say so can be for the actions that came with this:
-    /// `federation.recover` and `registry.rules`. In others these types are recorded only, as they always were.
+    /// Sets the requirement of a witness. Only drafts that set it can use the actions introduced together
+    /// with it, `federation.recover` and `registry.rules`. In other drafts, these types are still only
+    /// recorded.
     #[must_use]
     pub fn with_witness(self, witness: WitnessRule) -> Self {
         Self { witness: Some(witness), ..self }
     }
 
-    /// Whether it needs a witness.
+    /// Returns the requirement of a witness.
     #[must_use]
     pub fn witness(&self) -> WitnessRule {
         self.witness.unwrap_or_default()
     }
 
-    /// What the network does once it is approved; `None` if it is recorded only.
+    /// Returns the action that the network carries out on approval, or `None` if the type is only recorded.
     pub fn obeyed(&self) -> Result<Option<Action>, ActionError> {
         if self.witness.is_none() && Action::is_later(&self.action) {
             return Ok(None);
@@ -383,13 +384,13 @@ impl Draft {
         Action::read(&self.action, &self.payload)
     }
 
-    /// The affected federations as they were named.
+    /// Returns the affected federations as they were named.
     #[must_use]
     pub fn affected(&self) -> &[FederationId] {
         &self.affected
     }
 
-    /// What the action takes.
+    /// Returns the parameters of the action.
     #[must_use]
     pub fn payload(&self) -> &[u8] {
         &self.payload
@@ -397,13 +398,14 @@ impl Draft {
 }
 
 impl Operation {
-    /// The operation's id: SHA-256 of what its signers sign, so of network and content.
+    /// Returns the operation's id: the SHA-256 of the signed message, which covers the network and the
+    /// content.
     #[must_use]
     pub fn id(&self, network: jurat_crypto::NetworkId) -> Digest {
         Digest::of(&self.message(network))
     }
 
-    /// What its signers sign.
+    /// Returns the message that signers sign.
     #[must_use]
     pub fn message(&self, network: jurat_crypto::NetworkId) -> Vec<u8> {
         OPERATION.message(network, &self.encode())

@@ -1,4 +1,4 @@
-//! The registry's numbers: what proposals of type `policy.set` may change, and within which bounds.
+//! The registry's policy: parameters that proposals of type `policy.set` can change, and their bounds.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -7,16 +7,16 @@ use serde::{Serialize, Serializer, ser::SerializeMap};
 
 use crate::{
     DecodeError, Score,
-    wire::{Reader, Write, ascending},
+    wire::{Read, Reader, Write, ascending},
 };
 
-/// Levels in each of the two tables of caps.
+/// Number of levels in each of the tables of caps.
 pub const LEVELS: usize = 6;
-/// The longest window over which collusion is judged, in days. Older proposals and approvals are
-/// forgotten by the indexes, so no policy can ask for more.
+/// Maximum window for judging collusion, in days. The indexes forget older proposals and approvals, so no
+/// policy can ask for more.
 pub const MAX_WINDOW_DAYS: u32 = 90;
 
-/// One number of the policy.
+/// A parameter of the policy.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Parameter(u8);
 
@@ -68,72 +68,72 @@ const PARAMETERS: [Bounds; 33] = [
 ];
 
 impl Parameter {
-    /// The most that a new relationship can start with, in basis points.
+    /// Maximum initial score of a new relationship, in basis points.
     pub const INITIAL_MOST: Self = Self(0);
-    /// What a success adds to a score.
+    /// Increase of a score by a successful interaction.
     pub const SUCCESS_STEP: Self = Self(1);
-    /// What a failure takes from a score.
+    /// Decrease of a score by a failed interaction.
     pub const FAILURE_STEP: Self = Self(2);
-    /// What no failure takes a score below.
+    /// Minimum to which failed interactions can decrease a score.
     pub const LEAST_SCORE: Self = Self(3);
-    /// The least score for witnessing.
+    /// Minimum score of a witness.
     pub const WITNESS_LEAST: Self = Self(4);
-    /// The score of a flagged federation that nobody else speaks for, in basis points.
+    /// Reputation of a federation without scores that count, in basis points.
     pub const UNKNOWN_REPUTATION: Self = Self(23);
-    /// Successes beyond this many add no weight to a score in a reputation.
+    /// Maximum number of successful interactions that add weight to a score in a reputation.
     pub const WEIGHED_SUCCESSES: Self = Self(24);
-    /// Days over which collusion is judged.
+    /// Number of days over which collusion is judged.
     pub const WINDOW_DAYS: Self = Self(25);
-    /// Mutual proposals that flag a pair whatever else it does.
+    /// Number of mutual proposals at which a pair can be flagged.
     pub const MUTUAL_PROPOSALS: Self = Self(26);
-    /// Proposals of both from which on the mutual share is judged.
+    /// Minimum number of proposals by both federations for judging the share of mutual ones.
     pub const PROPOSALS_LEAST: Self = Self(27);
-    /// The mutual share of all proposals of both that flags a pair, in basis points.
+    /// Share of mutual proposals in all proposals of a pair at which it can be flagged, in basis points.
     pub const MUTUAL_SHARE: Self = Self(28);
-    /// Approvals between two federations from which on their ratio is judged.
+    /// Minimum number of approvals between two federations for judging their ratio.
     pub const APPROVALS_LEAST: Self = Self(29);
-    /// The ratio of approvals above which risk is high and the pair is flagged, in basis points.
+    /// Ratio of approvals above which the risk is high and the pair can be flagged, in basis points.
     pub const APPROVAL_HIGH: Self = Self(30);
-    /// The ratio of approvals above which risk is medium, in basis points.
+    /// Ratio of approvals above which the risk is medium, in basis points.
     pub const APPROVAL_MEDIUM: Self = Self(31);
-    /// Whether the proposal check refuses (1) or only flags (0).
+    /// Whether proposals of flagged pairs are refused (1) or only flagged (0).
     pub const REFUSE: Self = Self(32);
 
     const LEVEL: u8 = 5;
     const DAYS: u8 = 11;
     const SUCCESSES: u8 = 17;
 
-    /// All parameters, in the order of their numbers.
+    /// Returns all parameters, in the order of their numbers.
     pub fn all() -> impl Iterator<Item = Self> {
         (0_u8..).take(PARAMETERS.len()).map(Self)
     }
 
-    /// The parameter of a name such as `trust.success-step`.
+    /// Returns the parameter with a name such as `trust.success-step`.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         Self::all().find(|parameter| parameter.name() == name)
     }
 
-    /// The name.
+    /// Returns the parameter's name.
     #[must_use]
     pub const fn name(self) -> &'static str {
         self.bounds().name
     }
 
-    /// What it is in a new network.
+    /// Returns the parameter's value in a new network.
     #[must_use]
     pub const fn default_value(self) -> u32 {
         self.bounds().default
     }
 
-    /// The least and the most that it can be set to.
+    /// Returns the minimum and maximum value of the parameter.
     #[must_use]
     pub const fn range(self) -> (u32, u32) {
         (self.bounds().least, self.bounds().most)
     }
 
     const fn bounds(self) -> &'static Bounds {
-        // The constructors leave no other number.
+        // The constructors don't allow any other number.
         &PARAMETERS[self.0 as usize]
     }
 
@@ -159,28 +159,28 @@ impl fmt::Debug for Parameter {
     }
 }
 
-/// Why a policy can't be so.
+/// An error that makes a policy invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum PolicyError {
-    /// A number outside its bounds.
+    /// A value is out of bounds.
     #[error("{parameter} can be {} to {}, not {value}", .parameter.range().0, .parameter.range().1)]
     OutOfBounds {
-        /// Which number.
+        /// The parameter.
         parameter: Parameter,
-        /// What it would be.
+        /// The invalid value.
         value: u32,
     },
-    /// A number below the one that it must follow.
+    /// A value is below the one that it has to reach at least.
     #[error("{parameter} would be below {previous}; the levels of a table ascend, and so do medium and high")]
     Descends {
-        /// Which number.
+        /// The parameter.
         parameter: Parameter,
-        /// Which it must not be below.
+        /// The parameter that it must not be below.
         previous: Parameter,
     },
 }
 
-/// The numbers by which the registry judges.
+/// The values of all parameters by which the registry judges.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Policy([u32; PARAMETERS.len()]);
 
@@ -195,7 +195,7 @@ impl Default for Policy {
 }
 
 impl Policy {
-    /// The value of a parameter.
+    /// Returns the value of a parameter.
     #[must_use]
     pub const fn value(&self, parameter: Parameter) -> u32 {
         self.0[parameter.0 as usize]
@@ -205,8 +205,8 @@ impl Policy {
         Score::at_most_one(self.value(parameter).into())
     }
 
-    /// A level of the tables of caps: the score, and the days and successes from which it holds.
-    /// Levels above the last are the last.
+    /// Returns a level of the tables of caps: the score, and the days and successful interactions that it
+    /// requires. Levels above the last one equal the last.
     pub(crate) fn level(&self, level: usize) -> (Score, u64, u64) {
         let level = u8::try_from(level.min(LEVELS - 1)).unwrap_or_default();
         let value = |table: u8| self.value(Parameter(table + level));
@@ -217,7 +217,7 @@ impl Policy {
         )
     }
 
-    /// The policy with some numbers changed, all at once.
+    /// Returns the policy with several parameters changed at once.
     pub fn with(&self, change: &PolicyChange) -> Result<Self, PolicyError> {
         let mut policy = self.clone();
         for (parameter, value) in &change.0 {
@@ -245,7 +245,7 @@ impl Policy {
         Ok(())
     }
 
-    /// The values in the order of the parameters' numbers, 4 bytes each.
+    /// Encodes the values in the order of the parameters' numbers, 4 bytes each.
     pub(crate) fn layout(&self, out: &mut Vec<u8>) {
         for value in self.0 {
             out.u32(value);
@@ -272,12 +272,12 @@ impl Serialize for Policy {
     }
 }
 
-/// What a `policy.set` changes: parameters in ascending order, each once, at least one.
+/// The change of a `policy.set` proposal: at least one parameter, in ascending order and without duplicates.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PolicyChange(Vec<(Parameter, u32)>);
 
 impl PolicyChange {
-    /// A change of these numbers; of a parameter that is there twice the last value counts.
+    /// Creates a change. If a parameter is listed twice, its last value counts.
     pub fn new(values: impl IntoIterator<Item = (Parameter, u32)>) -> Result<Self, DecodeError> {
         let values: alloc::collections::BTreeMap<_, _> = values.into_iter().collect();
         if values.is_empty() {
@@ -286,7 +286,7 @@ impl PolicyChange {
         Ok(Self(values.into_iter().collect()))
     }
 
-    /// The numbers.
+    /// Returns the changed parameters with their new values.
     #[must_use]
     pub fn values(&self) -> &[(Parameter, u32)] {
         &self.0

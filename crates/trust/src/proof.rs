@@ -1,4 +1,4 @@
-//! Proofs for readers who have only a registry's digest: what an approved proposal did.
+//! Proofs that a proposal was carried out, for verifiers who have only a registry's digest.
 //!
 //! ```text
 //! action proof = length (u16) || what the digest is over, after the network id
@@ -16,49 +16,49 @@ use crate::{
     Action, DecodeError, Outcome, ProposalId, Registry, RegistryRules,
     operation::{Act, OPERATION, Operation},
     table::node_hash,
-    wire::{Reader, Write},
+    wire::{Read, Reader, Write},
 };
 
-/// What the digest says of the proposals, at its end: their number and the root over them.
+/// Size of the end of the digest's input, which is about the proposals: their number and the root over them.
 const PROPOSALS: usize = 4 + 32;
-/// A table has fewer than 2^31 records.
+/// Maximum length of a path. A table has fewer than 2^31 records.
 const MAX_HASHES: usize = 31;
 
-/// Shows that a registry of a certain digest had carried out an approved proposal.
+/// A proof that the registry with a certain digest had carried out an approved proposal.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ActionProof {
-    /// What the digest is over, after the network id.
+    /// Input of the digest after the network id.
     head: Box<[u8]>,
-    /// The proposal's place in its table.
+    /// The proposal's place in the table of proposals.
     number: u32,
-    /// The hashes beside the way from the proposal to the table's root.
+    /// Sibling hashes on the path from the proposal to the table's root.
     path: Vec<Digest>,
     /// The operation that made the proposal.
     operation: Box<[u8]>,
-    /// What came of the proposal.
+    /// The encoded state of the proposal.
     state: Box<[u8]>,
 }
 
-/// Why a proof does not show that a proposal was carried out.
+/// An error verifying that a proposal was carried out.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ActionProofError {
-    /// The proof is about another registry than the one with this digest.
+    /// The proof is about a registry with another digest.
     #[error("the proof is not about the registry with digest {0}")]
     OtherRegistry(Digest),
-    /// The registry's table of proposals does not have the proposal.
+    /// The registry's table does not contain the proposal in this state.
     #[error("the registry has no such proposal in this state")]
     NotIncluded,
-    /// The operation can't be read, or made no proposal.
+    /// The operation can't be decoded, or did not create a proposal.
     #[error("the proof has no proposal: {0}")]
     Decode(#[from] DecodeError),
-    /// The proposal was not approved, could not be carried out, or is recorded only.
+    /// The proposal was not approved, could not be carried out, or was only recorded.
     #[error("proposal {0} was not carried out")]
     NotDone(ProposalId),
 }
 
 impl Registry {
-    /// The proof that a proposal was carried out, for the digest that [`settle`](Self::settle) gave last;
-    /// none if it was not, or if the registry has changed since.
+    /// Proves that a proposal was carried out, for the digest that [`settle`](Self::settle) returned last.
+    /// Returns `None` if the proposal was not carried out, or if the registry has changed since.
     #[must_use]
     pub fn prove_action(&self, proposal: &ProposalId) -> Option<ActionProof> {
         self.carried_out(proposal)?;
@@ -79,14 +79,15 @@ impl Registry {
 }
 
 impl ActionProof {
-    /// The proposal and what it did, if a registry of this network with this digest had carried it out.
+    /// Verifies the proof for a network and a registry's digest. Returns the proposal and the action that was
+    /// carried out.
     pub fn verify(
         &self,
         network: NetworkId,
         digest: &Digest,
     ) -> Result<(ProposalId, Action), ActionProofError> {
         let is_of = |rules| Registry::digest_of(rules, network, &self.head) == *digest;
-        if !is_of(RegistryRules::First) && !is_of(RegistryRules::Second) {
+        if !RegistryRules::ALL.into_iter().any(is_of) {
             return Err(ActionProofError::OtherRegistry(*digest));
         }
         let id = ProposalId(Digest::of(&OPERATION.message(network, &self.operation)));
@@ -109,7 +110,7 @@ impl ActionProof {
         action.map(|action| (id, action)).ok_or(ActionProofError::NotDone(id))
     }
 
-    /// The root that follows from a leaf and the path, in a table of this size.
+    /// Computes the root from a leaf and the path, in a table of this size.
     fn root(&self, size: u32, leaf: Digest) -> Option<Digest> {
         let (mut place, mut width, mut path) = (self.number, size, self.path.iter());
         let mut hash = (place < width).then_some(*leaf.as_bytes())?;
@@ -119,13 +120,13 @@ impl ActionProof {
             } else if place + 1 < width {
                 hash = node_hash(&hash, path.next()?.as_bytes());
             }
-            // The last node of a level may be alone: then it stands for itself one level higher.
+            // The last node of a level may have no sibling. Then it moves up a level unchanged.
             (place, width) = (place / 2, width.div_ceil(2));
         }
         path.next().is_none().then(|| Digest::from_bytes(hash))
     }
 
-    /// The layout above.
+    /// Encodes the proof in the layout above.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut out = Vec::new();
@@ -139,7 +140,7 @@ impl ActionProof {
         out
     }
 
-    /// Reads the layout. What it reads encodes to the same bytes. Nothing is verified.
+    /// Decodes a proof without verifying it. Encoding the result gives the same bytes.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes);
         let length = reader.u16("length of the registry's state")?;

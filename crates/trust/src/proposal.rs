@@ -1,4 +1,4 @@
-//! Proposals: what federations agree on, each of those that it affects.
+//! Proposals, which need the approval of every federation that they affect.
 
 use alloc::{boxed::Box, vec::Vec};
 use core::fmt;
@@ -11,13 +11,13 @@ use crate::{
     federation::Federation,
     operation::{Act, Draft, MAX_AFFECTED, OPERATION, Operation},
     table::{Index, Record},
-    wire::{Reader, Write},
+    wire::{Read, Reader, Write},
 };
 
-/// The most witnesses of one proposal.
+/// Maximum number of witnesses of a proposal.
 pub const MAX_WITNESSES: usize = 64;
 
-/// The id of a proposal: that of the operation that made it, so of its network and content.
+/// The id of a proposal: that of the operation that created it, so it covers the network and the content.
 /// Whoever signs a decision about it signs for exactly what they saw.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct ProposalId(pub Digest);
@@ -48,19 +48,19 @@ impl Serialize for ProposalId {
     }
 }
 
-/// Where a proposal stands. Only pending ones change.
+/// Status of a proposal. Only pending proposals can change.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ProposalStatus {
-    /// Waits for decisions or witnesses.
+    /// The proposal waits for decisions or witnesses.
     Pending,
-    /// Everyone affected approved, and a witness stands where one is required.
+    /// All affected federations approved it, and a witness testified if one is required.
     Approved,
-    /// Someone affected rejected it.
+    /// An affected federation rejected it.
     Rejected,
-    /// Its time passed first.
+    /// Its deadline passed before it was decided.
     Expired,
-    /// The proposer took it back.
+    /// The proposer withdrew it.
     Withdrawn,
 }
 
@@ -80,15 +80,15 @@ impl fmt::Display for ProposalStatus {
     }
 }
 
-/// What came of a proposal's action.
+/// Outcome of a proposal's action.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Outcome {
-    /// Nothing so far, or nothing ever: it is recorded only.
+    /// The action was not carried out yet, or is only recorded.
     None,
-    /// It was carried out.
+    /// The action was carried out.
     Done,
-    /// It could no longer be carried out when it was approved.
+    /// The action could no longer be carried out when the proposal was approved.
     Void,
 }
 
@@ -96,16 +96,16 @@ impl Outcome {
     const ALL: [Self; 3] = [Self::None, Self::Done, Self::Void];
 }
 
-/// One federation's approval.
+/// A federation's approval.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Approval {
     pub(crate) federation: Index<Federation>,
-    /// Bit n stands for the team at place n.
+    /// The approving teams. Bit n stands for the team at place n.
     pub(crate) teams: u64,
     pub(crate) at: OrderedTime,
 }
 
-/// One team's testimony.
+/// A witness team's testimony.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Witnessed {
     pub(crate) federation: Index<Federation>,
@@ -113,14 +113,14 @@ pub(crate) struct Witnessed {
     pub(crate) at: OrderedTime,
 }
 
-/// A proposal as it is stored.
+/// The stored record of a proposal.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Proposal {
     pub(crate) id: ProposalId,
-    /// The operation that made it, of which the id is the digest.
+    /// The operation that created the proposal. The proposal's id is its digest.
     pub(crate) body: Box<[u8]>,
     pub(crate) proposer: Index<Federation>,
-    /// The proposer and those that the body names, ascending, each once.
+    /// The proposer and the federations named in the body, ascending and without duplicates.
     pub(crate) affected: Box<[Index<Federation>]>,
     pub(crate) created_at: OrderedTime,
     pub(crate) expires_at: OrderedTime,
@@ -133,7 +133,7 @@ pub(crate) struct Proposal {
 }
 
 impl Proposal {
-    /// Where it stands at a time not before the registry's.
+    /// Returns the status at a time that is not before the registry's.
     pub(crate) fn status_at(&self, at: OrderedTime) -> ProposalStatus {
         match self.status {
             ProposalStatus::Pending if at > self.expires_at => ProposalStatus::Expired,
@@ -145,12 +145,12 @@ impl Proposal {
         self.approvals.iter().any(|approval| approval.federation == federation)
     }
 
-    /// Everyone affected approved, and a witness stands if one must.
+    /// Returns true if all affected federations approved, and a witness testified if one is required.
     pub(crate) fn is_complete(&self) -> bool {
         self.approvals.len() == self.affected.len() && (!self.witness_required || !self.witnesses.is_empty())
     }
 
-    /// The draft that it was made from.
+    /// Returns the draft from which the proposal was created.
     pub(crate) fn draft(&self) -> Option<Draft> {
         match Operation::decode(&self.body).ok()?.act {
             Act::Propose(draft) => Some(draft),
@@ -158,13 +158,13 @@ impl Proposal {
         }
     }
 
-    /// What the network does once it is approved.
+    /// Returns the action that the network carries out on approval.
     pub(crate) fn obeyed(&self) -> Option<Action> {
-        // Whether payload and type fit was checked when it was proposed.
+        // The payload was checked against the type when the proposal was created.
         self.draft()?.obeyed().ok().flatten()
     }
 
-    /// What does not follow from the operation that made it.
+    /// Encodes the state that does not follow from the operation that created the proposal.
     pub(crate) fn layout(&self, out: &mut Vec<u8>) {
         out.u64(self.created_at.0);
         out.bool(self.witness_required);
@@ -187,7 +187,7 @@ impl Proposal {
         });
     }
 
-    /// Reads a stored proposal: its operation, and what came of it.
+    /// Decodes a stored proposal: the operation that created it, and its state.
     pub(crate) fn read(
         reader: &mut Reader<'_>,
         network: NetworkId,
@@ -244,7 +244,7 @@ fn read_one_of<T: Copy>(reader: &mut Reader<'_>, what: &'static str, all: &[T]) 
     all.get(usize::from(value)).copied().ok_or(DecodeError::Value { what, value: value.into() })
 }
 
-/// Each once, in order.
+/// Sorts federations and removes duplicates.
 pub(crate) fn collapse(mut federations: Vec<Index<Federation>>) -> Box<[Index<Federation>]> {
     federations.sort_unstable();
     federations.dedup();
@@ -258,91 +258,91 @@ impl Record for Proposal {
     }
 }
 
-/// An approval, for whoever asks.
+/// Details of an approval.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct ApprovalView {
-    /// Who approved.
+    /// The approving federation.
     pub federation: FederationId,
-    /// By which of its teams.
+    /// Its teams that signed the approval.
     pub teams: Vec<TeamId>,
-    /// When.
+    /// Time of the approval.
     pub at: OrderedTime,
 }
 
-/// A rejection, for whoever asks.
+/// Details of a rejection.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct RejectionView {
-    /// Who rejected.
+    /// The rejecting federation.
     pub federation: FederationId,
-    /// When.
+    /// Time of the rejection.
     pub at: OrderedTime,
 }
 
-/// A testimony, for whoever asks.
+/// Details of a witness's testimony.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct WitnessView {
-    /// Who witnessed.
+    /// The witnessing federation.
     pub federation: FederationId,
-    /// By which of its teams.
+    /// Its team that signed the testimony.
     pub team: TeamId,
-    /// When.
+    /// Time of the testimony.
     pub at: OrderedTime,
 }
 
-/// A proposal, for whoever asks.
+/// Details of a proposal.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct ProposalView {
-    /// Its id.
+    /// The proposal's id.
     pub id: ProposalId,
-    /// Who proposed.
+    /// The federation that made the proposal.
     pub proposer: FederationId,
-    /// By which team.
+    /// The proposer's team that signed the proposal.
     pub team: TeamId,
-    /// Whom it affects, the proposer included.
+    /// The affected federations, the proposer included.
     pub affected: Vec<FederationId>,
-    /// What kind of action it is for.
+    /// The kind of action proposed.
     pub action: ActionType,
-    /// What it says to people.
+    /// The proposer's description, for people.
     pub description: Description,
-    /// What the action takes.
+    /// Parameters of the action.
     pub payload: Vec<u8>,
-    /// When it was made.
+    /// Time at which the proposal was made.
     pub created_at: OrderedTime,
-    /// The last moment at which it could be decided.
+    /// Last moment at which the proposal can be decided.
     pub expires_at: OrderedTime,
-    /// Where it stands.
+    /// Status of the proposal.
     pub status: ProposalStatus,
-    /// What came of its action.
+    /// Outcome of the proposed action.
     pub outcome: Outcome,
-    /// Whether it needs a witness from outside.
+    /// True if a witness from outside has to testify.
     pub requires_external_witness: bool,
-    /// Who approved, in order.
+    /// Approvals, in the order in which they came.
     pub approvals: Vec<ApprovalView>,
-    /// Who rejected; the first rejection ends it.
+    /// The rejection, if there is one. It ends the proposal.
     pub rejection: Option<RejectionView>,
-    /// Who witnessed, in order.
+    /// Testimonies of witnesses, in the order in which they came.
     pub witnesses: Vec<WitnessView>,
 }
 
-/// Which proposals to list.
+/// A selection of proposals.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Proposals<'a> {
-    /// All.
+    /// All proposals.
     All,
-    /// Those that a federation made.
+    /// Proposals made by this federation.
     By(&'a FederationId),
-    /// Pending ones that affect a federation and wait for its decision or others'.
+    /// Pending proposals that affect this federation, whether they wait for its decision or for others'.
     Awaiting(&'a FederationId),
 }
 
 impl Registry {
-    /// A proposal by its id.
+    /// Returns the proposal with this id.
     #[must_use]
     pub fn proposal(&self, id: &ProposalId) -> Option<ProposalView> {
         self.indexes.proposals.get(id).and_then(|index| self.view_proposal(*index))
     }
 
-    /// Proposals, the newest first.
+    /// Returns at most `limit` proposals, the newest first, after leaving out the first `skip`.
     #[must_use]
     pub fn list_proposals(&self, which: Proposals<'_>, skip: usize, limit: usize) -> Vec<ProposalView> {
         let links = |id| self.find(id).ok().map(|index| &self.indexes.links[index.place()]);
@@ -367,7 +367,7 @@ impl Registry {
 
     fn view_proposal(&self, index: Index<Proposal>) -> Option<ProposalView> {
         let proposal = self.proposals.at(index);
-        // What is stored was decoded when it came in.
+        // Stored proposals were decoded successfully when they were created.
         let draft = proposal.draft()?;
         let id = |index: Index<Federation>| self.federations.at(index).id.clone();
         let team = |index: Index<Federation>, place: u8| {
@@ -412,8 +412,9 @@ impl Registry {
         })
     }
 
-    /// What an approval of this proposal would do, besides being on record.
+    /// Returns the action that the approval of this proposal carries out.
     #[must_use]
+    #[deprecated = "use `Registry::carried_out`, or `Draft::obeyed` for a proposal that is not approved"]
     pub fn proposal_action(&self, id: &ProposalId) -> Option<Action> {
         self.proposals.at(*self.indexes.proposals.get(id)?).obeyed()
     }

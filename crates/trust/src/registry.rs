@@ -1,4 +1,4 @@
-//! The registry: state, and the digest that proves it.
+//! The registry: its state, and the digest that commits to it.
 
 use alloc::vec::Vec;
 
@@ -15,17 +15,19 @@ use crate::{
     trust::Trust,
 };
 
-/// All that the network agrees on besides the log's entries.
+/// Everything that the network agrees on besides the log's entries.
 #[derive(Clone, Debug)]
 pub struct Registry {
     pub(crate) network: NetworkId,
     pub(crate) time: OrderedTime,
-    /// The time that questions are about, if it is later than `time`. Not a part of the state.
+    /// Time for which queries are answered, if later than `time`. Not part of the state.
     asked_at: OrderedTime,
+    /// The version of adopted rules that this program doesn't know. Not part of the state.
+    pub(crate) later_rules: Option<u8>,
     pub(crate) rules: RegistryRules,
     pub(crate) policy: Policy,
     pub(crate) federations: Table<Federation>,
-    /// Has a record for each federation, with the same number.
+    /// Has a record for each federation, at the same index.
     pub(crate) activity: Table<Activity>,
     pub(crate) keys: Keys,
     pub(crate) trusts: Table<Trust>,
@@ -33,7 +35,7 @@ pub struct Registry {
     pub(crate) indexes: Indexes,
 }
 
-/// By their states; indexes follow from them.
+/// Compares the states. Indexes are derived from them.
 impl PartialEq for Registry {
     fn eq(&self, other: &Self) -> bool {
         self.network == other.network
@@ -51,12 +53,13 @@ impl PartialEq for Registry {
 impl Eq for Registry {}
 
 impl Registry {
-    /// A registry with nobody in it.
+    /// Creates a registry without federations.
     pub(crate) fn empty(network: NetworkId, rules: RegistryRules, time: OrderedTime, policy: Policy) -> Self {
         Self {
             network,
             time,
             asked_at: OrderedTime(0),
+            later_rules: None,
             rules,
             policy,
             federations: Table::default(),
@@ -68,9 +71,9 @@ impl Registry {
         }
     }
 
-    /// The registry of a network's genesis under the [first rules](RegistryRules::First): each founder a
-    /// federation with one admin key, named as its id, on the council, and as old as ordered time itself.
-    /// Their order counts.
+    /// Creates the registry of a network's genesis under the [first rules](RegistryRules::First). Each
+    /// founder becomes a federation on the council, with one admin key, its id as its name, and the Unix
+    /// epoch as its time of registration. The order of the founders matters.
     pub fn founded_by(
         network: NetworkId,
         founders: impl IntoIterator<Item = (FederationId, VerifyingKey)>,
@@ -78,7 +81,7 @@ impl Registry {
         Self::founded_under(RegistryRules::First, network, founders)
     }
 
-    /// The registry of a network's genesis under the rules that it begins with.
+    /// Creates the registry of a network's genesis under the rules with which the network begins.
     pub fn founded_under(
         rules: RegistryRules,
         network: NetworkId,
@@ -93,7 +96,7 @@ impl Registry {
             if registry.keys.find(&key).is_some() {
                 return Err(Rejection::KeyInUse(key));
             }
-            // An id is a name as well: shorter or equal, and of fewer characters.
+            // Every id is a valid name: names have the same maximum length and allow more characters.
             let name = Name::new(id.as_str()).map_err(|_| Rejection::UnknownFederation(id.clone()))?;
             let index = registry.insert_federation(Federation {
                 id,
@@ -110,8 +113,7 @@ impl Registry {
         Ok(registry)
     }
 
-    /// Moves ordered time forward, as each executed batch does, and ends the proposals whose time
-    /// is over.
+    /// Advances ordered time, as each executed batch does, and ends the proposals whose deadline has passed.
     pub fn advance(&mut self, time: OrderedTime) -> Result<Vec<Event>, Rejection> {
         if time < self.time {
             return Err(Rejection::TimeWentBack { from: self.time, to: time });
@@ -122,43 +124,44 @@ impl Registry {
         Ok(events)
     }
 
-    /// The network that the registry is of.
+    /// Returns the network's id.
     #[must_use]
     pub const fn network(&self) -> NetworkId {
         self.network
     }
 
-    /// The time of the last batch.
+    /// Returns the time of the last batch.
     #[must_use]
     pub const fn time(&self) -> OrderedTime {
         self.time
     }
 
-    /// The rules by which it judges.
+    /// Returns the version of the rules by which the registry judges.
     #[must_use]
     pub const fn rules(&self) -> RegistryRules {
         self.rules
     }
 
-    /// Answers questions as of this time from here on: in a quiet network the last batch may be days old, and
-    /// ages, graces, windows and deadlines go on. The state and what [`apply`](Self::apply) does stay the same.
+    /// Sets the time for which queries are answered. In a quiet network the last batch may be days old, while
+    /// ages, grace periods, windows and deadlines go on. Neither the state nor the effect of
+    /// [`apply`](Self::apply) changes.
     pub fn answer_as_of(&mut self, now: OrderedTime) {
         self.asked_at = now;
     }
 
-    /// The time that questions are answered for: never before the last batch.
+    /// Returns the time for which queries are answered. It is never before the last batch.
     #[must_use]
     pub fn now(&self) -> OrderedTime {
         self.time.max(self.asked_at)
     }
 
-    /// The numbers by which it judges.
+    /// Returns the policy by which the registry judges.
     #[must_use]
     pub const fn policy(&self) -> &Policy {
         &self.policy
     }
 
-    /// How many federations, trust relations and proposals there are.
+    /// Returns the numbers of federations, trust relations and proposals.
     #[must_use]
     pub fn size(&self) -> Size {
         Size {
@@ -168,30 +171,32 @@ impl Registry {
         }
     }
 
-    /// What commits to the whole state. `docs/formats.md` has it byte by byte.
+    /// Returns the digest that commits to the whole state. `docs/formats.md` describes its input byte by
+    /// byte.
     ///
     /// ```text
-    /// digest = H( "jurat/v1/registry" LF (v2 under the second rules) || network id(32) || time (u64) || policy (u32 each)
+    /// digest = H( "jurat/v1/registry" LF (v2 under the second rules, v3 under the third) || network id(32) || time (u64) || policy (u32 each)
     ///          || for federations, activity, keys, trust, proposals: number of records (u32) || root(32) )
     /// ```
     ///
-    /// The roots are Merkle tree hashes over the records. Only what changed since the last
-    /// [`settle`](Self::settle) is hashed.
+    /// The roots are Merkle tree hashes over the records. Only records that changed since the last
+    /// [`settle`](Self::settle) are hashed.
     #[must_use]
     pub fn digest(&self) -> Digest {
         Self::digest_of(self.rules, self.network, &self.committed())
     }
 
-    /// The digest of a network's registry that has this state and judges by these rules.
+    /// Returns the digest of a network's registry with this state under these rules.
     pub(crate) fn digest_of(rules: RegistryRules, network: NetworkId, committed: &[u8]) -> Digest {
         let label: &[u8] = match rules {
             RegistryRules::First => b"jurat/v1/registry\n",
             RegistryRules::Second => b"jurat/v2/registry\n",
+            RegistryRules::Third => b"jurat/v3/registry\n",
         };
         Digest::of_parts(&[label, network.0.as_bytes(), committed])
     }
 
-    /// What the digest is over, after the network id.
+    /// Returns the input of the digest after the network id.
     pub(crate) fn committed(&self) -> Vec<u8> {
         let mut out = self.time.0.to_be_bytes().to_vec();
         self.policy.layout(&mut out);
@@ -203,8 +208,8 @@ impl Registry {
         out
     }
 
-    /// Keeps the hashes of what changed, so that the next [`digest`](Self::digest) starts from
-    /// here; call it once a batch. Gives the digest.
+    /// Stores the hashes of changed records, so that the next [`digest`](Self::digest) starts from here, and
+    /// returns the digest. Call it once per batch.
     pub fn settle(&mut self) -> Digest {
         self.federations.settle();
         self.activity.settle();
@@ -220,7 +225,14 @@ impl Registry {
         self.federations.push(federation)
     }
 
-    /// Takes over newer rules. Founders become as old as the first thing on record.
+    /// Returns the number of the adopted rules if this program doesn't know them. From that operation on, the state is
+    /// not the council's: nothing may be certified or concluded from it.
+    #[must_use]
+    pub const fn later_rules(&self) -> Option<u8> {
+        self.later_rules
+    }
+
+    /// Switches to newer rules. Founders become as old as the oldest record.
     pub(crate) fn adopt(&mut self, rules: RegistryRules) {
         self.rules = rules;
         let registered = self.federations.iter().map(|(_, federation)| federation.created_at);
@@ -231,9 +243,9 @@ impl Registry {
         self.restore_windows();
     }
 
-    /// Gives founders an age, once: before there is any operation nobody knows the time.
+    /// Sets the founders' time of registration, once. The time is unknown until the first operation.
     pub(crate) fn date_founders(&mut self, at: OrderedTime) {
-        // They are the first on record, and dated together.
+        // Founders are the first records, and all get their time at once.
         let undated = self.federations.iter().take_while(|(_, founder)| founder.created_at == OrderedTime(0));
         for place in 0..undated.count() {
             let place = u32::try_from(place).unwrap_or(u32::MAX);
@@ -255,13 +267,13 @@ impl Registry {
     }
 }
 
-/// How much there is.
+/// Numbers of records in the registry.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize)]
 pub struct Size {
-    /// Federations, dissolved ones included.
+    /// Number of federations, dissolved ones included.
     pub federations: u32,
-    /// Directed trust relations.
+    /// Number of directed trust relations.
     pub trusts: u32,
-    /// Proposals, whatever became of them.
+    /// Number of proposals, whatever their outcome.
     pub proposals: u32,
 }

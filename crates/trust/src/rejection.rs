@@ -1,4 +1,4 @@
-//! Why the registry refuses: always typed, always naming what stands in the way.
+//! Reasons for which the registry refuses operations. Each has a type of its own and names the obstacle.
 
 use jurat_crypto::Digest;
 
@@ -7,7 +7,7 @@ use crate::{
     SequenceDomain, Status, TeamId,
 };
 
-/// Why the registry refuses an operation. The state is as before, to the byte.
+/// An error applying an operation. The registry's state is unchanged, to the byte.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Rejection {
     /// Ordered time went backwards.
@@ -15,268 +15,283 @@ pub enum Rejection {
     TimeWentBack {
         /// The registry's time.
         from: OrderedTime,
-        /// The earlier time that was offered.
+        /// The earlier time that was given.
         to: OrderedTime,
     },
-    /// The operation was checked for another network.
+    /// The operation was signed for another network.
     #[error("the operation was signed for another network")]
     OtherNetwork,
-    /// A federation that nobody registered. Ids are compared exactly.
+    /// The federation is not registered. Ids are compared exactly.
     #[error("there is no federation {0}")]
     UnknownFederation(FederationId),
-    /// The id is taken.
+    /// The id is already registered.
     #[error("federation {0} exists already")]
     FederationExists(FederationId),
     /// The federation is suspended, quarantined or dissolved.
     #[error("federation {federation} is {status}")]
     NotActive {
-        /// Which.
+        /// The federation.
         federation: FederationId,
-        /// What it is instead of active.
+        /// Its status.
         status: Status,
     },
     /// The federation has too few active teams to propose, approve or witness.
     #[error("federation {federation} is not operational: {teams} active teams, needs {needed}")]
     NotOperational {
-        /// Which.
+        /// The federation.
         federation: FederationId,
-        /// How many active teams it has.
+        /// Number of its active teams.
         teams: usize,
-        /// How many it needs.
+        /// Number of active teams that it needs.
         needed: u8,
     },
     /// The federation has no such team.
     #[error("federation {federation} has no team {team}")]
     UnknownTeam {
-        /// Which federation.
+        /// The federation.
         federation: FederationId,
-        /// Which team.
+        /// The team.
         team: TeamId,
     },
-    /// The team is switched off.
+    /// The team is inactive.
     #[error("team {team} of federation {federation} is not active")]
     InactiveTeam {
-        /// Which federation.
+        /// The federation.
         federation: FederationId,
-        /// Which team.
+        /// The team.
         team: TeamId,
     },
-    /// The federation has that team already, or it is there twice.
+    /// The federation already has this team, or the operation adds it twice.
     #[error("federation {federation} has team {team} already")]
     TeamExists {
-        /// Which federation.
+        /// The federation.
         federation: FederationId,
-        /// Which team.
+        /// The team.
         team: TeamId,
     },
-    /// The sequence is not above the last one: a replay, or signed too long ago.
+    /// The sequence number is not above the last one: the operation is a replay, or was signed too long ago.
     #[error("sequence {given} of {federation} for {domain} is stale; the last one was {last}")]
     StaleSequence {
-        /// Which federation.
+        /// The federation.
         federation: FederationId,
-        /// Which of its sequences.
+        /// The domain of the sequence.
         domain: SequenceDomain,
-        /// The last one.
+        /// The last sequence number.
         last: u64,
-        /// The one given.
+        /// The sequence number of the operation.
         given: u64,
     },
-    /// The sequence is so far ahead that it would use up the domain.
+    /// The sequence number is so far ahead that it would use up the domain.
     #[error("sequence {given} of {federation} for {domain} is too far above {last}; sign with a lower one")]
     SequenceTooFar {
-        /// Which federation.
+        /// The federation.
         federation: FederationId,
-        /// Which of its sequences.
+        /// The domain of the sequence.
         domain: SequenceDomain,
-        /// The last one.
+        /// The last sequence number.
         last: u64,
-        /// The one given.
+        /// The sequence number of the operation.
         given: u64,
     },
-    /// A signer that no federation has.
-    #[error("key {0} is nobody's")]
+    /// A signing key is not registered.
+    #[error("key {0} is not registered")]
     UnknownSigner(KeyBytes),
-    /// A signer who has no part in this operation.
+    /// A signing key has no part in this operation.
     #[error("key {0} has no part in this operation; leave its signature out")]
     StraySigner(KeyBytes),
-    /// A key past its grace.
-    #[error("key {key} was rotated or revoked; it worked until {grace_until}")]
+    /// The key was replaced or revoked, and its grace period has ended or can't change.
+    #[error("key {key} was rotated or revoked; its last moment is {grace_until}")]
     RevokedKey {
-        /// Which.
+        /// The key.
         key: KeyBytes,
-        /// The last moment at which it worked.
+        /// Last moment at which its signatures count.
         grace_until: OrderedTime,
     },
-    /// A key in its grace that would change what its federation is.
-    #[error("key {0} was rotated or revoked; in its grace it signs no change of keys, teams or settings")]
+    /// A key in its grace period signed a change of keys, teams or settings.
+    #[error(
+        "key {0} was rotated or revoked; in its grace period it can't sign changes to keys, teams or settings"
+    )]
     RetiredKey(KeyBytes),
-    /// Two keys of one person: one was rotated to the other.
-    #[error("keys {one} and {other} are one person's, who counts once")]
+    /// Two signing keys belong to one person: one key replaced the other.
+    #[error("keys {one} and {other} belong to the same person, whose signature counts once")]
     SamePerson {
-        /// One key.
+        /// The first key.
         one: KeyBytes,
-        /// The other.
+        /// The second key.
         other: KeyBytes,
     },
-    /// Too few of a group signed.
-    #[error("{group} of federation {federation} needs {needed} signatures, {present} are there")]
+    /// Too few keys of a group signed.
+    #[error("{group} of federation {federation} needs {needed} signatures and has {present}")]
     TooFewSignatures {
-        /// Which federation.
+        /// The federation.
         federation: FederationId,
-        /// Which group.
+        /// The group.
         group: KeyGroup,
-        /// Its threshold.
+        /// The group's threshold.
         needed: u8,
-        /// How many of it signed.
+        /// Number of the group's signatures.
         present: u8,
     },
-    /// A key that must sign did not.
+    /// A required key did not sign.
     #[error("key {0} must sign too")]
     MissingSignature(KeyBytes),
-    /// The key is, or once was, somebody's.
-    #[error("key {0} is in use or was once; bring a new one")]
+    /// The key is, or once was, registered.
+    #[error("key {0} is or was in use; choose a new one")]
     KeyInUse(KeyBytes),
     /// The federation has no such key.
     #[error("federation {federation} has no key {key}")]
     UnknownKey {
-        /// Which federation.
+        /// The federation.
         federation: FederationId,
-        /// Which key.
+        /// The key.
         key: KeyBytes,
     },
-    /// A group would have fewer keys than its threshold, or none that counts.
+    /// A group would have fewer keys than its threshold, or a threshold of zero.
     #[error("{group} would have {keys} keys and a threshold of {threshold}")]
     ThresholdOutOfReach {
-        /// Which group.
+        /// The group.
         group: KeyGroup,
-        /// How many keys it would have.
+        /// Number of keys that it would have.
         keys: usize,
-        /// What its threshold would be.
+        /// Its new threshold.
         threshold: u8,
     },
-    /// The grace ends before it begins.
-    #[error("the grace ends at {grace_until}, before the key is revoked at {revoked_at}")]
+    /// The grace period ends before the revocation.
+    #[error("the grace period ends at {grace_until}, before the key is revoked at {revoked_at}")]
     GraceBeforeRevocation {
-        /// When the key is revoked.
+        /// Time of the revocation.
         revoked_at: OrderedTime,
-        /// When its grace would end.
+        /// Requested end of the grace period.
         grace_until: OrderedTime,
     },
-    /// The grace is so long that the key is hardly revoked.
-    #[error("a grace from {revoked_at} to {grace_until} is longer than {} days", crate::MAX_GRACE_DAYS)]
+    /// The grace period is longer than [`MAX_GRACE_DAYS`](crate::MAX_GRACE_DAYS).
+    #[error(
+        "a grace period from {revoked_at} to {grace_until} is longer than {} days",
+        crate::MAX_GRACE_DAYS
+    )]
     GraceTooLong {
-        /// When the key is revoked.
+        /// Time of the revocation.
         revoked_at: OrderedTime,
-        /// When its grace would end.
+        /// Requested end of the grace period.
         grace_until: OrderedTime,
     },
-    /// Recovery can't be chosen any more.
+    /// The key replaced another one less than a day ago.
+    #[error(
+        "key {key} is new, and can't be rotated before {earliest}; the admins can add another key and revoke it"
+    )]
+    RotationTooSoon {
+        /// The key.
+        key: KeyBytes,
+        /// Earliest time of its rotation.
+        earliest: OrderedTime,
+    },
+    /// The federation can't opt in to recovery after its registration.
     #[error("federation {0} did not choose at its registration that the council can replace its admin keys")]
     RecoveryTooLate(FederationId),
     /// A federation can't trust itself.
-    #[error("federation {0} can't enter trust in itself")]
+    #[error("federation {0} can't establish trust in itself")]
     SelfTrust(FederationId),
-    /// No trust was established.
+    /// The federation has not established trust in the other one.
     #[error("federation {truster} has not established trust in {trustee}")]
     NoTrust {
-        /// Who would trust.
+        /// The trusting federation.
         truster: FederationId,
-        /// Who would be trusted.
+        /// The trusted federation.
         trustee: FederationId,
     },
-    /// The score is above what was earned.
+    /// The score is above the cap.
     #[error("a score of {score} is above the cap, {cap}")]
     ScoreAboveCap {
-        /// The score.
+        /// The requested score.
         score: Score,
-        /// The most that it may be.
+        /// The maximum score.
         cap: Score,
     },
-    /// There is no such proposal.
+    /// The proposal does not exist.
     #[error("there is no proposal {0}")]
     UnknownProposal(ProposalId),
-    /// The proposal can't change any more.
+    /// The proposal is no longer pending.
     #[error("proposal {proposal} is {status}")]
     NotPending {
-        /// Which.
+        /// The proposal.
         proposal: ProposalId,
-        /// What it is instead of pending.
+        /// Its status.
         status: ProposalStatus,
     },
-    /// The proposal would expire before anyone could decide.
+    /// The proposal would expire at once.
     #[error("the proposal would expire at {expires_at}, and it is {now}")]
     ExpiresTooEarly {
-        /// When it would expire.
+        /// The requested deadline.
         expires_at: OrderedTime,
         /// The time now.
         now: OrderedTime,
     },
-    /// With the proposer there are more affected federations than a proposal takes.
-    #[error("{0} federations would be affected, the proposer included; at most {max} are taken", max = crate::MAX_AFFECTED)]
+    /// The proposal would affect too many federations, the proposer included.
+    #[error("the proposal would affect {0} federations, the proposer included; the limit is {max}", max = crate::MAX_AFFECTED)]
     TooManyAffected(usize),
-    /// Only the proposer can take a proposal back.
-    #[error("proposal {proposal} is not one of federation {federation}")]
+    /// A federation tried to withdraw another's proposal.
+    #[error("proposal {proposal} was not made by federation {federation}")]
     NotTheProposer {
-        /// Which proposal.
+        /// The proposal.
         proposal: ProposalId,
-        /// Who tried.
+        /// The federation that tried to withdraw it.
         federation: FederationId,
     },
-    /// Only who is affected decides.
+    /// A federation tried to decide on a proposal that does not affect it.
     #[error("proposal {proposal} does not affect federation {federation}")]
     NotAffected {
-        /// Which proposal.
+        /// The proposal.
         proposal: ProposalId,
-        /// Who tried.
+        /// The federation that tried to decide.
         federation: FederationId,
     },
-    /// A federation decides once.
-    #[error("federation {federation} has decided about proposal {proposal} already")]
+    /// The federation has already decided on the proposal.
+    #[error("federation {federation} has already decided on proposal {proposal}")]
     DecidedAlready {
-        /// Which proposal.
+        /// The proposal.
         proposal: ProposalId,
-        /// Who tried.
+        /// The federation.
         federation: FederationId,
     },
-    /// A witness must be from outside.
-    #[error("proposal {proposal} affects federation {federation}, which so can't witness it")]
+    /// An affected federation tried to witness the proposal.
+    #[error("federation {federation} can't witness proposal {proposal}, which affects it")]
     AffectedWitness {
-        /// Which proposal.
+        /// The proposal.
         proposal: ProposalId,
-        /// Who tried.
+        /// The federation.
         federation: FederationId,
     },
-    /// Whoever a proposal is about can't witness it.
-    #[error("proposal {proposal} is about federation {federation}, which so can't witness it")]
+    /// The federation that a proposal's action is about tried to witness it.
+    #[error("federation {federation} can't witness proposal {proposal}, which is about it")]
     AccusedWitness {
-        /// Which proposal.
+        /// The proposal.
         proposal: ProposalId,
-        /// Who tried.
+        /// The federation.
         federation: FederationId,
     },
-    /// A proposal would do without a witness that somebody asks for.
+    /// The proposal waives a witness, but an affected federation asks for one.
     #[error("federation {0} is affected and asks for a witness from outside")]
     WitnessNeeded(FederationId),
-    /// The proposer does not trust the witness, or not enough, or not for this.
+    /// The proposer does not trust the witness, not enough, or not with permission to witness.
     #[error(
         "{proposer} does not trust {federation} to witness: score {score}, needs {needed} and its permission"
     )]
     UntrustedWitness {
-        /// Who proposed.
+        /// The federation that made the proposal.
         proposer: FederationId,
-        /// Who tried.
+        /// The federation that tried to witness it.
         federation: FederationId,
-        /// The proposer's score of it; 0 if it never gave one.
+        /// The proposer's trust score of the witness; 0 if it has none.
         score: Score,
-        /// What it takes.
+        /// The minimum score of a witness.
         needed: Score,
     },
-    /// A team witnesses once.
-    #[error("this team of federation {federation} has witnessed proposal {proposal} already")]
+    /// The team has already witnessed the proposal.
+    #[error("this team of federation {federation} has already witnessed proposal {proposal}")]
     WitnessedAlready {
-        /// Which proposal.
+        /// The proposal.
         proposal: ProposalId,
-        /// Who tried.
+        /// The team's federation.
         federation: FederationId,
     },
     /// The proposer and an affected federation mostly serve each other.
@@ -284,42 +299,44 @@ pub enum Rejection {
         "proposals between the proposer and {partner} are too reciprocal: {mutual} of {all} in the window, a share of {share}"
     )]
     Reciprocity {
-        /// The other federation.
+        /// The affected federation.
         partner: FederationId,
-        /// Proposals of either that affect the other.
+        /// Number of proposals by either federation that affect the other.
         mutual: u64,
-        /// All proposals of both.
+        /// Number of proposals by both federations.
         all: u64,
-        /// The one by the other.
+        /// Share of mutual proposals in all proposals.
         share: Score,
     },
-    /// The action can't be.
+    /// The proposal's action is invalid.
     #[error(transparent)]
     Action(#[from] ActionError),
-    /// Too little of the council is behind an action that everybody must live with.
-    #[error("{action} needs {needed} federations of the council among the affected, {present} are")]
+    /// The affected federations don't include a quorum of the council, which this action needs.
+    #[error("{action} needs {needed} federations of the council among those it affects, and has {present}")]
     CouncilQuorum {
         /// The action type.
         action: &'static str,
-        /// How many are affected, the action's subject not counted.
+        /// Number of the council's federations among the affected, without the action's subject.
         present: usize,
-        /// How many there must be.
+        /// Number of federations that form a quorum.
         needed: usize,
     },
-    /// The evidence does not hold.
+    /// The evidence does not convict a member.
     #[error(
         "the evidence does not convict a member, by the council's history so far; see 'jurat evidence verify'"
     )]
     UnverifiedEvidence,
-    /// Nobody knows whose node it is.
-    #[error("the member with link key {0} came to the council without a proposal, so it is no federation's")]
+    /// The registry does not know the federation of the accused member.
+    #[error(
+        "the member with link key {0} joined the council without a proposal, so it belongs to no federation"
+    )]
     UnknownMember(KeyBytes),
-    /// The same evidence counts once.
-    #[error("federation {federation} was quarantined for evidence {evidence} before")]
+    /// The federation was already quarantined for the same evidence.
+    #[error("federation {federation} was already quarantined for evidence {evidence}")]
     EvidenceUsed {
-        /// Against whom.
+        /// The federation.
         federation: FederationId,
-        /// Its digest.
+        /// Digest of the evidence.
         evidence: Digest,
     },
     /// A limit is reached.

@@ -1,13 +1,14 @@
-//! Reputation: what those who know a federation make of it, taken together.
+//! Reputation: the combined scores of the federations that trust another.
 
 use crate::{
     FederationId, Parameter, Registry, Rejection, Score, Status, federation::Federation, table::Index,
 };
 
 impl Registry {
-    /// The weighted mean of the scores that active federations give it, rounded down, each weighted
-    /// with 1 and its successful interactions up to 100. Who is in a flagged pair with it does not
-    /// count. A half where nobody does.
+    /// Returns the weighted mean of the scores that active federations give a federation, rounded down. A
+    /// score's weight is 1 plus the number of successful interactions, up to 100. Scores of federations that
+    /// form a flagged pair with this one don't count. Without any score that counts, the reputation is a
+    /// half.
     pub fn reputation(&self, federation: &FederationId) -> Result<Score, Rejection> {
         self.find(federation).map(|index| self.reputation_of(index))
     }

@@ -1,53 +1,69 @@
 //! Versions of the rules by which the registry judges.
 //!
-//! What a log says happened must follow from it for ever, so a rule never changes for what was ordered
-//! under it. A change gets a new version, which a network begins with or adopts by a proposal of type
-//! `registry.rules`; from that entry on it holds.
+//! The registry has to follow from the log for ever, so a rule never changes for entries that were ordered
+//! under it. Each change gets a new version, which a network begins with or adopts by a proposal of type
+//! `registry.rules`. It applies from that entry on.
 
 use core::fmt;
 
 /// A version of the rules.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum RegistryRules {
-    /// Those that networks without a version in their genesis begin with.
+    /// The first version. Networks begin with it if their genesis names no version.
     First = 1,
-    /// Differs from the first in this:
+    /// The second version. It differs from the first as follows:
     ///
-    /// - A key can be revoked or replaced at once, and in its grace it signs no change of keys or settings.
+    /// - A key can be revoked or replaced at once. In its grace period, it can't sign changes of keys or
+    ///   settings.
     /// - Founders are as old as the registry's first operation, not as time itself.
-    /// - One success a day counts between two federations.
-    /// - Trust in a federation that was stopped can be lowered.
-    /// - The collusion check counts proposals that affect the pair alone, and flags those who answer each
-    ///   other in kind and do little else. What was withdrawn, rejected or expired does not count, nor does what the
-    ///   network obeys.
-    /// - A dissolved federation leaves the council's quorum.
-    /// - Whom an action is about can't witness its proposal; where nobody else could, no witness is needed.
+    /// - One successful interaction a day counts between two federations.
+    /// - Trust in a suspended, quarantined or dissolved federation can be lowered.
+    /// - The collusion check counts only proposals that affect nobody but the pair. It flags federations that
+    ///   reciprocate each other's proposals and do little else. It ignores proposals that were withdrawn,
+    ///   rejected or expired, and those for actions that the network carries out.
+    /// - A dissolved federation does not count for the council's quorum.
+    /// - The subject of an action can't witness its proposal. If nobody else could, no witness is needed.
     /// - An attestation counts only if each of its subjects has a SHA-256 digest, by which it is found.
-    /// - Who proposes something approves it, by the team that proposes.
+    /// - Making a proposal approves it, by the proposing team.
     Second = 2,
+    /// The third version. It differs from the second as follows:
+    ///
+    /// - A key in its grace can be revoked at once, or sooner than its grace ends.
+    /// - Admin keys that the council replaces stop working even if they were in their grace.
+    /// - Founders, which never registered, can let the council replace their admin keys later.
+    /// - Revoking a key also ends the grace periods of the keys that it replaced.
+    /// - A key that replaced another one can't be rotated for a day.
+    /// - Sequence numbers above [`MAX_SEQUENCE_STEP`](crate::MAX_SEQUENCE_STEP) rise by at most 65 536 at a time.
+    /// - An action is void if its approvers are no longer a quorum of the council when it is approved.
+    Third = 3,
 }
 
 impl RegistryRules {
     /// All versions, oldest first.
-    pub const ALL: [Self; 2] = [Self::First, Self::Second];
-    /// What new networks should begin with.
-    pub const LATEST: Self = Self::Second;
+    pub const ALL: [Self; 3] = [Self::First, Self::Second, Self::Third];
+    /// The version with which new networks should begin.
+    pub const LATEST: Self = Self::Third;
 
-    /// The version's number.
+    /// Returns the version's number.
     #[must_use]
     pub const fn number(self) -> u8 {
         self as u8
     }
 
-    /// The version of a number, if this program knows it.
+    /// Returns the version with this number, or `None` if this program doesn't know it.
     #[must_use]
     pub fn numbered(number: u8) -> Option<Self> {
         Self::ALL.into_iter().find(|rules| rules.number() == number)
     }
 
-    /// Whether the second version's changes hold.
+    /// Returns true if the changes of the second version apply.
     pub(crate) fn are_second(self) -> bool {
         self >= Self::Second
+    }
+
+    /// Returns true if the changes of the third version apply.
+    pub(crate) fn are_third(self) -> bool {
+        self >= Self::Third
     }
 }
 

@@ -1,4 +1,4 @@
-//! Scores: fixed point, in basis points.
+//! Scores as fixed-point numbers, in basis points.
 
 use core::fmt;
 
@@ -9,35 +9,35 @@ use serde::{Deserialize, Serialize};
 #[serde(try_from = "u16", into = "u16")]
 pub struct Score(u16);
 
-/// A number is no score.
+/// An error for a number above 10 000 basis points.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("a score is 0 to 10000 basis points, not {0}")]
 pub struct ScoreError(pub u16);
 
 impl Score {
-    /// Nothing.
+    /// The lowest score.
     pub const ZERO: Self = Self(0);
-    /// A half: what stands where nothing is known.
+    /// A half, which is the score where nothing is known.
     pub const HALF: Self = Self(5_000);
-    /// One.
+    /// The highest score, one.
     pub const ONE: Self = Self(10_000);
 
-    /// Checks and takes basis points.
+    /// Creates a score from basis points.
     pub const fn new(basis_points: u16) -> Result<Self, ScoreError> {
         if basis_points <= Self::ONE.0 { Ok(Self(basis_points)) } else { Err(ScoreError(basis_points)) }
     }
 
-    /// Basis points, or one where there are more.
+    /// Creates a score from basis points, limited to one.
     pub(crate) fn at_most_one(basis_points: u64) -> Self {
         u16::try_from(basis_points).map_or(Self::ONE, |basis_points| Self(basis_points).min(Self::ONE))
     }
 
-    /// `part / whole`, rounded down; `None` of nothing.
+    /// Returns `part / whole`, rounded down, or `None` if `whole` is 0.
     pub(crate) fn ratio(part: u64, whole: u64) -> Option<Self> {
         part.saturating_mul(10_000).checked_div(whole).map(Self::at_most_one)
     }
 
-    /// The basis points.
+    /// Returns the score in basis points.
     #[must_use]
     pub const fn basis_points(self) -> u16 {
         self.0

@@ -1,4 +1,4 @@
-//! Snapshots: the whole state as bytes, for members that join late and for the disk.
+//! Snapshots: the whole state as bytes, for storage and for members that join late.
 //!
 //! ```text
 //! snapshot = version of the rules(1) || network id(32) || time (u64) || policy
@@ -8,8 +8,8 @@
 //!         || number (u32) || for each proposal: length (u32) || operation that made it || state
 //! ```
 //!
-//! Records are in the order of their numbers and have the layouts that are hashed, but for
-//! proposals: hashed is the digest of the operation that made one, stored the operation itself.
+//! Records are in the order of their indexes and encoded as they are hashed. Proposals are an exception: the
+//! hash covers the digest of the operation that created one, while the snapshot has the operation itself.
 
 use alloc::vec::Vec;
 
@@ -24,31 +24,31 @@ use crate::{
     proposal::Proposal,
     table::{Index, Record},
     trust::Trust,
-    wire::{Reader, Write},
+    wire::{Read, Reader, Write},
 };
 
-/// Why bytes are not a snapshot of the registry that was asked for. Nothing was restored.
+/// An error restoring a registry from a snapshot. Nothing was restored.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
-    /// The bytes are not a snapshot.
+    /// The bytes can't be decoded as a snapshot.
     #[error("the snapshot can't be read: {0}")]
     Decode(#[from] DecodeError),
-    /// A record speaks of one that is not there, or there are two where one can be.
+    /// A record refers to one that does not exist, or duplicates another.
     #[error("the snapshot contradicts itself in its {0}")]
     Inconsistent(&'static str),
-    /// It is a snapshot of another state.
+    /// The snapshot has another state than the expected one.
     #[error("the snapshot has digest {actual}, not {expected}; take one from another member")]
     Digest {
-        /// What was certified.
+        /// The certified digest.
         expected: Digest,
-        /// What the snapshot holds.
+        /// The digest of the snapshot's state.
         actual: Digest,
     },
 }
 
 impl Registry {
-    /// The whole state as bytes. Its size is that of the state: take one now and then, not with
-    /// every batch.
+    /// Encodes the whole state. Snapshots are as large as the state, so take one occasionally, not with every
+    /// batch.
     #[must_use]
     pub fn snapshot(&self) -> Vec<u8> {
         let mut out = alloc::vec![self.rules.number()];
@@ -77,7 +77,7 @@ impl Registry {
         out
     }
 
-    /// The registry of a snapshot, if it is the one that the council certified with this digest.
+    /// Restores the registry from a snapshot if its state has this certified digest.
     pub fn restore(bytes: &[u8], certified: &Digest) -> Result<Self, SnapshotError> {
         let mut registry = Self::read(bytes)?;
         let actual = registry.settle();
@@ -116,7 +116,7 @@ impl Registry {
             let proposal = Proposal::read(&mut reader, network, find)?;
             registry.restore_proposal(proposal)?;
         }
-        reader.finish()?;
+        reader.end()?;
         registry.restore_windows();
         Ok(registry)
     }
@@ -171,7 +171,7 @@ impl Registry {
         Ok(())
     }
 
-    /// The windows as they would be, had the proposals come one by one.
+    /// Rebuilds the collusion windows as if the proposals had come one by one.
     pub(crate) fn restore_windows(&mut self) {
         let mut windows = Windows::default();
         let mut approvals: Vec<(OrderedTime, Index<Federation>, Index<Federation>)> = Vec::new();
@@ -189,7 +189,7 @@ impl Registry {
     }
 }
 
-/// As its digest and its snapshot.
+/// Serializes the registry as its digest and its snapshot.
 impl Serialize for Registry {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         (self.digest(), self.snapshot()).serialize(serializer)

@@ -1,10 +1,9 @@
-//! Tables: records by number, under one Merkle root that is kept up to date by what changes.
+//! Tables of numbered records, each under a Merkle root that is updated incrementally.
 //!
-//! Records are numbered in the order in which they come, and never removed. The root is that of
-//! RFC 6962, section 2.1, over the records' layouts, so that proofs of inclusion by that RFC show
-//! one record to somebody who has only the digest. Changing a record costs its own hash and those
-//! above it, log2 of the table; changes between two digests share the hashes that they have in
-//! common.
+//! Records are numbered in the order of their creation and never removed. The root is that of RFC 6962,
+//! section 2.1, over the encoded records, so an inclusion proof shows a single record to somebody who has
+//! only the digest. Changing a record costs its own hash and those above it, log2 of the table's size.
+//! Changes between two digests share the hashes that they have in common.
 
 use alloc::vec::Vec;
 use core::{fmt, marker::PhantomData};
@@ -62,20 +61,20 @@ impl<T> fmt::Debug for Index<T> {
     }
 }
 
-/// What a table holds.
+/// A record of a table.
 pub(crate) trait Record {
-    /// The bytes that are hashed for the record.
+    /// Encodes the record for its leaf hash.
     fn leaf(&self, out: &mut Vec<u8>);
 }
 
-/// Records with the hashes over them.
+/// Records with the hash tree over them.
 #[derive(Clone)]
 pub(crate) struct Table<T> {
     records: Vec<T>,
-    /// `levels[0]` are the leaves' hashes, the last level is the root. What `changed` lists is
-    /// not in them yet.
+    /// `levels[0]` has the leaf hashes, the last level the root. Records listed in `changed` are not hashed
+    /// yet.
     levels: Vec<Vec<[u8; 32]>>,
-    /// Records that changed since the last `settle`, each once.
+    /// Records that changed since the last `settle`, without duplicates.
     changed: Vec<u32>,
     is_changed: Vec<bool>,
 }
@@ -100,7 +99,7 @@ impl<T: fmt::Debug> fmt::Debug for Table<T> {
     }
 }
 
-/// The most records of any table: far more than fit the memory of a node, and few enough that a
+/// Maximum number of records of a table: far more than fit into a node's memory, and few enough that a
 /// record's number never wraps.
 const MAX_RECORDS: usize = 1 << 31;
 
@@ -109,7 +108,7 @@ impl<T> Table<T> {
         u32::try_from(self.records.len()).unwrap_or(u32::MAX)
     }
 
-    /// Whether so many more fit.
+    /// Returns true if the table can hold this many more records.
     pub(crate) fn has_room(&self, more: usize) -> bool {
         self.records.len().saturating_add(more) <= MAX_RECORDS
     }
@@ -138,13 +137,17 @@ impl<T> Table<T> {
         &mut self.records[place]
     }
 
+    pub(crate) fn newest_first(&self) -> impl Iterator<Item = &T> {
+        self.records.iter().rev()
+    }
+
     pub(crate) fn iter(&self) -> impl Iterator<Item = (Index<T>, &T)> {
         (0..).map(Index::new).zip(&self.records)
     }
 }
 
 impl<T: Record> Table<T> {
-    /// Appends what commits to the table: the number of records (u32) and the root.
+    /// Appends the table's commitment: the number of records (u32) and the root.
     pub(crate) fn commitment(&self, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.len().to_be_bytes());
         let renewed = self.renew();
@@ -153,14 +156,14 @@ impl<T: Record> Table<T> {
         out.extend_from_slice(root.unwrap_or_else(|| EMPTY.as_bytes()));
     }
 
-    /// The hashes beside the way from a record to the root, from below; none while records have changed
-    /// since the last [`settle`](Self::settle).
+    /// Returns the sibling hashes on the path from a record to the root, lowest first. Returns `None` if
+    /// records have changed since the last [`settle`](Self::settle).
     pub(crate) fn path(&self, index: Index<T>) -> Option<Vec<[u8; 32]>> {
         let beside = |(height, level): (usize, &Vec<_>)| level.get((index.place() >> height) ^ 1).copied();
         self.changed.is_empty().then(|| self.levels.iter().enumerate().filter_map(beside).collect())
     }
 
-    /// Brings the stored hashes up to date.
+    /// Updates the stored hashes.
     pub(crate) fn settle(&mut self) {
         for (height, hashes) in self.renew().into_iter().enumerate() {
             if self.levels.len() == height {
@@ -168,7 +171,8 @@ impl<T: Record> Table<T> {
             }
             let level = &mut self.levels[height];
             for (index, hash) in hashes {
-                // Ascending, and all that is new is there: each either replaces or is the next.
+                // Hashes are ascending, and all new ones are present: each replaces a stored hash or is the
+                // next one.
                 match level.get_mut(index as usize) {
                     Some(stored) => *stored = hash,
                     None => level.push(hash),
@@ -180,7 +184,7 @@ impl<T: Record> Table<T> {
         }
     }
 
-    /// All hashes that differ from the stored ones, by level and ascending.
+    /// Computes all hashes that differ from the stored ones, by level and ascending.
     fn renew(&self) -> Vec<Vec<(u32, [u8; 32])>> {
         if self.changed.is_empty() {
             return Vec::new();
@@ -205,7 +209,7 @@ impl<T: Record> Table<T> {
         levels
     }
 
-    /// The hashes above those renewed at a level.
+    /// Computes the hashes above those that were renewed at a level.
     fn parents(&self, renewed: &[(u32, [u8; 32])], height: usize, width: u32) -> Vec<(u32, [u8; 32])> {
         let stored = |index: u32| &self.levels[height][index as usize];
         let mut parents = Vec::with_capacity(renewed.len());
@@ -226,7 +230,7 @@ impl<T: Record> Table<T> {
     }
 }
 
-/// RFC 6962's root of nothing: SHA-256 of no bytes.
+/// RFC 6962's root of an empty tree: the SHA-256 of no bytes.
 const EMPTY: Digest = Digest::from_bytes([
     0xe3, 0xb0, 0xc4, 0x42, 0x98, 0xfc, 0x1c, 0x14, 0x9a, 0xfb, 0xf4, 0xc8, 0x99, 0x6f, 0xb9, 0x24, 0x27,
     0xae, 0x41, 0xe4, 0x64, 0x9b, 0x93, 0x4c, 0xa4, 0x95, 0x99, 0x1b, 0x78, 0x52, 0xb8, 0x55,
@@ -251,7 +255,7 @@ mod tests {
         }
     }
 
-    /// Straight from RFC 6962, section 2.1.
+    /// The definition in RFC 6962, section 2.1.
     fn root(records: &[u16]) -> Digest {
         match records {
             [] => Digest::of(b""),

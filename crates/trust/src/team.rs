@@ -6,10 +6,10 @@ use serde::Serialize;
 
 use crate::{
     DecodeError, KeyBytes, TeamId,
-    wire::{Reader, Write},
+    wire::{Read, Reader, Write},
 };
 
-/// A team as it is stored. Its keys are in the table of keys.
+/// The stored record of a team. Its keys are in the table of keys.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Team {
     pub(crate) id: TeamId,
@@ -33,15 +33,15 @@ impl Team {
     }
 }
 
-/// A team, for whoever asks.
+/// Details of a team.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct TeamView {
-    /// Its id.
+    /// The team's id.
     pub id: TeamId,
-    /// How many of its keys must sign.
+    /// Number of keys that have to sign.
     pub threshold: u8,
     /// The keys in use.
     pub keys: Vec<KeyBytes>,
-    /// Whether it takes part.
+    /// True if the team may propose, approve and witness.
     pub active: bool,
 }

@@ -1,46 +1,46 @@
-//! Ids and texts, bounded when they are made, so that nothing oversize gets further.
+//! Ids and texts. Their length is checked when they are created, so oversized ones get no further.
 
 use alloc::{string::String, sync::Arc};
 use core::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// The most bytes in the id of a federation or team.
+/// Maximum length of a federation's or team's id in bytes.
 pub const MAX_ID_BYTES: usize = 128;
-/// The most bytes in a name.
+/// Maximum length of a name in bytes.
 pub const MAX_NAME_BYTES: usize = 128;
-/// The most bytes in the type of a proposal's action.
+/// Maximum length of a proposal's action type in bytes.
 pub const MAX_ACTION_TYPE_BYTES: usize = 64;
-/// The most bytes in a proposal's description.
+/// Maximum length of a proposal's description in bytes.
 pub const MAX_DESCRIPTION_BYTES: usize = 4 * 1024;
 
-/// Why a text can't stand where it should.
+/// An error that makes a text invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TextError {
-    /// Nothing is there.
+    /// The text is empty.
     #[error("the {0} is empty")]
     Empty(&'static str),
-    /// More bytes than it may have.
-    #[error("the {what} has {length} bytes, at most {max} are taken")]
+    /// The text is too long.
+    #[error("the {what} has {length} bytes, the limit is {max}")]
     TooLong {
-        /// Which text.
+        /// The kind of text.
         what: &'static str,
         /// Its length in bytes.
         length: usize,
-        /// The most it may have.
+        /// The maximum length in bytes.
         max: usize,
     },
-    /// A character that it must not have.
-    #[error("the {what} can't have the character {character:?}")]
+    /// The text contains a character that is not allowed.
+    #[error("the {what} can't contain the character {character:?}")]
     Character {
-        /// Which text.
+        /// The kind of text.
         what: &'static str,
-        /// The first such character.
+        /// The first character that is not allowed.
         character: char,
     },
 }
 
-/// What a kind of text may be.
+/// The limits of a kind of text.
 struct Rule {
     what: &'static str,
     least: usize,
@@ -86,13 +86,13 @@ macro_rules! text {
         impl $name {
             const RULE: Rule = $rule;
 
-            /// Checks and takes a text.
+            /// Checks a text and wraps it.
             pub fn new(text: impl AsRef<str>) -> Result<Self, TextError> {
                 Self::RULE.check(text.as_ref())?;
                 Ok(Self(text.as_ref().into()))
             }
 
-            /// The text.
+            /// Returns the text.
             #[must_use]
             pub fn as_str(&self) -> &str {
                 &self.0
@@ -128,7 +128,7 @@ macro_rules! text {
 }
 
 text!(
-    /// The id of a federation: 1 to 128 bytes of printable ASCII without spaces, compared exactly.
+    /// The id of a federation: 1 to 128 bytes of printable ASCII without spaces. Ids are compared exactly:
     /// `fed:ab` has nothing to do with `fed:abc`.
     FederationId,
     Rule { what: "federation id", least: 1, max: MAX_ID_BYTES, allows: is_graphic }
@@ -139,18 +139,18 @@ text!(
     Rule { what: "team id", least: 1, max: MAX_ID_BYTES, allows: is_graphic }
 );
 text!(
-    /// A federation's name for people: 1 to 128 bytes of UTF-8 without control characters.
+    /// The display name of a federation: 1 to 128 bytes of UTF-8 without control characters.
     Name,
     Rule { what: "name", least: 1, max: MAX_NAME_BYTES, allows: is_printable }
 );
 text!(
-    /// What kind of action a proposal is for: 1 to 64 bytes of printable ASCII without spaces.
+    /// The type of a proposal's action: 1 to 64 bytes of printable ASCII without spaces.
     ActionType,
     Rule { what: "action type", least: 1, max: MAX_ACTION_TYPE_BYTES, allows: is_graphic }
 );
 text!(
-    /// What a proposal says to people: up to 4 096 bytes of UTF-8 in which a line feed is the only
-    /// control character.
+    /// A proposal's description for people: up to 4 096 bytes of UTF-8. Line feeds are the only control
+    /// characters allowed.
     Description,
     Rule { what: "description", least: 0, max: MAX_DESCRIPTION_BYTES, allows: is_printable_or_line_feed }
 );

@@ -1,4 +1,4 @@
-//! Ordered time: the only time there is in the registry.
+//! Ordered time, the only clock of the registry.
 
 use core::fmt;
 
@@ -7,31 +7,31 @@ use serde::{Deserialize, Serialize};
 /// Milliseconds in a day.
 pub const MILLIS_PER_DAY: u64 = 24 * 60 * 60 * 1000;
 
-/// Milliseconds since the Unix epoch as the council ordered them, never a clock's.
+/// Milliseconds since the Unix epoch, as ordered by the council and never read from a clock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct OrderedTime(pub u64);
 
 impl OrderedTime {
-    /// Whole days that have passed since `earlier`; 0 if it is not earlier.
+    /// Returns the number of whole days since `earlier`, or 0 if it is not earlier.
     #[must_use]
     pub const fn days_since(self, earlier: Self) -> u64 {
         self.0.saturating_sub(earlier.0) / MILLIS_PER_DAY
     }
 
-    /// This many days later.
+    /// Returns the time this many days later.
     #[must_use]
     pub const fn plus_days(self, days: u64) -> Self {
         Self(self.0.saturating_add(days.saturating_mul(MILLIS_PER_DAY)))
     }
 
-    /// This many days earlier, or the epoch.
+    /// Returns the time this many days earlier, but not before the Unix epoch.
     #[must_use]
     pub const fn minus_days(self, days: u64) -> Self {
         Self(self.0.saturating_sub(days.saturating_mul(MILLIS_PER_DAY)))
     }
 }
 
-/// As RFC 3339 has it, in UTC.
+/// Formats the time as RFC 3339 in UTC.
 impl fmt::Display for OrderedTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (year, month, day) = date(self.0 / MILLIS_PER_DAY);
@@ -42,16 +42,16 @@ impl fmt::Display for OrderedTime {
     }
 }
 
-/// Year, month and day of a day counted from 1970-01-01. Years are counted from March here, so that
-/// the leap day is the last one of its year.
+/// Returns the year, month and day of a day counted from 1970-01-01. Internally, years begin in March, so
+/// that the leap day is the last day of its year.
 const fn date(day: u64) -> (u64, u64, u64) {
     const DAYS_OF_400_YEARS: u64 = 146_097;
-    // From 0000-03-01.
+    // Count from 0000-03-01.
     let day = day + 719_468;
     let (cycles, day) = (day / DAYS_OF_400_YEARS, day % DAYS_OF_400_YEARS);
     let year = (day - day / 1_460 + day / 36_524 - day / 146_096) / 365;
     let day = day - (365 * year + year / 4 - year / 100);
-    // The months from March on have 153 days in each five.
+    // From March on, every five months have 153 days.
     let month = (5 * day + 2) / 153;
     let day = day - (153 * month + 2) / 5 + 1;
     let year = 400 * cycles + year;

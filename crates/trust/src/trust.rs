@@ -1,4 +1,4 @@
-//! Trust: what one federation makes of another, and how it changes with what they do together.
+//! Trust of one federation in another, and its changes by their interactions.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -12,30 +12,30 @@ use crate::{
     bootstrap::Caps,
     federation::Federation,
     table::{Index, Record},
-    wire::{Reader, Write},
+    wire::{Read, Reader, Write},
 };
 
-/// How two federations relate, as the source of the trust sees it.
+/// The relationship between two federations, as declared by the source of the trust.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Relationship {
-    /// No more: the record and its counters stay, but the target may not witness and the score
-    /// speaks for nobody.
+    /// The trust has ended. The record and its counters stay, but the target may not witness, and the score
+    /// does not count for its reputation.
     None,
     /// Mutual recognition.
     Peer,
-    /// The source is above the target.
+    /// The source is the target's parent.
     Parent,
-    /// The source is below the target.
+    /// The source is the target's child.
     Child,
-    /// One-sided.
+    /// One-sided trust.
     Trusted,
-    /// Mutual, and close.
+    /// Mutual and close trust.
     Allied,
 }
 
 impl Relationship {
-    /// All of them, in the order of their bytes.
+    /// All relationships, in the order of their encoding.
     pub const ALL: [Self; 6] =
         [Self::None, Self::Peer, Self::Parent, Self::Child, Self::Trusted, Self::Allied];
 
@@ -43,7 +43,7 @@ impl Relationship {
         self as u8
     }
 
-    /// Whether it speaks for the target at all.
+    /// Returns true if the trust counts at all.
     pub(crate) const fn counts(self) -> bool {
         !matches!(self, Self::None)
     }
@@ -71,7 +71,7 @@ impl fmt::Display for Relationship {
     }
 }
 
-/// Trust of a source in a target, as it is stored.
+/// The stored record of a source's trust in a target.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Trust {
     pub(crate) source: Index<Federation>,
@@ -86,16 +86,17 @@ pub(crate) struct Trust {
     pub(crate) pace: Pace,
 }
 
-/// How fast successes came.
+/// Successful interactions that earn no trust, and the time of the last one that did.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub(crate) struct Pace {
-    /// Successes that earn nothing: they came too soon after another, or were only to be noted.
+    /// Number of successful interactions that earn nothing: they came too soon after another, or were only
+    /// noted.
     uncounted: u32,
-    /// The last one that counted, since one a day does.
+    /// Time of the last one that counted. One a day does.
     counted_at: OrderedTime,
 }
 
-/// Stands in the byte of the relationship if the pace follows the record.
+/// Flag in the byte of the relationship. If set, the pace is encoded after the record.
 const HAS_PACE: u8 = 0x80;
 
 impl Trust {
@@ -147,30 +148,30 @@ impl Trust {
         Ok(trust)
     }
 
-    /// The successes that earn trust.
+    /// Returns the number of successful interactions that earn trust.
     pub(crate) const fn earned(&self) -> u32 {
         self.successful.saturating_sub(self.pace.uncounted)
     }
 
-    /// Whether a success at this time would earn anything.
+    /// Returns true if a successful interaction at this time would earn trust.
     pub(crate) fn success_counts(&self, rules: RegistryRules, at: OrderedTime) -> bool {
         !rules.are_second()
             || at >= self.pace.counted_at.plus_days(1)
             || self.pace.counted_at == OrderedTime(0)
     }
 
-    /// The first time from `at` on at which a success counts.
+    /// Returns the first time from `at` on at which a successful interaction counts.
     pub(crate) fn next_success(&self, rules: RegistryRules, at: OrderedTime) -> OrderedTime {
         if self.success_counts(rules, at) { at } else { self.pace.counted_at.plus_days(1) }
     }
 
-    /// Whether the target may witness for the source, by this alone.
+    /// Returns true if this trust permits the target to witness for the source.
     pub(crate) fn lets_witness(&self, least: Score) -> bool {
         self.relationship.counts() && self.witness_allowed && self.score >= least
     }
 
-    /// Counts an interaction and moves the score: up by a step but not above the cap, down by a
-    /// step but not below the floor; a success never lowers it, a failure never raises it.
+    /// Records an interaction and moves the score by a step: up to the cap at most, or down to the floor at
+    /// most. A successful interaction never lowers the score, and a failed one never raises it.
     pub(crate) fn interact(
         &mut self,
         successful: bool,
@@ -197,7 +198,7 @@ impl Trust {
         }
     }
 
-    /// Counts an interaction that moves nothing.
+    /// Records an interaction without moving the score.
     fn note(&mut self, successful: bool, at: OrderedTime) {
         self.last_interaction = Some(at);
         if successful && self.successful < u32::MAX {
@@ -215,28 +216,28 @@ impl Record for Trust {
     }
 }
 
-/// Trust, for whoever asks.
+/// Details of a source's trust in a target.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct TrustView {
-    /// Who trusts.
+    /// The trusting federation.
     pub source: FederationId,
-    /// Who is trusted.
+    /// The trusted federation.
     pub target: FederationId,
-    /// How they relate.
+    /// Their relationship, as declared by the source.
     pub relationship: Relationship,
-    /// Whether the target says the same of the source.
+    /// True if the target declares the same relationship with the source.
     pub mutual: bool,
-    /// Since when.
+    /// Time at which the trust was established.
     pub established_at: OrderedTime,
-    /// How much.
+    /// The trust score.
     pub score: Score,
-    /// Whether the target may witness the source's proposals.
+    /// True if the target may witness the source's proposals.
     pub witness_allowed: bool,
-    /// When they last had to do with each other.
+    /// Time of their last interaction.
     pub last_interaction: Option<OrderedTime>,
-    /// Interactions that went well.
+    /// Number of successful interactions.
     pub successful: u32,
-    /// Interactions that did not.
+    /// Number of failed interactions.
     pub failed: u32,
 }
 
@@ -291,7 +292,7 @@ impl Registry {
         let known = self.trusts.at(trust);
         let created = self.federations.at(target).created_at;
         let cap = Caps::of(&self.policy, created, known.earned(), at).effective();
-        // Whoever lowers a score need not lower it below what was earned since.
+        // A score can be lowered to a value that is still above the cap.
         let falls = self.rules.are_second() && score <= known.score;
         if score > cap && !falls {
             return Err(Rejection::ScoreAboveCap { score, cap });
@@ -299,7 +300,8 @@ impl Registry {
         Ok(Step::SetScore { trust, score })
     }
 
-    /// The other federation. One that was stopped can be trusted less, but not more.
+    /// Finds the other federation. Trust in a suspended, quarantined or dissolved one can be lowered, but not
+    /// raised.
     fn trustee(
         &self,
         author: Index<Federation>,
@@ -376,25 +378,26 @@ impl Registry {
         (id(trust.source), id(trust.target))
     }
 
-    /// What a federation makes of another; `None` if it never said, or one of them is unknown.
+    /// Returns a federation's trust in another, or `None` if it never established any or one of them is
+    /// unknown.
     #[must_use]
     pub fn trust(&self, source: &FederationId, target: &FederationId) -> Option<TrustView> {
         let pair = (self.find(source).ok()?, self.find(target).ok()?);
         self.indexes.trusts.get(&pair).map(|index| self.view_trust(*index))
     }
 
-    /// All that a federation makes of others, in the order of their registration.
+    /// Returns a federation's trust in others, in the order of their registration.
     pub fn trust_from(&self, source: &FederationId) -> impl Iterator<Item = TrustView> + '_ {
         self.outgoing(self.find(source).ok()).map(|index| self.view_trust(index))
     }
 
-    /// All that others make of a federation, in the order in which they established it.
+    /// Returns the trust of others in a federation, in the order in which it was established.
     pub fn trust_in(&self, target: &FederationId) -> impl Iterator<Item = TrustView> + '_ {
         let links = self.find(target).ok().map(|index| &self.indexes.links[index.place()]);
         links.into_iter().flat_map(|links| &links.trusted_by).map(|index| self.view_trust(*index))
     }
 
-    /// All trust relations, in the order in which they were established.
+    /// Returns all trust relations, in the order in which they were established.
     pub fn trust_relations(&self) -> impl Iterator<Item = TrustView> + '_ {
         self.trusts.iter().map(|(index, _)| self.view_trust(index))
     }

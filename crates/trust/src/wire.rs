@@ -1,73 +1,73 @@
-//! Reading and writing bytes, strictly: whatever is read is written again with the same bytes.
+//! Strict encoding and decoding: whatever can be decoded is encoded with the same bytes again.
 
 use alloc::{string::String, vec::Vec};
 
-use jurat_crypto::{Digest, KeyError, Signature, VerifyingKey};
+use jurat_crypto::{FieldError, FieldReader, KeyError, VerifyingKey};
 
 use crate::{ActionError, FederationId, OrderedTime, Score, ScoreError, TeamId, TextError};
 
-/// Why bytes are not what they should be.
+/// An error decoding bytes.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
-    /// The bytes end within a part.
+    /// The bytes end within a field.
     #[error("the bytes end within the {0}")]
     Truncated(&'static str),
-    /// Bytes are left over.
+    /// There are trailing bytes.
     #[error("{0} bytes are left over at the end")]
     Trailing(usize),
-    /// More bytes than any operation has.
-    #[error("{length} bytes, at most {max} are taken")]
+    /// There are more bytes than any operation has.
+    #[error("{length} bytes, the limit is {max}")]
     TooLong {
-        /// How many there are.
+        /// Number of bytes.
         length: usize,
-        /// How many there may be.
+        /// Maximum number of bytes.
         max: usize,
     },
-    /// The version is none that this program knows.
+    /// This program doesn't know the version of the encoding.
     #[error("version {0} of the layout; this program knows version 1")]
     Version(u8),
-    /// A number that stands for nothing.
-    #[error("{value} is no {what}")]
+    /// A number has no meaning in its field.
+    #[error("{value} is not a valid {what}")]
     Value {
-        /// Which part.
+        /// The field.
         what: &'static str,
-        /// What it said.
+        /// The number.
         value: u64,
     },
-    /// More of something than there may be.
-    #[error("{count} {what}, at most {max} are taken")]
+    /// A list has too many items.
+    #[error("{count} {what}, the limit is {max}")]
     TooMany {
-        /// Of what.
+        /// The kind of items.
         what: &'static str,
-        /// How many there are.
+        /// Number of items.
         count: usize,
-        /// How many there may be.
+        /// Maximum number of items.
         max: usize,
     },
-    /// None of what there must be at least one of.
+    /// A list is empty that needs at least one item.
     #[error("no {0} where at least one is needed")]
     None(&'static str),
-    /// A list is not strictly ascending, so it has something twice or more than one spelling.
+    /// A list is not strictly ascending, so it has duplicates or more than one possible encoding.
     #[error("the {0} are not in strictly ascending order, or one of them is there twice")]
     Order(&'static str),
-    /// A threshold of nobody, or of more than there are.
+    /// A threshold is zero, or above the number of keys.
     #[error("a threshold of {threshold} with {keys} keys; it is at least 1 and at most the number of keys")]
     Threshold {
         /// The threshold.
         threshold: u8,
-        /// How many keys there are.
+        /// Number of keys.
         keys: usize,
     },
     /// A text is not UTF-8.
     #[error("the {0} is not UTF-8")]
     NotUtf8(&'static str),
-    /// A text is not one that may stand there.
+    /// A text is invalid for its field.
     #[error(transparent)]
     Text(#[from] TextError),
-    /// A score is above one.
+    /// A score is above 10 000 basis points.
     #[error(transparent)]
     Score(#[from] ScoreError),
-    /// A key is none that Jurat accepts.
+    /// A key is not one that Jurat accepts.
     #[error(transparent)]
     Key(#[from] KeyError),
     /// A payload does not fit its action type.
@@ -75,54 +75,47 @@ pub enum DecodeError {
     Action(#[from] ActionError),
 }
 
-/// A cursor over bytes from outside.
-pub(crate) struct Reader<'a> {
-    rest: &'a [u8],
+impl FieldError for DecodeError {
+    fn truncated(field: &'static str) -> Self {
+        Self::Truncated(field)
+    }
+
+    fn trailing(count: usize) -> Self {
+        Self::Trailing(count)
+    }
 }
 
-impl<'a> Reader<'a> {
-    pub(crate) const fn new(bytes: &'a [u8]) -> Self {
-        Self { rest: bytes }
-    }
+/// A reader with the errors of this crate.
+pub(crate) type Reader<'a> = FieldReader<'a, DecodeError>;
 
-    pub(crate) fn finish(self) -> Result<(), DecodeError> {
-        if self.rest.is_empty() { Ok(()) } else { Err(DecodeError::Trailing(self.rest.len())) }
-    }
+/// Decoding of this crate's types.
+pub(crate) trait Read<'a> {
+    fn bool(&mut self, what: &'static str) -> Result<bool, DecodeError>;
 
-    /// All that is left.
-    pub(crate) const fn rest(self) -> &'a [u8] {
-        self.rest
-    }
+    fn time(&mut self, what: &'static str) -> Result<OrderedTime, DecodeError>;
 
-    pub(crate) fn array<const N: usize>(&mut self, what: &'static str) -> Result<&'a [u8; N], DecodeError> {
-        let (taken, rest) = self.rest.split_first_chunk().ok_or(DecodeError::Truncated(what))?;
-        self.rest = rest;
-        Ok(taken)
-    }
+    fn score(&mut self, what: &'static str) -> Result<Score, DecodeError>;
 
-    pub(crate) fn bytes(&mut self, length: usize, what: &'static str) -> Result<&'a [u8], DecodeError> {
-        let (taken, rest) = self.rest.split_at_checked(length).ok_or(DecodeError::Truncated(what))?;
-        self.rest = rest;
-        Ok(taken)
-    }
+    fn text(&mut self, length: usize, what: &'static str) -> Result<&'a str, DecodeError>;
 
-    pub(crate) fn u8(&mut self, what: &'static str) -> Result<u8, DecodeError> {
-        self.array(what).map(|[byte]| *byte)
-    }
+    /// Reads a text that is preceded by its length in one byte.
+    fn short(&mut self, what: &'static str) -> Result<&'a str, DecodeError>;
 
-    pub(crate) fn u16(&mut self, what: &'static str) -> Result<u16, DecodeError> {
-        self.array(what).map(|bytes| u16::from_be_bytes(*bytes))
-    }
+    fn federation(&mut self) -> Result<FederationId, DecodeError>;
 
-    pub(crate) fn u32(&mut self, what: &'static str) -> Result<u32, DecodeError> {
-        self.array(what).map(|bytes| u32::from_be_bytes(*bytes))
-    }
+    fn team(&mut self) -> Result<TeamId, DecodeError>;
 
-    pub(crate) fn u64(&mut self, what: &'static str) -> Result<u64, DecodeError> {
-        self.array(what).map(|bytes| u64::from_be_bytes(*bytes))
-    }
+    /// Reads a list that is preceded by its count in one byte, with at most `max` items.
+    fn list<T>(
+        &mut self,
+        what: &'static str,
+        max: usize,
+        item: impl FnMut(&mut Self) -> Result<T, DecodeError>,
+    ) -> Result<Vec<T>, DecodeError>;
+}
 
-    pub(crate) fn bool(&mut self, what: &'static str) -> Result<bool, DecodeError> {
+impl<'a> Read<'a> for Reader<'a> {
+    fn bool(&mut self, what: &'static str) -> Result<bool, DecodeError> {
         match self.u8(what)? {
             0 => Ok(false),
             1 => Ok(true),
@@ -130,46 +123,32 @@ impl<'a> Reader<'a> {
         }
     }
 
-    pub(crate) fn time(&mut self, what: &'static str) -> Result<OrderedTime, DecodeError> {
+    fn time(&mut self, what: &'static str) -> Result<OrderedTime, DecodeError> {
         self.u64(what).map(OrderedTime)
     }
 
-    pub(crate) fn score(&mut self, what: &'static str) -> Result<Score, DecodeError> {
+    fn score(&mut self, what: &'static str) -> Result<Score, DecodeError> {
         Ok(Score::new(self.u16(what)?)?)
     }
 
-    pub(crate) fn digest(&mut self, what: &'static str) -> Result<Digest, DecodeError> {
-        self.array(what).map(|bytes| Digest::from_bytes(*bytes))
-    }
-
-    pub(crate) fn key(&mut self) -> Result<VerifyingKey, DecodeError> {
-        Ok(VerifyingKey::from_bytes(*self.array("key")?)?)
-    }
-
-    pub(crate) fn signature(&mut self) -> Result<Signature, DecodeError> {
-        self.array("signature").map(|bytes| Signature::from_bytes(*bytes))
-    }
-
-    pub(crate) fn text(&mut self, length: usize, what: &'static str) -> Result<&'a str, DecodeError> {
+    fn text(&mut self, length: usize, what: &'static str) -> Result<&'a str, DecodeError> {
         core::str::from_utf8(self.bytes(length, what)?).map_err(|_| DecodeError::NotUtf8(what))
     }
 
-    /// A text after its length in one byte.
-    pub(crate) fn short(&mut self, what: &'static str) -> Result<&'a str, DecodeError> {
+    fn short(&mut self, what: &'static str) -> Result<&'a str, DecodeError> {
         let length = self.u8(what)?;
         self.text(length.into(), what)
     }
 
-    pub(crate) fn federation(&mut self) -> Result<FederationId, DecodeError> {
+    fn federation(&mut self) -> Result<FederationId, DecodeError> {
         Ok(FederationId::new(self.short("federation id")?)?)
     }
 
-    pub(crate) fn team(&mut self) -> Result<TeamId, DecodeError> {
+    fn team(&mut self) -> Result<TeamId, DecodeError> {
         Ok(TeamId::new(self.short("team id")?)?)
     }
 
-    /// As many items as the byte before them says, at most `max`.
-    pub(crate) fn list<T>(
+    fn list<T>(
         &mut self,
         what: &'static str,
         max: usize,
@@ -183,12 +162,12 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Checks that a list has one spelling and nothing twice.
+/// Checks that a list is strictly ascending, so that it has one encoding and no duplicates.
 pub(crate) fn ascending<T: Ord>(items: &[T], what: &'static str) -> Result<(), DecodeError> {
     if items.windows(2).all(|pair| pair[0] < pair[1]) { Ok(()) } else { Err(DecodeError::Order(what)) }
 }
 
-/// Appends the crate's layouts to bytes.
+/// Encoding of the crate's types.
 pub(crate) trait Write {
     fn u8(&mut self, value: u8);
     fn bytes(&mut self, bytes: &[u8]);
@@ -213,7 +192,7 @@ pub(crate) trait Write {
         self.bytes(key.as_bytes());
     }
 
-    /// The length of something that is bounded far below what the byte holds.
+    /// Writes a length in one byte. All lengths are limited to far less than it holds.
     fn count(&mut self, count: usize) {
         self.u8(u8::try_from(count).unwrap_or(u8::MAX));
     }
@@ -241,7 +220,7 @@ impl Write for Vec<u8> {
     }
 }
 
-/// Lower-case hex, for errors that name a key.
+/// Formats bytes as lower-case hex, for errors that name a key.
 pub(crate) fn hex(bytes: &[u8]) -> String {
     use core::fmt::Write as _;
     bytes.iter().fold(String::new(), |mut text, byte| {

@@ -1,4 +1,4 @@
-//! Witnesses: federations from outside that saw a proposal.
+//! Witnesses: federations that testify to a proposal which does not affect them.
 
 use alloc::vec::Vec;
 
@@ -15,15 +15,15 @@ use crate::{
 /// A federation that may witness.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct EligibleWitness {
-    /// Which.
+    /// The federation.
     pub federation: FederationId,
-    /// The proposer's score of it.
+    /// The proposer's trust score of it.
     pub score: Score,
 }
 
 impl Registry {
-    /// A pending proposal that this federation may witness. What it was when it witnessed is what
-    /// counts; a testimony stands though the federation falls afterwards.
+    /// Finds a pending proposal that this federation may witness now. A testimony stays valid even if the
+    /// federation could no longer give it later.
     pub(crate) fn find_witnessable(
         &self,
         author: Index<Federation>,
@@ -63,7 +63,8 @@ impl Registry {
         self.find(action?.subject()?).ok()
     }
 
-    /// Whether anybody could witness a proposal if its proposer trusted them.
+    /// Returns true if there is a federation that could witness a proposal, provided that its proposer trusts
+    /// it.
     pub(crate) fn has_possible_witness(&self, draft: &Draft, affected: &[Index<Federation>]) -> bool {
         if !self.rules.are_second() {
             return true;
@@ -94,10 +95,10 @@ impl Registry {
         self.complete(index, events);
     }
 
-    /// Who may witness proposals of a federation, by falling score and then by id: active,
-    /// operational, trusted with permission, and with at least `least`, or what the policy asks
-    /// for. A `least` of 0 is 0; below the policy's number it answers a question, it does not let
-    /// anyone witness.
+    /// Returns the federations that may witness the proposals of another, by falling score and then by id.
+    /// They are active, operational, permitted to witness, and have at least the score `least`, or the
+    /// policy's minimum if it is `None`. A `least` below the policy's minimum, such as 0, only lists more
+    /// federations; it doesn't let them witness.
     pub fn eligible_witnesses(
         &self,
         proposer: &FederationId,
@@ -117,7 +118,7 @@ impl Registry {
         Ok(eligible)
     }
 
-    /// What a proposal still needs.
+    /// Returns the requirements of a proposal, met and unmet.
     pub fn requirements(&self, id: &ProposalId) -> Result<Requirements, Rejection> {
         let index = *self.indexes.proposals.get(id).ok_or(Rejection::UnknownProposal(*id))?;
         let proposal = self.proposals.at(index);
@@ -141,23 +142,23 @@ impl Registry {
     }
 }
 
-/// What a proposal has and what it lacks.
+/// Requirements of a proposal, met and unmet.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Requirements {
-    /// Whom it affects, the proposer included.
+    /// The affected federations, the proposer included.
     pub affected: Vec<FederationId>,
-    /// Which of them approved.
+    /// Affected federations that approved it.
     pub approved: Vec<FederationId>,
-    /// Which did not.
+    /// Affected federations that did not approve it yet.
     pub missing: Vec<FederationId>,
-    /// Who witnessed it.
+    /// Federations that witnessed it.
     pub witnesses: Vec<FederationId>,
-    /// Whether it needs a witness from outside.
+    /// True if a witness from outside has to testify.
     pub external_witness_needed: bool,
-    /// Whether it has one.
+    /// True if a witness testified.
     pub external_witness_present: bool,
-    /// Whether it has all it needs.
+    /// True if all requirements are met.
     pub all_met: bool,
-    /// Where it stands.
+    /// Status of the proposal.
     pub status: crate::ProposalStatus,
 }

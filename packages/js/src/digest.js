@@ -11,7 +11,8 @@ export async function digest(file, { progress, signal } = {}) {
   const hasher = sha256.create();
   let done = 0;
   for await (const piece of pieces(file)) {
-    signal?.throwIfAborted();
+    // `throwIfAborted` is younger than browsers that this has to work in.
+    if (signal?.aborted) throw signal.reason ?? new DOMException("the reading was stopped", "AbortError");
     hasher.update(piece);
     done += piece.length;
     progress?.(done);

@@ -52,7 +52,7 @@ export function signers({ text, signatures }, keys, refuse) {
       const time = signer.type === LOG ? null : readU64(line.bytes);
       if (!signed.has(signer) || time < signed.get(signer)) signed.set(signer, time);
     } else if (named.length > 0) {
-      throw refuse(named.at(-1));
+      throw refuse(named[named.length - 1]);
     }
   }
   return signed;

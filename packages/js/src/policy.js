@@ -147,16 +147,17 @@ function logMembers({ logs }, origin) {
  * Whether a quorum of the log's own members has signed a checkpoint's whole text, whichever way most of them did: as
  * the log or as cosigners, both with Ed25519. Only then do its extension lines prove anything.
  *
- * One log key alone may be that of any member, so it takes a member's own name beside it, `origin/member`, to say that
- * the log has no others.
+ * One log key may be that of any member. So where the policy names a single member, the lines are believed only if its
+ * cosignatures are all that the policy asks for.
  */
 export function membersAgree(policy, origin, signedLogs, cosigned) {
   const isMember = ({ name }) => name.startsWith(`${origin}/`) && /^[^/]+$/.test(name.slice(origin.length + 1));
   const signed = signedLogs.filter(({ name, type }) => name === origin && type !== ML_DSA_COSIGNER).length;
-  const cosigners = [...cosigned.keys()].filter((witness) => witness.type === COSIGNER && isMember(witness)).length;
-  const named = new Set(policy.witnesses.filter(isMember).map(({ name }) => name)).size;
-  const members = Math.max(logMembers(policy, origin), named);
-  return (members > 1 || named > 0) && Math.max(cosigners, signed) >= councilQuorum(members);
+  const names = (witnesses) => new Set(witnesses.filter(isMember).map(({ name }) => name)).size;
+  const cosigners = names([...cosigned.keys()].filter(({ type }) => type === COSIGNER));
+  const members = Math.max(logMembers(policy, origin), names(policy.witnesses));
+  if (members === 1) return cosigners === 1 && missing(policy, new Set([...cosigned.keys()].filter(isMember))) === 0;
+  return Math.max(cosigners, signed) >= councilQuorum(members);
 }
 
 /**

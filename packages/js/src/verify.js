@@ -101,7 +101,7 @@ function endorse(note, origin, policy) {
 }
 
 /** The latest time that `jurat verify` writes as a date: the end of the year 9999, in the last of all time zones. */
-const LAST_DATE = 253402207200999n;
+const LAST_DATE = 253402207200000n;
 
 /** A time in milliseconds as RFC 3339 in UTC, with that many digits of the second's fraction. */
 function rfc3339(time, digits) {

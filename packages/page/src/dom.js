@@ -1,9 +1,21 @@
 // Making elements without markup: whatever a file or a node says stays text.
 
-/** An element with properties and children; a child that is a string becomes text, `null` nothing. */
+import { digest } from "jurat";
+
+/** Control characters, and those that turn a text around or can't be seen. */
+const HIDDEN = /[\p{Cc}\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff]/gu;
+
+/**
+ * A text of others in which nothing is hidden, as the program prints it: without this, a name could read as somebody
+ * else's.
+ */
+export const printable = (text) => text.replace(HIDDEN, (character) => `\\u{${character.codePointAt(0).toString(16)}}`);
+
+/** An element with properties and children; a child that is a string becomes [`printable`] text, `null` nothing. */
 export function element(name, properties = {}, ...children) {
   const made = Object.assign(document.createElement(name), properties);
-  made.append(...children.filter((child) => child !== null));
+  const shown = children.filter((child) => child !== null);
+  made.append(...shown.map((child) => (typeof child === "string" ? printable(child) : child)));
   return made;
 }
 
@@ -17,8 +29,20 @@ export const byId = (id) => document.getElementById(id);
 export function localTime(rfc3339) {
   const date = new Date(rfc3339);
   const isDate = !Number.isNaN(date.getTime());
-  const text = isDate ? date.toLocaleString(undefined, { dateStyle: "long", timeStyle: "long" }) : rfc3339;
-  return isDate ? element("time", { dateTime: rfc3339 }, text) : text;
+  if (!isDate) return rfc3339;
+  // Some languages write dates with marks of direction.
+  const textContent = date.toLocaleString(undefined, { dateStyle: "long", timeStyle: "long" });
+  return element("time", { dateTime: rfc3339, textContent });
+}
+
+const filled = new WeakMap();
+
+/** Fills a place if what it is to show has changed: else whoever reads there would lose focus, or hear it again. */
+export function fill(place, value, make) {
+  const shown = JSON.stringify(value);
+  if (filled.get(place) === shown) return;
+  filled.set(place, shown);
+  place.replaceChildren(...make(value));
 }
 
 /** Shows a file as the one chosen in a field. */
@@ -30,7 +54,7 @@ export function setFile(field, file) {
 
 /**
  * Calls `take` when a file is chosen in a field. The field is emptied first: Chromium reports no change when the same
- * file is chosen again, even if its content has changed.
+ * file is chosen again, even if its content has changed. After a reload or "back", browsers fill fields without a word.
  */
 export function onChoice(field, take) {
   let previous;
@@ -40,6 +64,7 @@ export function onChoice(field, take) {
   });
   field.addEventListener("cancel", () => previous && setFile(field, previous));
   field.addEventListener("change", take);
+  addEventListener("pageshow", (event) => event.persisted || field.files.length === 0 || take(event));
 }
 
 /** Lets files be dropped anywhere on the page. */
@@ -55,4 +80,16 @@ export function onDrop(take) {
     classList.remove("dropping");
     take([...event.dataTransfer.files]);
   });
+}
+
+/** The digest of a file, with progress in `place`: an element that holds a bar and is hidden otherwise. */
+export async function readDigest(file, place, signal) {
+  const bar = place.querySelector("progress");
+  bar.value = 0;
+  place.hidden = false;
+  try {
+    return await digest(file, { signal, progress: (bytes) => (bar.value = file.size === 0 ? 1 : bytes / file.size) });
+  } finally {
+    if (!signal.aborted) place.hidden = true;
+  }
 }

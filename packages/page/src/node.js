@@ -22,10 +22,15 @@ let shownSize = -1;
 async function refresh() {
   const [status] = await Promise.all([showStatus(), listTopics()]);
   if (status && status.log_size !== shownSize) {
-    shownSize = status.log_size;
     await Promise.all([showEntries(status.log_size), showRegistry()]);
+    shownSize = status.log_size;
   }
 }
 
-refresh();
-setInterval(() => document.hidden || refresh(), REFRESH);
+/** One round at a time, so that a slow node gets no more requests than a fast one. */
+async function keepFresh() {
+  if (!document.hidden) await refresh().catch((error) => console.error(error));
+  setTimeout(keepFresh, REFRESH);
+}
+
+keepFresh();

@@ -2,24 +2,26 @@
 
 import { describePolicy } from "jurat";
 import { decodeUtf16 } from "../../js/src/saved.js";
-import { byId, onChoice, onDrop, setFile } from "./dom.js";
+import { byId, onChoice, onDrop, printable, setFile } from "./dom.js";
 import { showVerdict } from "./explain.js";
 import { builtIn, check } from "./policies.js";
 
 const SLOTS = ["document", "receipt", "policy"];
-/** No receipt or policy is larger, so more of a file need not be read to know what it is. */
-const LONGEST = 1024 * 1024;
+/** All receipts and policies are shorter, so more of a file need not be read to know that it is something else. */
+const LONGEST = 1024 * 1024 + 1;
 
 const hasPolicy = builtIn.length > 0;
 const chosen = { document: null, receipt: null, policy: null };
 let running = new AbortController();
+
+const beginning = (file) => file.slice(0, LONGEST).arrayBuffer();
 
 /**
  * What a file is by what stands in it. A page with a policy of its own takes no other: whoever sends a forged
  * receipt could send a policy along that approves of it.
  */
 async function kindOf(file) {
-  const bytes = new Uint8Array(await file.slice(0, LONGEST).arrayBuffer());
+  const bytes = new Uint8Array(await beginning(file));
   const text = new TextDecoder().decode(decodeUtf16(bytes) ?? bytes).trimStart();
   if (text.startsWith("c2sp.org/tlog-proof@")) return "receipt";
   const isPolicy = /^log\s+\S+\+[0-9a-f]{8}\+/m.test(text) && /^quorum\s/m.test(text);
@@ -67,8 +69,8 @@ async function recheck() {
   const missing = SLOTS.find((slot) => !chosen[slot] && !(slot === "policy" && hasPolicy));
   if (missing) return showMissing(verdict, missing);
   try {
-    const policies = hasPolicy ? builtIn : [{ policy: await policy.arrayBuffer() }];
-    const result = await check(file, await receipt.arrayBuffer(), policies, {
+    const policies = hasPolicy ? builtIn : [{ policy: await beginning(policy) }];
+    const result = await check(file, await beginning(receipt), policies, {
       signal,
       progress: (bytes) => showProgress(bytes, file.size),
     });
@@ -94,12 +96,18 @@ function showProgress(bytes, size) {
   byId("done").textContent = `${mib(bytes)} of ${mib(size)} MiB`;
 }
 
-/** The browser can't read a file: it was moved, changed or taken away since it was chosen. */
+/** The browser can't read a file: it is a folder, or was moved, changed or taken away since it was chosen. */
 function showUnreadable(place, error) {
   place.className = "verdict unsure";
-  place.textContent = `A file can't be read; choose it again. (${error.message})`;
+  place.textContent = `This can't be read. If it is a file and no folder, choose it again. (${error.message})`;
   place.hidden = false;
 }
+
+/** Lets an action take files, and says so if one can't be read. */
+const reading =
+  (action) =>
+  (...taken) =>
+    action(...taken).catch((error) => showUnreadable(byId("verdict"), error));
 
 function start() {
   byId("unsupported").hidden = true;
@@ -108,10 +116,10 @@ function start() {
     const { witnesses, fewest } = describePolicy(builtIn[builtIn.length - 1].policy);
     byId("policy-file").hidden = true;
     byId("trusted").hidden = false;
-    byId("trusted").textContent = `This page trusts a record that at least ${fewest} of these have confirmed: ${witnesses.join(", ")}.`;
+    byId("trusted").textContent = `This page trusts a record that at least ${fewest} of these have confirmed: ${printable(witnesses.join(", "))}.`;
   }
-  for (const slot of SLOTS) onChoice(byId(slot), () => choose(slot));
-  onDrop(take);
+  for (const slot of SLOTS) onChoice(byId(slot), reading(() => choose(slot)));
+  onDrop(reading(take));
 }
 
 start();

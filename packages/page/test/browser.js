@@ -14,6 +14,8 @@ export async function launch() {
 export async function open(browser, url, options = {}) {
   const page = await browser.newPage(options);
   const surprises = [];
+  // Playwright catches the choice of files only as long as somebody listens, and takes a moment to begin.
+  page.on("filechooser", () => {});
   page.on("console", (message) => message.type() === "error" && surprises.push(message.text()));
   page.on("pageerror", (error) => surprises.push(String(error)));
   page.on("dialog", (dialog) => surprises.push(dialog.message()) && dialog.dismiss());

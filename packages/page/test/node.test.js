@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, before, test } from "node:test";
@@ -92,6 +92,114 @@ test("a file is attested in the browser, and the receipt holds for the program",
   assert.equal(verdict.valid, true);
   assert.match(verdict.attestor, /^ana\.example\+/);
   assert.ok(!Buffer.from(readFileSync(join(folder, "saved.txt.jurat"))).includes("secret"));
+  assert.deepEqual(surprises, []);
+});
+
+test("a node that lies about a receipt, or has none, convinces nobody", async () => {
+  const { page } = await open(browser, url);
+  writeFileSync(join(folder, "other.txt"), "another file");
+  jurat("attest", "other.txt", "--key", "press.key", "--node", url);
+  const receipt = readFileSync(join(folder, "other.txt.jurat"), "utf8");
+  await page.route("**/api/v1/receipts/*", (route) => route.fulfill({ json: { receipt } }));
+  const choose = () => page.getByLabel("File", { exact: true }).first().setInputFiles(file("mine.txt", "known to the log"));
+  await choose();
+  await page.getByText("This is not the document that was vouched for").waitFor();
+  await page.route("**/api/v1/receipts/*", (route) => route.fulfill({ status: 503, json: {} }));
+  await choose();
+  await page.locator("#found .entries").getByText("press.example", { exact: true }).waitFor();
+  assert.equal(await page.locator("#found .good").count(), 0);
+});
+
+test("only the file that was chosen last can be attested, once it is read", async () => {
+  const { page, surprises } = await open(browser, url);
+  await page.getByLabel("Your name").fill("ana.example");
+  await page.getByRole("button", { name: "Make a key" }).click();
+  const [field, preview] = [page.locator("#attested"), page.locator("#preview")];
+  await field.setInputFiles(file("small.txt", "small"));
+  await preview.waitFor();
+  const film = join(folder, "film.mp4");
+  writeFileSync(film, "");
+  truncateSync(film, 3 * 1024 ** 3);
+  await field.setInputFiles(film);
+  await page.locator("#attested-busy").waitFor();
+  assert.ok(await preview.isHidden());
+  await field.setInputFiles(file("small.txt", "small"));
+  await preview.waitFor();
+  assert.ok(await page.locator("#attested-busy").isHidden());
+  assert.deepEqual(surprises, []);
+});
+
+test("an entry stays open while somebody reads it and the log grows", async () => {
+  const { page, surprises } = await open(browser, url);
+  const entries = page.locator("#latest > li");
+  await entries.last().locator("summary").click();
+  const shown = await entries.count();
+  writeFileSync(join(folder, "newer.txt"), "newer");
+  jurat("attest", "newer.txt", "--key", "press.key", "--node", url);
+  await entries.nth(shown).waitFor();
+  await entries.first().getByText("newer.txt").first().waitFor();
+  assert.equal(await entries.last().locator("details[open]").count(), 1);
+  assert.deepEqual(surprises, []);
+});
+
+test("a node that is silent is told from one that is well", async () => {
+  const { page } = await open(browser, url);
+  await page.locator("#status").getByText("Entries").waitFor();
+  await page.clock.install();
+  await page.reload();
+  await page.locator("#status").getByText("Entries").waitFor();
+  await page.route("**/status", () => {});
+  // The next round, and the page's patience.
+  for (let tries = 0; tries < 60 && (await page.locator("#lost").isHidden()); tries += 1) await page.clock.runFor(1000);
+  await page.getByText("The node doesn't answer").waitFor();
+});
+
+test("the page works where the browser keeps nothing, or a damaged key", async () => {
+  const blocked = () =>
+    Object.defineProperty(window, "localStorage", {
+      get() {
+        throw new DOMException("denied", "SecurityError");
+      },
+    });
+  for (const [prepare, told] of [
+    [blocked, "This browser doesn't keep the key"],
+    [() => localStorage.getItem("jurat-key") ?? localStorage.setItem("jurat-key", "damaged"), "not an attestor's key file"],
+  ]) {
+    const context = await browser.newContext();
+    await context.addInitScript(prepare);
+    const { page, surprises } = await open(context, url);
+    await page.locator("#latest").getByText("press.example", { exact: true }).first().waitFor();
+    if (prepare !== blocked) await page.getByText(told).waitFor();
+    await page.getByLabel("Your name").fill("ana.example");
+    await page.getByRole("button", { name: "Make a key" }).click();
+    if (prepare === blocked) await page.getByText(told).waitFor();
+    await page.locator("#own-key").getByText("ana.example+").waitFor();
+    assert.deepEqual(surprises, []);
+    await context.close();
+  }
+});
+
+test("the keyboard alone is enough to attest a file", async () => {
+  const { page, surprises } = await open(browser, url);
+  const press = (key) => page.keyboard.press(key);
+  const focused = () => page.evaluate(() => document.activeElement.id);
+  await page.getByLabel("Your name").focus();
+  await page.keyboard.type("kim.example");
+  await press("Enter");
+  await page.locator("#own-key").getByText("kim.example+").waitFor();
+  assert.equal(await focused(), "save-key");
+  for (const id of ["forget-key", "attested"]) {
+    await press("Tab");
+    assert.equal(await focused(), id);
+  }
+  const [chooser] = await Promise.all([page.waitForEvent("filechooser"), press("Space")]);
+  await chooser.setFiles(file("typed.txt", "attested by keys"));
+  await page.locator("#preview").waitFor();
+  await press("Tab");
+  await press("Tab");
+  await press("Enter");
+  await page.locator("#attested-result").getByText("is exactly the file that kim.example vouched for").waitFor();
+  await page.waitForFunction(() => document.activeElement.id === "submit");
   assert.deepEqual(surprises, []);
 });
 

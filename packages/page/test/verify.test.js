@@ -1,7 +1,7 @@
 // The page that checks a document, as its readers use it.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -102,12 +102,63 @@ test("a policy saved in UTF-16 is recognised when it is dropped", async () => {
   assert.deepEqual(surprises, []);
 });
 
-test("markup in a file's name stays text", async () => {
+test("a folder can't be checked, and the page says so", async () => {
   const { page, surprises } = await open(browser, place(policies.council));
-  const name = "<img src=x onerror=alert(1)><script>alert(2)</script>.txt";
-  await drop(page, [[name, files.one], RECEIPT]);
+  const session = await page.context().newCDPSession(page);
+  const data = { items: [], files: [folder], dragOperationsMask: 1 };
+  for (const type of ["dragEnter", "dragOver", "drop"]) {
+    await session.send("Input.dispatchDragEvent", { type, x: 100, y: 100, data });
+  }
+  await page.getByText("This can't be read. If it is a file and no folder").waitFor();
+  assert.deepEqual(surprises, []);
+});
+
+test("a film in the receipt's place is no receipt, and is not read whole", async () => {
+  const { page, surprises } = await open(browser, place(policies.council));
+  const film = join(folder, "long.mp4");
+  writeFileSync(film, "");
+  truncateSync(film, 5 * 1024 ** 3);
+  await drop(page, [REPORT]);
+  await page.getByLabel("Receipt", { exact: true }).setInputFiles(film);
+  await page.getByText("The receipt can't be read").waitFor();
+  assert.deepEqual(surprises, []);
+});
+
+test("files that the browser puts in again after 'back' are checked", async () => {
+  const { page, surprises } = await open(browser, place(policies.council));
+  const names = ["report.txt", "report.txt.jurat"].map((name) => join(folder, name));
+  [files.one, receipts.one].forEach((content, at) => writeFileSync(names[at], content));
+  await page.getByLabel("Document", { exact: true }).setInputFiles(names[0]);
+  await page.getByLabel("Receipt", { exact: true }).setInputFiles(names[1]);
   await page.getByText("The document is unchanged").waitFor();
-  assert.ok((await text(page, "#verdict")).includes(name));
+  await page.goto("about:blank");
+  await page.goBack();
+  await page.getByText("The document is unchanged").waitFor();
+  assert.deepEqual(surprises, []);
+});
+
+test("a browser from 2021 is enough", async () => {
+  const context = await browser.newContext();
+  await context.addInitScript(() => {
+    for (const { prototype } of [Array, String, Uint8Array]) delete prototype.at;
+    delete Object.getPrototypeOf(Uint8Array.prototype).at;
+    delete AbortSignal.prototype.throwIfAborted;
+    delete AbortSignal.timeout;
+    delete Object.hasOwn;
+  });
+  const { page, surprises } = await open(context, place(policies.council));
+  await drop(page, [REPORT, RECEIPT]);
+  await page.getByText("The document is unchanged").waitFor();
+  assert.deepEqual(surprises, []);
+  await context.close();
+});
+
+test("markup in a file's name stays text, and what would turn it around is shown", async () => {
+  const { page, surprises } = await open(browser, place(policies.council));
+  const name = "<img src=x onerror=alert(1)><script>alert(2)</script>";
+  await drop(page, [[`${name}\u202efdp.exe`, files.one], RECEIPT]);
+  await page.getByText("The document is unchanged").waitFor();
+  assert.ok((await text(page, "#verdict")).includes(`${name}\\u{202e}fdp.exe`));
   assert.equal(await page.locator("#verdict img, #verdict script").count(), 0);
   assert.deepEqual(surprises, []);
 });

@@ -17,25 +17,31 @@ use jurat_log::{Attestation, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
 
 use crate::{council::Council, http::Connection, limits, report::Report};
 
-const PATH: &str = "/api/v1/attestations?wait=receipt";
+pub const PATH: &str = "/api/v1/attestations?wait=receipt";
+/// How long each load lasts.
 const SPAN: Duration = Duration::from_secs(10);
-const LINES: usize = 100;
+/// The same for a quick answer.
+const QUICK_SPAN: Duration = Duration::from_secs(3);
+pub const LINES: usize = 100;
 
 pub fn run(report: &mut Report) -> Result<(), String> {
     let runtime =
         tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(|e| e.to_string())?;
     let before = limits::signature_checks_per_second();
-    let mut council = Council::start()?;
+    let council = Council::start()?;
     let disk = limits::syncs_per_second(council.path()).map_err(|error| error.to_string())?;
+    let delay = limits::message_delay().map_err(|error| error.to_string())?;
     let mut envelopes = Envelopes::new();
-    let addresses: Vec<String> = council.members.iter().map(|member| member.address().to_owned()).collect();
+    let (span, share) = if report.is_quick() { (QUICK_SPAN, 3) } else { (SPAN, 1) };
+    let addresses = council.addresses();
 
     let light = runtime.block_on(one_after_the_other(&addresses[1], &envelopes.make(200)))?;
-    let batches = runtime.block_on(saturate(&addresses, 16, LINES, envelopes.make(150_000)))?;
+    let batches = runtime.block_on(saturate(&addresses, 16, LINES, span, envelopes.make(250_000 / share)))?;
     let cpu = council.cpu_seconds();
-    let singles = runtime.block_on(saturate(&addresses, 256, 1, envelopes.make(100_000)))?;
+    let singles = runtime.block_on(saturate(&addresses, 256, 1, span, envelopes.make(150_000 / share)))?;
     let cpu_singles = council.cpu_seconds() - cpu;
-    let half = runtime.block_on(at_rate(&addresses, singles.rate / 2.0, envelopes.make(60_000)))?;
+    let half =
+        runtime.block_on(at_rate(&addresses, singles.rate / 2.0, span, envelopes.make(75_000 / share)))?;
     let after = limits::signature_checks_per_second();
 
     let checks = report.figure("signature checks, one by one, all cores", f64::midpoint(before, after), "/s");
@@ -49,54 +55,45 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         limit,
     );
     report.ratio("attestations, one a request, to the receipt", singles.rate, "/s", "the limit", limit);
-    report.figure("processor time of the nodes for one of these", cpu_singles * 1e6 / singles.done, "µs");
-    report.figure("light load, one after the other: median time to receipt", light.percentile(50.0), "ms");
+    let four_checks = 4.0 * limits::cores() as f64 * 1e6 / checks;
+    report.ratio(
+        "processor time of the nodes for one of these",
+        cpu_singles * 1e6 / singles.done,
+        "µs",
+        "four single signature checks",
+        four_checks,
+    );
+    let needed = report.figure("three message delays and two syncs", 1e3 * (3.0 * delay + 2.0 / disk), "ms");
+    let light_median = light.percentile(50.0);
+    report.ratio(
+        "light load, one after the other: median time to receipt",
+        light_median,
+        "ms",
+        "what it needs",
+        needed,
+    );
     report.figure("light load: 99th percentile", light.percentile(99.0), "ms");
     report.figure("half load: attestations", half.rate, "/s");
-    report.figure("half load: median time to receipt", half.percentile(50.0), "ms");
-    report.figure("half load: 99th percentile", half.percentile(99.0), "ms");
-
-    let million = grow_to(&runtime, &mut council, &mut envelopes, 1_000_000)?;
-    report.figure("entries in the log", million, "");
-    let memory = council.memory();
-    report.figure(
-        "memory of a node at that size, the largest",
-        memory.iter().copied().fold(0.0, f64::max),
-        "MiB",
+    let half_median = half.percentile(50.0);
+    report.ratio(
+        "half load: median time to receipt",
+        half_median,
+        "ms",
+        "the median at light load",
+        light_median,
     );
-    let started = council.restart(2)?;
-    report.figure("start of a node at that size, until it answers", started, "s");
-    report.figure("memory of the restarted node", council.memory()[2], "MiB");
+    report.ratio("half load: 99th percentile", half.percentile(99.0), "ms", "its median", half_median);
     Ok(())
 }
 
-/// Fills the log up to `size`, unless told not to: it takes minutes.
-fn grow_to(
-    runtime: &tokio::runtime::Runtime,
-    council: &mut Council,
-    envelopes: &mut Envelopes,
-    size: usize,
-) -> Result<f64, String> {
-    let addresses: Vec<String> = council.members.iter().map(|member| member.address().to_owned()).collect();
-    loop {
-        let have = council.status(0)?["log_size"].as_u64().unwrap_or(0);
-        let have = usize::try_from(have).unwrap_or(0);
-        if have >= size || std::env::var_os("JURAT_BENCH_SMALL").is_some() {
-            return Ok(have as f64);
-        }
-        let chunk = envelopes.make((size - have).min(50_000));
-        runtime.block_on(saturate_all(&addresses, 16, LINES, chunk))?;
-    }
-}
-
 /// Envelopes of statements of about 256 bytes, each different.
-struct Envelopes {
+pub struct Envelopes {
     keys: Vec<(KeyName, SigningKey, Vkey)>,
     next: u64,
 }
 
 impl Envelopes {
-    fn new() -> Self {
+    pub fn new() -> Self {
         let keys = (0..64_u8).map(|i| {
             let name = KeyName::new(format!("bench/{i}")).expect("a name");
             let key = SigningKey::from_seed(&[i; 32]);
@@ -107,7 +104,7 @@ impl Envelopes {
     }
 
     /// Signed on all cores, before anything is measured.
-    fn make(&mut self, count: usize) -> Vec<String> {
+    pub fn make(&mut self, count: usize) -> Vec<String> {
         let first = self.next;
         self.next += count as u64;
         let numbers: Vec<u64> = (first..self.next).collect();
@@ -137,9 +134,9 @@ fn envelope(keys: &[(KeyName, SigningKey, Vkey)], number: u64) -> String {
 }
 
 /// What a load came to.
-struct Outcome {
+pub struct Outcome {
     /// Receipts a second.
-    rate: f64,
+    pub rate: f64,
     /// Receipts.
     done: f64,
     /// Milliseconds until each answer, sorted.
@@ -147,13 +144,13 @@ struct Outcome {
 }
 
 impl Outcome {
-    fn percentile(&self, percent: f64) -> f64 {
+    pub fn percentile(&self, percent: f64) -> f64 {
         let last = self.times.len().saturating_sub(1);
         let at = (last as f64 * percent / 100.0).round() as usize;
         self.times.get(at).copied().unwrap_or(f64::NAN)
     }
 
-    fn of(times: Vec<f64>, done: usize, span: Duration) -> Self {
+    pub fn of(times: Vec<f64>, done: usize, span: Duration) -> Self {
         let mut times = times;
         times.sort_by(f64::total_cmp);
         Self { rate: done as f64 / span.as_secs_f64(), done: done as f64, times }
@@ -173,17 +170,18 @@ async fn one_after_the_other(address: &str, envelopes: &[String]) -> Result<Outc
 }
 
 /// As fast as `connections` that always wait for their answer can, for a while.
-async fn saturate(
+pub async fn saturate(
     addresses: &[String],
     connections: usize,
     lines: usize,
+    span: Duration,
     envelopes: Vec<String>,
 ) -> Result<Outcome, String> {
-    load(addresses, connections, lines, envelopes, Some(SPAN)).await
+    load(addresses, connections, lines, envelopes, Some(span)).await
 }
 
-/// The same until all are in.
-async fn saturate_all(
+/// Like [`saturate`], until every envelope has its receipt.
+pub async fn saturate_all(
     addresses: &[String],
     connections: usize,
     lines: usize,
@@ -237,8 +235,13 @@ async fn load(
 
 /// Single attestations at a fixed rate, whether earlier ones are answered or not; times count from
 /// when each was due.
-async fn at_rate(addresses: &[String], rate: f64, envelopes: Vec<String>) -> Result<Outcome, String> {
-    let count = envelopes.len().min((rate * SPAN.as_secs_f64()) as usize);
+async fn at_rate(
+    addresses: &[String],
+    rate: f64,
+    span: Duration,
+    envelopes: Vec<String>,
+) -> Result<Outcome, String> {
+    let count = envelopes.len().min((rate * span.as_secs_f64()) as usize);
     let connections = 256;
     let (sender, receiver) = tokio::sync::mpsc::channel::<(Instant, String)>(count.max(1));
     let receiver = Arc::new(tokio::sync::Mutex::new(receiver));
@@ -273,8 +276,9 @@ async fn at_rate(addresses: &[String], rate: f64, envelopes: Vec<String>) -> Res
 }
 
 /// Every attestation must have come back with a receipt.
-fn check((status, body): (u16, Vec<u8>), count: usize) -> Result<(), String> {
-    let receipts = body.windows(11).filter(|window| *window == b"\"receipt\":\"").count();
+pub fn check((status, body): (u16, Vec<u8>), count: usize) -> Result<(), String> {
+    let lines = str::from_utf8(&body).unwrap_or_default().lines();
+    let receipts = lines.filter(|line| line.contains("\"receipt\":\"")).count();
     if status == 200 && receipts == count {
         return Ok(());
     }

@@ -3,6 +3,8 @@
 //! Times are the best of several rounds, taken in turns with the peer's, so that both see the same
 //! machine.
 
+mod letters;
+
 use std::{
     collections::BTreeMap,
     fs::File,
@@ -16,15 +18,15 @@ use std::{
 
 use ed25519_dalek::{Signer, Verifier};
 use hpke::{Kem, OpModeR, OpModeS, aead::ChaCha20Poly1305, kdf::HkdfSha256, kem::X25519HkdfSha256};
-use jurat::core::{BulletinExchange, BulletinMessage};
 use jurat_bulletin::{
-    Board, BoardLimits, Bulletin, BulletinKey, Effort, Inbox, Message, Origin, Posting, Rules, Topic,
-    UnixSeconds, WorkRules,
+    Board, BoardLimits, Bulletin, BulletinKey, Effort, Inbox, Load, Message, Origin, Posting, Rules, Topic,
+    UnixSeconds, WorkRules, price,
 };
 use jurat_crypto::{
     CodeSize, Digest, Equihash, Hashcash, Letter, LetterId, NetworkId, ProofOfWork, SealContext, SealingKey,
     SigningKey, TapeHash, TapeSize, WorkFunction, open, seal,
 };
+use jurat_exchange::{BulletinExchange, BulletinMessage, MAX_UNREAD_MESSAGES};
 use jurat_gossip::SpreadMessage;
 use jurat_pbft::{BatchTime, Now, ReplicaId};
 use jurat_store::{BulletinChanges, BulletinStore, DataDir, StdFs};
@@ -39,10 +41,12 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     tapehash(report)?;
     equihash(report);
     stamps(report);
+    inbox(report);
     sealing(report);
     refusals(report);
     accepting(report);
     from_peer(report)?;
+    letters::run(report)?;
     threads(report)
 }
 
@@ -166,6 +170,27 @@ fn stamps(report: &mut Report) {
     }
 }
 
+/// What one message to a node costs its writer by default, and what it costs to fill an inbox: counted from what an
+/// attempt takes, since nobody would wait for it.
+fn inbox(report: &mut Report) {
+    for (function, solutions) in [(WorkRules::default().function, 1.0), (WorkFunction::Equihash, 2.0)] {
+        let rules = Rules { work: WorkRules { function, ..rules().work }, ..rules() };
+        let bulletin = Bulletin::new(Topic::beacon().id(), NOW, 0, vec![7]).expect("a bulletin");
+        // Nobody ever meets that.
+        let posting = Posting::new(Effort::new(256), bulletin);
+        let mut search = posting.subject(&rules).search(&rules.work).expect("a search");
+        let attempt = best(50, |i| assert!(search.try_attempts(i.into()..u64::from(i) + 1).is_none()));
+        let seconds = |used| {
+            let load = Load { used, quota: MAX_UNREAD_MESSAGES };
+            let effort = price(rules.work.message_price(), rules.work.rule, &[load], 0);
+            2_f64.powi(effort.amount().cast_signed()) / solutions * attempt
+        };
+        report.figure(format!("a message to a node by {function}, one thread"), seconds(0), "s");
+        let all: f64 = (0..MAX_UNREAD_MESSAGES).map(seconds).sum();
+        report.figure(format!("{MAX_UNREAD_MESSAGES} messages, which fill it"), all / 3_600.0, "hours");
+    }
+}
+
 fn sealing(report: &mut Report) {
     let (author, key) = (SigningKey::from_seed(&[1; 32]), SealingKey::from_bytes(&[2; 32]));
     let context =
@@ -244,12 +269,15 @@ fn posting(topic: &Topic, time: u32, content: Vec<u8>) -> Posting {
 fn refusals(report: &mut Report) {
     let topic = Topic::beacon();
     let large = vec![0; jurat_bulletin::MAX_CONTENT_BYTES];
-    let good = posting(&topic, NOW.0, large.clone());
+    // A bulletin of this size costs eight times the usual price.
+    let effort = rules().work.bulletins.doubled(rules().work.rule, 3);
+    let good = Bulletin::new(topic.id(), NOW, 0, large.clone()).expect("a bulletin");
+    let good = stamped(&rules(), Posting::new(effort, good));
     let mut board = Board::new(rules(), BoardLimits::default());
     board.receive(NOW, &good.encode(), Origin::Sender { trust: 0 }).expect("it is taken");
     let with = |time: u32, content: &[u8]| {
         let bulletin = Bulletin::new(topic.id(), UnixSeconds(time), 0, content.to_vec()).expect("a bulletin");
-        Posting::new(Effort::new(7), bulletin).encode()
+        Posting::new(effort, bulletin).encode()
     };
     let mut other = large;
     other[0] = 1;

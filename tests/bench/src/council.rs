@@ -2,7 +2,8 @@
 
 use std::{
     fs::File,
-    path::PathBuf,
+    net::TcpListener,
+    path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     thread::sleep,
     time::{Duration, Instant},
@@ -27,11 +28,16 @@ struct Founded {
 
 #[derive(Deserialize)]
 pub struct Member {
+    name: String,
     dir: PathBuf,
     http: String,
 }
 
 impl Member {
+    pub fn dir(&self) -> &Path {
+        &self.dir
+    }
+
     /// `host:port` of its HTTP interface.
     pub fn address(&self) -> &str {
         self.http.trim_start_matches("http://")
@@ -50,30 +56,73 @@ impl Council {
         let founded: Founded = serde_json::from_slice(&founded.stdout).map_err(|error| error.to_string())?;
         let mut council = Self { nodes: Vec::new(), members: founded.members, dir };
         for member in &council.members {
-            let log = File::create(member.dir.join("node.log")).map_err(|error| error.to_string())?;
-            let node = Command::new(&binary)
-                .arg("run")
-                .arg(&member.dir)
-                .args(["--stop-with-stdin", "--log-level", "warn"])
-                .stdin(Stdio::piped())
-                .stderr(log)
-                .spawn()
-                .map_err(|error| error.to_string())?;
-            council.nodes.push(node);
+            council.nodes.push(run(&member.dir)?);
         }
+        council.wait_until_ready()?;
+        Ok(council)
+    }
+
+    pub fn wait_until_ready(&self) -> Result<(), String> {
         let deadline = Instant::now() + Duration::from_secs(20);
-        for member in &council.members {
+        for member in &self.members {
             while !http::get(member.address(), "/readyz").is_ok_and(|(status, _)| status == 200) {
                 if Instant::now() > deadline {
-                    return Err("the council did not become ready".into());
+                    let told = ["/readyz", "/status"].map(|path| http::get(member.address(), path));
+                    let log = std::fs::read_to_string(member.dir.join("node.log")).unwrap_or_default();
+                    return Err(format!("{} did not become ready: {told:?}\n{log}", member.name));
                 }
                 sleep(Duration::from_millis(20));
             }
         }
-        Ok(council)
+        Ok(())
     }
 
-    pub fn path(&self) -> &std::path::Path {
+    /// The HTTP addresses of the members.
+    pub fn addresses(&self) -> Vec<String> {
+        self.members.iter().map(|member| member.address().to_owned()).collect()
+    }
+
+    /// Stops the last member, replaces it as the manual says, and starts the newcomer with an empty log.
+    pub fn replace_last(&mut self, name: &str) -> Result<(), String> {
+        drop(self.nodes[3].stdin.take());
+        self.nodes[3].wait().map_err(|error| error.to_string())?;
+        let ports = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0"));
+        let [peer, http] =
+            ports.map(|port| port.and_then(|port| port.local_addr()).map_err(|e| e.to_string()));
+        let (peer, http) = (peer?, http?);
+        let (old, node) = (&self.members[3].name, &self.members[0].http);
+        let asked = self.command(&format!(
+            "council replace {name} --name {name} --member {old} --council {node} --peer {peer} --http {http} --json"
+        ))?;
+        let asked: serde_json::Value = serde_json::from_slice(&asked).map_err(|error| error.to_string())?;
+        let change = asked["change"].as_str().ok_or("no change")?;
+        for member in &self.members[..3] {
+            self.command(&format!("council sign {change} council/{}", member.name))?;
+        }
+        self.command(&format!("council submit {change} --node {node}"))?;
+        self.members[3] =
+            Member { name: name.into(), dir: self.path().join(name), http: format!("http://{http}") };
+        self.nodes[3] = run(&self.members[3].dir)?;
+        Ok(())
+    }
+
+    /// Runs a command of the program in the council's directory, and returns its output.
+    pub fn command(&self, line: &str) -> Result<Vec<u8>, String> {
+        let output = Command::new(binary()?).args(line.split(' ')).current_dir(self.path()).output();
+        let output = output.map_err(|error| error.to_string())?;
+        if !output.status.success() {
+            return Err(format!("jurat {line}: {:.600}", String::from_utf8_lossy(&output.stderr)));
+        }
+        Ok(output.stdout)
+    }
+
+    /// Returns a metric of a member, or `None` if the member doesn't answer.
+    pub fn metric(&self, member: usize, name: &str) -> Option<f64> {
+        let (_, metrics) = http::get(self.members[member].address(), "/metrics").ok()?;
+        metrics.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok())
+    }
+
+    pub fn path(&self) -> &Path {
         self.dir.path()
     }
 
@@ -97,18 +146,8 @@ impl Council {
     pub fn restart(&mut self, member: usize) -> Result<f64, String> {
         drop(self.nodes[member].stdin.take());
         self.nodes[member].wait().map_err(|error| error.to_string())?;
-        let dir = &self.members[member].dir;
-        let log =
-            File::options().append(true).open(dir.join("node.log")).map_err(|error| error.to_string())?;
         let start = Instant::now();
-        self.nodes[member] = Command::new(binary()?)
-            .arg("run")
-            .arg(dir)
-            .args(["--stop-with-stdin", "--log-level", "warn"])
-            .stdin(Stdio::piped())
-            .stderr(log)
-            .spawn()
-            .map_err(|error| error.to_string())?;
+        self.nodes[member] = run(&self.members[member].dir)?;
         while !http::get(self.members[member].address(), "/status").is_ok_and(|(status, _)| status == 200) {
             sleep(Duration::from_millis(2));
             if start.elapsed() > Duration::from_secs(120) {
@@ -134,6 +173,18 @@ impl Drop for Council {
             }
         }
     }
+}
+
+fn run(dir: &Path) -> Result<Child, String> {
+    let log = File::options().create(true).append(true).open(dir.join("node.log"));
+    Command::new(binary()?)
+        .arg("run")
+        .arg(dir)
+        .args(["--stop-with-stdin", "--log-level", "warn"])
+        .stdin(Stdio::piped())
+        .stderr(log.map_err(|error| error.to_string())?)
+        .spawn()
+        .map_err(|error| error.to_string())
 }
 
 /// The program under test: built beside this one, as the same package in release mode.

@@ -3,10 +3,14 @@
 use std::{
     io::{Read, Write},
     net::TcpStream,
+    path::Path,
     time::Duration,
 };
 
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::{
+    io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader},
+    net::UnixStream,
+};
 
 /// One GET on a connection of its own: status and body.
 pub fn get(address: &str, path: &str) -> Result<(u16, String), String> {
@@ -23,9 +27,17 @@ pub fn get(address: &str, path: &str) -> Result<(u16, String), String> {
 }
 
 /// A connection that stays open.
-pub struct Connection {
-    stream: BufReader<tokio::net::TcpStream>,
+pub struct Connection<S = tokio::net::TcpStream> {
+    stream: BufReader<S>,
     address: String,
+}
+
+impl Connection<UnixStream> {
+    /// To the socket of a node's owner.
+    pub async fn to_owner(socket: &Path) -> Result<Self, String> {
+        let stream = UnixStream::connect(socket).await.map_err(|error| error.to_string())?;
+        Ok(Self { stream: BufReader::new(stream), address: "node".into() })
+    }
 }
 
 impl Connection {
@@ -33,6 +45,14 @@ impl Connection {
         let stream = tokio::net::TcpStream::connect(address).await.map_err(|error| error.to_string())?;
         stream.set_nodelay(true).map_err(|error| error.to_string())?;
         Ok(Self { stream: BufReader::new(stream), address: address.to_owned() })
+    }
+}
+
+impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
+    /// One GET: status and body.
+    pub async fn get(&mut self, path: &str) -> Result<(u16, Vec<u8>), String> {
+        let request = format!("GET {path} HTTP/1.1\r\nHost: {}\r\n\r\n", self.address);
+        self.ask(request.as_bytes()).await
     }
 
     /// One POST: status and body.
@@ -42,14 +62,17 @@ impl Connection {
         content_type: &str,
         body: &[u8],
     ) -> Result<(u16, Vec<u8>), String> {
-        let fail = |error: std::io::Error| error.to_string();
         let head = format!(
             "POST {path} HTTP/1.1\r\nHost: {}\r\nContent-Type: {content_type}\r\nContent-Length: {}\r\n\r\n",
             self.address,
             body.len()
         );
-        let request = [head.as_bytes(), body].concat();
-        self.stream.get_mut().write_all(&request).await.map_err(fail)?;
+        self.ask(&[head.as_bytes(), body].concat()).await
+    }
+
+    async fn ask(&mut self, request: &[u8]) -> Result<(u16, Vec<u8>), String> {
+        let fail = |error: std::io::Error| error.to_string();
+        self.stream.get_mut().write_all(request).await.map_err(fail)?;
         let (mut status, mut length, mut line) = (0, 0, String::new());
         loop {
             line.clear();

@@ -2,6 +2,8 @@
 
 use std::{
     fs::File,
+    io::{Read as _, Write as _},
+    net::{TcpListener, TcpStream},
     os::unix::fs::FileExt,
     path::Path,
     thread,
@@ -54,4 +56,28 @@ pub fn syncs_per_second(dir: &Path) -> std::io::Result<f64> {
         count += 1;
     }
     Ok(f64::from(count) / start.elapsed().as_secs_f64())
+}
+
+/// Seconds that a message takes to another thread over loopback: half of a round trip.
+pub fn message_delay() -> std::io::Result<f64> {
+    const ROUND_TRIPS: u32 = 5_000;
+    let listener = TcpListener::bind("127.0.0.1:0")?;
+    let mut near = TcpStream::connect(listener.local_addr()?)?;
+    let (mut far, _) = listener.accept()?;
+    near.set_nodelay(true)?;
+    far.set_nodelay(true)?;
+    let echo = thread::spawn(move || {
+        let mut message = [0; 256];
+        while far.read_exact(&mut message).is_ok() && far.write_all(&message).is_ok() {}
+    });
+    let (start, mut message) = (Instant::now(), [7; 256]);
+    for _ in 0..ROUND_TRIPS {
+        near.write_all(&message)?;
+        near.read_exact(&mut message)?;
+    }
+    let taken = start.elapsed().as_secs_f64();
+    drop(near);
+    // It has nothing to say but that the connection ended.
+    let _ = echo.join();
+    Ok(taken / f64::from(2 * ROUND_TRIPS))
 }

@@ -48,7 +48,9 @@ fn index(leaf: u64) -> LeafIndex {
 
 pub fn run(report: &mut Report) -> Result<(), String> {
     // First, while what the process has in memory is little else.
-    growth::run(report);
+    if !report.is_quick() {
+        growth::run(report);
+    }
     hashes(report);
     appends(report);
     proofs(report);

@@ -1,32 +1,40 @@
 //! Benchmarks, peers and physical limits side by side in one run.
 //!
-//! `cargo xtask bench [NAME]`. Figures are data first (JSON, with the revision and the machine),
+//! `cargo xtask bench [--quick] [--commit] [NAME]`. Figures are data first (JSON, with the revision and the machine),
 //! tables second. Ratios compare what ran in the same minutes on the same machine; absolute figures
 //! mean little elsewhere.
 
 mod attest;
 mod bulletin;
+mod clients;
 mod council;
 mod gossip;
 mod http;
 mod limits;
 mod log;
 mod plot;
+mod publish;
 mod report;
+mod scale;
 mod trust;
 
 use std::process::ExitCode;
 
-use report::Report;
+use report::{Options, Report};
 
 type Bench = (&'static str, &'static str, fn(&mut Report) -> Result<(), String>);
 
-const BENCHES: [Bench; 5] = [
+const BENCHES: [Bench; 8] = [
     ("attest", "attestations through HTTP to a cosigned checkpoint, beside the signature limit", attest::run),
     (
         "bulletin",
         "hashcash beside the Python package, sealing beside the crates under it, and what refusals cost",
         bulletin::run,
+    ),
+    (
+        "clients",
+        "crowds of slow and of busy clients, and `attest -r`, beside the undisturbed council",
+        clients::run,
     ),
     (
         "gossip",
@@ -38,6 +46,12 @@ const BENCHES: [Bench; 5] = [
         "appends, roots, proofs and verifications, beside ct-merkle, tlog_tiles and raw SHA-256",
         log::run,
     ),
+    ("publish", "a log's published copy: whether it keeps up, and what its readers cost", publish::run),
+    (
+        "scale",
+        "the cost of an entry, a start and catching up, in logs of up to a million entries",
+        scale::run,
+    ),
     (
         "trust",
         "registry operations, queries over a large state, its memory, and a replay beside raw signature checks",
@@ -46,7 +60,20 @@ const BENCHES: [Bench; 5] = [
 ];
 
 fn main() -> ExitCode {
-    let wanted: Vec<String> = std::env::args().skip(1).collect();
+    let mut options = Options::default();
+    let mut wanted: Vec<String> = std::env::args().skip(1).collect();
+    wanted.retain(|argument| {
+        match argument.as_str() {
+            "--quick" => options.quick = true,
+            "--commit" => options.commit = true,
+            _ => return true,
+        }
+        false
+    });
+    if options.quick && options.commit {
+        eprintln!("figures to compare with take the whole run: leave out --quick or --commit");
+        return ExitCode::from(2);
+    }
     if let Some(unknown) = wanted.iter().find(|name| !BENCHES.iter().any(|(known, ..)| known == name)) {
         eprintln!("no benchmark {unknown:?}; there are:");
         for (name, about, _) in BENCHES {
@@ -58,7 +85,7 @@ fn main() -> ExitCode {
     for (name, about, bench) in BENCHES {
         if wanted.is_empty() || wanted.iter().any(|wanted| wanted == name) {
             println!("## {name}: {about}\n");
-            let mut report = Report::new(name);
+            let mut report = Report::new(name, options);
             if let Err(error) = bench(&mut report) {
                 eprintln!("{name} failed: {error}");
                 failed = true;

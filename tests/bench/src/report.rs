@@ -1,8 +1,21 @@
 //! Results: one JSON object a run, and a table for people.
+//!
+//! The table's last column compares each figure with the committed one, so that a slowdown shows in review.
+//! Ratios are compared on any machine, other figures only on the machine where the committed ones come from.
 
-use std::{fs, process::Command};
+use std::{fs, path::PathBuf, process::Command};
 
 use serde::Serialize;
+use serde_json::Value;
+
+/// How thoroughly to measure, and what to do with the figures.
+#[derive(Clone, Copy, Default)]
+pub struct Options {
+    /// Measure for seconds instead of minutes, and leave out what takes long.
+    pub quick: bool,
+    /// Put the figures in the place of the committed ones.
+    pub commit: bool,
+}
 
 /// The figures of one benchmark.
 #[derive(Serialize)]
@@ -14,6 +27,11 @@ pub struct Report {
     /// Files to write beside the figures: the end of their names, and what is in them.
     #[serde(skip)]
     attached: Vec<(&'static str, String)>,
+    #[serde(skip)]
+    options: Options,
+    /// The committed figures, if there are any.
+    #[serde(skip)]
+    committed: Option<Value>,
 }
 
 #[derive(Serialize)]
@@ -26,14 +44,22 @@ struct Figure {
 }
 
 impl Report {
-    pub fn new(benchmark: &'static str) -> Self {
+    pub fn new(benchmark: &'static str, options: Options) -> Self {
+        let committed = fs::read(committed_dir().join(format!("{benchmark}.json")));
         Self {
             benchmark,
             revision: revision(),
             machine: machine(),
             figures: Vec::new(),
             attached: Vec::new(),
+            options,
+            committed: committed.ok().and_then(|json| serde_json::from_slice(&json).ok()),
         }
+    }
+
+    /// Whether an answer within a minute or two is wanted.
+    pub const fn is_quick(&self) -> bool {
+        self.options.quick
     }
 
     /// Notes a figure and prints its row at once.
@@ -49,11 +75,24 @@ impl Report {
 
     fn push(&mut self, what: String, value: f64, unit: &'static str, ratio: Option<(String, f64)>) {
         if self.figures.is_empty() {
-            println!("| what | figure | ratio |\n|---|---|---|");
+            println!("| what | figure | ratio | to the committed figure |\n|---|---|---|---|");
         }
         let text = ratio.as_ref().map_or(String::new(), |(of, times)| format!("{times:.2} × {of}"));
-        println!("| {what} | {} {unit} | {text} |", number(value));
-        self.figures.push(Figure { what, value, unit, ratio });
+        let figure = Figure { what, value, unit, ratio };
+        let change = self.change(&figure).map_or(String::new(), |times| format!("{times:.2} ×"));
+        println!("| {} | {} {unit} | {text} | {change} |", figure.what, number(value));
+        self.figures.push(figure);
+    }
+
+    /// How many times the committed figure a new one is.
+    fn change(&self, figure: &Figure) -> Option<f64> {
+        let committed = self.committed.as_ref()?;
+        let same = committed["figures"].as_array()?.iter().find(|known| known["what"] == figure.what)?;
+        match &figure.ratio {
+            Some((_, ratio)) => Some(ratio / same["ratio"][1].as_f64()?),
+            None if committed["machine"] == self.machine => Some(figure.value / same["value"].as_f64()?),
+            None => None,
+        }
     }
 
     /// Keeps a file to be written beside the figures.
@@ -64,21 +103,32 @@ impl Report {
     /// Writes the JSON and what is attached beside the build, and says where.
     pub fn finish(&self) {
         println!("\n{}, revision {}", self.machine, self.revision);
-        let json = serde_json::to_string_pretty(self).unwrap_or_default();
-        Self::write(&format!("{}.json", self.benchmark), &json);
-        for (name, content) in &self.attached {
-            Self::write(&format!("{}-{name}", self.benchmark), content);
+        let mut json = serde_json::to_string_pretty(self).unwrap_or_default();
+        json.push('\n');
+        let mut places = vec![PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/target/figures"))];
+        if self.options.commit {
+            places.push(committed_dir());
+        }
+        for dir in places {
+            write(dir.join(format!("{}.json", self.benchmark)), &json);
+            for (name, content) in &self.attached {
+                write(dir.join(format!("{}-{name}", self.benchmark)), content);
+            }
         }
         println!();
     }
+}
 
-    fn write(name: &str, content: &str) {
-        let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/target/figures");
-        let path = format!("{dir}/{name}");
-        match fs::create_dir_all(dir).and_then(|()| fs::write(&path, content)) {
-            Ok(()) => println!("written: {path}"),
-            Err(error) => eprintln!("can't write {path}: {error}"),
-        }
+/// Where the figures are that later ones are compared with.
+fn committed_dir() -> PathBuf {
+    concat!(env!("CARGO_MANIFEST_DIR"), "/figures").into()
+}
+
+fn write(path: PathBuf, content: &str) {
+    let dir = path.parent().map_or(Ok(()), fs::create_dir_all);
+    match dir.and_then(|()| fs::write(&path, content)) {
+        Ok(()) => println!("written: {}", path.display()),
+        Err(error) => eprintln!("can't write {}: {error}", path.display()),
     }
 }
 

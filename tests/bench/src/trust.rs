@@ -27,7 +27,9 @@ const BATCH: usize = 1_000;
 const START: u64 = 1_700_000_000_000;
 
 pub fn run(report: &mut Report) -> Result<(), String> {
-    queries(report)?;
+    if !report.is_quick() {
+        queries(report)?;
+    }
     apply(report)?;
     replay(report)
 }

@@ -16,7 +16,7 @@ use jurat_tests::sim::{Outcome, Plan, Scenario, Seen, play, shrink};
 
 const USAGE: &str = "usage: sim [--seed N] [--seeds N] [--scenario S] [--trace] [--survey]";
 
-/// How many seeds are played if nobody says.
+/// Default number of seeds to play.
 const SEEDS: u64 = 2_000;
 
 struct Options {
@@ -67,7 +67,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// Plays the seeds; says whether all went well.
+/// Plays the seeds. Returns true if no rule was broken.
 fn run(options: &Options) -> io::Result<bool> {
     let plan_of = |seed: u64| Plan::draw(seed, options.scenario.unwrap_or(Scenario::of_seed(seed)));
     if options.survey {
@@ -133,7 +133,7 @@ fn run(options: &Options) -> io::Result<bool> {
     Ok(well)
 }
 
-/// Plays all seeds, whatever fails, and names each rule that is broken with the first seed that does it.
+/// Plays all seeds, whatever fails, and names each broken rule with the first seed that breaks it.
 fn survey(seeds: std::ops::Range<u64>, plan_of: impl Fn(u64) -> Plan) -> io::Result<bool> {
     let (mut out, count) = (io::stdout().lock(), seeds.end - seeds.start);
     let mut broken: BTreeMap<&str, u64> = BTreeMap::new();
@@ -151,7 +151,7 @@ fn survey(seeds: std::ops::Range<u64>, plan_of: impl Fn(u64) -> Plan) -> io::Res
     Ok(broken.is_empty())
 }
 
-/// Plays a plan and tells of it; makes it smaller if a rule is broken.
+/// Plays a plan and reports the outcome. If a rule is broken, the plan is reduced.
 fn play_one(plan: &Plan, trace: bool) -> io::Result<bool> {
     let mut out = io::stdout().lock();
     writeln!(out, "{plan}")?;

@@ -1,5 +1,4 @@
-//! The disasters: each strikes a council under load, lasts for a while, and is over; then all members
-//! serve again.
+//! The disasters. Each strikes a council under load, lasts for a while, and ends; then all members serve again.
 
 use std::{
     ops::Range,
@@ -17,22 +16,22 @@ use super::{
 };
 use crate::{Council, Load, wait::until_within};
 
-/// How long a council may take to go on: view changes in a row, with doubled timeouts, included.
+/// Time that a council may take to go on, including several view changes in a row with doubled timeouts.
 const DEADLINE: Duration = Duration::from_secs(30);
-/// How often a wait looks.
+/// Time between two checks of a condition.
 const LOOK: Duration = Duration::from_millis(5);
-/// How long a line that flaps stays as it is, in milliseconds.
+/// Time for which a flapping line stays in one state, in milliseconds.
 const FLAP: Range<u64> = 100..600;
 /// The member whose disk can be full.
 pub(super) const DISK_MEMBER: usize = 3;
-/// How much further its stable checkpoint must be until a member that lost its promises counts as
-/// sound again: the window of sequences, as docs/operating.md has it.
+/// Number of sequences that a member's stable checkpoint must advance after it has lost its promises, until it
+/// counts as sound again. This is the window of sequences in docs/architecture.md.
 const FORGOTTEN: u64 = 128;
 
-/// What a status calls the sequence of the last stable checkpoint.
+/// The status field with the sequence of the last stable checkpoint.
 const STABLE: &str = "stable_sequence";
 
-/// Something that befalls a council.
+/// A disaster that strikes a council.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Disaster {
     /// SIGKILL of the primary.
@@ -45,26 +44,27 @@ pub(super) enum Disaster {
     PrimaryPaused,
     /// SIGSTOP of any member.
     MemberPaused,
-    /// Nothing reaches the primary from other members, nor they it.
+    /// Nothing passes between the primary and the other members.
     PrimaryCutOff,
-    /// The same for any member.
+    /// Nothing passes between some member and the others.
     MemberCutOff,
-    /// Two and two.
+    /// The council is cut into two halves.
     Halves,
-    /// What some member sends, or what is sent to it, vanishes; to all others, or to one.
+    /// All messages from some member, or all messages to it, are lost: between it and all others, or between it
+    /// and one.
     OneWay,
-    /// One way after the other between two members is cut and mended.
+    /// One direction between two members is cut and mended, again and again.
     Flapping,
-    /// What one or two members send is delayed and lost.
+    /// The messages of one or two members are delayed and partly lost.
     ThinLines,
-    /// A member can't write any more, and stops.
+    /// A member can't write to its disk any more, and stops.
     FullDisk,
-    /// A member comes back without any of its data.
+    /// A member restarts without any of its data.
     LostDisk,
 }
 
 impl Disaster {
-    /// How it is called in figures.
+    /// The name in the figures.
     pub(super) const fn name(self) -> &'static str {
         match self {
             Self::PrimaryKilled => "primary killed",
@@ -83,7 +83,7 @@ impl Disaster {
         }
     }
 
-    /// Whether it befalls networks, which only a run in namespaces has.
+    /// Returns true if the disaster needs a network, which only a run in namespaces has.
     pub(super) const fn needs_network(self) -> bool {
         matches!(
             self,
@@ -101,20 +101,20 @@ impl Disaster {
     }
 }
 
-/// A council under load that disasters strike.
+/// A council under load, ready for disasters.
 #[derive(Debug)]
 pub(super) struct Scene {
     pub(super) load: Load,
     pub(super) council: Arc<Council>,
-    /// None in a run without namespaces.
+    /// `None` in a run without namespaces.
     pub(super) network: Option<Network>,
     pub(super) disk: Disk,
-    /// How long disasters last, in milliseconds.
+    /// Duration of disasters, in milliseconds.
     pub(super) lasting: Range<u64>,
 }
 
 impl Scene {
-    /// Lets a disaster strike, last and pass; whom it struck, and what it did to the service.
+    /// Lets a disaster strike, last and end. Returns the name of the victim and the effect on the service.
     pub(super) fn strike(&self, disaster: Disaster, rng: &mut StdRng) -> (String, Outcome) {
         let members = self.council.members();
         let lasting = Duration::from_millis(rng.random_range(self.lasting.clone()));
@@ -163,11 +163,11 @@ impl Scene {
         let noted = self.told(STABLE).into_iter().max().unwrap_or(0);
         self.catch_up(victim, lost);
         let recovered = self.recover(over);
-        // Two halves can order nothing, and owe nothing until they are one again.
+        // Two halves can't order anything, so no service is expected until they are joined again.
         let owed = if disaster == Disaster::Halves { over } else { struck };
         let silence = self.load.longest_silence(owed, recovered);
         if disaster == Disaster::LostDisk {
-            // Another disk lost before would be one fault too many.
+            // Losing another disk earlier would be one fault too many.
             until_within(DEADLINE, "what was forgotten not to matter", || {
                 let stable = self.told(STABLE)[victim];
                 if stable >= noted + FORGOTTEN { Ok(()) } else { Err(format!("{stable} after {noted}")) }
@@ -239,7 +239,8 @@ impl Scene {
         self.last(struck, lasting);
     }
 
-    /// Members without a quorum certify nothing; if one does, it does so alone, or the cut is none.
+    /// Checks that these members have certified nothing since a cut that left them without a quorum. Otherwise
+    /// a member certified alone, or the cut did not work.
     fn assert_silent_since(&self, cut: Instant, members: impl IntoIterator<Item = usize>) {
         let serving = self.load.serving_since(cut);
         for member in members {
@@ -248,7 +249,7 @@ impl Scene {
         }
     }
 
-    /// The primary, once a quorum is in its view. A member that called for the next view alone waits
+    /// Returns the primary, once a quorum is in its view. A member that called for the next view alone waits
     /// for the others there, and need not be asked.
     fn primary(&self) -> usize {
         let members = self.council.members().len();
@@ -268,7 +269,7 @@ impl Scene {
         self.council.primary(asked)
     }
 
-    /// Lets a disaster last; meanwhile a quorum goes on.
+    /// Lets a disaster last, and checks that a quorum goes on meanwhile.
     fn last(&self, struck: Instant, lasting: Duration) {
         until_within(DEADLINE, "the others to go on", || {
             self.check();
@@ -277,7 +278,7 @@ impl Scene {
         self.endure(struck, lasting);
     }
 
-    /// Lets time pass, in which no node ends that should run.
+    /// Lets time pass, and checks that no node ends that should be running.
     fn endure(&self, since: Instant, lasting: Duration) {
         while since.elapsed() < lasting {
             self.check();
@@ -289,7 +290,7 @@ impl Scene {
         self.council.running().into_iter().for_each(|member| self.council.check(member));
     }
 
-    /// Waits until all members are connected to all, and serve what was submitted since; when that was.
+    /// Waits until all members are connected to each other and serve new submissions. Returns the time of that.
     fn recover(&self, over: Instant) -> Instant {
         let members = self.council.members().len();
         until_within(DEADLINE, "all members to serve again", || {
@@ -301,8 +302,7 @@ impl Scene {
         Instant::now()
     }
 
-    /// Waits until a member's log has a size. That takes the longer the larger it is, so each step has
-    /// a deadline of its own.
+    /// Waits until a member's log has a size. A larger log takes longer, so each step has its own deadline.
     fn catch_up(&self, member: usize, size: u64) {
         let mut reached = 0;
         while reached < size {
@@ -314,7 +314,7 @@ impl Scene {
         }
     }
 
-    /// A number in the status of each member; 0 if it does not answer.
+    /// Returns a number in the status of each member, or 0 if it does not answer.
     fn told(&self, what: &str) -> Vec<u64> {
         let told = |member| self.council.status(member)?[what].as_u64();
         (0..self.council.members().len()).map(|member| told(member).unwrap_or(0)).collect()

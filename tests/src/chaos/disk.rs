@@ -1,4 +1,4 @@
-//! A disk that is full, and one that is gone.
+//! Disks that are full, and disks that are lost.
 
 use std::{fs, path::PathBuf};
 
@@ -10,11 +10,11 @@ use rustix::{
 use super::network::{tool, try_tool};
 use crate::council::{Council, Place};
 
-/// What the disk holds when it is not full. Memory is used for what is written only.
+/// Size of the disk when it is not full. It takes memory only for data that is written.
 const ROOM: &str = "4g";
-/// How much more can be written to a full disk: less than a second's load, in bytes.
+/// Number of bytes that can still be written to a full disk: less than a second's load.
 const SLACK: u64 = 64 * 1024;
-/// Where writes fail instead, in bytes from the beginning of a file.
+/// Size of a file beyond which writes fail on a shared disk, in bytes.
 const LONGEST_FILE: u64 = 4096;
 
 /// The disk of one member.
@@ -22,25 +22,24 @@ const LONGEST_FILE: u64 = 4096;
 pub(super) enum Disk {
     /// A file system in memory, at the member's data directory.
     Small(PathBuf),
-    /// The one that all share, where a running process can be kept from writing long files.
+    /// The disk that all members share. There a running process can be kept from writing long files.
     Shared,
 }
 
 impl Disk {
-    /// Mounts a small disk for a member that has not run yet; only in a mount namespace of the
-    /// run's own.
+    /// Mounts a small disk for a member that has not run yet. This requires a mount namespace of the run's own.
     pub(super) fn mount(data: PathBuf) -> Self {
         fs::create_dir(&data).expect("a directory");
         tool("mount", &format!("-t tmpfs -o size={ROOM},mode=700 tmpfs {}", data.display()));
         Self::Small(data)
     }
 
-    /// Makes writes fail, soon, for the running node of a member.
+    /// Makes the writes of a member's running node fail soon.
     pub(super) fn fill(&self, council: &Council, member: usize) {
         match self {
             Self::Small(data) => {
                 let mut slack = SLACK;
-                // A disk can't become smaller than what is on it, and the node goes on writing.
+                // A disk can't become smaller than its content, and the node goes on writing.
                 while self.resize(&(used(data) + slack).to_string()).is_err() {
                     slack += SLACK;
                 }
@@ -52,7 +51,7 @@ impl Disk {
         }
     }
 
-    /// Makes room again. A new process has no limit.
+    /// Makes room again. On a shared disk a new process has no limit.
     pub(super) fn make_room(&self) {
         self.resize(ROOM).expect("the disk grows");
     }
@@ -64,20 +63,20 @@ impl Disk {
         }
     }
 
-    /// Where a node must run so that a write beyond its limit is an error for it and not its death.
+    /// Returns a place where a write beyond the limit is an error for the node and does not kill it.
     pub(super) fn place_without_namespaces() -> Place {
         let words = ["sh", "-c", "trap '' XFSZ; exec \"$@\"", "sh"];
         Place { under: words.map(Into::into).to_vec(), ..Place::default() }
     }
 }
 
-/// Bytes on the disk.
+/// Returns the number of used bytes on the disk.
 fn used(data: &PathBuf) -> u64 {
     let found = statvfs(data).expect("the disk is there");
     (found.f_blocks - found.f_bfree) * found.f_frsize
 }
 
-/// Removes all that a stopped member had stored. The directory itself may be a mount, and stays.
+/// Removes all data of a stopped member. The directory itself may be a mount, and stays.
 pub(super) fn wipe(data: &PathBuf) {
     for entry in fs::read_dir(data).expect("a directory") {
         let at = entry.expect("an entry").path();

@@ -1,21 +1,21 @@
-//! What a run measured: a table for people, JSON for programs.
+//! The measurements of a run: a table for people, JSON for programs.
 
 use std::{collections::BTreeMap, fmt, time::Duration};
 
 use serde_json::{Value, json};
 
-/// What one disaster did to the service.
+/// The effect of one disaster on the service.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Outcome {
-    /// The longest time in which no client got a receipt from any member, from the disaster until
-    /// all served again; where no quorum was left, from when there could be one.
+    /// The longest time in which no client got a receipt from any member, from the disaster until all served
+    /// again. If no quorum was left, it counts from the moment at which there could be one.
     pub(super) silence: Duration,
-    /// How long it took, once the disaster was over, until each member was connected to all and gave
-    /// receipts for what was submitted to it since.
+    /// Time from the end of the disaster until each member was connected to all others and gave receipts for
+    /// new submissions.
     pub(super) recovery: Duration,
 }
 
-/// What all disasters did, by name.
+/// The effects of all disasters, by name.
 #[derive(Debug, Default)]
 pub(super) struct Figures(BTreeMap<&'static str, Vec<Outcome>>);
 
@@ -24,12 +24,12 @@ impl Figures {
         self.0.entry(disaster).or_default().push(outcome);
     }
 
-    /// The time without service after each disaster of a name, shortest first.
+    /// Returns the times without service after each disaster with this name, shortest first.
     pub(super) fn silences(&self, disaster: &str) -> Vec<Duration> {
         sorted(self.0.get(disaster).map_or(&[], Vec::as_slice), |outcome| outcome.silence)
     }
 
-    /// All of it, times in milliseconds.
+    /// Returns all figures, with times in milliseconds.
     pub(super) fn to_json(&self) -> Value {
         let disasters = self.0.iter().map(|(name, outcomes)| {
             let silences = sorted(outcomes, |outcome| outcome.silence);
@@ -70,7 +70,7 @@ impl fmt::Display for Figures {
     }
 }
 
-/// The middle one of sorted times, the later of two.
+/// Returns the median of sorted times, the later of two.
 pub(super) fn median(sorted: &[Duration]) -> Option<Duration> {
     sorted.get(sorted.len() / 2).copied()
 }

@@ -1,7 +1,7 @@
-//! A network for each node: a namespace with one end of a cable, the other end in a bridge.
+//! A network for each node: a namespace with one end of a cable, whose other end is in a bridge.
 //!
-//! Clients are where the bridge is and reach every node at any time; only the ways between nodes are
-//! cut and made thin.
+//! Clients are at the bridge and reach every node at any time; only the connections between nodes are cut and
+//! degraded.
 
 use std::{
     net::{IpAddr, Ipv4Addr},
@@ -10,22 +10,23 @@ use std::{
 
 use crate::council::Place;
 
-/// Where the bridge itself is in the nodes' network.
+/// Address of the bridge in the nodes' network.
 const BRIDGE: &str = "10.77.0.254/24";
-/// Nobody's hardware address: what is sent there, nobody takes.
+/// A hardware address that nobody has: everything sent to it is lost.
 const NOBODY: &str = "02:00:00:00:00:00";
 
-/// The networks of a council. They are gone when the run's own namespaces are.
+/// The networks of a council. They disappear with the run's own namespaces.
 #[derive(Debug)]
-pub(super) struct Network {
+pub struct Network {
     members: usize,
     has_netem: bool,
 }
 
 impl Network {
-    /// Builds it; only in a network and a mount namespace of the run's own.
-    pub(super) fn build(members: usize) -> Self {
-        // `ip` keeps names for namespaces there; these stay the run's own.
+    /// Builds the networks. This requires a network and a mount namespace of the run's own.
+    #[must_use]
+    pub fn build(members: usize) -> Self {
+        // `ip` stores the names of namespaces there; these must stay within the run.
         tool("mount", "-t tmpfs tmpfs /var/run");
         ip("link set lo up");
         ip("link add name hub type bridge");
@@ -46,8 +47,9 @@ impl Network {
         network
     }
 
-    /// Where the members' nodes run.
-    pub(super) fn places(&self) -> Vec<Place> {
+    /// Returns the places of the members' nodes.
+    #[must_use]
+    pub fn places(&self) -> Vec<Place> {
         let place = |member| Place {
             address: IpAddr::V4(address(member)),
             under: vec!["nsenter".into(), format!("--net=/var/run/netns/{}", name(member))],
@@ -55,22 +57,22 @@ impl Network {
         (0..self.members).map(place).collect()
     }
 
-    /// Whether the kernel can delay and lose packets one by one.
+    /// Returns true if the kernel can delay and lose single packets.
     pub(super) const fn has_netem(&self) -> bool {
         self.has_netem
     }
 
-    /// Whatever one node sends to another vanishes from now on; not what comes back.
+    /// Makes everything that one node sends to another disappear from now on, but not the other direction.
     #[expect(clippy::unused_self, reason = "only a network that was built can be cut")]
     pub(super) fn cut(&self, from: usize, to: usize) {
         let (from, to) = (name(from), address(to));
-        // A neighbour that no answer can correct. Silent, as a broken cable is: a missing route
-        // would be told to the sender.
+        // This neighbour entry can't be corrected by an answer. It is silent, like a broken cable: the sender
+        // would be told of a missing route.
         ip(&format!("-n {from} neigh replace {to} lladdr {NOBODY} dev eth0 nud permanent"));
     }
 
-    /// Delays and loses what a node sends: packets one by one if the kernel can, else by a line so
-    /// slow that they queue and overflow.
+    /// Delays and loses the messages of a node: packet by packet if the kernel can do that, or else by a line
+    /// so slow that packets queue and overflow.
     pub(super) fn make_thin(&self, member: usize) {
         tool("tc", &self.thin_line(member));
     }
@@ -84,11 +86,11 @@ impl Network {
         format!("-n {} qdisc replace dev eth0 root {how}", name(member))
     }
 
-    /// Undoes all cuts and thin lines.
+    /// Undoes all cuts and degraded lines.
     pub(super) fn heal(&self) {
         for member in 0..self.members {
             ip(&format!("-n {} neigh flush nud permanent dev eth0", name(member)));
-            // Fails where there is none.
+            // This fails if there is nothing to undo.
             let _ = try_tool("tc", &format!("-n {} qdisc del dev eth0 root", name(member)));
         }
     }
@@ -114,7 +116,7 @@ pub(super) fn tool(program: &str, arguments: &str) {
     }
 }
 
-/// Runs a system tool; what it says if it fails.
+/// Runs a system tool. Returns its error message if it fails.
 pub(super) fn try_tool(program: &str, arguments: &str) -> Result<(), String> {
     let output = Command::new(program).args(arguments.split(' ')).output();
     let output = output.map_err(|error| error.to_string())?;

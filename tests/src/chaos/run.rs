@@ -1,4 +1,4 @@
-//! A run: a council, its load, and disasters in an order that a seed gives, until the time is over.
+//! A run: a council, its load, and disasters in an order that depends on a seed, until the time is over.
 
 use std::{
     fmt, fs,
@@ -19,26 +19,26 @@ use super::{
 };
 use crate::{Council, Load, Place};
 
-/// Members of the council.
+/// Number of members of the council.
 const MEMBERS: usize = 4;
-/// Clients, half of which wait for receipts: one at each member.
+/// Number of clients, half of which wait for receipts: one at each member.
 const CLIENTS: usize = 2 * MEMBERS;
-/// How long each rests after an answer: the load is to be steady, not the most there can be.
+/// Rest of a client after each answer: the load should be steady, not as high as possible.
 const PAUSE: Duration = Duration::from_millis(10);
-/// Seconds of a run, if not told otherwise.
+/// Default duration of a run, in seconds.
 const SECONDS: u64 = 600;
-/// How long disasters last, in milliseconds: longer than a view-change timeout, at times longer than
-/// the silence after which a link counts as dead.
+/// Duration of disasters, in milliseconds: longer than a view-change timeout, and sometimes longer than the
+/// silence after which a link counts as dead.
 const LASTING: Range<u64> = 1_200..6_500;
-/// The same in a smoke run.
+/// Duration of disasters in a smoke run, in milliseconds.
 const SMOKE_LASTING: Range<u64> = 1_200..1_800;
-/// View-change timeout of the members.
+/// The members' view-change timeout.
 const TIMEOUT: Duration = Duration::from_secs(1);
-/// Half of all killed primaries cost no more than this.
+/// Maximum time without service for half of all killed primaries.
 const TARGET: Duration = TIMEOUT.saturating_mul(2);
 
-/// All disasters; in a full run the first number of times before any comes again, in a smoke run the
-/// second.
+/// All disasters, with two numbers: how often each strikes before any comes again, in a full run and in a smoke
+/// run.
 const DECK: [(Disaster, usize, usize); 13] = [
     (Disaster::PrimaryKilled, 5, 3),
     (Disaster::MemberKilled, 2, 1),
@@ -55,18 +55,18 @@ const DECK: [(Disaster, usize, usize); 13] = [
     (Disaster::LostDisk, 1, 1),
 ];
 
-/// What a run is told.
+/// The options of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Options {
     seed: u64,
     seconds: u64,
-    /// Each disaster about once, and briefly.
+    /// True for a smoke run, with about one brief disaster of each kind.
     smoke: bool,
     json: Option<PathBuf>,
 }
 
 impl Options {
-    /// Reads `--seed N`, `--seconds N`, `--smoke` and `--json FILE`; a seed is drawn if none is given.
+    /// Parses `--seed N`, `--seconds N`, `--smoke` and `--json FILE`. Without a seed, a random one is drawn.
     pub fn parse(words: impl IntoIterator<Item = String>) -> Result<Self, String> {
         let mut options = Self { seed: rand::random(), seconds: SECONDS, smoke: false, json: None };
         let mut words = words.into_iter();
@@ -86,7 +86,7 @@ impl Options {
         Ok(options)
     }
 
-    /// The words that [`Options::parse`] makes the same of.
+    /// Returns the words from which [`Options::parse`] reads the same options.
     #[must_use]
     pub fn words(&self) -> Vec<String> {
         let mut words: Vec<String> = self.to_string().split(' ').map(Into::into).collect();
@@ -98,14 +98,14 @@ impl Options {
 }
 
 impl fmt::Display for Options {
-    /// All that the order of disasters depends on.
+    /// Formats everything on which the order of disasters depends.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "--seed {} ", self.seed)?;
         if self.smoke { f.write_str("--smoke") } else { write!(f, "--seconds {}", self.seconds) }
     }
 }
 
-/// Runs until the time is over, and checks that all that was promised holds.
+/// Runs until the time is over, and checks that all promises hold.
 #[expect(clippy::print_stdout, reason = "a program for people at a terminal")]
 pub(super) fn run(options: &Options, namespaces: bool) {
     println!("chaos {options}");
@@ -118,7 +118,7 @@ pub(super) fn run(options: &Options, namespaces: bool) {
     let mut order = StdRng::seed_from_u64(options.seed);
     'run: loop {
         for disaster in shuffled_deck(options.smoke, &mut order) {
-            // Drawn for each, so that what one draws while it lasts does not change the next.
+            // Each disaster has its own source, so that the number of its draws does not change the next one.
             let mut rng = StdRng::seed_from_u64(order.random());
             if disaster.needs_network() && scene.network.is_none() {
                 continue;

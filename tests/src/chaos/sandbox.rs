@@ -1,11 +1,11 @@
-//! Where a run takes place: in namespaces of its own, under a guard that outlives it.
+//! The sandbox of a run: namespaces of its own, under a guard that outlives it.
 //!
-//! Three processes. The one that a person started holds a pipe, and can be interrupted or killed at
-//! any moment. The guard is in another process group, so that no Ctrl-C reaches it; it owns the
-//! run's directory. Inside runs the council, as process 1 of its own namespace: when it ends,
-//! because it is done, has failed or sees the pipe close, the kernel kills all nodes, paused ones
-//! too, and forgets their networks and mounts. Then the guard removes the directory. Nothing outside
-//! is ever touched, so there is nothing else to put back.
+//! There are three processes. The one that a person started holds a pipe, and can be interrupted or killed at
+//! any moment. The guard is in another process group, so that no Ctrl-C reaches it; it owns the run's
+//! directory. The inner process runs the council, as process 1 of its own namespace. When it ends, because it
+//! is done, has failed or sees the pipe close, the kernel kills all nodes, even paused ones, and removes their
+//! networks and mounts. Then the guard removes the directory. Nothing outside is ever touched, so there is
+//! nothing else to restore.
 
 use std::{
     io::{self, Read},
@@ -21,24 +21,26 @@ use super::run::{Options, run};
 
 /// First argument of the guard.
 pub const GUARD: &str = "--guard";
-/// First argument of the process inside; then whether it has namespaces, then the run's options.
+/// First argument of the inner process. The second says whether it has namespaces, and the run's options
+/// follow.
 pub const INSIDE: &str = "--inside";
 
 const NAMESPACES: &str = "namespaces";
 const PLAIN: &str = "plain";
 
-/// As root first; then as anyone, where the system lets people be root in a namespace.
+/// Arguments of `unshare` to try: first as root, then as anyone, where the system lets people be root in a
+/// namespace.
 const WAYS: [&[&str]; 2] = [
     &["--net", "--mount", "--pid", "--fork", "--kill-child"],
     &["--user", "--map-root-user", "--net", "--mount", "--pid", "--fork", "--kill-child"],
 ];
 
-/// All that a run will do in its namespaces, once: a network of two ends, and a mount.
+/// A short version of everything that a run does in its namespaces: a network with two ends, and a mount.
 const PROBE: &str = "mount -t tmpfs tmpfs /var/run && ip netns add node && ip link add name hub type bridge \
                      && ip link add name port type veth peer name eth0 netns node \
                      && nsenter --net=/var/run/netns/node true";
 
-/// Runs these options behind a guard; prints how to repeat a failure.
+/// Runs these options behind a guard. After a failure, prints how to repeat it.
 #[expect(clippy::print_stderr, reason = "a program for people at a terminal")]
 pub fn enter(options: &Options) -> ExitCode {
     let mut guard = Command::new(own_program());
@@ -54,7 +56,7 @@ pub fn enter(options: &Options) -> ExitCode {
     exit_code(status)
 }
 
-/// The guard: finds out what is permitted, runs the rest inside, and leaves nothing behind.
+/// The guard: finds out which namespaces are permitted, starts the inner process, and leaves nothing behind.
 #[expect(clippy::print_stderr, reason = "a program for people at a terminal")]
 #[must_use]
 pub fn guard(options: &Options) -> ExitCode {
@@ -75,7 +77,7 @@ pub fn guard(options: &Options) -> ExitCode {
             plain
         }
     };
-    // Standard input is the pipe of whoever started the guard.
+    // Standard input is the pipe from the process that started the guard.
     inside.args(options.words()).env("TMPDIR", dir.path()).process_group(0);
     let mut inside = inside.spawn().expect("the run starts");
     let status = inside.wait().expect("the run ends");
@@ -87,7 +89,7 @@ pub fn guard(options: &Options) -> ExitCode {
     exit_code(status)
 }
 
-/// The run itself. It ends when standard input does.
+/// The run itself, which ends when standard input does.
 #[must_use]
 pub fn inside(namespaces: &str, options: &Options) -> ExitCode {
     thread::spawn(|| {
@@ -99,8 +101,8 @@ pub fn inside(namespaces: &str, options: &Options) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// The first way into namespaces that this system permits, or why there is none.
-fn way_in() -> Result<&'static [&'static str], String> {
+/// Returns the arguments with which `unshare` can make namespaces here, or the reason why it can't.
+pub fn way_in() -> Result<&'static [&'static str], String> {
     let mut reason = String::new();
     for way in WAYS {
         let mut probe = Command::new("unshare");
@@ -114,9 +116,10 @@ fn way_in() -> Result<&'static [&'static str], String> {
     Err(reason)
 }
 
-/// Without a process namespace, nodes that are paused outlive the run: they can't see it end.
+/// Kills the run's process group. Without a process namespace, paused nodes outlive the run, since they can't
+/// see it end.
 fn kill_group(inside: &Child) {
-    // A group that is gone already is what is wanted.
+    // This fails if the group is already gone, as it should be.
     let _ = kill_process_group(Pid::from_child(inside), Signal::KILL);
 }
 

@@ -13,7 +13,7 @@ use super::{Seed, fixtures, seed};
 const NOW: UnixSeconds = UnixSeconds(1_700_000_000);
 const STRANGER: Origin = Origin::Sender { trust: 0 };
 
-/// Work costs nothing, so that the fuzzer gets past it.
+/// Returns rules by which work costs nothing, so that the fuzzer gets past it.
 fn rules() -> Rules {
     let mut rules = Rules::new(NetworkId(Digest::of(b"network")));
     rules.work.bulletins = Effort::new(0);
@@ -21,7 +21,7 @@ fn rules() -> Rules {
     rules
 }
 
-/// The same with Equihash: its solutions must hold, and any is enough.
+/// Returns the rules of [`rules`] with Equihash. Solutions must be valid, and any valid one is enough.
 fn equihash() -> Rules {
     let mut rules = rules();
     rules.work.function = WorkFunction::Equihash;
@@ -43,7 +43,7 @@ pub(super) fn bulletin_seeds() -> Vec<Seed> {
     vec![seed("empty", written(b"").encode()), seed("short", written(b"hello").encode())]
 }
 
-/// Whatever a board takes it keeps as it came, once; and what one network's takes the other's does not.
+/// A board stores an accepted posting unchanged, and once. What one network accepts, the other refuses.
 pub(super) fn posting(input: &[u8]) -> Option<()> {
     let decoded = Posting::decode(input);
     if let Ok(posting) = &decoded {
@@ -87,7 +87,7 @@ fn sealed() -> Vec<u8> {
         .expect("a letter")
 }
 
-/// Only one message was ever written. Whatever arrives must be it, and only once.
+/// Only one message was ever written. Any message that is accepted must be that one, and only once.
 pub(super) fn message(input: &[u8]) -> Option<()> {
     received(rules(), input).or_else(|| received(equihash(), input))
 }
@@ -99,7 +99,7 @@ fn received(rules: Rules, input: &[u8]) -> Option<()> {
     assert!(opened.letter == letter() && opened.author == fixtures::attestor_key().verifying_key());
     let again = inbox.receive(NOW, input, Effort::new(0), keys.iter());
     assert_eq!(again, Err(MessageRefusal::Replayed));
-    // Stored, it is the same after a restart.
+    // After a restart the stored message is the same.
     let restored = Inbox::new(rules, &receiver(), 4).restore(NOW, input, keys.iter());
     assert_eq!(restored.map(|received| received.opened), Ok(opened));
     Some(())
@@ -121,7 +121,7 @@ impl Authors for Anyone {
     }
 }
 
-/// Whatever passes says nothing in the open, and has the author who signed it.
+/// An accepted event has no readable content, and its author is the one who signed it.
 pub(super) fn private_event(input: &[u8]) -> Option<()> {
     if let Ok(payload) = PrivatePayload::parse(input) {
         let ciphertext = match payload {

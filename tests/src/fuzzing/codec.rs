@@ -1,16 +1,19 @@
-//! What passes through the codec: frames between members, journal records, the stored state.
+//! Everything that passes through the codec: frames between members, journal records, the stored state.
 
 use jurat::{
     codec::{decode, encode},
-    core::{Core, EntryBytes, Frame, Keys, Limits, MemberSignatures, Record, State, StateToStore},
+    core::{
+        Core, EntryBytes, Frame, Hello, Keys, Limits, MemberAddress, MemberSignatures, Record, State,
+        StateToStore, Versions,
+    },
 };
 use jurat_crypto::{Digest, Signature};
-use jurat_pbft::EpochLink;
+use jurat_pbft::{EpochLink, Sequence};
 use serde::{Serialize, de::DeserializeOwned};
 
 use super::{Seed, fixtures, forge::Forge, member::MemoryLedger, seed};
 
-/// Nothing depends on one spelling of a value; but it must stay the same value.
+/// A value may have several encodings, but encoding and decoding must not change the value.
 fn round_trip<T: Serialize + DeserializeOwned>(input: &[u8]) -> Option<T> {
     let value: T = decode(input).ok()?;
     let written = encode(&value);
@@ -20,9 +23,17 @@ fn round_trip<T: Serialize + DeserializeOwned>(input: &[u8]) -> Option<T> {
 }
 
 pub(super) fn frame(input: &[u8]) -> Option<()> {
-    // Not the codec's, but bytes of members too, and with one spelling.
+    // These are not encoded by the codec, but they also come from members, and have only one encoding.
     if let Ok(link) = EpochLink::decode(input) {
         assert_eq!(link.encode(), input);
+    }
+    if let Some(hello) = Hello::decode(input) {
+        assert_eq!(Hello::decode(&hello.encode()), Some(hello));
+        return Some(());
+    }
+    if let Ok(address) = MemberAddress::decode(input) {
+        assert_eq!(address.encode(), input);
+        return Some(());
     }
     assert_eq!(encode(&round_trip::<Frame>(input)?), input);
     Some(())
@@ -59,10 +70,13 @@ pub(super) fn frame_seeds() -> Vec<Seed> {
         ("fetch_entries", Frame::FetchEntries(vec![Digest::of(b"a"), Digest::of(b"b")])),
         ("signatures", Frame::Signatures(signatures)),
         ("fetch_checkpoint", Frame::FetchCheckpoint(7)),
+        ("fetch_batches", Frame::FetchBatches(Sequence(1), Sequence(9))),
         ("checkpoint", Frame::Checkpoint(fixtures::receipt().checkpoint().into())),
     ];
+    let hello = Hello::new(Versions::new(1, 2).expect("in order"), "0.1.0").encode();
     let consensus = Forge::samples().into_iter().map(|(name, message)| (name, Frame::Consensus(message)));
-    frames.into_iter().chain(consensus).map(|(name, frame)| seed(name, encode(&frame))).collect()
+    let frames = frames.into_iter().chain(consensus).map(|(name, frame)| seed(name, encode(&frame)));
+    frames.chain([seed("hello", hello)]).collect()
 }
 
 pub(super) fn record_seeds() -> Vec<Seed> {

@@ -1,4 +1,4 @@
-//! What an operator puts into a node's directory: `genesis.json` and `node.toml`.
+//! Files that an operator puts into a node's directory: `genesis.json` and `node.toml`.
 
 use jurat::{core::Genesis, runtime::Config};
 use jurat_bulletin::WorkRules;
@@ -13,7 +13,7 @@ pub(super) fn genesis(input: &[u8]) -> Option<()> {
     let again: Genesis = serde_json::from_str(&written).expect("what was written can be read");
     assert_eq!(again, genesis);
     assert_eq!(again.network(), genesis.network());
-    // A genesis that was accepted can be run.
+    // A council can be run from any accepted genesis.
     genesis.council().expect("a council");
     genesis.registry().expect("a registry");
     let policy = genesis.policy(&[]).expect("a policy");

@@ -1,10 +1,10 @@
-//! What changes a council: requests with their signatures, and the history made of them.
+//! Changes of a council: requests with their signatures, and the history made of them.
 
 use std::sync::LazyLock;
 
 use jurat::core::{
-    CouncilChange, CouncilHistory, EpochStep, HttpUrl, MemberName, MembershipChange, Newcomer, PeerAddress,
-    state_digest,
+    AddressBook, CouncilChange, CouncilHistory, EpochStep, HttpUrl, MemberName, MembershipChange, Newcomer,
+    PeerAddress, state_digest,
 };
 use jurat_crypto::{Digest, Seed as KeySeed, Signature};
 use jurat_log::{Entry, TreeSize};
@@ -21,7 +21,7 @@ pub(super) fn change(input: &[u8]) -> Option<()> {
     assert_eq!(change.encode(), input);
     let entry = change.to_entry().expect("whatever is a change fits into an entry");
     assert_eq!(Entry::decode(&entry.encode()).as_ref(), Ok(&entry));
-    // Only with a quorum of real signatures does it do anything.
+    // A change has an effect only with a quorum of real signatures.
     if change.follow(founded()).is_ok() {
         let (signed, _) = change.support(founded());
         assert!(signed.len() >= founded().council().quorum());
@@ -36,15 +36,17 @@ pub(super) fn change_seeds() -> Vec<Seed> {
     ]
 }
 
-/// Steps that follow the genesis of the fixtures.
+/// Decodes steps that follow the genesis of the fixtures, or the addresses of its members, as stored by a node.
 pub(super) fn steps(input: &[u8]) -> Option<()> {
-    // It may follow a step, and proves itself.
+    let addresses = AddressBook::decode(input, founded());
+    assert_eq!(AddressBook::decode(&addresses.encode(), founded()), addresses);
+    // A proof may follow a step. It must verify by itself.
     if let Ok(proof) = ActionProof::decode(input) {
         assert_eq!(proof.encode(), input);
         assert!(proof.verify(fixtures::genesis().network(), &Digest::of(b"registry")).is_err());
         return Some(());
     }
-    // What this node has executed may lack proofs that are asked of others, but no certificate.
+    // The steps that this node has executed may lack proofs that others must give, but no certificate.
     let executed = CouncilHistory::decode_executed(fixtures::genesis().clone(), input).ok()?;
     only_true_ones(&executed);
     let history = CouncilHistory::decode(fixtures::genesis().clone(), input).ok()?;
@@ -61,7 +63,7 @@ pub(super) fn step_seeds() -> Vec<Seed> {
     vec![seed("none", []), seed("one", grown().encode())]
 }
 
-/// `council.json`.
+/// Parses `council.json`.
 pub(super) fn document(input: &[u8]) -> Option<()> {
     let kept = CouncilHistory::from_kept_json(input).ok()?;
     let history = CouncilHistory::from_json(input).ok()?;
@@ -79,7 +81,8 @@ pub(super) fn document_seeds() -> Vec<Seed> {
     vec![seed("founded", founded().to_json()), seed("grown", grown().to_json())]
 }
 
-/// Without the members' keys nothing follows but what they signed, or other signatures of theirs.
+/// Checks that a history has only councils that the members have signed. Other signatures of theirs may be in
+/// it.
 fn only_true_ones(history: &CouncilHistory) {
     let councils: Vec<Digest> = history.chain().councils().map(|council| *council.digest()).collect();
     let known: Vec<Digest> = grown().chain().councils().map(|council| *council.digest()).collect();
@@ -95,7 +98,7 @@ fn founded() -> &'static CouncilHistory {
     &FOUNDED
 }
 
-/// Eve joins, and three of four sign.
+/// Returns a change by which Eve joins, signed by three of four members.
 fn join() -> CouncilChange {
     let network = fixtures::genesis().network();
     let eve = Newcomer::of_seed(
@@ -131,7 +134,8 @@ fn grown() -> &'static CouncilHistory {
     &GROWN
 }
 
-/// Evidence against a member. Without the members' keys nobody is convicted of what it did not sign.
+/// Evidence against a member. Without the members' keys, nobody can be convicted of something that they did not
+/// sign.
 pub(super) fn evidence(input: &[u8]) -> Option<()> {
     let evidence = Evidence::decode(input).ok()?;
     assert_eq!(evidence.encode(), input);
@@ -150,7 +154,7 @@ pub(super) fn evidence_seeds() -> Vec<Seed> {
 
 const LIAR: ReplicaId = ReplicaId(1);
 
-/// All that a member signed twice, and it differed.
+/// Returns evidence of every kind of contradiction by a member.
 fn lies() -> Vec<Evidence> {
     let council = fixtures::council();
     let votes = [Phase::PrePrepare, Phase::Prepare, Phase::Commit].map(|phase| {

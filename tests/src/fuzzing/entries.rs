@@ -1,8 +1,8 @@
-//! What attestors hand in: envelopes, the statements in them, and the entries made of them.
+//! Submissions of attestors: envelopes, the statements in them, and the entries made of them.
 
 use data_encoding::BASE64URL;
 use jurat::core::{CheckedEntry, EntryBytes, EntryRefusal, check_entries};
-use jurat_crypto::{Digest, Signature};
+use jurat_crypto::{Digest, KeyCache, Signature, Vkey};
 use jurat_log::{
     Attestation, Entry, MAX_COUNCIL_CHANGE_BYTES, MAX_ENTRY_BYTES, MAX_OPERATION_ENTRY_BYTES, OpaqueChange,
     OpaqueOperation, OrderedTime, PrivateCommitment, STATEMENT_PAYLOAD_TYPE, Statement, Subject, UnixMillis,
@@ -65,7 +65,7 @@ pub(super) fn envelope(input: &[u8]) -> Option<()> {
     Some(())
 }
 
-/// Both forms of an attestation say all of it, each in one spelling.
+/// Both forms of an attestation contain all of it, and each has only one encoding.
 fn round_trip(attestation: &Attestation) {
     let envelope = attestation.to_envelope();
     let again = Attestation::from_envelope(envelope.as_bytes()).expect("what was written can be read");
@@ -74,6 +74,10 @@ fn round_trip(attestation: &Attestation) {
     let bytes = entry.encode();
     assert!(bytes.len() <= MAX_ENTRY_BYTES);
     assert_eq!(Entry::decode(&bytes).as_ref(), Ok(&entry));
+    let (keys, attestor) = (&mut KeyCache::new(), attestation.attestor());
+    assert_eq!(Vkey::parse_with(&attestor.to_string(), keys).as_ref(), Ok(attestor));
+    assert_eq!(Entry::decode_with(&bytes, keys), Ok(entry));
+    assert_eq!(Attestation::from_envelope_with(envelope.as_bytes(), keys).as_ref(), Ok(attestation));
 }
 
 pub(super) fn envelope_seeds() -> Vec<Seed> {
@@ -105,7 +109,7 @@ pub(super) fn statement(input: &[u8]) -> Option<()> {
             assert_eq!(statement.subject(&sha256).and_then(Subject::sha256), Some(sha256));
         }
     }
-    // What was read can be said again, and then says who attests.
+    // A parsed statement can be composed again, and then names the attestor.
     let payload = Statement::compose(
         statement.subjects(),
         statement.predicate_type(),
@@ -114,7 +118,7 @@ pub(super) fn statement(input: &[u8]) -> Option<()> {
     )
     .expect("what was read can be written");
     let again = validate_attestation(&unsigned(payload).ok()?).expect("a statement");
-    // A predicate may have another use for the member that names the attestor.
+    // A predicate may already use the member that names the attestor.
     let is_taken = |predicate: &str| predicate.contains("attestor") || predicate.contains('\\');
     assert!(again.attestor() == Some(&attestor) || statement.predicate().is_some_and(is_taken));
     assert_eq!(
@@ -131,7 +135,7 @@ pub(super) fn statement_seeds() -> Vec<Seed> {
     vec![seed("composed", fixtures::payload(fixtures::FILE)), seed("several", several)]
 }
 
-/// The body of `POST /api/v1/attestations` with many lines, each on its way to being held.
+/// The body of `POST /api/v1/attestations` with many lines, each checked like a real submission.
 pub(super) fn submission(input: &[u8]) -> Option<()> {
     let lines = input.split(|byte| *byte == b'\n');
     let attestations: Vec<Attestation> =
@@ -142,7 +146,7 @@ pub(super) fn submission(input: &[u8]) -> Option<()> {
     let verdicts = check_entries(entries.clone(), fixtures::genesis().network(), StdRng::seed_from_u64(0));
     assert_eq!(verdicts.len(), entries.len());
     for ((attestation, entry), verdict) in attestations.iter().zip(&entries).zip(verdicts) {
-        // Checked together, each must be judged as it is alone.
+        // In a batch, each attestation must get the same verdict as alone.
         match validate_attestation(attestation) {
             Err(error) => assert_eq!(verdict, Err(EntryRefusal::Statement(error))),
             Ok(_) if attestation.verify_signature().is_err() => {

@@ -1,4 +1,4 @@
-//! Bulletins, mail and gates of a member, among others of which any may say anything.
+//! Bulletins, mail and gates of a member, while other members may send anything.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -12,9 +12,7 @@ use jurat::{
         MAX_ITEMS_OF_ONE, MAX_UNREAD, MailRow, Said, StorageKey, Stretch,
     },
 };
-use jurat_bulletin::{
-    BoardLimits, Bulletin, BulletinKey, Effort, MAX_WAITING, Posting, Rules, Topic, UnixSeconds,
-};
+use jurat_bulletin::{BoardLimits, Bulletin, BulletinKey, Effort, Posting, Rules, Topic, UnixSeconds};
 use jurat_crypto::{Digest, KeyUse, SealingKey, SigningKey};
 use jurat_gates::GateId;
 use jurat_gossip::{SpreadId, SpreadMessage};
@@ -25,24 +23,24 @@ use rand::{SeedableRng, rngs::StdRng};
 use super::{Seed, fixtures, forge::Script, seed};
 
 const LIMITS: BoardLimits = BoardLimits { per_topic: 24, bulletins: 40, bytes: 64 << 10, subscriptions: 4 };
-/// The member that is tried, an honest one, and one that only says what the input has it say.
+/// The member under test, an honest member, and one that only sends what the input says.
 const ME: ReplicaId = ReplicaId(0);
 const HONEST: ReplicaId = ReplicaId(1);
 const HOSTILE: ReplicaId = ReplicaId(2);
 const PREKEY_UNTIL: u32 = 2_000_000_000;
-/// What one step may ask for at most: what waits for whom is offered, what is asked for is answered, and a
-/// new bulletin goes to the others.
+/// Maximum number of messages that one step may cause: waiting items are offered, requested ones are sent, and
+/// a new bulletin goes to the others.
 const MAX_SENT: usize = 1_000;
-/// Longer histories find nothing that shorter ones don't.
+/// Maximum number of steps. Longer histories find nothing that shorter ones don't.
 const MAX_STEPS: usize = 120;
-/// Messages that are kept, to be said again.
+/// Maximum number of messages that are kept, to be sent again.
 const MAX_KEPT: usize = 64;
 
 fn key(member: ReplicaId) -> SigningKey {
     fixtures::key_seeds()[usize::from(member.0)].signing_key(KeyUse::Link)
 }
 
-/// Work costs nothing, so that the fuzzer gets past it.
+/// Returns rules by which work costs nothing, so that the fuzzer gets past it.
 fn rules() -> Rules {
     let mut rules = Rules::new(fixtures::genesis().network());
     rules.work.bulletins = Effort::new(0);
@@ -62,7 +60,7 @@ fn stretch(log: &[PrivateCommitment], from: u64) -> Stretch {
     Stretch { commitments: rest.collect(), end: from.max(log.len() as u64) }
 }
 
-/// A member of a council of four.
+/// Creates a member of a council of four.
 fn exchange(member: ReplicaId, life: u64, now: Now) -> BulletinExchange {
     let entropy = StdRng::seed_from_u64(u64::from(member.0) + 100 * life);
     let mut exchange = BulletinExchange::new(rules(), LIMITS, key(member), entropy);
@@ -80,16 +78,16 @@ struct World {
     honest: BulletinExchange,
     now: Now,
     lives: u64,
-    /// What is stored.
+    /// The stored rows.
     postings: BTreeMap<BulletinKey, Vec<u8>>,
     mail: BTreeMap<MailRow, Vec<u8>>,
     gates: BTreeMap<GateRow, Vec<u8>>,
-    /// What the council has ordered, by whomever.
+    /// Everything that the council has ordered, from any member.
     log: Vec<PrivateCommitment>,
-    /// The gate that the honest one has made, and what it has said in it.
+    /// The gate that the honest member has created, and the number of its posts there.
     gate: Option<GateId>,
     said: u64,
-    /// Between the two that are not hostile.
+    /// Messages between the two members that are not hostile.
     to_me: VecDeque<BulletinMessage>,
     to_honest: VecDeque<BulletinMessage>,
     kept: VecDeque<BulletinMessage>,
@@ -124,7 +122,7 @@ impl World {
         world.honest.up(ME, now);
         world.me.up(HONEST, now);
         world.me.up(HOSTILE, now);
-        // They become neighbours, so that what is posted spreads.
+        // The two become neighbours, so that new bulletins spread.
         for _ in 0..3 {
             world.wait(1_000);
             world.take_effects();
@@ -133,7 +131,7 @@ impl World {
         world
     }
 
-    /// Carries out what both ask for. What is stored must not be there yet, and is what was said.
+    /// Applies the effects of both members. Stored postings must be new, and must be those that were sent.
     fn take_effects(&mut self) {
         let effects = self.me.take_effects();
         assert!(effects.send.len() <= MAX_SENT, "{} messages", effects.send.len());
@@ -186,9 +184,9 @@ impl World {
         self.check();
     }
 
-    /// The two say all that they have to say.
+    /// Delivers messages between the two members until none are left.
     fn talk(&mut self) {
-        // Two that always found an answer would go on for ever.
+        // Two members that always had an answer would go on for ever.
         for _ in 0..MAX_SENT {
             if let Some(message) = self.to_honest.pop_front() {
                 let bytes = encode(&message).len();
@@ -203,21 +201,20 @@ impl World {
         panic!("two members find no end");
     }
 
-    /// What must hold whatever was said.
+    /// Checks everything that must hold whatever was sent.
     fn check(&self) {
         let (board, mail) = (self.me.board(), self.me.mail());
         assert_eq!(board.len(), self.postings.len());
         assert!(board.len() <= LIMITS.bulletins && mail.unread() <= 2 * MAX_INBOX_OF_ONE);
-        assert!(mail.spooled() <= 3 * MAX_WAITING, "{} letters for three others", mail.spooled());
-        for letter in mail.inbox(|_| Ok(LeafIndex::new(0).ok())).expect("a log that has everything") {
-            // Nobody but the honest one writes letters that open.
-            let opened = letter.opened.expect("what does not open is not kept");
-            assert!(opened.author == key(HONEST).verifying_key() && letter.from == opened.author);
+        assert!(mail.spooled() <= 4 * MAX_INBOX_OF_ONE, "{} letters of four authors", mail.spooled());
+        for letter in mail.letters(|_| Ok(LeafIndex::new(0).ok())).expect("a log that has everything") {
+            // Only the honest member writes letters that open.
+            assert!(letter.from == key(HONEST).verifying_key() && mail.content(&letter.id).is_some());
         }
         self.check_gates();
     }
 
-    /// Nobody but the two is ever in a gate or says anything there, and nothing comes twice.
+    /// Checks that only these two are ever in a gate or post there, and that nothing comes twice.
     fn check_gates(&self) {
         let gates = self.me.gates();
         assert!(gates.kept() <= 4 * MAX_ITEMS_OF_ONE);
@@ -240,7 +237,8 @@ impl World {
         }
     }
 
-    /// In the end, once both are linked and all was said and ordered, they are in the same epoch.
+    /// Checks that the two are in the same epoch in the end, once they are linked and everything is delivered
+    /// and ordered.
     fn agree(&mut self) {
         let Some(gate) = self.gate else { return };
         let epoch = |exchange: &BulletinExchange| match exchange.gates().view(&gate)?.state {
@@ -292,7 +290,7 @@ impl World {
             _ => {
                 let through = u64::from(script.byte());
                 let _ = self.me.has_read(&gate, through, now);
-                // Whoever takes it away misses what is said until it is let in again.
+                // A member that drops the gate misses all posts until it is invited again.
                 if through == u64::from(u8::MAX) {
                     let _ = self.me.forget_gate(&gate);
                 }
@@ -305,7 +303,8 @@ impl World {
         let mut me = exchange(ME, self.lives, self.now);
         me.restore_secret(SealingKey::from_bytes(&[50; 32]), PREKEY_UNTIL);
         self.postings.retain(|_, posting| me.restore(self.now, posting).is_ok());
-        me.restore_mail(self.now, self.mail.clone().into_iter().collect());
+        me.restore_storage_keys(&[storage_key()]);
+        assert_eq!(me.restore_mail(self.now, self.mail.clone().into_iter().collect()), 0);
         assert_eq!(me.mail().unread(), self.me.mail().unread(), "letters are lost, or come back");
         let unreadable =
             me.restore_gates(self.now, vec![storage_key()], self.gates.clone().into_iter().collect());
@@ -410,7 +409,7 @@ impl World {
         self.check();
     }
 
-    /// Something that was said before, as it was or with a byte that is another.
+    /// Sends an earlier message again, unchanged or with one byte changed.
     fn say_again(&mut self, script: &mut Script<'_>, from: ReplicaId) {
         let Some(said) = self.kept.get(usize::from(script.byte()) % self.kept.len().max(1)) else { return };
         let mut bytes = encode(said);
@@ -447,7 +446,7 @@ impl World {
     }
 }
 
-/// Each step begins with two bytes: who speaks, and what happens.
+/// Each step begins with two bytes: the speaker, and the event.
 pub(super) fn exchange_of_bulletins(input: &[u8]) -> Option<()> {
     let (mut script, mut world) = (Script::new(input), World::new());
     for _ in 0..MAX_STEPS {

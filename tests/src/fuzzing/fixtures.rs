@@ -16,14 +16,14 @@ use super::Seed;
 /// 2023-11-14, in milliseconds since the Unix epoch.
 pub(super) const TIME: u64 = 1_700_000_000_000;
 
-/// The file that the receipt is about.
+/// The file to which the receipt belongs.
 pub(super) const FILE: &[u8] = b"a file that someone attests\n";
 
 pub(super) fn seed(name: &'static str, bytes: impl AsRef<[u8]>) -> Seed {
     Seed { name, bytes: bytes.as_ref().to_vec() }
 }
 
-/// The members' seeds, by place.
+/// Returns the members' seeds, by index.
 pub(super) fn key_seeds() -> [KeySeed; 4] {
     [1, 2, 3, 4].map(|i| KeySeed::from_bytes([i; 32]))
 }
@@ -47,7 +47,7 @@ pub(super) fn council() -> &'static Council {
     &COUNCIL
 }
 
-/// The members' voting keys, by place.
+/// Returns the members' voting keys, by index.
 pub(super) fn vote_keys() -> &'static [SigningKey; 4] {
     static KEYS: LazyLock<[SigningKey; 4]> =
         LazyLock::new(|| key_seeds().map(|seed| seed.signing_key(KeyUse::Vote)));
@@ -80,7 +80,7 @@ pub(super) fn seed_file() -> SecretKey {
     SecretKey::Seed { name, seed: KeySeed::from_bytes([1; 32]) }
 }
 
-/// A statement about one file, with a predicate.
+/// Returns a statement about one file, with a predicate.
 pub(super) fn payload(file: &[u8]) -> Vec<u8> {
     let subject = Subject::file("file.txt", &Digest::of(file));
     Statement::compose(&[subject], "https://example.org/seen/v1", Some(r#"{"by":["eye"]}"#), &attestor())
@@ -93,12 +93,12 @@ pub(super) fn attestation(file: &[u8]) -> Attestation {
         .expect("an attestation")
 }
 
-/// Entries that a log takes, all different.
+/// Returns a valid entry, different for each number.
 pub(super) fn entry(number: u8) -> Entry {
     Entry::Attestation(attestation(&[number]))
 }
 
-/// A checkpoint that all four members signed.
+/// Returns a checkpoint signed by all four members.
 pub(super) fn note(size: TreeSize, root: Digest) -> Note {
     let stamp =
         BatchStamp { epoch: 0, sequence: 3, time: UnixMillis(TIME), registry: Digest::of(b"registry") };
@@ -117,7 +117,7 @@ pub(super) fn note(size: TreeSize, root: Digest) -> Note {
     note
 }
 
-/// The receipt of [`FILE`], at place 3 of 7.
+/// Returns the receipt of [`FILE`], at place 3 of 7.
 pub(super) fn receipt() -> &'static Receipt {
     static RECEIPT: LazyLock<Receipt> = LazyLock::new(|| {
         let attestation = attestation(FILE);

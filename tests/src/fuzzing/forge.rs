@@ -1,8 +1,8 @@
-//! Consensus messages as faulty members would send them: oddly chosen, rightly signed.
+//! Consensus messages from faulty members: strange content with valid signatures.
 //!
-//! Random bytes never carry a signature that holds, so a fuzzer would get no further than the first
-//! check. Here the input only chooses: which message, about which view, sequence and batch, signed
-//! by whom. Choices are few, so that messages fit together often.
+//! Random bytes never have a valid signature, so a fuzzer would get no further than the first check. Here the
+//! input only makes choices: the kind of message, its view, sequence and batch, and the signer. There are few
+//! choices, so messages often fit together.
 
 use jurat_crypto::{Digest, Signature};
 use jurat_pbft::{
@@ -13,7 +13,7 @@ use jurat_pbft::{
 
 use super::fixtures;
 
-/// The input, read byte by byte; zeros follow its end.
+/// The input, read byte by byte. After its end there are zeros.
 pub(super) struct Script<'a>(&'a [u8]);
 
 impl<'a> Script<'a> {
@@ -35,12 +35,12 @@ impl<'a> Script<'a> {
         u64::from_be_bytes([(); 8].map(|()| self.byte()))
     }
 
-    /// One of these, the first if the script is done.
+    /// Returns one of these choices, or the first if the script is done.
     pub(super) fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
         choices[usize::from(self.byte()) % choices.len()]
     }
 
-    /// One of these numbers, or any.
+    /// Returns one of these numbers, or any other.
     fn odd(&mut self, usual: &[u64]) -> u64 {
         match self.byte() {
             255 => self.number(),
@@ -49,10 +49,10 @@ impl<'a> Script<'a> {
     }
 }
 
-/// How many different requests there are.
+/// Number of different requests.
 pub(super) const REQUESTS: u8 = 4;
 
-/// A request: the leaf hash of an entry, as members order them.
+/// Returns a request: the leaf hash of an entry, as members order them.
 pub(super) fn request(number: u8) -> RequestDigest {
     use std::sync::LazyLock;
     static LEAVES: LazyLock<Vec<RequestDigest>> =
@@ -60,16 +60,16 @@ pub(super) fn request(number: u8) -> RequestDigest {
     LEAVES[usize::from(number % REQUESTS)]
 }
 
-/// A batch that a primary could propose.
+/// Returns a batch that a primary could propose.
 pub(super) fn batch(number: u8, time: u64) -> Batch {
     Batch { time: BatchTime(fixtures::TIME + time), requests: vec![request(number)] }
 }
 
-/// Signs what the script chooses.
+/// Signs the statements that the script chooses.
 pub(super) struct Forge;
 
 impl Forge {
-    /// A member's signature on a statement, or one that doesn't hold.
+    /// Returns a member's signature on a statement, or an invalid one.
     fn signature<S: Statement>(script: &mut Script<'_>, signer: ReplicaId, statement: &S) -> Signature {
         let council = fixtures::council();
         let key = fixtures::vote_keys().get(usize::from(signer.0));
@@ -90,7 +90,7 @@ impl Forge {
         Signed { signer, statement, signature }
     }
 
-    /// Signatures of some members, in order.
+    /// Returns the signatures of some members, in order.
     fn signatures<S: Statement>(
         script: &mut Script<'_>,
         members: u8,
@@ -158,7 +158,7 @@ impl Forge {
         ViewChange { view, stable, prepared }
     }
 
-    /// A proof that a batch is decided.
+    /// Returns a proof that a batch is decided.
     pub(super) fn commit_proof(
         script: &mut Script<'_>,
         view: View,
@@ -170,7 +170,7 @@ impl Forge {
         CommitProof { view, sequence, batch: vote.batch, commits: Self::signatures(script, members, &vote) }
     }
 
-    /// Some message, and who sends it.
+    /// Returns a message and its sender.
     pub(super) fn message(script: &mut Script<'_>) -> (ReplicaId, Message) {
         let from = Self::member(script);
         let message = match script.byte() % 11 {
@@ -230,7 +230,7 @@ impl Forge {
         (from, message)
     }
 
-    /// All that the others send when a batch is ordered without trouble, in its order.
+    /// Returns all messages of the others when a batch is ordered without trouble, in order.
     pub(super) fn round(
         me: ReplicaId,
         view: View,
@@ -254,7 +254,7 @@ impl Forge {
         messages
     }
 
-    /// One message of each kind.
+    /// Returns one message of each kind.
     pub(super) fn samples() -> Vec<(&'static str, Message)> {
         const NAMES: [&str; 11] = [
             "pre_prepare",
@@ -270,14 +270,14 @@ impl Forge {
             "batch",
         ];
         let sample = |(kind, name)| {
-            // Every choice the same: all members sign, and each list has one or two elements.
+            // All choices are the same: all members sign, and each list has one or two elements.
             let input = [&[1, kind][..], &[13; 100]].concat();
             (name, Self::message(&mut Script::new(&input)).1)
         };
         (0..).zip(NAMES).map(sample).collect()
     }
 
-    /// One record of each kind.
+    /// Returns one record of each kind.
     pub(super) fn sample_records() -> Vec<(&'static str, Record)> {
         let samples = Self::samples().into_iter().filter_map(|(name, message)| {
             let record = match message {

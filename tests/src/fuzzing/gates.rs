@@ -13,7 +13,8 @@ use super::{Seed, seed};
 const NOW: u32 = 1_700_000_000;
 const SAID: &[u8] = b"closed above 2000 m";
 
-/// A gate of two, as its second member has it, and what the first one sends. Made once: MLS is slow.
+/// A gate of two, as seen by its second member, with the messages of the first. It is made only once, because
+/// MLS is slow.
 struct Circle {
     reader: Vec<u8>,
     packages: Vec<u8>,
@@ -74,7 +75,7 @@ fn decided(gate: &mut Gate, index: u64, tag: CommitTag, commitment: Digest) -> j
     }
 }
 
-/// Only one post and one commit were ever made in this epoch.
+/// Only one post and one commit were ever made in this epoch, so nothing else may be accepted.
 pub(super) fn message(input: &[u8]) -> Option<()> {
     let mut gate = Gate::from_bytes(&circle().reader).ok()?;
     match gate.receive(input).ok()? {
@@ -84,7 +85,7 @@ pub(super) fn message(input: &[u8]) -> Option<()> {
             );
             assert_eq!(gate.receive(input).expect_err("once"), Refusal::Doubled);
         }
-        // A commit; or it says that it is of a later epoch, which nobody can know yet.
+        // This is the commit, or a message that claims a later epoch, which nobody can check yet.
         Delivery::Waiting => assert!(input == circle().commit || input[..40] > circle().post[..40]),
         Delivery::Advanced(_) => unreachable!("the log has decided nothing"),
     }
@@ -100,7 +101,7 @@ pub(super) fn message_seeds() -> Vec<Seed> {
     ]
 }
 
-/// Only one invitation was ever made; its place in the log and the gate's name are its sender's word.
+/// Only one invitation was ever made. Its place in the log and the gate's name are its sender's word.
 pub(super) fn invitation(input: &[u8]) -> Option<()> {
     let invitation = Invitation::decode(input).ok()?;
     assert_eq!(invitation.encode(), input);
@@ -132,7 +133,7 @@ pub(super) fn state(input: &[u8]) -> Option<()> {
     Some(())
 }
 
-/// States tell when their epochs began, so that no two are alike: this one was stored once.
+/// States contain the times at which their epochs began, so no two are alike. This one was stored once.
 pub(super) fn state_seeds() -> Vec<Seed> {
     vec![seed("stored", *include_bytes!("../../fuzz/corpus/gate_state/stored"))]
 }

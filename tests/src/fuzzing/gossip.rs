@@ -1,4 +1,4 @@
-//! Where peers are: addresses, the peer file, bootstrap manifests.
+//! Places of peers: addresses, the peer file, bootstrap manifests.
 
 use jurat_crypto::{Digest, NetworkId};
 use jurat_gossip::{
@@ -46,13 +46,13 @@ pub(super) fn peer_address_seeds() -> Vec<Seed> {
     ]
 }
 
-/// The input is the file's first line; the second, its digest, is put behind it here.
+/// The input is the file's first line. The second, its digest, is added here.
 pub(super) fn peer_file(input: &[u8]) -> Option<()> {
     let digest = Digest::of(input).to_string();
     let file = [input, b"\n", digest.as_bytes(), b"\n"].concat();
     assert!(PeerStore::from_file(&file[..file.len() - 1]).is_err());
     let store = PeerStore::from_file(&file).ok()?;
-    // JSON has many spellings; the store must be the same.
+    // JSON has many spellings, but the store must be the same.
     let written = store.to_file().expect("what was read can be written");
     let again = PeerStore::from_file(&written).expect("what was written can be read");
     assert_eq!(again, store);
@@ -84,7 +84,8 @@ fn network() -> NetworkId {
     NetworkId(Digest::of(b"network"))
 }
 
-/// The input is the manifest's text, signed here: what the layout forbids, no signer can make hold.
+/// The input is the text of a manifest, which is signed here: no signature can make a text valid that the
+/// layout forbids.
 pub(super) fn manifest(input: &[u8]) -> Option<()> {
     let (vkey, key) = (fixtures::attestor(), fixtures::attestor_key());
     let now = UnixMillis(fixtures::TIME);

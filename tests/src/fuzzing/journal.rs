@@ -1,4 +1,4 @@
-//! A segment of the journal as it may be found on a disk.
+//! A segment of the journal with any content that a disk may hold.
 
 use std::{path::Path, sync::Arc};
 
@@ -15,18 +15,22 @@ fn open(disk: &MemFs) -> Option<Recovered> {
     Journal::open(&dir.expect("a new directory")).ok()
 }
 
-/// Whatever is found is refused, or is as durable as if it had been written here.
+/// Any content is refused, or is as durable as if it had been written here.
 pub(super) fn journal(input: &[u8]) -> Option<()> {
     let disk = MemFs::new();
     drop(DataDir::open(Arc::new(disk.clone()), Path::new(ROOT), NetworkId(Digest::of(b"network"))));
     disk.create_dir_all(Path::new("/data/journal")).expect("a directory");
     let file = disk.create(Path::new(SEGMENT)).expect("a file");
-    // Blocks are long and mostly zeros; the input says what lies at the start of each.
+    // Blocks are long and mostly zeros, so the input only gives the beginning of each.
     let (blocks, tail) = input.as_chunks::<SCRIPT_BYTES>();
     for (number, block) in (0..).zip(blocks) {
         file.write_at(number * BLOCK, block).expect("there is room");
     }
     file.write_at(blocks.len() as u64 * BLOCK, tail).expect("there is room");
+    if tail.is_empty() {
+        // Zeros follow the last group of a segment that was not cut.
+        file.set_len((blocks.len() as u64 + 1) * BLOCK).expect("there is room");
+    }
     drop(file);
     let Recovered { mut journal, mut records, .. } = open(&disk)?;
     journal.append(b"one more").expect("a record");
@@ -40,7 +44,7 @@ pub(super) fn journal(input: &[u8]) -> Option<()> {
 }
 
 const BLOCK: u64 = 4096;
-/// What the input gives of each block.
+/// Number of bytes that the input gives for each block.
 const SCRIPT_BYTES: usize = 64;
 
 pub(super) fn journal_seeds() -> Vec<Seed> {

@@ -1,4 +1,4 @@
-//! Keys as they are written down: vkey strings and key files.
+//! Text forms of keys: vkey strings and key files.
 
 use data_encoding::BASE64;
 use jurat_crypto::{Digest, KeyId, KeyName, PassphraseCost, SecretKey, Vkey};
@@ -28,7 +28,7 @@ pub(super) fn vkey_seeds() -> Vec<Seed> {
 
 const PASSPHRASE: &[u8] = b"correct horse";
 
-/// What a sealed file may ask for here. The crate's own ceiling is 1 GiB, for files of one's own.
+/// Maximum cost of a sealed file here. The crate's own limit is 1 GiB, for a user's own files.
 const MAX_MEMORY_KIB: u32 = 64;
 const MAX_PASSES: u32 = 2;
 
@@ -50,7 +50,7 @@ pub(super) fn key_file(input: &[u8]) -> Option<()> {
     Some(())
 }
 
-/// Whether trying the passphrase costs little: memory and passes stand behind the version.
+/// Returns true if trying the passphrase costs little. Memory and passes are stored after the version.
 fn is_cheap(text: &str) -> bool {
     let line = text.lines().map(str::trim).find(|line| line.starts_with("JURAT+SEALED+"));
     let sealed = line.and_then(|line| BASE64.decode(line.rsplit('+').next()?.as_bytes()).ok());
@@ -64,7 +64,7 @@ pub(super) fn key_file_seeds() -> Vec<Seed> {
     let key = fixtures::attestor_key_file();
     let node = fixtures::seed_file();
     let cost = PassphraseCost { memory_kib: 8, passes: 1 };
-    // A salt for which the base64 has no '+'.
+    // Choose a salt for which the base64 has no '+'.
     let sealed = (0_u8..).find_map(|salt| {
         let text = key.seal(PASSPHRASE, cost, [salt; 16], [2; 12]).ok()?;
         is_cheap(&text).then_some(text)

@@ -1,4 +1,4 @@
-//! A whole member, log and cosignatures included, among others of which any may lie.
+//! A whole member, with its log and cosignatures, while any other member may lie.
 
 use std::collections::BTreeMap;
 
@@ -33,7 +33,7 @@ impl Ledger for MemoryLedger {
         (self.tree.size(), self.tree.root())
     }
 
-    /// Its entries are taken to be about nothing.
+    /// The entries count as having no subjects.
     fn subjects(&self) -> SubjectRoot {
         SubjectRoot::EMPTY
     }
@@ -90,7 +90,7 @@ impl Ledger for MemoryLedger {
     }
 }
 
-/// What a disk holds.
+/// The content of a disk.
 #[derive(Clone, Default)]
 struct Disk {
     ledger: MemoryLedger,
@@ -103,9 +103,9 @@ struct World {
     core: Core<MemoryLedger>,
     now: Now,
     disk: Disk,
-    /// What the last step asked for and a power cut would undo.
+    /// Effects of the last step that a power cut would undo.
     unsynced: Effects,
-    /// What was signed for each size, in all lives.
+    /// The signature for each size, over all lives of the member.
     cosigned: BTreeMap<u64, Signature>,
     halted: bool,
 }
@@ -147,7 +147,8 @@ impl World {
     fn take_effects(&mut self) {
         self.unsynced = self.core.take_effects();
         if let Some(halt) = &self.unsynced.halt {
-            // Others can split the council or claim another time; nothing else is theirs to cause.
+            // Others can split the council or claim another time. They must not be able to cause any other
+            // halt.
             assert!(matches!(halt, Halt::Consensus(_) | Halt::Clock { .. }), "{halt}");
             self.halted = true;
         }
@@ -160,7 +161,7 @@ impl World {
         }
     }
 
-    /// No two roots are ever signed for one size.
+    /// Checks that no two roots are ever signed for the same size.
     fn sent(&mut self, frame: &Frame) {
         if let Frame::Signatures(signatures) = frame {
             let first = self.cosigned.entry(signatures.size).or_insert(signatures.log);
@@ -196,7 +197,7 @@ impl World {
         }
     }
 
-    /// Stores the log; the journal may be shortened then, or later.
+    /// Stores the log. The journal may be shortened then, or later.
     fn store(&mut self, rotate: bool) {
         self.sync();
         let (position, registry) = (self.core.position(), self.core.registry().clone());
@@ -268,7 +269,7 @@ impl World {
         }
     }
 
-    /// The others order an entry without trouble.
+    /// Lets the others order an entry without trouble.
     fn order(&mut self, entry: u8) {
         self.sync();
         let replica = self.core.replica();
@@ -283,7 +284,7 @@ impl World {
         }
     }
 
-    /// A member signs the last checkpoint as it should.
+    /// Lets a member sign the last checkpoint correctly.
     fn cosign(&mut self, from: ReplicaId, seconds: u8) {
         self.sync();
         let Some(stamp) = self.core.position().stamp else { return };
@@ -314,10 +315,10 @@ fn start(me: ReplicaId, disk: &Disk) -> Core<MemoryLedger> {
         .expect("a member starts from what it wrote")
 }
 
-/// Longer histories find nothing that shorter ones don't.
+/// Maximum number of steps. Longer histories find nothing that shorter ones don't.
 const MAX_STEPS: usize = 100;
 
-/// The first byte says which member it is; then each step begins with two bytes.
+/// The first byte chooses the member. Each step begins with two bytes.
 pub(super) fn member(input: &[u8]) -> Option<()> {
     let mut script = Script::new(input);
     let mut world = World::new(ReplicaId(script.pick(&[0, 1, 2, 3])));

@@ -20,7 +20,7 @@ pub(super) fn note(input: &[u8]) -> Option<()> {
             assert_eq!([&time[..], &cosignature.signature().to_bytes()].concat(), line.bytes());
         }
     }
-    // Nobody but the members can make a line that holds, and theirs are known.
+    // Only the members can make a valid line, and their signed texts are known.
     let keys: Vec<_> =
         fixtures::genesis().members().iter().flat_map(|member| [&member.log, &member.cosign]).collect();
     if let Ok(verified) = note.verify(keys) {
@@ -41,7 +41,7 @@ pub(super) fn note_seeds() -> Vec<Seed> {
     vec![seed("council", note.to_string()), seed("one", one.to_string())]
 }
 
-/// Signature lines as a witness answers them, and a single one.
+/// Parses the signature lines of a witness's answer, and a single one.
 pub(super) fn signature_lines(input: &[u8]) -> Option<()> {
     let text = str::from_utf8(input).ok()?;
     let line = text.parse::<NoteSignature>().map(|line| assert_eq!(line.to_string(), text));
@@ -58,7 +58,7 @@ pub(super) fn signature_lines_seeds() -> Vec<Seed> {
     vec![seed("one", note.signatures()[1].to_string()), seed("five", lines)]
 }
 
-/// Whether a text is one that the fixtures signed.
+/// Returns true if the fixtures have signed this text.
 pub(super) fn is_signed_by_fixtures(text: &NoteText) -> bool {
     let receipt = Note::parse(fixtures::receipt().checkpoint().as_bytes()).expect("the fixture is a note");
     text == sample().text() || text == receipt.text()

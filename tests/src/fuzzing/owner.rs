@@ -1,19 +1,18 @@
-//! What the node's owner asks over its socket.
+//! Requests of a node's owner over its socket.
 
 use jurat::{
-    core::{BulletinExchange, NotDone, NotSent},
+    core::{BulletinExchange, MAX_ANSWER_BYTES, MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, NotDone, NotSent},
     runtime::{GateRequest, OwnerRequest},
 };
 use jurat_bulletin::{BoardLimits, Rules};
-use jurat_crypto::{Digest, KeyUse, MAX_LETTER_BYTES, SealError, SealingKey};
-use jurat_gates::{GateName, MAX_POST_BYTES};
+use jurat_crypto::{Digest, KeyUse, SealingKey};
+use jurat_gates::GateName;
 use jurat_pbft::{BatchTime, Now, ReplicaId};
 use rand::{SeedableRng, rngs::StdRng};
 
 use super::{Seed, fixtures, seed};
 
-/// A line that is a request is written again as one that asks the same. Letters of any content are taken up
-/// to their limit.
+/// A parsed request must be encoded to an equal one. Letters with any content are accepted up to their limit.
 pub(super) fn request(input: &[u8]) -> Option<()> {
     let line = std::str::from_utf8(input).ok()?;
     let request: OwnerRequest = serde_json::from_str(line).ok()?;
@@ -26,14 +25,32 @@ pub(super) fn request(input: &[u8]) -> Option<()> {
                 send(&content, ordered);
             }
         }
-        OwnerRequest::Forget { id } => drop(id.parse::<Digest>()),
-        OwnerRequest::Inbox => {}
+        OwnerRequest::Answer { to, content, .. } => answer(&to, &content),
+        OwnerRequest::Forget { id } | OwnerRequest::HasRead { id } => drop(id.parse::<Digest>()),
+        OwnerRequest::Inbox
+        | OwnerRequest::Metrics
+        | OwnerRequest::ReadLife
+        | OwnerRequest::Letters
+        | OwnerRequest::Sent
+        | OwnerRequest::Watch
+        | OwnerRequest::Letter { .. }
+        | OwnerRequest::Erase { .. } => {}
         OwnerRequest::Gate { request } => about_gates(request),
     }
     Some(())
 }
 
-/// A node that has just been started, alone in its council.
+fn answer(to: &str, content: &str) {
+    let now = Now { elapsed: 0, wall: BatchTime(1_700_000_000_000) };
+    let mut exchange = started(now);
+    let content = data_encoding::BASE64.decode(content.as_bytes());
+    if let (Ok(writer), Ok(content)) = (exchange.mail().outside_writer(to), content) {
+        let answered = exchange.answer(&writer, &content, now);
+        assert_eq!(answered.is_ok(), content.len() <= MAX_ANSWER_BYTES);
+    }
+}
+
+/// Creates a node that has just been started, alone in its council.
 fn started(now: Now) -> BulletinExchange {
     let key = fixtures::key_seeds()[0].signing_key(KeyUse::Link);
     let rules = Rules::new(fixtures::genesis().network());
@@ -44,7 +61,7 @@ fn started(now: Now) -> BulletinExchange {
     exchange
 }
 
-/// A gate of any name is found by it; a post of any content is taken up to its limit.
+/// A gate can be found by any name, and posts with any content are accepted up to their limit.
 fn about_gates(request: GateRequest) {
     let now = Now { elapsed: 0, wall: BatchTime(fixtures::TIME) };
     let mut exchange = started(now);
@@ -53,27 +70,27 @@ fn about_gates(request: GateRequest) {
             Ok(id) => assert_eq!(exchange.gates().find(&name), Ok(id)),
             Err(error) => assert!(error == NotDone::Name && GateName::new(&name).is_none()),
         },
-        GateRequest::Post { gate, content } => {
+        GateRequest::Post { gate, content, .. } => {
             let Ok(content) = data_encoding::BASE64.decode(content.as_bytes()) else { return };
             let id = exchange.create_gate("snow", 0).expect("a gate");
             let named = exchange.gates().find(&gate);
             assert!(named == Ok(id) || named == Err(NotDone::NoSuchGate));
             let posted = exchange.post_to_gate(&id, &content, now);
-            assert_eq!(posted.is_err(), content.len() > MAX_POST_BYTES);
+            assert_eq!(posted.is_err(), content.len() > MAX_SHARED_BYTES);
         }
         GateRequest::Outcome { change, .. } => drop(change.parse::<Digest>()),
         _ => {}
     }
 }
 
-/// A letter to the node itself, which has just been started.
+/// Sends a letter to the node itself, which has just been started.
 fn send(content: &[u8], ordered: bool) {
     let now = Now { elapsed: 0, wall: BatchTime(fixtures::TIME) };
     let key = fixtures::key_seeds()[0].signing_key(KeyUse::Link);
     let mut exchange = started(now);
     let sent = exchange.send_letter(&key.verifying_key(), content, ordered, now);
-    if content.len() > MAX_LETTER_BYTES {
-        assert!(matches!(sent, Err(NotSent::Seal(SealError::TooLong(length))) if length == content.len()));
+    if content.len() > MAX_MESSAGE_BYTES {
+        assert!(matches!(sent, Err(NotSent::TooLong(length)) if length == content.len()));
         return;
     }
     assert_eq!(sent.expect("a letter").order.is_some(), ordered);

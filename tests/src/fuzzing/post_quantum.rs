@@ -1,4 +1,4 @@
-//! ML-DSA-44: keys as they are written down, and cosignatures of type 0x06.
+//! ML-DSA-44: the text form of keys, and cosignatures of type 0x06.
 
 use std::sync::LazyLock;
 
@@ -13,7 +13,7 @@ struct Cosigner {
     cosignature: MlDsaCosignature,
 }
 
-/// It has made one cosignature only.
+/// Returns a cosigner that has made only one cosignature.
 fn cosigner() -> &'static Cosigner {
     static COSIGNER: LazyLock<Cosigner> = LazyLock::new(|| {
         let key = MlDsaSigningKey::from_seed(&[7; 32]);

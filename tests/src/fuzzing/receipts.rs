@@ -1,4 +1,4 @@
-//! Receipts: reading them, and what they prove.
+//! Parsing and verification of receipts.
 
 use jurat_crypto::Digest;
 use jurat_log::{Attestation, Entry, Note, Receipt, verify_leaf, verify_receipt};
@@ -11,7 +11,7 @@ pub(super) fn receipt(input: &[u8]) -> Option<()> {
     Some(())
 }
 
-/// Only one receipt of this file was ever made. Whatever passes must say the same.
+/// Only one receipt of this file was ever made. Any receipt that is accepted must have the same content.
 pub(super) fn verification(input: &[u8]) -> Option<()> {
     let verified = verify_receipt(input, &Digest::of(fixtures::FILE), fixtures::policy()).ok()?;
     let honest = fixtures::receipt();

@@ -1,4 +1,4 @@
-//! Reconciliation with a peer that says anything.
+//! Reconciliation with a peer that sends anything.
 
 use jurat_crypto::Digest;
 use jurat_gossip::{Answer, Initiator, Progress, ReconcileMessage, ReconcileSalt, Responder};
@@ -14,8 +14,8 @@ fn sides() -> (Initiator, ReconcileMessage, Responder) {
     (initiator, hello, Responder::new(items(10..50), ReconcileSalt([2; 16])).expect("40 items"))
 }
 
-/// Messages, each behind its length in two bytes; both sides get all of them. What is found must be
-/// among the items, and be confirmed only if all that was fetched was missing.
+/// The input has messages, each after its length in two bytes; both sides get all of them. Differences must be
+/// among the items, and may be confirmed only if all fetched items were missing.
 pub(super) fn reconciliation(mut input: &[u8]) -> Option<()> {
     let (mut initiator, hello, mut responder) = sides();
     let mut taken = None;

@@ -1,4 +1,4 @@
-//! The registry: operations, histories of them, snapshots.
+//! The registry: operations, histories of operations, and snapshots.
 
 use std::sync::LazyLock;
 
@@ -27,7 +27,7 @@ pub(super) fn operation_seeds() -> Vec<Seed> {
     names.into_iter().zip(signed).map(|(name, bytes)| seed(name, bytes)).collect()
 }
 
-/// A path with its query: what is asked has an answer or a reason against it, and one spelling.
+/// Parses a path with its query. It has only one spelling, and gets an answer or a reason for refusing it.
 pub(super) fn query(input: &[u8]) -> Option<()> {
     static REGISTRY: LazyLock<Registry> = LazyLock::new(|| {
         let mut registry = fixtures::genesis().registry().expect("a registry");
@@ -67,8 +67,8 @@ pub(super) fn query_seeds() -> Vec<Seed> {
     .into()
 }
 
-/// Operations one after the other, each after the days that pass before it (1 byte) and its length
-/// (2): whatever they are, a refused one changes nothing, and the state can be stored and read.
+/// Applies operations one after the other. Each follows the number of days that pass before it (1 byte) and its
+/// length (2). A refused operation changes nothing, and the state can always be stored and read.
 pub(super) fn history_of_operations(input: &[u8]) -> Option<()> {
     let mut registry = fixtures::genesis().registry().expect("a registry");
     let (mut rest, mut time, mut applied) = (input, fixtures::TIME, None);
@@ -127,7 +127,8 @@ fn network() -> NetworkId {
     fixtures::genesis().network()
 }
 
-/// Three federations; one proposes what affects the second, and the third witnesses.
+/// Returns the operations of three federations: one proposes something that affects the second, and the third
+/// witnesses it.
 fn history() -> Vec<SignedOperation> {
     let team = TeamId::new("board").expect("an id");
     let name = |i: u8| FederationId::new(format!("fed:{i}")).expect("an id");
@@ -135,7 +136,7 @@ fn history() -> Vec<SignedOperation> {
     let set = |label| KeySet::new([key(label).verifying_key()], 1).expect("a key set");
     let mut history = Vec::new();
     let mut sign = |by: u8, act: Act| {
-        // The admin alone enters trust; everything else here a team signs as well.
+        // The admin alone establishes trust; a team also signs everything else here.
         let labels = match act {
             Act::EstablishTrust { .. } => vec![10 * by],
             _ => vec![10 * by, 10 * by + 1],

@@ -1,4 +1,4 @@
-//! A replica among members of which any may lie, with a disk that forgets what was not synced.
+//! A replica among members that may lie, with a disk that loses everything that was not synced.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use super::{
     seed,
 };
 
-/// What the replica has signed, in all its lives: it may never contradict itself.
+/// Everything that the replica has signed, in all its lives: it may never contradict itself.
 #[derive(Default)]
 struct Promises {
     votes: BTreeMap<(Phase, View, Sequence), BatchDigest>,
@@ -53,7 +53,7 @@ fn verified<E: std::fmt::Display>(result: Result<(), E>) -> Result<(), String> {
     result.map_err(|error| error.to_string())
 }
 
-/// The application: a chain over what was executed.
+/// The application, whose state is a chain over the executed batches.
 #[derive(Clone, Copy)]
 struct App {
     executed: Executed,
@@ -65,10 +65,10 @@ struct World {
     replica: Replica,
     now: Now,
     app: App,
-    /// What the application has made durable.
+    /// The durable state of the application.
     stored: App,
     journal: Vec<Record>,
-    /// What the last step asked for and a power cut would undo.
+    /// Effects of the last step that a power cut would undo.
     unsynced: Ready,
     promises: Promises,
     heard: Vec<(ReplicaId, Message)>,
@@ -98,7 +98,7 @@ impl World {
         self.take_ready();
     }
 
-    /// Takes what a step asks for. What is sent now is out, whatever happens to the disk.
+    /// Collects the effects of a step. Messages that are sent now are out, whatever happens to the disk.
     fn take_ready(&mut self) {
         self.unsynced = self.replica.take_ready();
         self.halted |= self.unsynced.halt.is_some();
@@ -111,7 +111,7 @@ impl World {
         }
     }
 
-    /// Makes the last step durable, sends what waited for that, and executes what was decided.
+    /// Makes the last step durable, sends the messages that waited for that, and executes decided batches.
     fn sync(&mut self) {
         loop {
             let ready = std::mem::take(&mut self.unsynced);
@@ -140,14 +140,14 @@ impl World {
         self.replica.step(self.now, Input::Executed(*sequence, StateDigest(self.app.state)));
     }
 
-    /// The application stores its state, and the journal is shortened.
+    /// Stores the state of the application, and shortens the journal.
     fn save(&mut self) {
         self.sync();
         self.stored = self.app;
         self.journal = self.replica.live_records();
     }
 
-    /// The power fails and comes back.
+    /// Cuts the power and restarts the replica.
     fn power_cut(&mut self) {
         self.app = self.stored;
         self.replica = recover(self.me, self.app.executed, &self.journal);
@@ -203,10 +203,10 @@ fn recover(me: ReplicaId, executed: Executed, journal: &[Record]) -> Replica {
         .expect("the key is a member's")
 }
 
-/// Longer histories find nothing that shorter ones don't.
+/// Maximum number of steps. Longer histories find nothing that shorter ones don't.
 const MAX_STEPS: usize = 200;
 
-/// The first byte says which member it is; then each step begins with a byte.
+/// The first byte chooses the member. Each step begins with a byte.
 pub(super) fn replica(input: &[u8]) -> Option<()> {
     let mut script = Script::new(input);
     let mut world = World::new(ReplicaId(script.pick(&[0, 1, 2, 3])));

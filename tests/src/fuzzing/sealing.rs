@@ -1,4 +1,4 @@
-//! Sealed letters, the prekeys they are sealed to, and the work that is asked for posting them.
+//! Sealed letters, the prekeys for sealing them, and the work that posting them costs.
 
 use jurat_crypto::{
     Digest, Equihash, EquihashSolution, Letter, LetterId, LinearDifficulty, NetworkId, Prekey, ProofOfWork,
@@ -28,7 +28,7 @@ fn fixture() -> Letter {
     Letter { id: LetterId([5; 16]), created: FROM, expires: UNTIL, content }
 }
 
-/// Only one letter was ever sealed to this key. Whatever opens must be it.
+/// Only one letter was ever sealed to this key. Any letter that opens must be that one.
 pub(super) fn letter(input: &[u8]) -> Option<()> {
     let opened = open(input, &recipient(1), &context()).ok()?;
     assert!(has_sealed_shape(input));

@@ -1,4 +1,4 @@
-//! Proofs of what a log has about a file.
+//! Proofs of a log's attestations of a file.
 
 use std::{collections::BTreeMap, convert::Infallible, sync::LazyLock};
 
@@ -27,7 +27,7 @@ impl SubjectNodesMut for InMemory {
     }
 }
 
-/// A map of 20 subjects, the first with three entries, and what is in it.
+/// A map of 20 subjects, the first with three entries, and its content.
 struct Subjects {
     map: SubjectMap,
     nodes: InMemory,
@@ -53,7 +53,7 @@ fn subjects() -> &'static Subjects {
     &SUBJECTS
 }
 
-/// Whatever holds says what is in the map, no more and no less.
+/// A valid proof gives exactly the content of the map.
 pub(super) fn subject_proof(input: &[u8]) -> Option<()> {
     let proof = SubjectProof::parse(input).ok()?;
     assert_eq!(proof.to_string().as_bytes(), input);
@@ -68,7 +68,7 @@ pub(super) fn subject_proof(input: &[u8]) -> Option<()> {
     Some(())
 }
 
-/// A node as a store keeps it, whose pages a failing disk may have changed.
+/// Decodes a node from a store whose pages a failing disk may have changed.
 pub(super) fn subject_node(input: &[u8]) -> Option<()> {
     let node = SubjectNode::decode(input)?;
     let mut written = Vec::new();
@@ -94,7 +94,7 @@ pub(super) fn subject_proof_seeds() -> Vec<Seed> {
         let mut nodes = nodes.clone();
         map.prove(&mut nodes, &subject).expect("all nodes are there").to_string()
     };
-    // Where a way to an absent subject ends is up to its digest.
+    // The digest of an absent subject decides where the way to it ends.
     let ends = |with: &str| (100..1000).map(|n| prove(subject(n))).find(|proof| proof.contains(with));
     let empty = SubjectMap::EMPTY.prove(&mut InMemory::default(), &subject(0)).expect("nothing to read");
     vec![

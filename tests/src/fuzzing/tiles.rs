@@ -1,4 +1,4 @@
-//! What a log serves: paths, tiles, bundles of entries; and proofs over its tree.
+//! The data that a log serves: paths, tiles and bundles of entries; and proofs over its tree.
 
 use std::sync::LazyLock;
 
@@ -27,7 +27,7 @@ pub(super) fn tile_path_seeds() -> Vec<Seed> {
     ]
 }
 
-/// The first byte is the width less one, the second the level; the rest is the tile.
+/// The first byte is the width minus one, the second the level; the rest is the tile.
 pub(super) fn tile(input: &[u8]) -> Option<()> {
     let [width, level, bytes @ ..] = input else { return None };
     let coord = TileCoord::new(TileKind::Hashes(*level), 1, usize::from(*width) + 1).ok()?;
@@ -51,7 +51,7 @@ pub(super) fn tile_seeds() -> Vec<Seed> {
     vec![seed("narrow", tile(2, 0)), seed("wide", tile(40, 3))]
 }
 
-/// The first byte is the width less one; the rest is the bundle.
+/// The first byte is the width minus one; the rest is the bundle.
 pub(super) fn bundle(input: &[u8]) -> Option<()> {
     let [width, bytes @ ..] = input else { return None };
     let coord = TileCoord::new(TileKind::Entries, 0, usize::from(*width) + 1).ok()?;
@@ -84,7 +84,7 @@ fn tree() -> &'static Tree {
     &TREE
 }
 
-/// Takes an honest proof, changes it as the input says, and expects that only the honest one holds.
+/// Changes an honest proof as the input says, and checks that only the honest one holds.
 pub(super) fn proof(input: &[u8]) -> Option<()> {
     let mut script = Script::new(input);
     let size = TreeSize::new(1 + script.number() % LEAVES).expect("small");
@@ -96,7 +96,7 @@ pub(super) fn proof(input: &[u8]) -> Option<()> {
         let proof = InclusionProof::new(change_hashes(&mut script, honest.hashes())).ok()?;
         let claimed_size = change_number(&mut script, size.value()).try_into().unwrap_or(size);
         let holds = proof.verify(claimed, claimed_size, &leaf(index.value()), &root).is_ok();
-        // A size is not bound by an inclusion proof; the checkpoint binds it to the root.
+        // An inclusion proof does not bind the size; the checkpoint binds it to the root.
         assert!(!holds || (claimed == index && proof == honest) || claimed_size != size);
         assert!(holds || proof != honest || claimed != index || claimed_size != size);
     } else {
@@ -106,7 +106,7 @@ pub(super) fn proof(input: &[u8]) -> Option<()> {
         let proof = ConsistencyProof::new(change_hashes(&mut script, honest.hashes())).ok()?;
         let wrong_root = if script.byte().is_multiple_of(4) { leaf(0) } else { old_root };
         let holds = proof.verify(old, size, &wrong_root, &root).is_ok();
-        // The first leaf is the root of the smallest tree, and no wrong one for it.
+        // The first leaf is the root of the smallest tree, and so a right one for it.
         assert_eq!(holds, proof == honest && wrong_root == old_root);
     }
     Some(())

@@ -1,4 +1,4 @@
-//! What logs, witnesses and auditors hand each other: requests to cosign, evidence of forks.
+//! Messages between logs, witnesses and auditors: requests to cosign, evidence of forks.
 
 use std::sync::LazyLock;
 
@@ -10,7 +10,7 @@ use jurat_log::{
 
 use super::{Seed, fixtures, seed};
 
-/// Checkpoints that the council signed: two of one log, and two more that contradict the larger.
+/// Checkpoints signed by the council: two of one log, and two more that contradict the larger one.
 struct Signed {
     tree: Tree,
     smaller: Note,
@@ -18,7 +18,7 @@ struct Signed {
     smaller_fork: Note,
     larger_fork: Note,
     witness: Witness,
-    /// Of the smaller checkpoint.
+    /// The state of the witness after the smaller checkpoint.
     last: Cosigned,
 }
 
@@ -54,9 +54,9 @@ fn is_signed(text: &NoteText) -> bool {
     [smaller, larger, smaller_fork, larger_fork].into_iter().any(|note| note.text() == text)
 }
 
-/// A witness that has seen the smaller checkpoint cosigns what extends it, and nothing else.
+/// A witness that has seen the smaller checkpoint cosigns only checkpoints that extend it.
 pub(super) fn add_checkpoint(input: &[u8]) -> Option<()> {
-    // A witness's answer to such a request is as foreign.
+    // The answer of a witness is parsed, too, since it also comes from outside.
     for status in [200, 409, 500] {
         let _ = WitnessAnswer::read(status, input);
     }
@@ -90,7 +90,7 @@ pub(super) fn add_checkpoint_seeds() -> Vec<Seed> {
     ]
 }
 
-/// Evidence holds against those only who signed two checkpoints that contradict each other.
+/// Evidence holds only against signers of two checkpoints that contradict each other.
 pub(super) fn fork_evidence(input: &[u8]) -> Option<()> {
     let evidence = ForkEvidence::parse(input).ok()?;
     assert_eq!(evidence.to_string().as_bytes(), input);

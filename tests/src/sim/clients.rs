@@ -1,4 +1,4 @@
-//! Clients: they submit, keep receipts, and ask another member when one does not answer.
+//! Clients: they submit entries, keep receipts, and ask another member when one does not answer.
 
 use jurat::core::{CheckedEntry, EntryBytes, Event, check_entries};
 use jurat_crypto::Digest;
@@ -13,27 +13,27 @@ use super::{
 };
 use crate::Attestor;
 
-/// How long a client waits for a receipt before it asks another member, in milliseconds.
+/// Time that a client waits for a receipt before it asks another member, in milliseconds.
 const PATIENCE: u64 = 4_000;
-/// How long before it tries another member when one can't be reached.
+/// Time until a client tries another member if one can't be reached, in milliseconds.
 const RETRY: u64 = 200;
 
 struct Client {
     entry: CheckedEntry,
-    /// The digest of what it attests; none for other entries.
+    /// The digest of the attested file; `None` for entries that are not attestations.
     file: Option<Digest>,
-    /// Whom it asks now.
+    /// The member that the client asks now.
     via: usize,
     leaves: bool,
-    /// When an honest member said that it took the entry.
+    /// Time at which an honest member confirmed that it had accepted the entry.
     promised: Option<u64>,
-    /// It has its receipt, also of a refusal.
+    /// True if the client has its receipt, which may be that of a refusal.
     is_answered: bool,
-    /// How often it asked.
+    /// Number of times that the client has asked.
     asks: u32,
 }
 
-/// All clients; each has one entry.
+/// All clients. Each has one entry.
 pub(super) struct Clients {
     clients: Vec<Client>,
 }
@@ -65,22 +65,22 @@ impl Clients {
         Self { clients }
     }
 
-    /// Entries that must come to be in the log.
+    /// Returns the entries that must be in the log in the end.
     pub(super) fn promised(&self) -> Vec<Digest> {
         self.promised_since().map(|(leaf, _)| leaf).collect()
     }
 
-    /// The same entries with the times of the promises.
+    /// Returns the entries that must be in the log in the end, with the times of the promises.
     pub(super) fn promised_since(&self) -> impl Iterator<Item = (Digest, u64)> {
         self.clients.iter().filter_map(|client| Some((*client.entry.leaf(), client.promised?)))
     }
 
-    /// How many clients wait for a receipt.
+    /// Number of clients that are waiting for a receipt.
     pub(super) fn waiting(&self) -> usize {
         self.clients.iter().filter(|client| client.is_waiting()).count()
     }
 
-    /// Who waits at a member: the client, the leaf hash, the file's digest.
+    /// Returns the clients that are waiting at a member, each with the leaf hash and the file's digest.
     pub(super) fn waiting_at(&self, process: usize) -> Vec<(Ack, Digest, Option<Digest>)> {
         let at = self.clients.iter().enumerate().filter(|(_, client)| client.asks > 0 && !client.is_answered);
         at.filter(|(_, client)| client.via == process)
@@ -101,7 +101,7 @@ impl Client {
 }
 
 impl World {
-    /// A client asks: first the member that it knows, then the next ones in turn.
+    /// Lets a client ask: first the member that it knows, then the others in turn.
     pub(super) fn submit(&mut self, i: usize) {
         let members = self.setting.plan.members;
         let client = &mut self.clients.clients[i];
@@ -125,12 +125,12 @@ impl World {
         }
     }
 
-    /// A member says that it took a client's entry: it is in the journal.
+    /// Tells a client that a member has accepted its entry, which is now in the journal.
     pub(super) fn acknowledged(&mut self, p: usize, i: Ack) {
         if self.setting.is_honest(self.processes[p].member) {
             self.clients.clients[i].promised.get_or_insert(self.now);
         }
-        // What is in the log already has its receipt at once.
+        // An entry that is already in the log gets its receipt at once.
         self.hand_out_receipts(p);
     }
 }

@@ -1,9 +1,9 @@
-//! Traitors that act together. They see all traffic and each other's keys, know how long honest members
-//! will still wait, and choose whom to tell what and when.
+//! Traitors that act together. They see all traffic and each other's keys, know how long honest members will
+//! still wait, and choose the recipients and times of their messages.
 //!
-//! Each conspirator runs a node as everybody does. What becomes of its frames, and what is added to them,
-//! is decided by the [`Plot`]s of the plan: habits with parameters, none of them made for one fault. Faults
-//! show where several meet.
+//! Each conspirator runs an ordinary node. The [`Plot`]s of the plan decide what happens to its frames, and
+//! which are added: these are habits with parameters, none of them made for one fault. Faults show where
+//! several habits meet.
 
 mod archive;
 mod beginning;
@@ -35,10 +35,10 @@ pub(super) use scene::{Node, Scene};
 pub(super) use telling::{Audience, Moment, Telling, Topic};
 pub(super) use voting::Voting;
 
-/// How often conspirators look around, in milliseconds.
+/// Time between two actions of the conspirators, in milliseconds.
 const INTERVAL: u64 = 2;
 
-/// The common mind of all conspirators of a history.
+/// The shared state of all conspirators of a history.
 pub(super) struct Conspiracy {
     archive: Archive,
     plots: Vec<(Plot, Memory)>,
@@ -52,7 +52,8 @@ impl Conspiracy {
         (!conspiracy.plots.is_empty()).then_some(conspiracy)
     }
 
-    /// What a conspirator's node would send goes to a member after so many milliseconds, if at all.
+    /// Returns the delay of a frame from a conspirator's node to a member, in milliseconds, or `None` if the
+    /// frame is not sent.
     fn delay(&mut self, scene: &Scene<'_>, to: ReplicaId, frame: &Frame) -> Option<u64> {
         if !scene.setting.is_honest(to) {
             return Some(0);
@@ -66,7 +67,7 @@ impl Conspiracy {
 }
 
 impl World {
-    /// Conspirators overhear whatever anyone sends.
+    /// Lets conspirators record a frame, from whomever it comes.
     pub(super) fn overhear(&mut self, from: ReplicaId, frame: &Frame) {
         if let Some(mut conspiracy) = self.conspiracy.take() {
             conspiracy.archive.add(&self.facts(), from, frame);
@@ -74,7 +75,7 @@ impl World {
         }
     }
 
-    /// Sends what a conspirator's node has to say, to whom and when the plots want it.
+    /// Sends a frame of a conspirator's node to the members and at the times that the plots choose.
     pub(super) fn conspire_about(&mut self, p: usize, to: &[ReplicaId], frame: &Frame) {
         let Some(mut conspiracy) = self.conspiracy.take() else { return };
         let scene = self.scene();
@@ -87,7 +88,7 @@ impl World {
         }
     }
 
-    /// Conspirators look around and add what they want.
+    /// Lets conspirators look at the council and send frames of their own.
     pub(super) fn conspire(&mut self) {
         let Some(mut conspiracy) = self.conspiracy.take() else { return };
         self.after(INTERVAL, Happening::Conspire);

@@ -1,16 +1,16 @@
-//! Chance that follows from a seed.
+//! Random choices that follow from a seed.
 
 use std::ops::RangeInclusive;
 
 use rand::{Rng as _, RngExt as _, SeedableRng as _, rngs::StdRng};
 
-/// A source of chance. Whatever has one of its own is not disturbed by what others draw, so that
-/// leaving a fault out of a plan leaves the rest of its history alone for a while.
+/// A source of random choices. Components with a source of their own are not disturbed by the draws of others,
+/// so that leaving a fault out of a plan does not change the rest of its history for a while.
 #[derive(Debug)]
 pub(super) struct Dice(StdRng);
 
 impl Dice {
-    /// The dice of a seed for one purpose.
+    /// Creates the dice of a seed for one purpose.
     pub(super) fn new(seed: u64, purpose: &str, number: usize) -> Self {
         let seed = jurat_crypto::Digest::of(format!("{seed} {purpose} {number}").as_bytes());
         Self(StdRng::from_seed(*seed.as_bytes()))
@@ -28,7 +28,7 @@ impl Dice {
         self.0.random_range(0..bound.max(1))
     }
 
-    /// Happens so many times in a thousand.
+    /// Returns true with this probability, in thousandths.
     pub(super) fn happens(&mut self, per_mille: u64) -> bool {
         self.within(&(0..=999)) < per_mille
     }
@@ -43,7 +43,7 @@ impl Dice {
         bytes
     }
 
-    /// A source for those who want one of their own.
+    /// Creates an independent source.
     pub(super) fn fork(&mut self) -> StdRng {
         StdRng::from_rng(&mut self.0)
     }

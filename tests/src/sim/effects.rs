@@ -1,7 +1,7 @@
-//! What a node asks of its surroundings: writing, sending, checking, waking it.
+//! Requests of a node to its surroundings: to write, to send, to check and to wake it.
 
 use jurat::{
-    core::{Effects, Event, Sealed, check_entries},
+    core::{Effects, Event, Sealed},
     runtime::{Job, Released},
 };
 use jurat_pbft::Epoch;
@@ -78,8 +78,7 @@ impl World {
         let life = self.processes[p].life;
         for (from, entries) in check {
             let count = entries.len();
-            let verdicts = check_entries(entries, self.setting.genesis.network(), self.dice.fork());
-            let entries: Vec<_> = verdicts.into_iter().flatten().collect();
+            let entries = self.verified.entries(entries, self.setting.genesis.network(), self.dice.fork());
             let event = Event::Checked { from, refused: count - entries.len(), entries };
             let at = self.soon(0..=3);
             self.at(at, Happening::Node(p, life, Inner::Step(event)));
@@ -178,7 +177,7 @@ impl World {
         }
     }
 
-    /// A node whose disk fails stops, by itself or with its machine.
+    /// Stops a node whose disk has failed, by itself or with its machine.
     pub(super) fn disk_failed(&mut self, p: usize) {
         let crash = self.processes[p].armed.unwrap_or(Crash::Kill);
         if self.processes[p].armed.is_none() {
@@ -187,7 +186,7 @@ impl World {
         }
         let twice = matches!(crash, Crash::PowerCutAfter(steps, _) if steps % 3 == 0);
         self.end(p, crash);
-        // The power may go again while it starts.
+        // The power may fail again while the node starts.
         if let Crash::PowerCutAfter(steps, survivors) = crash
             && twice
         {

@@ -1,4 +1,4 @@
-//! What must hold after every step. One file each, with its source.
+//! Invariants, which must hold after every step. Each has its own file, with its source.
 
 mod agreement;
 mod certified;
@@ -27,14 +27,14 @@ use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, LeafIndex, Note, Policy, Tree};
 use jurat_pbft::{Council, Epoch, ReplicaId, Signed, Statement};
 
-use super::{plant::Tampered, process::Setting};
+use super::{plant::Tampered, process::Setting, verified::Verified};
 
-/// A rule that was broken.
+/// A broken rule.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Violation {
-    /// Which.
+    /// The name of the rule.
     pub invariant: &'static str,
-    /// How.
+    /// A description of the violation.
     pub what: String,
 }
 
@@ -44,11 +44,10 @@ impl fmt::Display for Violation {
     }
 }
 
-/// What an invariant says to something that it saw.
+/// The verdict of an invariant on an event.
 type Verdict = Result<(), String>;
 
-/// The one log that all honest members must have: what the first of them executed at each index,
-/// by the entries' names.
+/// The one log that all honest members must have: the first entry executed at each index, by its name.
 #[derive(Default)]
 pub(super) struct AgreedLog {
     pub(super) leaves: Vec<Digest>,
@@ -61,16 +60,17 @@ impl AgreedLog {
     }
 }
 
-/// What all invariants may look at.
+/// The facts that all invariants may use.
 pub(super) struct Facts<'a> {
     pub(super) setting: &'a Setting,
     pub(super) log: &'a AgreedLog,
     pub(super) history: &'a CouncilHistory,
+    pub(super) verified: &'a Verified,
     pub(super) now: u64,
 }
 
 impl Facts<'_> {
-    /// By what a checkpoint's signatures are judged: the members of its epoch.
+    /// Returns the policy for a checkpoint's signatures, which has the members of its epoch.
     fn policy_of(&self, note: &Note) -> Result<Policy, String> {
         let checkpoint = Checkpoint::parse(note.text()).map_err(|error| error.to_string())?;
         let epoch = self.history.epoch_of(&checkpoint).map_err(|error| error.to_string())?;
@@ -78,13 +78,18 @@ impl Facts<'_> {
         policy.ok_or_else(|| format!("nobody is known to have been in epoch {epoch}"))
     }
 
-    /// The epoch for which a statement is signed. As long as there is one only, nobody has to look.
+    /// Returns the checkpoint of a note that a quorum of its epoch has cosigned.
+    fn certified(&self, note: &str) -> Result<Checkpoint, String> {
+        self.verified.checkpoint(note, |note| self.policy_of(note))
+    }
+
+    /// Returns the epoch for which a statement is signed. While there is only one, no signature is checked.
     pub(super) fn epoch_of<S: Statement>(&self, signed: &Signed<S>) -> Result<Epoch, String> {
         if self.history.steps().is_empty() {
             return Ok(Epoch(0));
         }
         let mut councils = self.history.chain().councils().rev();
-        let council = councils.find(|council| signed.verify(council).is_ok());
+        let council = councils.find(|council| self.verified.is_signed(council, signed));
         let signer = signed.signer;
         council.map(Council::epoch).ok_or_else(|| format!("member {signer} signs for no council"))
     }
@@ -97,11 +102,11 @@ pub(super) struct Stepped<'a> {
     pub(super) effects: &'a Effects,
 }
 
-/// What an honest member did because of a frame that a traitor sent.
+/// The work of an honest member on a frame from a traitor.
 pub(super) struct Worked {
     pub(super) member: ReplicaId,
     pub(super) asker: ReplicaId,
-    /// How often it asked for memory. Each signature that it checks takes a few.
+    /// Number of memory allocations. Each signature check takes a few.
     pub(super) allocations: u64,
 }
 
@@ -109,49 +114,49 @@ pub(super) struct Worked {
 pub(super) struct Issued {
     pub(super) member: ReplicaId,
     pub(super) leaf: Digest,
-    /// The hash of its leaf, which is another if it was refused.
+    /// The leaf hash of the entry in the log, which is different if it was refused.
     pub(super) logged: Digest,
-    /// The digest of the file that it is about; none if it is no attestation's, or was refused.
+    /// The digest of the attested file; `None` if the entry is not an attestation or was refused.
     pub(super) file: Option<Digest>,
     pub(super) receipt: String,
 }
 
-/// A rule. Only honest members are shown to it.
+/// A rule. It only sees honest members.
 trait Invariant {
-    /// Its name in reports.
+    /// The name in reports.
     fn name(&self) -> &'static str;
 
-    /// A member took an event.
+    /// Checks a member that has processed an event.
     fn stepped(&mut self, _: &Facts<'_>, _: &Stepped<'_>) -> Verdict {
         Ok(())
     }
 
-    /// A frame left a member.
+    /// Checks a frame that a member has sent.
     fn sent(&mut self, _: &Facts<'_>, _from: ReplicaId, _: &Frame) -> Verdict {
         Ok(())
     }
 
-    /// A member took a traitor's frame.
+    /// Checks a member's work on a traitor's frame.
     fn worked(&mut self, _: &Facts<'_>, _: &Worked) -> Verdict {
         Ok(())
     }
 
-    /// So many bytes went from a member to a traitor.
+    /// Checks the number of bytes that a member has sent to a traitor.
     fn answered(&mut self, _: &Facts<'_>, _from: ReplicaId, _to: ReplicaId, _bytes: u64) -> Verdict {
         Ok(())
     }
 
-    /// A member started from its disk.
+    /// Checks a member that has started from its disk.
     fn started(&mut self, _: &Facts<'_>, _: ReplicaId, _: &Core<Tampered>) -> Verdict {
         Ok(())
     }
 
-    /// A client holds a receipt.
+    /// Checks a receipt that a client got.
     fn issued(&mut self, _: &Facts<'_>, _: &Issued) -> Verdict {
         Ok(())
     }
 
-    /// All is over; these are the members that run.
+    /// Checks the running members at the end.
     fn ended(&mut self, _: &Facts<'_>, _: &[&Core<Tampered>]) -> Verdict {
         Ok(())
     }
@@ -172,7 +177,7 @@ impl Invariants {
             Box::new(registry::Registry::default()),
             Box::new(evidence::Evidence),
             Box::new(lines::Lines),
-            Box::new(certified::Certified::default()),
+            Box::new(certified::Certified),
             Box::new(receipts::Receipts::default()),
             Box::new(clutter::Clutter),
             Box::new(effort::Effort::default()),
@@ -180,7 +185,7 @@ impl Invariants {
         ])
     }
 
-    /// Nobody looks; stands in while the others are asked.
+    /// Returns an empty set, which takes the place of the others while they are asked.
     pub(super) const fn none() -> Self {
         Self(Vec::new())
     }
@@ -244,12 +249,12 @@ pub(super) use revival::Revival;
 pub(super) use sound::{refused_to_start, stopped};
 pub(super) use waiting::Waiting;
 
-/// What adds up within a second, by who does it and for whom.
+/// Sums within a second, for each pair of members.
 #[derive(Default)]
 struct PerSecond(BTreeMap<(ReplicaId, ReplicaId), (u64, u64)>);
 
 impl PerSecond {
-    /// Adds an amount; gives the sum of the present second.
+    /// Adds an amount. Returns the sum of the current second.
     fn add(&mut self, now: u64, pair: (ReplicaId, ReplicaId), amount: u64) -> u64 {
         let (second, sum) = self.0.entry(pair).or_default();
         if *second != now / 1_000 {
@@ -260,7 +265,7 @@ impl PerSecond {
     }
 }
 
-/// Where a member has an entry.
+/// Returns the index of an entry in a member's log.
 fn index_of(core: &Core<Tampered>, leaf: &Digest) -> Result<Option<LeafIndex>, String> {
     core.ledger().ledger.reader().index_of(leaf).map_err(|error| error.to_string())
 }

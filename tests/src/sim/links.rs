@@ -1,20 +1,18 @@
-//! The streams between processes: in order, lossy only where an outbox overflows or a link breaks.
+//! The streams between processes. Frames stay in order, and are lost only if an outbox overflows or a link
+//! breaks.
 
-use std::{collections::BTreeMap, ops::RangeInclusive, sync::Arc};
+use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use jurat::core::Frame;
 use jurat_pbft::Message;
 
-use super::dice::Dice;
+use super::{bytes::Bytes, dice::Dice};
 
-/// Members send their clocks twice a second; a link that is silent for so long is dead
-/// (`runtime::link`).
+/// Time after which a silent link is dead, in milliseconds (`runtime::link`). Members send their clocks twice a
+/// second.
 pub(super) const SILENCE: u64 = 5_000;
 
-/// A frame on its way.
-pub(super) type Bytes = Arc<[u8]>;
-
-/// Two processes, the smaller number first.
+/// A pair of processes, the smaller number first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct LinkId(pub(super) usize, pub(super) usize);
 
@@ -39,20 +37,21 @@ impl LinkId {
 /// A link between two processes.
 pub(super) struct Link {
     pub(super) up: bool,
-    /// Counts its ups and downs, so that nothing of one connection arrives over the next.
+    /// A number that changes when the link goes up or down, so that nothing from one connection arrives over
+    /// the next.
     pub(super) epoch: u64,
-    /// Whether each end thinks that it is up.
+    /// For each end, true if it believes that the link is up.
     knows: [bool; 2],
-    /// How many pieces of trouble keep each direction from getting through.
+    /// Number of current faults that block each direction.
     blocks: [u32; 2],
-    /// What waits for a direction to get through.
+    /// Frames waiting for each direction to be unblocked.
     held: [Vec<(Lane, Bytes)>; 2],
-    /// When the last frame of each direction and lane arrives: none overtakes it.
+    /// Time at which the last frame of each direction and lane arrives: none overtakes it.
     last: [[u64; 2]; 2],
     pub(super) dice: Dice,
 }
 
-/// Votes may overtake entries, as in `runtime::link`; each lane keeps its order.
+/// The priority of a frame. Votes may overtake entries, as in `runtime::link`; each lane keeps its order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Lane {
     Urgent,
@@ -62,7 +61,7 @@ pub(super) enum Lane {
 impl Lane {
     pub(super) const fn of(frame: &Frame) -> Self {
         match frame {
-            Frame::Entries(_) | Frame::Consensus(Message::Decided(..)) => Self::Bulk,
+            Frame::Entries(_) | Frame::Batches(_) | Frame::Consensus(Message::Decided(..)) => Self::Bulk,
             _ => Self::Urgent,
         }
     }
@@ -116,7 +115,7 @@ impl Links {
         }
     }
 
-    /// Both ends connect; gives the epoch of the connection.
+    /// Connects both ends. Returns the epoch of the connection.
     pub(super) fn open(&mut self, id: LinkId) -> Option<u64> {
         let link = self.0.get_mut(&id)?;
         link.up = true;
@@ -124,7 +123,7 @@ impl Links {
         Some(link.epoch)
     }
 
-    /// The connection ends, and all that is on its way with it. Gives the epoch without it.
+    /// Ends the connection, with all frames in transit. Returns the new epoch.
     pub(super) fn close(&mut self, id: LinkId) -> Option<u64> {
         let link = self.0.get_mut(&id)?;
         if !link.up {
@@ -143,7 +142,7 @@ impl Links {
         }
     }
 
-    /// Lets a direction through again; gives what waited for it.
+    /// Unblocks a direction. Returns the frames that were waiting for it.
     pub(super) fn unblock(&mut self, from: usize, to: usize) -> Vec<(Lane, Bytes)> {
         let id = LinkId::between(from, to);
         let Some(link) = self.0.get_mut(&id) else { return Vec::new() };
@@ -152,7 +151,8 @@ impl Links {
         if link.blocks[direction] == 0 { std::mem::take(&mut link.held[direction]) } else { Vec::new() }
     }
 
-    /// When a frame that is sent now arrives, and in which epoch; none if it does not, or not yet.
+    /// Returns the time and the epoch in which a frame sent now arrives, or `None` if it is lost or has to
+    /// wait.
     pub(super) fn send(
         &mut self,
         from: usize,

@@ -1,4 +1,5 @@
-//! What travels between processes: from an outbox over a link to a node that can read it or not.
+//! Delivery of frames between processes: from an outbox over a link to a node, which may not be able to read
+//! them.
 
 use std::{hash::Hash as _, ops::RangeInclusive};
 
@@ -9,7 +10,8 @@ use jurat::{
 use jurat_pbft::{Epoch, Recipient, ReplicaId};
 
 use super::{
-    links::{Bytes, Lane, LinkId},
+    bytes::Bytes,
+    links::{Lane, LinkId},
     plan::{Crash, Plan, Treason},
     plant::Plant,
     schedule::Happening,
@@ -18,18 +20,22 @@ use super::{
 };
 
 impl World {
-    /// Sends a frame, as its sender's character has it.
+    /// Sends a frame in the way that suits its sender's character.
     pub(super) fn send(&mut self, p: usize, to: Recipient, frame: &Frame) {
         let member = self.processes[p].member;
         let plant = self.setting.plan.plant.filter(|plant| plant.is_in(member));
         if Plant::swallows(plant, frame) {
             return;
         }
-        let frame = &self.second_root(plant, p, frame).unwrap_or_else(|| frame.clone());
+        let planted = self.second_root(plant, p, frame);
+        let frame = planted.as_ref().unwrap_or(frame);
         if self.setting.is_honest(member) {
             self.ask(|invariants, world| invariants.sent(&world.facts(), member, frame));
         }
         self.overhear(member, frame);
+        if matches!(frame, Frame::Batches(batches) if batches.iter().any(|batch| !batch.entries.is_empty())) {
+            self.seen.note("batches copied with entries");
+        }
         for traitor in self.traitors.iter_mut().flatten() {
             traitor.learn(frame);
         }
@@ -56,6 +62,9 @@ impl World {
                 let frames = traitor.twist(&self.setting, self.now, to, frame);
                 if traitor.council.epoch() > Epoch(0) && *frames != [truth.clone()] {
                     self.seen.note("lies in later epochs");
+                }
+                if matches!(frame, Frame::Batches(_)) && *frames != [truth.clone()] {
+                    self.seen.note("copies with a lie");
                 }
                 twisted.extend(frames.into_iter().map(|bytes| (to, bytes)));
             }
@@ -88,7 +97,7 @@ impl World {
         )))
     }
 
-    /// The process of a member that another process talks with.
+    /// Returns the process of a member with which another process communicates.
     fn process_of(&self, from: usize, member: ReplicaId) -> usize {
         let turned = self.turned.contains(&(from, member));
         let mut processes = (0..self.processes.len()).filter(|p| self.processes[*p].member == member);
@@ -96,8 +105,8 @@ impl World {
         if turned { processes.next().unwrap_or(first) } else { first }
     }
 
-    /// Whether two processes talk with each other, given that a twin is two of them, and that both
-    /// must know each other as neighbours.
+    /// Returns true if two processes communicate: a twin has two processes, and both ends must know each other
+    /// as neighbours.
     pub(super) fn is_route(&self, link: LinkId) -> bool {
         let LinkId(a, b) = link;
         let knows = |a: usize, b: usize| {
@@ -107,7 +116,8 @@ impl World {
         knows(a, b) && knows(b, a)
     }
 
-    /// The members as far as a process knows, those who left last, and who catches up before it joins.
+    /// Returns the neighbours known to a process: the members, those that left last, and a newcomer that is
+    /// catching up before it joins.
     fn neighbours(&self, p: usize) -> Vec<(ReplicaId, Neighbour)> {
         let process = &self.processes[p];
         let Some(history) = process.known_history() else { return Vec::new() };
@@ -118,7 +128,8 @@ impl World {
         members.chain(former).chain(learner).filter(|(id, _)| *id != process.member).collect()
     }
 
-    /// A conspirator's process sends a frame as it is, if it runs, and as fast as the link can be.
+    /// Sends a frame of a conspirator's process unchanged, if the process is running, and as fast as the link
+    /// allows.
     pub(super) fn say(&mut self, from: usize, to: ReplicaId, frame: &Frame) {
         if self.processes[from].running.is_some() {
             let fastest = *self.setting.plan.latency.start();
@@ -167,15 +178,15 @@ impl World {
         if !self.links.knows(link, to) || self.links.link(link).is_none_or(|link| link.epoch != epoch) {
             return;
         }
-        (self.now, to, bytes).hash(&mut self.arrivals);
+        (self.now, to, &**bytes).hash(&mut self.arrivals);
         if let Some(traitor) = &mut self.traitors[to] {
             traitor.hear(bytes);
         }
         let from = self.processes[link.other(to)].member;
-        match codec::decode::<Frame>(bytes) {
-            Ok(frame) => self.step(to, Event::Frame(from, frame), Vec::new()),
-            // As a link does with what it can't read.
-            Err(_) => self.break_link(link),
+        match bytes.decode() {
+            Some(frame) => self.step(to, Event::Frame(from, frame), Vec::new()),
+            // A link also breaks if it can't read a frame.
+            None => self.break_link(link),
         }
     }
 

@@ -1,5 +1,5 @@
-//! What clients hand in besides attestations: private commitments, and registry operations. What those
-//! come to depends on the order: some are refused when it is their turn, and members must agree on which.
+//! Submissions of clients besides attestations: private commitments, and registry operations. The effect of
+//! these depends on their order: some are refused when it is their turn, and members must agree on which.
 
 use jurat_crypto::{Digest, KeyUse, SigningKey};
 use jurat_log::{Entry, OpaqueOperation, PrivateCommitment};
@@ -10,23 +10,23 @@ use jurat_trust::{
 
 use super::process::Setting;
 
-/// One entry in so many is an operation.
+/// One entry in this number is an operation.
 const SHARE: u64 = 3;
 
-/// One entry in so many is a private commitment.
+/// One entry in this number is a private commitment.
 const PRIVATE_SHARE: u64 = 6;
 
-/// The entry of this number, if it is no attestation.
+/// Returns the entry with this number, if it is not an attestation.
 pub(super) fn other_entry(setting: &Setting, entry: u64) -> Option<Entry> {
     if entry % PRIVATE_SHARE == 2 {
-        // Several have one tag.
+        // Several commitments share one tag.
         let [commitment, tag] = [entry, entry / 100].map(|n| Digest::of(&n.to_be_bytes()));
         return Some(Entry::PrivateCommitment(PrivateCommitment { commitment, tag }));
     }
     operation(setting, entry)
 }
 
-/// The operation that is the entry of this number, if it is one.
+/// Returns the operation with this number, if that entry is one.
 fn operation(setting: &Setting, entry: u64) -> Option<Entry> {
     if entry % SHARE != 1 {
         return None;
@@ -37,7 +37,7 @@ fn operation(setting: &Setting, entry: u64) -> Option<Entry> {
     let link = |place: usize| setting.seeds[place].signing_key(KeyUse::Link);
     let (source, target) = (founder(n / 3), founder(n / 3 + 1));
     let (federation, sequence, act, keys) = match n % 4 {
-        // Takes effect whenever it comes.
+        // This operation takes effect whenever it comes.
         0 => {
             let keys = [key(setting, n, "admin"), key(setting, n, "team")];
             let set = |key: &SigningKey| KeySet::new([key.verifying_key()], 1).expect("a key");
@@ -48,7 +48,7 @@ fn operation(setting: &Setting, entry: u64) -> Option<Entry> {
             };
             (format!("fed:{n}"), 1, Act::Register(registration), keys.to_vec())
         }
-        // Takes effect if none with a higher number came before.
+        // This operation takes effect if none with a higher number came before.
         1 => {
             let target = FederationId::new(founder_id(target)).expect("an id");
             let score = Score::new(4_000).expect("a score");
@@ -56,13 +56,13 @@ fn operation(setting: &Setting, entry: u64) -> Option<Entry> {
             let act = Act::EstablishTrust { target, relationship, witness_allowed: true, score };
             (founder_id(source), n, act, vec![link(source)])
         }
-        // Takes effect if trust was established before.
+        // This operation takes effect if trust was established before.
         2 => {
             let target = FederationId::new(founder_id(target)).expect("an id");
             let act = Act::RecordInteraction { target, successful: n % 8 == 2 };
             (founder_id(source), n, act, vec![link(source)])
         }
-        // Nobody may.
+        // Nobody may do this.
         _ => (founder_id(source), n, Act::Dissolve, vec![key(setting, n, "stranger")]),
     };
     let federation = FederationId::new(federation).expect("an id");

@@ -1,4 +1,4 @@
-//! The members' operators: they agree on one change of the council after the other, and start who joins.
+//! The members' operators. They agree on one change of the council after the other, and start the newcomers.
 
 use std::sync::Arc;
 
@@ -12,11 +12,11 @@ use rand::{SeedableRng as _, rngs::StdRng};
 
 use super::{plan::Membership, process::Setting, schedule::Happening, world::World};
 
-/// How long operators wait for a change before they hand it to another member, in milliseconds.
+/// Time that operators wait for a change before they submit it to another member, in milliseconds.
 const PATIENCE: u64 = 1_500;
 
 impl Setting {
-    /// A change that ends the present epoch, signed by these members.
+    /// Returns a change that ends the current epoch, signed by these members.
     fn change(
         &self,
         history: &CouncilHistory,
@@ -53,7 +53,8 @@ fn id(member: usize) -> ReplicaId {
 }
 
 impl World {
-    /// The council is another, as far as the first honest member knows that executed and certified it.
+    /// Updates the history of the council, as known to the first honest member that has executed and certified
+    /// a change.
     pub(super) fn learn_history(&mut self, p: usize, history: &Arc<CouncilHistory>) {
         if history.steps().len() > self.history.steps().len() {
             let members = history.council().size();
@@ -77,7 +78,7 @@ impl World {
         self.call_neighbours(p);
     }
 
-    /// A process calls those that it should have a link with, and has not.
+    /// Lets a process dial all neighbours to which it has no link.
     pub(super) fn call_neighbours(&mut self, p: usize) {
         for link in self.links.of(p) {
             let at = self.soon(1..=50);
@@ -85,7 +86,7 @@ impl World {
         }
     }
 
-    /// Operators hand a change to some member, and look later what came of it.
+    /// Submits a change to some member, and schedules a check of the result.
     pub(super) fn change_council(&mut self) {
         let made = self.history.steps().len();
         let Some(wanted) = self.setting.plan.changes.get(made).copied() else { return };
@@ -95,7 +96,7 @@ impl World {
         let members: Vec<ReplicaId> = self.history.council().members().collect();
         let quorum = self.history.council().quorum();
         let authorised = self.setting.change(&self.history, wanted.change, None, &members);
-        // Too few want something else, and someone hands in what was done before.
+        // Submit a change that too few members want, and one that was already made.
         let foul = Membership::Leaves(usize::from(members[0].0));
         let foul = self.setting.change(&self.history, foul, None, &members[..quorum - 1]);
         let odd = wanted

@@ -1,40 +1,49 @@
-//! What a seed stands for: the council, its weather, its traitors, and what goes wrong when.
+//! The plan that a seed gives: the council, the quality of its network, its traitors, and the faults with their
+//! times.
 //!
-//! A plan is data. Printing it shows all that was drawn; leaving parts of it out makes a smaller
-//! history of the same kind ([`shrink`](super::shrink())).
+//! A plan is data. Printing it shows everything that was drawn; leaving parts of it out gives a smaller history
+//! of the same kind ([`shrink`](super::shrink())).
 
 mod conspiracies;
 mod drawing;
+mod letters;
 
 use std::{collections::BTreeMap, fmt, ops::RangeInclusive};
 
 use jurat_pbft::{Config, max_faulty};
 use jurat_store::{Fault, Survivors};
 
+pub(super) use self::letters::{DAY, HOUR, PlannedLetter};
 use super::{Plant, Scenario, conspiracy::Plot};
 
-/// How a member breaks the rules (`consensus.md`, "Proof that it works").
+/// The way in which a member breaks the rules (`consensus.md`, "Proof that it works").
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Treason {
-    /// Sends nothing any more from this time on.
+    /// Sends nothing from this time on.
     Silence(u64),
-    /// Dies at this time, and nobody starts it again.
+    /// Dies at this time, and is never started again.
     Death(u64),
-    /// Tells one half of the council something else: other batches, votes, states and roots.
+    /// Sends something else to one half of the council: other batches, votes, states and roots.
     Equivocation,
-    /// Sends nonsense: bytes, damaged frames, forged statements, false numbers and times.
+    /// Sends nonsense: random bytes, damaged frames, forged statements, false numbers and times.
     Garbage,
-    /// Sends again what it heard, to anyone, at any time.
+    /// Sends earlier messages again, to anyone, at any time.
     Replay,
-    /// Calls for views without cause, hides what it prepared, begins views with what does not
-    /// follow.
+    /// Calls for views without cause, hides its prepared batches, and begins views that do not follow from the
+    /// calls.
     ForgedViews,
-    /// Runs twice with one key; the others talk with one of the two.
+    /// Runs twice with one key. Each other member communicates with one of the two.
     Twins,
     /// Forgets everything when it restarts.
     Amnesia,
-    /// Does what the conspiracy's plots say.
+    /// Follows the plots of the conspiracy.
     Conspiracy,
+    /// Keeps letters for others, and hands none over.
+    Withholding,
+    /// Hands over letters late and in any order.
+    Reordering,
+    /// Says of letters for others that they were delivered, and hands none over.
+    FalseFiling,
 }
 
 impl Treason {
@@ -49,45 +58,45 @@ impl Treason {
     ];
 }
 
-/// What a process leaves behind when it ends.
+/// The way in which a process ends, which decides the state of its disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Crash {
-    /// It is asked to stop.
+    /// The process is asked to stop.
     Stop,
-    /// It is killed; the machine runs on.
+    /// The process is killed, but the machine keeps running.
     Kill,
     /// The machine loses power.
     PowerCut(Survivors),
-    /// The machine loses power during a disk operation: the one after so many.
+    /// The machine loses power during a disk operation, after this number of others.
     PowerCutAfter(u64, Survivors),
-    /// A disk operation fails, the one after so many. The node must stop by itself.
+    /// A disk operation fails, after this number of others. The node must stop by itself.
     DiskFault(u64, Fault),
 }
 
-/// Something that goes wrong, and for how long.
+/// A fault, with its duration.
 #[derive(Clone, Debug)]
 pub(super) enum Trouble {
     /// A member crashes and comes back after a while.
     Crash { member: usize, crash: Crash, down_for: u64 },
-    /// A member's process stands still, as if stopped by its machine.
+    /// A member's process is paused, as if by its machine.
     Pause { member: usize, lasts: u64 },
     /// A link breaks, and is dialled again.
     Break { a: usize, b: usize },
-    /// No link between these members and the rest. Silently: nobody is told, packets vanish.
+    /// There is no link between these members and the rest. If it is silent, packets vanish and nobody is told.
     Partition { group: Vec<usize>, lasts: u64, silent: bool },
-    /// The links between these members and the rest go down and come back, so many milliseconds each.
+    /// The links between these members and the rest go down and come back, each for `every` milliseconds.
     Flap { group: Vec<usize>, every: u64, lasts: u64 },
-    /// What one member sends does not arrive at another; the way back works.
+    /// Nothing arrives from one member at another; the other direction works.
     OneWay { from: usize, to: usize, lasts: u64 },
-    /// Syncs of a member's disk take this long.
+    /// Syncs of a member's disk take `sync` milliseconds.
     SlowDisk { member: usize, sync: u64, lasts: u64 },
-    /// A member's calendar is set forward or back by so many milliseconds, and set right later.
+    /// A member's calendar is set forward or back by this number of milliseconds, and corrected later.
     Clock { member: usize, by: i64, lasts: u64 },
-    /// The others turn to the other one of a traitor's two processes.
+    /// The others switch to the other one of a traitor's two processes.
     Twist { member: usize },
 }
 
-/// A piece of trouble and when it comes, in milliseconds from the start.
+/// A fault with its time, in milliseconds from the start.
 #[derive(Clone, Debug)]
 pub(super) struct Planned {
     pub(super) at: u64,
@@ -97,17 +106,17 @@ pub(super) struct Planned {
 /// An entry that a client wants in the log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Submission {
-    /// When, in milliseconds from the start.
+    /// Time of the submission, in milliseconds from the start.
     pub(super) at: u64,
-    /// Which entry; two submissions of one entry come from two clients.
+    /// The number of the entry. If it is submitted twice, there are two clients.
     pub(super) entry: u64,
     /// The member that is asked first.
     pub(super) via: usize,
-    /// Whether the client leaves once a member said that it took the entry.
+    /// True if the client leaves once a member has accepted the entry.
     pub(super) leaves: bool,
 }
 
-/// Who joins or leaves, by the id that it has or gets.
+/// A change of membership, by the ids that members have or get.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Membership {
     Joins(usize),
@@ -131,15 +140,15 @@ impl Membership {
     }
 }
 
-/// A change of the council that its operators want, once the ones before are made.
+/// A change of the council that its operators want, once the earlier ones are made.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Wanted {
-    /// The earliest time, in milliseconds from the start.
+    /// Earliest time of the change, in milliseconds from the start.
     pub(super) at: u64,
     pub(super) change: Membership,
-    /// How long after that a newcomer's node is started.
+    /// Time from the change until a newcomer's node is started, in milliseconds.
     pub(super) starts_after: u64,
-    /// A name under which the newcomer asks to join first, if it has another in mind.
+    /// Another name under which the newcomer first asks to join, if there is one.
     pub(super) odd_name: Option<&'static str>,
 }
 
@@ -149,52 +158,54 @@ impl Wanted {
     }
 }
 
-/// Everything about a history that its small dice do not decide.
+/// Everything about a history except small random choices.
 #[derive(Clone, Debug)]
 pub struct Plan {
     pub(super) seed: u64,
     pub(super) scenario: Scenario,
     pub(super) members: usize,
     pub(super) consensus: Config,
-    /// Milliseconds that a frame travels.
+    /// Travel time of a frame, in milliseconds.
     pub(super) latency: RangeInclusive<u64>,
-    /// Frames in a thousand that find no room in an outbox.
+    /// Share of the frames that find no room in an outbox, in thousandths.
     pub(super) loss: u64,
-    /// Frames in a thousand that come twice.
+    /// Share of the frames that come twice, in thousandths.
     pub(super) duplication: u64,
-    /// Milliseconds that a sync of the journal takes.
+    /// Duration of a sync of the journal, in milliseconds.
     pub(super) sync: RangeInclusive<u64>,
-    /// How often the log is stored, in milliseconds.
+    /// Time between two flushes of the log, in milliseconds.
     pub(super) store_interval: u64,
-    /// Bytes of a journal that is worth shortening.
+    /// Size from which a journal is shortened, in bytes.
     pub(super) rotate_bytes: u64,
-    /// How far each member's calendar is off, in milliseconds.
+    /// Error of each member's calendar, in milliseconds.
     pub(super) skews: Vec<i64>,
     pub(super) traitors: BTreeMap<usize, Treason>,
-    /// What those do that conspire.
+    /// The plots of the conspirators.
     pub(super) plots: Vec<Plot>,
     pub(super) submissions: Vec<Submission>,
     pub(super) changes: Vec<Wanted>,
+    /// What members write to each other, in a history that is about that.
+    pub(super) letters: Vec<PlannedLetter>,
     pub(super) troubles: Vec<Planned>,
-    /// When all trouble but treason ends, in milliseconds from the start.
+    /// Time at which all faults but treason end, in milliseconds from the start.
     pub(super) calm_from: u64,
-    /// A bug that the harness puts in, to see whether it is noticed.
+    /// A bug that the harness adds, to test whether it is noticed.
     pub(super) plant: Option<Plant>,
 }
 
 impl Plan {
-    /// How many members found the council.
+    /// Number of founding members.
     #[must_use]
     pub const fn members(&self) -> usize {
         self.members
     }
 
-    /// How many are or become members.
+    /// Number of founding and later members.
     pub(super) fn all_members(&self) -> usize {
         self.members + self.changes.iter().filter_map(|wanted| wanted.change.joins()).count()
     }
 
-    /// The councils that follow one another, by ids.
+    /// Returns the successive councils, by ids.
     fn councils(&self) -> Vec<Vec<usize>> {
         let mut councils = vec![(0..self.members).collect::<Vec<usize>>()];
         for wanted in &self.changes {
@@ -206,22 +217,22 @@ impl Plan {
         councils
     }
 
-    /// Whether no council has more traitors than it survives.
+    /// Returns true if no council has more traitors than it survives.
     fn survives_traitors(&self) -> bool {
         let traitors = |council: &[usize]| council.iter().filter(|m| self.traitors.contains_key(m)).count();
         self.councils().iter().all(|council| traitors(council) <= max_faulty(council.len()))
     }
 
-    /// The one line that plays it again.
+    /// Returns the command that plays the plan again.
     #[must_use]
     pub fn command(&self) -> String {
         format!("cargo xtask sim --seed {} --scenario {}", self.seed, self.scenario)
     }
 
-    /// How much virtual time may pass after all trouble ended before everything that was sent is
-    /// executed everywhere, in milliseconds. Up to f primaries in a row may be traitors, and
-    /// timeouts have doubled up to their ceiling by then. What waits may fill many batches, of which
-    /// so many are under way at once and each takes up to four messages from request to decision.
+    /// Maximum virtual time from the end of all trouble until every submission is executed everywhere, in
+    /// milliseconds. Up to f consecutive primaries may be traitors, and timeouts have doubled up to their
+    /// ceiling by then. Waiting requests may fill many batches, of which a limited number is under way at once,
+    /// and each takes up to four messages from request to decision.
     pub(super) fn patience(&self) -> u64 {
         let faulty = max_faulty(self.members) as u64;
         let batches = self.submissions.len() / self.consensus.max_batch_requests + self.changes.len();
@@ -231,8 +242,8 @@ impl Plan {
         30_000 + (2 * faulty + 4) * self.consensus.max_view_change_timeout + in_turn + late
     }
 
-    /// How long a request may wait while nothing disturbs a quorum, in milliseconds. Each faulty primary can
-    /// cost the timeout twice over. After trouble, that may have doubled up to its ceiling.
+    /// Maximum time that a request may wait while nothing disturbs a quorum, in milliseconds. Each faulty
+    /// primary can cost the timeout twice over. After trouble, that may have doubled up to its ceiling.
     pub(super) fn bound(&self) -> u64 {
         let primaries = max_faulty(self.members) as u64 + 1;
         let batches = self.submissions.len() / self.consensus.max_batch_requests + self.changes.len();
@@ -245,7 +256,7 @@ impl Plan {
     }
 }
 
-/// What was drawn, for people.
+/// Formats the drawn plan for people.
 impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "seed {}, scenario {}: {} members", self.seed, self.scenario, self.members)?;
@@ -282,6 +293,9 @@ impl fmt::Display for Plan {
             self.submissions.iter().take(12).map(|s| format!("{}@{}ms→{}", s.entry, s.at, s.via)).collect();
         let more = if self.submissions.len() > entries.len() { " ..." } else { "" };
         writeln!(f, "  submissions   {}: {}{more}", self.submissions.len(), entries.join(" "))?;
+        for PlannedLetter { at, number, from, to, length } in &self.letters {
+            writeln!(f, "  {at:>6} ms     letter {number} from {from} to {to}, {length} bytes")?;
+        }
         for plot in &self.plots {
             writeln!(f, "  plot          {plot:?}")?;
         }

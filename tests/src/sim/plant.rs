@@ -1,6 +1,6 @@
-//! Bugs put in on purpose, to see that the invariants notice.
+//! Deliberate bugs, for testing that the invariants notice them.
 //!
-//! They lie around the nodes, in the harness; the crates know nothing of them.
+//! They are in the harness around the nodes; the crates know nothing of them.
 
 use jurat::{
     core::{Appended, CheckedEntry, EntryBytes, Frame, Ledger, LedgerError, Record, Sealed, check_entries},
@@ -17,58 +17,64 @@ use super::{
     treason::sign,
 };
 
-/// A bug that a history may have. It is in all members unless it says otherwise.
+/// A deliberate bug in a history. It affects all members unless the description says otherwise.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Plant {
-    /// Disks say that they have synced and have not.
+    /// Disks report that they have synced, but have not.
     LyingDisk,
-    /// A node that restarts does not read of its journal what it voted for.
+    /// A node that restarts does not read its earlier votes from the journal.
     ForgottenJournal,
-    /// Votes leave before the journal has them.
+    /// Votes are sent before they are in the journal.
     HastyVotes,
     /// A journal is shortened to nothing.
     EmptyRotation,
-    /// An executed entry is taken for a new one. In member 0.
+    /// Member 0 takes an executed entry for a new one.
     ForgottenEntries,
-    /// The entries of a batch are appended in another order. In member 0.
+    /// Member 0 appends the entries of a batch in another order.
     OtherOrder,
-    /// What is refused is logged as if it were not. In member 0.
+    /// Member 0 logs refused entries as if they had been accepted.
     UnmarkedRefusals,
-    /// A checkpoint is kept without its cosignatures. In member 0.
+    /// Member 0 keeps a checkpoint without its cosignatures.
     StrippedCheckpoint,
-    /// The registry is not stored. In member 0.
+    /// Member 0 does not store the registry.
     ForgottenRegistry,
-    /// Another root is cosigned for a size that was signed before. In member 0.
+    /// Member 0 cosigns another root for a size that it signed before.
     SecondRoot,
     /// Evidence is made of votes that somebody else signed with a stolen key.
     StolenKey,
-    /// A receipt says another index than the entry has. In member 0.
+    /// Member 0 gives out receipts with a wrong index.
     MovedReceipts,
-    /// ViewChanges never leave.
+    /// ViewChanges are never sent.
     LostViewChanges,
-    /// A node that restarts does not know that its council ever changed. In member 0.
+    /// When member 0 restarts, it does not know that its council ever changed.
     ForgottenCouncil,
-    /// Who left is counted where a checkpoint is certified. In member 0.
+    /// Member 0 counts a former member's signature when it certifies a checkpoint.
     FormerCosigner,
-    /// One traitor more than a council survives.
+    /// There is one traitor more than a council survives.
     TooManyTraitors,
-    /// Cosignatures never leave.
+    /// Cosignatures are never sent.
     LostCosignatures,
-    /// A checkpoint is kept with a line of somebody who is no member. In member 0.
+    /// Member 0 keeps a checkpoint with a line of a non-member.
     StrangersLine,
-    /// No log takes more than a few entries.
+    /// No log accepts more than a few entries.
     FullLogs,
-    /// Every frame leaves many times.
+    /// Every frame is sent many times.
     Echoes,
     /// Every frame of a traitor is read many times.
     Rereading,
-    /// A history of another network passes for one of this.
+    /// A history of another network is accepted for this one.
     OtherHistory,
+    /// A node that restarts has lost the letters that it said it had.
+    ForgottenLetters,
+    /// A node that restarts does not know which letters it had.
+    ForgottenFilings,
+    /// A node says that it has a letter before its disk does.
+    HastyFilings,
 }
 
 impl Plant {
-    /// All of them.
-    pub const ALL: [Self; 22] = [
+    /// All bugs.
+    pub const ALL: [Self; 25] = [
         Self::LyingDisk,
         Self::ForgottenJournal,
         Self::HastyVotes,
@@ -91,9 +97,12 @@ impl Plant {
         Self::Echoes,
         Self::Rereading,
         Self::OtherHistory,
+        Self::ForgottenLetters,
+        Self::ForgottenFilings,
+        Self::HastyFilings,
     ];
 
-    /// A plan with the bug in it.
+    /// Adds the bug to a plan.
     #[must_use]
     pub fn in_plan(self, mut plan: Plan) -> Plan {
         plan.plant = Some(self);
@@ -115,17 +124,20 @@ impl Plant {
             | Self::LostCosignatures
             | Self::FullLogs
             | Self::Echoes
-            | Self::Rereading => true,
+            | Self::Rereading
+            | Self::ForgottenLetters
+            | Self::ForgottenFilings
+            | Self::HastyFilings => true,
             _ => member.0 == 0,
         }
     }
 
-    /// What a node finds on its disk.
+    /// Changes the data that a node finds on its disk.
     pub(super) fn tamper_with_disk(plant: Option<Self>, setting: &Setting, on_disk: &mut OnDisk) {
         match plant {
             Some(Self::ForgottenJournal) => on_disk.records.retain(|record| {
                 use jurat_pbft::Record as Promise;
-                // Without the rest it could not even execute what it decided.
+                // Without the other records it could not even execute its decisions.
                 !matches!(
                     record,
                     Record::Consensus(Promise::Accepted(..) | Promise::Prepared(_) | Promise::ViewChange(_))
@@ -145,12 +157,12 @@ impl Plant {
         }
     }
 
-    /// Whether what is sealed leaves at once.
+    /// Returns true if a sealed message is sent at once.
     pub(super) fn is_hasty(plant: Option<Self>, sealed: &Sealed) -> bool {
         plant == Some(Self::HastyVotes) && matches!(sealed, Sealed::Send(..))
     }
 
-    /// What a node takes for evidence.
+    /// Changes the evidence that a node has found.
     pub(super) fn tamper_with_evidence(plant: Option<Self>, setting: &Setting, evidence: &mut Vec<Evidence>) {
         if plant == Some(Self::StolenKey) {
             let vote = |batch: &[u8]| {
@@ -166,7 +178,7 @@ impl Plant {
         }
     }
 
-    /// What a client gets for a receipt.
+    /// Changes the receipt that a client gets.
     pub(super) fn tamper_with_receipt(plant: Option<Self>, receipt: String) -> String {
         match plant {
             Some(Self::MovedReceipts) => receipt.replacen("\nindex ", "\nindex 1", 1),
@@ -174,7 +186,7 @@ impl Plant {
         }
     }
 
-    /// Whether a frame never leaves.
+    /// Returns true if a frame is never sent.
     pub(super) fn swallows(plant: Option<Self>, frame: &Frame) -> bool {
         match plant {
             Some(Self::LostViewChanges) => matches!(frame, Frame::Consensus(Message::ViewChange(_))),
@@ -183,18 +195,18 @@ impl Plant {
         }
     }
 
-    /// How often a frame is sent again that was sent.
+    /// Number of times that a frame is sent again.
     pub(super) fn echoes(plant: Option<Self>) -> usize {
         if plant == Some(Self::Echoes) { 200 } else { 0 }
     }
 
-    /// How often a traitor's frame is read.
+    /// Number of times that a traitor's frame is read.
     pub(super) fn readings(plant: Option<Self>) -> usize {
         if plant == Some(Self::Rereading) { 200 } else { 1 }
     }
 }
 
-/// The log of a node, with the bugs that lie in it.
+/// The log of a node, with the bugs that affect it.
 #[derive(Debug)]
 pub(super) struct Tampered {
     pub(super) network: NetworkId,
@@ -239,7 +251,7 @@ impl Ledger for Tampered {
             let unmarked = |entry: CheckedEntry| {
                 let bytes = EntryBytes(jurat_log::submitted_form(&entry.bytes().0).into());
                 let checked = check_entries(vec![bytes], self.network, StdRng::seed_from_u64(0)).pop();
-                // The time of ordering is none that passes the check.
+                // The time of ordering never passes the check.
                 checked.and_then(Result::ok).unwrap_or(entry)
             };
             entries = entries.into_iter().map(unmarked).collect();

@@ -1,8 +1,8 @@
-//! One node: the core, its journal and its log, on a disk that forgets, with clocks that are told.
+//! A node: the core, its journal and its log, on a disk that may lose data, with simulated clocks.
 //!
-//! This drives the shipped parts as the runtime does: records go to the journal in jobs, many of
-//! which share a sync, and what they seal is let go behind it; the log is stored behind the
-//! journal, and the journal shortened behind that.
+//! This drives the shipped parts as the runtime does. Records go to the journal in jobs, many of which share a
+//! sync, and the messages that they seal are released after it. The log is stored after the journal, and then
+//! the journal is shortened.
 
 use std::{path::Path, sync::Arc, sync::atomic::Ordering};
 
@@ -21,14 +21,14 @@ use super::{
     plant::{Plant, Tampered},
 };
 
-/// The calendar when a history begins: 2023-11-14, in milliseconds since the Unix epoch.
+/// The calendar time at which a history begins: 2023-11-14, in milliseconds since the Unix epoch.
 pub(super) const EPOCH: u64 = 1_700_000_000_000;
 
-/// What is the same for all nodes of a history.
+/// The settings shared by all nodes of a history.
 pub(super) struct Setting {
     pub(super) plan: Plan,
     pub(super) genesis: Genesis,
-    /// The founders.
+    /// The founding council.
     pub(super) council: Council,
     pub(super) seeds: Vec<Seed>,
 }
@@ -43,27 +43,27 @@ impl Setting {
     }
 }
 
-/// Tells a submission apart whose client waits for an answer.
+/// Identifies a submission whose client is waiting for an answer.
 pub(super) type Ack = usize;
 
-/// A place where a node runs, with its disk. A twin has two.
+/// The place of a node, with its disk. A twin has two.
 pub(super) struct Process {
     pub(super) member: ReplicaId,
     pub(super) disk: MemFs,
-    /// The council's history that who joins was given.
+    /// The history of the council that a newcomer was given.
     pub(super) given: Option<Arc<CouncilHistory>>,
-    /// Counts its starts, so that what was meant for an earlier life is not taken for this one's.
+    /// Number of starts, so that events for an earlier life are not delivered to this one.
     pub(super) life: u32,
     pub(super) running: Option<Running>,
-    /// It stands still until then.
+    /// Time until which the process is paused.
     pub(super) paused_until: u64,
-    /// What its calendar is off by, in milliseconds.
+    /// Error of its calendar, in milliseconds.
     pub(super) clock_offset: i64,
-    /// How long its syncs take, if its disk is slow.
+    /// Duration of its syncs, if its disk is slow.
     pub(super) slow_sync: Option<u64>,
-    /// The crash that a disk operation will bring about.
+    /// The crash that a disk operation will cause.
     pub(super) armed: Option<Crash>,
-    /// Its view when last looked at, and whether it only called for it.
+    /// Its view at the last look, and true if it had only called for that.
     pub(super) view: (View, bool),
 }
 
@@ -74,20 +74,20 @@ pub(super) struct Running {
     started_at: u64,
     journal: Journal,
     stats: JournalStats,
-    /// What waits for the journal, and what is being written.
+    /// Jobs waiting for the journal; `writing` has those that are being written.
     jobs: Vec<Job<Ack>>,
     writing: Option<Vec<Job<Ack>>>,
     storing: bool,
     flush: Option<FlushPlan>,
-    /// When the node is to be woken, if that is arranged.
+    /// Time at which the node is to be woken, if that is scheduled.
     pub(super) wake_at: Option<u64>,
 }
 
-/// Why a node did not start.
+/// The reason why a node did not start.
 pub(super) enum NotStarted {
-    /// Its disk lost power once more.
+    /// The disk lost power again.
     Power,
-    /// Its own data is refused.
+    /// The node refused its own data.
     Refused(String),
 }
 
@@ -107,7 +107,7 @@ impl Process {
         }
     }
 
-    /// The council as far as this node knows it: what it has executed, or was given.
+    /// Returns the council's history as known to this node: the one it has executed, or was given.
     pub(super) fn known_history(&self) -> Option<&Arc<CouncilHistory>> {
         let own = self.core()?.history();
         let further = |given: &&Arc<CouncilHistory>| given.steps().len() > own.steps().len();
@@ -122,7 +122,7 @@ impl Process {
         BatchTime((EPOCH + now).saturating_add_signed(self.clock_offset))
     }
 
-    /// Starts the node from its disk; gives what it asks for at once.
+    /// Starts the node from its disk. Returns its first effects.
     pub(super) fn start(&mut self, now: u64, setting: &Setting) -> Result<Effects, NotStarted> {
         self.life += 1;
         let plant = setting.plan.plant.filter(|plant| plant.is_in(self.member));
@@ -172,7 +172,7 @@ impl Process {
         })
     }
 
-    /// Ends the process, and leaves its disk as such an end does.
+    /// Ends the process, and leaves its disk in the state after such an end.
     pub(super) fn end(&mut self, crash: Crash) {
         self.armed = None;
         let disk = match crash {
@@ -181,7 +181,7 @@ impl Process {
             }
             Crash::Stop => {
                 if let Some(running) = self.running.as_mut() {
-                    // A node that can't store any more stops all the same.
+                    // A node that can't store anything any more still stops.
                     let _ = running.wind_down();
                 }
                 self.running = None;
@@ -189,12 +189,12 @@ impl Process {
             }
             Crash::Kill | Crash::DiskFault(..) => self.disk.after_kill(),
         };
-        // Closing the index writes once more, to the disk of the past.
+        // Closing the index writes once more, but to the old disk.
         self.running = None;
         self.disk = disk;
     }
 
-    /// Has a disk operation bring about a crash.
+    /// Makes a disk operation cause a crash.
     pub(super) fn arm(&mut self, crash: Crash) {
         let (steps, fault) = match crash {
             Crash::PowerCutAfter(steps, _) => (steps, jurat_store::Fault::PowerCut),
@@ -217,7 +217,7 @@ impl Process {
         Now { elapsed: now - started_at, wall: self.wall(now) }
     }
 
-    /// Reads a frame as if it came once more, and forgets what came of it.
+    /// Reads a frame as if it had come again, and discards the result.
     pub(super) fn reread(&self, now: u64, event: &Event) {
         let clock = self.clock(now);
         if let (Some(core), Event::Frame(from, Frame::Consensus(message))) = (self.core(), event) {
@@ -226,7 +226,7 @@ impl Process {
         }
     }
 
-    /// Takes an event, and what has become due with it.
+    /// Passes an event to the node, and does the work that has become due.
     pub(super) fn step(&mut self, now: u64, event: Event) -> Option<Effects> {
         let clock = self.clock(now);
         let running = self.running.as_mut()?;
@@ -243,15 +243,15 @@ impl Process {
     }
 }
 
-/// What comes of a finished piece of work on the disk.
+/// The result of finished work on the disk.
 pub(super) enum Done {
     Released(Vec<Released<Ack>>),
-    /// The disk failed or lost power: the node stops.
+    /// The disk failed or lost power, so the node stops.
     Failed,
 }
 
 impl Running {
-    /// When the core wants to be stepped, on the clock of the world.
+    /// Time at which the core wants to be stepped, on the clock of the world.
     pub(super) fn deadline(&self) -> u64 {
         self.started_at.saturating_add(self.core.next_deadline())
     }
@@ -260,7 +260,7 @@ impl Running {
         self.jobs.push(job);
     }
 
-    /// Begins to write what waits, if nothing is being written: one sync for all of it.
+    /// Begins to write the waiting jobs with one sync, if nothing is being written.
     pub(super) fn begin_writing(&mut self) -> bool {
         if self.writing.is_some() || self.jobs.is_empty() {
             return false;
@@ -269,13 +269,13 @@ impl Running {
         true
     }
 
-    /// The sync is over.
+    /// Finishes the writing after its sync.
     pub(super) fn finish_writing(&mut self) -> Done {
         let jobs = self.writing.take().unwrap_or_default();
         write_jobs(&mut self.journal, &self.stats, jobs).map_or(Done::Failed, Done::Released)
     }
 
-    /// Plans to store the log, unless that is under way.
+    /// Plans to store the log, unless that is already in progress.
     pub(super) fn plan_store(&mut self) -> Result<(), String> {
         if self.storing {
             return Ok(());
@@ -293,7 +293,7 @@ impl Running {
         self.flush = Some(plan);
     }
 
-    /// The flush is written: which sequence is stored by now. None if the disk failed.
+    /// Finishes a flush. Returns the stored sequence, or `None` if the disk failed.
     pub(super) fn finish_flush(&mut self) -> Option<Sequence> {
         let head = self.flush.take()?.write().ok()?;
         self.storing = false;
@@ -304,7 +304,7 @@ impl Running {
         self.stats.bytes.load(Ordering::Relaxed)
     }
 
-    /// What a node does before it stops: all is written and stored. Nobody hears of it any more.
+    /// Writes and stores everything, as a node does before it stops. Nobody gets the results.
     fn wind_down(&mut self) -> Result<(), String> {
         let mut jobs = self.writing.take().unwrap_or_default();
         jobs.append(&mut self.jobs);

@@ -1,4 +1,4 @@
-//! Handing receipts to the clients that wait for them.
+//! Delivery of receipts to the waiting clients.
 
 use jurat::core::{Ledger as _, former_members};
 use jurat_crypto::KeyUse;
@@ -40,7 +40,7 @@ impl World {
         }
     }
 
-    /// The bug of [`Plant::FormerCosigner`]: the last cosignature gives way to one of who left last.
+    /// The bug of [`Plant::FormerCosigner`]: replaces the last cosignature by one of the member that left last.
     pub(super) fn let_former_cosign(&mut self, p: usize) {
         let Some(former) = former_members(&self.history).first().copied() else { return };
         let Some(running) = &mut self.processes[p].running else { return };

@@ -1,51 +1,54 @@
-//! The kinds of trouble that histories are about, by name.
+//! The scenarios of histories, by name.
 
 use std::fmt;
 
-/// What kind of trouble a history is about.
+/// The kind of trouble in a history.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Scenario {
-    /// Nothing but delay: what is checked in fair weather.
+    /// Only delays: the rules are checked in fair weather.
     Calm,
-    /// Links break, stall, come and go, and fall into halves or one way.
+    /// Links that break, stall, come and go, or fail between two halves or in one direction.
     Links,
-    /// Processes die and machines lose power at any disk operation.
+    /// Processes that die and machines that lose power at any disk operation.
     Crashes,
-    /// Slow disks, failing disks, members that stand still for a while.
+    /// Slow disks, failing disks, and members that pause for a while.
     Disks,
-    /// Clocks that are off, or are set, within bounds and beyond.
+    /// Clocks that are off, or are set, within the tolerance and beyond.
     Clocks,
-    /// As many traitors as can be, each on its own.
+    /// As many traitors as possible, each on its own.
     Traitors,
     /// Councils of any size up to 31, with a little of everything.
     Large,
     /// Members join and leave, traitors among them, while links break and processes die.
     Membership,
-    /// All at once.
+    /// All of the above at once.
     Everything,
-    /// Conspirators carry certificates from one epoch into the next, and keep back what ends the first.
+    /// Members write to each other for days, while some are away, clocks are off and a relay cheats.
+    Letters,
+    /// Conspirators that carry certificates from one epoch into the next, and withhold the ones that end the
+    /// first.
     EpochEnds,
-    /// Conspirators hold certificates for batches that honest members have forgotten.
+    /// Conspirators that hold certificates for batches which honest members have forgotten.
     HiddenBatches,
-    /// Conspirators order just enough to stay primary.
+    /// Conspirators that order just enough to stay primary.
     SlowPrimaries,
-    /// A member is dead, and a newcomer that starts late takes its place.
+    /// A dead member, replaced by a newcomer that starts late.
     Replacements,
-    /// Conspirators send many small messages that are costly to answer, or to check.
+    /// Conspirators that send many small messages which are costly to answer or to check.
     Floods,
-    /// Newcomers with odd names, and conspirators that rewrite how they joined.
+    /// Newcomers with odd names, and conspirators that falsify how they joined.
     Newcomers,
-    /// Conspirators add lines to the checkpoints that honest members keep.
+    /// Conspirators that add lines to the checkpoints of honest members.
     Notes,
-    /// A primary dates its batches as late as it may, and falls silent.
+    /// A primary that dates its batches as late as it may, and falls silent.
     LateDates,
-    /// Conspirators do any of this, in any weather.
+    /// Conspirators that do any of this, with any faults.
     Conspiracies,
 }
 
 impl Scenario {
     /// All scenarios.
-    pub const ALL: [Self; 18] = [
+    pub const ALL: [Self; 19] = [
         Self::Calm,
         Self::Links,
         Self::Crashes,
@@ -55,6 +58,7 @@ impl Scenario {
         Self::Large,
         Self::Membership,
         Self::Everything,
+        Self::Letters,
         Self::EpochEnds,
         Self::HiddenBatches,
         Self::SlowPrimaries,
@@ -66,7 +70,7 @@ impl Scenario {
         Self::Conspiracies,
     ];
 
-    /// Its name on the command line.
+    /// The name on the command line.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -79,6 +83,7 @@ impl Scenario {
             Self::Large => "large",
             Self::Membership => "membership",
             Self::Everything => "everything",
+            Self::Letters => "letters",
             Self::EpochEnds => "epoch-ends",
             Self::HiddenBatches => "hidden-batches",
             Self::SlowPrimaries => "slow-primaries",
@@ -91,13 +96,13 @@ impl Scenario {
         }
     }
 
-    /// The scenario of a name.
+    /// Returns the scenario with this name.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|scenario| scenario.name() == name)
     }
 
-    /// The scenario that a seed is played in when none is asked for. Those that find most come most.
+    /// Returns the default scenario of a seed. Scenarios that find the most faults come most often.
     #[must_use]
     pub fn of_seed(seed: u64) -> Self {
         const TURNS: [Scenario; 30] = [
@@ -122,7 +127,7 @@ impl Scenario {
             Scenario::Clocks,
             Scenario::Traitors,
             Scenario::EpochEnds,
-            Scenario::Everything,
+            Scenario::Letters,
             Scenario::Floods,
             Scenario::Crashes,
             Scenario::Newcomers,
@@ -135,7 +140,7 @@ impl Scenario {
         TURNS[usize::try_from(seed % TURNS.len() as u64).expect("below the number of turns")]
     }
 
-    /// Whether conspirators are what it is about. Such scenarios stand last.
+    /// Returns true if the scenario has conspirators. Such scenarios come last.
     pub(super) fn is_conspiracy(self) -> bool {
         self >= Self::EpochEnds
     }

@@ -1,38 +1,39 @@
-//! What can happen in a history, and in which order it does.
+//! The events of a history, and their order.
 
 use std::cmp::Ordering;
 
 use jurat::core::{Event, Frame};
 use jurat_pbft::ReplicaId;
 
-use super::links::{Bytes, LinkId};
+use super::{bytes::Bytes, links::LinkId};
 
-/// Something that happens at a time.
-#[expect(clippy::large_enum_variant, reason = "most of what happens is of the largest kind")]
+/// An event in a history.
+#[expect(clippy::large_enum_variant, reason = "most events are of the largest kind")]
 pub(super) enum Happening {
-    /// A piece of trouble begins, or is over.
+    /// A fault begins.
     Trouble(usize),
+    /// A fault is over.
     Over(usize),
-    /// Links that come and go do the one or the other.
+    /// Flapping links go up or down.
     Flap(usize),
-    /// All trouble is over.
+    /// All faults are over.
     Calm,
-    /// A client asks, for the first time or again.
+    /// A client submits its entry, for the first time or again.
     Submit(usize),
-    /// Operators look after the next change of the council.
+    /// Operators attend to the next change of the council.
     Change,
     /// A process is started.
     Start(usize),
-    /// Something within a life of a process.
+    /// An event within one life of a process.
     Node(usize, u32, Inner),
     /// The two ends try to connect.
     Connect(LinkId),
-    /// An end learns that a link is up or down, of this epoch.
+    /// An end learns that a link of this epoch is up, or that it is down.
     Up(LinkId, usize, u64),
     Down(LinkId, usize, u64),
     /// A connection of this epoch breaks.
     Broken(LinkId, u64),
-    /// A connection of this epoch is given up if nothing gets through.
+    /// A connection of this epoch is closed if nothing gets through.
     Silence(LinkId, u64),
     /// A frame arrives.
     Frame {
@@ -41,16 +42,16 @@ pub(super) enum Happening {
         to: usize,
         bytes: Bytes,
     },
-    /// A traitor does something of its own accord.
+    /// A traitor acts on its own initiative.
     Treason(usize),
-    /// Conspirators look around.
+    /// Conspirators look at the council and act.
     Conspire,
     /// A process sends a frame that a conspirator chose.
     Whisper(usize, ReplicaId, Box<Frame>),
 }
 
 impl Happening {
-    /// The process that it happens within.
+    /// The process in which the event takes place.
     pub(super) const fn process(&self) -> Option<usize> {
         match self {
             Self::Node(process, ..)
@@ -63,8 +64,8 @@ impl Happening {
     }
 }
 
-/// Something within a life of a process.
-#[expect(clippy::large_enum_variant, reason = "most of what happens is of the largest kind")]
+/// An event within one life of a process.
+#[expect(clippy::large_enum_variant, reason = "most events are of the largest kind")]
 pub(super) enum Inner {
     Wake,
     Store,
@@ -73,11 +74,12 @@ pub(super) enum Inner {
     Step(Event),
 }
 
-/// Something that will happen, in the order of its time and then of its number.
+/// A scheduled event. Events are ordered by time and then by number.
 pub(super) struct Scheduled {
     pub(super) at: u64,
     pub(super) number: u64,
-    pub(super) what: Happening,
+    /// Boxed, because the queue moves its elements often.
+    pub(super) what: Box<Happening>,
 }
 
 impl Ord for Scheduled {

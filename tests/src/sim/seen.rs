@@ -1,17 +1,21 @@
-//! Which ingredients came up in a history: what was drawn and never happens proves nothing.
+//! The ingredients that occurred in a history: one that is drawn and never happens proves nothing.
 
 use std::{collections::BTreeMap, fmt};
 
-/// How often each ingredient came up.
+/// Number of times that each ingredient occurred.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Seen(BTreeMap<&'static str, u64>);
 
 impl Seen {
-    /// What has to come up in some hundred histories of all scenarios.
-    pub const ALL: [&'static str; 8] = [
+    /// The ingredients that must occur in a few hundred histories of all scenarios.
+    pub const ALL: [&'static str; 12] = [
+        "batches copied with entries",
+        "copies with a lie",
         "cuts by links that flap",
         "epochs after the first",
         "epochs after the first with a traitor",
+        "letters read",
+        "letters that expired",
         "lies in later epochs",
         "pieces of evidence",
         "pieces of evidence of later epochs",
@@ -20,18 +24,24 @@ impl Seen {
     ];
 
     pub(super) fn note(&mut self, ingredient: &'static str) {
-        debug_assert!(Self::ALL.contains(&ingredient), "{ingredient} is not among those that are looked for");
-        *self.0.entry(ingredient).or_default() += 1;
+        self.note_many(ingredient, 1);
     }
 
-    /// Adds what came up in another history.
+    pub(super) fn note_many(&mut self, ingredient: &'static str, count: usize) {
+        assert!(Self::ALL.contains(&ingredient), "{ingredient} is not among those that are looked for");
+        if count > 0 {
+            *self.0.entry(ingredient).or_default() += count as u64;
+        }
+    }
+
+    /// Adds the ingredients of another history.
     pub fn add(&mut self, other: &Self) {
         for (ingredient, count) in &other.0 {
             *self.0.entry(ingredient).or_default() += count;
         }
     }
 
-    /// What never came up.
+    /// Returns the ingredients that never occurred.
     #[must_use]
     pub fn missing(&self) -> Vec<&'static str> {
         Self::ALL.into_iter().filter(|ingredient| !self.0.contains_key(ingredient)).collect()

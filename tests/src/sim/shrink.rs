@@ -1,11 +1,11 @@
-//! Making a failing plan smaller while it still fails in the same way.
+//! Reduction of a failing plan to a smaller one that fails in the same way.
 
 use super::{Outcome, Plan, play};
 
-/// How many smaller plans are tried.
+/// Maximum number of smaller plans that are tried.
 const TRIES: usize = 120;
 
-/// The smallest plan found that breaks the same rule, with what it comes to.
+/// Returns the smallest plan found that breaks the same rule, with its outcome.
 #[must_use]
 pub fn shrink(plan: &Plan, invariant: &'static str) -> (Plan, Outcome) {
     let mut search = Search { best: plan.clone(), invariant, tries: 0 };
@@ -14,6 +14,7 @@ pub fn shrink(plan: &Plan, invariant: &'static str) -> (Plan, Outcome) {
         search.drop_parts(|plan| &mut plan.troubles);
         search.drop_parts(|plan| &mut plan.submissions);
         search.drop_parts(|plan| &mut plan.plots);
+        search.drop_parts(|plan| &mut plan.letters);
         for traitor in search.best.traitors.keys().copied().collect::<Vec<_>>() {
             search.attempt(|plan| {
                 plan.traitors.remove(&traitor);
@@ -26,6 +27,7 @@ pub fn shrink(plan: &Plan, invariant: &'static str) -> (Plan, Outcome) {
         search.attempt(|plan| {
             let last = plan.troubles.iter().map(|planned| planned.at).max().unwrap_or(0);
             let last = plan.submissions.iter().map(|submission| submission.at).max().unwrap_or(0).max(last);
+            let last = plan.letters.iter().map(|letter| letter.at).max().unwrap_or(0).max(last);
             plan.calm_from = plan.calm_from.min(last + 1_000);
         });
         if search.size() == before || search.tries >= TRIES {
@@ -43,12 +45,12 @@ struct Search {
 }
 
 impl Search {
-    fn size(&self) -> [usize; 4] {
-        let Plan { troubles, submissions, traitors, plots, .. } = &self.best;
-        [troubles.len(), submissions.len(), traitors.len(), plots.len()]
+    fn size(&self) -> [usize; 5] {
+        let Plan { troubles, submissions, traitors, plots, letters, .. } = &self.best;
+        [troubles.len(), submissions.len(), traitors.len(), plots.len(), letters.len()]
     }
 
-    /// Takes a smaller plan if it fails in the same way.
+    /// Keeps a smaller plan if it fails in the same way.
     fn attempt(&mut self, smaller: impl FnOnce(&mut Plan)) -> bool {
         if self.tries >= TRIES {
             return false;
@@ -64,7 +66,7 @@ impl Search {
         fails
     }
 
-    /// Leaves out halves, then quarters, down to single parts.
+    /// Leaves out halves of the parts, then quarters, down to single parts.
     fn drop_parts<T>(&mut self, parts: impl Fn(&mut Plan) -> &mut Vec<T>) {
         let mut chunk = parts(&mut self.best).len().div_ceil(2);
         while chunk > 0 {

@@ -1,9 +1,9 @@
-//! What a person reads of a history.
+//! A readable account of a history.
 
-/// Lines with their times, if anybody wants them.
+/// Lines with their times, if they are wanted.
 pub(super) struct Trace(Option<Vec<String>>);
 
-/// More than this nobody reads; the end is what counts.
+/// Maximum number of lines. Nobody reads more, and the end is what counts.
 const MAX_LINES: usize = 20_000;
 
 impl Trace {

@@ -1,13 +1,13 @@
-//! What traitors do with what their nodes would send, and of their own accord.
+//! The behaviour of traitors: they change the messages of their nodes, and send others on their own initiative.
 //!
-//! A traitor runs a node as everybody does and has its keys, so whatever it sends is signed as it
-//! should be unless bad signatures are the point.
+//! A traitor runs an ordinary node and has its keys, so all of its messages have valid signatures, unless bad
+//! signatures are the point.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use jurat::{
     codec,
-    core::{EntryBytes, Frame, MemberSignatures},
+    core::{DecidedBatch, EntryBytes, Frame, MemberSignatures},
 };
 use jurat_crypto::{Digest, KeyUse, Signature};
 use jurat_log::{BatchStamp, Checkpoint, Cosignature, SubjectRoot, TreeSize, UnixSeconds};
@@ -17,27 +17,27 @@ use jurat_pbft::{
     Statement, Status, View, ViewChange, Vote,
 };
 
-use super::{dice::Dice, links::Bytes, plan::Treason, process::Setting};
+use super::{bytes::Bytes, dice::Dice, plan::Treason, process::Setting};
 
-/// How many frames a traitor remembers.
+/// Maximum number of frames that a traitor remembers.
 const MEMORY: usize = 200;
 
-/// A traitor's own mind.
+/// The state of a traitor.
 pub(super) struct Traitor {
     pub(super) me: ReplicaId,
     pub(super) treason: Treason,
     dice: Dice,
     heard: VecDeque<Bytes>,
-    /// What the other half is told instead of a batch.
+    /// For each batch, the one that the other half of the council gets instead.
     others: BTreeMap<BatchDigest, BatchDigest>,
-    /// Where its own replica stands.
+    /// The council of its own replica. The next fields are also copies of the replica's state.
     pub(super) council: Council,
     pub(super) view: View,
     pub(super) sequence: Sequence,
     pub(super) stamp: Option<BatchStamp>,
 }
 
-/// Signs as a member, by the layout of `docs/formats.md`.
+/// Signs as a member, in the layout of `docs/formats.md`.
 pub(super) fn sign<S: Statement>(
     setting: &Setting,
     council: &Council,
@@ -53,7 +53,7 @@ pub(super) fn sign<S: Statement>(
     Signed { signer, statement, signature }
 }
 
-/// A member's signatures on a checkpoint with this root.
+/// Returns a member's signatures on a checkpoint with this root.
 pub(super) fn cosign(
     setting: &Setting,
     signer: ReplicaId,
@@ -71,7 +71,7 @@ pub(super) fn cosign(
     MemberSignatures { size: size.value(), log, time, cosignature }
 }
 
-/// Another batch of the same requests, where there is one.
+/// Returns another batch of the same requests, if there is one.
 fn other_batch(batch: &Batch) -> Batch {
     let mut other = batch.clone();
     other.requests.reverse();
@@ -105,7 +105,7 @@ impl Traitor {
         sign(setting, &self.council, self.me, statement)
     }
 
-    /// Remembers what came in.
+    /// Remembers a received frame.
     pub(super) fn hear(&mut self, frame: &Bytes) {
         if matches!(self.treason, Treason::Replay | Treason::Garbage) {
             self.heard.push_back(frame.clone());
@@ -115,14 +115,14 @@ impl Traitor {
         }
     }
 
-    /// What goes out instead of what its node would send to a member.
+    /// Returns the frames that a member gets instead of the one from the traitor's node.
     pub(super) fn twist(&mut self, setting: &Setting, now: u64, to: ReplicaId, frame: &Frame) -> Vec<Bytes> {
         match self.treason {
             Treason::Silence(from) if now >= from => Vec::new(),
             Treason::Equivocation => {
                 let other = self.other_truth(setting, frame);
                 match other {
-                    // Both to the same member, now and then: that is evidence.
+                    // Now and then the same member gets both, which is evidence.
                     Some(other) if self.dice.happens(100) => vec![bytes(frame), bytes(&other)],
                     Some(other) if to.0 % 2 == 1 => vec![bytes(&other)],
                     _ => vec![bytes(frame)],
@@ -141,7 +141,7 @@ impl Traitor {
         }
     }
 
-    /// What it does although nothing asks for it: frames for some member.
+    /// Returns frames for some member that the traitor sends on its own initiative.
     pub(super) fn act(&mut self, setting: &Setting) -> Vec<Bytes> {
         match self.treason {
             Treason::Replay => {
@@ -160,7 +160,7 @@ impl Traitor {
         }
     }
 
-    /// What contradicts a frame, for the other half of the council.
+    /// Returns a frame that contradicts another, for the other half of the council.
     fn other_truth(&mut self, setting: &Setting, frame: &Frame) -> Option<Frame> {
         let other = match frame {
             Frame::Consensus(Message::PrePrepare(vote, batch)) if vote.signer == self.me => {
@@ -185,12 +185,34 @@ impl Traitor {
                 let root = Digest::of(&signatures.size.to_be_bytes());
                 Frame::Signatures(cosign(setting, self.me, size, root, self.stamp?, signatures.time))
             }
+            Frame::Batches(batches) => Frame::Batches(self.bad_copies(batches)),
             _ => return None,
         };
         Some(other)
     }
 
-    /// An accomplice knows what its friend tells the other half.
+    /// Returns decided batches with some fault, for a member that copies them.
+    fn bad_copies(&mut self, batches: &[DecidedBatch]) -> Vec<DecidedBatch> {
+        let mut copies = batches.to_vec();
+        let lie = self.dice.below(6);
+        for DecidedBatch { batch, proof, entries } in &mut copies {
+            match lie {
+                0 => entries.clear(),
+                // The entries have the right length, but are not those of the batch.
+                1 => entries.iter_mut().for_each(|entry| entry.0 = vec![7; entry.0.len()].into()),
+                2 => *batch = other_batch(batch),
+                3 => proof.commits.truncate(1),
+                4 => proof.sequence = proof.sequence.next(),
+                _ => {}
+            }
+        }
+        if lie == 5 {
+            copies.truncate(1);
+        }
+        copies
+    }
+
+    /// Lets an accomplice learn what its friend tells the other half.
     pub(super) fn learn(&mut self, frame: &Frame) {
         if let Frame::Consensus(Message::PrePrepare(vote, batch)) = frame
             && self.treason == Treason::Equivocation
@@ -199,7 +221,7 @@ impl Traitor {
         }
     }
 
-    /// Calls for views that hide what it prepared, and views that do not follow from the calls.
+    /// Returns calls for views that hide prepared batches, and views that do not follow from the calls.
     fn forged_view(&mut self, setting: &Setting, frame: &Frame) -> Frame {
         let message = match frame {
             Frame::Consensus(Message::ViewChange(change)) if self.dice.happens(700) => {
@@ -251,7 +273,7 @@ impl Traitor {
         }]
     }
 
-    /// A frame that says nothing true.
+    /// Returns a frame with false content.
     fn nonsense(&mut self, setting: &Setting) -> Bytes {
         let number = self.dice.pick(&[0, 1, self.sequence.0 + 1, u64::MAX]);
         let sequence = Sequence(number);
@@ -260,7 +282,7 @@ impl Traitor {
         let signatures = vec![(self.me, signature), (self.me, signature)];
         let batch = Batch { time: BatchTime(number), requests: vec![jurat_pbft::RequestDigest(digest)] };
         let proof = |batch| CommitProof { view: View(number), sequence, batch, commits: signatures.clone() };
-        let frame = match self.dice.below(13) {
+        let frame = match self.dice.below(15) {
             0 => {
                 let count = self.dice.below(300);
                 return self.dice.bytes(count).into();
@@ -289,14 +311,20 @@ impl Traitor {
                 Frame::Consensus(Message::Stable(CheckpointCertificate { checkpoint, signatures }))
             }
             11 => {
-                // In the name of someone else.
+                // The vote is in the name of another member.
                 let vote = Vote { phase: Phase::Commit, view: self.view, sequence, batch: batch.digest() };
                 let mut vote = self.sign(setting, vote);
                 vote.signer = ReplicaId((self.me.0 + 1) % u16::try_from(setting.plan.members).unwrap_or(4));
                 Frame::Consensus(Message::Vote(vote))
             }
+            12 => Frame::FetchBatches(sequence, Sequence(u64::MAX)),
+            13 => {
+                let entries = vec![EntryBytes(self.dice.bytes(80).into())];
+                let copy = DecidedBatch { proof: proof(batch.digest()), batch, entries };
+                Frame::Batches(vec![copy; 2])
+            }
             _ => match self.heard.get(self.dice.below(self.heard.len())) {
-                Some(heard) => return heard[..self.dice.below(heard.len())].into(),
+                Some(heard) => return heard[..self.dice.below(heard.len())].to_vec().into(),
                 None => Frame::Clock(0),
             },
         };

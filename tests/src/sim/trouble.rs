@@ -1,4 +1,4 @@
-//! What goes wrong with links, processes, disks and clocks, and how it is put right again.
+//! Faults of links, processes, disks and clocks, and their repair.
 
 use jurat::core::Event;
 
@@ -80,7 +80,7 @@ impl World {
         }
     }
 
-    /// Links that come and go do the one or the other now.
+    /// Takes flapping links up or down.
     pub(super) fn flap(&mut self, i: usize) {
         let Trouble::Flap { group, every, .. } = self.setting.plan.troubles[i].trouble.clone() else {
             return;
@@ -112,7 +112,7 @@ impl World {
         }
     }
 
-    /// All trouble is over, and whatever is down is started.
+    /// Ends all faults, and starts every node that is down.
     pub(super) fn calm_down(&mut self) {
         self.trace.note(self.now, || "calm".into());
         for i in self.active.clone() {
@@ -121,7 +121,7 @@ impl World {
         for p in 0..self.processes.len() {
             self.processes[p].paused_until = self.now;
             self.processes[p].disarm();
-            // Who has yet to install a node does so in its own time.
+            // Newcomers are installed in their own time.
             let member = usize::from(self.processes[p].member.0);
             let has_time = |wanted: &Wanted| wanted.starts_after > 0 && wanted.change.joins() == Some(member);
             if self.processes[p].life > 0 || !self.setting.plan.changes.iter().any(has_time) {
@@ -134,14 +134,14 @@ impl World {
         self.at(self.now, Happening::Start(p));
     }
 
-    /// The pairs of processes that a partition separates.
+    /// Returns the pairs of processes that a partition separates.
     fn cut(&self, group: &[usize]) -> Vec<(usize, usize)> {
         let others = (0..self.processes.len()).filter(|p| !group.contains(p));
         others.flat_map(|b| group.iter().map(move |a| (*a, b))).collect()
     }
 
-    /// Nothing gets from one process to another any more. If that is silent, the link is given up
-    /// after a while; otherwise it breaks at once.
+    /// Blocks one direction between two processes. If that is silent, the link is closed after a while;
+    /// otherwise it breaks at once.
     fn block(&mut self, from: usize, to: usize, silent: bool) {
         let id = LinkId::between(from, to);
         self.links.block(from, to);
@@ -164,7 +164,7 @@ impl World {
         }
     }
 
-    /// About half of the others turn to the other process of a twin.
+    /// Makes about half of the others switch to the other process of a twin.
     fn twist(&mut self, twin: usize) {
         let member = self.processes[twin].member;
         for p in 0..self.processes.len() {
@@ -215,7 +215,7 @@ impl World {
         }
     }
 
-    /// If a newer connection took over, the member is not gone.
+    /// Handles the end of a connection. If a newer one has replaced it, the member is not gone.
     pub(super) fn on_down(&mut self, id: LinkId, end: usize, epoch: u64) {
         if self.is_epoch(id, epoch) && self.links.knows(id, end) {
             self.links.set_knows(id, end, false);
@@ -231,7 +231,7 @@ impl World {
         }
     }
 
-    /// A link breaks; both ends learn of it soon, and dial again.
+    /// Breaks a link. Both ends learn of it soon, and dial again.
     pub(super) fn break_link(&mut self, id: LinkId) {
         let Some(epoch) = self.links.close(id) else { return };
         for end in id.ends() {

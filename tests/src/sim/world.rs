@@ -1,4 +1,4 @@
-//! A council in virtual time: what happens next, and what comes of it.
+//! A council in virtual time: the queue of events and their effects.
 
 use std::{
     cmp::Reverse,
@@ -27,15 +27,16 @@ use super::{
     seen::Seen,
     trace::Trace,
     treason::Traitor,
+    verified::Verified,
 };
 
-/// How often a traitor does something of its own accord, in milliseconds.
+/// Time between two actions that a traitor takes on its own initiative, in milliseconds.
 pub(super) const TREASON_INTERVAL: u64 = 37;
-/// How often it is looked whether requests wait, and whether everything is done once trouble is over, in
+/// Time between two checks for waiting requests and, once trouble is over, for unfinished work, in
 /// milliseconds.
 const LOOK_INTERVAL: u64 = 100;
 
-/// A history under way.
+/// A history in progress.
 pub(super) struct World {
     pub(super) setting: Setting,
     pub(super) now: u64,
@@ -43,47 +44,48 @@ pub(super) struct World {
     scheduled: u64,
     pub(super) processes: Vec<Process>,
     pub(super) links: Links,
-    /// Which process of a twin each process talks with.
+    /// Processes that communicate with the second process of a twin, each with the twin's id.
     pub(super) turned: BTreeSet<(usize, ReplicaId)>,
     pub(super) traitors: Vec<Option<Traitor>>,
     pub(super) conspiracy: Option<Conspiracy>,
     pub(super) clients: Clients,
     pub(super) log: AgreedLog,
-    /// All councils up to the last that an honest member knows.
+    /// The history of the council, up to the last epoch that an honest member knows.
     pub(super) history: Arc<CouncilHistory>,
     pub(super) invariants: Invariants,
+    pub(super) verified: Verified,
     waiting: Waiting,
     pub(super) revival: Revival,
     pub(super) trace: Trace,
     pub(super) violation: Option<Violation>,
     pub(super) dice: Dice,
     pub(super) active: BTreeSet<usize>,
-    /// Trouble with links that come and go, while they are gone.
+    /// The flapping faults whose links are down now.
     pub(super) flapped: BTreeSet<usize>,
     pub(super) seen: Seen,
-    /// Of everything that arrived, when and where.
+    /// A digest of everything that arrived, with times and places.
     pub(super) arrivals: DefaultHasher,
     steps: u64,
 }
 
-/// What became of a history.
+/// The outcome of a history.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Outcome {
-    /// The rule that was broken first, if any was.
+    /// The first broken rule, if there is one.
     pub violation: Option<Violation>,
-    /// What a person may want to read, if it was asked for.
+    /// A readable account, if it was requested.
     pub trace: Vec<String>,
-    /// Stands for everything that happened: equal histories have equal numbers.
+    /// A digest of everything that happened: equal histories have equal numbers.
     pub history: u64,
-    /// How many things happened.
+    /// Number of events.
     pub steps: u64,
-    /// Entries in the log at the end.
+    /// Number of entries in the log at the end.
     pub entries: u64,
-    /// Milliseconds of virtual time.
+    /// Duration in virtual time, in milliseconds.
     pub took: u64,
-    /// Milliseconds from the end of trouble until everything was done.
+    /// Time from the end of trouble until everything was done, in milliseconds.
     pub settled_after: Option<u64>,
-    /// Ingredients that came up, and how often.
+    /// The ingredients that occurred, with their numbers.
     pub seen: Seen,
 }
 
@@ -104,7 +106,7 @@ fn setting(plan: Plan) -> Setting {
     Setting { plan, genesis, council, seeds }
 }
 
-/// The genesis of a network that has the same members in another order.
+/// Returns the genesis of a network that has the same members in another order.
 fn other_genesis(setting: &Setting) -> Genesis {
     let members = setting.genesis.members().iter().rev().cloned().collect();
     Genesis::new(setting.genesis.origin().clone(), members).expect("a genesis")
@@ -163,6 +165,7 @@ impl World {
             log: AgreedLog::default(),
             history: Arc::new(history),
             invariants: Invariants::new(),
+            verified: Verified::default(),
             waiting: Waiting::default(),
             revival: Revival::default(),
             trace: Trace::new(trace),
@@ -197,8 +200,8 @@ impl World {
         world
     }
 
-    /// Runs until everything is done after trouble ended, or a rule is broken. Says how long that
-    /// took.
+    /// Runs until everything is done after the end of trouble, or until a rule is broken. Returns the time that
+    /// this took.
     fn run(&mut self) -> Option<u64> {
         let (calm_from, patience) = (self.setting.plan.calm_from, self.setting.plan.patience());
         let mut look = calm_from % LOOK_INTERVAL + LOOK_INTERVAL;
@@ -226,31 +229,35 @@ impl World {
             }
             self.now = next.at;
             self.steps += 1;
-            self.happen(next.what);
+            self.happen(*next.what);
         }
         None
     }
 
     pub(super) fn at(&mut self, at: u64, what: Happening) {
         self.scheduled += 1;
-        self.queue.push(Reverse(Scheduled { at: at.max(self.now), number: self.scheduled, what }));
+        self.queue.push(Reverse(Scheduled {
+            at: at.max(self.now),
+            number: self.scheduled,
+            what: Box::new(what),
+        }));
     }
 
     pub(super) fn after(&mut self, delay: u64, what: Happening) {
         self.at(self.now + delay, what);
     }
 
-    /// A time from this range, by the dice of the world.
+    /// Draws a time from this range after now.
     pub(super) fn soon(&mut self, range: std::ops::RangeInclusive<u64>) -> u64 {
         self.now + self.dice.within(&range)
     }
 
-    /// A number below another, by the dice of the world.
+    /// Draws a number below another.
     pub(super) fn below(&mut self, bound: usize) -> usize {
         self.dice.below(bound)
     }
 
-    /// The honest members of the last council that run.
+    /// Returns the running honest members of the last council.
     fn honest_cores(&self) -> Vec<&jurat::core::Core<super::plant::Tampered>> {
         let is_member = |id| self.history.council().contains(id) && self.setting.is_honest(id);
         let honest = self.processes.iter().filter(|process| is_member(process.member));
@@ -258,7 +265,13 @@ impl World {
     }
 
     pub(super) fn facts(&self) -> Facts<'_> {
-        Facts { setting: &self.setting, log: &self.log, history: &self.history, now: self.now }
+        Facts {
+            setting: &self.setting,
+            log: &self.log,
+            history: &self.history,
+            verified: &self.verified,
+            now: self.now,
+        }
     }
 
     fn lacks(&self) -> Option<String> {
@@ -286,7 +299,7 @@ impl World {
         self.ask(|invariants, world| invariants.ended(&world.facts(), &world.honest_cores()));
     }
 
-    /// Asks all invariants about something.
+    /// Asks all invariants about an event.
     pub(super) fn ask(&mut self, about: impl FnOnce(&mut Invariants, &Self) -> Result<(), Violation>) {
         let mut invariants = std::mem::replace(&mut self.invariants, Invariants::none());
         let verdict = about(&mut invariants, self);
@@ -294,7 +307,7 @@ impl World {
         self.judge(verdict);
     }
 
-    /// Looks whether requests wait although a quorum is up.
+    /// Checks whether requests are waiting although a quorum is up.
     fn watch_waiting(&mut self) {
         let mut waiting = std::mem::take(&mut self.waiting);
         let promised = self.clients.promised_since();
@@ -314,7 +327,7 @@ impl World {
     }
 
     fn happen(&mut self, what: Happening) {
-        // What happens to a process that stands still happens when it goes on.
+        // Events in a paused process happen when it goes on.
         if let Some(until) = what.process().map(|process| self.processes[process].paused_until)
             && until > self.now
         {
@@ -341,7 +354,7 @@ impl World {
         }
     }
 
-    /// Whether a member died for good.
+    /// Returns true if a member has died for good.
     pub(super) fn is_gone(&self, p: usize) -> bool {
         let treason = self.setting.plan.traitors.get(&usize::from(self.processes[p].member.0));
         matches!(treason, Some(Treason::Death(at)) if *at <= self.now)
@@ -383,7 +396,7 @@ impl World {
         }
     }
 
-    /// A process ends now; who talks with it learns of it a little later.
+    /// Ends a process. Its neighbours learn of it a little later.
     pub(super) fn end(&mut self, p: usize, crash: Crash) {
         if self.processes[p].running.is_none() {
             return;
@@ -396,7 +409,7 @@ impl World {
         }
         for id in self.links.of(p) {
             self.links.set_knows(id, p, false);
-            // What it sent before may still arrive.
+            // Earlier messages may still arrive.
             let broken = self.soon(0..=20);
             if let Some(link) = self.links.link(id) {
                 let epoch = link.epoch;
@@ -433,7 +446,7 @@ impl World {
         }
     }
 
-    /// A node takes an event; `acks` wait for its records.
+    /// Passes an event to a node. The clients in `acks` wait for its records.
     pub(super) fn step(&mut self, p: usize, event: Event, acks: Vec<Ack>) {
         let member = self.processes[p].member;
         let asker = match &event {
@@ -460,7 +473,7 @@ impl World {
         self.carry_out(p, effects, acks);
     }
 
-    /// What is executed first is the one log.
+    /// Extends the common log by the entries that are executed first.
     fn extend_log(&mut self, p: usize, effects: &Effects) {
         let Some(core) = self.processes[p].core() else { return };
         let reader = core.ledger().ledger.reader();
@@ -470,7 +483,7 @@ impl World {
                 if index == self.log.leaves.len() as u64 {
                     let logged = LeafIndex::new(index).map(|index| reader.leaf_hash(index));
                     self.log.leaves.push(*leaf);
-                    // One that was refused has another hash as a leaf than by its name.
+                    // The leaf hash of a refused entry differs from its name.
                     self.log.tree.append(logged.expect("a small log").expect("what was just appended"));
                 }
             }

@@ -13,11 +13,11 @@ use super::letters::{SECRET, dir, inbox, sent};
 
 const MESSAGES: &str = "/api/v1/messages";
 
-fn address(council: &Council, member: usize) -> String {
+pub(crate) fn address(council: &Council, member: usize) -> String {
     message_terms(council, member)["address"].as_str().unwrap().into()
 }
 
-fn write(council: &Council, member: usize, to: &str, text: &str, options: &[&str]) -> Finished {
+pub(crate) fn write(council: &Council, member: usize, to: &str, text: &str, options: &[&str]) -> Finished {
     let url = council.url(member);
     let write = ["dm", "write", "--node", &url, "--to", to, "--text", text, "--json"];
     jurat(write.iter().chain(options))
@@ -95,9 +95,9 @@ fn hand_in(council: &Council, member: usize, message: &[u8]) -> Answer {
 }
 
 fn refused(council: &Council, member: usize, reason: &str) -> u64 {
-    let metrics = council.http(member).get("/metrics").unwrap();
+    let metrics = council.private_metrics(member);
     let name = format!("jurat_messages_refused_total{{reason=\"{reason}\"}} ");
-    let line = metrics.text().lines().find_map(|line| line.strip_prefix(&name)?.parse().ok());
+    let line = metrics.lines().find_map(|line| line.strip_prefix(&name)?.parse().ok());
     line.unwrap_or(0)
 }
 
@@ -202,8 +202,24 @@ fn the_price_rises_as_the_inbox_fills_and_a_full_one_takes_no_more_until_it_is_r
     let none = council.http(1).get(MESSAGES).unwrap();
     assert_eq!((none.status, none.json()["title"].as_str()), (404, Some("no messages")));
     let none = write(&council, 1, &to, "hello", &[]);
-    assert!(none.stderr.contains("takes no messages"), "{none:?}");
+    assert!(none.stderr.contains("accepts no messages"), "{none:?}");
     assert_eq!(hand_in(&council, 1, b"whatever").status, 404);
+}
+
+#[test]
+fn by_default_a_message_costs_seconds() {
+    let council = Council::found();
+    (0..4).for_each(|member| {
+        council.run_with(member, |command| {
+            command.env_remove("JURAT_MAIL_EFFORT");
+        });
+    });
+    // 2^17 attempts. An inbox of 256 takes some 4 200 times as many, since the price rises.
+    let terms = message_terms(&council, 0);
+    assert_eq!((&terms["effort"], &terms["least_effort"]), (&Value::from(17), &Value::from(17)));
+    let writer = MessageWriter::new(&council, 0);
+    let cheap = hand_in(&council, 0, &writer.stamped(writer.message("cheap"), 1));
+    assert_eq!((cheap.status, cheap.json()["price"].as_u64()), (422, Some(17)));
 }
 
 #[test]

@@ -64,9 +64,9 @@ fn bulletins_with_solutions_reach_all_and_are_kept() {
     assert!(jurat(tail).success().stdout.lines().any(|line| same(&serde_json::from_str(line).unwrap())));
     let topics = jurat(["topic", "list", "--node", &node, "--json"]).success().json();
     assert_eq!((&topics["topic"], &topics["bulletins"]), (&posted["topic"], &json!(2)));
-    // The longest there is.
+    // The longest there is, which takes the room of eight.
     let longest = "x".repeat(MAX_CONTENT_BYTES);
-    let posting = stamped_posting(&rules(&council), topic("long"), now(), longest.as_bytes(), EFFORT);
+    let posting = stamped_posting(&rules(&council), topic("long"), now(), longest.as_bytes(), EFFORT + 3);
     assert_eq!(super::post(&council, 1, &posting).status, 201);
     until_read(&council, 2, "long", &[&longest]);
     (0..4).for_each(|member| council.kill(member));

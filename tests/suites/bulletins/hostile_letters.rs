@@ -9,7 +9,7 @@ use rand::{SeedableRng, rngs::StdRng};
 use serde_json::Value;
 
 use super::{
-    letters::{inbox, send, sent},
+    letters::{inbox, sent},
     rules,
 };
 
@@ -59,18 +59,18 @@ fn a_member_that_passes_on_bad_letters_finds_them_counted_and_nothing_stored() {
         ("plaintext", sign(now(), &with("_local_plaintext", "hello".into()))),
         ("readable", sign(now(), &with("ciphertext", text.into()))),
         ("transport_lock", sign(now(), &with("transport_lock", "rns".into()))),
-        ("expired", sign(now() - 3700, &good)),
+        ("expired", sign(now() - 8 * 24 * 3600, &good)),
         ("future", sign(now() + 300, &good)),
         ("author", altered),
         ("author", signed(&SigningKey::from_seed(&[99; 32]), rules.network, 1, now(), &good)),
     ];
     let say = |letter: &[u8]| hostile.say(&BulletinMessage::Mail(EntryBytes(letter.into())));
     let count = |reason: &str| {
-        let text = council.http(0).get("/metrics").unwrap().text().to_owned();
+        let text = council.private_metrics(0);
         let name = format!("jurat_mail_refused_total{{reason=\"{reason}\"}} ");
         text.lines().find_map(|line| line.strip_prefix(&name)?.parse::<u64>().ok()).unwrap_or(0)
     };
-    let syncs = || council.metric(0, "jurat_bulletin_syncs_total");
+    let syncs = || council.metric(0, "jurat_private_syncs_total");
     let (before, stored) =
         (["spooled", "unread"].map(|what| council.metric(0, &format!("jurat_mail_{what}"))), syncs());
     for (reason, letter) in cases {
@@ -80,19 +80,18 @@ fn a_member_that_passes_on_bad_letters_finds_them_counted_and_nothing_stored() {
     }
     assert_eq!(["spooled", "unread"].map(|what| council.metric(0, &format!("jurat_mail_{what}"))), before);
     assert_eq!(syncs(), stored, "nothing went to the disk");
-    // A good one is spooled; the same again and another of the pair are not, nor a third to the same member.
+    // Good ones are spooled, each once, and only from their author.
     let sequence = u64::from(now()) * 1000;
     let first = signed(&key, rules.network, sequence, now(), &good);
     say(&first);
-    until_true("it to be spooled", || council.metric(0, "jurat_mail_spooled") == 1);
-    say(&signed(&key, rules.network, sequence - 1, now(), &good));
-    until_true("a replay", || count("replayed") == 1);
+    say(&first);
     say(&signed(&key, rules.network, sequence + 1, now(), &good));
-    until_true("another of the pair", || count("pair_waiting") == 1);
-    sent(&council, 2, 1, "the second to this member");
-    until_true("it to be spooled", || council.metric(0, "jurat_mail_spooled") == 2);
-    let full = send(&council, 0, 1, "the third");
-    assert!(full.code == Some(1) && full.stderr.contains("mailbox is full"), "{full:?}");
+    until_true("two to be spooled", || council.metric(0, "jurat_mail_spooled") == 2);
+    let other = council.seed(2).signing_key(KeyUse::Link);
+    say(&signed(&other, rules.network, sequence, now(), &good));
+    until_true("a letter of another author", || count("passed_on") == 1);
+    sent(&council, 2, 1, "from its author");
+    until_true("it to be spooled", || council.metric(0, "jurat_mail_spooled") == 3);
     // To this node: what does not open is counted, and answered as if it did.
     let sealed_for_another = letter_to(&rules, &key, &link_key(0));
     say(&signed(&key, rules.network, sequence + 2, now(), &sealed_for_another));

@@ -55,7 +55,7 @@ pub(super) fn until_arrived(council: &Council, member: usize, from: usize, text:
 }
 
 #[test]
-fn a_message_arrives_once_and_is_erased_when_it_is_read() {
+fn a_message_arrives_once_and_is_shown_until_it_is_read() {
     let council = Council::start();
     sent(&council, 0, 1, SECRET);
     until_arrived(&council, 1, 0, SECRET);
@@ -91,19 +91,27 @@ fn a_message_to_who_is_down_arrives_when_it_is_back_though_its_sender_is_gone() 
     council.kill(3);
     until_true("the link to be gone", || council.metric(0, "jurat_mail_spooled") == 0);
     sent(&council, 0, 3, SECRET);
-    let again = send(&council, 0, 3, "one of a pair");
-    assert!(again.code == Some(1) && again.stderr.contains("is waiting already"), "{again:?}");
-    until_true("the others to have it", || {
-        (0..3).all(|member| council.metric(member, "jurat_mail_spooled") == 1)
+    let more: Vec<String> = (0..20).map(|i| format!("and {i}")).collect();
+    for text in &more {
+        send(&council, 0, 3, text).success();
+    }
+    until_true("the others to have them", || {
+        (0..3).all(|member| council.metric(member, "jurat_mail_spooled") == 21)
     });
     council.kill(0);
     council.run(3);
     council.until_answers(3);
     until_arrived(&council, 3, 0, SECRET);
+    until_true("all to arrive", || inbox(&council, 3).len() == 21);
+    let said = inbox(&council, 3).into_iter().map(|letter| letter["content"].clone());
+    let written = [SECRET].into_iter().chain(more.iter().map(String::as_str));
+    assert!(said.eq(written.map(|text| BASE64.encode(text.as_bytes()))), "in the order they were written");
     council.run(0);
     council.until_connected();
     until_true("the sender to hear of it", || council.metric(0, "jurat_mail_spooled") == 0);
-    assert_eq!(inbox(&council, 3).len(), 1);
+    let sent = jurat(["dm", "sent", dir(&council, 0), "--json"]).success().json_lines();
+    assert!(sent.len() == 22 && sent.iter().all(|sent| sent["state"] == "delivered"), "{sent:?}");
+    assert_eq!(inbox(&council, 3).len(), 21);
 }
 
 #[test]
@@ -202,18 +210,41 @@ fn who_asks_over_http_does_not_even_learn_that_a_message_waits() {
     assert!(paths.len() > 12, "{paths:?}");
     let ask = || {
         let http = council.http(1);
-        let answers = paths.iter().map(|path| (path, http.get(path).unwrap().text().to_owned()));
-        answers.collect::<Vec<_>>()
+        let answer = |path: &String| {
+            let text = String::from_utf8_lossy(&http.get(path).unwrap().body).into_owned();
+            // The registry says as of when it answers.
+            let mut parts = text.split("\"time\":\"");
+            let first = parts.next().unwrap_or_default().to_owned();
+            first + &parts.map(|part| part.trim_start_matches(|letter| letter != '"')).collect::<String>()
+        };
+        paths.iter().map(|path| (path, answer(path))).collect::<Vec<_>>()
     };
     let metrics = || council.http(1).get("/metrics").unwrap().text().to_owned();
-    let names = |metrics: &str| {
-        let lines = metrics.lines().filter(|line| line.contains("mail") && !line.starts_with('#'));
-        lines.map(|line| line.split(' ').next().unwrap().to_owned()).collect::<Vec<_>>()
+    // Times and traffic change by themselves.
+    let told = |metrics: &str| {
+        let lines = metrics.lines().filter(|line| line.starts_with("jurat_bulletin"));
+        lines.map(str::to_owned).collect::<Vec<_>>()
     };
     let (before, metrics_before) = (ask(), metrics());
     sent(&council, 0, 3, SECRET);
     until_true("the others to have it", || council.metric(1, "jurat_mail_spooled") == 1);
     assert_eq!(ask(), before);
-    assert_eq!(names(&metrics()), names(&metrics_before), "one count for all recipients together");
-    assert!(!holds(metrics().as_bytes(), "private_strong"));
+    assert_eq!(told(&metrics()), told(&metrics_before), "not even that something was stored");
+    for private in ["jurat_mail", "jurat_messages", "jurat_gate", "jurat_private", "private_strong"] {
+        assert!(!holds(metrics().as_bytes(), private), "{private}");
+    }
+}
+
+#[test]
+fn the_traffic_in_the_metrics_does_not_show_that_a_message_arrived() {
+    let council = Council::start();
+    sent(&council, 0, 1, "so that all know the prekeys");
+    let received = || council.metric(1, "jurat_received_bytes_total");
+    let (before, long) = (received(), "x".repeat(100_000));
+    for _ in 0..5 {
+        sent(&council, 0, 1, &long);
+    }
+    until_true("the messages to arrive", || inbox(&council, 1).len() == 6);
+    let more = received() - before;
+    assert!(more < 250_000, "{more} bytes more for 500 000 bytes of messages");
 }

@@ -3,8 +3,11 @@
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
+mod answers;
 mod anybody;
+mod at_rest;
 mod capture;
+mod conversation;
 mod equihash;
 mod hostile;
 mod hostile_letters;

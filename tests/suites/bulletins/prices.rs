@@ -86,7 +86,10 @@ fn who_is_trusted_pays_less_and_nobody_passes_for_them() {
     let other = path(&council.members()[1].dir);
     assert_eq!(post("rain", "fed:node-2", other).success().json()["effort"], 7);
     let forged = post("hail", "fed:node-1", other);
-    assert!(forged.code == Some(1) && forged.stderr.contains("no key in use of fed:node-1"), "{forged:?}");
+    assert!(
+        forged.code == Some(1) && forged.stderr.contains("is not a key that fed:node-1 uses"),
+        "{forged:?}"
+    );
     until_read(&council, 3, "weather", &["rain", "snow"]);
     // Less work and no name, or half of one.
     let rules = Rules::new(council.network());

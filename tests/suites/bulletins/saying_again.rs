@@ -4,7 +4,6 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use jurat::core::BulletinMessage;
-use jurat_crypto::MAX_LETTER_BYTES;
 use jurat_gossip::SpreadMessage;
 use jurat_store::{BulletinStore, DataDir, StdFs};
 use jurat_tests::{Council, Eavesdropper, jurat, stamped_posting, topic, unix_seconds, until, until_true};
@@ -18,14 +17,13 @@ use super::{
 /// Who listens in: its node is stopped, and its key used.
 const HOSTILE: usize = 3;
 
-/// Waits until a node knows another's prekey: a letter that is too long gets no further, and leaves nothing.
+/// Waits until a node knows another's prekey, by a letter that leaves nothing behind.
 #[track_caller]
 fn until_known(council: &Council, from: usize, to: usize) {
-    let long = "x".repeat(MAX_LETTER_BYTES + 1);
-    until("a prekey", || {
-        let refused = send_with(council, from, to, &long, &[]).stderr;
-        if refused.contains("a letter has at most") { Ok(()) } else { Err(refused) }
-    });
+    sent(council, from, to, "so that the prekey is known");
+    until_true("it to be filed", || !inbox(council, to).is_empty());
+    jurat(["dm", "inbox", dir(council, to)]).success();
+    until_nothing_waits(council);
 }
 
 /// A letter that asks to be ordered.
@@ -118,9 +116,10 @@ fn what_is_said_again_happens_once() {
     jurat(["dm", "inbox", dir(&council, 2)]).success();
     say_it_all_again(&council, &heard, &mut bulletins);
     assert!(inbox(&council, 2).is_empty());
-    // Who had a letter for another and has dropped it since sees by its sequence that it is old.
-    let replayed = |node: usize| council.metric(node, "jurat_mail_refused_total{reason=\"replayed\"}");
-    assert!(replayed(0) >= 1 && replayed(1) >= 1);
+    // Letters to others are taken from their authors only.
+    let refused_letters =
+        |node: usize| council.metric(node, "jurat_mail_refused_total{reason=\"passed_on\"}");
+    assert!(refused_letters(0) >= 1 && refused_letters(1) >= 1);
     for member in [1, 2] {
         council.kill(member);
         council.run(member);
@@ -128,7 +127,6 @@ fn what_is_said_again_happens_once() {
     }
     council.until_connected();
     say_it_all_again(&council, &heard, &mut bulletins);
-    // One that remembers nothing of the letters kept them again, until their recipient said that it has them.
     until_nothing_waits(&council);
     assert!(inbox(&council, 2).is_empty());
     assert_eq!(council.until_same_log(1), 1, "its commitment was ordered once");

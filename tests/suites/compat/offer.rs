@@ -20,7 +20,24 @@ const FOLLOWER: &str = include_str!("../../compat/8fca680/follower.toml");
 pub(crate) const NOTHING: &[&str] = &[];
 
 /// Lines of the lists that no longer hold, each with the reason why users lose nothing.
-const EXCEPTIONS: &[(&str, &str)] = &[];
+const EXCEPTIONS: &[(&str, &str)] = &[
+    ("jurat_gate_epochs counter", OWNERS),
+    ("jurat_gate_items gauge", OWNERS),
+    ("jurat_gate_items_taken counter", OWNERS),
+    ("jurat_gate_posts counter", OWNERS),
+    ("jurat_gate_refused counter", OWNERS),
+    ("jurat_gates_joined counter", OWNERS),
+    ("jurat_gates_stopped gauge", OWNERS),
+    ("jurat_mail_refused counter", OWNERS),
+    ("jurat_mail_spooled gauge", OWNERS),
+    ("jurat_mail_unread gauge", OWNERS),
+    ("jurat_messages_received counter", OWNERS),
+    ("jurat_messages_refused counter", OWNERS),
+];
+
+/// Anybody may read `/metrics`.
+const OWNERS: &str =
+    "told strangers when a source wrote and who talks in a gate: now `jurat dm metrics DIR` gives it";
 
 /// The lines of a list that are neither offered nor an exception.
 fn gone(list: &str, is_offered: impl Fn(&str) -> bool) -> Vec<&str> {

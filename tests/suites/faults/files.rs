@@ -9,7 +9,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_tests::{Attestor, Council, Finished, jurat, jurat_in, path};
+use jurat_tests::{Attestor, Council, Finished, jurat, jurat_in, path, until_true};
 
 /// Where the damage is done.
 const COPY: &str = "copy";
@@ -41,6 +41,29 @@ fn configurations_and_keys_that_do_not_fit_are_refused() {
         fs::set_permissions(dir.join("node.key"), fs::Permissions::from_mode(0o644)).unwrap();
     };
     refused(&open, &["can be read by others (mode 644)", "chmod 600"]);
+}
+
+#[test]
+fn the_journal_of_another_member_is_refused() {
+    let (council, ana) = (Council::start(), Attestor::named("lab.example/ana"));
+    for file in 0..40 {
+        let envelope = ana.attest(&format!("file {file}")).to_envelope();
+        let answer = council.http(1).post(
+            "/api/v1/attestations?wait=receipt",
+            "application/json",
+            envelope.as_bytes(),
+        );
+        assert_eq!(answer.unwrap().status, 200);
+    }
+    (0..4).for_each(|member| council.kill(member));
+    let [own, other] = [0, 1].map(|member| council.members()[member].dir.clone());
+    fs::copy(journal(&other), journal(&own)).unwrap();
+    fs::copy(other.join("data/synced"), own.join("data/synced")).unwrap();
+    let refused = jurat(["run", path(&own), "--check"]);
+    assert!(
+        refused.code == Some(3) && refused.stderr.contains("the journal is that of node-2"),
+        "{refused:?}"
+    );
 }
 
 #[test]
@@ -116,7 +139,10 @@ fn data_that_is_missing_or_damaged_is_refused() {
     refused(&newer_format, &["has format 2", "knows format 1"]);
     let network = "0".repeat(64);
     let of_network = format!("jurat data directory\nversion 1\nnetwork {network}\n");
-    refused(&|dir| write(dir, "data/format", of_network.as_bytes()), &["belongs to network", &network]);
+    refused(
+        &|dir| write(dir, "data/format", of_network.as_bytes()),
+        &["belongs to network", &network, "may be damaged"],
+    );
     let of_another = fs::read(council.members()[1].dir.join("data/format")).unwrap();
     refused(&|dir| write(dir, "data/format", &of_another), &["belongs to node-2+", "each node has its own"]);
     // All of it is as it was, and in use again.
@@ -131,6 +157,8 @@ fn data_that_is_missing_or_damaged_is_refused() {
 fn what_a_node_can_start_without_is_named() {
     let council = Council::start();
     let dir = council.members()[0].dir.clone();
+    let [prekeys, storage] = ["data/owner/prekeys", "data/owner/storage-keys"];
+    until_true("a prekey", || fs::read_dir(dir.join(prekeys)).unwrap().next().is_some());
     assert_eq!(council.stop(0).code(), Some(0));
     let named = |told: &[&str]| {
         let (checked, doctor) = (jurat(["run", path(&dir), "--check"]), jurat(["doctor", path(&dir)]));
@@ -139,6 +167,17 @@ fn what_a_node_can_start_without_is_named() {
             assert!(doctor.stdout.contains(told), "{told} in {doctor:?}");
         }
     };
+    let only = |name: &str| fs::read_dir(dir.join(name)).unwrap().next().unwrap().unwrap().path();
+    let small = [dir.join("data/synced"), only(prekeys), only(storage)];
+    assert!(jurat(["doctor", path(&dir)]).stdout.contains("is whole"));
+    for file in &small {
+        flip(file, 9);
+    }
+    named(&["data/synced is damaged", prekeys, storage]);
+    for file in &small {
+        fs::remove_file(file).unwrap();
+    }
+    named(&["data/synced is missing", prekeys, storage]);
     fs::rename(dir.join("data/owner"), dir.join("owner")).unwrap();
     named(&["data/owner is missing", "invited again"]);
     fs::rename(dir.join("data/bulletins.redb"), dir.join("bulletins.redb")).unwrap();

@@ -142,9 +142,9 @@ fn a_manifest_counts_only_if_it_is_signed_in_time_for_this_network_and_unaltered
         (manifest(network, now - 7_200, now - 1, &key), "expired"),
         (manifest(network, now + 7_200, now + 9_000, &key), "future"),
         (manifest(NetworkId(Digest::of(b"another")), now - 60, now + 60, &key), "of the network"),
-        (manifest(network, now - 60, now + 60, &stranger), "not by a trusted key"),
-        (good.replace("far.example", "fad.example"), "not by a trusted key"),
-        (good.replace("clearnet http://far", "loopback http://far"), "not by a trusted key"),
+        (manifest(network, now - 60, now + 60, &stranger), "not signed by a trusted key"),
+        (good.replace("far.example", "fad.example"), "not signed by a trusted key"),
+        (good.replace("clearnet http://far", "loopback http://far"), "not signed by a trusted key"),
         ("nothing".into(), "not a signed note"),
     ] {
         let refused = import(&bad, &vkey(&key));

@@ -13,9 +13,9 @@ const BEFORE: usize = 1 + 4 + 1;
 
 /// How much a node refused for a reason.
 fn refused(council: &Council, member: usize, reason: &str) -> u64 {
-    let metrics = council.http(member).get("/metrics").unwrap();
+    let metrics = council.private_metrics(member);
     let name = format!("jurat_gate_refused_total{{reason=\"{reason}\"}} ");
-    metrics.text().lines().find_map(|line| line.strip_prefix(&name)?.parse().ok()).unwrap_or(0)
+    metrics.lines().find_map(|line| line.strip_prefix(&name)?.parse().ok()).unwrap_or(0)
 }
 
 fn body(bytes: Vec<u8>) -> BulletinMessage {

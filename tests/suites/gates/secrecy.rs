@@ -97,8 +97,8 @@ fn who_is_not_in_a_gate_keeps_its_messages_and_learns_neither_how_long_they_are_
     let paths = description["paths"].as_object().unwrap().keys().filter(|path| !path.contains('{'));
     for path in paths.filter(|path| *path != "/api/v1/events") {
         let answer = council.http(2).get(path).unwrap();
-        assert!(!holds(answer.text().as_bytes(), NAME), "{path}");
+        assert!(!holds(&answer.body, NAME), "{path}");
         let is_metrics = path == "/metrics";
-        assert!(is_metrics || path == "/openapi.json" || !answer.text().contains("gate_"), "{path}");
+        assert!(is_metrics || path == "/openapi.json" || !holds(&answer.body, "gate_"), "{path}");
     }
 }

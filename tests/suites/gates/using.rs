@@ -1,8 +1,13 @@
 //! The commands, as four people use them.
 
-use std::{collections::BTreeMap, fs::File, thread};
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    thread,
+};
 
-use jurat_tests::{Council, command, path, until_true};
+use jurat_tests::{Council, command, path, until, until_true};
+use serde_json::Value;
 
 use super::{NAME, gate, invite, notes, post, posts, seen, until_epoch, until_epoch_at, until_posts};
 
@@ -108,13 +113,12 @@ fn what_can_not_be_done_is_said_with_its_reason() {
     };
     refused(0, &["post", "another", "--text", "x"], "no such gate");
     refused(1, &["post", NAME, "--text", "x"], "no such gate");
-    refused(0, &["invite", NAME, "nobody"], "nobody is no member of the council");
-    refused(0, &["remove", NAME, "node-2"], "node-2 is no member of the gate");
+    refused(0, &["invite", NAME, "nobody"], "nobody is not a member of the council");
+    refused(0, &["remove", NAME, "node-2"], "node-2 is not a member of the gate");
     refused(0, &["remove", NAME, "node-1"], "can't remove itself");
     refused(0, &["create", ""], "1 to 64 bytes");
     assert_eq!(gate(&council, 0, &["invite", NAME]).code, Some(2), "whom?");
-    let long = gate(&council, 0, &["post", NAME, "--text", &"x".repeat(40_000)]);
-    assert_eq!(long.code, Some(1), "{long:?}");
+    refused(0, &["post", NAME, "--text", &"x".repeat(55 * 1024 + 1)], "at most 56320 bytes");
     // Without a quorum nothing is ordered; the change waits, and counts later.
     invite(&council, 0, &["node-2"]);
     council.kill(2);
@@ -127,4 +131,47 @@ fn what_can_not_be_done_is_said_with_its_reason() {
     council.run(2);
     council.until_answers(2);
     until_epoch(&council, 2, &[0, 1]);
+}
+
+#[test]
+fn posts_carry_files_answer_each_other_and_are_handed_to_a_command() {
+    let council = Council::start();
+    gate(&council, 0, &["create", NAME]).success();
+    invite(&council, 0, &["node-2"]);
+    until_epoch(&council, 1, &[0, 1]);
+    let file = council.dir().join("نقشه.png");
+    let content: Vec<u8> = (0..55 * 1024_u32).map(|i| u8::try_from(i % 251).unwrap()).collect();
+    fs::write(&file, &content).unwrap();
+    // As soon as the other node has said that it knows files.
+    let posted = until("a file with its name", || {
+        let posted = gate(&council, 0, &["post", NAME, "--file", path(&file)]).success().json();
+        let is_there = |note: &Value| note["id"] == posted["id"];
+        let note =
+            until("the post", || notes(&council, 1).into_iter().find(is_there).ok_or("none".to_owned()));
+        if note["file"] == "نقشه.png" { Ok(posted) } else { Err(note.to_string()) }
+    });
+    let id = posted["id"].as_str().unwrap();
+    gate(&council, 1, &["post", NAME, "--reply-to", &id[..8], "--text", "whose map?"]).success();
+    let saved = council.dir().join("saved");
+    gate(&council, 1, &["read", "--save", path(&saved)]).success();
+    assert_eq!(fs::read(saved.join("نقشه.png")).unwrap(), content);
+    until_posts(&council, 0, &[("node-2", "whose map?")]);
+    let answer = notes(&council, 0).pop().unwrap();
+    assert_eq!(answer["reply_to"], id);
+    // If the command fails, the post stays unread.
+    let log = council.dir().join("handled");
+    let handler = format!(
+        "cat >> '{0}'; echo \" of $JURAT_FROM in $JURAT_GATE to $JURAT_REPLY_TO\" >> '{0}'",
+        path(&log)
+    );
+    assert_eq!(gate(&council, 0, &["read", "--exec", "exit 7"]).code, Some(3));
+    gate(&council, 0, &["read", "--exec", &handler]).success();
+    assert_eq!(fs::read_to_string(log).unwrap(), format!("whose map? of node-2 in {NAME} to {id}\n"));
+    assert!(notes(&council, 0).is_empty());
+    // What is too long is told how long it may be.
+    fs::write(&file, [&content[..], b"x"].concat()).unwrap();
+    let long = gate(&council, 0, &["post", NAME, "--file", path(&file)]);
+    assert!(long.code == Some(1) && long.stderr.contains("more than 56320 bytes"), "{long:?}");
+    let wrong = gate(&council, 0, &["post", NAME, "--reply-to", "abcd", "--text", "x"]);
+    assert!(wrong.code == Some(1) && wrong.stderr.contains("no post here"), "{wrong:?}");
 }

@@ -6,6 +6,7 @@
 mod attestations;
 mod health;
 mod limits;
+mod monitoring;
 mod openapi;
 mod records;
 mod search;
@@ -40,9 +41,14 @@ fn assert_problem(answer: &Answer, status: u16) -> Value {
 
 /// Sends bytes and gives all that comes back.
 fn raw(http: Http, bytes: &[u8]) -> String {
+    String::from_utf8_lossy(&raw_bytes(http, bytes)).into_owned()
+}
+
+/// The same for an answer that may not be text.
+fn raw_bytes(http: Http, bytes: &[u8]) -> Vec<u8> {
     let mut stream = http.connect().unwrap();
     stream.write_all(bytes).unwrap();
     let mut answer = Vec::new();
     let _ = stream.read_to_end(&mut answer);
-    String::from_utf8_lossy(&answer).into_owned()
+    answer
 }

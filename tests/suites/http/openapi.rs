@@ -13,7 +13,7 @@ use jurat_tests::{
 };
 use serde_json::{Value, json};
 
-use super::{ATTESTATIONS, JSON, NDJSON, WAIT, ana, raw, records::record};
+use super::{ATTESTATIONS, JSON, NDJSON, WAIT, ana, raw_bytes, records::record};
 
 const CHANGES: &str = "/api/v1/council/changes";
 const BULLETINS: &str = "/api/v1/bulletins";
@@ -165,6 +165,7 @@ fn what_is_described_is_what_is_answered() {
         get("/api/v1/topics/{topic}", "/api/v1/topics/x"),
         get("/api/v1/topics/{topic}/price", &format!("/api/v1/topics/{LEAF}/price")),
         get(MESSAGES, MESSAGES),
+        get("/api/v1/answers", "/api/v1/answers"),
         message(&hello),
         message(&hello),
         message(b"?"),
@@ -204,7 +205,7 @@ fn methods_that_are_not_described_are_refused() {
             let head = format!(
                 "{method} {url} HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
             );
-            let answer = Answer::parse(raw(http, head.as_bytes()).as_bytes()).unwrap();
+            let answer = Answer::parse(&raw_bytes(http, head.as_bytes())).unwrap();
             let described = methods.get(method.to_lowercase()).is_some();
             assert_eq!(answer.status != 405, described, "{method} {path}: {}", answer.status);
             if !described {

@@ -45,7 +45,10 @@ fn commands_and_mirrors_work_over_https() {
     let plain =
         jurat_with("root.pem", &["status", "--node", &format!("https://{}", council.members()[0].http)]);
     assert_eq!(plain.code, Some(3));
-    assert!(plain.stderr.contains("no TLS with 127.0.0.1: the server speaks something else"), "{plain:?}");
+    assert!(
+        plain.stderr.contains("can't establish TLS with 127.0.0.1: the server speaks something else"),
+        "{plain:?}"
+    );
 
     // A mirror, with a root of its own besides the machine's.
     let dir = tempfile::tempdir().unwrap();
@@ -56,7 +59,7 @@ fn commands_and_mirrors_work_over_https() {
     let refused = jurat_with("other-root.pem", &sync);
     assert_eq!((refused.code, &refused.json()["log_size"].is_null()), (Some(3), &true));
     let reason = refused.json()["sources"][0]["last_error"].clone();
-    assert!(reason.as_str().unwrap().contains("signed by nobody who is trusted here"), "{reason}");
+    assert!(reason.as_str().unwrap().contains("not signed by a trusted authority"), "{reason}");
     // In another directory, since a source that failed is left alone for a minute.
     let dir = tempfile::tempdir().unwrap();
     jurat_with("root.pem", &["mirror", "add", path(dir.path()), &url, "--policy", policy]).success();
@@ -73,11 +76,7 @@ fn a_server_that_is_not_the_one_asked_for_is_named() {
         ("expired.pem", "root.pem", "the certificate of localhost has expired"),
         ("future.pem", "root.pem", "the certificate of localhost is not valid yet"),
         ("other-name.pem", "root.pem", "the certificate of localhost is for another name"),
-        (
-            "valid.pem",
-            "other-root.pem",
-            "the certificate of localhost is signed by nobody who is trusted here",
-        ),
+        ("valid.pem", "other-root.pem", "the certificate of localhost is not signed by a trusted authority"),
         ("valid.pem", "server.key", "this machine has no root certificates for https"),
     ] {
         let url = format!("https://localhost:{}", front::start(name, nobody));

@@ -124,14 +124,14 @@ fn the_reader_notices_what_is_wrong() {
             lines.retain(|line| line.split(' ').nth(1) != Some(&*log));
         }),
     );
-    wrong("checkpoint", "no quorum: only node-", &lines(|lines| lines.truncate(10)));
-    wrong("checkpoint", "no quorum: only nobody cosigned", &lines(|lines| lines.truncate(8)));
+    wrong("checkpoint", "no quorum: only node-", &lines(|lines| lines.truncate(11)));
+    wrong("checkpoint", "no quorum: only nobody cosigned", &lines(|lines| lines.truncate(9)));
     wrong(
         "checkpoint",
         "no quorum: only node-",
         &lines(|lines| {
-            lines.truncate(9);
-            lines.extend([lines[8], lines[8]]);
+            lines.truncate(10);
+            lines.extend([lines[9], lines[9]]);
         }),
     );
 
@@ -139,8 +139,8 @@ fn the_reader_notices_what_is_wrong() {
     wrong("checkpoint", "the entries do not make the subject map's root", &|note| {
         let note = Note::parse(&note).unwrap();
         let text = note.text().as_str();
-        let (kept, _) = text.split_once("jurat.subjects ").unwrap();
-        let text = NoteText::new(format!("{kept}{}\n", SubjectRoot::EMPTY.extension_line())).unwrap();
+        let subjects = text.lines().find(|line| line.starts_with("jurat.subjects ")).unwrap();
+        let text = NoteText::new(text.replace(subjects, &SubjectRoot::EMPTY.extension_line())).unwrap();
         let checkpoint = Checkpoint::parse(&text).unwrap();
         let log =
             text.sign(KeyName::new(council.origin()).unwrap(), &council.seed(0).signing_key(KeyUse::Log));

@@ -11,7 +11,7 @@ use std::{
 };
 
 use data_encoding::BASE64;
-use jurat_tests::{Attestor, Council, Process, jurat, path, until};
+use jurat_tests::{Attestor, Council, Process, jurat, path, until, until_true};
 use tempfile::TempDir;
 
 use super::{attest, skipped};
@@ -172,7 +172,7 @@ fn a_council_a_mirror_and_who_writes_meet_over_onion_services_of_a_real_tor() {
     let council = Council::found();
     let ready = TcpListener::bind("127.0.0.1:0").unwrap();
     let mut addresses: Vec<SocketAddr> = council.members().iter().map(|member| member.peer).collect();
-    addresses.extend([council.members()[1].http, ready.local_addr().unwrap()]);
+    addresses.extend([council.members()[1].http, ready.local_addr().unwrap(), council.members()[2].http]);
     let mut tor = TorNetwork::start();
     let names = tor.offer(&addresses);
     let proxy = tor.proxy();
@@ -210,8 +210,19 @@ fn a_council_a_mirror_and_who_writes_meet_over_onion_services_of_a_real_tor() {
     let terms = jurat(["dm", "address", "--node", &council.url(1), "--json"]).success().json();
     let to = terms["address"].as_str().unwrap();
     let write = ["dm", "write", "--node", &log, "--to", to, "--text", "from under three relays"];
-    jurat(write.iter().chain(&["--proxy", &proxy.to_string()])).success();
+    let written = jurat(write.iter().chain(&["--proxy", &proxy.to_string(), "--json"])).success().json();
     let inbox = jurat(["dm", "inbox", path(&council.members()[1].dir), "--json"]).success().json();
     assert_eq!(inbox["from_anybody"], true);
     assert_eq!(inbox["content"], BASE64.encode(b"from under three relays"));
+    // The answer comes the same way, from another member, when the one that wrote it is down.
+    let from = inbox["from"].as_str().unwrap();
+    jurat(["dm", "answer", path(&council.members()[1].dir), from, "--text", "stay there"]).success();
+    let words = dir.path().join("words");
+    fs::write(&words, written["words"].as_str().unwrap()).unwrap();
+    let (proxy, words) = (proxy.to_string(), path(&words));
+    let other = format!("http://{}", names[6].strip_suffix(":80").unwrap());
+    let fetch = ["dm", "fetch", "--node", &other, "--from", to, "--words-file", words, "--proxy", &proxy];
+    until_true("the answer", || jurat(fetch).success().stdout.ends_with("  stay there\n"));
+    council.kill(1);
+    assert!(jurat(fetch).success().stdout.ends_with("  stay there\n"));
 }

@@ -71,7 +71,7 @@ fn whoever_is_no_member_is_turned_away() {
     });
     // A static key that was vouched for elsewhere says nothing here.
     counted(&council, "bad_handshake", 1, || {
-        let liar = Initiator { seed: member.clone(), network: here, vouches_for: elsewhere };
+        let liar = Initiator { vouches_for: elsewhere, ..Initiator::new(member.clone(), here) };
         assert_eq!(until_closed(&liar.dial(connect(&council)).unwrap().stream), b"");
     });
     // Each byte of a member's last message matters.
@@ -103,7 +103,8 @@ fn a_handshake_can_not_be_replayed() {
     stream.write_all(&first).unwrap();
     let second = read_message(&mut stream).unwrap();
     let (third, _) = member.finish(handshake, &second).ok().unwrap();
-    counted(&council, "established", 1, || stream.write_all(&third).unwrap());
+    stream.write_all(&third).unwrap();
+    assert!(!read_message(&mut stream).unwrap().is_empty(), "the node greets a member");
     counted(&council, "bad_handshake", 3, || {
         for _ in 0..3 {
             let mut again = connect(&council);

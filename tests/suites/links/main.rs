@@ -5,6 +5,7 @@
 
 mod frames;
 mod handshakes;
+mod versions;
 
 use std::{
     io::Read,

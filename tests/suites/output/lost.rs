@@ -1,132 +1,25 @@
-//! Every command against a full device and a closed pipe: exit code 3, and nothing that was to be read is
-//! erased.
+//! Every command against a full device, a closed pipe and a full disk: exit code 3, and nothing is lost.
 
 use std::{
-    collections::BTreeSet,
-    fs::File,
+    collections::{BTreeMap, BTreeSet},
+    fs::{self, File},
+    io::Read,
+    net::SocketAddr,
+    path::{Path, PathBuf},
     process::{ChildStdin, Command, Stdio},
 };
 
-use jurat_tests::{Node, Process, finish, until, until_true};
+use jurat_tests::{Council, Finished, Http, Node, Ports, Process, command, finish, until, until_true};
 
-use super::Solo;
+use super::{
+    Solo,
+    commands::{COMMANDS, Scene},
+};
 
-/// A line for each command that prints; `{n}` differs from run to run. They go on from each other.
-const COMMANDS: &str = "\
-completions bash
-keygen --name x -o key-{n}
-vkey ana.key
-init alone-{n} --name alone
-council new council-{n}
-council policy council
-council show council
-council prepare prepared-{n} --name p --origin log.example --peer 127.0.0.1:9001 --http http://127.0.0.1:9000
-council join joins-{n} --name node-6 --council four/node-1
-council leave --member node-2 --council five -o leave-{n}
-council replace replaces-{n} --member node-2 --name node-6 --council four/node-1
-council sign signed.change four/node-1
-run stopped --check
-attest report.txt --key ana.key --node {node}
-verify report.txt --policy council/policy
-find report.txt --node {node}
-status --node {node}
-page --policy council/policy -o page-{n}.html
-doctor council/node-1
-log tail --node {node}
-log entry 0 --log {node}
-log prove 0 --log {node}
-log consistency 1 --log {node}
-log export copy-{n} --log {node} --policy council/policy
-log prune copied --below 1
-log import --log {node} --policy council/policy --node {node}
-log fsck stopped
-hashcash digest --preimage x
-hashcash work --preimage x --difficulty 1
-hashcash check --preimage x --difficulty 1
-witness trust council/node-1 VKEY
-witness list council/node-1
-witness keys council/node-1
-witness ask asked.jurat --log {node} --witness {node} --policy council/policy
-witness forget council/node-1 lab.example/ana
-mirror add mirror {node} --policy council/policy
-mirror list mirror
-mirror sync mirror
-mirror remove mirror ORIGIN
-peer add reader http://127.0.0.1:9
-peer list reader
-peer remove reader http://127.0.0.1:9
-peer pull {node} --to {node}
-federation register fed:f{n} --name f --min-teams 1 --admin a{n}.key --team board=b{n}.key --key a{n}.key --key b{n}.key --node {node}
-federation configure --as fed:f{n} --min-teams 1 --key a{n}.key --node {node}
-federation list --node {node}
-federation show fed:f{n} --node {node}
-federation add-team more --as fed:f{n} --member m{n}.key --key a{n}.key --key m{n}.key --node {node}
-federation disable-team more --as fed:f{n} --key a{n}.key --node {node}
-federation enable-team more --as fed:f{n} --key a{n}.key --node {node}
-trust establish fed:lab --as fed:f{n} --relationship trusted --key a{n}.key --node {node}
-trust record fed:lab went-well --as fed:f{n} --key a{n}.key --node {node}
-trust set fed:lab 5000 --as fed:f{n} --key a{n}.key --node {node}
-trust show --of fed:f{n} --node {node}
-trust status fed:f{n} fed:lab --node {node}
-trust witnesses fed:f{n} --node {node}
-trust graph --node {node}
-proposal list --node {node}
-pending --as fed:lab --node {node}
-collusion report --node {node}
-collusion show fed:lab --node {node}
-registry show --node {node}
-registry replay --log {node} --policy council/policy
-federation dissolve --as fed:f{n} --key ana.key --sign-only dissolve-{n}.json --sequence 9 --council council
-operation show dissolve-{n}.json
-operation sign dissolve-{n}.json --key ana.key
-topic post weather --text snow{n} --node {node}
-topic price weather --node {node}
-topic list --node {node}
-topic query weather --node {node}
-topic tail weather -n 1 --node {node}
-dm address --node {node}
-dm send council/node-1 --to node-1 --text hello
-gate create council/node-1 snow{n}
-gate list council/node-1
-gate members council/node-1 snow{n}
-gate post council/node-1 snow{n} --text hello
-gate rotate council/node-1 snow{n}
-gate forget council/node-1 snow{n}";
-
-/// Commands that print nothing on standard output, take long, or need more than one member; what they print
-/// goes the same way.
-const LEFT_OUT: [&str; 30] = [
-    "manual",
-    "council found",
-    "council accept",
-    "run",
-    "demo",
-    "mirror serve",
-    "council submit",
-    "peer import",
-    "evidence show",
-    "evidence verify",
-    "evidence make",
-    "evidence submit",
-    "federation add-keys",
-    "federation add-attestors",
-    "federation rotate-key",
-    "federation revoke-key",
-    "proposal show",
-    "proposal check",
-    "proposal create",
-    "proposal approve",
-    "proposal reject",
-    "proposal withdraw",
-    "proposal witness",
-    "collusion risk",
-    "operation submit",
-    "dm write",
-    "dm inbox",
-    "gate invite",
-    "gate read",
-    "gate remove",
-];
+/// Commands with tests of their own, here and in the suites `demo` and `evidence`: they need a council, or they run
+/// for long.
+const APART: [&str; 7] =
+    ["council submit", "demo", "evidence submit", "gate invite", "gate read", "gate remove", "mirror serve"];
 
 /// All commands, as they are typed.
 fn names(command: &clap::Command, before: &str, into: &mut BTreeSet<String>) {
@@ -140,6 +33,18 @@ fn names(command: &clap::Command, before: &str, into: &mut BTreeSet<String>) {
     }
 }
 
+#[test]
+fn no_command_is_left_out_by_mistake() {
+    let mut all = BTreeSet::new();
+    names(&jurat::cli::command(), "", &mut all);
+    let tested = |name: &String| {
+        APART.contains(&name.as_str())
+            || COMMANDS.lines().any(|line| format!("{line} ").starts_with(&format!("{name} ")))
+    };
+    let missing: Vec<_> = all.iter().filter(|name| !tested(name)).collect();
+    assert!(missing.is_empty(), "{missing:?}");
+}
+
 /// A pipe that nobody reads.
 fn closed_pipe() -> ChildStdin {
     let mut reader = Process(Command::new("true").stdin(Stdio::piped()).spawn().unwrap());
@@ -148,79 +53,186 @@ fn closed_pipe() -> ChildStdin {
     pipe
 }
 
-fn prepared() -> (Solo, String) {
-    let solo = Solo::start();
-    solo.run("attest report.txt --key ana.key --node {node}").success();
-    let vkey = solo.run("vkey ana.key").success().stdout.trim().to_owned();
-    let origin =
-        solo.run("council show council --json").success().json()["origin"].as_str().unwrap().to_owned();
-    for command in [
-        "council new four",
-        "council join signs --name node-5 --council four/node-1",
-        "log export copied --log {node} --policy council/policy",
-        "init reader --name lib --follow {node} --policy council/policy",
-        "init stopped --name alone",
-        "council new five --members 5",
-        "keygen --name a0 -o a0.key",
-        "keygen --name b0 -o b0.key",
-        "federation register fed:lab --name lab --min-teams 1 --admin a0.key --team board=b0.key --key a0.key --key b0.key --node {node}",
-    ] {
-        solo.run(command).success();
+fn full_device() -> File {
+    File::options().write(true).open("/dev/full").unwrap()
+}
+
+/// Checks that a command whose output is lost says so and ends with exit code 3. Otherwise returns its exit code
+/// and what it said.
+fn cut_off(mut command: Command, stdout: impl Into<Stdio>) -> Result<(), (Option<i32>, String)> {
+    let child = command.stdout(stdout).stderr(Stdio::piped()).spawn().unwrap();
+    let output = child.wait_with_output().unwrap();
+    let said = String::from_utf8_lossy(&output.stderr);
+    match output.status.code() {
+        Some(3) if said.contains("can't write to standard output") => Ok(()),
+        code => Err((code, format!("{:?}: {code:?} {said}", command.get_args()))),
     }
-    for key in ["a1", "b1", "m1", "a2", "b2", "m2"] {
-        solo.run(&format!("keygen --name {key} -o {key}.key")).success();
-    }
-    // A node that has run, and so has data.
-    let dir = solo.path().join("stopped");
-    let config = std::fs::read_to_string(dir.join("node.toml")).unwrap();
-    let address = config.lines().find_map(|line| line.strip_prefix("listen = \"")).unwrap();
-    let stopped = Node::start(&[], &dir, &solo.path().join("stopped.log"), |_| {});
-    let status = format!("status --node http://{}", address.trim_end_matches('"'));
-    until_true("the other node to answer", || solo.run(&status).code == Some(0));
-    assert!(stopped.stop().success());
-    std::fs::copy(solo.path().join("signs/node-5.change"), solo.path().join("signed.change")).unwrap();
-    std::fs::copy(solo.path().join("report.txt.jurat"), solo.path().join("asked.jurat")).unwrap();
-    (solo, COMMANDS.replace("VKEY", &vkey).replace("ORIGIN", &origin))
 }
 
 #[test]
-fn a_full_device_and_a_closed_pipe_end_every_command_with_3() {
-    let (solo, commands) = prepared();
+fn a_full_device_a_closed_pipe_and_a_full_disk_end_every_command_with_3() {
+    let scene = Scene::new();
     let mut wrong = Vec::new();
-    for (number, json) in [(1, ""), (2, " --json")] {
-        for line in commands.lines() {
-            let line = line.replace("{n}", &number.to_string());
-            let mut command = solo.command(&(line.clone() + json));
-            let stdout = if number == 1 {
-                File::options().write(true).open("/dev/full").unwrap().into()
-            } else {
-                Stdio::from(closed_pipe())
-            };
-            let output =
-                command.stdout(stdout).stderr(Stdio::piped()).spawn().unwrap().wait_with_output().unwrap();
-            let said = String::from_utf8_lossy(&output.stderr).into_owned();
-            // Where there is nothing for programs, nothing is lost.
-            let is_silent = number == 2
-                && output.status.success()
-                && finish(solo.command(&(line.clone() + json))).stdout.is_empty();
-            if !is_silent && (output.status.code() != Some(3) || !said.contains("standard output")) {
-                wrong.push(format!("{line}{json}: {:?} {said}", output.status.code()));
-            }
+    for line in COMMANDS.lines() {
+        let command = scene.solo.command(&scene.line(line, 1));
+        wrong.extend(cut_off(command, full_device()).err().map(|(_, said)| said));
+    }
+    for line in COMMANDS.lines() {
+        let command = || scene.solo.command(&(scene.line(line, 2) + " --json"));
+        if let Err((code, said)) = cut_off(command(), closed_pipe()) {
+            // A command that prints nothing for programs has nothing to lose.
+            let is_silent = code == Some(0) && finish(command()).stdout.is_empty();
+            wrong.extend((!is_silent).then_some(said));
         }
+    }
+    for line in COMMANDS.lines() {
+        wrong.extend(on_full_disk(&scene.solo, &scene.line(line, 3)).err());
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
+/// Runs a command while no file can be written. If the command needs one, it must leave all files as they were and
+/// send nothing, and it must work once there is room.
+fn on_full_disk(solo: &Solo, line: &str) -> Result<(), String> {
+    let state = || (files(solo.path()), solo.status()["log_size"].clone());
+    let (command, before) = (solo.command(line), state());
+    let mut limited = Command::new("sh");
+    limited.args(["-c", "trap '' XFSZ; ulimit -f 0; exec \"$0\" \"$@\""]).arg(command.get_program());
+    limited.args(command.get_args());
+    for (name, value) in command.get_envs() {
+        match value {
+            Some(value) => limited.env(name, value),
+            None => limited.env_remove(name),
+        };
+    }
+    limited.current_dir(solo.path()).stdin(Stdio::null());
+    let limited = finish(limited);
+    let wrong = |what: &str, finished: &Finished| Err(format!("{line} on a full disk {what}: {finished:?}"));
+    match limited.code {
+        Some(0) => return Ok(()),
+        Some(3) => {}
+        // The answer is no, whatever the disk is like.
+        code if solo.run(line).code == code => return Ok(()),
+        _ => return wrong("ends otherwise", &limited),
+    }
+    let after = state();
+    if before.0.iter().any(|(file, content)| after.0.get(file) != Some(content)) {
+        return wrong("changes files", &limited);
+    }
+    if before.1 != after.1 {
+        return wrong("sends something", &limited);
+    }
+    let later = solo.run(line);
+    if later.code == Some(0) { Ok(()) } else { wrong("can't be repeated", &later) }
+}
+
+/// The content of all files except those that running nodes write.
+fn files(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let mut found = BTreeMap::new();
+    for path in fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
+        if path.is_dir() && !path.ends_with("data") {
+            found.append(&mut files(&path));
+        } else if path.is_file() && path.extension() != Some("log".as_ref()) {
+            let content = fs::read(&path).unwrap();
+            found.insert(path, content);
+        }
+    }
+    found
+}
+
 #[test]
-fn no_command_is_left_out_by_mistake() {
-    let mut all = BTreeSet::new();
-    names(&jurat::cli::command(), "", &mut all);
-    let covered = |name: &String| {
-        LEFT_OUT.contains(&name.as_str())
-            || COMMANDS.lines().any(|line| format!("{line} ").starts_with(&format!("{name} ")))
+fn commands_in_a_council_end_with_3_and_lose_nothing() {
+    let council = Council::start();
+    let dir = council.members()[0].dir.parent().unwrap();
+    let run = |line: &str| {
+        let mut command = command();
+        command.current_dir(dir).args(line.replace("{node}", &council.url(0)).split(' '));
+        command
     };
-    let missing: Vec<_> = all.iter().filter(|name| !covered(name)).collect();
-    assert!(missing.is_empty(), "{missing:?}");
+    let both = |full: &str, closed: &str| {
+        cut_off(run(full), full_device()).unwrap();
+        cut_off(run(&format!("{closed} --json")), closed_pipe()).unwrap();
+    };
+    finish(run("gate create node-1 snow")).success();
+    both("gate invite node-1 snow node-2", "gate invite node-1 snow node-3");
+    finish(run("gate post node-1 snow --text hello")).success();
+    for reader in ["node-2", "node-3"] {
+        let read = |more: &str| finish(run(&format!("gate read {reader}{more}"))).stdout;
+        until_true("the post", || read(" --keep").contains("hello"));
+        both(&format!("gate read {reader}"), &format!("gate read {reader}"));
+        assert!(read("").contains("hello"), "it was not written out before");
+        assert_eq!(read(""), "");
+    }
+    both("gate remove node-1 snow node-2", "gate remove node-1 snow node-3");
+
+    finish(run("council join joins --name node-5 --council node-1")).success();
+    let _newcomer = Node::start(&[], &dir.join("joins"), &dir.join("joins.log"), |_| {});
+    let sign = |change: &str| {
+        for member in 1..=4 {
+            finish(run(&format!("council sign {change} node-{member}"))).success();
+        }
+    };
+    sign("joins/node-5.change");
+    let submit = |change: &str| run(&format!("council submit {change} --node {{node}} --json"));
+    cut_off(submit("joins/node-5.change"), full_device()).unwrap();
+    finish(run("council leave --member node-5 --council {node} -o leaves")).success();
+    sign("leaves");
+    cut_off(submit("leaves"), closed_pipe()).unwrap();
+}
+
+/// A node refuses a data directory that it didn't make.
+#[test]
+fn checking_a_node_before_its_first_start_makes_nothing() {
+    let solo = Solo::start();
+    solo.run("init fresh --name fresh").success();
+    let checked = solo.run("log fsck fresh");
+    assert_eq!(checked.code, Some(3), "{checked:?}");
+    assert!(checked.stderr.contains("the node has not run"), "{checked:?}");
+    assert!(!solo.path().join("fresh/data").exists());
+}
+
+/// Servers print nothing on standard output, so they go on.
+#[test]
+fn a_mirror_serves_whatever_its_output_is() {
+    let (solo, ports) = (Solo::start(), Ports::reserve());
+    solo.run("mirror add mirror {node} --policy council/policy").success();
+    let address = SocketAddr::from(([127, 0, 0, 1], ports.base()));
+    let mut serve = solo.command(&format!("mirror serve mirror --listen {address}"));
+    let _mirror = Process(serve.stdout(full_device()).stderr(Stdio::null()).spawn().unwrap());
+    until_true("the mirror to answer", || {
+        Http::new(address).get("/healthz").is_ok_and(|it| it.status == 200)
+    });
+}
+
+/// The words that open answers are shown once, and the message is sent by then.
+#[test]
+fn words_for_answers_are_shown_elsewhere_if_they_cannot_be_printed() {
+    let solo = Solo::start();
+    let shown = solo.run("dm address --node {node} --json").success().json();
+    let to = shown["address"].as_str().unwrap();
+    for (json, is_cut_short) in [("", false), (" --json", false), ("", true)] {
+        let mut write = solo.command(&format!("dm write --node {{node}} --to {to} --text hello{json}"));
+        write.stderr(Stdio::piped());
+        let output = if is_cut_short {
+            // A reader that ends after one byte, as `head -c 1` does.
+            let mut child = write.stdout(Stdio::piped()).spawn().unwrap();
+            child.stdout.take().unwrap().read_exact(&mut [0]).unwrap();
+            child.wait_with_output().unwrap()
+        } else {
+            write.stdout(full_device()).output().unwrap()
+        };
+        assert_eq!(output.status.code(), Some(3));
+        let said = String::from_utf8(output.stderr).unwrap();
+        let words = said.lines().find_map(|line| line.split_once("kept nowhere else:  ")).unwrap().1;
+        fs::write(solo.path().join("words"), words).unwrap();
+        let inbox = || solo.run("dm inbox council/node-1 --json");
+        let message =
+            until("the message", || inbox().json_lines().pop().ok_or_else(|| "no message".to_owned()));
+        solo.run(&format!("dm answer council/node-1 {} --text yes", message["id"].as_str().unwrap()))
+            .success();
+        let fetch = format!("dm fetch --node {{node}} --from {to} --words-file words");
+        until_true("the answer", || solo.run(&fetch).stdout.contains("yes"));
+    }
 }
 
 #[test]
@@ -228,7 +240,7 @@ fn help_and_version_that_are_cut_off_are_no_success() {
     let solo = Solo::start();
     for line in ["--help", "attest --help", "--version"] {
         let mut command = solo.command(line);
-        command.stdout(File::options().write(true).open("/dev/full").unwrap());
+        command.stdout(full_device());
         assert_eq!(command.status().unwrap().code(), Some(3), "{line}");
         assert_eq!(solo.run(line).code, Some(0), "{line}");
     }
@@ -247,11 +259,30 @@ fn messages_and_posts_stay_until_they_are_written_out() {
     });
     for json in ["", " --json"] {
         let mut command = solo.command(&format!("dm inbox council/node-1{json}"));
-        command.stdout(File::options().write(true).open("/dev/full").unwrap());
+        command.stdout(full_device());
         assert_eq!(command.status().unwrap().code(), Some(3));
         let mut command = solo.command(&format!("dm inbox council/node-1{json}"));
         assert_eq!(command.stdout(closed_pipe()).status().unwrap().code(), Some(3));
         assert_eq!(lines("dm inbox council/node-1 --keep"), 2);
     }
-    assert_eq!((lines("dm inbox council/node-1"), lines("dm inbox council/node-1")), (2, 0));
+    // A reader that ends after one line, as `head -1` does: the rest was written, and nobody has read it.
+    let mut command = solo.command("dm inbox council/node-1");
+    let mut inbox = Process(command.stdout(Stdio::piped()).spawn().unwrap());
+    let mut pipe = inbox.0.stdout.take().unwrap();
+    let mut byte = [0];
+    while byte != *b"\n" {
+        pipe.read_exact(&mut byte).unwrap();
+    }
+    pipe.read_exact(&mut byte).unwrap();
+    assert_eq!(lines("dm inbox council/node-1 --keep"), 1);
+    drop(pipe);
+    assert_eq!(inbox.wait().code(), Some(3));
+    assert_eq!((lines("dm inbox council/node-1"), lines("dm inbox council/node-1")), (1, 0));
+    // Reading erases nothing.
+    assert_eq!(lines("dm inbox council/node-1 --all"), 2);
+    let id = solo.run("dm inbox council/node-1 --all --json").success().json_lines()[0]["id"].clone();
+    solo.run(&format!("dm erase council/node-1 {}", &id.as_str().unwrap()[..8])).success();
+    assert_eq!(lines("dm inbox council/node-1 --all"), 1);
+    solo.run("dm erase council/node-1 --read").success();
+    assert_eq!(lines("dm inbox council/node-1 --all"), 0);
 }

@@ -3,14 +3,17 @@
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
+mod commands;
 mod keys;
 mod lost;
+mod places;
 mod receipts;
 mod secrets;
 
 use std::{fs, path::Path, process::Command};
 
 use jurat_tests::{Finished, Node, Ports, command, finish, until_true};
+use serde_json::Value;
 use tempfile::TempDir;
 
 /// A text file as `>` writes it in Windows PowerShell: in UTF-16, with CR LF.
@@ -51,6 +54,11 @@ impl Solo {
         let words = arguments.split_whitespace().map(|word| word.replace("{node}", &self.url));
         command.current_dir(self.path()).args(words);
         command
+    }
+
+    /// What the node says of itself.
+    fn status(&self) -> Value {
+        self.run("status --node {node} --json").success().json()
     }
 
     #[track_caller]

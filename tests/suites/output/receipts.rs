@@ -105,6 +105,19 @@ fn nothing_is_sent_that_could_have_no_receipt() {
 }
 
 #[test]
+fn nothing_is_sent_to_a_log_that_the_policy_does_not_know() {
+    let (solo, other) = (Solo::start(), Solo::start());
+    fs::copy(other.path().join("council/policy"), solo.path().join("other.policy")).unwrap();
+    let refused = solo.run(&format!("{ATTEST} --policy other.policy"));
+    assert_eq!(refused.code, Some(1), "{refused:?}");
+    assert!(refused.stderr.contains("nothing was sent"), "{refused:?}");
+    assert!(!is_logged(&solo, "report.txt"));
+    // The log is still empty, and nobody has cosigned it.
+    solo.run(&format!("{ATTEST} --policy council/policy")).success();
+    assert_eq!(names(solo.path()), ["report.txt.jurat"]);
+}
+
+#[test]
 fn a_directory_is_attested_with_a_word_about_what_is_left_out() {
     let solo = Solo::start();
     let at = |name: &str| solo.path().join("files").join(name);

@@ -23,6 +23,9 @@ fn secrets() -> Vec<(&'static str, String)> {
         ("sealed.key", seed.seal(b"hunter2", cost, [1; 16], [2; 12]).unwrap()),
         ("passphrase", "correct-horse-battery staple-in-the-barn\n".into()),
         ("server.pem", PEM.into()),
+        // What a JSON parser takes for a value, and quotes.
+        ("digits", "4815162342481516234\n".into()),
+        ("vault.json", "\"correct-horse-battery-staple\"\n".into()),
     ]
 }
 
@@ -91,7 +94,8 @@ fn no_command_repeats_or_overwrites_a_secret_that_is_named_by_mistake() {
     let mut wrong = Vec::new();
     for (name, content) in secrets() {
         // What would be a loss to see: all long words, and what follows the marks in them; names are shorter.
-        let words = content.split(|c: char| c.is_whitespace() || c == '+').filter(|word| word.len() >= 16);
+        let words =
+            content.split(|c: char| c.is_whitespace() || "+\"".contains(c)).filter(|word| word.len() >= 16);
         let words: Vec<&str> = words.collect();
         for line in COMMANDS {
             let line = line.replace("VKEY", vkey.trim()).replace("NETWORK", &network);

@@ -187,6 +187,12 @@ fn what_is_wrong_with_a_store_is_told_and_nothing_is_lost() {
     for told in [node.log(), node.status().to_string(), metrics.text().to_owned()] {
         assert!(!told.contains(SECRET) && !told.contains("a wrong secret") && !told.contains(KEY_ID));
     }
+    // Somebody empties the bucket while the log rests.
+    store.state().files.clear();
+    until_true("the log to be published again", || store.state().files.contains_key("checkpoint"));
+    for name in ["api/v1/council", "verify.html"] {
+        assert!(store.state().files.contains_key(name), "{name} is missing");
+    }
     attest(node.http, 20..600);
     until_published(|| node.status(), 600);
     node.kill();

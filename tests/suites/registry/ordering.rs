@@ -52,9 +52,10 @@ fn operations_take_effect_on_all_members_or_are_refused_at_once() {
     let receipt = taken(&operate(council.http(0), &lab.registration()));
     taken(&operate(council.http(1), &press.registration()));
     taken(&operate(council.http(2), &founder.trusts(5, &lab)));
-    // The same again has the same receipt.
+    // Submitted again, it is the same entry. Another member's receipt may also have the signature of a late member.
     let again = taken(&operate(council.http(3), &lab.registration()));
-    assert_eq!((&again["index"], &again["receipt"]), (&receipt["index"], &receipt["receipt"]));
+    assert_eq!(again["index"], receipt["index"]);
+    assert_eq!(taken(&operate(council.http(0), &lab.registration())), receipt);
 
     // Refused at once, on every member alike; nothing of it is in the log.
     for member in 0..4 {
@@ -64,10 +65,10 @@ fn operations_take_effect_on_all_members_or_are_refused_at_once() {
             "is stale; the last one was 5",
         );
         let unsigned = founder.signed(6, Act::Dissolve, &[]);
-        refused(&operate(council.http(member), &unsigned), 422, "needs 1 signatures, 0 are there");
+        refused(&operate(council.http(member), &unsigned), 422, "needs 1 signatures and has 0");
         let stranger = SigningKey::from_seed(Digest::of(b"nobody").as_bytes());
         let forged = founder.signed(6, Act::Dissolve, &[&stranger]);
-        refused(&operate(council.http(member), &forged), 422, "is nobody's");
+        refused(&operate(council.http(member), &forged), 422, "is not registered");
     }
     let mut tampered = founder.trusts(7, &press);
     *tampered.last_mut().unwrap() ^= 1;
@@ -156,7 +157,7 @@ fn of_two_that_exclude_each_other_one_is_refused_when_it_is_its_turn() {
         // The very same again is answered the same, wherever it is asked, also by who has forgotten why.
         for member in [0, 3] {
             let again = operate(council.http(member), &operation);
-            refused(&again, 422, &format!("(entry {index} of the log says so, for good)"));
+            refused(&again, 422, &format!("(entry {index} of the log records this permanently)"));
             assert_eq!(again.json()["logged"]["index"], index);
         }
     }

@@ -4,6 +4,7 @@
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
 mod defaults;
+mod later_rules;
 mod people;
 mod replay;
 mod signing;

@@ -49,7 +49,7 @@ fn federations_earn_trust_and_agree_with_a_witness_from_outside() {
         "trust record fed:court went-well --as fed:lab --key press.key",
         "has no part in this operation",
     );
-    office.refuses("trust record fed:court went-well --as fed:lab", "needs 1 signatures, 0 are there");
+    office.refuses("trust record fed:court went-well --as fed:lab", "needs 1 signatures and has 0");
     office.refuses(
         "trust record fed:court failed --as fed:lab --key lab.key --sequence 7",
         "sequence 7 of fed:lab for trust is stale; the last one was 7",
@@ -79,10 +79,10 @@ fn federations_earn_trust_and_agree_with_a_witness_from_outside() {
     decide("approve", "press");
     let again =
         format!("proposal approve {id} --as fed:press --team board --key press.key --key press-board.key");
-    office.refuses(&again, "has decided about proposal");
+    office.refuses(&again, "has already decided on proposal");
     let inside =
         format!("proposal witness {id} --as fed:press --team board --key press.key --key press-board.key");
-    office.refuses(&inside, "affects federation fed:press");
+    office.refuses(&inside, "federation fed:press can't witness proposal");
     let witnessed = decide("witness", "court");
     office.council.until_same_log(witnessed["log_size"].as_u64().unwrap());
     check(0, &["approved", "missing      nobody", "witness      fed:court"]);

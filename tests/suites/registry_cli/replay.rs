@@ -60,7 +60,7 @@ fn the_log_alone_gives_the_registry_that_the_council_certified() {
     assert_eq!(replay("--log full --council council.json"), now);
     assert_eq!(replay("--log part --council council.json"), then);
     let unknown = office.run(&format!("registry replay --log full {policy}"));
-    assert!(unknown.stderr.contains("say with --council where the genesis is"), "{unknown:?}");
+    assert!(unknown.stderr.contains("give the genesis with --council"), "{unknown:?}");
     assert_eq!(office.run(&format!("registry replay --log {url}")).code, Some(2), "nobody must have signed");
 
     // Whoever asks a node or the log gets the same.

@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use jurat_tests::until_true;
+
 use crate::{Office, does};
 
 #[test]
@@ -36,7 +38,7 @@ fn several_people_sign_copies_of_one_registration() {
     assert_eq!(office.ask("operation submit register.json copy.json")["index"], submitted["index"]);
 
     // Two admins speak for it: one alone does not.
-    office.refuses("federation dissolve --as fed:lab --key ana.key", "needs 2 signatures, 1 are there");
+    office.refuses("federation dissolve --as fed:lab --key ana.key", "needs 2 signatures and has 1");
     office.ask("federation disable-team legal --as fed:lab --key ana.key --sign-only off.json");
     let shown = office.ask("operation show off.json");
     let missing = shown["needs"][0]["missing"].as_array().unwrap();
@@ -47,12 +49,12 @@ fn several_people_sign_copies_of_one_registration() {
     // A stranger's signature, and a file that says something else than it does.
     fs::copy(office.keys.join("off.json"), office.keys.join("stranger.json")).unwrap();
     office.json("operation sign stranger.json --key ben.key --key mallory.key");
-    office.refuses("operation submit stranger.json", "is nobody's");
+    office.refuses("operation submit stranger.json", "is not registered");
     let text = fs::read_to_string(office.keys.join("off.json")).unwrap();
     fs::write(office.keys.join("lie.json"), text.replace("team legal off", "team legal on")).unwrap();
     let lie = office.run("operation sign lie.json --key ben.key");
     assert_eq!(lie.code, Some(1));
-    assert!(lie.stderr.contains("its readable fields say something else"), "{lie:?}");
+    assert!(lie.stderr.contains("its readable fields differ from what is signed"), "{lie:?}");
 
     office.json("operation sign off.json --key ben.key");
     office.run(&format!("operation submit off.json --node {node}")).success();
@@ -65,7 +67,7 @@ fn teams_rules_and_keys_change() {
     let office = Office::open();
     office.register("lab");
     office.register("press");
-    office.make_keys(&["ana", "eva", "eva-2027", "desk"]);
+    office.make_keys(&["ana", "eva", "eva-2027", "desk", "desk-2"]);
     office.ask("federation configure --as fed:lab --name Labs --witness false --key lab.key");
     let lab = office.ask("federation show fed:lab");
     assert_eq!(
@@ -87,9 +89,35 @@ fn teams_rules_and_keys_change() {
         "federation rotate-key eva.pub ana.pub --as fed:lab --key eva.key --key ana.key",
         "was rotated or revoked",
     );
+    // Whoever has stolen the old key can use it, until its owner revokes that too: by its first digits.
+    let decide = "trust establish fed:press --as fed:lab --relationship peer --key lab.key --key eva.key";
+    office.ask(decide);
+    let old = || office.ask("federation show fed:lab")["retired_keys"][0].clone();
+    assert_eq!(old()["works"], true);
+    let digits = &old()["key"].as_str().unwrap()[..10].to_owned();
+    let node = office.council.url(0);
+    let revoked = office.run(&format!(
+        "federation revoke-key {digits} --as fed:lab --key lab.key --key eva-2027.key --node {node}"
+    ));
+    assert!(revoked.success().stderr.contains(old()["successor"].as_str().unwrap()), "{revoked:?}");
+    assert_eq!(old()["works"], false);
+    office.refuses(decide, "was rotated or revoked");
     office
         .ask("federation add-attestors ana.pub --as fed:lab --key lab.key --key eva-2027.key --key ana.key");
     office.ask("federation revoke-key ana.pub --grace 1 --as fed:lab --key lab.key --key eva-2027.key");
+    // A revocation that is signed without a node leaves no grace period either.
+    let council = office.council.members()[0].dir.join("genesis.json");
+    let offline = format!("--sign-only revoke.json --sequence 9 --council {}", council.display());
+    let signed = office.run(&format!("federation revoke-key ana.pub --as fed:lab {offline}"));
+    assert!(signed.success().stdout.contains("at once"), "{signed:?}");
+    // As much of a key as no other has is enough.
+    let desk = &office.ask("federation show fed:lab")["teams"];
+    let desk = desk.as_array().unwrap().iter().find(|team| team["id"] == "desk").unwrap()["keys"][0].clone();
+    let rotate = |digits| {
+        format!("federation rotate-key {digits} desk-2.pub --as fed:lab --key desk.key --key desk-2.key")
+    };
+    office.refuses(&rotate("0000000000"), "uses no key 0000000000..");
+    office.ask(&rotate(&desk.as_str().unwrap()[..10]));
     office.ask("trust establish fed:press --as fed:lab --relationship none --no-witness --key lab.key --key eva-2027.key");
     office.ask("trust set fed:press 3000 --as fed:lab --key lab.key --key eva-2027.key");
     let trust = office.ask("trust show --of fed:lab");
@@ -149,6 +177,29 @@ fn founders_speak_with_their_nodes_and_change_the_policy() {
     }
     assert_eq!(office.ask("registry show")["policy"]["trust.success-step"], 250);
     assert_eq!(office.ask(&format!("proposal show {id}"))["outcome"], "done");
+
+    // What the founder asked for bulletins is not for ever. Two of four are no quorum, and change nothing.
+    let price = || office.ask("topic price weather")["least_effort"].as_u64().unwrap();
+    assert_eq!(price(), 7);
+    let resolve = |effort: u32, members: &[(usize, &str)]| {
+        let names = members.iter().map(|(member, _)| &council.members()[*member].name);
+        let affects = names.skip(1).map(|name| format!(" --affects fed:{name}")).collect::<String>();
+        let id = office.ask(&format!(
+            "proposal create --as fed:{first} --team board{affects} --bulletin-price {effort} \
+             --description dearer --key {} --key a.key",
+            node(0)
+        ))["proposal"]
+            .clone();
+        for (member, team) in members {
+            let (name, dir) = (&council.members()[*member].name, node(*member));
+            let by = format!("--as fed:{name} --team board --key {dir} --key {team}.key");
+            office.ask(&format!("proposal approve {} {by}", id.as_str().unwrap()));
+        }
+    };
+    resolve(9, &[(0, "a"), (1, "b"), (2, "c")]);
+    resolve(12, &[(0, "a"), (1, "b")]);
+    until_true("the new price", || price() == 9);
+
     let obeyed =
         "proposal create --as fed:x --team board --action policy.set --description x --sign-only x.json";
     let obeyed = office.run(obeyed);

@@ -38,6 +38,8 @@ fn an_attestor_and_a_kind_of_claim_can_be_asked_for() {
         assert_eq!((finished.code, verdict["failed"].as_str()), (Some(code), failed), "{asked:?}");
         assert_eq!(verdict["valid"], failed.is_none());
     }
+    fs::write(paper.path("ana.pub"), format!("{ana}\r\n")).unwrap();
+    paper.verify(["a", "--attestor", "ana.pub"]).success();
     // Whatever was typed there may be secret.
     let typed = paper.verify(["a", "--attestor", "PRIVATE+KEY+ana+1+secret"]);
     assert_eq!(typed.code, Some(2));

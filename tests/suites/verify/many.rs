@@ -1,6 +1,10 @@
 //! Several files at once, named as people and shells name them: each has its own verdict.
 
-use std::{ffi::OsStr, fs, os::unix::ffi::OsStrExt};
+use std::{
+    ffi::OsStr,
+    fs,
+    os::unix::{ffi::OsStrExt, fs::symlink},
+};
 
 use serde_json::{Value, json};
 
@@ -84,6 +88,39 @@ fn directories_receipts_and_all_that_a_shell_finds_mean_the_files() {
     assert_eq!(lines[2], ("dir/new", false, false, Some("receipt")));
     fs::create_dir(paper.path("empty")).unwrap();
     assert_eq!(paper.verify(["empty"]).code, Some(3));
+}
+
+/// What `jurat attest -r` leaves out, and a shell names all the same.
+#[test]
+fn keys_and_links_among_the_files_are_no_missing_receipts() {
+    let paper = paper();
+    paper.attest("a", "a.jurat", &Claim::by("ana"));
+    symlink("a", paper.path("link")).unwrap();
+    fs::write(paper.path("ana.key"), "PRIVATE+KEY+ana+00000000+AAAA\n").unwrap();
+    let all = paper.verify(["a", "a.jurat", "ana.key", "link", "--json"]);
+    assert_eq!(verdicts(&all.success().json_lines()), ["a", "link"].map(|file| (file, true, true, None)));
+    assert!(all.stderr.contains("left out: ana.key (a secret key)"), "{all:?}");
+    // Alone it is what was meant, and with more in it, it is not a key.
+    assert_eq!(paper.verify(["ana.key"]).code, Some(3));
+    fs::write(paper.path("ana.key"), "PRIVATE+KEY+ana+00000000+AAAA\nrm -r /\n").unwrap();
+    assert_eq!(paper.verify(["a", "ana.key"]).code, Some(3));
+    fs::write(paper.path("a"), "changed").unwrap();
+    assert_eq!(paper.verify(["link"]).code, Some(1));
+}
+
+#[test]
+fn a_registry_that_is_not_there_leaves_each_file_its_verdict() {
+    let paper = paper();
+    for file in ["a", "b"] {
+        paper.attest(file, format!("{file}.jurat"), &Claim::by("ana"));
+    }
+    let all = ["a", "b", "--registry", "none", "--json"];
+    let unread = paper.verify(all);
+    assert_eq!(unread.code, Some(3), "{unread:?}");
+    let expected = ["a", "b"].map(|file| (file, false, false, Some("registry")));
+    assert_eq!(verdicts(&unread.json_lines()), expected);
+    fs::write(paper.path("b"), "changed").unwrap();
+    assert_eq!(paper.verify(all).code, Some(1));
 }
 
 #[test]

@@ -9,8 +9,9 @@ use std::{
 use jurat::core::{Genesis, Member, MemberName};
 use jurat_crypto::{Digest, KeyUse, Seed};
 use jurat_log::{
-    BatchStamp, Checkpoint, Cosignature, Entry, InclusionProof, LeafIndex, MlDsaCosignature, Note, Origin,
-    Receipt, STATEMENT_PAYLOAD_TYPE, Statement, Subject, SubjectRoot, Tree, UnixMillis, UnixSeconds,
+    Attestation, BatchStamp, Checkpoint, Cosignature, Entry, InclusionProof, LeafIndex, MlDsaCosignature,
+    Note, Origin, Receipt, STATEMENT_PAYLOAD_TYPE, Statement, Subject, SubjectRoot, Tree, UnixMillis,
+    UnixSeconds, leaf_hash,
 };
 use jurat_tests::{Attestor, Finished, jurat_in};
 use tempfile::TempDir;
@@ -88,14 +89,36 @@ impl Paper {
         let payload = Statement::compose(&[subject], kind, *predicate, &by.vkey()).unwrap();
         let attestation = by.sign(STATEMENT_PAYLOAD_TYPE, &payload);
         let tree: Tree = [Entry::Attestation(attestation.clone()).leaf_hash()].into_iter().collect();
+        let index = LeafIndex::new(0).unwrap();
+        let proof = InclusionProof::generate(&tree, index, tree.size()).unwrap();
+        let note = self.sign(&self.checkpoint(&tree));
+        fs::write(self.path(receipt), Receipt::new(&attestation, index, proof, &note).to_string()).unwrap();
+    }
+
+    /// The checkpoint of a log whose attestations name no file by SHA-256.
+    fn checkpoint(&self, tree: &Tree) -> Checkpoint {
         let registry = Digest::of(b"registry");
         let stamp = BatchStamp { epoch: 0, sequence: 1, time: UnixMillis(TIME * 1000), registry };
         let origin = self.genesis.origin().clone();
-        let checkpoint = Checkpoint::stamped(origin, tree.size(), tree.root(), stamp, &SubjectRoot::EMPTY);
-        let index = LeafIndex::new(0).unwrap();
-        let proof = InclusionProof::generate(&tree, index, tree.size()).unwrap();
-        let text = Receipt::new(&attestation, index, proof, &self.sign(&checkpoint)).to_string();
-        fs::write(self.path(receipt), text).unwrap();
+        Checkpoint::stamped(origin, tree.size(), tree.root(), stamp, &SubjectRoot::EMPTY)
+    }
+
+    /// Writes the log of one attestation to `log`, and gives its checkpoint.
+    pub(crate) fn write_log(&self, attestation: Attestation) -> Note {
+        let entry = Entry::Attestation(attestation).encode();
+        let leaf = leaf_hash(&entry);
+        let note = self.sign(&self.checkpoint(&[leaf].into_iter().collect()));
+        let bundle = [&u16::try_from(entry.len()).unwrap().to_be_bytes(), entry.as_slice()].concat();
+        for (file, content) in [
+            ("checkpoint", note.to_string().as_bytes()),
+            ("tile/0/000.p/1", leaf.as_bytes()),
+            ("tile/entries/000.p/1", &bundle),
+        ] {
+            let file = self.path("log").join(file);
+            fs::create_dir_all(file.parent().unwrap()).unwrap();
+            fs::write(file, content).unwrap();
+        }
+        note
     }
 
     /// `jurat verify --policy policy` in the directory.

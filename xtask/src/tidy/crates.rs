@@ -1,16 +1,17 @@
-//! Rules about the crates: how they depend on each other, and what each must have.
+//! Rules about the crates: their dependencies and required files.
 
 use super::{
     Finding, Repository,
     manifest::{Dependency, dependencies},
 };
 
-/// The crates from the bottom up. One depends on those in earlier rows only.
+/// The layers of crates, from the bottom up. A crate depends only on crates in earlier rows.
 const LAYERS: &[&[&str]] = &[
-    &["codec", "crypto", "lanes", "pages"],
+    &["codec", "lanes", "pages"],
+    &["crypto"],
     &["log", "trust", "bulletin", "gates", "pbft"],
-    &["gossip", "store"],
-    &["exchange"],
+    &["gossip", "link", "store"],
+    &["exchange", "gossip-net"],
     &["member"],
     &["client"],
     &["server"],
@@ -18,16 +19,16 @@ const LAYERS: &[&[&str]] = &[
     &["node"],
 ];
 
-/// The crates that know neither sockets nor clocks nor disks.
+/// Crates that don't use sockets, clocks or disks.
 const SANS_IO: &[&str] = &[
     "codec", "crypto", "lanes", "pages", "log", "trust", "bulletin", "gates", "pbft", "gossip", "exchange",
     "member",
 ];
 
-/// Members of the workspace beside `crates/*`.
+/// Members of the workspace in addition to `crates/*`.
 const OTHER_MEMBERS: &[&str] = &["tests", "xtask"];
 
-/// Versions stand in the workspace's table, so that two crates can't ask for different ones.
+/// Versions are in the workspace's table, so that two crates can't require different ones.
 pub(super) fn versions_in_one_place(repository: &Repository) -> Vec<Finding> {
     let mut findings = Vec::new();
     let members = repository.folders("crates").into_iter().map(|name| format!("crates/{name}"));
@@ -45,7 +46,7 @@ pub(super) fn versions_in_one_place(repository: &Repository) -> Vec<Finding> {
     findings
 }
 
-/// Crates are layers, and dependencies point to lower ones only.
+/// Crates form layers, and depend only on lower ones.
 pub(super) fn dependencies_point_up(repository: &Repository) -> Vec<Finding> {
     let mut findings = Vec::new();
     for name in repository.folders("crates") {
@@ -74,7 +75,7 @@ fn layer(name: &str) -> Option<usize> {
     LAYERS.iter().position(|layer| layer.contains(&name))
 }
 
-/// Each sans-IO crate has the lints that forbid clocks, threads, sockets and files, all the same.
+/// Each sans-IO crate has the same lints, which forbid clocks, threads, sockets and files.
 pub(super) fn protocol_crates_do_no_io(repository: &Repository) -> Vec<Finding> {
     let path = |name: &str| format!("crates/{name}/clippy.toml");
     let expected = repository.text(&path(SANS_IO[0]));
@@ -86,7 +87,7 @@ pub(super) fn protocol_crates_do_no_io(repository: &Repository) -> Vec<Finding> 
     SANS_IO.iter().filter(missing).map(|name| Finding::new(&path(name), 0, message.clone())).collect()
 }
 
-/// Each crate's README is its documentation: an example that runs, and the licence.
+/// Each crate's README is its documentation, with a working example and the licence.
 pub(super) fn crates_introduce_themselves(repository: &Repository) -> Vec<Finding> {
     let mut findings = Vec::new();
     for name in repository.folders("crates") {

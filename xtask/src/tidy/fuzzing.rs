@@ -1,4 +1,4 @@
-//! Rules about fuzzing: no decoder without a target, no target without its parts.
+//! Rules about fuzzing: each decoder has a target, and each target is complete.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ const MANIFEST: &str = "tests/fuzz/Cargo.toml";
 /// Each target has a body in the table of targets, a program, an entry in the manifest and seeds.
 pub(super) fn targets_are_complete(repository: &Repository) -> Vec<Finding> {
     let bodies = repository.text(BODIES).unwrap_or_default();
-    // Tests plant targets of their own.
+    // Ignore the targets that tests in this file create.
     let table = bodies.split("#[cfg(test)]").next().unwrap_or_default();
     let listed: BTreeSet<&str> =
         table.split("name: \"").skip(1).filter_map(|rest| rest.split('"').next()).collect();
@@ -62,7 +62,8 @@ pub(super) fn decoders_are_fuzzed(repository: &Repository) -> Vec<Finding> {
     findings
 }
 
-/// The public functions that read bytes or text, with their lines, as a fuzz target calls them.
+/// Returns the public functions that decode bytes or text, in the form in which a fuzz target calls them,
+/// with their line numbers.
 fn decoders(text: &str) -> Vec<(usize, String)> {
     let mut found = Vec::new();
     let mut type_name = "";

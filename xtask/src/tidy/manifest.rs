@@ -1,20 +1,20 @@
-//! The dependencies in a manifest, as far as the rules need them.
+//! A parser for the dependencies in a manifest, limited to what the rules need.
 
-/// One dependency.
+/// A dependency in a manifest.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Dependency<'a> {
-    /// Counted from 1.
+    /// The line, counted from 1.
     pub(super) line: usize,
     /// The name in the manifest.
     pub(super) name: &'a str,
-    /// What is asked for, as it is written.
+    /// The requirement, as it is written.
     pub(super) value: &'a str,
 }
 
-/// The lines of all dependency tables: normal, for tests and builds, for a target.
+/// Returns the entries of all dependency tables: normal ones, and those for tests, builds and targets.
 ///
-/// This project writes each dependency on one line, beginning with its name; a
-/// `[dependencies.name]` table comes out as one whose value is empty.
+/// In this project, each dependency is on one line that begins with its name. A `[dependencies.name]` table
+/// is returned as an entry with an empty value.
 pub(super) fn dependencies(manifest: &str) -> Vec<Dependency<'_>> {
     let mut found = Vec::new();
     let mut inside = false;
@@ -32,7 +32,7 @@ pub(super) fn dependencies(manifest: &str) -> Vec<Dependency<'_>> {
     found
 }
 
-/// The names listed as `[[bin]]` or `[[test]]` targets.
+/// Returns the names of all `[[bin]]` or `[[test]]` targets.
 pub(super) fn target_names<'a>(manifest: &'a str, table: &str) -> Vec<&'a str> {
     let header = format!("[[{table}]]");
     let parts = manifest.split("[[").skip(1);

@@ -1,4 +1,4 @@
-//! The files that the rules look at.
+//! The files to which the rules are applied.
 
 use std::{
     collections::BTreeMap,
@@ -6,17 +6,17 @@ use std::{
     path::{Component, Path, PathBuf},
 };
 
-/// Longer files are data, and only their names count.
+/// Maximum size of a text file in bytes. Larger files are data, and only their names matter.
 const MAX_TEXT_BYTES: u64 = 1 << 20;
 
-/// Relative paths, with `/`, and what the files contain; nothing for files that are not text.
+/// Contents of files by their relative paths, with `/` as the separator. Files that are not text are empty.
 #[derive(Default)]
 pub(super) struct Repository {
     files: BTreeMap<String, String>,
 }
 
 impl Repository {
-    /// Reads a checkout, without what git ignores.
+    /// Reads a checkout, except files that git ignores.
     pub(super) fn read(root: &Path) -> io::Result<Self> {
         let mut repository = Self::default();
         let mut folders = vec![PathBuf::new()];
@@ -43,29 +43,29 @@ impl Repository {
         Ok(repository)
     }
 
-    /// A made-up checkout.
+    /// Creates a checkout for tests.
     #[cfg(test)]
     pub(super) fn of<const N: usize>(files: [(&str, &str); N]) -> Self {
         Self { files: files.map(|(path, text)| (path.into(), text.into())).into() }
     }
 
-    /// A file's content.
+    /// Returns the content of a file.
     pub(super) fn text(&self, path: &str) -> Option<&str> {
         self.files.get(path).map(String::as_str)
     }
 
-    /// All files with their contents.
+    /// Returns all files with their contents.
     pub(super) fn files(&self) -> impl Iterator<Item = (&str, &str)> {
         self.files.iter().map(|(path, text)| (path.as_str(), text.as_str()))
     }
 
-    /// The files below a folder, by their paths relative to it.
+    /// Returns the files below a folder, with paths relative to it.
     pub(super) fn below(&self, folder: &str) -> impl Iterator<Item = (&str, &str)> {
         let prefix = format!("{folder}/");
         self.files().filter_map(move |(path, text)| Some((path.strip_prefix(&prefix)?, text)))
     }
 
-    /// The folders directly in a folder.
+    /// Returns the direct subfolders of a folder.
     pub(super) fn folders(&self, folder: &str) -> Vec<&str> {
         let mut names: Vec<&str> =
             self.below(folder).filter_map(|(path, _)| Some(path.split_once('/')?.0)).collect();
@@ -73,7 +73,7 @@ impl Repository {
         names
     }
 
-    /// Whether a path, relative to the file that mentions it, names a file or folder.
+    /// Returns true if a path, relative to the file that mentions it, leads to a file or folder.
     pub(super) fn has(&self, from: &str, path: &str) -> bool {
         let mut resolved = PathBuf::from(from);
         resolved.pop();
@@ -93,7 +93,7 @@ impl Repository {
     }
 }
 
-/// As in `.gitignore`.
+/// Returns true for names that are in `.gitignore`.
 fn is_ignored(name: &str) -> bool {
     let is_key_or_receipt = Path::new(name).extension().is_some_and(|extension| extension == "jurat");
     ["target", "artifacts", ".git", "node_modules", "__pycache__"].contains(&name)

@@ -2,13 +2,13 @@
 
 use super::{Finding, Repository};
 
-/// Copied from elsewhere and never edited.
+/// Files copied from elsewhere, which are never edited.
 const FOREIGN: &[&str] = &["tests/vectors/", "LICENSE-"];
 
-/// The only file that may name what must not be named.
+/// The only file that may contain the unwanted words.
 const THIS_FILE: &str = "xtask/src/tidy/text.rs";
 
-/// What has no place in a file, in lower case, and why.
+/// Unwanted words in lower case, with the reasons.
 const UNWANTED: &[(&str, &str)] = &[
     ("/work/", MACHINE_PATH),
     ("/home/", MACHINE_PATH),
@@ -34,7 +34,7 @@ const MACHINE_PATH: &str = "a path of one machine; use a relative one or a tempo
 const WRITING_TOOL: &str = "how the text was written is not its subject";
 const UNFINISHED: &str = "finish it or take it out";
 
-/// The first line of every module says what it is for.
+/// The first line of every module describes its purpose.
 pub(super) fn modules_say_what_they_are_for(repository: &Repository) -> Vec<Finding> {
     let modules = repository.files().filter(|(path, _)| has_extension(path, "rs"));
     modules
@@ -43,7 +43,7 @@ pub(super) fn modules_say_what_they_are_for(repository: &Repository) -> Vec<Find
         .collect()
 }
 
-/// No paths of a machine, nothing unfinished, no ignored tests, no issue numbers.
+/// No file contains paths of a machine, unfinished parts, ignored tests or issue numbers.
 pub(super) fn nothing_that_does_not_belong(repository: &Repository) -> Vec<Finding> {
     let mut findings = Vec::new();
     let own = repository.files().filter(|(path, _)| *path != THIS_FILE && !is_foreign(path));
@@ -63,7 +63,7 @@ pub(super) fn nothing_that_does_not_belong(repository: &Repository) -> Vec<Findi
     findings
 }
 
-/// Every link of a Markdown file to a file of the repository leads to one.
+/// Every relative link in a Markdown file leads to a file of the repository.
 pub(super) fn links_lead_somewhere(repository: &Repository) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, text) in repository.files().filter(|(path, _)| has_extension(path, "md")) {
@@ -88,7 +88,7 @@ fn is_foreign(path: &str) -> bool {
     FOREIGN.iter().any(|prefix| path.starts_with(prefix) || path.rsplit('/').next() == Some(prefix))
 }
 
-/// Whether the word stands in the line, not as a part of a longer one.
+/// Returns true if the line contains the word, and not only as a part of a longer word.
 fn has_word(line: &str, word: &str) -> bool {
     line.match_indices(word).any(|(at, _)| {
         let ends = |c: Option<char>| c.is_none_or(|c| !c.is_ascii_alphanumeric());
@@ -100,7 +100,7 @@ fn has_word(line: &str, word: &str) -> bool {
     })
 }
 
-/// `#` with a number, after a space, a bracket or nothing.
+/// Returns true if the line contains `#` and a number, at the beginning or after a space or bracket.
 fn has_issue_number(line: &str) -> bool {
     line.match_indices('#').any(|(at, _)| {
         let begins = line[..at].chars().last().is_none_or(|c| c.is_whitespace() || "([".contains(c));

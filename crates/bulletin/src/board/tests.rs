@@ -1,4 +1,4 @@
-//! Bulletins that are taken, and the many that are not.
+//! Bulletins that are accepted, and the many that are refused.
 
 use std::sync::OnceLock;
 
@@ -23,7 +23,7 @@ fn rules() -> Rules {
     Rules { work, ..Rules::new(NetworkId(Digest::of(b"network"))) }
 }
 
-/// The same with Equihash.
+/// The rules of [`rules`], with Equihash.
 fn equihash() -> Rules {
     Rules { work: WorkRules { function: WorkFunction::Equihash, ..rules().work }, ..rules() }
 }
@@ -47,10 +47,10 @@ fn posting_under(rules: &Rules, topic: TopicId, time: u32, content: &[u8], effor
     posting.stamped(&stamp)
 }
 
-/// Made once: its work takes thousands of attempts.
+/// A posting that is made only once: its work takes thousands of attempts.
 static DEAR: OnceLock<Vec<u8>> = OnceLock::new();
 
-/// A posting that has not done its work.
+/// Returns a posting whose work was not done.
 fn without_work(posting: &Posting) -> Posting {
     (0..u32::MAX)
         .map(|nonce| Posting { bulletin: posting.bulletin.clone().with_nonce(nonce), ..*posting })
@@ -127,7 +127,7 @@ fn a_bulletin_that_comes_again_with_a_new_time_and_new_work_is_refused() {
         let again = posting(topic("a"), time, b"hello", effort);
         assert_eq!(board.receive(NOW, &again.encode(), STRANGER), Err(Refusal::Duplicate));
     }
-    // It is another bulletin on another topic.
+    // On another topic this content is another bulletin.
     board.receive(NOW, &posting(topic("b"), NOW.0, b"hello", 1).encode(), STRANGER).unwrap();
 }
 
@@ -146,7 +146,7 @@ fn the_price_rises_with_the_topic_and_the_refusal_states_it_and_when_to_retry() 
     assert_eq!(board.receive(NOW, &cheap, STRANGER), Err(refusal));
     assert!(refusal.to_string().contains("effort 2, 5 is asked for"));
     board.receive(NOW, &cheap, Origin::Sender { trust: crate::TRUSTED }).unwrap();
-    // What was paid for once is read back after a start, though by now it would cost more.
+    // A bulletin that was paid for once is read back after a start, though it would cost more by now.
     let low = posting(topic("a"), NOW.0, b"low", 0).encode();
     board.receive(NOW, &low, Origin::Disk).unwrap();
     let refusal = Refusal::Full { retry_after: 3601 };
@@ -177,7 +177,7 @@ fn a_network_of_equihash_takes_bulletins_with_their_solution_once() {
     assert_eq!(Posting::header_of(&bytes), Ok(*good.bulletin.header()));
     let accepted = board.receive(NOW, &bytes, STRANGER).unwrap();
     assert_eq!(board.retrieve(&accepted.key), Some(&good));
-    // Other work for the same content makes no other bulletin of it.
+    // The same content with other work is still the same bulletin.
     let search = good.subject(&equihash()).search(&equihash().work).unwrap();
     let stamp = search.starting_at(u64::from(good.bulletin.nonce()) + 1).try_attempts(0..100).unwrap();
     let again = good.clone().stamped(&stamp);
@@ -198,7 +198,7 @@ fn each_defect_of_a_solution_has_its_refusal() {
         change(&mut solution);
         Posting { solution: EquihashSolution::from_bytes(&solution).ok(), ..good.clone() }.encode()
     };
-    // The halves of the tree the other way round: the same leaves, in the order that is not taken.
+    // The halves of the tree are swapped: the same leaves, in the order that is not accepted.
     let mut halves = [0; 17];
     let bit = |i: usize| solution[i / 8] >> (7 - i % 8) & 1;
     (0..136).for_each(|i| halves[i / 8] |= bit((i + 68) % 136) << (7 - i % 8));
@@ -242,7 +242,7 @@ fn each_defect_of_a_solution_has_its_refusal() {
     let [missing, length] = ["no_solution", "solution_length"].map(|reason| board.refused()[reason]);
     assert_eq!((missing, length), (2, 4));
     board.receive(NOW, &good.encode(), STRANGER).unwrap();
-    // What is good there is not here, where a nonce is all there is, and not even with good work of here.
+    // A solution is refused on a board where a nonce is all there is, even with work that is good there.
     let mut board = super::tests::board();
     let needless = Refusal::Solution(SolutionError::Needless);
     assert_eq!(board.receive(NOW, &good.encode(), STRANGER), Err(needless));
@@ -287,7 +287,7 @@ fn the_whole_board_has_its_limits_and_its_price() {
     for (i, name) in ["a", "b", "c"].into_iter().enumerate() {
         post(&mut board, name, u32::try_from(i).unwrap(), 1).unwrap();
     }
-    // Three of four are half of the way from half to full, in topics that have nothing as well.
+    // Three of four are half of the way from half to full, also for topics without bulletins.
     assert_eq!(board.price(&topic("d"), 0), Effort::new(1 + 4));
     post(&mut board, "d", 4, 1).unwrap();
     assert_eq!(post(&mut board, "e", 0, 1), Err(Refusal::Full { retry_after: 3601 }));
@@ -346,7 +346,7 @@ proptest! {
         prop_assert!(board.receive(NOW, &bytes, STRANGER).is_err());
         let mut altered = DEAR.get_or_init(|| posting(topic("a"), NOW.0, b"hello", 12).encode()).clone();
         altered[bit / 8] ^= 1 << (bit % 8);
-        // The stamp covers every bit; a changed one passes once in 4 096, and then it is other work done.
+        // The stamp covers every bit. A changed one passes once in 4 096, and then its work really was done.
         if let Ok(accepted) = board.receive(NOW, &altered, STRANGER) {
             let posting = board.retrieve(&accepted.key).unwrap();
             prop_assert!(posting.is_stamped(&rules()));

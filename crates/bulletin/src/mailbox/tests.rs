@@ -1,4 +1,4 @@
-//! What waits, for how long, and what does not.
+//! Letters that wait, for how long, and letters that are refused.
 
 use jurat_crypto::SigningKey;
 use proptest::prelude::*;
@@ -51,7 +51,7 @@ fn the_same_event_is_one_letter_also_after_it_was_fetched() {
     mailboxes.acknowledge(&key(9), &waiting[0].id);
     assert_eq!(mailboxes.deliver(&event, UnixSeconds(2000)), Ok(Delivery::Again));
     assert!(mailboxes.waiting(&key(9)).is_empty());
-    // Only then there is room for another of the pair.
+    // Only then is there room for another letter of the pair.
     assert_eq!(mailboxes.deliver(&mail(1, 9, 2), UnixSeconds(2000)), Ok(Delivery::Spooled));
 }
 
@@ -60,7 +60,7 @@ fn each_letter_waits_its_own_hour_and_is_fetched_by_itself() {
     let mut mailboxes = Mailboxes::new(NETWORK, 100);
     mailboxes.deliver(&mail(1, 9, 1), UnixSeconds(1000)).unwrap();
     mailboxes.deliver(&mail(2, 9, 1), UnixSeconds(1500)).unwrap();
-    // There is room when the first of them goes.
+    // There is room when the first of them expires.
     assert_eq!(mailboxes.deliver(&mail(3, 9, 1), UnixSeconds(1600)), Err(MailRefusal::Full { until: 4600 }));
     mailboxes.advance(UnixSeconds(4600));
     assert_eq!(mailboxes.waiting(&key(9)).len(), 2);
@@ -87,7 +87,7 @@ fn a_restart_resets_nothing() {
     let (mut first, mut second) = (Mailboxes::new(NETWORK, 100), Mailboxes::new(NETWORK, 100));
     let waiting = replay(&mut first);
     assert_eq!(replay(&mut second), waiting);
-    // And once more over the same state, as after a sync from another peer.
+    // The same holds for another replay over the same state, as after a sync from another peer.
     assert_eq!(replay(&mut second), waiting);
 }
 

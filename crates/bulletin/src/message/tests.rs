@@ -1,4 +1,4 @@
-//! Messages that arrive, and the many that must not.
+//! Messages that are accepted, and the many that must not be.
 
 use jurat_crypto::{EquihashSolution, Letter, LetterId, NetworkId, TapeHash, WorkFunction, seal};
 use proptest::prelude::*;
@@ -108,7 +108,7 @@ fn each_defect_has_its_refusal() {
         assert_eq!(inbox.receive(NOW, &bytes, EFFORT, [bob().1].iter()), Err(refusal));
     }
     assert_eq!(receive(&mut inbox, NOW.0 + 1, &stamped(over)), Err(MessageRefusal::Sealed));
-    // Of the three that made it open a letter the stamps are spent.
+    // The stamps of the three that made the inbox open a letter are spent.
     assert_eq!(inbox.seen.len(), 3);
 }
 
@@ -137,7 +137,7 @@ fn messages_of_an_equihash_network_carry_their_solution() {
     let length = MessageRefusal::SolutionLength(EquihashLengthError { actual: 18 });
     assert_eq!(take(&mut refusing, &longer), Err(length));
     assert_eq!(take(&mut refusing, &bytes[..22]), Err(MessageRefusal::Truncated(22)));
-    // In another network a solution is one thing too many.
+    // In another network a solution is superfluous.
     let needless = MessageRefusal::Solution(SolutionError::Needless);
     assert_eq!(take(&mut super::tests::inbox(), &bytes), Err(needless));
     let reasons: Vec<_> = refusing.refused().keys().copied().collect();
@@ -221,10 +221,10 @@ fn what_was_stored_opens_again_and_is_not_taken_twice() {
     let (mut inbox, later) = (inbox(), UnixSeconds(NOW.0 + 250));
     assert_eq!(inbox.restore(later, &bytes, [bob().1].iter()), Ok(received.clone()));
     assert_eq!(receive(&mut inbox, later.0, &message()), Err(MessageRefusal::Replayed));
-    // Neither the time nor the price of today is asked of it.
+    // Neither its time nor today's price is checked.
     let mut much_later = self::inbox();
     assert_eq!(much_later.restore(UnixSeconds(NOW.0 + 500), &bytes, [bob().1].iter()), Ok(received.clone()));
-    // Once it is read there is only its name.
+    // Once it has been read, only its id is remembered.
     let mut after = self::inbox();
     assert_eq!(after.end_of(NOW), UnixSeconds(NOW.0 + 300));
     after.remember(later, received.id, after.end_of(received.time));

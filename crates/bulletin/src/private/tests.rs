@@ -1,4 +1,4 @@
-//! Private events that pass, and those that would leak or lie.
+//! Private events that pass the checks, and others that would leak or lie.
 
 use jurat_crypto::{Letter, LetterId, SealContext, SealingKey, seal};
 use proptest::prelude::*;
@@ -10,7 +10,7 @@ use super::*;
 const NETWORK: NetworkId = NetworkId(Digest::from_bytes([4; 32]));
 const NOW: UnixSeconds = UnixSeconds(1_700_000_000);
 
-/// Everyone but those who are revoked.
+/// Accepts all authors except the revoked ones.
 struct Registry {
     revoked: Vec<VerifyingKey>,
 }
@@ -56,7 +56,7 @@ fn event(sequence: u64, payload: &Value) -> Vec<u8> {
     sign_private(&author(), NETWORK, sequence, NOW, payload.to_string().as_bytes()).unwrap()
 }
 
-/// Signed as it is, without asking whether it should be.
+/// Signs a payload without checking it.
 fn leaking(payload: &Value) -> Vec<u8> {
     let payload = payload.to_string().into_bytes();
     let signature = PRIVATE_EVENT.sign(&author(), NETWORK, &signed(1, NOW, &payload));
@@ -142,7 +142,7 @@ fn times_authors_and_signatures_are_checked() {
     assert_eq!(at(NOW.0 - 121), Err(PrivateRefusal::Future { time: NOW.0 }));
     let revoked = Registry { revoked: vec![author().verifying_key()] };
     assert_eq!(rules().check(&bytes, Freshness::At(NOW), &revoked), Err(PrivateRefusal::Author));
-    // Another's key on the same event.
+    // The same event with the key of someone else.
     let mut stolen = bytes.clone();
     stolen[..32].copy_from_slice(recipient().as_bytes());
     assert_eq!(rules().check(&stolen, Freshness::At(NOW), &anyone()), Err(PrivateRefusal::Author));
@@ -222,7 +222,8 @@ fn sequences_are_bounded_and_never_go_back() {
     rules.note(&noted(3, &mail()));
     let five = rules.check(&event(5, &mail()), Freshness::At(NOW), &anyone());
     assert_eq!(five, Err(PrivateRefusal::Replayed { sequence: 5, last: 9 }));
-    // As many gates as can be remembered, the mail above among them: of these more is taken, of others nothing.
+    // Fill the memory of sequences with gates; the mail above is in it, too. More mail is still accepted, but
+    // no new gate.
     let mut event_of_gate = noted(1, &post("g"));
     for gate in 1..MAX_SEQUENCES as u64 {
         let PrivatePayload::Post { gate: place, .. } = &mut event_of_gate.payload else { panic!("a post") };

@@ -8,18 +8,18 @@ use serde_json::{Value, json, value::RawValue};
 
 use crate::{Failure, files, public_key::PublicKey};
 
-/// A file of envelopes has at most so many bytes.
+/// Maximum size of a file of envelopes, in bytes.
 const MAX_BYTES: usize = 64 << 20;
 
-/// Reads the envelopes of a file, one after the other with any spacing. `attestor` is who signed, for
-/// envelopes whose keyid is not a vkey.
+/// Reads the envelopes of a file, one after the other with any spacing. `attestor` is the signer, for envelopes
+/// whose keyid is not a vkey.
 pub(super) fn read(path: &Path, attestor: Option<&Vkey>) -> Result<Vec<Attestation>, Failure> {
     let content = files::read_text(path, MAX_BYTES, "file of DSSE envelopes")?;
     let refused = |reason: &dyn std::fmt::Display| Failure::False(format!("{}: {reason}", path.display()));
     let envelopes = serde_json::Deserializer::from_slice(&content).into_iter::<&RawValue>();
     let mut attestations = Vec::new();
     for (number, envelope) in (1..).zip(envelopes) {
-        // What is wrong with the syntax, and where, says more than that it is not an object.
+        // The kind and place of a syntax error help more than the message that it is not an object.
         let envelope = envelope.map_err(|error| {
             refused(&format!(
                 "envelope {number} is not JSON: line {}, column {}",
@@ -43,7 +43,7 @@ pub(super) fn read(path: &Path, attestor: Option<&Vkey>) -> Result<Vec<Attestati
     if attestations.is_empty() { Err(refused(&"there is no envelope in it")) } else { Ok(attestations) }
 }
 
-/// The attestation in an envelope by the signature that this key made, whatever the envelope calls the key.
+/// Returns the attestation in an envelope by the signature of this key, whatever the envelope calls the key.
 fn signed_by(envelope: &str, attestor: &Vkey) -> Result<Attestation, String> {
     if envelope.len() > MAX_ENVELOPE_BYTES {
         return Err(format!("it has more than {MAX_ENVELOPE_BYTES} bytes"));
@@ -67,10 +67,9 @@ fn signed_by(envelope: &str, attestor: &Vkey) -> Result<Attestation, String> {
     Err(format!("none of its {} signatures is by {attestor}{reason}", signatures.len()))
 }
 
-/// The attestor who is named with `--key`: a vkey, or a file with one.
+/// Reads the attestor given with `--key`: a vkey, or a file with one.
 pub(super) fn attestor(key: &Path) -> Result<Vkey, Failure> {
-    let text = key.to_str().ok_or_else(|| Failure::Usage("the key's file name is not UTF-8".into()))?;
-    let PublicKey { key, name, .. } = PublicKey::read(text)?;
+    let PublicKey { key, name, .. } = PublicKey::read(key)?;
     let name = name
         .ok_or_else(|| Failure::Usage("this key has no name; 'jurat vkey' gives it one, for --key".into()))?;
     Ok(Vkey::new(name, SignatureType::Ed25519, key))

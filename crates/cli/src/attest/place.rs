@@ -1,4 +1,4 @@
-//! Where receipts are kept, so that none is ever lost: beside their files, one for each attestor and log.
+//! Places of receipts, chosen so that none is ever lost: beside their files, one for each attestor and log.
 //!
 //! ```text
 //! FILE.jurat              the first receipt
@@ -21,23 +21,28 @@ use jurat_log::{
     Statement, validate_attestation,
 };
 use serde_json::{Map, Value};
+use tempfile::TempPath;
 
 use super::Prepared;
 use crate::{
     Failure,
     files::{self, RECEIPT_SUFFIX, directory_of, receipt_path},
+    output::Output,
 };
 
-/// What a receipt takes besides the attestation: a proof and the signatures of a large council.
+/// Approximate size of a receipt without its attestation, in bytes: a proof and the signatures of a large
+/// council.
 const ROOM_FOR_CHECKPOINT: usize = 16 * 1024;
-/// The most that is written to see whether there is room.
+/// Length in bytes up to which all common file systems accept a name.
+const PORTABLE_NAME_BYTES: usize = 128;
+/// Maximum number of bytes written to check for free space.
 const MAX_ROOM: usize = 64 << 20;
 
-/// Where the receipt of a file goes.
+/// The place for the receipt of a file.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) struct Place {
     first: PathBuf,
-    /// It was named, so nothing else of that name is worked around.
+    /// True if the user named the place. Then a receipt does not avoid other files of that name.
     is_named: bool,
 }
 
@@ -45,33 +50,33 @@ pub(super) struct Place {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Kept {
     pub(super) path: PathBuf,
-    /// Where the receipt of earlier content is now.
+    /// The new place of the receipt for the file's earlier content.
     pub(super) earlier: Option<PathBuf>,
 }
 
-/// What is at a place already.
+/// The file that is already at a place.
 enum Occupant {
     Nothing,
     /// A receipt of the same entry.
     Same(String),
     /// A receipt by the same attestor in the same log, of content that the file no longer has.
     Earlier(PathBuf),
-    /// Anything else, which stays.
+    /// Any other file, which stays.
     Other,
 }
 
 impl Place {
-    /// Beside the file.
+    /// Returns the place beside the file.
     pub(super) fn beside(file: &Path) -> Self {
         Self { first: receipt_path(file), is_named: false }
     }
 
-    /// A place that was named.
+    /// Returns a place that the user named.
     pub(super) fn named(path: &Path) -> Self {
         Self { first: path.into(), is_named: true }
     }
 
-    /// The places for a receipt, in the order in which they are tried.
+    /// Returns the places for a receipt, in the order in which they are tried.
     fn candidates(&self, attestation: &Attestation, origin: Option<&Origin>) -> [PathBuf; 3] {
         let key = attestation.attestor().id().to_string();
         [self.first.clone(), self.with_id(&key), self.with_id(&id(attestation, origin))]
@@ -85,27 +90,42 @@ impl Place {
         self.first.with_file_name(name)
     }
 
-    /// What the attestor has said of the file before, in the same words: attested again, it is the same
-    /// entry, and its receipts can be joined.
+    /// Returns the attestor's earlier attestation of the file, if it has the same content. Attested again, it
+    /// gives the same entry, and its receipts can be joined.
     pub(super) fn said_before(&self, wanted: &Attestation) -> Option<Attestation> {
         let attestor = wanted.attestor();
-        let statement = validate_attestation(wanted).ok()?;
         let known = |path: PathBuf| {
             let receipt = Receipt::parse(read(&path).ok()??.as_bytes()).ok()?;
             let known = Attestation::from_envelope(receipt.extra()).ok()?;
             let is_same = known.attestor() == attestor
-                && says_the_same(&validate_attestation(&known).ok()?, &statement, &attestor.to_string())
+                && says_the_same(
+                    &validate_attestation(&known).ok()?,
+                    &validate_attestation(wanted).ok()?,
+                    &attestor.to_string(),
+                )
                 && known.verify_signature().is_ok();
             is_same.then_some(known)
         };
         self.candidates(wanted, None).into_iter().find_map(known)
     }
 
-    /// Writes a receipt.
+    /// Writes a receipt beside its place, without making sure that it survives a power cut. Returns `None` if
+    /// there is already a file.
+    pub(super) fn draft(&self, receipt: &str) -> Result<Option<TempPath>, Failure> {
+        if self.first.exists() {
+            return Ok(None);
+        }
+        let draft = files::unsynced(&self.first, receipt.as_bytes());
+        // Close the file: there are more of them than a process may have open.
+        draft.map(|draft| Some(draft.into_temp_path())).map_err(|error| cant_write(&self.first, &error))
+    }
+
+    /// Puts a receipt in its place. If there is a [`draft`](Self::draft) of it, that is already on the disk.
     pub(super) fn keep(
         &self,
         attestation: &Attestation,
         receipt: &str,
+        mut draft: Option<TempPath>,
         policy: Option<&Policy>,
     ) -> Result<Kept, Failure> {
         let origin = origin_of(receipt);
@@ -113,15 +133,20 @@ impl Place {
             let unwritable = |error: io::Error| cant_write(&path, &error);
             let mut occupant = occupant(&path, attestation, origin.as_ref()).map_err(unwritable)?;
             if matches!(occupant, Occupant::Nothing) {
+                let whole = with_earlier(&path, attestation, receipt, policy).map_err(unwritable)?;
                 // An empty file holds nothing that could be lost.
                 if path.exists() {
-                    files::write_whole(&path, receipt.as_bytes())?;
+                    files::write_whole(&path, whole.as_bytes())?;
                     return Ok(Kept { path, earlier: None });
                 }
-                if files::write_new(&path, receipt.as_bytes())? {
+                let is_new = match draft.take().filter(|_| *whole == *receipt) {
+                    Some(draft) => files::put_new(draft, &path)?,
+                    None => files::write_new(&path, whole.as_bytes())?,
+                };
+                if is_new {
                     return Ok(Kept { path, earlier: None });
                 }
-                // Somebody else was faster, in a shared folder.
+                // In a shared folder, somebody else was faster.
                 occupant = self::occupant(&path, attestation, origin.as_ref()).map_err(unwritable)?;
             }
             match occupant {
@@ -134,8 +159,16 @@ impl Place {
                     return Ok(Kept { path, earlier: None });
                 }
                 Occupant::Earlier(aside) => {
+                    let receipt = with_earlier(&path, attestation, receipt, policy).map_err(unwritable)?;
                     let new = files::temporary(&path, receipt.as_bytes()).map_err(unwritable)?;
-                    fs::rename(&path, &aside).map_err(unwritable)?;
+                    match read(&aside).map_err(unwritable)? {
+                        None => fs::rename(&path, &aside).map_err(unwritable)?,
+                        // The file had this content once before.
+                        Some(older) => {
+                            let known = read(&path).map_err(unwritable)?.unwrap_or_default();
+                            files::write_whole(&aside, merged(&older, &known, policy).as_bytes())?;
+                        }
+                    }
                     new.persist(&path).map_err(|error| cant_write(&path, &error.error))?;
                     return Ok(Kept { path, earlier: Some(aside) });
                 }
@@ -145,7 +178,7 @@ impl Place {
         Err(Failure::Unreachable(format!("{first} and the places beside it are taken by other files")))
     }
 
-    /// Checks that the receipt's name can be made, as far as that is known before the log is.
+    /// Checks that the receipt's name can be created, as far as possible before the log is known.
     fn check_name(&self, attestation: &Attestation) -> Result<(), Failure> {
         for path in self.candidates(attestation, None) {
             match occupant(&path, attestation, None).map_err(|error| no_place(&path, &error))? {
@@ -165,15 +198,15 @@ impl Place {
     }
 }
 
-/// 8 hex digits for an entry in a log.
+/// Returns 8 hex digits that identify an entry in a log.
 fn id(attestation: &Attestation, origin: Option<&Origin>) -> String {
     let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
     let origin = origin.map_or("", Origin::as_str);
     Digest::of_parts(&[leaf.as_bytes(), origin.as_bytes()]).to_string()[..8].to_owned()
 }
 
-/// Keeps, before anything is sent, those whose receipts can be written: their names, and the room. `failed` is
-/// told of the others.
+/// Keeps only the files whose receipts can be written, as far as names and free space are concerned. This is
+/// checked before anything is sent, and `failed` is called for each of the others.
 pub(super) fn retain_writable(prepared: &mut Vec<Prepared>, mut failed: impl FnMut(Failure)) {
     prepared.retain(|file| file.place.check_name(&file.attestation).map_err(&mut failed).is_ok());
     let mut directories: BTreeMap<PathBuf, usize> = BTreeMap::new();
@@ -181,27 +214,35 @@ pub(super) fn retain_writable(prepared: &mut Vec<Prepared>, mut failed: impl FnM
         let length = attestation.to_envelope().len() * 4 / 3 + ROOM_FOR_CHECKPOINT;
         *directories.entry(directory_of(&place.first).into()).or_default() += length;
     }
-    directories.retain(|dir, length| check_room(dir, *length).map_err(&mut failed).is_err());
+    directories.retain(|dir, length| {
+        let unwritable = |error| {
+            let (dir, error) = (dir.display(), files::cause(&error));
+            failed(Failure::Unreachable(format!(
+                "can't write receipts to {dir}: {error}; nothing was sent; -o names another place"
+            )));
+        };
+        check_room(dir, *length).map_err(unwritable).is_err()
+    });
     prepared.retain(|file| !directories.contains_key(directory_of(&file.place.first)));
 }
 
-/// Checks that a directory takes so many bytes.
-fn check_room(dir: &Path, length: usize) -> Result<(), Failure> {
-    let room = tempfile::Builder::new().prefix(".jurat-").tempfile_in(dir);
-    let room = room.and_then(|mut file| {
-        file.write_all(&vec![0; length.min(MAX_ROOM)])?;
-        file.as_file().sync_data()
-    });
-    room.map_err(|error| {
-        let dir = dir.display();
-        Failure::Unreachable(format!(
-            "can't write receipts to {dir}: {error}; nothing was sent; -o names another place"
-        ))
-    })
+/// Checks that a directory has room for `length` bytes.
+fn check_room(dir: &Path, length: usize) -> io::Result<()> {
+    let mut file = tempfile::Builder::new().prefix(".jurat-").tempfile_in(dir)?;
+    file.write_all(&vec![0; length.min(MAX_ROOM)])?;
+    file.as_file().sync_data()
 }
 
-/// Checks that a file of this name can be made.
+/// Checks that a file of this name can be created, if its directory accepts files.
 fn check_free(path: &Path) -> Result<(), Failure> {
+    // Every file system accepts such names. Trying each would take longer than writing the receipts.
+    let name = path.file_name().unwrap_or_default().as_encoded_bytes();
+    if path.as_os_str().as_encoded_bytes().ends_with(name)
+        && (1..=PORTABLE_NAME_BYTES).contains(&name.len())
+        && name.iter().all(|byte| byte.is_ascii_alphanumeric() || b"._- ".contains(byte))
+    {
+        return Ok(());
+    }
     match fs::File::options().write(true).create_new(true).open(path) {
         Ok(_) => fs::remove_file(path),
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
@@ -211,17 +252,18 @@ fn check_free(path: &Path) -> Result<(), Failure> {
 }
 
 fn no_place(path: &Path, error: &io::Error) -> Failure {
-    let path = path.display();
+    let (path, error) = (path.display(), files::cause(error));
     Failure::Unreachable(format!(
         "can't write the receipt {path}: {error}; nothing was sent; -o names another place"
     ))
 }
 
 fn cant_write(path: &Path, error: &io::Error) -> Failure {
-    Failure::Unreachable(format!("can't write the receipt {}: {error}", path.display()))
+    Failure::Unreachable(format!("can't write the receipt {}: {}", path.display(), files::cause(error)))
 }
 
-/// The text of a file; nothing if there is none. What is too long or no text is no receipt.
+/// Reads a file as text. Returns `None` if there is no file. One that is too long or is not text can't be a
+/// receipt.
 fn read(path: &Path) -> io::Result<Option<String>> {
     let file = match fs::File::open(path) {
         Ok(file) => file,
@@ -256,19 +298,81 @@ fn occupant(path: &Path, attestation: &Attestation, origin: Option<&Origin>) -> 
     if still_holds {
         return Ok(Occupant::Other);
     }
+    Ok(Occupant::Earlier(aside(path, &known, origin)))
+}
+
+/// Returns the path at which a receipt is kept while its file has other content.
+fn aside(path: &Path, attestation: &Attestation, origin: Option<&Origin>) -> PathBuf {
     let mut name = OsString::from(".");
     name.push(path.file_stem().unwrap_or_default());
-    name.push(format!(".{}.{RECEIPT_SUFFIX}", id(&known, origin)));
-    Ok(Occupant::Earlier(path.with_file_name(name)))
+    name.push(format!(".{}.{RECEIPT_SUFFIX}", id(attestation, origin)));
+    path.with_file_name(name)
+}
+
+/// Adds the cosignatures of a receipt that was set aside to a new one, if the file has its earlier content
+/// again.
+fn with_earlier(
+    path: &Path,
+    attestation: &Attestation,
+    receipt: &str,
+    policy: Option<&Policy>,
+) -> io::Result<String> {
+    let earlier = read(&aside(path, attestation, origin_of(receipt).as_ref()))?;
+    Ok(earlier.map_or_else(|| receipt.into(), |earlier| merged(&earlier, receipt, policy)))
+}
+
+/// Checks, before anything is sent, that a receipt can be written to a place that the user named, and that
+/// there is room for it.
+pub(crate) fn check_receipt_place(path: &Path) -> Result<(), Failure> {
+    check_named(path)?;
+    // A link leads to another disk, perhaps, and a device takes what it takes.
+    let place = path.canonicalize().unwrap_or_else(|_| path.to_owned());
+    if place.exists() && !place.is_file() {
+        return Ok(());
+    }
+    check_room(directory_of(&place), ROOM_FOR_CHECKPOINT).map_err(|error| {
+        let (path, error) = (path.display(), files::cause(&error));
+        Failure::Unreachable(format!("can't write the receipt {path}: {error}; nothing was sent"))
+    })
+}
+
+fn check_named(path: &Path) -> Result<(), Failure> {
+    files::check_place(path, "a receipt", |there| Receipt::parse(there).is_ok())
+}
+
+/// Writes a receipt of any kind of entry to a place that the user named. Cosignatures that were collected for
+/// the same checkpoint stay. A receipt of another entry is set aside, and so is one with cosignatures that the
+/// new one lacks.
+pub(crate) fn write_receipt(path: &Path, receipt: &str, output: Output) -> Result<(), Failure> {
+    check_named(path)?;
+    let known = if path.is_file() { read(path).map_err(|error| cant_write(path, &error))? } else { None };
+    let Some(known) = known.filter(|known| !known.is_empty()) else {
+        return files::write_whole(path, receipt.as_bytes());
+    };
+    let parts = |receipt: &str| {
+        let parsed = Receipt::parse(receipt.as_bytes()).ok()?;
+        Some(((parsed.index(), parsed.extra().to_vec(), origin_of(receipt)), note_of(receipt)?))
+    };
+    if let (Some((entry, before)), Some((new_entry, now))) = (parts(&known), parts(receipt))
+        && entry == new_entry
+    {
+        if before.text() == now.text() {
+            let joined = joined(receipt, &known);
+            return files::write_whole(path, joined.as_deref().unwrap_or(receipt).as_bytes());
+        }
+        if before.signatures().iter().all(|line| has_line(&now, line)) {
+            return files::write_whole(path, receipt.as_bytes());
+        }
+    }
+    files::set_aside(path, output)?;
+    files::write_whole(path, receipt.as_bytes())
 }
 
 fn origin_of(receipt: &str) -> Option<Origin> {
-    let receipt = Receipt::parse(receipt.as_bytes()).ok()?;
-    let note = Note::parse(receipt.checkpoint().as_bytes()).ok()?;
-    Some(Checkpoint::parse(note.text()).ok()?.origin().clone())
+    Some(Checkpoint::parse(note_of(receipt)?.text()).ok()?.origin().clone())
 }
 
-/// Whether two statements say the same, in whichever of its places they name the attestor.
+/// Returns true if two statements have the same content, in whichever place they name the attestor.
 fn says_the_same(one: &Statement, other: &Statement, attestor: &str) -> bool {
     let predicate = |statement: &Statement| {
         let predicate =
@@ -284,31 +388,39 @@ fn says_the_same(one: &Statement, other: &Statement, attestor: &str) -> bool {
         && predicate(one) == predicate(other)
 }
 
-/// One receipt of two of the same entry. Cosignatures that were collected for the known one stay; where it
-/// has another checkpoint, the one with more signers stays.
+/// Chooses or joins two receipts of the same entry. Without a policy nobody can tell a false signature from a
+/// true one, so the known receipt stays. With one, cosignatures that were collected for the known receipt stay;
+/// if the checkpoints differ, the one with more signers stays.
 fn merged(known: &str, new: &str, policy: Option<&Policy>) -> String {
-    let note =
-        |receipt: &str| Note::parse(Receipt::parse(receipt.as_bytes()).ok()?.checkpoint().as_bytes()).ok();
-    let (Some(before), Some(now)) = (note(known), note(new)) else { return new.into() };
-    let has = |note: &Note, line: &NoteSignature| {
-        note.signatures().iter().any(|other| (other.name(), other.id()) == (line.name(), line.id()))
-    };
-    let passes = |note: &Note| policy.is_none_or(|policy| policy.check(note).is_ok());
-    let only_before = before.signatures().iter().filter(|line| !has(&now, line));
+    let (Some(before), Some(now)) = (note_of(known), note_of(new)) else { return new.into() };
+    let Some(policy) = policy else { return known.into() };
+    let passes = |receipt: &str| note_of(receipt).is_some_and(|note| policy.check(&note).is_ok());
     if before.text() != now.text() {
-        let is_richer = only_before.count() > 0 && passes(&before);
+        let is_richer = before.signatures().iter().any(|line| !has_line(&now, line)) && passes(known);
         return if is_richer { known.into() } else { new.into() };
     }
-    let mut note = now.clone();
-    for line in only_before {
-        // A note with a hundred lines takes no more.
+    joined(new, known).filter(|receipt| passes(receipt)).unwrap_or_else(|| new.into())
+}
+
+/// Adds the missing signatures from the second receipt to the first. Both must have the same checkpoint.
+fn joined(first: &str, second: &str) -> Option<String> {
+    let (known, other) = (note_of(first)?, note_of(second)?);
+    let proof = first.strip_suffix(&known.to_string())?;
+    let mut note = known.clone();
+    for line in other.signatures().iter().filter(|line| !has_line(&known, line)) {
+        // This fails only for a note that already has the maximum of a hundred lines.
         let _ = note.add(line.clone());
     }
-    let proof = new.strip_suffix(&now.to_string());
-    match proof {
-        Some(proof) if passes(&note) => format!("{proof}{note}"),
-        _ => new.into(),
-    }
+    Some(format!("{proof}{note}"))
+}
+
+fn note_of(receipt: &str) -> Option<Note> {
+    Note::parse(Receipt::parse(receipt.as_bytes()).ok()?.checkpoint().as_bytes()).ok()
+}
+
+/// Returns true if a note has a signature of the same key.
+fn has_line(note: &Note, line: &NoteSignature) -> bool {
+    note.signatures().iter().any(|other| (other.name(), other.id()) == (line.name(), line.id()))
 }
 
 #[cfg(test)]
@@ -326,7 +438,7 @@ mod tests {
         KeyName::new(text).unwrap()
     }
 
-    /// What an attestor says of a file with this content.
+    /// Returns an attestor's attestation of a file with this content.
     fn attestation(attestor: u8, content: &str, kind: &str) -> Attestation {
         let vkey = jurat_crypto::Vkey::new(
             name("ana"),
@@ -338,12 +450,13 @@ mod tests {
         Attestation::sign(&key(attestor), name("ana"), STATEMENT_PAYLOAD_TYPE, payload).unwrap()
     }
 
-    /// The receipt of an entry that is alone in its log, signed by these.
+    /// Returns the receipt of an entry that is alone in its log, signed by these keys; 10 is the log's own key.
     fn receipt(attestation: &Attestation, origin: &str, signers: &[u8]) -> String {
         let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
         let checkpoint = Checkpoint::new(Origin::new(origin).unwrap(), TreeSize::new(1).unwrap(), leaf);
         let text: NoteText = checkpoint.to_text();
-        let mut lines = signers.iter().map(|seed| text.sign(name(&format!("signer-{seed}")), &key(*seed)));
+        let signer = |seed: &u8| if *seed == 10 { name(origin) } else { name(&format!("signer-{seed}")) };
+        let mut lines = signers.iter().map(|seed| text.sign(signer(seed), &key(*seed)));
         let mut note = Note::new(text.clone(), lines.next().unwrap());
         lines.for_each(|line| note.add(line).unwrap());
         Receipt::new(attestation, LeafIndex::default(), InclusionProof::default(), &note).to_string()
@@ -366,18 +479,46 @@ mod tests {
     }
 
     #[test]
-    fn attesting_again_keeps_the_cosignatures_that_were_collected() {
+    fn the_name_of_a_missing_directory_is_no_place() {
+        let dir = tempfile::tempdir().unwrap();
+        for (name, is_free) in [("receipts", true), ("receipts/", false), ("receipts/..", false)] {
+            assert_eq!(check_free(&dir.path().join(name)).is_ok(), is_free, "{name}");
+        }
+    }
+
+    #[test]
+    fn attesting_again_without_a_policy_leaves_the_receipt_as_it_is() {
         let dir = tempfile::tempdir().unwrap();
         let place = Place::beside(&dir.path().join("file"));
         let said = attestation(1, "text", "t");
-        place.keep(&said, &receipt(&said, "log", &[10, 11, 20]), None).unwrap();
-        let kept = place.keep(&said, &receipt(&said, "log", &[10, 11, 12]), None).unwrap();
-        let text = fs::read_to_string(kept.path).unwrap();
-        let signers = |text: &str| text.lines().filter(|line| line.starts_with('\u{2014}')).count();
-        assert_eq!((signers(&text), text.contains("signer-20")), (4, true), "{text}");
-        assert!(Receipt::parse(text.as_bytes()).is_ok());
+        let known = receipt(&said, "log", &[10, 11, 20]);
+        place.keep(&said, &known, None, None).unwrap();
+        // A dishonest node signs in the names of others.
+        for signers in [[10, 11, 12].as_slice(), &[10, 11, 20, 21]] {
+            let kept = place.keep(&said, &receipt(&said, "log", signers), None, None).unwrap();
+            assert_eq!(fs::read_to_string(kept.path).unwrap(), known);
+        }
         assert_eq!(names(dir.path()), ["file.jurat"]);
         assert_eq!(place.said_before(&said), Some(said));
+    }
+
+    #[test]
+    fn with_a_policy_a_new_receipt_keeps_the_cosignatures_that_were_collected() {
+        let dir = tempfile::tempdir().unwrap();
+        let place = Place::beside(&dir.path().join("file"));
+        let said = attestation(1, "text", "t");
+        let log = jurat_crypto::Vkey::new(
+            name("log"),
+            jurat_crypto::SignatureType::Ed25519,
+            key(10).verifying_key(),
+        );
+        let policy = Policy::parse(format!("log {log}\nquorum none\n").as_bytes()).unwrap();
+        for signers in [[10, 11, 20], [10, 11, 12]] {
+            place.keep(&said, &receipt(&said, "log", &signers), None, Some(&policy)).unwrap();
+        }
+        let text = fs::read_to_string(dir.path().join("file.jurat")).unwrap();
+        let signers = text.lines().filter(|line| line.starts_with('\u{2014}')).count();
+        assert_eq!((signers, text.contains("signer-20")), (4, true), "{text}");
     }
 
     #[test]
@@ -386,7 +527,7 @@ mod tests {
         let place = Place::beside(&dir.path().join("file"));
         let keep = |said: &Attestation, origin| {
             assert!(is_writable(&place, said));
-            place.keep(said, &receipt(said, origin, &[10]), None).unwrap().path
+            place.keep(said, &receipt(said, origin, &[10]), None, None).unwrap().path
         };
         let (ana, bo) = (attestation(1, "text", "t"), attestation(2, "text", "t"));
         let (other, origin) = (attestation(1, "text", "u"), Origin::new("log").unwrap());
@@ -398,7 +539,7 @@ mod tests {
             format!("file.{}.jurat", id(&other, Some(&origin))),
         ];
         assert_eq!(paths, expected.clone().map(|name| dir.path().join(name)));
-        // And again: each has its place.
+        // Done again, each receipt keeps its place.
         assert_eq!([keep(&ana, "log"), keep(&bo, "log"), keep(&ana, "other")], paths[..3]);
         let mut sorted = expected.to_vec();
         sorted.sort();
@@ -410,8 +551,8 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let place = Place::beside(&dir.path().join("file"));
         let (before, now) = (attestation(1, "text", "t"), attestation(1, "new text", "t"));
-        place.keep(&before, &receipt(&before, "log", &[10]), None).unwrap();
-        let kept = place.keep(&now, &receipt(&now, "log", &[10]), None).unwrap();
+        place.keep(&before, &receipt(&before, "log", &[10]), None, None).unwrap();
+        let kept = place.keep(&now, &receipt(&now, "log", &[10]), None, None).unwrap();
         assert_eq!(fs::read_to_string(kept.path).unwrap(), receipt(&now, "log", &[10]));
         assert_eq!(fs::read_to_string(kept.earlier.unwrap()).unwrap(), receipt(&before, "log", &[10]));
         assert_eq!(place.said_before(&before), None);
@@ -422,7 +563,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let (file, said) = (dir.path().join("file"), attestation(1, "text", "t"));
         fs::write(dir.path().join("file.jurat"), "notes of mine").unwrap();
-        let kept = Place::beside(&file).keep(&said, &receipt(&said, "log", &[10]), None).unwrap();
+        let kept = Place::beside(&file).keep(&said, &receipt(&said, "log", &[10]), None, None).unwrap();
         assert_eq!(kept.path, dir.path().join(format!("file.{}.jurat", said.attestor().id())));
         assert_eq!(fs::read_to_string(dir.path().join("file.jurat")).unwrap(), "notes of mine");
         assert!(!is_writable(&Place::named(&dir.path().join("file.jurat")), &said));

@@ -1,4 +1,4 @@
-//! Which files of a directory are attested, and what is left out.
+//! The selection of files to attest in a directory.
 
 use std::{
     fs,
@@ -11,24 +11,24 @@ use crate::{
     secrets::is_secret,
 };
 
-/// A key file has no more bytes, so nothing larger is opened to look for one.
+/// Maximum size of a key file, in bytes. Larger files are not opened to look for a key.
 const MAX_KEY_BYTES: u64 = 4096;
-/// Files that are named among those left out.
+/// Maximum number of skipped files that are listed by name.
 const NAMED: usize = 10;
 
 /// A file to attest.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Selected {
     pub(super) file: PathBuf,
-    /// The directory that it is in, as seen from the one that was named.
+    /// The file's directory, relative to the one that the user named.
     pub(super) below: PathBuf,
 }
 
-/// The files to attest, and those that are not.
+/// The files to attest, and the skipped ones.
 #[derive(Debug, Default)]
 pub(super) struct Selection {
     pub(super) files: Vec<Selected>,
-    /// With the reason.
+    /// Skipped files, with the reason.
     left_out: Vec<(PathBuf, &'static str)>,
     receipts: usize,
     /// Files and directories that can't be read.
@@ -36,8 +36,8 @@ pub(super) struct Selection {
 }
 
 impl Selection {
-    /// The files that were named, and with `recursive` those in directories: in the order of names, so
-    /// that every run is the same.
+    /// Selects the files that the user named and, with `recursive`, those in directories. They are sorted by
+    /// name, so that every run is the same.
     pub(super) fn of(paths: &[PathBuf], recursive: bool) -> Result<Self, Failure> {
         let mut selection = Self::default();
         for path in paths {
@@ -75,7 +75,7 @@ impl Selection {
                 self.add_directory(&path, &below.join(&name));
                 continue;
             } else if kind.is_symlink() {
-                // It could lead out of the directory, or in circles.
+                // A link could lead out of the directory, or in circles.
                 "a link"
             } else if !kind.is_file() {
                 "not a file"
@@ -92,7 +92,7 @@ impl Selection {
         }
     }
 
-    /// What is left out, if anything is.
+    /// Describes the skipped files, if there are any.
     pub(super) fn describe_left_out(&self) -> Option<String> {
         let named = self.left_out.iter().take(NAMED);
         let mut parts: Vec<String> =

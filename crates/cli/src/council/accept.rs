@@ -12,18 +12,20 @@ use jurat_server::Config;
 use serde::Serialize;
 
 use super::{
+    TypedNetwork,
     agreement::Agreement,
-    member_file::{self, MemberFile},
+    former_data::DataMoves,
+    member_file::{self, Expiry, MemberFile},
     node_files::{genesis_json, with_addresses},
-    spoken_id,
 };
-use crate::{Failure, files, output::Output, passphrase::PassphraseArguments};
+use crate::{Failure, files, names, output::Output, passphrase::PassphraseArguments};
 
 /// Check the genesis of a council that you found, and complete your node's directory with it
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council accept genesis.json *.member --dir press\n\
     Take each member file from the member itself, not from whoever made the genesis. Then compare the network's\n\
-    words with each of the others on the phone: equal words mean that all have the same members, keys and rules.")]
+    words with each of the others on the phone: equal words mean that all have the same members, keys and rules.\n\
+    If the node has run with a wrong genesis, stop it and accept the right one in the same way.")]
 pub(crate) struct Arguments {
     /// The genesis, as 'jurat council found' wrote it
     genesis: PathBuf,
@@ -33,9 +35,9 @@ pub(crate) struct Arguments {
     /// Your node's directory, as 'jurat council prepare' made it
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
-    /// Refuse another network than this: its id, or its words in quotes
-    #[arg(long, value_name = "ID")]
-    network: Option<String>,
+    /// Refuse another network than this: its id, or its words in quotes. Member files may then have expired
+    #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
+    network: Option<TypedNetwork>,
     #[command(flatten)]
     passphrase: PassphraseArguments,
 }
@@ -48,6 +50,9 @@ struct Accepted {
     name: String,
     #[serde(serialize_with = "crate::names::serialize")]
     policy: PathBuf,
+    /// Where the data is now that the node made with another genesis, if it had run with one.
+    #[serde(serialize_with = "crate::names::serialize_optional", skip_serializing_if = "Option::is_none")]
+    put_aside: Option<PathBuf>,
     #[serde(flatten)]
     agreement: Agreement,
 }
@@ -56,13 +61,11 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
     config.links().map_err(Failure::unreachable)?;
     let genesis = read_genesis(&arguments.genesis)?;
-    if let Some(typed) = &arguments.network
-        && !spoken_id::names(genesis.network(), typed)
-    {
+    if arguments.network.is_some_and(|typed| !typed.is(genesis.network())) {
         return Err(Failure::False(format!(
             "{} is of network {}, not of the one that you gave: ask the others for their genesis, and who made \
              this one",
-            arguments.genesis.display(),
+            names::shown(&arguments.genesis),
             genesis.network()
         )));
     }
@@ -76,15 +79,16 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         output.complain(message);
     }
     if !wrong.is_empty() {
-        let (path, dir) = (arguments.genesis.display(), arguments.dir.display());
+        let (path, dir) = (names::shown(&arguments.genesis), names::shown(&arguments.dir));
         return Err(Failure::False(format!("{path} is not accepted; nothing in {dir} was changed")));
     }
-    refuse_other_network(&config, &genesis)?;
+    let moves = DataMoves::plan(&config, &genesis, &own)?;
 
     let policy = complete(&arguments.dir, &config, &genesis, &members)?;
+    let put_aside = moves.apply()?;
     let agreement = Agreement::new(&genesis, &members).map_err(|error| Failure::False(error.to_string()))?;
     let (dir, name) = (arguments.dir.clone(), own.name.to_string());
-    let accepted = Accepted { dir, name, policy, agreement };
+    let accepted = Accepted { dir, name, policy, put_aside, agreement };
     output.result(&accepted, || describe(&accepted));
     Ok(())
 }
@@ -92,25 +96,27 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 fn read_genesis(path: &Path) -> Result<Genesis, Failure> {
     let json = files::read_text(path, MAX_HISTORY_BYTES, "genesis")?;
     serde_json::from_slice(&json).map_err(|error| {
-        Failure::False(format!("{} is not a genesis: {error}; ask for it again", path.display()))
+        Failure::False(format!("{} is not a genesis: {error}; ask for it again", names::shown(path)))
     })
 }
 
-/// The files that were given, and this node's own from its directory if it is not among them.
+/// Reads the given member files, and adds this node's own from its directory if it is not among them.
 fn read_members(arguments: &Arguments, config: &Config, output: Output) -> Result<Vec<MemberFile>, Failure> {
-    let given = member_file::read_all(&arguments.members, output)?;
+    // The id covers all keys, and founders whose nodes have run can't renew their files.
+    let expiry = if arguments.network.is_some() { Expiry::Ignored } else { Expiry::Enforced };
+    let given = member_file::read_all(&arguments.members, expiry, output)?;
     if given.iter().any(|file| *file.name() == config.name) {
         return Ok(given);
     }
     let own = arguments.dir.join(format!("{}.member", config.name));
-    member_file::read_all(&[&arguments.members[..], &[own]].concat(), output)
+    member_file::read_all(&[&arguments.members[..], &[own]].concat(), expiry, output)
 }
 
-/// Where the genesis is not what its members signed, a sentence for each.
+/// Returns a sentence for each difference between the genesis and the members' signed requests.
 fn differences(genesis: &Genesis, own: &Member, files: &[MemberFile], path: &Path) -> Vec<String> {
-    let path = path.display();
+    let path = names::shown(path);
     if let Some(file) = files.iter().find(|file| file.founder.origin() != genesis.origin()) {
-        let (origin, file, other) = (genesis.origin(), file.path.display(), file.founder.origin());
+        let (origin, file, other) = (genesis.origin(), names::shown(&file.path), file.founder.origin());
         return vec![format!(
             "{path} is for the log {origin}, and {file} for {other}: they are of two foundings"
         )];
@@ -125,11 +131,11 @@ fn differences(genesis: &Genesis, own: &Member, files: &[MemberFile], path: &Pat
                 "{path} has other keys for {name} than your node: send your member file to whoever makes the \
                  genesis, for a new one"
             )),
-            None => Some(format!("{path} has the member {name}: give its file too, and take it from {name} itself")),
+            None => Some(format!("{path} has the member {name}: give the member file too, as you got it from {name}")),
             Some(file) if file.founder.member().as_ref() != Ok(member) => Some(format!(
-                "{path} has other keys for {name} than {}: ask {name} whether the file is its last, and whoever \
-                 makes the genesis for one of that file",
-                file.path.display()
+                "{path} has other keys for {name} than {}: ask {name} whether this is its latest file, and ask \
+                 for a genesis made with that one",
+                names::shown(&file.path)
             )),
             Some(_) => None,
         });
@@ -139,23 +145,14 @@ fn differences(genesis: &Genesis, own: &Member, files: &[MemberFile], path: &Pat
         wrong.push(format!(
             "{path} lacks {}: ask for a genesis with all members, or leave {} out",
             file.name(),
-            file.path.display()
+            names::shown(&file.path)
         ));
     }
     wrong
 }
 
-/// A node that has logged something stays in its network.
-fn refuse_other_network(config: &Config, genesis: &Genesis) -> Result<(), Failure> {
-    let is_same = || config.read_genesis().is_ok_and(|known| known == *genesis);
-    if !config.data.exists() || is_same() {
-        return Ok(());
-    }
-    let data = config.data.display();
-    Err(Failure::False(format!("{data} is of another network: accept this genesis with another directory")))
-}
-
-/// Writes what the node lacks: the genesis, the others' addresses, and the policy for verifiers; its path.
+/// Writes the missing files of the node: the genesis, the others' addresses, and the policy for verifiers.
+/// Returns the path of the policy.
 fn complete(
     dir: &Path,
     config: &Config,
@@ -172,7 +169,7 @@ fn complete(
         genesis.policy(&urls.collect::<Vec<_>>()).map_err(|error| Failure::False(error.to_string()))?;
     let path = dir.join("node.toml");
     let toml = fs::read_to_string(&path)
-        .map_err(|error| Failure::Unreachable(format!("can't read {}: {error}", path.display())))?;
+        .map_err(|error| Failure::Unreachable(format!("can't read {}: {error}", names::shown(&path))))?;
     files::write_whole(&config.genesis, genesis_json(genesis)?.as_bytes())?;
     files::write_whole(&path, with_addresses(&toml, &others).as_bytes())?;
     let path = dir.join("policy");
@@ -181,13 +178,16 @@ fn complete(
 }
 
 fn describe(accepted: &Accepted) -> String {
-    let Accepted { dir, name, policy, agreement } = accepted;
-    let dir = dir.display();
+    let Accepted { dir, name, policy, put_aside, agreement } = accepted;
+    let dir = names::shown(dir);
+    let aside = put_aside.as_ref().map_or_else(String::new, |aside| {
+        format!("the node began with another genesis; its data is in {} now\n", names::shown(aside))
+    });
     format!(
-        "{name} accepts the {}\n\
+        "{name} accepts the {}\n{aside}\
          read these words to each of the others on the phone; if theirs differ, don't start the node\n\
          policy for verifiers: {}\nstart the node with:  jurat run {dir}",
         agreement.describe(),
-        policy.display()
+        names::shown(policy)
     )
 }

@@ -11,13 +11,13 @@ use super::{member_file::MemberFile, spoken_id};
 pub(super) struct Agreement {
     origin: String,
     network: String,
-    /// The id as words, to be compared on the phone.
+    /// The network's id as words, for comparing it on the phone.
     words: Vec<&'static str>,
-    /// How many members decide.
+    /// Number of members that make a decision.
     quorum: usize,
     /// The version of the registry's rules.
     registry_rules: u8,
-    /// The work that bulletins and messages cost.
+    /// The cost of bulletins and messages, as work.
     work: WorkJson,
     members: Vec<AgreedMember>,
 }

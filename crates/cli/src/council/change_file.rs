@@ -1,5 +1,5 @@
-//! A file with a change of the council, which goes from operator to operator and collects their
-//! signatures. What counts is the change in base64; the fields beside it must say the same.
+//! A file with a change of the council, which goes from operator to operator and collects their signatures. The
+//! change in base64 is authoritative, and the fields beside it must match it.
 
 use std::path::Path;
 
@@ -8,24 +8,24 @@ use jurat_member::{CouncilChange, CouncilHistory, Newcomer};
 use jurat_pbft::ReplicaId;
 use serde::{Deserialize, Serialize};
 
-use crate::{Failure, files};
+use crate::{Failure, files, output::Output};
 
 const MAX_BYTES: usize = 64 << 10;
 
-/// The file's form.
+/// The format of the file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Document {
     network: String,
     /// The epoch that the change ends.
     epoch: u64,
-    /// Who joins.
+    /// The name of the member that joins.
     #[serde(skip_serializing_if = "Option::is_none")]
     joins: Option<String>,
-    /// The id of who leaves.
+    /// The id of the member that leaves.
     #[serde(skip_serializing_if = "Option::is_none")]
     leaves: Option<u16>,
-    /// The ids of those who signed.
+    /// The ids of the members that have signed.
     signed_by: Vec<u16>,
     change: String,
 }
@@ -43,33 +43,33 @@ impl Document {
     }
 }
 
-/// Reads a change that is meant for the network of this history.
+/// Reads a change and checks that it is for the network of this history.
 pub(super) fn read(path: &Path, history: &CouncilHistory) -> Result<CouncilChange, Failure> {
     let (network, change) = read_any(path)?;
     let own = history.genesis().network().to_string();
     if network != own {
         let path = path.display();
-        return Err(Failure::False(format!("{path} is for the network {network}, this council is {own}")));
+        return Err(Failure::False(format!("{path} is for network {network}, but this council's is {own}")));
     }
     Ok(change)
 }
 
-/// Reads a change that somebody asks for, whatever its network.
+/// Reads a request for a change, for any network.
 pub(crate) fn read_request(path: &Path) -> Result<CouncilChange, Failure> {
     read_any(path).map(|(_, change)| change)
 }
 
-/// A change, and the network that it is for.
+/// Reads a change and the network that it is for.
 fn read_any(path: &Path) -> Result<(String, CouncilChange), Failure> {
     let json = files::read_text(path, MAX_BYTES, "council change")?;
     let refused = |reason: &dyn std::fmt::Display| {
-        Failure::False(format!("{} is no council change: {reason}; make a new request", path.display()))
+        Failure::False(format!("{} is not a council change: {reason}; make a new request", path.display()))
     };
     let document: Document = serde_json::from_slice(&json).map_err(|error| refused(&error))?;
     let bytes = BASE64.decode(document.change.as_bytes()).map_err(|error| refused(&error))?;
     let change = CouncilChange::decode(&bytes).map_err(|error| refused(&error))?;
     if document != Document::new(document.network.clone(), &change) {
-        return Err(refused(&"its readable fields say something else than what is signed"));
+        return Err(refused(&"its readable fields differ from what is signed"));
     }
     Ok((document.network, change))
 }
@@ -80,7 +80,26 @@ pub(super) fn write(path: &Path, history: &CouncilHistory, change: &CouncilChang
     files::write_whole(path, json.as_bytes())
 }
 
-/// The change in words.
+/// Writes a new request. If the file has the same request, the signatures in it are kept; another request is
+/// set aside.
+pub(super) fn write_request(
+    path: &Path,
+    history: &CouncilHistory,
+    change: &CouncilChange,
+    output: Output,
+) -> Result<(), Failure> {
+    let mut change = change.clone();
+    let is_change = |there: &[u8]| serde_json::from_slice::<Document>(there).is_ok();
+    files::check_place(path, "a council change", is_change)?;
+    if let Ok((_, known)) = read_any(path)
+        && !change.merge(&known)
+    {
+        files::set_aside(path, output)?;
+    }
+    write(path, history, &change)
+}
+
+/// Describes the change in words.
 pub(super) fn describe(change: &CouncilChange, history: &CouncilHistory) -> String {
     let (genesis, council, epoch) = (history.genesis(), history.council(), change.epoch());
     let log = format!("the council of {}, network {}", genesis.origin(), genesis.network());
@@ -109,7 +128,7 @@ fn keys(newcomer: &Newcomer, history: &CouncilHistory) -> String {
         .concat()
 }
 
-/// Who signed and who did not, by name.
+/// Returns the names of the members that have signed, and of those that have not.
 pub(super) fn support(change: &CouncilChange, history: &CouncilHistory) -> (Vec<String>, Vec<String>) {
     let (signed, missing) = change.support(history);
     let names = |ids: Vec<_>| {

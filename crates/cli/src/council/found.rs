@@ -7,8 +7,13 @@ use jurat_member::{Genesis, Member};
 use jurat_trust::RegistryRules;
 use serde::Serialize;
 
-use super::{agreement::Agreement, member_file, node_files::genesis_json, work::WorkArguments};
-use crate::{Failure, files, output::Output};
+use super::{
+    agreement::Agreement,
+    member_file::{self, Expiry},
+    node_files::genesis_json,
+    work::WorkArguments,
+};
+use crate::{Failure, files, names, output::Output};
 
 /// Make the genesis of a council from its founders' member files; nobody's key is needed
 #[derive(Debug, Args)]
@@ -20,13 +25,13 @@ pub(crate) struct Arguments {
     #[arg(value_name = "MEMBER", required = true)]
     members: Vec<PathBuf>,
     /// Where to write the genesis
-    #[arg(short, long, value_name = "FILE", default_value = "genesis.json")]
+    #[arg(short, long, alias = "output", value_name = "FILE", default_value = "genesis.json")]
     out: PathBuf,
     #[command(flatten)]
     work: WorkArguments,
 }
 
-/// A genesis that was made, as `--json` prints it.
+/// The new genesis, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Founded {
     #[serde(serialize_with = "crate::names::serialize")]
@@ -37,7 +42,7 @@ struct Founded {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let refused = |error: &dyn std::fmt::Display| Failure::False(error.to_string());
-    let files = member_file::read_all(&arguments.members, output)?;
+    let files = member_file::read_all(&arguments.members, Expiry::Enforced, output)?;
     let members = files.iter().map(|file| file.founder.member());
     let members: Vec<Member> = members.collect::<Result<_, _>>().map_err(|error| refused(&error))?;
     let Some(first) = files.first() else { return Err(Failure::Usage("give the member files".into())) };
@@ -45,10 +50,14 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         .map_err(|error| refused(&error))?
         .with_registry_rules(RegistryRules::LATEST);
     let agreement = Agreement::new(&genesis, &files).map_err(|error| refused(&error))?;
-    files::write_whole(&arguments.out, genesis_json(&genesis)?.as_bytes())?;
+    let is_earlier = |there: &[u8]| {
+        serde_json::from_slice::<Genesis>(there).is_ok_and(|earlier| earlier.origin() == genesis.origin())
+    };
+    let json = genesis_json(&genesis)?;
+    files::write_result(&arguments.out, json.as_bytes(), "a genesis of this log", is_earlier)?;
     let founded = Founded { genesis: arguments.out.clone(), agreement };
     output.result(&founded, || {
-        let path = founded.genesis.display();
+        let path = names::shown(&founded.genesis);
         format!(
             "{}\nsend {path} to all of them; each runs, with the member files beside it:\n    \
              jurat council accept {path} *.member --dir DIR",

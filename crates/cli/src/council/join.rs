@@ -2,25 +2,25 @@
 
 use std::{
     collections::BTreeMap,
+    ffi::OsString,
     path::{Path, PathBuf},
 };
 
 use clap::Args;
-use jurat_client::key_file;
-use jurat_crypto::{SecretKey, Seed};
-use jurat_member::{
-    CouncilChange, CouncilHistory, HttpUrl, MemberName, MembershipChange, Newcomer, PeerAddress,
-};
+use jurat_client::url::check_peer;
+use jurat_crypto::Seed;
+use jurat_member::{CouncilChange, CouncilHistory, MemberName, MembershipChange, Newcomer};
 use jurat_pbft::ReplicaId;
 use jurat_server::Config;
 use serde::Serialize;
 
 use super::{
     change_file, leave, new,
-    node_files::{genesis_json, listen, new_seed, node_toml, write_key},
+    node_files::{genesis_json, new_seed, node_toml, reuse_seed, write_key},
     source::read_history,
+    typed_places::Places,
 };
-use crate::{Failure, files, output::Output};
+use crate::{Failure, files, names, output::Output, passphrase::PassphraseArguments};
 
 /// Prepare a new node, and write its request to join a council
 #[derive(Debug, Args)]
@@ -42,18 +42,20 @@ pub(super) struct NewcomerArguments {
     #[arg(long)]
     name: String,
     /// The council: a node's URL, a member's directory, council.json or genesis.json
-    #[arg(long, value_name = "SOURCE")]
-    council: String,
+    #[arg(short = 'c', long, value_name = "SOURCE")]
+    council: OsString,
     /// Where members reach the newcomer [default: a free port of this machine]
     #[arg(long, value_name = "HOST:PORT")]
     peer: Option<String>,
-    /// Where it serves the log [default: a free port of this machine]
-    #[arg(long, value_name = "HOST:PORT")]
+    /// Where readers reach it; a URL if it has https [default: a free port of this machine]
+    #[arg(long, value_name = "HOST:PORT|URL")]
     http: Option<String>,
     /// Where a founder is reached, NAME=HOST:PORT; may be given several times. The members call the newcomer,
     /// so only 'jurat doctor' needs it
     #[arg(long, value_delimiter = ',', value_name = "NAME=HOST:PORT")]
     peer_address: Vec<String>,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
 }
 
 /// The request, as `--json` prints it.
@@ -64,7 +66,7 @@ struct Requested {
     #[serde(serialize_with = "crate::names::serialize")]
     change: PathBuf,
     name: String,
-    /// The member that leaves for it.
+    /// The member that the new node replaces.
     #[serde(skip_serializing_if = "Option::is_none")]
     replaces: Option<String>,
     /// The epoch that the change ends.
@@ -77,7 +79,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     request(&arguments.newcomer, None, output)
 }
 
-/// Makes the node's directory if there is none, and its request: to join, or to take a member's place.
+/// Creates the node's directory if there is none, and its request: to join, or to take a member's place.
 pub(super) fn request(
     arguments: &NewcomerArguments,
     replaces: Option<&str>,
@@ -93,16 +95,15 @@ pub(super) fn request(
     let peer = arguments.peer.clone().unwrap_or_else(|| free_peer.to_string());
     let http = arguments.http.clone().unwrap_or_else(|| free_http.to_string());
     if again && (arguments.peer.is_none() || arguments.http.is_none()) {
-        let dir = arguments.dir.display();
+        let dir = names::shown(&arguments.dir);
         return Err(Failure::Usage(format!(
             "{dir} is a node already: for a new request, give --peer and --http"
         )));
     }
-    let peer = PeerAddress::new(peer).map_err(|error| usage(&error))?;
-    let url = HttpUrl::new(format!("http://{http}")).map_err(|error| usage(&error))?;
-    let (http_listen, peer_listen) = (listen(&http)?, listen(peer.as_str())?);
+    let url = if http.contains("://") { http } else { format!("http://{http}") };
+    let Places { peer, http: url, peer_listen, http_listen } = Places::new(&peer, &url, None, None)?;
 
-    let seed = if again { own_seed(&arguments.dir, &name, &history)? } else { new_seed()? };
+    let seed = if again { own_seed(arguments, &name, &history, output)? } else { new_seed()? };
     let (network, epoch) = (history.genesis().network(), history.epoch());
     let newcomer = Newcomer::of_seed(name.clone(), peer.clone(), url.clone(), &seed, network, epoch);
     let change = match leaves {
@@ -110,15 +111,15 @@ pub(super) fn request(
         Some(leave) => MembershipChange::Replace { leave, join: newcomer },
     };
     let change = CouncilChange::new(epoch, change);
-    // Refuses what no signature can mend before anything is written.
+    // Refuse a request that no signature can save before anything is written.
     change.check_request(&history).map_err(|refusal| Failure::False(refusal.to_string()))?;
     if !again {
         let config = node_toml(&name, http_listen, peer_listen, &addresses);
-        make(&arguments.dir, &name, &seed, &history, &config)?;
+        make(arguments, &name, &seed, &history, &config)?;
     }
     files::write_whole(&arguments.dir.join("council.json"), history.to_json().as_bytes())?;
     let path = arguments.dir.join(format!("{name}.change"));
-    change_file::write(&path, &history, &change)?;
+    change_file::write_request(&path, &history, &change, output)?;
     let requested = Requested {
         dir: arguments.dir.clone(),
         change: path.clone(),
@@ -134,14 +135,14 @@ pub(super) fn request(
              start the node with: jurat run {}",
             change_file::describe(&change, &history),
             history.council().quorum(),
-            arguments.dir.display(),
-            path = path.display()
+            names::shown(&arguments.dir),
+            path = names::shown(&path)
         )
     });
     Ok(())
 }
 
-/// Where founders that are still members are reached, as far as that is known. Those who joined later said so in
+/// Returns the known addresses of founders that are still members. Members that joined later stated theirs in
 /// their requests, which are in the history.
 fn addresses<'a>(
     arguments: &NewcomerArguments,
@@ -160,6 +161,7 @@ fn addresses<'a>(
         let Some((name, address)) = pair.split_once('=') else {
             return Err(Failure::Usage(format!("--peer-address takes NAME=HOST:PORT, not {pair:?}")));
         };
+        check_peer(address).map_err(|error| Failure::Usage(format!("--peer-address {name}: {error}")))?;
         known.insert(name.into(), address.into());
     }
     let stays = history.members_of(history.epoch()).filter(|seat| Some(seat.id) != leaves);
@@ -167,31 +169,33 @@ fn addresses<'a>(
     Ok(founders.filter_map(|name| Some((name, known.remove(name)?))).collect())
 }
 
-/// The seed of a directory that asked before, if it is for this name and council.
-fn own_seed(dir: &Path, name: &MemberName, history: &CouncilHistory) -> Result<Seed, Failure> {
+/// Returns the seed of a directory with an earlier request, if that is for this name and council.
+fn own_seed(
+    arguments: &NewcomerArguments,
+    name: &MemberName,
+    history: &CouncilHistory,
+    output: Output,
+) -> Result<Seed, Failure> {
+    let dir = &arguments.dir;
     let config = Config::read(dir).map_err(Failure::unreachable)?;
     let genesis = config.read_genesis().map_err(Failure::unreachable)?;
     if config.name != *name || genesis != *history.genesis() {
-        let dir = dir.display();
-        return Err(Failure::Usage(format!("{dir} is that of another node: choose another directory")));
+        let dir = names::shown(dir);
+        return Err(Failure::Usage(format!("{dir} belongs to another node: choose another directory")));
     }
-    match key_file::read(&config.key, None).map_err(Failure::unreachable)? {
-        SecretKey::Seed { seed, .. } => Ok(seed),
-        SecretKey::Key { .. } => {
-            Err(Failure::Usage(format!("{} holds a single key, not a node's seed", config.key.display())))
-        }
-    }
+    reuse_seed(&config, &arguments.passphrase, output)
 }
 
 fn make(
-    dir: &Path,
+    arguments: &NewcomerArguments,
     name: &MemberName,
     seed: &Seed,
     history: &CouncilHistory,
     config: &str,
 ) -> Result<(), Failure> {
+    let (dir, passphrase) = (&arguments.dir, arguments.passphrase.read()?);
     files::make_empty_dir(dir)?;
-    write_key(dir, name, seed, None)?;
+    write_key(dir, name, seed, passphrase.as_ref().map(|passphrase| passphrase.as_slice()))?;
     files::write_whole(&dir.join("genesis.json"), genesis_json(history.genesis())?.as_bytes())?;
     files::write_whole(&dir.join("node.toml"), config.as_bytes())
 }

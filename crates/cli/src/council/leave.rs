@@ -1,6 +1,6 @@
 //! `jurat council leave`
 
-use std::path::PathBuf;
+use std::{ffi::OsString, path::PathBuf};
 
 use clap::Args;
 use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Seat};
@@ -8,7 +8,7 @@ use jurat_pbft::{ChangeError, ReplicaId};
 use serde::Serialize;
 
 use super::{change_file, source::read_history};
-use crate::{Failure, output::Output};
+use crate::{Failure, names, output::Output};
 
 /// Write a request for a member to leave the council
 #[derive(Debug, Args)]
@@ -17,14 +17,14 @@ use crate::{Failure, output::Output};
     It has an effect once a quorum of the members signed it ('jurat council sign') and it was submitted."
 )]
 pub(crate) struct Arguments {
-    /// Who leaves
+    /// The member that leaves
     #[arg(long, value_name = "NAME")]
     member: String,
     /// The council: council.json, a node's URL or a node's directory
-    #[arg(long, value_name = "SOURCE")]
-    council: String,
+    #[arg(short = 'c', long, value_name = "SOURCE")]
+    council: OsString,
     /// Where to write the request
-    #[arg(short, long, value_name = "FILE")]
+    #[arg(short, long, alias = "output", value_name = "FILE")]
     out: PathBuf,
 }
 
@@ -50,7 +50,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             refusal => refusal.to_string(),
         })
     })?;
-    change_file::write(&arguments.out, &history, &change)?;
+    change_file::write_request(&arguments.out, &history, &change, output)?;
     let requested = Requested {
         change: arguments.out.clone(),
         epoch: epoch.0,
@@ -61,15 +61,15 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         format!(
             "{}\nrequest: {}\n{} members have to sign it, each with: jurat council sign {} DIR",
             change_file::describe(&change, &history),
-            arguments.out.display(),
+            names::shown(&arguments.out),
             history.council().quorum(),
-            arguments.out.display()
+            names::shown(&arguments.out)
         )
     });
     Ok(())
 }
 
-/// The id of a present member.
+/// Returns the id of a current member.
 pub(super) fn member(name: &str, history: &CouncilHistory) -> Result<ReplicaId, Failure> {
     let (epoch, members) = (history.epoch(), || history.members_of(history.epoch()));
     let seat = history.seats().find(|seat| seat.member.name.as_str() == name);

@@ -1,5 +1,5 @@
-//! The files in which the founders of a council describe themselves to each other. What counts is the request
-//! in base64, which the founder's keys signed; the fields beside it must say the same.
+//! The files in which the founders of a council describe themselves to each other. The request in base64, which
+//! the founder's keys have signed, is authoritative, and the fields beside it must match it.
 
 use std::path::{Path, PathBuf};
 
@@ -10,20 +10,21 @@ use jurat_member::{CouncilChange, Founder, MemberName};
 use jurat_server::unix_millis;
 use serde::{Deserialize, Serialize};
 
+use super::reachable;
 use crate::{Failure, files, output::Output};
 
 const MAX_BYTES: usize = 16 << 10;
 
-/// The file's form.
+/// The format of the file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Document {
     name: String,
-    /// The log that the founders want to keep.
+    /// The origin of the log that the founders want to keep.
     origin: String,
     peer: String,
     http: String,
-    /// Until when a council can be founded with it.
+    /// Time until which a council can be founded with the file.
     expires: String,
     request: String,
 }
@@ -42,7 +43,7 @@ impl Document {
     }
 }
 
-/// A member file that holds.
+/// A verified member file.
 #[derive(Debug, Clone)]
 pub(super) struct MemberFile {
     pub(super) path: PathBuf,
@@ -54,7 +55,7 @@ impl MemberFile {
         &self.founder.description().name
     }
 
-    /// Why the two can't be in one council, if they can't.
+    /// Returns the reason why the two can't be in one council, if there is one.
     fn conflict(&self, earlier: &Self) -> Option<String> {
         let (path, other) = (self.path.display(), earlier.path.display());
         let (own, others) = (self.founder.description(), earlier.founder.description());
@@ -71,7 +72,7 @@ impl MemberFile {
         if own.name == others.name {
             return Some(format!(
                 "{path} and {other} are both of {}: keep the one that it sent last, or if these are two \
-                 organisations, one of them takes another --name",
+                 organisations, one of them must choose another --name",
                 own.name
             ));
         }
@@ -85,14 +86,24 @@ impl MemberFile {
     }
 }
 
-/// Reads the files of several founders, in the order of their names. All that is wrong with them is said at
-/// once, for each has to be asked for from another organisation.
-pub(super) fn read_all(paths: &[PathBuf], output: Output) -> Result<Vec<MemberFile>, Failure> {
-    let now = UnixSeconds::from(UnixMillis(unix_millis()));
+/// The treatment of expired member files.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Expiry {
+    Enforced,
+    Ignored,
+}
+
+/// Reads the files of several founders, sorted by name. All faults are reported at once, since each new file
+/// has to come from another organisation.
+pub(super) fn read_all(
+    paths: &[PathBuf],
+    expiry: Expiry,
+    output: Output,
+) -> Result<Vec<MemberFile>, Failure> {
     let (mut all, mut wrong) = (Vec::<MemberFile>::new(), 0);
     for path in paths {
         let file =
-            read(path, now).and_then(|file| match all.iter().find_map(|earlier| file.conflict(earlier)) {
+            read(path, expiry).and_then(|file| match all.iter().find_map(|earlier| file.conflict(earlier)) {
                 Some(conflict) => Err(conflict),
                 None => Ok(file),
             });
@@ -111,7 +122,7 @@ pub(super) fn read_all(paths: &[PathBuf], output: Output) -> Result<Vec<MemberFi
     Ok(all)
 }
 
-fn read(path: &Path, now: UnixSeconds) -> Result<MemberFile, String> {
+fn read(path: &Path, expiry: Expiry) -> Result<MemberFile, String> {
     let json =
         files::read_text(path, MAX_BYTES, "member file").map_err(|error| error.message().to_owned())?;
     let shown = path.display();
@@ -130,10 +141,14 @@ fn read(path: &Path, now: UnixSeconds) -> Result<MemberFile, String> {
     if Document::new(&founder) != document {
         return Err(changed());
     }
-    if founder.until() < now {
+    // Another organisation's program wrote the addresses, and they go into this node's configuration and policy.
+    reachable::check(&document.peer, &document.http)
+        .map_err(|error| format!("{shown}: {error}; ask {} for a new file", document.name))?;
+    if expiry == Expiry::Enforced && founder.until() < UnixSeconds::from(UnixMillis(unix_millis())) {
         let Document { name, expires, .. } = document;
         return Err(format!(
-            "{shown} expired at {expires}: ask {name} to run 'jurat council prepare' again, which keeps its keys"
+            "{shown} expired at {expires}: ask {name} to run 'jurat council prepare' again, which keeps its keys; \
+             if the council already runs, give 'jurat council accept' its words with --network"
         ));
     }
     Ok(MemberFile { path: path.to_owned(), founder })

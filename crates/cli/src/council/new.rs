@@ -10,16 +10,16 @@ use std::{
 use clap::Args;
 use jurat_client::key_file;
 use jurat_crypto::Seed;
-use jurat_log::Origin;
 use jurat_member::{Genesis, Member, MemberName};
 use jurat_trust::RegistryRules;
 use serde::Serialize;
 
 use super::{
     node_files::{genesis_json, new_seed, node_toml, write_key},
+    typed_places,
     work::WorkArguments,
 };
-use crate::{Failure, files, output::Output};
+use crate::{Failure, files, names, output::Output};
 
 /// Make a council for a trial, with the directories and keys of all members in one place
 #[derive(Debug, Args)]
@@ -29,7 +29,7 @@ use crate::{Failure, files, output::Output};
 pub(crate) struct Arguments {
     /// The directory to make
     dir: PathBuf,
-    /// How many members: 4 or more, or 1 for a log kept alone
+    /// Number of members: 4 or more, or 1 for a log kept alone
     #[arg(long, default_value_t = 4)]
     members: usize,
     /// The members' names, separated by commas [default: node-1,node-2,..]
@@ -45,7 +45,7 @@ pub(crate) struct Arguments {
     work: WorkArguments,
 }
 
-/// A council that was founded, as `--json` prints it.
+/// The new council, as `--json` prints it.
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct Founded {
     pub(crate) origin: String,
@@ -54,7 +54,7 @@ pub(crate) struct Founded {
     pub(crate) members: Vec<FoundedMember>,
 }
 
-/// A member of it.
+/// A member of the new council.
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct FoundedMember {
     pub(crate) name: String,
@@ -74,21 +74,26 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 fn describe(founded: &Founded) -> String {
     let mut text = format!("council of {} for the log {}\n", founded.members.len(), founded.origin);
     for member in &founded.members {
-        text +=
-            &format!("  {}  {}  links {}  {}\n", member.name, member.http, member.peer, member.dir.display());
+        text += &format!(
+            "  {}  {}  links {}  {}\n",
+            member.name,
+            member.http,
+            member.peer,
+            names::shown(&member.dir)
+        );
     }
-    text += &format!("policy: {}\nstart each node with: jurat run DIR", founded.policy.display());
+    text += &format!("policy: {}\nstart each node with: jurat run DIR", names::shown(&founded.policy));
     text
 }
 
-/// The policy of a founded council of this size and these names, in a new directory.
+/// Founds a council of this size in a new directory.
 pub(crate) fn found_at(dir: &Path, members: usize, origin: Option<String>) -> Result<Founded, Failure> {
     let dir = dir.to_owned();
     let (names, work) = (Vec::new(), WorkArguments::default());
     found(&Arguments { dir, members, names, origin, base_port: None, work }, Layout::Council)
 }
 
-/// A node that keeps a log alone, in a new directory.
+/// Creates a node that keeps a log alone, in a new directory.
 pub(crate) fn found_alone(
     dir: &Path,
     name: &str,
@@ -100,12 +105,12 @@ pub(crate) fn found_alone(
     found(&Arguments { dir, members: 1, names, origin, base_port, work }, Layout::Alone)
 }
 
-/// Where the directories of the members are.
+/// The layout of the members' directories.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Layout {
-    /// In that of the council, one each.
+    /// Each member has a directory in that of the council.
     Council,
-    /// There is one node, and everything is its own.
+    /// There is one node, which owns the whole directory.
     Alone,
 }
 
@@ -122,7 +127,7 @@ fn found(arguments: &Arguments, layout: Layout) -> Result<Founded, Failure> {
         Some(origin) => origin.clone(),
         None => format!("localhost/council-{}", random_hex()?),
     };
-    let origin = Origin::new(origin).map_err(|error| usage(&error))?;
+    let origin = typed_places::origin(&origin)?;
     let mut seeds = Vec::new();
     let mut members = Vec::new();
     for name in &names {
@@ -130,7 +135,7 @@ fn found(arguments: &Arguments, layout: Layout) -> Result<Founded, Failure> {
         members.push(Member::of_seed(name.clone(), &origin, &seed).map_err(|error| usage(&error))?);
         seeds.push(seed);
     }
-    // Refuses a council that makes no sense before anything is written.
+    // Refuse an invalid council before anything is written.
     let genesis = Genesis::with_work(origin, members, arguments.work.rules()?)
         .map_err(|error| usage(&error))?
         .with_registry_rules(RegistryRules::LATEST);
@@ -144,7 +149,7 @@ fn random_hex() -> Result<String, Failure> {
     Ok(u32::from_be_bytes(bytes)).map(|number| format!("{number:08x}"))
 }
 
-/// Two addresses for each member: HTTP, and links.
+/// Returns two addresses for each member: one for HTTP, and one for links.
 pub(crate) fn ports(members: usize, base: Option<u16>) -> Result<Vec<(SocketAddr, SocketAddr)>, Failure> {
     let local = |port| SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), port);
     if let Some(base) = base {
@@ -157,10 +162,10 @@ pub(crate) fn ports(members: usize, base: Option<u16>) -> Result<Vec<(SocketAddr
     Ok(addresses.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect())
 }
 
-/// Addresses of this machine that nobody listens on. They are below the ports that systems give to outgoing
-/// connections (from 32 768 on at the least), one of which could have a node's while that is down.
+/// Returns unused addresses of this machine. Their ports are below those that systems give to outgoing
+/// connections (32 768 and up, at the least), one of which could take a node's port while that is down.
 fn free_addresses(number: usize) -> std::io::Result<Vec<SocketAddr>> {
-    // Held all at once, so that none is given out twice.
+    // All of them are held at once, so that none is returned twice.
     let mut listeners = Vec::new();
     while listeners.len() < number {
         match TcpListener::bind((Ipv4Addr::LOCALHOST, rand::random_range(10_000..20_000))) {
@@ -180,7 +185,7 @@ fn write_council(
     ports: &[(SocketAddr, SocketAddr)],
 ) -> Result<Founded, Failure> {
     let failed = |path: &Path| {
-        let path = path.display().to_string();
+        let path = names::shown(path);
         move |error: std::io::Error| Failure::Unreachable(format!("can't make {path}: {error}"))
     };
     files::make_empty_dir(dir)?;
@@ -197,6 +202,7 @@ fn write_council(
             member_dir.push(member.name.as_str());
             fs::create_dir(&member_dir).map_err(failed(&member_dir))?;
             files::write_whole(&member_dir.join("genesis.json"), genesis_json.as_bytes())?;
+            files::write_whole(&member_dir.join("policy"), policy.to_string().as_bytes())?;
         }
         write_key(&member_dir, &member.name, seed, None)?;
         let others: BTreeMap<&str, String> = genesis

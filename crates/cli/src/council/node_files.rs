@@ -2,6 +2,7 @@
 
 use std::{
     collections::BTreeMap,
+    fs,
     net::{IpAddr, Ipv4Addr, SocketAddr},
     path::Path,
 };
@@ -9,14 +10,15 @@ use std::{
 use jurat_client::key_file;
 use jurat_crypto::{KeyName, SecretKey, Seed};
 use jurat_member::{Genesis, HttpUrl, MemberName};
+use jurat_server::Config;
 use zeroize::Zeroizing;
 
-use crate::Failure;
+use crate::{Failure, files, names, output::Output, passphrase::PassphraseArguments};
 
-/// Where a node serves HTTP for a reverse proxy.
+/// The address at which a node serves HTTP for a reverse proxy.
 const BEHIND_PROXY: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8100);
 
-/// Above the lines that say where the other members are.
+/// The heading of the other members' addresses.
 const ADDRESSES: &str = "[peer.addresses]";
 
 pub(super) fn new_seed() -> Result<Seed, Failure> {
@@ -37,12 +39,30 @@ pub(super) fn write_key(
     key_file::write(&dir.join("node.key"), &secret, passphrase).map_err(Failure::unreachable)
 }
 
+/// Reads the seed of a node that was made earlier. Warns if a passphrase was given for an unsealed key, since the
+/// first call would have sealed the key with it.
+pub(super) fn reuse_seed(
+    config: &Config,
+    passphrase: &PassphraseArguments,
+    output: Output,
+) -> Result<Seed, Failure> {
+    let passphrase = passphrase.read_for(&config.key)?;
+    let seed = config
+        .read_seed(passphrase.as_ref().map(|passphrase| passphrase.as_slice()))
+        .map_err(Failure::unreachable)?;
+    if passphrase.is_some() && !key_file::is_sealed(&config.key) {
+        let key = names::shown(&config.key);
+        output.complain(&format!("{key} stays unsealed: a passphrase only seals the key of a new directory"));
+    }
+    Ok(seed)
+}
+
 pub(super) fn genesis_json(genesis: &Genesis) -> Result<String, Failure> {
     serde_json::to_string_pretty(genesis).map(|json| json + "\n").map_err(Failure::unreachable)
 }
 
-/// Where to listen so that the address leads here: at it, or at its port if it is a name. Onion services are
-/// reached on this machine.
+/// Returns the address to listen on so that others reach this node at `address`: the same one, or only its port
+/// if it has a name. Onion services are reached on this machine.
 pub(super) fn listen(address: &str) -> Result<SocketAddr, Failure> {
     if let Ok(address) = address.parse() {
         return Ok(address);
@@ -54,14 +74,15 @@ pub(super) fn listen(address: &str) -> Result<SocketAddr, Failure> {
     Ok(SocketAddr::new(IpAddr::V4(ip), port))
 }
 
-/// Where to serve HTTP so that the URL leads here. With `https` or without a port there is a reverse proxy.
+/// Returns the address to serve HTTP on so that the URL leads here. With `https` or without a port, there is a
+/// reverse proxy.
 pub(super) fn http_listen(url: &HttpUrl) -> Result<SocketAddr, Failure> {
     let plain = url.as_str().strip_prefix("http://").and_then(|rest| rest.split('/').next());
     let has_port = |host: &&str| host.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
     plain.filter(has_port).map_or(Ok(BEHIND_PROXY), listen)
 }
 
-/// The configuration of a node, with a comment for each key.
+/// Returns the configuration of a node, with a comment for each key.
 pub(super) fn node_toml(
     name: &MemberName,
     http: SocketAddr,
@@ -107,24 +128,47 @@ pub(super) fn node_toml(
     )
 }
 
+/// Changes the configuration of a prepared node so that it listens at its new addresses.
+pub(super) fn move_listeners(dir: &Path, http: SocketAddr, peer: SocketAddr) -> Result<(), Failure> {
+    let (config, path) = (Config::read(dir).map_err(Failure::unreachable)?, dir.join("node.toml"));
+    let text = fs::read_to_string(&path).map_err(Failure::unreachable)?;
+    let line = |address: SocketAddr| format!("listen = \"{address}\"");
+    let moves = [(Some(config.http.listen), http), (config.peer.map(|peer| peer.listen), peer)];
+    // Search from the end: both may have had one address.
+    let (mut moved, mut end) = (text.clone(), text.len());
+    for (old, new) in moves.into_iter().rev() {
+        let at = old.and_then(|old| Some((moved[..end].rfind(&line(old))?, line(old).len())));
+        let Some((start, length)) = at else {
+            return Err(Failure::Usage(format!(
+                "can't change where the node listens: write {} into {}, and call this again",
+                line(new),
+                names::shown(&path)
+            )));
+        };
+        moved.replace_range(start..start + length, &line(new));
+        end = start;
+    }
+    if moved == text { Ok(()) } else { files::write_whole(&path, moved.as_bytes()) }
+}
+
 fn address_lines(others: &BTreeMap<&str, String>) -> String {
     others.iter().map(|(name, address)| format!("\"{name}\" = \"{address}\"\n")).collect()
 }
 
-/// A configuration with these addresses of the other members in place of those that it has. All else stays as
-/// its owner left it.
+/// Replaces the addresses of the other members in a configuration. Everything else stays as its owner left it.
 pub(super) fn with_addresses(config: &str, others: &BTreeMap<&str, String>) -> String {
     let mut completed = String::new();
     let (mut in_table, mut is_there) = (false, false);
     for line in config.lines() {
-        if line.trim_start().starts_with('[') {
-            in_table = line.trim() == ADDRESSES;
+        let bare = line.split('#').next().unwrap_or(line).replace([' ', '\t'], "");
+        if bare.starts_with('[') {
+            in_table = bare == ADDRESSES;
         }
-        let is_address = in_table && line.contains('=') && !line.trim_start().starts_with('#');
+        let is_address = in_table && bare.contains('=');
         if !is_address {
             completed += &format!("{line}\n");
         }
-        if line.trim() == ADDRESSES {
+        if bare == ADDRESSES {
             completed += &address_lines(others);
             is_there = true;
         }

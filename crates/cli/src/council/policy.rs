@@ -1,9 +1,10 @@
 //! `jurat council policy`
 
-use std::path::Path;
+use std::{ffi::OsString, path::Path};
 
 use clap::Args;
-use jurat_log::TreeSize;
+use jurat_log::{Policy, TreeSize};
+use jurat_member::Member;
 use jurat_pbft::Epoch;
 use serde::Serialize;
 
@@ -16,7 +17,7 @@ use crate::{Failure, files, output::Output};
     Without --at and --epoch it is that of the last epoch that is known.")]
 pub(crate) struct Arguments {
     /// The council's directory or that of one of its nodes, council.json, or a node's URL
-    source: String,
+    source: OsString,
     /// For receipts of a log of this size
     #[arg(long, value_name = "SIZE", conflicts_with = "epoch")]
     at: Option<u64>,
@@ -41,16 +42,23 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         (None, Some(epoch)) => Epoch(epoch),
         (None, None) => history.epoch(),
     };
-    // The founder's copy knows the addresses; without it the policy verifies all the same.
-    let founders = Path::new(&arguments.source).join("policy");
-    let policy = if epoch == Epoch(0) && founders.exists() {
-        files::read_policy(&founders)?
-    } else {
-        let policy = history.policy_of(epoch).map_err(Failure::unreachable)?;
-        policy.ok_or_else(|| {
-            let last = history.epoch();
-            Failure::False(format!("the council's history ends with epoch {last}, there is no epoch {epoch}"))
-        })?
+    // The founder's copy has the founders' URLs. Without it the policy verifies just as well.
+    let first = Path::new(&arguments.source).join("policy");
+    let first = first.exists().then(|| files::read_policy(&first)).transpose()?;
+    let policy = match first {
+        Some(first) if epoch == Epoch(0) => first,
+        first => {
+            let logs = first.as_ref().map_or(&[][..], Policy::logs);
+            let url = |founder: &Member| {
+                logs.iter().find(|log| log.vkey == founder.log)?.url.as_ref().map(ToString::to_string)
+            };
+            history.policy_with(epoch, url).map_err(Failure::unreachable)?.ok_or_else(|| {
+                let last = history.epoch();
+                Failure::False(format!(
+                    "the council's history ends with epoch {last}, there is no epoch {epoch}"
+                ))
+            })?
+        }
     };
     let printed = Printed {
         origin: history.genesis().origin().to_string(),

@@ -3,21 +3,19 @@
 use std::{net::SocketAddr, path::PathBuf};
 
 use clap::Args;
-use jurat_client::{
-    time::rfc3339_seconds,
-    url::{check_onion, is_mistyped_onion},
-};
+use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::Seed;
-use jurat_log::{Origin, UnixSeconds};
-use jurat_member::{Founder, Genesis, HttpUrl, MemberName, PeerAddress};
+use jurat_log::UnixSeconds;
+use jurat_member::{Founder, Genesis, MemberName};
 use jurat_server::{Config, unix_millis};
 use serde::Serialize;
 
 use super::{
     member_file,
-    node_files::{http_listen, listen, new_seed, node_toml, write_key},
+    node_files::{move_listeners, new_seed, node_toml, reuse_seed, write_key},
+    typed_places::{self, Places},
 };
-use crate::{Failure, files, output::Output, passphrase::PassphraseArguments};
+use crate::{Failure, files, names, output::Output, passphrase::PassphraseArguments};
 
 const DAY: u64 = 24 * 60 * 60;
 
@@ -27,7 +25,8 @@ const DAY: u64 = 24 * 60 * 60;
     after_help = "Example: jurat council prepare press --name press --origin log.example/council \\\n    \
     --peer press.example:8101 --http https://log.press.example\n\
     Send press/press.member to the other founders. The key in the directory is for this machine alone.\n\
-    Called again on the same directory, it writes a new member file with the same key."
+    Called again on the same directory, it writes a new member file with the same key, and has\n\
+    the node listen where the new addresses lead."
 )]
 pub(crate) struct Arguments {
     /// The directory to make; the member file is NAME.member in it
@@ -74,27 +73,21 @@ struct Prepared {
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let usage = |error: &dyn std::fmt::Display| Failure::Usage(error.to_string());
     let name = MemberName::new(arguments.name.as_str()).map_err(|error| usage(&error))?;
-    let origin = Origin::new(arguments.origin.as_str()).map_err(|error| usage(&error))?;
-    let peer = PeerAddress::new(arguments.peer.as_str()).map_err(|error| usage(&error))?;
-    if peer.as_str().rsplit_once(':').is_some_and(|(host, _)| is_mistyped_onion(host)) {
-        return Err(Failure::Usage(format!(
-            "{peer} is not an onion address: a character is wrong or missing"
-        )));
-    }
-    let http = HttpUrl::new(arguments.http.trim_end_matches('/')).map_err(|error| usage(&error))?;
-    check_onion(http.as_str()).map_err(Failure::Usage)?;
-    let peer_listen = arguments.peer_listen.map_or_else(|| listen(peer.as_str()), Ok)?;
-    let http_listen = arguments.http_listen.map_or_else(|| http_listen(&http), Ok)?;
+    let origin = typed_places::origin(&arguments.origin)?;
+    let Places { peer, http, peer_listen, http_listen } =
+        Places::new(&arguments.peer, &arguments.http, arguments.peer_listen, arguments.http_listen)?;
     let until = unix_millis() / 1000 + arguments.days * DAY;
     let until = UnixSeconds::new(until).map_err(Failure::unreachable)?;
 
     let again = arguments.dir.join("node.toml").exists();
-    let seed = if again { own_seed(arguments, &name)? } else { new_seed()? };
+    let seed = if again { own_seed(arguments, &name, output)? } else { new_seed()? };
     let founder = Founder::of_seed(name.clone(), peer, http, origin.clone(), until, &seed);
     let member = founder.member().map_err(|error| usage(&error))?;
-    // Refuses a name that no council can have before anything is written.
+    // Refuse a name that no council can have before anything is written.
     Genesis::new(origin, vec![member]).map_err(|error| usage(&error))?;
-    if !again {
+    if again {
+        move_listeners(&arguments.dir, http_listen, peer_listen)?;
+    } else {
         files::make_empty_dir(&arguments.dir)?;
         let passphrase = arguments.passphrase.read()?;
         write_key(&arguments.dir, &name, &seed, passphrase.as_ref().map(|passphrase| passphrase.as_slice()))?;
@@ -118,27 +111,24 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     Ok(())
 }
 
-/// The seed of a directory that was prepared before.
-fn own_seed(arguments: &Arguments, name: &MemberName) -> Result<Seed, Failure> {
+/// Returns the seed of a directory that was prepared before.
+fn own_seed(arguments: &Arguments, name: &MemberName, output: Output) -> Result<Seed, Failure> {
     let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
-    let dir = arguments.dir.display();
+    let dir = names::shown(&arguments.dir);
     if config.name != *name || config.follow.is_some() {
-        return Err(Failure::Usage(format!("{dir} is that of another node: choose another directory")));
+        return Err(Failure::Usage(format!("{dir} belongs to another node: choose another directory")));
     }
     if config.data.exists() {
         return Err(Failure::Usage(format!(
-            "{dir} has the data of a council already: found another one with another directory"
+            "{dir} already has the data of a council: use another directory to found a new one"
         )));
     }
-    let passphrase = arguments.passphrase.read_for(&config.key)?;
-    config
-        .read_seed(passphrase.as_ref().map(|passphrase| passphrase.as_slice()))
-        .map_err(Failure::unreachable)
+    reuse_seed(&config, &arguments.passphrase, output)
 }
 
 fn describe(prepared: &Prepared, config: &Config) -> String {
     let Prepared { dir, member, name, origin, peer, http, expires } = prepared;
-    let (dir, member) = (dir.display(), member.display());
+    let (dir, member) = (names::shown(dir), names::shown(member));
     let peer_listen = config.peer.as_ref().map_or_else(String::new, |peer| peer.listen.to_string());
     format!(
         "{name} is ready to found the council of {origin}\n  \

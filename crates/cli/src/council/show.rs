@@ -1,5 +1,7 @@
 //! `jurat council show`
 
+use std::ffi::OsString;
+
 use clap::Args;
 use jurat_member::CouncilHistory;
 use jurat_trust::ProposalId;
@@ -17,7 +19,7 @@ use crate::{Failure, output::Output};
     The network's id stands for the genesis: compare it with the one that you know.")]
 pub(crate) struct Arguments {
     /// council.json, a node's URL or a node's directory
-    source: String,
+    source: OsString,
 }
 
 /// A council, as `--json` prints it.
@@ -25,10 +27,10 @@ pub(crate) struct Arguments {
 struct Shown {
     origin: String,
     network: String,
-    /// The id as words, to be compared on the phone.
+    /// The network's id as words, for comparing it on the phone.
     words: Vec<&'static str>,
     epoch: u64,
-    /// How many members decide.
+    /// Number of members that make a decision.
     quorum: usize,
     members: Vec<ShownMember>,
     epochs: Vec<ShownEpoch>,
@@ -38,7 +40,7 @@ struct Shown {
 struct ShownMember {
     id: u16,
     name: String,
-    /// Since which epoch.
+    /// The epoch in which the member joined.
     joined: u64,
     vkey: String,
     http: Option<String>,
@@ -47,13 +49,13 @@ struct ShownMember {
 #[derive(Debug, Serialize)]
 struct ShownEpoch {
     epoch: u64,
-    /// The smallest log that its members sign.
+    /// The smallest size of the log that the members of this epoch sign.
     from_size: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     joined: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     left: Option<String>,
-    /// The proposal that was approved for it, if the change stands on one.
+    /// The approved proposal that the change is based on, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     proposal: Option<ProposalId>,
     members: Vec<String>,

@@ -1,6 +1,6 @@
 //! `jurat council sign`
 
-use std::path::PathBuf;
+use std::{ffi::OsString, path::PathBuf};
 
 use clap::Args;
 use jurat_client::key_file;
@@ -9,7 +9,7 @@ use jurat_server::Config;
 use serde::Serialize;
 
 use super::{change_file, source::read_history};
-use crate::{Failure, output::Output, passphrase::PassphraseArguments};
+use crate::{Failure, names, output::Output, passphrase::PassphraseArguments};
 
 /// Sign a change of the council as one of its members
 #[derive(Debug, Args)]
@@ -21,32 +21,31 @@ pub(crate) struct Arguments {
     /// The member's directory, with its key
     dir: PathBuf,
     /// The council: council.json or a node's URL [default: the member's own node, or its directory]
-    #[arg(long, value_name = "SOURCE")]
-    council: Option<String>,
+    #[arg(short = 'c', long, value_name = "SOURCE")]
+    council: Option<OsString>,
     #[command(flatten)]
     passphrase: PassphraseArguments,
 }
 
-/// How far the change has come, as `--json` prints it.
+/// The progress of the change, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Progress {
     #[serde(serialize_with = "crate::names::serialize")]
     change: PathBuf,
     signed_by: Vec<String>,
     missing: Vec<String>,
-    /// How many must sign.
+    /// Number of members that must sign.
     quorum: usize,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
     let genesis = config.read_genesis().map_err(Failure::unreachable)?;
-    let dir = arguments.dir.to_string_lossy();
-    let history = read_history(arguments.council.as_deref().unwrap_or(&dir))?;
+    let history = read_history(arguments.council.as_deref().unwrap_or(arguments.dir.as_os_str()))?;
     if *history.genesis() != genesis {
         return Err(Failure::False(format!(
             "the council's genesis is not the one in {}: it is another network's",
-            config.genesis.display()
+            names::shown(&config.genesis)
         )));
     }
     let mut change = change_file::read(&arguments.change, &history)?;
@@ -55,7 +54,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let SecretKey::Seed { seed, .. } = secret.map_err(Failure::unreachable)? else {
         return Err(Failure::Usage(format!(
             "{} holds a single key, not a node's seed",
-            config.key.display()
+            names::shown(&config.key)
         )));
     };
     let vote = seed.signing_key(KeyUse::Vote);
@@ -77,7 +76,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     output.result(&signed, || {
         let (have, of) = (signed.signed_by.len(), history.council().size());
         let next = if have >= quorum {
-            format!("submit it with: jurat council submit {} --node URL", arguments.change.display())
+            format!("submit it with: jurat council submit {} --node URL", names::shown(&arguments.change))
         } else {
             format!("{} more must sign, of {}", quorum - have, signed.missing.join(", "))
         };

@@ -1,21 +1,23 @@
-//! Where a council's history comes from: a file, a node's directory, or a node.
+//! Sources of a council's history: a file, a node's directory, or a node.
 
-use std::{path::Path, time::Duration};
+use std::{ffi::OsStr, path::Path, time::Duration};
 
-use jurat_crypto::Digest;
 use jurat_member::{CouncilHistory, Genesis, MAX_HISTORY_BYTES};
 use jurat_server::Config;
 
-use crate::{Failure, client::Client, files};
+use super::TypedNetwork;
+use crate::{Failure, client::Client, files, names};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 const HISTORY_MEMBER: &[u8] = b"\"genesis\"";
 
-/// Reads and verifies a council's history: from a node's URL, from `council.json` or `genesis.json`,
-/// or from a directory with one of them. The node of a directory knows more while it runs.
-pub(crate) fn read_history(source: &str) -> Result<CouncilHistory, Failure> {
-    if source.starts_with("http://") || source.starts_with("https://") {
-        let client = Client::new(source, TIMEOUT)?;
+/// Reads and verifies a council's history: from a node's URL, from `council.json` or `genesis.json`, or from a
+/// directory with one of them. If the node of a directory is running, it is asked, since it knows more.
+pub(crate) fn read_history(source: impl AsRef<OsStr>) -> Result<CouncilHistory, Failure> {
+    let source = source.as_ref();
+    let is_url = |text: &&str| text.starts_with("http://") || text.starts_with("https://");
+    if let Some(url) = source.to_str().filter(is_url) {
+        let client = Client::new(url, TIMEOUT)?;
         return crate::runtime()?.block_on(fetch(&client));
     }
     let path = Path::new(source);
@@ -24,36 +26,40 @@ pub(crate) fn read_history(source: &str) -> Result<CouncilHistory, Failure> {
     }
     let council = path.join("council.json");
     let known = of_file(&if council.exists() { council } else { path.join("genesis.json") })?;
-    let told = Config::read(path).ok().map(|config| read_history(&format!("http://{}", config.http.listen)));
+    let told = Config::read(path).ok().map(|config| read_history(format!("http://{}", config.http.listen)));
     match told {
         Some(Ok(told)) if told.genesis() == known.genesis() && told.epoch() > known.epoch() => Ok(told),
         _ => Ok(known),
     }
 }
 
-/// As [`read_history`], and refuses the history of another network than the one that is pinned.
-pub(crate) fn read_pinned_history(source: &str, pinned: Option<Digest>) -> Result<CouncilHistory, Failure> {
-    let history = read_history(source)?;
-    let network = history.genesis().network().0;
+/// Like [`read_history`], but refuses the history of a network other than the pinned one.
+pub(crate) fn read_pinned_history(
+    source: impl AsRef<OsStr>,
+    pinned: Option<TypedNetwork>,
+) -> Result<CouncilHistory, Failure> {
+    let history = read_history(&source)?;
+    let network = history.genesis().network();
     match pinned {
-        Some(pinned) if pinned != network => Err(Failure::False(format!(
-            "{source} begins with the genesis of network {network}, not of {pinned}"
+        Some(pinned) if !pinned.is(network) => Err(Failure::False(format!(
+            "{} begins with the genesis of network {network}, not of {pinned}",
+            names::shown(Path::new(&source))
         ))),
         _ => Ok(history),
     }
 }
 
-/// The history as a node tells it. Each step is verified; the genesis is the node's word.
+/// Fetches the history from a node. Each step is verified; the genesis is taken on the node's word.
 pub(crate) async fn fetch(client: &Client) -> Result<CouncilHistory, Failure> {
     let body = client.get("/api/v1/council").await?.success()?;
     CouncilHistory::from_json(&body)
-        .map_err(|error| Failure::False(format!("the node's council history does not hold: {error}")))
+        .map_err(|error| Failure::False(format!("the node's council history is not valid: {error}")))
 }
 
 fn of_file(path: &Path) -> Result<CouncilHistory, Failure> {
     let json = files::read_text(path, MAX_HISTORY_BYTES, "council's history")?;
     let shown = path.display();
-    // A history has its genesis as a member; a genesis alone has none of that name.
+    // A history contains its genesis as a JSON member; a genesis alone has no member of that name.
     if !json.windows(HISTORY_MEMBER.len()).any(|text| text == HISTORY_MEMBER) {
         let not_one = |error: &dyn std::fmt::Display| {
             Failure::False(format!("{shown} is neither a genesis nor a council's history: {error}"))
@@ -63,7 +69,7 @@ fn of_file(path: &Path) -> Result<CouncilHistory, Failure> {
     }
     CouncilHistory::from_json(&json).map_err(|error| {
         Failure::False(format!(
-            "{shown} does not hold: {error}; take a fresh copy from a node's /api/v1/council"
+            "{shown} is not valid: {error}; take a fresh copy from a node's /api/v1/council"
         ))
     })
 }

@@ -59,7 +59,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             }
         };
         if !is_executed(&change, &history)? {
-            // Whether a proposal was approved for it the node knows.
+            // Only the node knows whether a proposal was approved for it.
             change.follow(&history).map_err(|refusal| refused(&refusal, &change, &history))?;
             let body = serde_json::to_vec(&Submission { change: BASE64.encode(&change.encode()) });
             let body = body.map_err(Failure::unreachable)?;
@@ -82,7 +82,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     })
 }
 
-/// What to do about a change that was taken and waits.
+/// Returns advice about a change that was accepted and is still waiting.
 fn not_executed(change: &CouncilChange, seconds: u64) -> String {
     let advice = match change.change().joins() {
         Some(Newcomer { name, .. }) => format!(
@@ -103,14 +103,14 @@ fn merged(paths: &[PathBuf], history: &CouncilHistory) -> Result<CouncilChange, 
         if !change.merge(&other) {
             let (path, first) = (path.display(), paths[0].display());
             return Err(Failure::Usage(format!(
-                "{path} is another change than {first}: submit one at a time"
+                "{path} and {first} are different changes: submit one at a time"
             )));
         }
     }
     Ok(change)
 }
 
-/// Whether the history has the change; an error if its epoch ended otherwise.
+/// Returns true if the history has the change, and an error if its epoch ended with another one.
 fn is_executed(change: &CouncilChange, history: &CouncilHistory) -> Result<bool, Failure> {
     let step = usize::try_from(change.epoch().0).ok().and_then(|epoch| history.steps().get(epoch));
     match step {

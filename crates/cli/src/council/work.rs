@@ -1,4 +1,4 @@
-//! What a new network asks of who posts bulletins.
+//! Options for the cost of bulletins and messages in a new network.
 
 use clap::Args;
 use jurat_bulletin::WorkRules;
@@ -6,12 +6,12 @@ use jurat_member::WorkJson;
 
 use crate::Failure;
 
-/// What posting costs in this network, for ever; it becomes part of the network's id if it is not the
-/// default.
+/// Arguments for the cost of posting in a network, which never changes. It becomes part of the network's id if
+/// it is not the default.
 #[derive(Debug, Default, Args)]
 #[command(next_help_heading = "The work that bulletins and messages cost, for as long as the network lasts")]
 pub(super) struct WorkArguments {
-    /// The function; equihash costs who posts far more and who checks far less [default: tapehash1]
+    /// The function; equihash costs far more to solve and far less to check [default: tapehash1]
     #[arg(long, value_parser = ["tapehash1", "tapehash2", "tapehash3", "equihash"])]
     algorithm: Option<String>,
     /// tapehash1 and 3: bytes of the program, 1 to 65536 [default: 64]
@@ -20,13 +20,14 @@ pub(super) struct WorkArguments {
     /// tapehash2 and 3: length of the tape in units of 32 bytes, 1 to 65536 [default: 2]
     #[arg(long, value_name = "N")]
     tape_size_multiplier: Option<u32>,
-    /// How effort is counted: in zero bits, or in attempts, of equihash in solutions [default: zero_bits]
+    /// Unit of effort: zero bits, or attempts; with equihash, solutions [default: zero_bits]
     #[arg(long, value_parser = ["zero_bits", "linear"])]
     rule: Option<String>,
-    /// What a bulletin costs where nothing is crowded [default: 7 zero bits, or 128]
+    /// Cost of a bulletin where nothing is crowded [default: 7 zero bits, or 128]
     #[arg(long, value_name = "EFFORT")]
     bulletin_effort: Option<u32>,
-    /// What a message costs where nothing is crowded [default: 1 zero bit, or 2]
+    /// Minimum cost of a message; nodes ask for a few seconds of one processor unless their owners set
+    /// mail.effort [default: 1 zero bit, or 2]
     #[arg(long, value_name = "EFFORT")]
     message_effort: Option<u32>,
 }

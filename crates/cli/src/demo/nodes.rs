@@ -1,5 +1,5 @@
-//! The node processes of the demonstration. They die with it, whatever ends it: their standard
-//! input is a pipe from here, and they stop when it closes.
+//! The node processes of the demonstration. They end with it, however it ends: their standard input is a pipe
+//! from here, and they stop when it closes.
 
 use std::{
     fs::{self, File},
@@ -15,10 +15,10 @@ use tokio::{
 
 use super::{super::council::Founded, Failure};
 
-/// How long a node may take to stop before it is killed.
+/// Time that a node has to stop before it is killed.
 const STOP: Duration = Duration::from_secs(5);
 
-/// The running nodes, by the member's place.
+/// The running nodes, by the index of the member.
 #[derive(Default)]
 pub(super) struct Nodes {
     children: Vec<Option<Child>>,
@@ -30,7 +30,7 @@ impl Nodes {
         (0..council.members.len()).try_for_each(|member| self.start(council, member))
     }
 
-    /// Starts a member's node; what it logs goes to a file in its directory.
+    /// Starts a member's node. Its log goes to a file in its directory.
     pub(super) fn start(&mut self, council: &Founded, member: usize) -> Result<(), Failure> {
         let dir = &council.members[member].dir;
         let failed = |error: std::io::Error| Failure::Unreachable(format!("can't start a node: {error}"));
@@ -50,7 +50,7 @@ impl Nodes {
         Ok(())
     }
 
-    /// SIGKILL.
+    /// Kills a node with SIGKILL.
     pub(super) async fn kill(&mut self, member: usize) -> Result<(), Failure> {
         if let Some(mut child) = self.children[member].take() {
             child.kill().await.map_err(Failure::unreachable)?;
@@ -58,7 +58,7 @@ impl Nodes {
         Ok(())
     }
 
-    /// Fails if a node ended that should run.
+    /// Fails if a node that should be running has ended.
     pub(super) fn check(&mut self) -> Result<(), Failure> {
         for (member, child) in self.children.iter_mut().enumerate() {
             if let Some(child) = child
@@ -70,13 +70,13 @@ impl Nodes {
         Ok(())
     }
 
-    /// Waits a while, and fails if a node ended.
+    /// Waits for a moment, and fails if a node has ended.
     pub(super) async fn watch(&mut self) -> Result<(), Failure> {
         sleep(Duration::from_millis(200)).await;
         self.check()
     }
 
-    /// Waits until something is so, as long as all nodes run.
+    /// Waits until a condition holds, and fails if a node ends.
     pub(super) async fn until(
         &mut self,
         patience: Duration,
@@ -84,7 +84,7 @@ impl Nodes {
         mut condition: impl AsyncFnMut() -> Result<bool, Failure>,
     ) -> Result<(), Failure> {
         let deadline = Instant::now() + patience;
-        // Nodes that do not listen yet are no failure.
+        // A node that does not listen yet is not a failure.
         while !condition().await.unwrap_or(false) {
             self.check()?;
             if Instant::now() > deadline {
@@ -113,12 +113,12 @@ fn log_path(dir: &Path) -> PathBuf {
     dir.join("node.log")
 }
 
-/// Whether a node could not have a port.
+/// Returns true if a node could not get its port.
 pub(super) fn lacked_a_port(dir: &Path) -> bool {
     last_words(dir).is_some_and(|words| words.contains("can't listen for"))
 }
 
-/// The last lines of each node's log, for when something went wrong: the directory is about to go.
+/// Returns the last lines of each node's log after a failure, since the directory is about to be removed.
 pub(super) fn last_words(dir: &Path) -> Option<String> {
     let mut text = String::new();
     for member in fs::read_dir(dir.join("council")).ok()?.flatten() {

@@ -26,7 +26,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     Ok(())
 }
 
-/// Asks a node what it takes to write to it.
+/// Asks a node for the terms of writing to it.
 pub(super) async fn ask(client: &Client) -> Result<MessageTermsJson, Failure> {
     let answer = client.get("/api/v1/messages").await?.success()?;
     serde_json::from_slice(&answer).map_err(Failure::unreachable)

@@ -1,64 +1,77 @@
-//! What `jurat doctor` looks at.
+//! The checks of `jurat doctor`.
 
 use std::{
     fs, io,
     net::{SocketAddr, TcpListener, TcpStream, ToSocketAddrs},
     path::{Path, PathBuf},
+    sync::Arc,
     time::Duration,
 };
 
 use jurat_client::outgoing::Outgoing;
 use jurat_client::time::rfc3339;
 use jurat_log::{BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note};
-use jurat_member::Limits;
-use jurat_server::{Config, FollowingStatus, Loss, PublishingStatus, RunError, SourceShown, Status, losses};
+use jurat_member::{CouncilHistory, Limits};
+use jurat_server::{
+    Config, FollowingStatus, Loss, MemberStatus, OTHER_NETWORK_ADVICE, PublishingStatus, RunError,
+    SourceShown, Status, addresses_of_members, losses,
+};
 use jurat_store::DataDirError;
 use rustix::fs::statvfs;
 
-use super::Finding;
-use crate::{Failure, client::Client, files, status};
+use super::{Finding, hidden_damage};
+use crate::{Failure, client::Client, council::fetch_history, files, names, status};
 
-/// How long the node itself may take to answer.
+/// Time limit for an answer of the node itself.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// How long a member may take to take a connection.
+/// Time limit for connecting to a member.
 const CONNECT: Duration = Duration::from_secs(2);
-/// Free bytes on the disk below which there is a warning.
+/// Number of free bytes on the disk below which there is a warning.
 const SCARCE: u64 = 1 << 30;
-/// Below this, a node may stop at any moment: a new journal segment may not fit.
+/// Number of free bytes below which a node may stop at any moment, since a new journal segment may not fit.
 const NO_ROOM: u64 = 128 << 20;
 
-/// All checks, in an order in which the first that is wrong is most likely the cause of the others.
+/// Runs all checks, in such an order that the first fault is most likely the cause of the others.
 pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Finding>, Failure> {
-    let status = status_of(config)?;
+    let running = ask_node(config)?;
+    let status = running.as_ref().map(|(status, _)| status);
     let mut findings = vec![configuration(config, passphrase)];
     if let Err(error) = Outgoing::new(&config.outgoing, PATIENCE) {
         findings.push(Finding::wrong("outgoing", error.to_string(), "correct [outgoing] in node.toml"));
     }
-    findings.extend(data(config, passphrase, status.is_some()));
+    let (found, history) = data(config, passphrase, status.is_some());
+    findings.extend(found);
     findings.push(clock(config));
     findings.push(disk(config));
-    findings.push(process(config, status.as_ref()));
-    match &status {
+    findings.push(process(config, status));
+    match status {
         Some(Status { following: Some(following), .. }) => findings.extend(sources(following)),
-        Some(status) => findings.push(council(status)),
+        Some(status) => {
+            findings.extend(other_networks(status));
+            findings.push(council(status));
+        }
         None => {
             findings.push(port("HTTP port", config.http.listen, "http.listen"));
             let links = config.peer.iter();
             findings.extend(links.map(|links| port("link port", links.listen, "peer.listen")));
         }
     }
-    findings.extend(members(config));
-    findings.extend(status.as_ref().and_then(|status| status.publishing.as_ref()).map(publishing));
+    let history = running.as_ref().and_then(|(_, history)| history.as_ref()).or(history.as_deref());
+    findings.extend(members(config, history, status));
+    findings.extend(status.and_then(|status| status.publishing.as_ref()).map(publishing));
     findings.extend(mirrors(config));
     findings.push(evidence(config));
     findings.extend(damaged_peers(config));
     Ok(findings)
 }
 
-/// What the node says of itself, if it runs.
-fn status_of(config: &Config) -> Result<Option<Status>, Failure> {
+/// Returns the node's own status and the history of its council, if it is running.
+fn ask_node(config: &Config) -> Result<Option<(Status, Option<CouncilHistory>)>, Failure> {
     let client = Client::new(&format!("http://{}", config.http.listen), PATIENCE)?;
-    Ok(crate::runtime()?.block_on(status::fetch(&client)).ok())
+    crate::runtime()?.block_on(async {
+        let Ok(status) = status::fetch(&client).await else { return Ok(None) };
+        Ok(Some((status, fetch_history(&client).await.ok())))
+    })
 }
 
 fn configuration(config: &Config, passphrase: Option<&[u8]>) -> Finding {
@@ -68,29 +81,50 @@ fn configuration(config: &Config, passphrase: Option<&[u8]>) -> Finding {
         log.map(|log| format!("{} follows the log {log}", config.name))
     } else {
         let files = config.read_files(passphrase).map_err(|error| error.to_string());
-        files.map(|files| format!("{} of the log {}", config.name, files.genesis.origin()))
+        files.map(|files| {
+            let (origin, network) = (files.genesis.origin(), files.genesis.network());
+            format!("{} of the log {origin}, network {network}", config.name)
+        })
     };
     match found {
         Ok(found) => Finding::ok("configuration", found),
-        // It says what to do.
+        // The error already says what to do.
         Err(error) => Finding::wrong("configuration", error, "'jurat run --check' reads it again"),
     }
 }
 
-/// Examines the data directory of a stopped node as a start would.
-fn data(config: &Config, passphrase: Option<&[u8]>, runs: bool) -> Vec<Finding> {
+/// Examines the data directory of a stopped node, reading all of it. Also returns the history
+/// of the council, as far as the directory has it.
+fn data(
+    config: &Config,
+    passphrase: Option<&[u8]>,
+    runs: bool,
+) -> (Vec<Finding>, Option<Arc<CouncilHistory>>) {
     let lost = losses(config).into_iter().map(|loss| match loss {
         Loss::Messages(loss) => Finding::warning("data", loss, "the node starts without it"),
+        Loss::Mark(loss) => Finding::warning("data", loss, "the node starts, and writes the file again"),
         Loss::Mirror(loss) => Finding::wrong("mirror", loss, "the node starts, and does not mirror the log"),
     });
-    let mut findings = lost.collect::<Vec<_>>();
+    let (mut findings, mut history) = (lost.collect::<Vec<_>>(), None);
     if !runs
         && config.follow.is_none()
         && let Ok(files) = config.read_files(passphrase)
     {
+        if let Some(damage) = hidden_damage(config, &files) {
+            findings.push(Finding::wrong("data", damage, "don't start the node until then"));
+            return (findings, None);
+        }
+        let state =
+            if findings.iter().any(|finding| finding.check == "data") { "can be opened" } else { "is whole" };
         findings.push(match jurat_server::examine(config, &files) {
-            Ok(Some(data)) => Finding::ok("data", format!("{} is whole", data.display())),
-            Ok(None) => Finding::ok("data", "there is none yet"),
+            Ok(Some(known)) => {
+                history = Some(known);
+                Finding::ok("data", format!("{} {state}", names::shown(&config.data)))
+            }
+            Ok(None) => {
+                history = files.council.or_else(|| CouncilHistory::new(files.genesis).ok()).map(Arc::new);
+                Finding::ok("data", "there is none yet")
+            }
             Err(RunError::DataDir(DataDirError::InUse { .. })) => Finding::warning(
                 "data",
                 "a process uses it and does not answer",
@@ -99,10 +133,10 @@ fn data(config: &Config, passphrase: Option<&[u8]>, runs: bool) -> Vec<Finding> 
             Err(error) => Finding::wrong("data", error.to_string(), "until then the node does not start"),
         });
     }
-    findings
+    (findings, history)
 }
 
-/// Where a follower reads its log, as the node tells.
+/// Checks the sources of a follower's log, as the node reports them.
 fn sources(following: &FollowingStatus) -> Vec<Finding> {
     let all = following.sources.iter();
     let is_alone = all.clone().all(|source| source.last_error.is_some());
@@ -135,7 +169,7 @@ fn sources(following: &FollowingStatus) -> Vec<Finding> {
     all.map(finding).collect()
 }
 
-/// The clock against the last batch, which was ordered at a time that the council agreed on.
+/// Compares the clock with the last batch, which was ordered at a time that the council agreed on.
 fn clock(config: &Config) -> Finding {
     let now = jurat_server::unix_millis();
     let path = config.data.join("log").join("checkpoint");
@@ -162,7 +196,7 @@ fn clock(config: &Config) -> Finding {
 
 fn disk(config: &Config) -> Finding {
     let there = config.data.ancestors().find(|dir| dir.exists()).unwrap_or(Path::new("."));
-    let shown = there.display();
+    let shown = names::shown(there);
     if let Err(error) = tempfile::tempfile_in(there) {
         return Finding::wrong(
             "disk",
@@ -200,6 +234,16 @@ fn process(config: &Config, status: Option<&Status>) -> Finding {
     }
 }
 
+/// Members whose genesis is another one, as their links tell.
+fn other_networks(status: &Status) -> Option<Finding> {
+    let found = status.other_networks()?;
+    Some(if status.has_quorum {
+        Finding::warning("network", found, OTHER_NETWORK_ADVICE)
+    } else {
+        Finding::wrong("network", found, OTHER_NETWORK_ADVICE)
+    })
+}
+
 fn council(status: &Status) -> Finding {
     let connected = status.members.iter().filter(|member| member.connected).count();
     if status.role == "newcomer" {
@@ -228,7 +272,7 @@ fn council(status: &Status) -> Finding {
     }
 }
 
-/// Whether a port can be listened on that the node, which does not run, will need.
+/// Checks that the node, which is not running, can listen on a port that it needs.
 fn port(check: &'static str, address: SocketAddr, key: &str) -> Finding {
     match TcpListener::bind(address) {
         Ok(_) => Finding::ok(check, format!("{address} is free")),
@@ -238,8 +282,8 @@ fn port(check: &'static str, address: SocketAddr, key: &str) -> Finding {
     }
 }
 
-/// Whether the other members can be reached at the addresses that are configured.
-fn members(config: &Config) -> Vec<Finding> {
+/// Checks that the other members are connected, or can be reached where the node would dial them.
+fn members(config: &Config, history: Option<&CouncilHistory>, status: Option<&Status>) -> Vec<Finding> {
     let reach = |address: &str| -> io::Result<()> {
         let mut last = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
         for address in address.to_socket_addrs()? {
@@ -250,16 +294,31 @@ fn members(config: &Config) -> Vec<Finding> {
         }
         Err(last)
     };
-    let finding = |(name, address): (&String, &String)| match reach(address) {
-        Ok(()) => Finding::ok("member", format!("{name} listens at {address}")),
-        Err(error) => Finding::warning(
-            "member",
-            format!("{name} can't be reached at {address}: {error}"),
-            "is it down, or a firewall between, or the address in [peer.addresses] old?",
-        ),
+    let finding = |(name, addresses): (String, Vec<String>)| {
+        let is_it = |member: &MemberStatus| member.connected && member.name == name;
+        if status.is_some_and(|status| status.members.iter().any(is_it)) {
+            return Some(Finding::ok("member", format!("{name} is connected")));
+        }
+        let mut failures = Vec::new();
+        for address in &addresses {
+            match reach(address) {
+                Ok(()) => return Some(Finding::ok("member", format!("{name} listens at {address}"))),
+                Err(error) => failures.push(format!("{address}: {error}")),
+            }
+        }
+        // Members call a newcomer, which may not know where they are.
+        let advice =
+            "is it down, or a firewall between? If it has moved, its operator announces the new address";
+        (!failures.is_empty()).then(|| {
+            Finding::warning(
+                "member",
+                format!("{name} can't be reached at {}", failures.join(", nor at ")),
+                advice,
+            )
+        })
     };
     if let Some(proxy) = config.outgoing.proxy {
-        // No name may be looked up, nor anybody be reached without it.
+        // With a proxy, no name may be looked up and nobody may be reached without it.
         return vec![match TcpStream::connect_timeout(&proxy, CONNECT) {
             Ok(_) => Finding::ok("proxy", format!("somebody listens at {proxy}")),
             Err(error) => {
@@ -267,10 +326,11 @@ fn members(config: &Config) -> Vec<Finding> {
             }
         }];
     }
-    config.peer.iter().flat_map(|links| &links.addresses).map(finding).collect()
+    let known = history.filter(|_| config.follow.is_none());
+    known.into_iter().flat_map(|history| addresses_of_members(config, history)).filter_map(finding).collect()
 }
 
-/// Reports how a node's publishing goes, from its status.
+/// Reports the state of a node's publishing, from its status.
 fn publishing(publishing: &PublishingStatus) -> Finding {
     let (to, size) = (&publishing.to, publishing.log_size.unwrap_or(0));
     match &publishing.last_error {
@@ -283,17 +343,17 @@ fn publishing(publishing: &PublishingStatus) -> Finding {
     }
 }
 
-/// Whether each mirrored log can be read.
+/// Checks that each mirrored log can be read.
 fn mirrors(config: &Config) -> Vec<Finding> {
     let dir = jurat_store::MirrorDir::new(std::sync::Arc::new(jurat_store::StdFs), &config.mirrors);
     let finding = |log: jurat_store::MirroredLog| {
         Finding::ok("mirror", format!("{}, from {} sources", log.origin(), log.sources().len()))
     };
-    // What is wrong with the others was said.
+    // Faults of the other mirrors were already reported.
     dir.logs().into_iter().flatten().flatten().map(finding).collect()
 }
 
-/// Evidence of forks of other logs and against members, wherever the node keeps it.
+/// Looks for evidence of forks of other logs and against members, wherever the node keeps it.
 fn evidence(config: &Config) -> Finding {
     let mut dirs: Vec<PathBuf> = list(&config.data.join("evidence"));
     dirs.extend(
@@ -311,14 +371,14 @@ fn evidence(config: &Config) -> Finding {
             format!(
                 "{} files that prove a fork or a member's contradiction, such as {}",
                 found.len(),
-                first.display()
+                names::shown(first)
             ),
             "'jurat evidence show' says whose; send it to all who rely on the log",
         ),
     }
 }
 
-/// Peer files that were set aside.
+/// Looks for peer files that were set aside.
 fn damaged_peers(config: &Config) -> Option<Finding> {
     let files = list(&config.mirrors).into_iter().flat_map(|log| list(&log));
     let is_aside = |path: &PathBuf| {
@@ -328,12 +388,12 @@ fn damaged_peers(config: &Config) -> Option<Finding> {
     let first = aside.first()?;
     Some(Finding::wrong(
         "peers",
-        format!("{} peer files were damaged and set aside, such as {}", aside.len(), first.display()),
+        format!("{} peer files were damaged and set aside, such as {}", aside.len(), names::shown(first)),
         "'jurat peer list' shows who is left; add the others again, then remove the file",
     ))
 }
 
-/// What is in a directory; nothing if it is none.
+/// Returns the files in a directory, or nothing if it is not a directory.
 fn list(dir: &Path) -> Vec<PathBuf> {
     fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
 }

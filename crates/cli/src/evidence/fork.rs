@@ -1,11 +1,13 @@
-//! Evidence that a log has forked, as it is printed.
+//! Output of evidence that a log has forked.
 
 use std::path::{Path, PathBuf};
 
 use jurat_log::{Checkpoint, ForkEvidence, ForkSigners, NoteKey};
 use serde::Serialize;
 
-/// What evidence shows, as `--json` prints it.
+use crate::names;
+
+/// The content of the evidence, as `--json` prints it.
 #[derive(Debug, Serialize)]
 pub(super) struct Fork {
     #[serde(serialize_with = "crate::names::serialize")]
@@ -28,7 +30,7 @@ struct Side {
 }
 
 impl Fork {
-    /// What it says, nothing of which is checked but that the two contradict.
+    /// Describes the evidence. Only the contradiction itself was checked.
     pub(super) fn claimed(file: &Path, evidence: &ForkEvidence) -> Self {
         let side = |checkpoint: &Checkpoint| Side {
             log_size: checkpoint.size().value(),
@@ -44,7 +46,7 @@ impl Fork {
         }
     }
 
-    /// What it proves.
+    /// Describes the proof in verified evidence.
     pub(super) fn verified(file: &Path, evidence: &ForkEvidence, signers: &ForkSigners) -> Self {
         let names = |keys: &[NoteKey]| Some(keys.iter().map(ToString::to_string).collect());
         let mut fork = Self::claimed(file, evidence);
@@ -57,7 +59,7 @@ impl Fork {
 
     pub(super) fn describe(&self) -> String {
         let verdict = if self.verified { "has forked" } else { "has forked, it says; nothing was verified" };
-        let mut text = format!("{}: {} {verdict}", self.file.display(), self.origin);
+        let mut text = format!("{}: {} {verdict}", names::shown(&self.file), self.origin);
         for side in &self.checkpoints {
             text += &format!("\n  {} entries, root {}", side.log_size, side.root);
             if let Some(signers) = &side.signers {

@@ -1,4 +1,4 @@
-//! Evidence that a member has contradicted itself, as it is printed.
+//! Output of evidence that a member has contradicted itself.
 
 use std::path::{Path, PathBuf};
 
@@ -6,7 +6,9 @@ use jurat_member::CouncilHistory;
 use jurat_pbft::{Checkpoint, Contradiction, Evidence, EvidenceError, Phase, Signed, Vote};
 use serde::Serialize;
 
-/// What evidence shows, as `--json` prints it.
+use crate::names;
+
+/// The content of the evidence, as `--json` prints it.
 #[derive(Debug, Serialize)]
 pub(super) struct Lie {
     #[serde(serialize_with = "crate::names::serialize")]
@@ -16,20 +18,20 @@ pub(super) struct Lie {
     epoch: u64,
     /// The digest of the council's voting keys.
     council: String,
-    /// The id of the accused.
+    /// The id of the accused member.
     member: u16,
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
     known: Option<Known>,
-    /// What was signed twice.
+    /// The kind of statement that was signed twice.
     signed: &'static str,
-    /// None for checkpoints.
+    /// The view; `None` for checkpoints.
     #[serde(skip_serializing_if = "Option::is_none")]
     view: Option<u64>,
     sequence: u64,
     statements: [Said; 2],
 }
 
-/// What the council's history tells of the accused.
+/// The accused member, as the council's history describes it.
 #[derive(Debug, Serialize)]
 struct Known {
     name: String,
@@ -37,7 +39,7 @@ struct Known {
     origin: String,
 }
 
-/// One of the two that exclude each other.
+/// One of the two statements that exclude each other.
 #[derive(Debug, Serialize)]
 struct Said {
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -48,27 +50,27 @@ struct Said {
     next_council: Option<String>,
 }
 
-/// Why evidence does not hold under a council's history.
+/// The reason why evidence does not hold with a council's history.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum NotProven {
-    /// The history is about others, or a signature does not hold.
+    /// The history is of another council, or a signature is invalid.
     #[error(transparent)]
     Evidence(#[from] EvidenceError),
-    /// The history ends too early.
+    /// The history ends before the epoch of the evidence.
     #[error(
         "it is about epoch {epoch}, and the history ends with epoch {last}: fetch a newer one from a node, at \
          /api/v1/council"
     )]
     Newer {
-        /// The evidence's epoch.
+        /// The epoch of the evidence.
         epoch: jurat_pbft::Epoch,
-        /// The last one of the history.
+        /// The last epoch of the history.
         last: jurat_pbft::Epoch,
     },
 }
 
 impl Lie {
-    /// What it says, nothing of which is checked but that the two exclude each other.
+    /// Describes the evidence. Only the contradiction itself was checked.
     pub(super) fn claimed(file: &Path, evidence: &Evidence) -> Self {
         let (signed, view, sequence, statements) = match evidence.contradiction() {
             Contradiction::Votes(a, b) => {
@@ -99,7 +101,7 @@ impl Lie {
         }
     }
 
-    /// What it proves to who trusts this history.
+    /// Describes the proof, for someone who trusts this history.
     pub(super) fn verified(
         file: &Path,
         evidence: &Evidence,
@@ -124,7 +126,7 @@ impl Lie {
         let Self { network, epoch, council, member, signed, sequence, .. } = self;
         let name = self.known.as_ref().map_or_else(|| format!("member {member}"), |known| known.name.clone());
         let verdict = if self.verified { "" } else { ", it says; nothing was verified" };
-        let mut text = format!("{}: {name} contradicted itself{verdict}\n", self.file.display());
+        let mut text = format!("{}: {name} contradicted itself{verdict}\n", names::shown(&self.file));
         text += &format!("  network  {network}\n  council  epoch {epoch}, {council}\n");
         match &self.known {
             None => text += &format!("  member   {member}\n"),

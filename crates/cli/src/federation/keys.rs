@@ -1,15 +1,17 @@
 //! `jurat federation add-keys`, `add-attestors`, `rotate-key` and `revoke-key`
 
 use clap::Args;
-use jurat_client::registry_json::{Query, Summary};
+use jurat_client::registry_json::{AsOf, FederationShown, Query, RetiredKeyShown};
 use jurat_crypto::VerifyingKey;
-use jurat_trust::{Act, KeyGroup, OrderedTime, RegistryRules, Rotation, TeamId};
+use jurat_trust::{Act, FederationId, KeyBytes, KeyGroup, OrderedTime, RegistryRules, Rotation, TeamId};
 
 use crate::{
     Failure,
+    client::Client,
+    defaults::KeyNames,
     operation::{AskArguments, By, GraceArguments, ask, public_key, team_id},
     output::Output,
-    registry::ask_node,
+    registry::{TypedKey, ask_node},
 };
 
 /// Add keys to the admin group or a team, and say how many must sign; the new keys sign too
@@ -21,7 +23,7 @@ pub(crate) struct AddArguments {
     /// A vkey, hex, or a file with one of them
     #[arg(value_name = "KEY", value_parser = public_key)]
     added: Vec<VerifyingKey>,
-    /// How many of the group must sign from then on
+    /// Number of the group's keys that must sign from then on
     #[arg(long, value_name = "N")]
     threshold: u8,
     /// The team whose keys they are [default: the admin group]
@@ -65,13 +67,13 @@ pub(super) fn add_attestors(arguments: &AttestorArguments, output: Output) -> Re
 #[command(
     after_help = "Example: jurat federation rotate-key ana.pub ana-2027.pub --as fed:lab --key ana.key --key ana-2027.key \\\n    \
     --grace 7 --node http://127.0.0.1:8100\n\
-    Whatever the old key is for: admin, team or attestor."
+    Whatever the old key is for: admin, team or attestor. The new key can be rotated after a day."
 )]
 pub(crate) struct RotateArguments {
-    /// The key that goes: a vkey, hex, or a file with one of them
-    #[arg(value_parser = public_key)]
-    old: VerifyingKey,
-    /// The key that comes
+    /// The old key: a vkey, hex, a file with one of them, or the first digits of an admin's or team's key
+    #[arg(value_parser = TypedKey::new)]
+    old: TypedKey,
+    /// The new key
     #[arg(value_parser = public_key)]
     new: VerifyingKey,
     #[command(flatten)]
@@ -83,7 +85,8 @@ pub(crate) struct RotateArguments {
 }
 
 pub(super) fn rotate(arguments: &RotateArguments, output: Output) -> Result<(), Failure> {
-    let rotation = Rotation { old: arguments.old, new: arguments.new, grace_until: arguments.grace.end() };
+    let old = arguments.old.find(arguments.ask.client()?, &arguments.by.federation)?;
+    let rotation = Rotation { old, new: arguments.new, grace_until: arguments.grace.end() };
     ask(&arguments.by.federation, Act::RotateKey(rotation.into()), &arguments.ask, output)
 }
 
@@ -91,13 +94,14 @@ pub(super) fn rotate(arguments: &RotateArguments, output: Output) -> Result<(), 
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat federation revoke-key ben.pub --as fed:lab --key ana.key --node http://127.0.0.1:8100\n\
-    It stops working at once, or after the grace that you give. Without a node, and in networks that keep the\n    \
-    first version of the rules, it works for another hour unless you say otherwise."
+    It stops working at once, or after the grace that you give. A key that was replaced can be revoked too, as\n\
+    long as it still works. Under the first version of the rules, a key works for another hour unless you say\n\
+    otherwise. Without a node, the version is taken from the genesis."
 )]
 pub(crate) struct RevokeArguments {
-    /// The key: a vkey, hex, or a file with one of them
-    #[arg(value_name = "KEY", value_parser = public_key)]
-    revoked: VerifyingKey,
+    /// The key: a vkey, hex, a file with one of them, or the first digits of an admin's or team's key
+    #[arg(value_name = "KEY", value_parser = TypedKey::new)]
+    revoked: TypedKey,
     #[command(flatten)]
     grace: GraceArguments,
     #[command(flatten)]
@@ -107,24 +111,46 @@ pub(crate) struct RevokeArguments {
 }
 
 pub(super) fn revoke(arguments: &RevokeArguments, output: Output) -> Result<(), Failure> {
+    let (federation, client) = (&arguments.by.federation, arguments.ask.client()?);
+    let rules = arguments.ask.rules()?;
     let grace_until = match arguments.grace.given() {
         Some(until) => until,
-        // Any time that is over.
-        None if ends_at_once(&arguments.ask)? => OrderedTime(0),
+        // Any time in the past will do.
+        None if rules >= RegistryRules::Second.number() => OrderedTime(0),
         None => arguments.grace.end(),
     };
-    let act = Act::RevokeKey { key: arguments.revoked, grace_until };
-    ask(&arguments.by.federation, act, &arguments.ask, output)
+    let key = arguments.revoked.find(arguments.ask.client()?, federation)?;
+    let retired = client.map(|client| retired(&client, federation, &key)).transpose()?.flatten();
+    if let Some(successor) = retired.as_ref().and_then(|retired| retired.successor.as_ref()) {
+        // A thief needs nobody's consent to rotate a key.
+        output.complain(&format!(
+            "this key was replaced by {}, which stays in use: if the rightful holder doesn't have that key, revoke it too",
+            KeyNames::read().beside(successor)
+        ));
+    }
+    if let Some(retired) = retired.filter(|retired| retired.works && rules < RegistryRules::Third.number()) {
+        return Err(Failure::False(format!(
+            "the key was replaced or revoked and works until {}: version {rules} of the registry's rules can't end \
+             that sooner, version {latest} can ('jurat proposal create --adopt-rules {latest}')",
+            retired.works_until,
+            latest = RegistryRules::Third
+        )));
+    }
+    ask(federation, Act::RevokeKey { key, grace_until }, &arguments.ask, output)
 }
 
-/// Whether the network's rules know a revocation without a grace.
-fn ends_at_once(arguments: &AskArguments) -> Result<bool, Failure> {
-    let Some(client) = arguments.client()? else { return Ok(false) };
-    let summary = ask_node::<Summary>(&client, &Query::Summary)?.answer;
-    Ok(summary.rules > RegistryRules::First.number())
+/// Returns the record of an admin's or team's key if it was replaced or revoked.
+fn retired(
+    client: &Client,
+    federation: &FederationId,
+    key: &VerifyingKey,
+) -> Result<Option<RetiredKeyShown>, Failure> {
+    let key = KeyBytes::from(key).to_string();
+    let shown: AsOf<FederationShown> = ask_node(client, &Query::Federation(federation.clone()))?;
+    Ok(shown.answer.retired_keys.into_iter().find(|retired| retired.key == key))
 }
 
-/// As operations have them.
+/// Sorts keys, as operations require.
 fn sorted(keys: &[VerifyingKey]) -> Vec<VerifyingKey> {
     let mut keys = keys.to_vec();
     keys.sort_unstable();

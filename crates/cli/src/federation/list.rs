@@ -28,7 +28,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             table(["FEDERATION", "NAME", "STATUS", "TEAMS", "REPUTATION", ""], rows)
         });
         match page.answer.next {
-            // A node that does not go forward would be asked for ever.
+            // Stop if the node does not advance; otherwise it would be asked for ever.
             Some(next) if after.is_none_or(|after| next > after) => after = Some(next),
             _ => return Ok(()),
         }

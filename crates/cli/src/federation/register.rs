@@ -1,4 +1,4 @@
-//! `jurat federation register`, `configure` and `dissolve`: being there, by which rules.
+//! `jurat federation register`, `configure` and `dissolve`: a federation's registration and rules.
 
 use clap::Args;
 use jurat_client::registry_json::{AsOf, FederationShown, Query};
@@ -36,13 +36,13 @@ pub(crate) struct Arguments {
     /// A key that speaks for it: a vkey, hex, or a file with one of them; repeatable
     #[arg(long = "admin", value_name = "KEY", value_parser = public_key, required = true)]
     admins: Vec<VerifyingKey>,
-    /// How many of the admin keys must sign what it does
+    /// Number of admin keys that must sign its operations
     #[arg(long, default_value_t = 1, value_name = "N")]
     threshold: u8,
     /// A team, as ID=KEY,KEY, or ID=2:KEY,KEY if two of its keys must sign; repeatable
     #[arg(long = "team", value_name = "TEAM", value_parser = team)]
     teams: Vec<NewTeam>,
-    /// Below how many active teams it can't propose, approve or witness
+    /// Minimum number of active teams for proposing, approving and witnessing
     #[arg(long, default_value_t = DEFAULT_MIN_TEAM_COUNT, value_name = "N")]
     min_teams: u8,
     /// Proposals that affect it need no witness from outside
@@ -82,18 +82,22 @@ pub(crate) struct ConfigureArguments {
     /// Its display name
     #[arg(long, value_parser = name)]
     name: Option<Name>,
-    /// Below how many active teams it can't propose, approve or witness
+    /// Minimum number of active teams for proposing, approving and witnessing
     #[arg(long, value_name = "N")]
     min_teams: Option<u8>,
     /// Whether proposals that affect it need a witness from outside
     #[arg(long, value_name = "BOOL")]
     witness: Option<bool>,
+    /// Let a quorum of the council replace the admin keys if they are lost or stolen. Only founders of the council can
+    /// choose this after registration, and it can't be undone
+    #[arg(long)]
+    recoverable: bool,
     #[command(flatten)]
     ask: AskArguments,
 }
 
 pub(super) fn configure(arguments: &ConfigureArguments, output: Output) -> Result<(), Failure> {
-    let ConfigureArguments { by, name, min_teams, witness, ask: asking } = arguments;
+    let ConfigureArguments { by, name, min_teams, witness, recoverable, ask: asking } = arguments;
     let (name, min_teams, witness) = match (name, min_teams, witness) {
         (Some(name), Some(min_teams), Some(witness)) => (name.clone(), *min_teams, *witness),
         _ => {
@@ -113,7 +117,7 @@ pub(super) fn configure(arguments: &ConfigureArguments, output: Output) -> Resul
     };
     let mut settings = Settings::new(name).with_min_team_count(min_teams).map_err(usage)?;
     settings.requires_external_witness = witness;
-    ask(&by.federation, Act::Configure(settings), asking, output)
+    ask(&by.federation, Act::Configure(settings.with_recovery(*recoverable)), asking, output)
 }
 
 /// Dissolve a federation, for good

@@ -63,11 +63,14 @@ fn describe(shown: &AsOf<FederationShown>, names: &KeyNames) -> String {
     for retired in &federation.retired_keys {
         let group = retired.team.as_ref().map_or_else(|| "admin".into(), |team| format!("team {team}"));
         let until = if retired.works {
-            format!("still works until {}", retired.works_until)
+            format!("still works until {}, or until you revoke it", retired.works_until)
         } else {
             "revoked".into()
         };
         text += &format!("\n  retired key of {group}, {until}\n    {}", names.beside(&retired.key));
+        if let Some(successor) = &retired.successor {
+            text += &format!("\n    replaced by {}", names.beside(successor));
+        }
     }
     for evidence in &federation.evidence {
         text += &format!("\n  quarantined for evidence {evidence}");

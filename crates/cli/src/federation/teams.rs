@@ -23,7 +23,7 @@ pub(crate) struct AddArguments {
     /// A key that signs for it: a vkey, hex, or a file with one of them; repeatable
     #[arg(long = "member", value_name = "KEY", value_parser = public_key, required = true)]
     members: Vec<VerifyingKey>,
-    /// How many of the keys must sign
+    /// Number of keys that must sign
     #[arg(long, default_value_t = 1, value_name = "N")]
     threshold: u8,
     #[command(flatten)]
@@ -39,7 +39,7 @@ pub(super) fn add(arguments: &AddArguments, output: Output) -> Result<(), Failur
     ask(&arguments.by.federation, Act::AddTeam(team), &arguments.ask, output)
 }
 
-/// Which team.
+/// Arguments that select a team.
 #[derive(Debug, Args)]
 struct Switched {
     /// The team's id

@@ -1,4 +1,6 @@
-//! Finding attestations in a log's files, wherever they lie: no node is asked.
+//! Search for attestations in the files of a log, without a node.
+
+use std::ffi::OsStr;
 
 use jurat_log::{
     Entry, Fetch as _, LOOKUP_RUN, MAX_LOOKUP_BYTES, SearchTerm, TILE_WIDTH, looked_up, lookup_path,
@@ -11,10 +13,10 @@ use crate::{
     output::Output,
 };
 
-/// Shows what a log has of a term, and says how much that is.
+/// Prints the entries of a log that match a term. Returns their number.
 pub(super) fn run(
     arguments: &Arguments,
-    log: &str,
+    log: &OsStr,
     term: SearchTerm,
     output: Output,
 ) -> Result<usize, Failure> {
@@ -22,7 +24,8 @@ pub(super) fn run(
     let mut source = log.reader.source_mut().clone();
     let (size, width, mut shown) = (log.checkpoint.size().value(), TILE_WIDTH as u64, 0);
     for first in (0..size).step_by(usize::try_from(LOOKUP_RUN).unwrap_or(usize::MAX)) {
-        // The last run, which still grows, has no look-up files; nor have logs that no node published.
+        // The last run, which is still growing, has no look-up files. Neither have logs that no node has
+        // published.
         let (path, is_whole) = (lookup_path(first / LOOKUP_RUN, term), first + LOOKUP_RUN <= size);
         let file = is_whole.then(|| source.fetch(&path, MAX_LOOKUP_BYTES)).transpose();
         let places = file.map_err(Failure::unreachable)?.flatten().and_then(|file| looked_up(&file, term));
@@ -36,7 +39,7 @@ pub(super) fn run(
                 return Ok(shown);
             }
             for (index, bytes) in (bundle * width..).zip(log.bundle(bundle)?) {
-                // Look-up files may lead to something else, too.
+                // Look-up files may also lead to entries that don't match.
                 if !SearchTerm::of_entry(&bytes).contains(&term) {
                     continue;
                 }

@@ -1,4 +1,4 @@
-//! Changing a gate: proposing, and waiting until the council has ordered it.
+//! Changes of a gate: a proposal, and the wait until the council has ordered it.
 
 use std::{
     path::PathBuf,
@@ -12,12 +12,12 @@ use jurat_server::{GateAnswer, GateRequest, OutcomeJson};
 use super::{ask_gates, gates, other_answer, shown};
 use crate::{Failure, output::Output};
 
-/// How often the node is asked whether the change counts.
+/// Time between two questions to the node whether the change has taken effect.
 const POLL: Duration = Duration::from_millis(200);
-/// How often a change is proposed again when another one came first.
+/// Number of times that a change is proposed if others come first.
 const ATTEMPTS: usize = 5;
 
-/// Which gate, and how long to wait.
+/// Arguments that select a gate, and the time to wait for a change.
 #[derive(Debug, Args)]
 pub(super) struct ChangeArguments {
     /// The directory of your node, which must be running
@@ -29,7 +29,8 @@ pub(super) struct ChangeArguments {
     wait: u64,
 }
 
-/// Proposes a change, again if another member's came first, and waits until it counts.
+/// Proposes a change and waits until it takes effect. If another member's change comes first, it is proposed
+/// again.
 pub(super) fn propose(
     arguments: &ChangeArguments,
     request: impl Fn() -> GateRequest,

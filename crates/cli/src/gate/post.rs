@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use data_encoding::BASE64;
-use jurat_gates::MAX_POST_BYTES;
+use jurat_member::MAX_SHARED_BYTES;
 use jurat_server::{GateAnswer, GateRequest};
 
 use super::{ask_gates, other_answer};
@@ -14,7 +14,8 @@ use crate::{Failure, files, output::Output};
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat gate post council/node-1 'snow on the pass' --text 'closed above 2000 m'\n\
-    Members that are away can read it for a week. Without --text and --file it is read from standard input."
+    Members that are away can read it for a week. Without --text and --file it is read from standard input.\n\
+    All members of the council keep each post, so it has at most 55 KiB; `jurat dm send` takes longer files."
 )]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
@@ -24,21 +25,27 @@ pub(crate) struct Arguments {
     /// The text to post
     #[arg(long, value_name = "TEXT", conflicts_with = "file")]
     text: Option<String>,
-    /// A file with the content
+    /// A file, which keeps its name
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
+    /// The post that this one answers: its id, or the first digits of it
+    #[arg(long, value_name = "ID")]
+    reply_to: Option<String>,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let content = match (&arguments.text, &arguments.file) {
         (Some(text), _) => text.clone().into_bytes(),
-        (_, Some(path)) => files::read_content(path, MAX_POST_BYTES, "post")?,
-        _ => files::read_standard_input(MAX_POST_BYTES, "post")?,
+        (_, Some(path)) => files::read_content(path, MAX_SHARED_BYTES, "post")?,
+        _ => files::read_standard_input(MAX_SHARED_BYTES, "post")?,
     };
-    let request = GateRequest::Post { gate: arguments.gate.clone(), content: BASE64.encode(&content) };
-    match ask_gates(&arguments.dir, request)? {
-        GateAnswer::Done => output.say("posted"),
-        _ => return Err(other_answer()),
-    }
+    let request = GateRequest::Post {
+        gate: arguments.gate.clone(),
+        content: BASE64.encode(&content),
+        file: arguments.file.as_deref().and_then(files::name_of),
+        reply_to: arguments.reply_to.clone(),
+    };
+    let GateAnswer::Posted(posted) = ask_gates(&arguments.dir, request)? else { return Err(other_answer()) };
+    output.result(&posted, || format!("posted, {}", posted.id));
     Ok(())
 }

@@ -1,80 +1,169 @@
 //! `jurat gate read`
 
-use std::path::PathBuf;
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
 
 use clap::Args;
 use data_encoding::BASE64;
-use jurat_server::{GateAnswer, GateJson, GateRequest, NoteJson};
-use serde::Serialize;
+use jurat_server::{GateAnswer, GateJson, GateRequest, NoteJson, PlacedNoteJson};
+use zeroize::Zeroizing;
 
 use super::{ask_gates, gates, other_answer};
-use crate::{Failure, output::Output, topic::shown_text};
+use crate::{
+    Failure,
+    handler::{Head, handle},
+    output::Output,
+    owner::{reading_erases, watch},
+    saved_files::save,
+    text::{SHORT_ID, is_file, short_id, shown_content, shown_text},
+};
 
-/// Show the posts and changes in your node's gates, and erase them
+/// Show the posts and changes in your node's gates that you have not read yet
 #[derive(Debug, Args)]
-#[command(after_help = "Example: jurat gate read council/node-2\n\
-    Unread posts are erased after a week. Your node's own posts are not shown.")]
+#[command(after_help = "Examples: jurat gate read council/node-2 --follow\n\
+    jurat gate read council/node-2 --follow --exec ./on-post\n\
+    What was written out counts as read. --all shows it again; your node keeps it for a week\n\
+    (mail.keep_read_days). To erase it, use `jurat gate erase`; to answer a post, `jurat gate post --reply-to`.\n\
+    Your node's own posts are not shown.\n\
+    --exec gives a post to a command on its standard input, and who said what where in JURAT_ID, JURAT_FROM,\n\
+    JURAT_TIME, JURAT_GATE, JURAT_FILE and JURAT_REPLY_TO. If the command fails, the post stays unread.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     dir: PathBuf,
-    /// One gate only: its name, or the first digits of its id
+    /// Only this gate: its name, or the first digits of its id
     gate: Option<String>,
-    /// Leave it there
+    /// Show posts and changes that you have read before, too
+    #[arg(long)]
+    all: bool,
+    /// Don't mark anything as read
     #[arg(long)]
     keep: bool,
+    /// Wait for more
+    #[arg(long)]
+    follow: bool,
+    /// Save files in this directory, under their names; none is overwritten
+    #[arg(long, value_name = "DIR")]
+    save: Option<PathBuf>,
+    /// Run a command for each post; changes are shown
+    #[arg(long, value_name = "COMMAND")]
+    exec: Option<String>,
 }
 
-/// What a program is told: the gate, and what was said in it.
-#[derive(Serialize)]
-struct Line<'a> {
-    gate: &'a str,
-    name: &'a str,
-    #[serde(flatten)]
-    note: &'a NoteJson,
+/// The reader's place in one gate.
+struct Progress {
+    /// The last number that was shown.
+    after: u64,
+    /// True if posts are marked as read. A mark covers all earlier posts, so none may follow one that stays unread.
+    marks: bool,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let mut shown = BTreeMap::new();
+    show_new(arguments, &mut shown, output)?;
+    if !arguments.follow {
+        return Ok(());
+    }
+    watch(&arguments.dir, || {
+        output.written()?;
+        show_new(arguments, &mut shown, output)
+    })
+}
+
+/// Shows the posts and changes that were not shown yet.
+fn show_new(
+    arguments: &Arguments,
+    shown: &mut BTreeMap<String, Progress>,
+    output: Output,
+) -> Result<(), Failure> {
     for gate in gates(&arguments.dir, arguments.gate.as_deref())? {
-        let mut after = 0;
+        let first = if arguments.all { 0 } else { gate.read };
+        let Progress { after, marks } =
+            shown.entry(gate.id.clone()).or_insert(Progress { after: first, marks: !arguments.keep });
         loop {
-            let request = GateRequest::Read { gate: gate.id.clone(), after };
+            let request = GateRequest::Read { gate: gate.id.clone(), after: *after };
             let GateAnswer::Notes(notes) = ask_gates(&arguments.dir, request)? else {
                 return Err(other_answer());
             };
-            for note in &notes {
-                let line = Line { gate: &gate.id, name: &gate.name, note };
-                output.result(&line, || shown(&gate, note));
+            if notes.is_empty() {
+                break;
             }
-            let Some(last) = notes.last() else { break };
-            after = last.number;
-            if !arguments.keep {
-                // What was not written out stays.
-                output.stored()?;
-                ask_gates(&arguments.dir, GateRequest::HasRead { gate: gate.id.clone(), through: after })?;
+            for note in &notes {
+                let is_read = show(arguments, &gate, note, output)?;
+                if *marks && !is_read && arguments.follow {
+                    // Later posts would stay unread as well, until the gate is full and takes no more.
+                    return Err(Failure::Usage(
+                        "can't follow beyond a file that is not saved: add --save DIR".into(),
+                    ));
+                }
+                *marks &= is_read;
+                *after = note.number;
+                if *marks {
+                    // A post that was not written out stays unread. Each is marked on its own, since a reader
+                    // may end after the first.
+                    output.stored()?;
+                    let read = GateRequest::HasRead { gate: gate.id.clone(), through: note.number };
+                    ask_gates(&arguments.dir, read)?;
+                }
             }
         }
     }
     Ok(())
 }
 
-fn shown(gate: &GateJson, note: &NoteJson) -> String {
-    let name = shown_text(gate.name.as_bytes());
-    let (time, from) = (&note.time, &note.from);
-    let said = match &note.content {
+/// Shows a post or a change. Returns false if it must stay unread: the node would erase a file that was not saved.
+fn show(arguments: &Arguments, gate: &GateJson, note: &NoteJson, output: Output) -> Result<bool, Failure> {
+    let content = note.content.as_ref().map(|content| BASE64.decode(content.as_bytes()).unwrap_or_default());
+    let content = content.map(Zeroizing::new);
+    let (file, time) = (note.file.as_deref(), note.written.as_ref().unwrap_or(&note.time));
+    let saved = match &content {
         Some(content) => {
-            format!("{from}: {}", shown_text(&BASE64.decode(content.as_bytes()).unwrap_or_default()))
+            let id = note.id.as_ref().unwrap_or(&gate.id);
+            save(arguments.save.as_deref(), id, file, content)?
         }
-        None if note.kind == "joined" => format!("({from} invited this node: epoch {})", note.epoch),
-        None => {
-            let mut did = Vec::new();
-            for (verb, whom) in [("added", &note.added), ("removed", &note.removed)] {
-                if !whom.is_empty() {
-                    did.push(format!("{verb} {}", whom.join(", ")));
-                }
-            }
-            let did = if did.is_empty() { "renewed its keys".into() } else { did.join(" and ") };
-            format!("({from} {did}: epoch {})", note.epoch)
-        }
+        None => None,
     };
-    format!("{time}  {name}  {said}")
+    if let (Some(command), Some(content)) = (&arguments.exec, &content) {
+        let head = Head {
+            id: note.id.as_deref().unwrap_or_default(),
+            from: &note.from,
+            time,
+            gate: &gate.name,
+            file,
+            reply_to: note.reply_to.as_deref(),
+        };
+        return handle(command, &head, content).map(|()| true);
+    }
+    let placed = PlacedNoteJson { gate: &gate.id, name: &gate.name, note };
+    output.result(&placed, || {
+        let said = match &content {
+            Some(content) => said(note, content, saved.as_deref()),
+            None => format!("({})", done(note)),
+        };
+        let id = note.id.as_deref().map_or("", short_id);
+        let late = note.arrived_late().map(|time| format!("  (arrived {time})")).unwrap_or_default();
+        format!("{id:SHORT_ID$}  {time}{late}  {}  {said}", shown_text(gate.name.as_bytes()))
+    });
+    let is_left_out =
+        !output.is_json() && saved.is_none() && content.is_some_and(|content| is_file(&content, file));
+    Ok(!(is_left_out && reading_erases(&arguments.dir)?))
+}
+
+/// A post for people.
+fn said(note: &NoteJson, content: &[u8], saved: Option<&Path>) -> String {
+    let answers = note.reply_to.as_deref().map(|id| format!(" (answers {})", short_id(id)));
+    let content = shown_content(content, note.file.as_deref(), saved, "--all --save DIR");
+    format!("{}{}: {content}", note.from, answers.unwrap_or_default())
+}
+
+/// A change for people.
+fn done(NoteJson { from, epoch, kind, added, removed, .. }: &NoteJson) -> String {
+    if kind == "joined" {
+        return format!("{from} invited this node: epoch {epoch}");
+    }
+    let done = [("added", added), ("removed", removed)].into_iter().filter(|(_, whom)| !whom.is_empty());
+    let done: Vec<String> = done.map(|(verb, whom)| format!("{verb} {}", whom.join(", "))).collect();
+    let done = if done.is_empty() { "renewed its keys".into() } else { done.join(" and ") };
+    format!("{from} {done}: epoch {epoch}")
 }

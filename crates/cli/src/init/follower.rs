@@ -16,10 +16,11 @@ use zeroize::Zeroizing;
 use crate::{
     Failure, council, files,
     mirror::{RuleArguments, chosen_log, mirror_dir},
+    names,
     output::Output,
 };
 
-/// The node, as `--json` prints it.
+/// The new node, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Made {
     origin: String,
@@ -29,15 +30,15 @@ struct Made {
     #[serde(serialize_with = "crate::names::serialize")]
     dir: PathBuf,
     http: String,
-    /// The key of its cosignatures.
+    /// The vkey of its cosignatures.
     vkey: String,
-    /// Where the log is read, and submissions go.
+    /// The URLs from which the log is read, and to which submissions go.
     sources: Vec<String>,
-    /// The network whose council is followed, if one is.
+    /// The id of the network, if the node follows a council.
     network: Option<String>,
 }
 
-/// Makes the directory of a follower.
+/// Creates the directory of a follower.
 pub(super) fn make(
     dir: &Path,
     name: &str,
@@ -87,11 +88,11 @@ fn describe(made: &Made) -> String {
         made.origin,
         made.http,
         made.vkey,
-        made.dir.display()
+        names::shown(&made.dir)
     )
 }
 
-/// The configuration of a follower, with a comment for each key.
+/// Returns the configuration of a follower, with a comment for each key.
 fn node_toml(name: &MemberName, origin: &Origin, http: SocketAddr) -> String {
     format!(
         "# Configuration of a Jurat node that follows a log. All keys but the first two can also be set by\n\

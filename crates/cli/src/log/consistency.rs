@@ -33,7 +33,7 @@ struct Proof {
     old_root: String,
     new_size: u64,
     new_root: String,
-    /// In hex.
+    /// The hashes of the proof, in hex.
     hashes: Vec<String>,
 }
 

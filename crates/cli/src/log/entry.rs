@@ -37,7 +37,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let log = arguments.log.open()?;
     let bytes = log.entry(arguments.index)?;
     let not_an_entry = |error: &dyn std::fmt::Display| {
-        Failure::False(format!("entry {} is none of a Jurat log: {error}", arguments.index))
+        Failure::False(format!("entry {} is not one of a Jurat log: {error}", arguments.index))
     };
     let decoded = Entry::decode(&bytes).map_err(|error| not_an_entry(&error))?;
     let attestation = match &decoded {

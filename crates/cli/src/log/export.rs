@@ -9,8 +9,8 @@ use clap::Args;
 use jurat_log::{RightEdge, TileCoord, TileKind, leaf_hash, push_entry};
 use serde::Serialize;
 
-use super::source::LogArguments;
-use crate::{Failure, files, output::Output};
+use super::source::{LogArguments, OpenedLog};
+use crate::{Failure, files, names, output::Output};
 
 /// Copy a log, every entry checked, into a directory of tiles that any web server can serve
 #[derive(Debug, Args)]
@@ -23,12 +23,12 @@ pub(crate) struct Arguments {
     out: PathBuf,
     #[command(flatten)]
     log: LogArguments,
-    /// Who must have signed the checkpoint
-    #[arg(long, value_name = "FILE")]
+    /// The policy that the checkpoint must satisfy
+    #[arg(short = 'p', long, value_name = "FILE")]
     policy: PathBuf,
 }
 
-/// What was copied, as `--json` prints it.
+/// The copy, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Exported {
     #[serde(serialize_with = "crate::names::serialize")]
@@ -42,7 +42,24 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let out = &arguments.out;
     let log = arguments.log.open(Some(&arguments.policy))?;
     fs::create_dir(out)
-        .map_err(|error| Failure::Unreachable(format!("can't make {}: {error}", out.display())))?;
+        .map_err(|error| Failure::Unreachable(format!("can't make {}: {error}", names::shown(out))))?;
+    let exported = copy(&log, out, output).inspect_err(|_| {
+        // It was made here, and half a log is none. The reason is told, whatever becomes of this.
+        let _ = fs::remove_dir_all(out);
+    })?;
+    output.result(&exported, || {
+        format!(
+            "{}: {} entries of {}, root {}",
+            names::shown(out),
+            exported.log_size,
+            exported.origin,
+            exported.root
+        )
+    });
+    Ok(())
+}
+
+fn copy(log: &OpenedLog, out: &Path, output: Output) -> Result<Exported, Failure> {
     let bar = output.progress(log.bundles(), "copying");
     let mut edge = RightEdge::new();
     for index in 0..log.bundles() {
@@ -64,33 +81,23 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
     bar.finish_and_clear();
     if edge.root() != *log.checkpoint.root() {
-        // Each entry was checked against the checkpoint's tree.
+        // This can't happen, since each entry was checked against the checkpoint's tree.
         return Err(Failure::False("the entries don't make the checkpoint's root".into()));
     }
-    // Last: a directory without it is no log.
+    // The checkpoint comes last: a directory without it is not a log.
     write(out, "checkpoint", log.note.to_string().as_bytes())?;
-    let exported = Exported {
-        dir: out.clone(),
+    Ok(Exported {
+        dir: out.into(),
         origin: log.checkpoint.origin().to_string(),
         log_size: log.size().value(),
         root: edge.root().to_string(),
-    };
-    output.result(&exported, || {
-        format!(
-            "{}: {} entries of {}, root {}",
-            out.display(),
-            exported.log_size,
-            exported.origin,
-            exported.root
-        )
-    });
-    Ok(())
+    })
 }
 
 fn write(dir: &Path, path: &str, bytes: &[u8]) -> Result<(), Failure> {
     let path = dir.join(path);
     let unwritable =
-        |error: std::io::Error| Failure::Unreachable(format!("can't write {}: {error}", path.display()));
+        |error: std::io::Error| Failure::Unreachable(format!("can't write {}: {error}", names::shown(&path)));
     fs::create_dir_all(path.parent().unwrap_or(dir)).map_err(unwritable)?;
     files::write_whole(&path, bytes)
 }

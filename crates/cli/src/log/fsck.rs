@@ -1,38 +1,57 @@
 //! `jurat log fsck`
 
-use std::{path::PathBuf, sync::Arc};
+mod other_copy;
+
+use std::{
+    panic::{AssertUnwindSafe, catch_unwind},
+    path::PathBuf,
+    sync::Arc,
+};
 
 use clap::Args;
 use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, Note, TreeSize};
 use jurat_member::{CouncilHistory, Genesis, State};
 use jurat_server::Config;
-use jurat_store::{DataDir, LogError, LogReader, LogStore, StdFs};
+use jurat_store::{DataDir, FsckReport, LogError, LogReader, LogStore, RepairReport, ScratchFs, StdFs, Vfs};
 use serde::Serialize;
 
-use crate::{Failure, output::Output};
+use self::other_copy::OtherCopy;
+use crate::{Failure, names, output::Output};
 
 /// Check a stopped node's log from the entries up: hashes, tiles, index, root, checkpoints
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat log fsck council/node-1\n\
-    Repairs nothing. Exit code 1 if anything is wrong; each finding names its file.")]
+    Exit code 1 if anything is wrong, or still wrong after --repair; each finding names its file.\n\
+    A repair trusts only the root that this node recorded. Run it as the node's user.")]
 pub(crate) struct Arguments {
     /// The node's directory, with its node.toml
     dir: PathBuf,
+    /// Replace missing and damaged tiles and bundles; the damaged ones are kept in data/damaged
+    #[arg(long)]
+    repair: bool,
+    /// Another copy of the log: a member, a mirror or a backup; several are tried in order. Without one, only tiles
+    /// of hashes can be repaired
+    #[arg(long, requires = "repair", num_args = 1.., value_name = "URL|DIR")]
+    from: Vec<String>,
 }
 
-/// What was found, as `--json` prints it.
+/// The findings, as `--json` prints them.
 #[derive(Debug, Serialize)]
 struct Report {
     #[serde(serialize_with = "crate::names::serialize")]
     data: PathBuf,
     log_size: u64,
     root: String,
-    /// How many certified checkpoints were checked.
+    /// Number of certified checkpoints that were checked.
     checkpoints: u64,
     findings: Vec<Finding>,
-    /// Findings beyond those that are listed.
+    /// Number of findings that are not listed.
     more: u64,
+    /// Number of files that were replaced.
+    repaired: u64,
+    /// The first problem with each copy that had one.
+    source_problems: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -45,22 +64,62 @@ struct Finding {
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
     let genesis = config.read_genesis().map_err(Failure::unreachable)?;
-    let dir =
-        DataDir::open(Arc::new(StdFs), &config.data, genesis.network()).map_err(Failure::unreachable)?;
-    let checked = jurat_store::fsck(&dir).map_err(Failure::unreachable)?;
+    let open = |vfs: Arc<dyn Vfs>| {
+        DataDir::open_existing(vfs, &config.data, genesis.network())
+            .map_err(Failure::unreachable)?
+            .ok_or_else(|| {
+                let data = names::shown(&config.data);
+                Failure::Unreachable(format!("there is no log in {data} yet: the node has not run"))
+            })
+    };
+    let mut dir = open(Arc::new(StdFs))?;
+    let index = config.data.join("index.redb");
+    let unrepaired = |left| RepairReport { repaired: 0, left, sources: Vec::new() };
+    let RepairReport { repaired, left: mut checked, sources } =
+        if let Err(error) = LogStore::check_index(&config.data) {
+            // Nothing may be written to a damaged index, or repaired to match its root.
+            drop(dir);
+            dir = open(Arc::new(ScratchFs::default()))?;
+            // The database panics at some kinds of damage.
+            let Ok(Ok(FsckReport { head, .. })) = catch_unwind(AssertUnwindSafe(|| jurat_store::scrub(&dir)))
+            else {
+                return Err(Failure::unreachable(error));
+            };
+            let findings = vec![jurat_store::Finding { path: index.clone(), problem: error.to_string() }];
+            unrepaired(FsckReport { head, findings, more: 0 })
+        } else if arguments.repair {
+            let runtime = crate::runtime()?;
+            let copies = arguments.from.iter().map(|from| OtherCopy::new(from, &config, &runtime));
+            jurat_store::repair(&dir, &mut copies.collect::<Result<Vec<_>, _>>()?)
+                .map_err(Failure::unreachable)?
+        } else {
+            unrepaired(jurat_store::scrub(&dir).map_err(Failure::unreachable)?)
+        };
+    // A damaged entry would make a sound index look wrong.
+    if checked.findings.is_empty() {
+        checked = jurat_store::fsck(&dir).map_err(Failure::unreachable)?;
+    }
     let finding = |finding: jurat_store::Finding| Finding { path: finding.path, problem: finding.problem };
     let mut findings: Vec<Finding> = checked.findings.into_iter().map(finding).collect();
     let mut checkpoints = 0;
-    // Roots can be compared only with a log that holds together.
+    // Roots can only be compared with an undamaged log.
     if findings.is_empty() {
         let (store, state) = LogStore::open(&dir).map_err(Failure::unreachable)?;
         let history = council(genesis, &state)?;
         let problems;
         (checkpoints, problems) =
             check_checkpoints(&store.reader(), &history).map_err(Failure::unreachable)?;
-        let path = config.data.join("index.redb");
-        findings.extend(problems.into_iter().map(|problem| Finding { path: path.clone(), problem }));
+        findings.extend(problems.into_iter().map(|problem| Finding { path: index.clone(), problem }));
     }
+    let advice = if findings.iter().any(|finding| finding.path == index) {
+        "the index can't be repaired: put the very same file back, or never use \
+         the node's key again: docs/operating.md, \"A lost or an old data directory\""
+    } else if arguments.repair {
+        "name another member, a mirror or a backup with --from, and keep the data directory"
+    } else {
+        "'jurat log fsck DIR --repair --from URL' takes these files from another member, a mirror or a backup"
+    };
+    let sources = arguments.from.iter().zip(sources);
     let report = Report {
         data: config.data,
         log_size: checked.head.size.value(),
@@ -68,18 +127,22 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         checkpoints,
         findings,
         more: checked.more,
+        repaired,
+        source_problems: sources
+            .filter_map(|(from, problem)| Some(format!("{from}: {}", problem?)))
+            .collect(),
     };
     output.result(&report, || describe(&report));
     match report.findings.len() {
         0 => Ok(()),
         found => Err(Failure::False(format!(
-            "the log is damaged, {} findings; restore these files from a backup or a mirror",
+            "the log is damaged, {} findings; {advice}",
             found as u64 + report.more
         ))),
     }
 }
 
-/// The council's history as it is stored with the log.
+/// Returns the council's history that is stored with the log.
 fn council(genesis: Genesis, state: &[u8]) -> Result<CouncilHistory, Failure> {
     if state.is_empty() {
         return CouncilHistory::new(genesis).map_err(Failure::unreachable);
@@ -111,7 +174,7 @@ fn check_checkpoint(
     root: Digest,
     history: &CouncilHistory,
 ) -> Result<(), String> {
-    let note = Note::parse(text.as_bytes()).map_err(|error| format!("is no note: {error}"))?;
+    let note = Note::parse(text.as_bytes()).map_err(|error| format!("is not a signed note: {error}"))?;
     let policy = history.policy_of(history.epoch_at(size)).ok().flatten().ok_or("has no policy")?;
     let endorsed = policy.check(&note).map_err(|error| format!("is not certified: {error}"))?;
     let (stated_size, stated_root) = (endorsed.checkpoint.size(), *endorsed.checkpoint.root());
@@ -124,13 +187,19 @@ fn check_checkpoint(
 fn describe(report: &Report) -> String {
     let mut text = format!(
         "{}\n  log          {} entries\n  root         {}\n  checkpoints  {} checked",
-        report.data.display(),
+        names::shown(&report.data),
         report.log_size,
         report.root,
         report.checkpoints
     );
+    if report.repaired > 0 {
+        text += &format!("\n  repaired     {} of its files", report.repaired);
+    }
+    for problem in &report.source_problems {
+        text += &format!("\n  source       {problem}");
+    }
     for finding in &report.findings {
-        text += &format!("\n  {}: {}", finding.path.display(), finding.problem);
+        text += &format!("\n  {}: {}", names::shown(&finding.path), finding.problem);
     }
     if report.more > 0 {
         text += &format!("\n  and {} more", report.more);

@@ -1,6 +1,6 @@
 //! `jurat log import`
 
-use std::{path::PathBuf, time::Duration};
+use std::{ffi::OsString, path::PathBuf, time::Duration};
 
 use clap::Args;
 use jurat_log::{Attestation, Entry};
@@ -10,7 +10,8 @@ use serde_json::Value;
 use super::source::LogArguments;
 use crate::{Failure, client::Client, output::Output};
 
-/// Longer than a node waits, so that it is the node that says why there is no receipt.
+/// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no
+/// receipt.
 const TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Submit the attestations of one log to another
@@ -32,20 +33,20 @@ pub(crate) struct Arguments {
 struct SourceArguments {
     /// Where the old log is: a URL, a directory of tiles, or a node's directory
     #[arg(long, value_name = "URL|DIR")]
-    log: String,
-    /// Who must have signed the old log's checkpoint
-    #[arg(long, value_name = "FILE")]
+    log: OsString,
+    /// The policy that the old log's checkpoint must satisfy
+    #[arg(short = 'p', long, value_name = "FILE")]
     policy: PathBuf,
 }
 
-/// What came of it, as `--json` prints it.
+/// The result, as `--json` prints it.
 #[derive(Debug, Default, Serialize)]
 struct Imported {
-    /// Attestations in the old log.
+    /// Number of attestations in the old log.
     attestations: u64,
-    /// Other entries, which mean nothing elsewhere.
+    /// Number of other entries, which have no meaning in another log.
     skipped: u64,
-    /// Attestations that the node refused.
+    /// Number of attestations that the node refused.
     refused: u64,
     /// The size of the new log by the last receipt.
     log_size: u64,
@@ -102,12 +103,14 @@ async fn submit(
         Failure::Unreachable(format!("the node's answer makes no sense: {error}"))
     };
     let mut answered = 0;
-    for line in answer.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
-        let line: Value = serde_json::from_slice(line).map_err(|error| nonsense(&error))?;
+    for line in
+        str::from_utf8(&answer).map_err(|error| nonsense(&error))?.lines().filter(|line| !line.is_empty())
+    {
+        let line: Value = serde_json::from_str(line).map_err(|error| nonsense(&error))?;
         answered += 1;
         match line.get("log_size").and_then(Value::as_u64) {
             Some(size) => imported.log_size = imported.log_size.max(size),
-            // What waits for a quorum is not refused: the whole run can be repeated.
+            // An attestation that is waiting for a quorum was not refused: the whole run can be repeated.
             None if line
                 .pointer("/error/status")
                 .and_then(Value::as_u64)

@@ -7,7 +7,7 @@ use jurat_log::{Entry, InclusionProof, LeafIndex, ProveError, Receipt, leaf_hash
 use serde::Serialize;
 
 use super::source::{CheckedLogArguments, proof_failure};
-use crate::{Failure, files, output::Output};
+use crate::{Failure, attest::write_receipt, names, output::Output};
 
 /// Prove that an entry is in the log: make its receipt from the log's tiles
 #[derive(Debug, Args)]
@@ -21,7 +21,7 @@ pub(crate) struct Arguments {
     #[command(flatten)]
     log: CheckedLogArguments,
     /// Write the receipt to a file
-    #[arg(short, long, value_name = "FILE")]
+    #[arg(short, long, alias = "output", value_name = "FILE")]
     out: Option<PathBuf>,
 }
 
@@ -32,7 +32,7 @@ struct Proof {
     leaf_hash: String,
     log_size: u64,
     root: String,
-    /// In hex, the leaf's sibling first.
+    /// The hashes of the proof, in hex, beginning with the leaf's sibling.
     hashes: Vec<String>,
 }
 
@@ -43,8 +43,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let proof = InclusionProof::generate(&log.reader, index, log.size()).map_err(prove_failure)?;
     let (leaf, root) = (leaf_hash(&bytes), *log.checkpoint.root());
     proof.verify(index, log.size(), &leaf, &root).map_err(|error| Failure::False(error.to_string()))?;
-    let entry = Entry::decode(&bytes)
-        .map_err(|error| Failure::False(format!("no receipt of what is no entry: {error}")))?;
+    let entry = Entry::decode(&bytes).map_err(|error| {
+        Failure::False(format!("can't make a receipt, since this is not an entry of a Jurat log: {error}"))
+    })?;
     let shown = Proof {
         index: index.value(),
         leaf_hash: leaf.to_string(),
@@ -54,15 +55,15 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     };
     let receipt = match &entry {
         Entry::Attestation(attestation) => Receipt::new(attestation, index, proof, &log.note),
-        // A C2SP tlog-proof all the same, which 'jurat verify --leaf' holds against the leaf hash.
+        // The result is still a C2SP tlog-proof, which 'jurat verify --leaf' checks against the leaf hash.
         _ => Receipt::without_extra(index, proof, &log.note),
     };
     let receipt = receipt.to_string();
     if let Some(out) = &arguments.out {
-        files::write_whole(out, receipt.as_bytes())?;
+        write_receipt(out, &receipt, output)?;
     }
     output.result(&shown, || match &arguments.out {
-        Some(out) => format!("{}: entry {} of {}", out.display(), shown.index, shown.log_size),
+        Some(out) => format!("{}: entry {} of {}", names::shown(out), shown.index, shown.log_size),
         None => receipt.trim_end().to_owned(),
     });
     Ok(())

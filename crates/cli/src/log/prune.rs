@@ -11,7 +11,7 @@ use jurat_log::{TileCoord, TreeSize};
 use serde::Serialize;
 
 use super::source::LogArguments;
-use crate::{Failure, output::Output};
+use crate::{Failure, names, output::Output};
 
 /// Remove the beginning of a log from a directory of tiles (C2SP tlog-tiles, "Pruning")
 #[derive(Debug, Args)]
@@ -26,14 +26,14 @@ pub(crate) struct Arguments {
     below: u64,
 }
 
-/// What was removed, as `--json` prints it.
+/// The result, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Pruned {
     #[serde(serialize_with = "crate::names::serialize")]
     dir: PathBuf,
     log_size: u64,
     minimum_index: u64,
-    /// Files that were removed.
+    /// Number of removed files.
     removed: u64,
 }
 
@@ -43,11 +43,11 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         dir.join("node.toml").exists() || dir.parent().is_some_and(|up| up.join("index.redb").exists());
     if is_node {
         let message =
-            "this is a node's own log, which it needs whole; set http.minimum_index in its node.toml";
+            "a node needs its whole log: to publish less of it, set http.minimum_index in its node.toml";
         return Err(Failure::Usage(message.into()));
     }
-    // The right edge alone shows that this is a log, and one that is pruned may have no more.
-    let log = LogArguments::latest_of(&dir.display().to_string()).open(None)?;
+    // Only the right edge is needed to recognise a log, and a pruned one may have nothing else.
+    let log = LogArguments::latest_of(dir).open(None)?;
     let minimum = log.size_within(arguments.below)?;
     let mut removed = 0;
     for coord in TileCoord::tree_tiles(log.size()).chain(TileCoord::entry_tiles(log.size())) {
@@ -60,7 +60,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     output.result(&pruned, || {
         format!(
             "{}: {removed} files removed; entries from {minimum} to {} are kept",
-            dir.display(),
+            names::shown(dir),
             last(log.size())
         )
     });
@@ -71,11 +71,11 @@ fn last(size: TreeSize) -> u64 {
     size.value().saturating_sub(1)
 }
 
-/// Whether there was something to remove: an earlier run may have been there.
+/// Removes a file. Returns false if there was none: an earlier run may have removed it.
 fn remove(path: &Path) -> Result<bool, Failure> {
     match fs::remove_file(path) {
         Ok(()) => Ok(true),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
-        Err(error) => Err(Failure::Unreachable(format!("can't remove {}: {error}", path.display()))),
+        Err(error) => Err(Failure::Unreachable(format!("can't remove {}: {error}", names::shown(path)))),
     }
 }

@@ -1,7 +1,8 @@
-//! A log to look into: on a server, or in a directory of tiles. Nothing in it is trusted; what is read
-//! is checked against the checkpoint, and that against a policy.
+//! Logs on a server or in a directory of tiles. Nothing in them is trusted: entries are checked against the
+//! checkpoint, and the checkpoint against a policy.
 
 use std::{
+    ffi::{OsStr, OsString},
     path::{Path, PathBuf},
     sync::Arc,
     time::Duration,
@@ -22,25 +23,25 @@ use crate::{Failure, files};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Which log, and how much of it.
+/// Arguments that select a log, and how much of it.
 #[derive(Debug, Args)]
 pub(crate) struct LogArguments {
     /// Where the log is: the URL of a node or of any server with C2SP tiles, a directory of tiles, or
     /// a node's directory
     #[arg(long, alias = "node", value_name = "URL|DIR")]
-    pub(super) log: String,
+    pub(super) log: OsString,
     /// The log as of this signed checkpoint, or of the one in this receipt, and not of its latest
     #[arg(long, value_name = "FILE")]
     checkpoint: Option<PathBuf>,
 }
 
-/// A log, and whose signatures its checkpoint must have, if that is asked.
+/// Arguments that select a log, and a policy for its checkpoint.
 #[derive(Debug, Args)]
 pub(super) struct CheckedLogArguments {
     #[command(flatten)]
     log: LogArguments,
     /// Refuse a checkpoint that this policy does not accept
-    #[arg(long, value_name = "FILE")]
+    #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
 }
 
@@ -50,15 +51,15 @@ impl CheckedLogArguments {
     }
 }
 
-/// A log at a checkpoint.
+/// A log at one of its checkpoints.
 pub(crate) struct OpenedLog {
     pub(crate) note: Note,
     pub(crate) checkpoint: Checkpoint,
-    /// At the latest checkpoint of the source, of which the other is a part.
+    /// Reads the log at the latest checkpoint of the source, which extends `checkpoint`.
     pub(crate) reader: LogReader<Source>,
 }
 
-/// Where a log is read from, as mirrors read it: with a deadline and a least speed.
+/// A source of a log, read as mirrors read it: with a deadline and a minimum speed.
 #[derive(Debug, Clone)]
 pub(crate) struct Source {
     place: jurat_server::Source,
@@ -66,23 +67,23 @@ pub(crate) struct Source {
     runtime: Arc<Runtime>,
 }
 
-/// A source failed.
+/// An error reading from a source.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct SourceError(String);
 
 impl LogArguments {
-    /// A log as of its latest checkpoint.
-    pub(crate) fn latest_of(log: &str) -> Self {
+    /// Selects the latest checkpoint of a log.
+    pub(crate) fn latest_of(log: impl Into<OsString>) -> Self {
         Self { log: log.into(), checkpoint: None }
     }
 
-    /// A log as of the checkpoint in a file, or its latest.
-    pub(crate) fn of(log: &str, checkpoint: Option<PathBuf>) -> Self {
+    /// Selects the checkpoint in a file, or the latest one of the log.
+    pub(crate) fn of(log: impl Into<OsString>, checkpoint: Option<PathBuf>) -> Self {
         Self { log: log.into(), checkpoint }
     }
 
-    /// Opens the log as of a size of which the node that serves it has a checkpoint.
+    /// Opens the log at this size, for which the node that serves it must have a checkpoint.
     pub(crate) fn open_at(&self, size: u64, policy: Option<&Path>) -> Result<OpenedLog, Failure> {
         let mut log = self.open(policy)?;
         if log.checkpoint.size().value() == size {
@@ -107,7 +108,7 @@ impl LogArguments {
         Ok(log)
     }
 
-    /// Opens the log. With a policy, the checkpoint must be one that it accepts.
+    /// Opens the log. A policy must accept its checkpoint.
     pub(crate) fn open(&self, policy: Option<&Path>) -> Result<OpenedLog, Failure> {
         let policy = policy.map(files::read_policy).transpose()?;
         let mut source = Source::new(&self.log)?;
@@ -120,7 +121,7 @@ impl LogArguments {
             policy.check(&note).map_err(|error| Failure::False(format!("the checkpoint: {error}")))?;
         }
         let (latest, checkpoint) = (parse(&latest)?, parse(&note)?);
-        // A source needs to have the partial tiles of its latest size only.
+        // A source only needs to have the partial tiles of its latest size.
         let reader = LogReader::open(&latest, source).map_err(|error| read_failure(&error))?;
         let log = OpenedLog { note, checkpoint, reader };
         log.confirm(&log.checkpoint)?;
@@ -133,7 +134,7 @@ fn parse(note: &Note) -> Result<Checkpoint, Failure> {
 }
 
 impl OpenedLog {
-    /// Checks that a checkpoint is one of this log, of its latest size or a smaller one.
+    /// Checks that a checkpoint belongs to this log, at its latest size or a smaller one.
     pub(crate) fn confirm(&self, checkpoint: &Checkpoint) -> Result<(), Failure> {
         let confirmed = self.reader.confirm(checkpoint.size(), checkpoint.root());
         confirmed.map_err(|error| read_failure(&error))
@@ -143,12 +144,12 @@ impl OpenedLog {
         self.checkpoint.size()
     }
 
-    /// How many bundles of entries there are.
+    /// Number of bundles of entries.
     pub(crate) const fn bundles(&self) -> u64 {
         self.size().value().div_ceil(TILE_WIDTH as u64)
     }
 
-    /// The entries of a bundle, checked against the checkpoint.
+    /// Returns the entries of a bundle, checked against the checkpoint.
     pub(crate) fn bundle(&self, index: u64) -> Result<Vec<Vec<u8>>, Failure> {
         let mut entries = self.reader.entries(index).map_err(|error| read_failure(&error))?;
         let width = TileCoord::in_tree(TileKind::Entries, index, self.size()).map_or(0, TileCoord::width);
@@ -156,7 +157,7 @@ impl OpenedLog {
         Ok(entries)
     }
 
-    /// Checks that the log has so many entries.
+    /// Checks that the log has at least `size` entries.
     pub(super) fn size_within(&self, size: u64) -> Result<TreeSize, Failure> {
         TreeSize::new(size)
             .ok()
@@ -164,7 +165,7 @@ impl OpenedLog {
             .ok_or_else(|| Failure::False(format!("the log has {} entries at this checkpoint", self.size())))
     }
 
-    /// An entry, checked against the checkpoint.
+    /// Returns an entry, checked against the checkpoint.
     pub(super) fn entry(&self, index: u64) -> Result<Vec<u8>, Failure> {
         self.size_within(index.saturating_add(1))?;
         let width = TILE_WIDTH as u64;
@@ -177,7 +178,7 @@ impl OpenedLog {
     }
 }
 
-/// A checkpoint from a file of its own, or from a receipt.
+/// Reads a checkpoint from a file of its own, or from a receipt.
 fn read_checkpoint(path: &Path) -> Result<Note, Failure> {
     let bytes = files::read_bounded(path, MAX_RECEIPT_BYTES.max(MAX_NOTE_BYTES), "checkpoint")?;
     let bytes = files::restore_signed(bytes, |bytes| files::is_receipt(bytes) || files::is_note(bytes));
@@ -192,9 +193,12 @@ fn read_checkpoint(path: &Path) -> Result<Note, Failure> {
 }
 
 impl Source {
-    /// A URL, or else a directory.
-    fn new(log: &str) -> Result<Self, Failure> {
-        let mut place = jurat_server::Source::new(log).map_err(|error| Failure::Usage(error.to_string()))?;
+    /// Creates the source for a URL or else a directory.
+    fn new(log: &OsStr) -> Result<Self, Failure> {
+        let mut place = match log.to_str() {
+            Some(log) => jurat_server::Source::new(log).map_err(|error| Failure::Usage(error.to_string()))?,
+            None => jurat_server::Source::Directory(log.into()),
+        };
         if let jurat_server::Source::Directory(dir) = &mut place
             && dir.join("node.toml").exists()
         {
@@ -204,12 +208,12 @@ impl Source {
         Ok(Self { place, getter: Getter::new(outgoing, TIMEOUT), runtime: Arc::new(crate::runtime()?) })
     }
 
-    /// The checkpoint that the source shows.
+    /// Returns the latest checkpoint of the source.
     fn latest(&mut self) -> Result<Note, Failure> {
         let bytes = self.fetch("checkpoint", MAX_NOTE_BYTES).map_err(Failure::unreachable)?;
         let bytes = bytes.ok_or_else(|| {
             Failure::Unreachable(
-                "there is no checkpoint: this is no log, or nothing in it is certified yet".into(),
+                "there is no checkpoint: this is not a log, or nothing in it is certified yet".into(),
             )
         })?;
         let note = Note::parse(&bytes).map_err(|error| Failure::False(format!("the checkpoint: {error}")))?;
@@ -219,7 +223,7 @@ impl Source {
         Ok(note)
     }
 
-    /// The first checkpoint that covers an entry: the one in its receipt.
+    /// Returns the first checkpoint that covers an entry, which is the one in its receipt.
     fn first_covering(&mut self, leaf: &Digest) -> Result<Note, Failure> {
         #[derive(Deserialize)]
         struct Answer {
@@ -249,7 +253,7 @@ impl Fetch for Source {
     }
 }
 
-/// What can't be read is exit code 3, what is not the checkpoint's log 1.
+/// Converts a read error: exit code 3 if something can't be read, and 1 if it does not match the checkpoint.
 fn read_failure(error: &ReadError<SourceError>) -> Failure {
     match error {
         ReadError::Fetch { .. } | ReadError::Missing(_) => Failure::Unreachable(error.to_string()),
@@ -257,7 +261,7 @@ fn read_failure(error: &ReadError<SourceError>) -> Failure {
     }
 }
 
-/// The same, where a proof was asked for.
+/// Like [`read_failure`], for errors while making a proof.
 pub(super) fn proof_failure(error: TiledNodesError<ReadError<SourceError>>) -> Failure {
     match error {
         TiledNodesError::Read(_, error) => read_failure(&error),

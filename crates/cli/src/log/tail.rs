@@ -11,7 +11,7 @@ use jurat_member::{CouncilChange, LayoutError};
 use jurat_trust::{Operation, ProposalId, SequenceDomain, SignedOperation};
 use serde::Serialize;
 
-use crate::{Failure, client::Client, files, output::Output};
+use crate::{Failure, client::Client, files, names::printable, output::Output};
 
 /// Show the last entries of a log, and new ones as they come
 #[derive(Debug, Args)]
@@ -21,14 +21,14 @@ pub(crate) struct Arguments {
     /// The node, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL")]
     node: String,
-    /// How many entries to show
+    /// Number of entries to show
     #[arg(short = 'n', long, default_value_t = 10)]
     lines: u64,
     /// Keep showing new entries, until interrupted
     #[arg(short, long)]
     follow: bool,
     /// Refuse checkpoints that this policy does not accept
-    #[arg(long, value_name = "FILE")]
+    #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
 }
 
@@ -40,7 +40,7 @@ pub(crate) struct Shown {
     pub(super) index: u64,
     pub(super) leaf_hash: String,
     kind: &'static str,
-    /// Whether it was refused when it was its turn, and so counts for nothing.
+    /// True if the entry was refused when it was its turn, and so has no effect.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     refused: bool,
     pub(super) attestor: Option<String>,
@@ -78,38 +78,38 @@ impl Shown {
 #[derive(Debug, Serialize)]
 struct ShownOperation {
     federation: String,
-    /// What its sequence counts.
+    /// The domain in which its sequence is counted.
     domain: SequenceDomain,
     sequence: u64,
-    /// How many keys signed.
+    /// Number of signatures.
     signatures: usize,
 }
 
-/// That something private was said: all that the public ever sees of it.
+/// The commitment to a private event, which is all that the public ever sees of it.
 #[derive(Debug, Serialize)]
 struct ShownPrivate {
     commitment: String,
     tag: String,
 }
 
-/// When the operations that follow were ordered.
+/// The time at which the following operations were ordered.
 #[derive(Debug, Serialize)]
 struct ShownTime {
     sequence: u64,
     time: String,
 }
 
-/// A request to change the council. Whether it took effect, `jurat council show` tells.
+/// A request to change the council. `jurat council show` reports whether it took effect.
 #[derive(Debug, Serialize)]
 struct ShownChange {
-    /// The epoch that it ends.
+    /// The epoch that the change ends.
     epoch: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     joins: Option<String>,
-    /// The id of who leaves.
+    /// The id of the member that leaves.
     #[serde(skip_serializing_if = "Option::is_none")]
     leaves: Option<u16>,
-    /// The proposal that it stands on instead of members' signatures.
+    /// The proposal that the change is based on, in place of members' signatures.
     #[serde(skip_serializing_if = "Option::is_none")]
     proposal: Option<ProposalId>,
 }
@@ -151,7 +151,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     })
 }
 
-/// The node's checkpoint; none if nothing is certified yet.
+/// Returns the node's checkpoint, or `None` if nothing is certified yet.
 async fn checkpoint(client: &Client) -> Result<Option<Note>, Failure> {
     let answer = client.get("/checkpoint").await?;
     if answer.status.as_u16() == 404 {
@@ -162,7 +162,7 @@ async fn checkpoint(client: &Client) -> Result<Option<Note>, Failure> {
         |error: &dyn std::fmt::Display| Failure::Unreachable(format!("the node's checkpoint: {error}"));
     let note = Note::parse(&body).map_err(|error| nonsense(&error))?;
     let size = Checkpoint::parse(note.text()).map_err(|error| nonsense(&error))?.size();
-    // That of an empty log has no quorum, which no policy needs to accept.
+    // The checkpoint of an empty log has no quorum, and no policy needs to accept it.
     Ok(Some(note).filter(|_| size != jurat_log::TreeSize::EMPTY))
 }
 
@@ -187,7 +187,7 @@ async fn show_bundle(
     Ok(())
 }
 
-/// What is shown of an entry; an error if what is in it can't be read.
+/// Returns the description of an entry, or an error if its content can't be read.
 pub(crate) fn shown(index: u64, bytes: &[u8], entry: &Entry) -> Result<Shown, Unreadable> {
     let shown = |kind| Shown::new(index, jurat_log::leaf_hash(bytes).to_string(), kind);
     Ok(match entry {
@@ -237,7 +237,7 @@ pub(crate) fn shown(index: u64, bytes: &[u8], entry: &Entry) -> Result<Shown, Un
     })
 }
 
-/// Why what is in an entry can't be shown.
+/// The reason why the content of an entry can't be shown.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Unreadable {
     #[error(transparent)]
@@ -252,7 +252,7 @@ pub(crate) fn describe(shown: &Shown) -> String {
         .iter()
         .map(|subject| {
             let digest = subject.sha256.as_deref().map_or("?", |digest| &digest[..12]);
-            format!("{} {digest}..", subject.name.as_deref().unwrap_or("(unnamed)"))
+            format!("{} {digest}..", printable(subject.name.as_deref().unwrap_or("(unnamed)")))
         })
         .collect();
     if let Some(ShownChange { epoch, joins, leaves, .. }) = &shown.change {

@@ -1,4 +1,4 @@
-//! What is typed to say who asks, by which keys and until when.
+//! Arguments that state who submits an operation, with which keys and until when.
 
 use clap::Args;
 use jurat_client::time::parse_rfc3339;
@@ -8,11 +8,11 @@ use jurat_trust::{FederationId, KeySet, NewTeam, OrderedTime, TeamId, TextError}
 
 use crate::public_key::PublicKey;
 
-/// How long a key that is replaced still works unless something else is said: the
-/// signatures must be collected before it is over.
+/// Default time for which a replaced key still works, in milliseconds. The signatures must be collected before
+/// it is over.
 const DEFAULT_GRACE_MS: u64 = 60 * 60 * 1000;
 
-/// Who asks.
+/// The federation that submits an operation.
 #[derive(Debug, Args)]
 pub(crate) struct By {
     /// The federation that you act for
@@ -20,7 +20,7 @@ pub(crate) struct By {
     pub(crate) federation: FederationId,
 }
 
-/// Until when a key still works.
+/// Arguments for the end of a key's use.
 #[derive(Debug, Args)]
 pub(crate) struct GraceArguments {
     /// Until when the key still works, such as 2026-12-01T00:00:00Z [default: an hour from now; revoked keys: at once]
@@ -36,13 +36,13 @@ impl GraceArguments {
         self.given().unwrap_or_else(|| OrderedTime(now().0.saturating_add(DEFAULT_GRACE_MS)))
     }
 
-    /// The end of the grace, if anything is said.
+    /// Returns the end of the grace period, if the user gave one.
     pub(crate) fn given(&self) -> Option<OrderedTime> {
         self.until.or_else(|| self.grace.map(|days| now().plus_days(days)))
     }
 }
 
-/// This machine's time, for deadlines. What counts when an operation is ordered is the council's.
+/// Returns this machine's time, for deadlines. When an operation is ordered, the council's time counts.
 pub(crate) fn now() -> OrderedTime {
     OrderedTime(unix_millis())
 }
@@ -55,23 +55,23 @@ pub(crate) fn team_id(text: &str) -> Result<TeamId, TextError> {
     TeamId::new(text)
 }
 
-/// A time, or a day for its beginning in UTC.
+/// Parses a time, or a day, which stands for its beginning in UTC.
 pub(crate) fn time(text: &str) -> Result<OrderedTime, String> {
     let time = parse_rfc3339(text).or_else(|| parse_rfc3339(&format!("{text}T00:00:00Z")));
     time.map(OrderedTime).ok_or_else(|| "a time is written as 2026-11-20T08:00:00Z, or 2026-11-20".into())
 }
 
-/// A public key: a vkey, 64 hex digits, another program's form, or a file with one of them.
+/// Parses a public key: a vkey, 64 hex digits, another program's format, or a file with one of them.
 pub(crate) fn public_key(text: &str) -> Result<VerifyingKey, String> {
     let PublicKey { key, is_cosigner, .. } =
         PublicKey::read(text).map_err(|failure| failure.message().to_owned())?;
     if is_cosigner {
-        return Err("this is a key for cosignatures; an operation needs one of type 0x01".into());
+        return Err("this key is for cosignatures; an operation needs a key of type 0x01".into());
     }
     Ok(key)
 }
 
-/// A team to be, written as `board=KEY,KEY`, or `board=2:KEY,KEY` where two of them must sign.
+/// Parses a new team, written as `board=KEY,KEY`, or as `board=2:KEY,KEY` if two of its keys must sign.
 pub(crate) fn team(text: &str) -> Result<NewTeam, String> {
     let (id, keys) = text.split_once('=').ok_or("a team is written as ID=KEY,KEY or ID=2:KEY,KEY")?;
     let counted = keys.split_once(':').and_then(|(count, keys)| Some((count.parse().ok()?, keys)));

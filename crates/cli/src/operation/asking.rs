@@ -1,6 +1,8 @@
-//! Asking the registry for something: build, sign, then submit or write a file for others to sign.
+//! Requests to the registry: an operation is built and signed, then submitted or written to a file for others
+//! to sign.
 
 use std::{
+    ffi::OsString,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -9,12 +11,11 @@ use clap::Args;
 use data_encoding::HEXLOWER;
 use jurat_client::{
     key_file,
-    registry_json::{AsOf, FederationShown, Query, Sequences},
+    registry_json::{AsOf, FederationShown, Query, Sequences, Summary},
 };
 use jurat_crypto::{Digest, KeyUse, NetworkId, SecretKey, SigningKey};
-use jurat_log::{Entry, OpaqueOperation};
 use jurat_server::Config;
-use jurat_trust::{Act, FederationId, Operation, ProposalId, SequenceDomain, SignedOperation};
+use jurat_trust::{Act, FederationId, Operation, ProposalId, RegistryRules, SequenceDomain, SignedOperation};
 use serde::Serialize;
 
 use super::{
@@ -23,24 +24,26 @@ use super::{
 };
 use crate::{
     Failure,
+    attest::{check_receipt_place, write_receipt},
     client::{Client, LoggedReceipt},
     council::{fetch_history, read_history},
     defaults::{Defaults, KeyNames},
-    files,
+    files, names,
     output::Output,
     passphrase::PassphraseArguments,
     registry::ask_node,
 };
 
-/// Longer than a node waits, so that it is the node that says why there is no receipt.
+/// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no
+/// receipt.
 const TIMEOUT: Duration = Duration::from_mins(1);
 
-/// How an operation is signed and where it goes.
+/// Arguments for signing an operation and submitting it.
 #[derive(Debug, Args)]
 pub(crate) struct AskArguments {
     /// A key file that signs, as 'jurat keygen' makes it, or a node's directory for its link key;
     /// repeatable
-    #[arg(long = "key", value_name = "FILE")]
+    #[arg(short = 'k', long = "key", value_name = "FILE")]
     keys: Vec<PathBuf>,
     /// The node to submit to, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL", required_unless_present = "sign_only")]
@@ -49,8 +52,8 @@ pub(crate) struct AskArguments {
     #[arg(long, value_name = "FILE", conflicts_with_all = ["receipt", "policy"])]
     pub(crate) sign_only: Option<PathBuf>,
     /// The network, if no node is asked: council.json, genesis.json or a directory with one of them
-    #[arg(long, value_name = "SOURCE")]
-    council: Option<String>,
+    #[arg(short = 'c', long, value_name = "SOURCE")]
+    council: Option<OsString>,
     /// The operation's sequence [default: the next one, as the node says]
     #[arg(long, value_name = "N")]
     sequence: Option<u64>,
@@ -58,17 +61,17 @@ pub(crate) struct AskArguments {
     #[arg(long, value_name = "FILE")]
     receipt: Option<PathBuf>,
     /// Refuse a receipt that this policy does not accept
-    #[arg(long, value_name = "FILE")]
+    #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
     #[command(flatten)]
     passphrase: PassphraseArguments,
 }
 
-/// Which operation it is.
+/// Identifies an operation.
 #[derive(Debug, Serialize)]
 struct Identity {
     operation: String,
-    /// The id of a proposal that it makes.
+    /// The id of the proposal, if the operation makes one.
     #[serde(skip_serializing_if = "Option::is_none")]
     proposal: Option<String>,
     federation: FederationId,
@@ -120,6 +123,15 @@ impl AskArguments {
         Ok(self.node.as_deref().map(|node| Client::new(node, TIMEOUT)).transpose()?)
     }
 
+    /// Returns the version of the registry's rules. Without a node, it is the one with which the network began.
+    pub(crate) fn rules(&self) -> Result<u8, Failure> {
+        Ok(match (self.client()?, &self.council) {
+            (Some(client), _) => ask_node::<Summary>(&client, &Query::Summary)?.answer.rules,
+            (None, Some(council)) => read_history(council)?.genesis().registry_rules().number(),
+            (None, None) => RegistryRules::First.number(),
+        })
+    }
+
     fn network(&self, client: Option<&Client>) -> Result<NetworkId, Failure> {
         let history = match (&self.council, client) {
             (Some(council), _) => read_history(council)?,
@@ -133,11 +145,11 @@ impl AskArguments {
         Ok(history.genesis().network())
     }
 
-    /// The sequence that was given, or the one after the last.
+    /// Returns the given sequence, or the one after the last.
     fn sequence(&self, client: Option<&Client>, by: &FederationId, act: &Act) -> Result<u64, Failure> {
         match (self.sequence, client) {
             (Some(sequence), _) => Ok(sequence),
-            // There is none before it.
+            // A registration has no earlier operation.
             (None, _) if matches!(act, Act::Register(_)) => Ok(1),
             (None, Some(client)) => {
                 let last: AsOf<Sequences> = ask_node(client, &Query::Sequences(by.clone()))?;
@@ -151,7 +163,7 @@ impl AskArguments {
     }
 }
 
-/// Asks for something in a federation's name.
+/// Submits an act of a federation.
 pub(crate) fn ask(
     by: &FederationId,
     act: Act,
@@ -161,7 +173,7 @@ pub(crate) fn ask(
     ask_for_id(by, act, arguments, output).map(drop)
 }
 
-/// Like [`ask`]; the operation's id.
+/// Like [`ask`], but returns the operation's id.
 pub(crate) fn ask_for_id(
     by: &FederationId,
     act: Act,
@@ -181,7 +193,7 @@ pub(crate) fn ask_for_id(
     }
     let done = match (&arguments.sign_only, client) {
         (Some(path), client) => {
-            file.write(path)?;
+            file.write_new(path, output)?;
             show_written(path, &file, client.as_ref(), output)
         }
         (None, Some(client)) => {
@@ -205,7 +217,7 @@ pub(super) fn sign(
     Ok(())
 }
 
-/// Signs with those of the user's own keys that are needed: the registry refuses any other signature.
+/// Signs with those of the user's default keys that are needed: the registry refuses any other signature.
 fn sign_by_default(
     file: &mut OperationFile,
     client: Option<&Client>,
@@ -226,8 +238,8 @@ fn sign_by_default(
     Ok(())
 }
 
-/// The key in a file. A node's seed, or its directory, stands for the link key, which is its
-/// federation's admin key.
+/// Reads the key in a file. A node's seed or directory stands for its link key, which is its federation's admin
+/// key.
 pub(crate) fn signing_key(path: &Path, passphrase: &PassphraseArguments) -> Result<SigningKey, Failure> {
     let path =
         if path.is_dir() { Config::read(path).map_err(Failure::unreachable)?.key } else { path.to_owned() };
@@ -239,7 +251,7 @@ pub(crate) fn signing_key(path: &Path, passphrase: &PassphraseArguments) -> Resu
     }
 }
 
-/// The federation that you act for, if there is a node that knows it.
+/// Returns the federation that the user acts for, if there is a node that knows it.
 fn known_federation(
     file: &OperationFile,
     client: Option<&Client>,
@@ -254,7 +266,7 @@ fn known_federation(
     }
 }
 
-/// Says what is in a file now, and what it takes to submit it, as far as that is known.
+/// Prints the content of a file, and the signatures that are still needed, as far as they are known.
 pub(super) fn show_written(
     path: &Path,
     file: &OperationFile,
@@ -267,8 +279,8 @@ pub(super) fn show_written(
         let (needs, names) = (needs(file, known.as_ref()), KeyNames::read());
         let mut text = file.describe();
         text += &needs.iter().map(|need| format!("\n  {}", need.describe(&names))).collect::<String>();
-        let path = path.display();
-        // Without the federation it may need more than what it brings along.
+        let path = names::shown(path);
+        // Without the federation, more signatures may be needed than those of the keys in the operation.
         let act = &file.operation().act;
         let complete = known.is_some() || matches!(act, Act::Register(_) | Act::RotateKey(_));
         if !complete || !needs.iter().all(Need::is_met) {
@@ -288,16 +300,16 @@ pub(super) fn submit(
     output: Output,
 ) -> Result<(), Failure> {
     let policy = policy.map(files::read_policy).transpose()?;
+    receipt.map(check_receipt_place).transpose()?;
     let body = file.signed.encode();
-    let entry = OpaqueOperation::new(body.clone()).map_err(|error| Failure::Usage(error.to_string()))?;
-    let leaf = Entry::RegistryOperation(entry).leaf_hash();
+    let leaf = file.to_entry().map_err(|error| Failure::Usage(error.to_string()))?.leaf_hash();
     let path = "/api/v1/operations?wait=receipt";
     let answer = crate::runtime()?.block_on(client.post(path, "application/octet-stream", body))?;
     let line: LoggedReceipt = serde_json::from_slice(&answer.success()?)
         .map_err(|error| Failure::Unreachable(format!("the node's answer makes no sense: {error}")))?;
     line.check(&leaf, policy.as_ref()).map_err(Failure::False)?;
     if let Some(path) = receipt {
-        files::write_whole(path, line.receipt.as_bytes())?;
+        write_receipt(path, &line.receipt, output)?;
     }
     let taken = Taken {
         identity: Identity::of(file),
@@ -320,7 +332,7 @@ pub(super) fn submit(
             text += &format!("\n  proposal {id}");
         }
         if let Some(receipt) = &taken.receipt {
-            text += &format!("\n  receipt  {}", receipt.display());
+            text += &format!("\n  receipt  {}", names::shown(receipt));
         }
         text
     });

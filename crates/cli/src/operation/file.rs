@@ -1,40 +1,41 @@
-//! A file with an operation, which goes from signer to signer. What counts is the operation in
-//! base64; the fields beside it must say the same.
+//! A file with an operation, which goes from signer to signer. The operation in base64 is authoritative, and
+//! the fields beside it must match it.
 
 use std::path::Path;
 
 use data_encoding::{BASE64, HEXLOWER};
 use jurat_crypto::{Digest, NetworkId, Signature, VerifyingKey};
+use jurat_log::{Entry, EntryError, OpaqueOperation};
 use jurat_trust::{FederationId, Operation, OperationSignature, SequenceDomain, SignedOperation};
 use serde::{Deserialize, Serialize};
 
 use super::words;
-use crate::{Failure, files};
+use crate::{Failure, files, output::Output};
 
-/// The largest operation in base64, 255 signatures, and the words.
+/// Maximum size of a file, in bytes: the largest operation in base64, 255 signatures, and the words.
 const MAX_BYTES: usize = 512 << 10;
 
-/// An operation on its way, with signatures that hold.
+/// An operation with valid signatures, which may not suffice yet.
 #[derive(Debug, Clone)]
 pub(super) struct OperationFile {
     pub(super) network: NetworkId,
     pub(super) signed: SignedOperation,
 }
 
-/// The file's form.
+/// The format of the file.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Document {
     /// The network's id, hex.
     network: String,
-    /// Who asks.
+    /// The federation that submits the operation.
     federation: FederationId,
-    /// What the sequence counts.
+    /// The domain in which the sequence is counted.
     domain: SequenceDomain,
     sequence: u64,
-    /// What is asked for, in words.
+    /// A description of the operation in words.
     does: Vec<String>,
-    /// The operation as `docs/formats.md` has it, base64.
+    /// The operation in base64, in the layout of `docs/formats.md`.
     operation: String,
     signatures: Vec<SignatureLine>,
 }
@@ -42,9 +43,9 @@ struct Document {
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct SignatureLine {
-    /// Hex.
+    /// The public key, in hex.
     key: String,
-    /// Base64.
+    /// The signature, in base64.
     signature: String,
 }
 
@@ -53,16 +54,16 @@ impl OperationFile {
         self.signed.operation()
     }
 
-    /// The operation's id.
+    /// Returns the operation's id.
     pub(super) fn id(&self) -> Digest {
         self.operation().id(self.network)
     }
 
-    /// Reads a file and checks its signatures. Whether they are enough the registry decides.
+    /// Reads a file and checks its signatures. The registry decides whether they suffice.
     pub(super) fn read(path: &Path) -> Result<Self, Failure> {
         let json = files::read_text(path, MAX_BYTES, "operation file")?;
         Self::parse(&json).map_err(|reason| {
-            Failure::False(format!("{} is no operation file: {reason}; make it anew", path.display()))
+            Failure::False(format!("{} is not an operation file: {reason}; create it again", path.display()))
         })
     }
 
@@ -77,7 +78,7 @@ impl OperationFile {
         }
         let file = Self { network: NetworkId(network), signed };
         if document != Document::new(&file) {
-            return Err("its readable fields say something else than what is signed".into());
+            return Err("its readable fields differ from what is signed".into());
         }
         let message = file.operation().message(file.network);
         for OperationSignature { key, signature } in file.signed.signatures() {
@@ -87,15 +88,32 @@ impl OperationFile {
         Ok(file)
     }
 
+    /// Returns the log entry with the operation and its signatures.
+    pub(super) fn to_entry(&self) -> Result<Entry, EntryError> {
+        OpaqueOperation::new(self.signed.encode()).map(Entry::RegistryOperation)
+    }
+
     pub(super) fn write(&self, path: &Path) -> Result<(), Failure> {
         files::write_whole(path, self.to_json()?.as_bytes())
+    }
+
+    /// Writes a new operation. If the file has the same operation, the signatures in it are kept; another
+    /// operation is set aside.
+    pub(super) fn write_new(&mut self, path: &Path, output: Output) -> Result<(), Failure> {
+        files::check_place(path, "an operation file", |there| Self::parse(there).is_ok())?;
+        if let Ok(known) = Self::read(path)
+            && (known.network != self.network || !self.signed.merge(&known.signed).unwrap_or(false))
+        {
+            files::set_aside(path, output)?;
+        }
+        self.write(path)
     }
 
     fn to_json(&self) -> Result<String, Failure> {
         Ok(serde_json::to_string_pretty(&Document::new(self)).map_err(Failure::unreachable)? + "\n")
     }
 
-    /// The operation in words, for people.
+    /// Describes the operation in words, for people.
     pub(super) fn describe(&self) -> String {
         let Operation { sequence, act, .. } = self.operation();
         let words = words::describe(self.operation()).join("\n  ");
@@ -103,12 +121,12 @@ impl OperationFile {
         format!("{words}\n  operation {}, {domain} sequence {sequence}, network {}", self.id(), self.network)
     }
 
-    /// The operation in words, its first line.
+    /// Returns the first line of the operation's description.
     pub(super) fn does(&self) -> String {
         words::describe(self.operation()).swap_remove(0)
     }
 
-    /// Who signed, hex.
+    /// Returns the keys that have signed, in hex.
     pub(super) fn signers(&self) -> Vec<String> {
         self.signed.signatures().iter().map(|signed| HEXLOWER.encode(signed.key.as_bytes())).collect()
     }
@@ -136,10 +154,10 @@ impl Document {
 impl SignatureLine {
     fn read(&self) -> Result<OperationSignature, String> {
         let key = HEXLOWER.decode(self.key.as_bytes()).ok().and_then(|key| <[u8; 32]>::try_from(key).ok());
-        let key = key.ok_or_else(|| format!("{:?} is no key of 64 hex digits", self.key))?;
+        let key = key.ok_or_else(|| format!("{:?} is not a key of 64 hex digits", self.key))?;
         let signature = BASE64.decode(self.signature.as_bytes()).ok();
         let signature = signature.and_then(|signature| <[u8; 64]>::try_from(signature).ok());
-        let signature = signature.ok_or_else(|| format!("{:?} is no signature", self.signature))?;
+        let signature = signature.ok_or_else(|| format!("{:?} is not a signature", self.signature))?;
         let key = VerifyingKey::from_bytes(key).map_err(|error| error.to_string())?;
         Ok(OperationSignature { key, signature: Signature::from_bytes(signature) })
     }

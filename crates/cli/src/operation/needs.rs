@@ -1,4 +1,4 @@
-//! Whose signatures an operation still needs, by what is known of the federation.
+//! The signatures that an operation still needs, as far as its federation is known.
 
 use data_encoding::HEXLOWER;
 use jurat_client::registry_json::FederationShown;
@@ -12,13 +12,13 @@ use crate::defaults::KeyNames;
 /// A group of keys, some of which must sign.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(super) struct Need {
-    /// `admin`, `team ID` or `new keys`.
+    /// The name of the group: `admin`, `team ID` or `new keys`.
     who: String,
-    /// How many of the keys must sign.
+    /// Number of keys that must sign.
     needed: usize,
-    /// How many of them have.
+    /// Number of keys that have signed.
     signed: usize,
-    /// The keys that have not, hex.
+    /// The keys that have not signed, in hex.
     missing: Vec<String>,
 }
 
@@ -28,12 +28,12 @@ impl Need {
         Self { who, needed, signed: signed.len(), missing }
     }
 
-    /// Whether enough of them signed.
+    /// Returns true if enough keys have signed.
     pub(super) const fn is_met(&self) -> bool {
         self.signed >= self.needed
     }
 
-    /// Whether a signature by this key would help.
+    /// Returns true if a signature by this key would help.
     pub(super) fn waits_for(&self, key: &str) -> bool {
         !self.is_met() && self.missing.iter().any(|missing| missing == key)
     }
@@ -49,8 +49,8 @@ impl Need {
     }
 }
 
-/// Whose signatures the operation needs. Without the federation only those that it brings along
-/// are known.
+/// Returns the groups of keys that must sign the operation. Without the federation, only the keys in the
+/// operation itself are known.
 pub(super) fn needs(file: &OperationFile, federation: Option<&FederationShown>) -> Vec<Need> {
     let signers = file.signers();
     let hex = |keys: &[VerifyingKey]| keys.iter().map(|key| HEXLOWER.encode(key.as_bytes())).collect();

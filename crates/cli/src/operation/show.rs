@@ -34,9 +34,9 @@ struct Shown {
     domain: SequenceDomain,
     sequence: u64,
     does: Vec<String>,
-    /// All of these signatures hold.
+    /// The keys that have signed. All of these signatures are valid.
     signed_by: Vec<String>,
-    /// Whose signatures it needs, as far as that is known.
+    /// The signatures that it needs, as far as they are known.
     needs: Vec<Need>,
 }
 

@@ -20,7 +20,7 @@ pub(crate) struct Arguments {
     /// The operation, as a command with --sign-only wrote it
     file: PathBuf,
     /// A key file that signs, or a node's directory for its link key; repeatable
-    #[arg(long = "key", value_name = "FILE", required = true)]
+    #[arg(short = 'k', long = "key", value_name = "FILE", required = true)]
     keys: Vec<PathBuf>,
     /// Ask this node whose signatures are still missing
     #[arg(long, value_name = "URL")]

@@ -7,7 +7,8 @@ use clap::Args;
 use super::{asking::submit, file::OperationFile};
 use crate::{Failure, client::Client, files, output::Output};
 
-/// Longer than a node waits, so that it is the node that says why there is no receipt.
+/// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no
+/// receipt.
 const TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Submit an operation that enough keys signed, and keep its receipt
@@ -25,7 +26,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "FILE")]
     receipt: Option<PathBuf>,
     /// Refuse a receipt that this policy does not accept
-    #[arg(long, value_name = "FILE")]
+    #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
 }
 
@@ -41,7 +42,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         if !merged || copy.network != file.network {
             let (path, first) = (path.display(), first.display());
             return Err(Failure::Usage(format!(
-                "{path} is another operation than {first}: submit one at a time"
+                "{path} and {first} are different operations: submit one at a time"
             )));
         }
     }

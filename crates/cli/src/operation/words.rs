@@ -1,4 +1,4 @@
-//! Operations in words, for those who sign them.
+//! Descriptions of operations in words, for their signers.
 
 use jurat_client::time::rfc3339;
 use jurat_crypto::{Digest, VerifyingKey};
@@ -7,7 +7,7 @@ use jurat_trust::{
     Act, Action, Draft, FederationId, KeyBytes, KeySet, Operation, OrderedTime, Settings, TeamId, WitnessRule,
 };
 
-/// What an operation asks for: a line, and details that a signer must have seen.
+/// Describes an operation: a line, and details that a signer must have seen.
 pub(super) fn describe(operation: &Operation) -> Vec<String> {
     let Operation { federation: by, act, .. } = operation;
     let mut lines = Vec::new();
@@ -125,7 +125,7 @@ fn draft_in_words(draft: &Draft) -> Vec<String> {
     lines
 }
 
-/// What an approved action does.
+/// Describes the effect of an approved action.
 pub(crate) fn action_in_words(action: &Action) -> String {
     match action {
         Action::CouncilAdd(member) => {
@@ -148,6 +148,11 @@ pub(crate) fn action_in_words(action: &Action) -> String {
             format!("{federation} loses all its admin keys and gets {keys}, of which {threshold} must sign")
         }
         Action::AdoptRules(rules) => format!("the registry judges by version {rules} of its rules"),
+        Action::AdoptLaterRules(rules) => {
+            format!(
+                "the registry judges by version {rules} of its rules, which this program doesn't know: members with it stop"
+            )
+        }
         Action::SetPolicy(change) => {
             let values = change.values().iter().map(|(parameter, value)| format!("{parameter} = {value}"));
             format!("the registry's policy has {}", values.collect::<Vec<_>>().join(", "))

@@ -12,11 +12,11 @@ use serde_json::{Value, json};
 use crate::{Failure, client::Client, files, output::Output};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// Records asked for at once, the most that a simple peer answers.
+/// Number of records requested at once, the most that a simple peer returns.
 const STRETCH: u64 = 1024;
-/// Records handed in at once have no more bytes than this, in base64.
+/// Maximum size of the records submitted at once, in bytes of base64.
 const MAX_HANDED_IN: usize = 8 << 20;
-/// A state is a root for each bit of a size, and little else.
+/// Maximum size of a state file, in bytes: it has a root for each bit of a size, and little else.
 const MAX_STATE_BYTES: usize = 8192;
 
 /// Submit a simple peer's records to a node, after checking that the peer's log only grew
@@ -33,31 +33,31 @@ pub(crate) struct Arguments {
     /// The node or simple peer that takes the records
     #[arg(long, value_name = "URL")]
     to: String,
-    /// Where to keep what was seen, from one run to the next
+    /// A file that keeps the peer's state from one run to the next
     #[arg(long, value_name = "FILE")]
     state: Option<PathBuf>,
 }
 
-/// What came of it, as `--json` prints it.
+/// The result, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Pulled {
-    /// The peer's log as far as it was verified.
+    /// The verified size of the peer's log.
     log_size: u64,
     root: String,
-    /// Records that were taken, or were there before.
+    /// Number of records that were accepted now or before.
     accepted: u64,
-    /// Records that the node refused.
+    /// Number of records that the node refused.
     refused: u64,
-    /// Records that mean something in their own log only.
+    /// Number of records that have a meaning in their own log only.
     skipped: u64,
 }
 
-/// What the peer's log was when it was seen last.
+/// The peer's log when it was last seen.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct State {
     log_size: u64,
-    /// Of its perfect subtrees, in hex.
+    /// The roots of its perfect subtrees, in hex.
     roots: Vec<String>,
 }
 
@@ -90,13 +90,13 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         let size = TreeSize::new(status.log_size).map_err(|error| peer.nonsense(&error))?;
         let root: Digest = status.root.parse().map_err(|error| peer.nonsense(&error))?;
         if size < seen.size() {
-            // It lags behind itself, as a peer may that was restored. There is nothing to take.
+            // The peer is behind its own earlier state, as one may be after a restore. There is nothing new.
             return Ok(());
         }
         peer.confirm(&seen, size, &root).await?;
         while seen.size() < size {
             let (next, records) = peer.stretch(&seen, size).await?;
-            // Nothing is passed on before it is shown to be part of the log that the peer claims.
+            // Records are passed on only after the peer has proved that they are part of its log.
             peer.confirm(&next, size, &root).await?;
             hand_in(&to, records, &mut pulled, output).await?;
             seen = next;
@@ -114,7 +114,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     if refused == 0 { Ok(()) } else { Err(Failure::False(format!("{refused} records were refused"))) }
 }
 
-/// Whose answers are believed once they are verified.
+/// A simple peer. Its answers are used only once they are verified.
 struct SimplePeer(Client);
 
 impl SimplePeer {
@@ -127,7 +127,7 @@ impl SimplePeer {
         Failure::Unreachable(format!("{}: the answer makes no sense: {error}", self.0))
     }
 
-    /// Has it shown that what was seen is the beginning of its log of this size and root.
+    /// Checks the peer's proof that `seen` is the beginning of its log of this size and root.
     async fn confirm(&self, seen: &Frontier, size: TreeSize, root: &Digest) -> Result<(), Failure> {
         let old = seen.size();
         let holds = if old == size {
@@ -152,7 +152,7 @@ impl SimplePeer {
         )))
     }
 
-    /// Some records that follow, and what will have been seen with them.
+    /// Fetches some of the following records. Also returns the state after them.
     async fn stretch(&self, seen: &Frontier, size: TreeSize) -> Result<(Frontier, Vec<Vec<u8>>), Failure> {
         let start = seen.size().value();
         let count = STRETCH.min(size.value() - start);
@@ -175,7 +175,7 @@ impl SimplePeer {
     }
 }
 
-/// Hands in those records that mean something in any log.
+/// Submits the records that have a meaning in any log.
 async fn hand_in(
     to: &Client,
     records: Vec<Vec<u8>>,
@@ -213,7 +213,7 @@ async fn post(to: &Client, records: Vec<String>, pulled: &mut Pulled, output: Ou
             continue;
         };
         let detail = error["detail"].as_str().unwrap_or("no reason given");
-        // What may be sent again later is not refused: the whole run can be repeated.
+        // A record that may be submitted again later was not refused: the whole run can be repeated.
         if error["status"].as_u64().is_none_or(|status| status >= 500) {
             return Err(Failure::Unreachable(format!("{to}: {detail}; run this again later")));
         }
@@ -225,7 +225,7 @@ async fn post(to: &Client, records: Vec<String>, pulled: &mut Pulled, output: Ou
 
 fn read_state(path: &std::path::Path) -> Result<Frontier, Failure> {
     let damaged = |error: &dyn std::fmt::Display| {
-        Failure::False(format!("{} is no state of a simple peer: {error}", path.display()))
+        Failure::False(format!("{} is not the state of a simple peer: {error}", path.display()))
     };
     let bytes = files::read_text(path, MAX_STATE_BYTES, "state of a simple peer")?;
     let State { log_size, roots } = serde_json::from_slice(&bytes).map_err(|error| damaged(&error))?;

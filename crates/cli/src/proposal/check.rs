@@ -32,14 +32,15 @@ pub(crate) struct Arguments {
 pub(crate) struct Checked {
     #[serde(flatten)]
     requirements: AsOf<RequirementsShown>,
-    /// While it is pending: who may witness it, by falling score.
+    /// The federations that may witness a pending proposal, by falling score.
     eligible_witnesses: Vec<WitnessScore>,
-    /// While it is pending: what each missing approval would make of its giver and the proposer.
+    /// The effect of each missing approval on the relation between its giver and the proposer, for a pending
+    /// proposal.
     risks: Vec<RiskAnswer>,
 }
 
 impl Checked {
-    /// Asks what a proposal has and lacks, and who could give it.
+    /// Asks the registry for the missing parts of a proposal, and for the federations that could give them.
     pub(crate) fn read(registry: &OpenRegistry, proposal: ProposalId) -> Result<Self, Failure> {
         let requirements: AsOf<RequirementsShown> = registry.ask(&Query::Requirements(proposal))?;
         let mut checked = Self { requirements, eligible_witnesses: Vec::new(), risks: Vec::new() };
@@ -47,7 +48,7 @@ impl Checked {
             let shown: AsOf<ProposalShown> = registry.ask(&Query::Proposal(proposal))?;
             let payload = BASE64.decode(shown.answer.payload.as_bytes()).unwrap_or_default();
             let action = Action::read(&shown.answer.action, &payload).ok().flatten();
-            // Whoever it is about is no witness either.
+            // The subject of the proposal can't witness it, either.
             let subject = action.as_ref().and_then(Action::subject);
             let excluded = checked.needs().affected.iter().chain(subject).cloned().collect();
             let proposer = shown.answer.proposer;
@@ -61,7 +62,7 @@ impl Checked {
         &self.requirements.answer.requirements
     }
 
-    /// Whether a witness is missing.
+    /// Returns true if a witness is missing.
     pub(crate) fn lacks_witness(&self) -> bool {
         let needs = self.needs();
         needs.status == ProposalStatus::Pending
@@ -69,18 +70,18 @@ impl Checked {
             && !needs.external_witness_present
     }
 
-    /// Who may witness it.
+    /// Returns the federations that may witness the proposal.
     pub(crate) fn witnesses(&self) -> impl Iterator<Item = &FederationId> {
         self.eligible_witnesses.iter().map(|witness| &witness.federation)
     }
 
-    /// Whom it waits for, in words.
+    /// Returns the missing decisions and witnesses, in words.
     pub(crate) fn waits_for(&self) -> String {
         let mut missing: Vec<String> = self.needs().missing.iter().map(ToString::to_string).collect();
         if self.lacks_witness() {
             let able: Vec<&str> = self.witnesses().map(FederationId::as_str).collect();
             missing.push(match able.as_slice() {
-                [] => "a witness, which nobody can be".into(),
+                [] => "a witness, but no federation is eligible".into(),
                 able => format!("a witness: {}", able.join(" or ")),
             });
         }

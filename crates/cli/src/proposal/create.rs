@@ -5,10 +5,11 @@ use std::path::PathBuf;
 use clap::Args;
 use jurat_crypto::VerifyingKey;
 use jurat_member::CouncilChange;
+use jurat_server::MemberStatus;
 use jurat_trust::{
-    Act, Action, ActionType, Description, Draft, FederationId, KeySet, MAX_PAYLOAD_BYTES, NewMember,
-    OrderedTime, Parameter, PolicyChange, ProposalId, ProposalStatus, Recovery, RegistryRules, TeamId,
-    TextError, WitnessRule,
+    Act, Action, ActionType, BULLETIN_PRICE, Description, Draft, FederationId, KeySet, MAX_PAYLOAD_BYTES,
+    NewMember, OrderedTime, Parameter, PolicyChange, ProposalId, ProposalStatus, Recovery, RegistryRules,
+    TeamId, TextError, WitnessRule,
 };
 
 use super::check::Checked;
@@ -19,9 +20,10 @@ use crate::{
     operation::{AskArguments, By, ask_for_id, federation_id, now, public_key, team_id, time},
     output::Output,
     registry::OpenRegistry,
+    status,
 };
 
-/// How many days there are to decide unless something else is said.
+/// Default number of days for a decision.
 const DEFAULT_DAYS: u64 = 14;
 
 /// Propose something that affects several federations; the proposing team signs too
@@ -39,10 +41,10 @@ pub(crate) struct Arguments {
     /// The proposing team
     #[arg(long, value_parser = team_id)]
     team: TeamId,
-    /// Whom it affects besides the proposer; repeatable
+    /// Another federation that it affects; repeatable
     #[arg(long = "affects", value_name = "FEDERATION", value_parser = federation_id)]
     affects: Vec<FederationId>,
-    /// What it says to people
+    /// The description for people
     #[arg(long, value_parser = description, value_name = "TEXT")]
     description: Description,
     /// Whether it needs a witness from outside [default: if the settings of an affected federation ask for one]
@@ -57,7 +59,7 @@ pub(crate) struct Arguments {
     ask: AskArguments,
 }
 
-/// Whether a proposal needs a witness.
+/// The witness rule of a proposal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum Witness {
     /// It needs one in any case
@@ -66,7 +68,7 @@ enum Witness {
     Waived,
 }
 
-/// What is proposed.
+/// Arguments for the action to propose.
 #[derive(Debug, Args)]
 #[group(skip)]
 #[command(group = clap::ArgGroup::new("what").required(true))]
@@ -74,7 +76,7 @@ struct What {
     /// An action that is recorded only, such as data.share
     #[arg(long, value_name = "TYPE", value_parser = action_type, group = "what")]
     action: Option<ActionType>,
-    /// What the action takes, as bytes
+    /// The action's payload, as bytes
     #[arg(long, value_name = "FILE", requires = "action")]
     payload: Option<PathBuf>,
     /// Stop a federation for a while
@@ -92,10 +94,14 @@ struct What {
     /// A new admin key for it: a vkey, hex, or a file with one of them; repeatable
     #[arg(long = "new-admin", value_name = "KEY", value_parser = public_key, requires = "recover", id = "new_admins")]
     new_admins: Vec<VerifyingKey>,
-    /// How many of the new admin keys must sign what it does
+    /// Number of new admin keys that must sign its operations
     #[arg(long, default_value_t = 1, value_name = "N")]
     new_threshold: u8,
-    /// Have the registry judge by a newer version of its rules, such as 2
+    /// Set what a bulletin costs in the whole network where nothing is crowded, in the unit of its effort; needs a
+    /// quorum of the council's federations among the affected
+    #[arg(long, value_name = "EFFORT", group = "what")]
+    bulletin_price: Option<u32>,
+    /// Have the registry judge by a newer version of its rules, such as 3
     #[arg(long, value_name = "VERSION", value_parser = rules, group = "what")]
     adopt_rules: Option<RegistryRules>,
     /// Add the node of a federation to the council
@@ -135,7 +141,7 @@ fn rules(text: &str) -> Result<RegistryRules, String> {
 }
 
 impl What {
-    /// The action's type and payload.
+    /// Returns the action's type and payload.
     fn read(&self) -> Result<(ActionType, Vec<u8>), Failure> {
         let action = if let Some(action) = &self.action {
             let payload = match &self.payload {
@@ -143,6 +149,10 @@ impl What {
                 None => Vec::new(),
             };
             return Ok((action.clone(), payload));
+        } else if let Some(effort) = self.bulletin_price {
+            let action =
+                ActionType::new(BULLETIN_PRICE).map_err(|error| Failure::Usage(error.to_string()))?;
+            return Ok((action, effort.to_be_bytes().into()));
         } else if let Some(federation) = &self.suspend {
             Action::Suspend(federation.clone())
         } else if let Some(federation) = &self.reinstate {
@@ -166,7 +176,7 @@ impl What {
     }
 }
 
-/// Who would join, as the request says.
+/// Returns the new member that the request describes.
 fn member_of(federation: &FederationId, request: &CouncilChange) -> Result<NewMember, Failure> {
     let Some(newcomer) = request.change().joins() else {
         return Err(Failure::Usage("the request is one to leave: give one to join".into()));
@@ -177,7 +187,39 @@ fn member_of(federation: &FederationId, request: &CouncilChange) -> Result<NewMe
     Ok(NewMember { federation: federation.clone(), name, link, vote, log, cosign })
 }
 
+/// Members whose programs don't know these rules, and those that have not said what theirs know.
+fn unprepared(members: &[MemberStatus], rules: RegistryRules) -> [Vec<&str>; 2] {
+    let knows = |member: &MemberStatus| member.registry_rules.is_some_and(|known| known >= rules.number());
+    let lacking = members.iter().filter(|member| !knows(member));
+    let (older, silent): (Vec<_>, Vec<_>) = lacking.partition(|member| member.version.is_some());
+    [older, silent].map(|members| members.into_iter().map(|member| &*member.name).collect())
+}
+
+/// Refuses to propose rules that a member's program does not know: it would stop where the others adopt them.
+fn check_members(rules: RegistryRules, ask: &AskArguments, output: Output) -> Result<(), Failure> {
+    let Some(client) = ask.client()? else { return Ok(()) };
+    let members = crate::runtime()?.block_on(status::fetch(&client))?.members;
+    let [older, silent] = unprepared(&members, rules);
+    if !silent.is_empty() {
+        output.complain(&format!(
+            "{} are not connected to this node: upgrade them before they connect again if their programs don't know \
+             version {rules} of the rules, or they stop",
+            silent.join(", ")
+        ));
+    }
+    if older.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::False(format!(
+        "the programs of {} don't know version {rules} of the rules, and would stop: upgrade them first",
+        older.join(", ")
+    )))
+}
+
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    if let Some(rules) = arguments.what.adopt_rules {
+        check_members(rules, &arguments.ask, output)?;
+    }
     let (action, payload) = arguments.what.read()?;
     let expires = arguments.expires.unwrap_or_else(|| now().plus_days(DEFAULT_DAYS));
     let (team, affects) = (arguments.team.clone(), arguments.affects.clone());
@@ -187,7 +229,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let draft = match arguments.witness {
         Some(Witness::Required) => draft.with_witness(WitnessRule::Required),
         Some(Witness::Waived) => draft.with_witness(WitnessRule::Waived),
-        // Only proposals that say something about a witness can be for these.
+        // Only proposals with a witness rule can adopt these rules.
         None if is_later => draft.with_witness(WitnessRule::BySettings),
         None => draft,
     };
@@ -200,7 +242,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
 }
 
-/// Whom the new proposal waits for. One that nobody can witness would wait in vain.
+/// Prints the missing decisions and witnesses of a new proposal, with a warning if nobody can witness it.
 fn say_what_is_missing(registry: &OpenRegistry, proposal: ProposalId, output: Output) -> Result<(), Failure> {
     let checked = Checked::read(registry, proposal)?;
     if checked.needs().status == ProposalStatus::Pending {
@@ -209,8 +251,34 @@ fn say_what_is_missing(registry: &OpenRegistry, proposal: ProposalId, output: Ou
     if checked.lacks_witness() && checked.witnesses().next().is_none() {
         output.complain(
             "nobody can witness this proposal: the proposer has to trust a federation that it does not affect \
-             ('jurat trust establish'), or propose it anew with --witness waived",
+             ('jurat trust establish'), which can then witness it",
         );
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn members_that_would_stop_are_known_by_what_they_say() {
+        let member = |name: &str, version: Option<&str>, registry_rules: Option<u8>| {
+            let member = json!({
+                "name": name, "connected": true, "lag": 0, "silence": 0, "version": version,
+                "registry_rules": registry_rules,
+            });
+            serde_json::from_value::<MemberStatus>(member).unwrap()
+        };
+        let members = [
+            member("new", Some("0.1.0"), Some(3)),
+            member("newer", Some("0.2.0"), Some(4)),
+            member("old", Some("0.1.0"), Some(2)),
+            member("older", Some("0.1.0"), None),
+            member("down", None, None),
+        ];
+        assert_eq!(unprepared(&members, RegistryRules::Third), [vec!["old", "older"], vec!["down"]]);
+    }
 }

@@ -10,7 +10,7 @@ use crate::{
     registry::TypedProposal,
 };
 
-/// Which proposal, and who says something about it.
+/// Arguments that select a proposal, and the federation that decides.
 #[derive(Debug, Args)]
 struct About {
     /// The proposal's id; its beginning is enough if you trust the node to say which one that is

@@ -11,7 +11,7 @@ use crate::{
     registry::RegistryArguments,
 };
 
-/// The longest description in a list, in characters.
+/// Maximum length of a description in a list, in characters.
 const SHORT: usize = 40;
 
 /// List proposals, the newest first
@@ -48,7 +48,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             table(header, page.answer.proposals.iter().map(row))
         });
         match page.answer.next {
-            // A node that does not go forward would be asked for ever.
+            // Stop if the node does not advance; otherwise it would be asked for ever.
             Some(next) if next > skip => skip = next,
             _ => break,
         }

@@ -70,7 +70,7 @@ fn describe(shown: &AsOf<ProposalShown>) -> String {
     text + &format!("\nas of {} entries, {}", shown.log_size, shown.time)
 }
 
-/// What its approval does, worked out here from the payload.
+/// Describes the effect of an approval, which is determined here from the payload.
 fn effect(proposal: &ProposalShown) -> String {
     let payload = BASE64.decode(proposal.payload.as_bytes()).unwrap_or_default();
     match Action::read(&proposal.action, &payload) {

@@ -1,5 +1,7 @@
 //! `jurat registry replay`
 
+use std::ffi::OsString;
+
 use clap::Args;
 use jurat_client::{
     registry_json::{AsOf, FederationShown, ProposalShown, Summary, TrustShown},
@@ -27,7 +29,7 @@ pub(crate) struct Arguments {
     /// Where the log is: the URL of a node or of any server with C2SP tiles, a directory of tiles, or
     /// a node's directory
     #[arg(long, value_name = "URL|DIR")]
-    log: String,
+    log: OsString,
     #[command(flatten)]
     choice: LogChoice,
 }
@@ -39,22 +41,22 @@ struct Rebuilt {
     /// The epoch and sequence of the checkpoint's batch.
     epoch: u64,
     sequence: u64,
-    /// How many operations took effect.
+    /// Number of operations that took effect.
     operations: u64,
-    /// How many entries were refused when it was their turn.
+    /// Number of entries that were refused when it was their turn.
     refused: u64,
-    /// The first of these, with the reasons.
+    /// The first refused entries, with the reasons.
     refusals: Vec<Refusal>,
-    /// What the checkpoint says the digest is, hex.
+    /// The digest of the registry in the checkpoint, in hex.
     certified_digest: String,
-    /// Whether it is.
+    /// True if the rebuilt registry has the certified digest.
     matches: bool,
     #[serde(flatten)]
     summary: AsOf<Summary>,
     state: State,
 }
 
-/// All that is in the registry.
+/// The whole content of the registry.
 #[derive(Debug, Serialize)]
 struct State {
     federations: Vec<FederationShown>,

@@ -1,14 +1,15 @@
-//! Rebuilding the registry from a log: every entry checked against the checkpoint, every operation's
-//! signatures and rights judged anew, and what the log says was refused as well; the outcome held
-//! against what the council certified.
+//! Rebuilding the registry from a log. Every entry is checked against the checkpoint, the signatures and rights
+//! of every operation are judged again, including those of refused ones, and the result is compared with the
+//! one that the council certified.
 
 use std::{
+    ffi::{OsStr, OsString},
     path::{Path, PathBuf},
     sync::Arc,
 };
 
 use clap::Args;
-use jurat_crypto::Digest;
+use jurat_crypto::{Digest, KeyCache};
 use jurat_log::{
     Attestation, BatchStamp, Checkpoint, Entry, OpaqueOperation, RefusedEntry, UnixMillis,
     validate_attestation,
@@ -20,24 +21,24 @@ use serde::Serialize;
 
 use crate::{
     Failure,
-    council::read_pinned_history,
+    council::{TypedNetwork, read_pinned_history},
     files,
     log::{LogArguments, OpenedLog},
 };
 
-/// How much of a log, and whose signatures its checkpoint must have.
+/// Arguments that select a part of a log, and the required signers of its checkpoint.
 #[derive(Debug, Args)]
 pub(crate) struct LogChoice {
-    /// Who must have signed the log's checkpoint
-    #[arg(long, value_name = "FILE", requires = "log")]
+    /// The policy that the log's checkpoint must satisfy
+    #[arg(short = 'p', long, value_name = "FILE", requires = "log")]
     policy: Option<PathBuf>,
     /// The council, whose genesis says how the registry began: council.json, genesis.json, a node's URL
     /// or directory [default: where the log is]; without --policy its members must have signed
-    #[arg(long, alias = "genesis", value_name = "SOURCE", requires = "log")]
-    council: Option<String>,
-    /// Refuse a log of another network than this one
-    #[arg(long, value_name = "ID", requires = "log", value_parser = files::parse_digest)]
-    network: Option<Digest>,
+    #[arg(short = 'c', long, alias = "genesis", value_name = "SOURCE", requires = "log")]
+    council: Option<OsString>,
+    /// Refuse a log of another network than this one: its id, or its words in quotes
+    #[arg(long, value_name = "ID", requires = "log", value_parser = TypedNetwork::new)]
+    network: Option<TypedNetwork>,
     /// The log as of this signed checkpoint, or of the one in this receipt
     #[arg(long, value_name = "FILE", requires = "log")]
     checkpoint: Option<PathBuf>,
@@ -46,33 +47,33 @@ pub(crate) struct LogChoice {
     at: Option<u64>,
 }
 
-/// A registry that follows from a log.
+/// A registry that was rebuilt from a log.
 pub(crate) struct Replayed {
-    /// As of the checkpoint's batch.
+    /// The registry after the checkpoint's batch.
     pub(crate) registry: Registry,
     pub(crate) checkpoint: Checkpoint,
-    /// What the checkpoint says of its batch and registry.
+    /// The checkpoint's statement about its batch and registry.
     pub(super) stamp: BatchStamp,
-    /// How many operations took effect.
+    /// Number of operations that took effect.
     pub(super) operations: u64,
-    /// What was refused when it was its turn, the first [`MAX_REFUSALS`] of it.
+    /// The first [`MAX_REFUSALS`] entries that were refused when it was their turn.
     pub(super) refusals: Vec<Refusal>,
-    /// How many entries that were.
+    /// Number of all refused entries.
     pub(super) refused: u64,
 }
 
 impl LogChoice {
-    /// All of a log whose checkpoint these must have signed.
+    /// Selects the whole log, whose checkpoint these must have signed.
     pub(crate) const fn signed_by(
         policy: Option<PathBuf>,
-        council: Option<String>,
-        network: Option<Digest>,
+        council: Option<OsString>,
+        network: Option<TypedNetwork>,
     ) -> Self {
         Self { policy, council, network, checkpoint: None, at: None }
     }
 
-    /// Reads the whole log and folds it.
-    pub(crate) fn replay(&self, log: &str) -> Result<Replayed, Failure> {
+    /// Reads the whole log and rebuilds the registry.
+    pub(crate) fn replay(&self, log: &OsStr) -> Result<Replayed, Failure> {
         if self.policy.is_none() && self.council.is_none() {
             return Err(Failure::Usage(
                 "say who must have signed the log: --policy FILE, or --council council.json".into(),
@@ -81,7 +82,8 @@ impl LogChoice {
         let history = match &self.council {
             Some(council) => read_pinned_history(council, self.network)?,
             None => read_pinned_history(log, self.network).map_err(|failure| {
-                failure.map(|message| format!("{message}; say with --council where the genesis is"))
+                failure
+                    .map(|message| format!("{message}; give the genesis with --council, instead of --policy"))
             })?,
         };
         let arguments = LogArguments::of(log, self.checkpoint.clone());
@@ -95,7 +97,9 @@ impl LogChoice {
         }
         let stamp = BatchStamp::of(&opened.checkpoint).map_err(|error| Failure::False(error.to_string()))?;
         let stamp = stamp.ok_or_else(|| {
-            Failure::False("the checkpoint certifies no registry: this is no log of a Jurat council".into())
+            Failure::False(
+                "the checkpoint certifies no registry: this is not the log of a Jurat council".into(),
+            )
         })?;
         let began = history.genesis().registry().map_err(|error| Failure::False(error.to_string()))?;
         let mut fold = Fold::new(began, &history);
@@ -104,6 +108,13 @@ impl LogChoice {
             for (place, entry) in (first..).zip(opened.bundle(index)?) {
                 fold.take(place, &entry)
                     .map_err(|reason| Failure::False(format!("entry {place}: {reason}")))?;
+                // The old rules would misjudge the following entries, and call an honest log false.
+                if let Some(rules) = fold.registry.later_rules() {
+                    return Err(Failure::Unreachable(format!(
+                        "the log adopted version {rules} of the registry's rules, which this program doesn't know: \
+                         install a newer one"
+                    )));
+                }
             }
         }
         let Fold { mut registry, operations, batch, refusals, refused, .. } = fold;
@@ -119,7 +130,7 @@ impl LogChoice {
     }
 }
 
-/// The members of the checkpoint's epoch must have signed it.
+/// Checks that the members of the checkpoint's epoch have signed it.
 fn check_signers(opened: &OpenedLog, history: &CouncilHistory) -> Result<(), Failure> {
     let not_signed = |error: &dyn std::fmt::Display| Failure::False(format!("the checkpoint: {error}"));
     let epoch = history.epoch_of(&opened.checkpoint).map_err(|error| not_signed(&error))?;
@@ -128,7 +139,8 @@ fn check_signers(opened: &OpenedLog, history: &CouncilHistory) -> Result<(), Fai
     policy.check(&opened.note).map(|_| ()).map_err(|error| not_signed(&error))
 }
 
-/// The checkpoint has a policy's signatures; what it says of the registry needs those of the council.
+/// Checks that the council has agreed on the checkpoint's statement about the registry. The policy's signatures
+/// alone don't show that.
 fn check_agreed(opened: &OpenedLog, policy: &Path) -> Result<(), Failure> {
     let endorsement = files::read_policy(policy)?.check(&opened.note);
     if endorsement.is_ok_and(|endorsement| endorsement.extensions_agreed) {
@@ -142,17 +154,17 @@ fn check_agreed(opened: &OpenedLog, policy: &Path) -> Result<(), Failure> {
 }
 
 impl Replayed {
-    /// The digest of the registry that followed.
+    /// The digest of the rebuilt registry.
     pub(super) fn digest(&self) -> Digest {
         self.registry.digest()
     }
 
-    /// When the log had got so far, by the time that its council agreed on.
+    /// Time of the checkpoint's batch, as agreed by the council.
     pub(crate) const fn time(&self) -> UnixMillis {
         self.stamp.time
     }
 
-    /// Holds the outcome against the certified one.
+    /// Compares the result with the certified one.
     pub(crate) fn confirm(&self) -> Result<(), Failure> {
         let (digest, certified) = (self.digest(), self.stamp.registry);
         if digest == certified {
@@ -165,37 +177,46 @@ impl Replayed {
     }
 }
 
-/// A registry on its way through a log.
+/// A registry that is being rebuilt.
 struct Fold<'h> {
+    attestors: KeyCache,
     registry: Registry,
-    /// By which evidence is judged.
+    /// The history of the council, by which evidence is judged.
     history: &'h CouncilHistory,
-    /// Sequence and time of the batch whose operations follow.
+    /// Sequence and time of the batch to which the next operations belong.
     batch: Option<(u64, OrderedTime)>,
     operations: u64,
     refusals: Vec<Refusal>,
     refused: u64,
 }
 
-/// Refusals that are told with their reasons; the others are counted.
+/// Maximum number of refusals that are reported with their reasons; the others are only counted.
 pub(super) const MAX_REFUSALS: usize = 100;
 
 /// An entry that was refused when it was its turn.
 #[derive(Debug, Serialize)]
 pub(super) struct Refusal {
-    /// Where it is in the log.
+    /// The index of the entry in the log.
     pub(super) index: u64,
-    /// Why the rules refuse it.
+    /// The reason for refusing it.
     pub(super) reason: String,
 }
 
 impl<'h> Fold<'h> {
     const fn new(registry: Registry, history: &'h CouncilHistory) -> Self {
-        Self { registry, history, batch: None, operations: 0, refusals: Vec::new(), refused: 0 }
+        Self {
+            attestors: KeyCache::new(),
+            registry,
+            history,
+            batch: None,
+            operations: 0,
+            refusals: Vec::new(),
+            refused: 0,
+        }
     }
 
     fn take(&mut self, index: u64, entry: &[u8]) -> Result<(), String> {
-        match Entry::decode(entry).map_err(|error| error.to_string())? {
+        match Entry::decode_with(entry, &mut self.attestors).map_err(|error| error.to_string())? {
             Entry::OrderedTime(ordered) => {
                 if self.batch.is_some_and(|(sequence, _)| sequence >= ordered.sequence) {
                     return Err(format!("sequence {} does not follow the one before", ordered.sequence));
@@ -210,7 +231,8 @@ impl<'h> Fold<'h> {
                 self.operations += 1;
             }
             Entry::Attestation(attestation) => {
-                // The time is that of the last batch with operations, so its own can only be later.
+                // The registry has the time of the last batch with operations, so the attestation's own can
+                // only be later.
                 self.judge(&attestation)
                     .map_err(|error| format!("an attestation that the registry refuses: {error}"))?;
             }
@@ -219,7 +241,8 @@ impl<'h> Fold<'h> {
                     RefusedEntry::RegistryOperation(operation) => self.apply(&operation)?.err(),
                     RefusedEntry::Attestation(attestation) => self.judge(&attestation).err(),
                 };
-                let reason = verdict.ok_or("it is marked as refused, and the registry takes it")?.to_string();
+                let reason =
+                    verdict.ok_or("it is marked as refused, but the registry accepts it")?.to_string();
                 self.refused += 1;
                 if self.refusals.len() < MAX_REFUSALS {
                     self.refusals.push(Refusal { index, reason });
@@ -230,7 +253,7 @@ impl<'h> Fold<'h> {
         Ok(())
     }
 
-    /// Lets the registry judge an operation; the outer error is about its bytes and signatures.
+    /// Lets the registry judge an operation. The outer error concerns its bytes and signatures.
     fn apply(&mut self, operation: &OpaqueOperation) -> Result<Result<(), OrderRefusal>, String> {
         let (sequence, time) = self.batch.ok_or("an operation with no time before it")?;
         let signed = SignedOperation::decode(operation.as_bytes()).map_err(|error| error.to_string())?;
@@ -259,7 +282,7 @@ mod tests {
 
     const NETWORK: NetworkId = NetworkId(Digest::from_bytes([7; 32]));
 
-    /// Nobody is accused, so it does not matter whose it is.
+    /// Nobody is accused in these tests, so any council will do.
     static HISTORY: LazyLock<CouncilHistory> = LazyLock::new(|| {
         let origin = Origin::new("log.example/council").unwrap();
         let name = MemberName::new("lab").unwrap();
@@ -292,7 +315,7 @@ mod tests {
         Entry::RegistryOperation(OpaqueOperation::new(signed.encode()).unwrap()).encode()
     }
 
-    /// What becomes of the last of these entries.
+    /// Returns the result of the last of these entries.
     fn last(entries: &[Vec<u8>]) -> Result<(u64, u64), String> {
         let (mut fold, mut outcome) = (fold(), Ok(()));
         for entry in entries {

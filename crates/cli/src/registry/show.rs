@@ -25,7 +25,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     Ok(())
 }
 
-/// The registry as a whole, for people.
+/// Describes the whole registry, for people.
 pub(super) fn describe(summary: &AsOf<Summary>) -> String {
     let AsOf { log_size, root, time, answer } = summary;
     let council: Vec<&str> = answer.council.iter().map(FederationId::as_str).collect();

@@ -1,6 +1,6 @@
-//! Where answers come from: a node that is asked, or a log from which the registry is rebuilt.
+//! Sources of answers about the registry: a node, or a log from which it is rebuilt.
 
-use std::time::Duration;
+use std::{ffi::OsString, time::Duration};
 
 use clap::Args;
 use hyper::StatusCode;
@@ -13,7 +13,7 @@ use crate::{Failure, client::Client};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Where the registry is, if it is to be looked at.
+/// Optional arguments for the source of the registry.
 #[derive(Debug, Args)]
 pub(crate) struct RegistrySource {
     /// The node to ask, such as http://127.0.0.1:8100; what it says is not proven
@@ -21,12 +21,12 @@ pub(crate) struct RegistrySource {
     node: Option<String>,
     /// Rebuild the registry from this log instead, verified: a URL, or a directory of tiles
     #[arg(long, value_name = "URL|DIR")]
-    log: Option<String>,
+    log: Option<OsString>,
     #[command(flatten)]
     choice: LogChoice,
 }
 
-/// Where the registry is.
+/// Arguments for the source of the registry, of which one is required.
 #[derive(Debug, Args)]
 #[command(group = clap::ArgGroup::new("registry").required(true).args(["node", "log"]))]
 pub(crate) struct RegistryArguments {
@@ -34,14 +34,14 @@ pub(crate) struct RegistryArguments {
     source: RegistrySource,
 }
 
-/// A registry that answers.
+/// A registry that can be queried.
 pub(crate) enum OpenRegistry {
     Node(Client),
     Replayed(Box<Replayed>),
 }
 
 impl RegistrySource {
-    /// The registry, if it was said where it is.
+    /// Opens the registry, if the user gave a source.
     pub(crate) fn open_if_given(&self) -> Result<Option<OpenRegistry>, Failure> {
         match (&self.node, &self.log) {
             (Some(node), _) => Ok(Some(OpenRegistry::Node(Client::new(node, TIMEOUT)?))),
@@ -64,7 +64,7 @@ impl RegistryArguments {
 }
 
 impl OpenRegistry {
-    /// The answer to a question, of the type that is said with it.
+    /// Returns the answer to a query. The caller chooses the type that belongs to it.
     pub(crate) fn ask<T: DeserializeOwned>(&self, query: &Query) -> Result<AsOf<T>, Failure> {
         match self {
             Self::Node(client) => ask_node(client, query),
@@ -78,7 +78,7 @@ impl OpenRegistry {
 }
 
 impl OpenRegistry {
-    /// Who trusts whom: of a node as much as it draws at once, of a log everything.
+    /// Returns the graph of trust: all of it from a log, and as much as a node draws at once from a node.
     pub(crate) fn graph(&self) -> Result<AsOf<TrustGraph>, Failure> {
         match self {
             Self::Node(client) => ask_node(client, &Query::Graph),
@@ -100,7 +100,7 @@ fn answer_of<T: DeserializeOwned>(registry: &Registry, query: &Query) -> Result<
 pub(crate) fn ask_node<T: DeserializeOwned>(client: &Client, query: &Query) -> Result<AsOf<T>, Failure> {
     let answer = crate::runtime()?.block_on(client.get(&query.path()))?;
     if answer.status == StatusCode::NOT_FOUND {
-        // The node is there, what is asked about is not.
+        // The node is there, but the subject of the query is not.
         return Err(Failure::False(answer.problem().detail));
     }
     serde_json::from_slice(&answer.success()?)

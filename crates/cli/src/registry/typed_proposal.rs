@@ -1,4 +1,4 @@
-//! Proposals as people type them: by an id, or by as much of its beginning as no other has.
+//! Proposals as people type them: with the whole id, or with as many first digits as make it unique.
 
 use std::str::FromStr;
 
@@ -8,12 +8,12 @@ use jurat_trust::ProposalId;
 use super::source::OpenRegistry;
 use crate::{Failure, client::Client};
 
-/// So many digits are enough for a list, and too many to be typed by mistake.
-const LEAST_DIGITS: usize = 4;
-/// Digits of an id that are shown where space is short.
+/// Minimum number of digits. They are enough for a list, and too many to be typed by mistake.
+pub(super) const LEAST_DIGITS: usize = 4;
+/// Number of digits of an id that are shown where space is short.
 const SHOWN_DIGITS: usize = 12;
 
-/// A proposal as it was typed.
+/// A proposal as the user typed it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum TypedProposal {
     /// The whole id.
@@ -23,7 +23,7 @@ pub(crate) enum TypedProposal {
 }
 
 impl TypedProposal {
-    /// Takes an argument.
+    /// Parses an argument.
     pub(crate) fn new(text: &str) -> Result<Self, String> {
         let text = text.to_ascii_lowercase();
         if let Ok(id) = ProposalId::from_str(&text) {
@@ -37,7 +37,8 @@ impl TypedProposal {
         Err(format!("a proposal's id has 64 hex digits; the first {LEAST_DIGITS} or more are enough"))
     }
 
-    /// The proposal that is meant. Which one begins so is the registry's word; only a whole id binds it.
+    /// Returns the matching proposal. If only the first digits were typed, the registry's word counts; a whole
+    /// id binds it.
     pub(crate) fn find(&self, registry: &OpenRegistry) -> Result<ProposalId, Failure> {
         let start = match self {
             Self::Whole(id) => return Ok(*id),
@@ -50,7 +51,7 @@ impl TypedProposal {
             let ids = page.answer.proposals.into_iter().map(|proposal| proposal.id);
             found.extend(ids.filter(|id| id.starts_with(start)));
             match page.answer.next {
-                // A node that does not go forward would be asked for ever.
+                // Stop if the node does not advance; otherwise it would be asked for ever.
                 Some(next) if next > skip => skip = next,
                 _ => break,
             }
@@ -67,7 +68,7 @@ impl TypedProposal {
         }
     }
 
-    /// Like [`find`](Self::find), where a node may be missing.
+    /// Like [`find`](Self::find), but the node may be missing.
     pub(crate) fn find_at(&self, client: Option<Client>) -> Result<ProposalId, Failure> {
         match (self, client) {
             (Self::Whole(id), _) => Ok(*id),
@@ -79,7 +80,7 @@ impl TypedProposal {
     }
 }
 
-/// The beginning of an id, which can be typed again.
+/// Returns the beginning of an id, which can be typed again.
 pub(crate) fn short(id: &str) -> &str {
     id.get(..SHOWN_DIGITS).unwrap_or(id)
 }

@@ -4,7 +4,7 @@ use std::{num::NonZeroUsize, path::PathBuf, time::Duration};
 
 use clap::Args;
 use data_encoding::HEXLOWER;
-use jurat_bulletin::{Bulletin, Effort, MAX_CONTENT_BYTES, Posting, TopicId};
+use jurat_bulletin::{Bulletin, Effort, MAX_CONTENT_BYTES, Posting, TopicId, length_rise};
 use jurat_client::bulletin_json::{PostedJson, PriceJson};
 use jurat_crypto::SigningKey;
 use jurat_member::{BULLETIN_SENDER, sender_body};
@@ -51,13 +51,13 @@ pub(crate) struct Arguments {
     #[arg(long = "as", value_name = "FEDERATION", value_parser = federation_id, requires = "key")]
     sender: Option<FederationId>,
     /// A key of that federation: a key file, or the directory of its node
-    #[arg(long, value_name = "FILE", requires = "sender")]
+    #[arg(short = 'k', long, value_name = "FILE", requires = "sender")]
     key: Option<PathBuf>,
     #[command(flatten)]
     passphrase: PassphraseArguments,
 }
 
-/// What was posted, as `--json` prints it.
+/// The posted bulletin, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Shown {
     #[serde(flatten)]
@@ -83,7 +83,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         .transpose()?;
     let said = price::ask(&client, &topic, arguments.sender.as_ref());
     let said = crate::runtime()?.block_on(said)?;
-    let (answer, (posting, attempts)) = hand_in(&client, said.stamp.effort, |effort| {
+    let rule = said.rules().ok_or_else(unknown)?.work.rule;
+    let effort = Effort::new(said.stamp.effort).doubled(rule, length_rise(content.len()));
+    let (answer, (posting, attempts)) = hand_in(&client, effort.amount(), |effort| {
         let (posting, attempts) = stamped(arguments, &said, topic, effort, &content, output)?;
         let path = match &sender {
             Some((federation, key)) => signed_path(federation, key, &said, &posting)?,
@@ -99,7 +101,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     Ok(())
 }
 
-/// Where to post as a federation: its id, the key and the signature are in the query.
+/// Returns the path for posting as a federation, with its id, the key and the signature in the query.
 fn signed_path(
     federation: &FederationId,
     key: &SigningKey,
@@ -113,7 +115,7 @@ fn signed_path(
     Ok(format!("{BULLETINS}?sender={federation}&key={key}&signature={signature}"))
 }
 
-/// A posting with its work done, and how many attempts that took.
+/// Returns a posting with its work done, and the number of attempts.
 fn stamped(
     arguments: &Arguments,
     said: &PriceJson,

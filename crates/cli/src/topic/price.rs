@@ -31,7 +31,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     Ok(())
 }
 
-/// Asks a node.
+/// Asks a node for the price of a bulletin.
 pub(super) async fn ask(
     client: &Client,
     topic: &TopicId,

@@ -54,7 +54,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }))
 }
 
-/// Gives the bulletins of a topic to `take`, at most so many; `filter` is a part of the query.
+/// Passes the bulletins of a topic to `take`, at most `most` of them. `filter` is a part of the query.
 pub(super) async fn each(
     client: &Client,
     topic: &TopicId,

@@ -31,7 +31,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let topic = arguments.at.id();
     let most = arguments.count.unwrap_or(usize::MAX);
     crate::runtime()?.block_on(async {
-        // First the stream, then what was there before: nothing falls between the two.
+        // Open the stream before reading the existing bulletins, so that none is missed in between.
         let mut lines = client.lines(&format!("/api/v1/events?topic={}", topic.0)).await?;
         let mut before = BTreeSet::new();
         if !arguments.new {
@@ -50,7 +50,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             let Some(data) = line.strip_prefix("data: ") else { continue };
             let value: Value = serde_json::from_str(data).map_err(Failure::unreachable)?;
             if let Some(missed) = value.get("missed") {
-                output.complain(&format!("{missed} bulletins were missed: this end was too slow"));
+                output.complain(&format!("{missed} bulletins were missed: this command read too slowly"));
                 continue;
             }
             let bulletin: BulletinJson = serde_json::from_value(value).map_err(Failure::unreachable)?;

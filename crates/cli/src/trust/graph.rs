@@ -16,7 +16,7 @@ pub(crate) struct Arguments {
     #[arg(long, default_value = "svg")]
     format: Format,
     /// Where to write it [default: standard output]
-    #[arg(short, long, value_name = "FILE")]
+    #[arg(short, long, alias = "output", value_name = "FILE")]
     out: Option<PathBuf>,
     #[command(flatten)]
     registry: RegistryArguments,
@@ -38,10 +38,15 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         Format::Json => serde_json::to_string(&graph).map_err(Failure::unreachable)? + "\n",
     };
     match &arguments.out {
-        Some(path) => files::write_whole(path, text.as_bytes()),
+        Some(path) => files::write_result(path, text.as_bytes(), "such a drawing", is_graph),
         None => {
             output.print_bytes(text.as_bytes());
             Ok(())
         }
     }
+}
+
+/// Returns true if this command wrote a file, in any of its formats.
+fn is_graph(content: &[u8]) -> bool {
+    ["<svg", "digraph", "{\"log_size\""].iter().any(|start| content.starts_with(start.as_bytes()))
 }

@@ -1,4 +1,4 @@
-//! `jurat trust establish`, `record` and `set`: what a federation says of another.
+//! `jurat trust establish`, `record` and `set`: statements of a federation about another.
 
 use clap::Args;
 use jurat_client::registry_json::{AsOf, Query, TrustPage, TrustShown};
@@ -35,7 +35,7 @@ pub(crate) struct EstablishArguments {
     /// none, peer, parent, child, trusted or allied; new trust needs one
     #[arg(long, value_parser = relationship)]
     relationship: Option<Relationship>,
-    /// What it starts with, in basis points; new trust has 5000 at most
+    /// Initial score, in basis points; new trust has 5000 at most
     #[arg(long, value_parser = score, default_value = "5000")]
     score: Score,
     /// It may not witness for your federation
@@ -64,7 +64,7 @@ pub(super) fn establish(arguments: &EstablishArguments, output: Output) -> Resul
     ask(&arguments.by.federation, act, &arguments.ask, output)
 }
 
-/// The trust that there is. The operation's sequence sees to it that nobody changes it meanwhile.
+/// Returns the existing trust. The operation's sequence makes sure that nobody changes it in the meantime.
 fn known_trust(arguments: &EstablishArguments) -> Result<Option<TrustShown>, Failure> {
     let Some(client) = arguments.ask.client()? else { return Ok(None) };
     let (source, target) = (Some(arguments.by.federation.clone()), Some(arguments.target.clone()));
@@ -79,10 +79,10 @@ fn known_trust(arguments: &EstablishArguments) -> Result<Option<TrustShown>, Fai
     after_help = "Example: jurat trust record fed:court went-well --as fed:lab --key ana.key --node http://127.0.0.1:8100"
 )]
 pub(crate) struct RecordArguments {
-    /// With whom
+    /// The other federation
     #[arg(value_parser = federation_id)]
     target: FederationId,
-    /// How it went
+    /// The outcome
     outcome: InteractionOutcome,
     /// Leave the score as it is
     #[arg(long)]
@@ -93,7 +93,7 @@ pub(crate) struct RecordArguments {
     ask: AskArguments,
 }
 
-/// How an interaction went.
+/// The outcome of an interaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum InteractionOutcome {
     WentWell,
@@ -117,7 +117,7 @@ pub(super) fn record(arguments: &RecordArguments, output: Output) -> Result<(), 
     after_help = "Example: jurat trust set fed:court 3000 --as fed:lab --key ana.key --node http://127.0.0.1:8100"
 )]
 pub(crate) struct SetArguments {
-    /// Whose score
+    /// The federation to score
     #[arg(value_parser = federation_id)]
     target: FederationId,
     /// In basis points, 0 to 10000

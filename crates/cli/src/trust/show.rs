@@ -15,10 +15,10 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat trust show --of fed:lab --node http://127.0.0.1:8100")]
 pub(crate) struct Arguments {
-    /// Of whom [default: everybody]
+    /// The trusting federation [default: all]
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id)]
     of: Option<FederationId>,
-    /// In whom [default: everybody]
+    /// The trusted federation [default: all]
     #[arg(long = "in", id = "in", value_name = "FEDERATION", value_parser = federation_id)]
     target: Option<FederationId>,
     #[command(flatten)]
@@ -45,7 +45,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             table(header, page.answer.trust.iter().map(row))
         });
         match page.answer.next {
-            // A node that does not go forward would be asked for ever.
+            // Stop if the node does not advance; otherwise it would be asked for ever.
             Some(next) if next > skip => skip = next,
             _ => return Ok(()),
         }

@@ -17,10 +17,10 @@ use crate::{
     Example: jurat trust status fed:lab fed:court --after 10 --on 2027-06-01 --node http://127.0.0.1:8100\n\
     shows what ten more interactions would make of it by then, if they go well and come as soon as each counts.")]
 pub(crate) struct Arguments {
-    /// Of whom
+    /// The trusting federation
     #[arg(value_parser = federation_id)]
     source: FederationId,
-    /// In whom
+    /// The trusted federation
     #[arg(value_parser = federation_id)]
     target: FederationId,
     /// Show how it would stand after so many more interactions that go well

@@ -18,13 +18,13 @@ use crate::{
     after_help = "Example: jurat trust witnesses fed:lab --exclude fed:press --node http://127.0.0.1:8100"
 )]
 pub(crate) struct Arguments {
-    /// Whose proposals
+    /// The federation that proposes
     #[arg(value_parser = federation_id)]
     proposer: FederationId,
-    /// Leave out who is affected; repeatable
+    /// Leave out an affected federation; repeatable
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id)]
     exclude: Vec<FederationId>,
-    /// Another least score than the policy's, 0 included
+    /// Minimum score, in place of the policy's; may be 0
     #[arg(long, value_name = "SCORE", value_parser = score)]
     least: Option<Score>,
     #[command(flatten)]

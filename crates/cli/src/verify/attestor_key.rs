@@ -1,4 +1,4 @@
-//! Whether an attestor's key is still in use: what the registry says of it, rebuilt from the log.
+//! The standing of an attestor's key, by the registry rebuilt from the log.
 
 use jurat_client::time::rfc3339;
 use jurat_crypto::VerifyingKey;
@@ -12,35 +12,35 @@ use crate::{
     registry::{LogChoice, Replayed},
 };
 
-/// What became of the key that attested, as `--json` prints it.
+/// The standing of the key that attested, as `--json` prints it.
 #[derive(Debug, Serialize)]
 pub(super) struct AttestorKey {
     /// `unknown` if no federation vouches for it, `in-use`, `in-grace` or `revoked`.
     standing: &'static str,
-    /// When it was rotated or revoked.
+    /// Time at which the key was rotated or revoked.
     #[serde(skip_serializing_if = "Option::is_none")]
     revoked_at: Option<String>,
-    /// The last moment at which an attestation by it could be ordered.
+    /// The last moment at which an attestation by the key could be ordered.
     #[serde(skip_serializing_if = "Option::is_none")]
     grace_until: Option<String>,
-    /// The size of the log that says so.
+    /// The size of the log from which this is known.
     log_size: u64,
-    /// When that log had this size: nothing is known of what came later.
+    /// Time at which the log had this size. Nothing is known about later entries.
     as_of: String,
 }
 
-/// The registry that `--registry` leads to, if it was given. The log's signers are judged as those of
-/// the receipts are.
+/// Rebuilds the registry for `--registry`, if it was given. The log's signers are judged like those of the
+/// receipts.
 pub(super) fn registry(arguments: &Arguments) -> Result<Option<Replayed>, Failure> {
     let Some(log) = &arguments.registry else { return Ok(None) };
-    let council = arguments.council.as_ref().map(|path| path.to_string_lossy().into_owned());
+    let council = arguments.council.clone().map(Into::into);
     let replayed = LogChoice::signed_by(arguments.policy.clone(), council, arguments.network).replay(log)?;
     replayed.confirm()?;
     Ok(Some(replayed))
 }
 
-/// Why a registry says nothing about a receipt's attestor, if it doesn't: it is of another log, or from
-/// before the receipt.
+/// Returns the reason why a registry says nothing about a receipt's attestor, if there is one: it belongs to
+/// another log, or is older than the receipt.
 pub(super) fn mismatch(receipt: &Checkpoint, replayed: &Replayed) -> Option<String> {
     let registry = &replayed.checkpoint;
     if receipt.origin() != registry.origin() {
@@ -76,7 +76,8 @@ impl AttestorKey {
         }
     }
 
-    /// A line for people. What the log took it took while the key worked, so it stays valid.
+    /// Describes the key's standing in a line for people. Attestations that were logged while the key worked
+    /// stay valid.
     pub(super) fn describe(&self) -> String {
         let known = format!("as of {}, when the log had {} entries", self.as_of, self.log_size);
         match (self.standing, &self.revoked_at, &self.grace_until) {

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{Failure, files, names, output::Output};
 
-/// What a receipt says about an entry, as `--json` prints it.
+/// The verdict on the receipt of an entry, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct LeafVerdict {
     leaf_hash: String,

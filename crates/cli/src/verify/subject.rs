@@ -1,4 +1,4 @@
-//! `jurat verify --proof`: what a log has about a file, or that it has nothing.
+//! `jurat verify --proof`: a log's attestations of a file, or the proof that it has none.
 
 use std::path::Path;
 
@@ -7,12 +7,12 @@ use jurat_log::{MAX_SUBJECT_PROOF_BYTES, Note, Policy, SubjectProof, VerifiedSub
 use serde::Serialize;
 
 use super::{
-    Arguments, trust,
+    Arguments, absence, trust,
     verdict::{complaint, cosigned_by, name},
 };
 use crate::{Failure, files, names, output::Output};
 
-/// What a proof says about a file, as `--json` prints it.
+/// The verdict on a proof about a file, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct SubjectVerdict {
     sha256: String,
@@ -23,6 +23,8 @@ struct SubjectVerdict {
     reason: Option<String>,
     first_index: Option<u64>,
     entries: Option<u64>,
+    /// True if nobody attested the file; `None` if the proof can't show that.
+    absent: Option<bool>,
     log_size: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     origin: Option<String>,
@@ -31,10 +33,7 @@ struct SubjectVerdict {
 }
 
 pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let sha256 = match what.to_str() {
-        Some(text) => files::digest_or_hex(text)?,
-        None => files::digest(what)?,
-    };
+    let sha256 = files::digest_or_hex(what.as_os_str())?;
     let text = files::read_up_to(proof, MAX_SUBJECT_PROOF_BYTES + 1, "proof")?;
     let text = files::restore_signed(text, is_proof);
     let checkpoint = SubjectProof::parse(&text).ok().and_then(|proof| trust::checkpoint(proof.checkpoint()?));
@@ -48,6 +47,7 @@ pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Outp
         reason: None,
         first_index: None,
         entries: None,
+        absent: None,
         log_size: None,
         origin: None,
         batch_time: None,
@@ -68,6 +68,19 @@ pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Outp
         }
     };
     let VerifiedSubject { entries, endorsement, batch } = &verified;
+    let mut is_absent = verified.is_absent();
+    if arguments.absent && entries.is_none() && !is_absent {
+        if let Err(failure) = absence::confirm(what, &endorsement.checkpoint, arguments.log.as_deref()) {
+            let reason = failure.message().to_owned();
+            (verdict.valid, verdict.checked) = (false, matches!(failure, Failure::False(_)));
+            let complaint = complaint(&names::shown(what), verdict.checked, "digests", &reason);
+            (verdict.failed, verdict.reason) = (Some("digests"), Some(reason));
+            output.result(&verdict, || complaint);
+            return Err(failure.map(|_| "the proof does not show that nobody attested the file".into()));
+        }
+        is_absent = true;
+    }
+    verdict.absent = (is_absent || entries.is_some()).then_some(is_absent);
     verdict.first_index = entries.map(|entries| entries.first.value());
     verdict.entries = Some(entries.map_or(0, |entries| entries.count));
     verdict.log_size = Some(endorsement.checkpoint.size().value());

@@ -1,5 +1,5 @@
-//! Which files are to be checked, and which receipts each of them has: what somebody means who names a
-//! file, a directory, a receipt, or all that a shell finds for `DIR/*`.
+//! The selection of files to check, and of their receipts. The user may name a file, a directory, a receipt, or
+//! everything that a shell finds for `DIR/*`.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -11,26 +11,26 @@ use std::{
 
 use crate::files::{RECEIPT_SUFFIX, receipt_path};
 
-/// A file with the receipts that have to hold.
+/// A file with the receipts that must be valid.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Target {
     pub(super) file: PathBuf,
-    /// None if there are none.
+    /// The receipts; empty if there are none.
     pub(super) receipts: BTreeSet<PathBuf>,
-    /// Why the file's receipts are not known, or it is not one to have any.
+    /// The reason why the file's receipts are not known, or why it can't have any.
     pub(super) problem: Option<String>,
 }
 
-/// Collects targets in the order in which they are named, each once.
+/// Collects targets in the order in which they are named, without duplicates.
 #[derive(Default)]
 struct Collector {
     targets: Vec<Target>,
     places: HashMap<PathBuf, usize>,
-    /// Names in directories that were listed before, sorted.
+    /// The sorted names in directories that were already listed.
     listed: BTreeMap<PathBuf, BTreeSet<OsString>>,
 }
 
-/// What these paths mean.
+/// Returns the targets for these paths.
 pub(super) fn of(paths: &[PathBuf]) -> Vec<Target> {
     let mut collector = Collector::default();
     for path in paths {
@@ -40,12 +40,16 @@ pub(super) fn of(paths: &[PathBuf]) -> Vec<Target> {
 }
 
 impl Collector {
-    /// Takes a path that was named.
+    /// Adds a path that the user named.
     fn name(&mut self, path: &Path) {
         if path.is_dir() {
             return self.directory(path);
         }
-        let receipts = self.receipts_of(path);
+        let mut receipts = self.receipts_of(path);
+        if receipts.is_empty() && path.is_symlink() {
+            // The target of a link was attested in its own directory.
+            receipts = path.canonicalize().map(|file| self.receipts_of(&file)).unwrap_or_default();
+        }
         match attested_file(path) {
             // A receipt that has a receipt was attested itself.
             Some(file) if receipts.is_empty() => self.add(file, [path.into()].into(), None),
@@ -53,8 +57,8 @@ impl Collector {
         }
     }
 
-    /// Takes what is in a directory, as `jurat attest -r` does: no hidden files, and no links, which
-    /// could lead out of it or in circles. A receipt whose file is gone is taken too.
+    /// Adds the files in a directory, as `jurat attest -r` does: no hidden files, and no links, which could
+    /// lead out of it or in circles. A receipt whose file is gone is also added.
     fn directory(&mut self, dir: &Path) {
         let entries = fs::read_dir(dir).and_then(Iterator::collect::<Result<Vec<_>, _>>);
         let mut entries = match entries {
@@ -82,7 +86,7 @@ impl Collector {
         }
     }
 
-    /// `FILE.jurat`, and `FILE.KEYID.jurat` of further attestors and logs.
+    /// Returns the receipts of a file: `FILE.jurat`, and `FILE.KEYID.jurat` of further attestors and logs.
     fn receipts_of(&mut self, file: &Path) -> BTreeSet<PathBuf> {
         let Some(name) = file.file_name() else { return BTreeSet::new() };
         let dir = file.parent().map(Path::to_path_buf).unwrap_or_default();
@@ -99,13 +103,13 @@ impl Collector {
             .map(|receipt| file.with_file_name(receipt))
             .filter(|receipt| receipt_names(receipt).any(|of| of == *file))
             .collect();
-        // A directory that can't be listed may still be read.
+        // Files in a directory that can't be listed may still be readable.
         receipts.extend(Some(receipt_path(file)).filter(|receipt| receipt.exists()));
         receipts
     }
 }
 
-/// The files whose receipt this could be by its name: of `a.txt.0f1e2d3c.jurat`, both `a.txt` and
+/// Returns the files to which a receipt could belong by its name: for `a.txt.0f1e2d3c.jurat`, both `a.txt` and
 /// `a.txt.0f1e2d3c`.
 fn receipt_names(receipt: &Path) -> impl Iterator<Item = PathBuf> {
     let file = (receipt.extension() == Some(OsStr::new(RECEIPT_SUFFIX))).then(|| receipt.with_extension(""));
@@ -115,7 +119,7 @@ fn receipt_names(receipt: &Path) -> impl Iterator<Item = PathBuf> {
     file.into_iter().chain(further)
 }
 
-/// The file whose receipt this is by its name: one that is there if there is any.
+/// Returns the file to which a receipt belongs by its name, preferring one that exists.
 fn attested_file(path: &Path) -> Option<PathBuf> {
     let names: Vec<PathBuf> = receipt_names(path).collect();
     names.iter().find(|file| file.exists()).or(names.first()).cloned()
@@ -125,7 +129,7 @@ fn attested_file(path: &Path) -> Option<PathBuf> {
 mod tests {
     use super::*;
 
-    /// What paths mean in a directory with these files.
+    /// Returns the targets for these paths in a directory with these files.
     fn meant(files: &[&str], paths: &[&str]) -> Vec<(String, Vec<String>)> {
         let dir = tempfile::tempdir().unwrap();
         for file in files {
@@ -160,7 +164,7 @@ mod tests {
         );
         assert_eq!(meant(&files, &[""]), all);
         assert_eq!(meant(&files, &["a"]), all[..1]);
-        // One receipt alone is meant when it is named alone.
+        // Naming one receipt selects only that one.
         assert_eq!(meant(&files, &["a.jurat"]), [target("a", &["a.jurat"])]);
         assert_eq!(meant(&files, &["a.0f1e2d3c.jurat"]), [target("a", &["a.0f1e2d3c.jurat"])]);
         assert_eq!(meant(&files, &["none"]), [target("none", &[])]);
@@ -168,7 +172,7 @@ mod tests {
 
     #[test]
     fn names_that_look_like_others_are_told_apart() {
-        // An attested receipt, and a file whose name ends like a key's id.
+        // One receipt was attested itself, and the name of one file ends like a key's id.
         let files = ["a", "a.jurat", "a.jurat.jurat", "b.0f1e2d3c", "b.0f1e2d3c.jurat"];
         assert_eq!(meant(&files, &["a.jurat"]), [target("a.jurat", &["a.jurat.jurat"])]);
         assert_eq!(meant(&files, &["b.0f1e2d3c.jurat"]), [target("b.0f1e2d3c", &["b.0f1e2d3c.jurat"])]);

@@ -1,37 +1,37 @@
-//! Whose signatures count: always the same, or the members of the checkpoint's epoch.
+//! The signatures that count: always the same, or those of the members of the checkpoint's epoch.
 
 use jurat_log::{BatchStamp, Check, Checkpoint, Failed, Note, Policy};
 use jurat_member::CouncilHistory;
 use jurat_pbft::Epoch;
 
 use super::Arguments;
-use crate::{Failure, council::read_pinned_history, files};
+use crate::{Failure, council::read_pinned_history, files, secrets::without_values};
 
-/// Whose signatures count.
+/// The signers that a receipt must have.
 pub(super) enum Trust {
-    /// Always the same.
+    /// The signers in a policy, for all checkpoints.
     Policy(Policy),
     /// The members of the checkpoint's epoch.
     Council(Box<CouncilHistory>),
 }
 
-/// What one checkpoint is checked under.
+/// The rule by which one checkpoint is checked.
 pub(super) struct Rule {
     pub(super) policy: Policy,
     /// The epoch and the network's id, if the council's history is known.
     pub(super) council: Option<(Epoch, String)>,
 }
 
-/// Which check failed, and why.
+/// A failed check, with the reason.
 #[derive(Debug)]
 pub(super) struct FailedCheck {
     pub(super) check: &'static str,
     pub(super) reason: String,
-    /// False if the policy or the receipt can't be read as one, which says nothing about the file.
+    /// False if the policy or the receipt can't be parsed, which says nothing about the file.
     pub(super) checked: bool,
 }
 
-/// Verifies something with the policy that counts for its checkpoint, which is given too.
+/// Verifies something with the policy that applies to its checkpoint. Also returns that policy.
 pub(super) fn check<T>(
     arguments: &Arguments,
     checkpoint: Option<&Checkpoint>,
@@ -41,7 +41,7 @@ pub(super) fn check<T>(
         Ok(trust) => trust,
         Err(failure @ Failure::Usage(_)) => return Err(failure),
         Err(failure) => {
-            let reason = failure.message().to_owned();
+            let reason = without_values(failure.message()).into_owned();
             return Ok(Err(FailedCheck { check: "policy", reason, checked: false }));
         }
     };
@@ -60,12 +60,12 @@ impl Trust {
             let policy = arguments.policy.as_deref().ok_or_else(|| Failure::Usage("no --policy".into()))?;
             return files::read_policy(policy).map(Self::Policy);
         };
-        let history = read_pinned_history(&path.to_string_lossy(), arguments.network)?;
+        let history = read_pinned_history(path, arguments.network)?;
         Ok(Self::Council(Box::new(history)))
     }
 
-    /// What a checkpoint is checked under; the inner error says why nothing fits. Where there is no
-    /// checkpoint, another check fails whatever the policy.
+    /// Returns the rule for a checkpoint; the inner error is the reason why there is none. Without a checkpoint
+    /// another check fails, whatever the policy.
     pub(super) fn rule(&self, checkpoint: Option<&Checkpoint>) -> Result<Result<Rule, String>, Failure> {
         let history = match self {
             Self::Policy(policy) => return Ok(Ok(Rule { policy: policy.clone(), council: None })),
@@ -80,7 +80,7 @@ impl Trust {
         Ok(policy.map(|policy| Rule { policy, council }).ok_or_else(|| format!("no policy of epoch {epoch}")))
     }
 
-    /// Why something does not hold, and what may be wrong with the policy.
+    /// Explains a failed check, and mentions possible faults of the policy.
     pub(super) fn explain(&self, failed: &Failed, checkpoint: Option<&Checkpoint>) -> FailedCheck {
         let (check, checked) = (failed.check().as_str(), failed.check() != Check::Receipt);
         FailedCheck { check, reason: self.reason(failed, checkpoint), checked }
@@ -103,7 +103,7 @@ impl Trust {
     }
 }
 
-/// The checkpoint in a note, unchecked.
+/// Parses the checkpoint in a note, without verifying it.
 pub(super) fn checkpoint(note: &str) -> Option<Checkpoint> {
     Checkpoint::parse(Note::parse(note.as_bytes()).ok()?.text()).ok()
 }

@@ -1,6 +1,9 @@
-//! What is said of a file: it holds, it is false, or it can't be checked.
+//! Verdicts on files: valid, not valid, or impossible to check.
 
-use std::path::{Path, PathBuf};
+use std::{
+    borrow::Cow,
+    path::{Path, PathBuf},
+};
 
 use jurat_client::time::{rfc3339, rfc3339_seconds};
 use jurat_log::{BatchStamp, Cosigner, Endorsement, Policy, Verified};
@@ -8,9 +11,9 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{attestor_key::AttestorKey, trust::Rule};
-use crate::{Failure, names};
+use crate::{Failure, names, secrets::without_values};
 
-/// Characters of a predicate that are shown to people; `--json` has all of it.
+/// Maximum number of characters of a predicate that people are shown; `--json` has all of it.
 const SHOWN_PREDICATE: usize = 400;
 
 /// A verdict, as `--json` prints it.
@@ -19,19 +22,20 @@ pub(super) struct Verdict {
     #[serde(serialize_with = "names::serialize")]
     pub(super) file: PathBuf,
     pub(super) valid: bool,
-    /// Whether file, receipt and policy could be read; if not, `valid` says nothing.
+    /// True if file, receipt and policy could be read. If not, `valid` says nothing.
     pub(super) checked: bool,
-    /// Which check failed.
+    /// The failed check.
     pub(super) failed: Option<&'static str>,
-    /// Why.
+    /// The reason for the failure.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) reason: Option<String>,
     pub(super) attestor: Option<String>,
-    /// Whether the attestor's name is covered by the signature; the key always is.
+    /// True if the signature covers the attestor's name; it always covers the key.
     #[serde(skip_serializing_if = "Option::is_none")]
     name_signed: Option<bool>,
-    /// What kind of claim the attestor made, and the claim itself.
+    /// The type of the attestor's claim.
     predicate_type: Option<String>,
+    /// The attestor's claim.
     predicate: Option<Value>,
     index: Option<u64>,
     log_size: Option<u64>,
@@ -42,10 +46,10 @@ pub(super) struct Verdict {
     /// The epoch whose members had to sign, with --council.
     #[serde(skip_serializing_if = "Option::is_none")]
     epoch: Option<u64>,
-    /// The network whose genesis everything was verified from, with --council.
+    /// The network whose genesis all checks are based on, with --council.
     #[serde(skip_serializing_if = "Option::is_none")]
     network: Option<String>,
-    /// What became of the attestor's key, with --registry.
+    /// The standing of the attestor's key, with --registry.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) attestor_key: Option<AttestorKey>,
     /// The receipt, if the file has several.
@@ -58,7 +62,7 @@ fn optional_path<S: serde::Serializer>(path: &Option<PathBuf>, serializer: S) ->
     names::serialize(path.as_deref().unwrap_or(Path::new("")), serializer)
 }
 
-/// How many files were found false, and how many could not be checked.
+/// Counts the checked files, those that are not valid, and those that could not be checked.
 #[derive(Debug, Default)]
 pub(super) struct Tally {
     pub(super) all: usize,
@@ -73,7 +77,7 @@ impl Tally {
         self.unchecked += usize::from(!checked);
     }
 
-    /// Something false weighs more than something unknown.
+    /// Returns the result for all files. An invalid one outweighs one that could not be checked.
     pub(super) fn outcome(&self) -> Result<(), Failure> {
         match *self {
             Self { bad: 0, unchecked: 0, .. } => Ok(()),
@@ -97,7 +101,7 @@ impl Verdict {
         let Rule { policy, council } = rule;
         let checkpoint = &verified.endorsement.checkpoint;
         let predicate = verified.statement.predicate();
-        // A number that no double holds is shown as text.
+        // A number that no double can represent is shown as text.
         let predicate =
             predicate.map(|text| serde_json::from_str(text).unwrap_or_else(|_| Value::String(text.into())));
         Self {
@@ -118,7 +122,11 @@ impl Verdict {
     }
 
     pub(super) fn bad(file: &Path, check: &'static str, reason: String) -> Self {
-        Self { failed: Some(check), reason: Some(reason), ..Self::empty(file) }
+        let shorter = match without_values(&reason) {
+            Cow::Owned(shorter) => Some(shorter),
+            Cow::Borrowed(_) => None,
+        };
+        Self { failed: Some(check), reason: shorter.or(Some(reason)), ..Self::empty(file) }
     }
 
     pub(super) fn unchecked(file: &Path, check: &'static str, reason: String) -> Self {
@@ -148,7 +156,7 @@ impl Verdict {
         }
     }
 
-    /// Why a file's receipt proves nothing, for people.
+    /// Returns the reason why a file's receipt proves nothing, for people.
     pub(super) fn complaint(&self) -> String {
         let (check, reason) = (self.failed.unwrap_or_default(), self.reason.as_deref().unwrap_or_default());
         let receipt = self.receipt.as_ref().map(|receipt| format!(" by {}", names::shown(receipt)));
@@ -157,7 +165,7 @@ impl Verdict {
     }
 }
 
-/// Says that something does not hold, or that nothing is known of it.
+/// Formats a message that something is not valid, or that it could not be checked.
 pub(super) fn complaint(what: &str, checked: bool, check: &str, reason: &str) -> String {
     let reason = names::printable(reason);
     if checked {
@@ -167,13 +175,13 @@ pub(super) fn complaint(what: &str, checked: bool, check: &str, reason: &str) ->
     }
 }
 
-/// What the policy calls a cosigner.
+/// Returns the policy's name for a cosigner.
 pub(super) fn name(cosigner: &Cosigner, policy: &Policy) -> String {
     let witness = policy.witnesses().iter().find(|witness| witness.vkey == cosigner.vkey);
     witness.map_or_else(|| cosigner.vkey.name().to_string(), |witness| witness.name.to_string())
 }
 
-/// A receipt that holds, for people.
+/// Describes a valid receipt, for people.
 pub(super) fn describe(verdict: &Verdict, verified: &Verified, rule: &Rule) -> String {
     let Rule { policy, council } = rule;
     let (statement, checkpoint) = (&verified.statement, &verified.endorsement.checkpoint);
@@ -203,7 +211,7 @@ pub(super) fn describe(verdict: &Verdict, verified: &Verified, rule: &Rule) -> S
     text + &cosigned_by(&verified.endorsement, policy)
 }
 
-/// What a predicate says besides who attests, if it says anything.
+/// Returns the content of a predicate without the attestor, if there is anything else.
 fn claim(predicate: &Value, verified: &Verified) -> Option<String> {
     let Value::Object(members) = predicate else { return Some(predicate.to_string()) };
     let mut members = members.clone();
@@ -219,7 +227,8 @@ fn shortened(predicate: &str) -> String {
     names::printable(&start) + rest
 }
 
-/// When the entry was ordered, or that nobody vouches for what the checkpoint says of that.
+/// Returns the time at which the entry was ordered, or a note that nobody vouches for the one in the
+/// checkpoint.
 pub(super) fn ordered(batch: Option<BatchStamp>, endorsement: &Endorsement) -> String {
     match batch {
         Some(batch) => {
@@ -237,7 +246,7 @@ pub(super) fn cosigned_by(endorsement: &Endorsement, policy: &Policy) -> String 
     let cosigners = endorsement.cosigners.iter().map(|cosigner| {
         let name = names::printable(&name(cosigner, policy));
         match cosigner.time.value() {
-            // Who doesn't say that this is the largest tree it has seen gives no date.
+            // A cosigner that does not claim to have seen no larger tree gives no date.
             0 => name,
             time => format!("{name} at {}", rfc3339_seconds(time)),
         }

@@ -1,11 +1,11 @@
 //! `jurat witness ask`
 
-use std::{collections::BTreeMap, path::PathBuf, time::Duration};
+use std::{collections::BTreeMap, ffi::OsString, path::PathBuf, time::Duration};
 
 use clap::Args;
 use jurat_log::{
-    AddCheckpoint, Checkpoint, ConsistencyProof, MAX_RECEIPT_BYTES, Note, NoteSignature, Origin, Receipt,
-    TreeSize, WitnessAnswer,
+    AddCheckpoint, Checkpoint, ConsistencyProof, MAX_RECEIPT_BYTES, Note, NoteSignature, Origin, Policy,
+    Receipt, TreeSize, WitnessAnswer,
 };
 use serde::Serialize;
 use tokio::runtime::Runtime;
@@ -15,11 +15,12 @@ use crate::{
     client::Client,
     files,
     log::{LogArguments, OpenedLog, prove_failure},
+    names,
     output::Output,
 };
 
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// How often a witness is told what it saw last. It may be asked by others at the same time.
+/// Number of attempts with a newer proof, since others may be asking the witness at the same time.
 const ATTEMPTS: usize = 4;
 
 /// Ask witnesses outside the council to cosign receipts
@@ -34,12 +35,12 @@ pub(crate) struct Arguments {
     files: Vec<PathBuf>,
     /// The log, from which witnesses are shown that it only grew: a URL or a directory
     #[arg(long, value_name = "URL|DIR")]
-    log: String,
+    log: OsString,
     /// A witness to ask: its URL without /add-checkpoint; repeatable
     #[arg(long = "witness", required = true, value_name = "URL")]
     witnesses: Vec<String>,
     /// Change the receipts only if they satisfy this policy afterwards
-    #[arg(long, value_name = "FILE")]
+    #[arg(short = 'p', long, value_name = "FILE")]
     policy: PathBuf,
 }
 
@@ -49,11 +50,11 @@ struct Asked {
     #[serde(serialize_with = "crate::names::serialize")]
     file: PathBuf,
     log_size: u64,
-    /// Names of all who signed its checkpoint.
+    /// Names of all signers of its checkpoint.
     signers: Vec<String>,
 }
 
-/// A receipt before its checkpoint, which others may share.
+/// A receipt without its checkpoint, which others may share.
 struct Waiting {
     file: PathBuf,
     proof: String,
@@ -72,12 +73,12 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         arguments.witnesses.iter().map(|url| Client::new(url, TIMEOUT)).collect::<Result<_, _>>()?;
     let runtime = crate::runtime()?;
     let mut lacking = 0;
-    // A witness cosigns nothing smaller than what it saw last, so the smallest comes first.
+    // A witness cosigns nothing smaller than the last size that it saw, so the smallest checkpoint comes first.
     for ((size, _), Group { mut note, receipts }) in group(&arguments.files, log.checkpoint.origin())? {
         log.confirm(&parse(&note)?)?;
         for client in &clients {
             match ask(client, &runtime, &log, &note, size) {
-                Ok(lines) => add_lines(&mut note, lines)?,
+                Ok(lines) => add_lines(&mut note, lines, &policy, log.checkpoint.origin())?,
                 Err(failure) => output.complain(failure.message()),
             }
         }
@@ -85,14 +86,14 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         for Waiting { file, proof } in receipts {
             if let Err(error) = &checked {
                 lacking += 1;
-                output.complain(&format!("{}: {error}", file.display()));
+                output.complain(&format!("{}: {error}", names::shown(&file)));
                 continue;
             }
             files::write_whole(&file, format!("{proof}{note}").as_bytes())?;
             let signers = note.signatures().iter().map(|line| line.name().to_string());
             let asked = Asked { file, log_size: size.value(), signers: signers.collect() };
             output.result(&asked, || {
-                format!("{}: signed by {}", asked.file.display(), asked.signers.join(", "))
+                format!("{}: signed by {}", names::shown(&asked.file), asked.signers.join(", "))
             });
         }
     }
@@ -104,11 +105,12 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
 }
 
-/// The receipts by their checkpoints, in the order of sizes.
+/// Groups the receipts by their checkpoints, in the order of sizes.
 fn group(paths: &[PathBuf], origin: &Origin) -> Result<BTreeMap<(TreeSize, String), Group>, Failure> {
     let mut groups: BTreeMap<(TreeSize, String), Group> = BTreeMap::new();
     for file in paths {
-        let refused = |error: &dyn std::fmt::Display| Failure::False(format!("{}: {error}", file.display()));
+        let refused =
+            |error: &dyn std::fmt::Display| Failure::False(format!("{}: {error}", names::shown(file)));
         let bytes = files::read_bounded(file, MAX_RECEIPT_BYTES, "receipt")?;
         let bytes = files::restore_signed(bytes, files::is_receipt);
         let receipt = Receipt::parse(&bytes).map_err(|error| refused(&error))?;
@@ -117,7 +119,7 @@ fn group(paths: &[PathBuf], origin: &Origin) -> Result<BTreeMap<(TreeSize, Strin
         if checkpoint.origin() != origin {
             return Err(refused(&format!("the receipt is of the log {}, not {origin}", checkpoint.origin())));
         }
-        // The checkpoint is the receipt's end, verbatim.
+        // The checkpoint is the end of the receipt, verbatim.
         let text = String::from_utf8_lossy(&bytes);
         let proof = text.strip_suffix(receipt.checkpoint()).unwrap_or_default().to_owned();
         let key = (checkpoint.size(), note.to_string());
@@ -131,7 +133,7 @@ fn parse(note: &Note) -> Result<Checkpoint, Failure> {
     Checkpoint::parse(note.text()).map_err(|error| Failure::False(error.to_string()))
 }
 
-/// Has one witness cosign (C2SP tlog-witness). What it saw last, its answer 409 tells.
+/// Asks one witness to cosign (C2SP tlog-witness). Its answer 409 gives the last size that it saw.
 fn ask(
     client: &Client,
     runtime: &Runtime,
@@ -165,13 +167,70 @@ fn ask(
     Err(Failure::Unreachable(format!("{client}: others keep the witness busy; ask again")))
 }
 
-/// Adds a witness's lines to a note, those left out that are of keys which have signed before.
-fn add_lines(note: &mut Note, lines: Vec<NoteSignature>) -> Result<(), Failure> {
+/// Adds a witness's lines to a note, except those of keys that have already signed. One false line in the name
+/// of a signer that a policy lists would make the receipt worthless. So lines that the policy can check must be
+/// valid, and others can't be in the name of the log or its members.
+fn add_lines(
+    note: &mut Note,
+    lines: Vec<NoteSignature>,
+    policy: &Policy,
+    origin: &Origin,
+) -> Result<(), Failure> {
     for line in lines {
-        let has_signed = |known: &NoteSignature| (known.name(), known.id()) == (line.name(), line.id());
-        if !note.signatures().iter().any(has_signed) {
+        let is_same = |name, id| (name, id) == (line.name(), line.id());
+        if policy.witnesses().iter().any(|witness| is_same(witness.vkey.name(), witness.vkey.id())) {
+            policy.add_cosignatures(note, vec![line]);
+            continue;
+        }
+        let is_own = match line.name().as_str().strip_prefix(origin.as_str()) {
+            Some("") => true,
+            Some(rest) => rest.strip_prefix('/').is_some_and(|member| !member.contains('/')),
+            None => false,
+        };
+        if !is_own && !note.signatures().iter().any(|known| is_same(known.name(), known.id())) {
             note.add(line).map_err(|error| Failure::False(format!("the witness's answer: {error}")))?;
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use jurat_crypto::{Digest, KeyName, SignatureType, SigningKey, Vkey};
+    use jurat_log::{Cosignature, UnixSeconds};
+
+    use super::*;
+
+    #[test]
+    fn a_faulty_witness_makes_no_receipt_worthless() {
+        let origin = Origin::new("log.example").unwrap();
+        let checkpoint = Checkpoint::new(origin.clone(), TreeSize::new(1).unwrap(), Digest::of(b"root"));
+        let (key, name) =
+            (|seed| SigningKey::from_seed(&[seed; 32]), |name: &str| KeyName::new(name).unwrap());
+        let vkey = |by: &str, kind, seed| Vkey::new(name(by), kind, key(seed).verifying_key());
+        let cosigner = |by: &str, seed| vkey(by, SignatureType::CosignatureV1, seed);
+        let sign = |by: &str, seed| {
+            let time = UnixSeconds::new(1).unwrap();
+            Cosignature::sign(&checkpoint, &key(seed), time).to_line(name(by), key(seed).verifying_key())
+        };
+        let forge = |by: &str, seed| NoteSignature::by(&cosigner(by, seed), &[0; 72]);
+        let policy = format!(
+            "log {}\nwitness w {}\nwitness x {}\nquorum w\n",
+            vkey("log.example", SignatureType::Ed25519, 1),
+            cosigner("w.example", 2),
+            cosigner("x.example", 3)
+        );
+        let policy = Policy::parse(policy.as_bytes()).unwrap();
+        let text = checkpoint.to_text();
+        let mut note = Note::new(text.clone(), text.sign(name("log.example"), &key(1)));
+        let lines = vec![
+            forge("x.example", 3),
+            forge("log.example/lab", 4),
+            sign("w.example", 2),
+            sign("y.example", 5),
+        ];
+        add_lines(&mut note, lines, &policy, &origin).unwrap();
+        let signers: Vec<&str> = note.signatures().iter().map(|line| line.name().as_str()).collect();
+        assert_eq!(signers, ["log.example", "w.example", "y.example"]);
+    }
 }

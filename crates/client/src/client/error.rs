@@ -1,4 +1,4 @@
-//! Why a node gave no answer, or not the one that was hoped for.
+//! Errors of requests to a node.
 
 use std::fmt;
 
@@ -6,16 +6,16 @@ use serde::Deserialize;
 
 use crate::outgoing::TlsError;
 
-/// Why a request failed.
+/// An error from a request to a node.
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
-    /// The address is not one that nodes have.
+    /// The address is not a valid node address.
     #[error("{0}")]
     Address(String),
     /// The certificates for `https` can't be read.
     #[error(transparent)]
     Tls(#[from] TlsError),
-    /// No answer came, or only a part of one.
+    /// The answer did not arrive, or only a part of it.
     #[error("can't reach the node at {node}: {reason}; is it running?")]
     Unreachable {
         /// The node's address.
@@ -23,37 +23,37 @@ pub enum ClientError {
         /// The innermost cause.
         reason: String,
     },
-    /// The node refused the request, or can't do it now.
+    /// The node refused the request, or can't serve it now.
     #[error(transparent)]
     Refused(#[from] Problem),
-    /// The answer is not what nodes say at this path.
+    /// The answer does not have the form expected at this path.
     #[error("the node's answer makes no sense: {0}")]
     Nonsense(String),
-    /// The receipt is not about what was submitted, or proves nothing.
+    /// The receipt is not about the submitted entry, or proves nothing.
     #[error("{0}")]
     Receipt(String),
 }
 
-/// A node's reason for not doing what it was asked (RFC 9457).
+/// A problem reported by a node (RFC 9457).
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub struct Problem {
-    /// The same words for every problem of this kind.
+    /// Title, which is the same for every problem of this kind.
     pub title: String,
-    /// What is wrong this time.
+    /// Description of this occurrence.
     pub detail: String,
-    /// The part of the request that is wrong.
+    /// The invalid part of the request.
     #[serde(default)]
     pub field: Option<String>,
     /// The price that a bulletin has to pay at the moment.
     #[serde(default)]
     pub price: Option<u32>,
-    /// The status of HTTP.
+    /// The HTTP status.
     #[serde(default)]
     pub status: u16,
 }
 
 impl Problem {
-    /// Whether the same request may succeed later, or at another node.
+    /// Returns true if the same request may succeed later, or at another node.
     #[must_use]
     pub const fn may_pass(&self) -> bool {
         self.status >= 500 || self.status == 429 || self.status == 404

@@ -1,4 +1,4 @@
-//! Answers that go on for as long as something happens.
+//! Streamed answers, which a node continues whenever something happens.
 
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
@@ -8,7 +8,7 @@ use crate::outgoing::root_cause;
 
 const MAX_LINE: usize = 1 << 20;
 
-/// The lines of an answer that goes on.
+/// The lines of a streamed answer.
 #[derive(Debug)]
 pub struct Lines {
     node: String,
@@ -21,7 +21,7 @@ impl Lines {
         Self { node, body, text: Vec::new() }
     }
 
-    /// The next line, without its end; none when the answer ends.
+    /// Returns the next line without its line ending, or `None` at the end of the answer.
     pub async fn next(&mut self) -> Result<Option<String>, ClientError> {
         loop {
             if let Some(end) = self.text.iter().position(|byte| *byte == b'\n') {

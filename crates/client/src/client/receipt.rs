@@ -1,29 +1,31 @@
-//! Receipts as nodes answer with them.
+//! Receipts in the answers of nodes.
 
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, Note, Policy, Receipt};
+use jurat_log::{BatchStamp, Checkpoint, Note, Policy, Receipt};
 use serde::Deserialize;
 
-/// A receipt, with what the node says of it.
+use crate::time::parse_rfc3339;
+
+/// A receipt, with the node's description of it.
 #[derive(Debug, Clone, Deserialize)]
 pub struct LoggedReceipt {
-    /// The entry's place in the log.
+    /// The entry's index in the log.
     pub index: u64,
-    /// The entry's name, in hexadecimal.
+    /// The entry's leaf hash, in hexadecimal.
     pub leaf_hash: String,
-    /// The size of the tree that the receipt leads to.
+    /// Size of the tree to which the receipt leads.
     pub log_size: u64,
-    /// The time that the council agreed on for the entry's batch.
+    /// The time of the entry's batch, as agreed by the council.
     pub batch_time: Option<String>,
-    /// The names of those who signed the tree.
+    /// Names of the cosigners of the tree.
     pub cosigners: Vec<String>,
-    /// The receipt itself: the content of a `.jurat` file.
+    /// The receipt itself, in the format of a `.jurat` file.
     pub receipt: String,
 }
 
 impl LoggedReceipt {
-    /// Checks that the receipt is about the entry that was sent, whatever the node says, and leads to the root
-    /// that it names. With a policy, checks who signed that root too.
+    /// Checks that the receipt is about the submitted entry, whatever the node claims, and that it leads to
+    /// the root that it names. With a policy, also checks the signatures of that root.
     pub fn check(&self, leaf: &Digest, policy: Option<&Policy>) -> Result<(), String> {
         let wrong = |error: &dyn std::fmt::Display| format!("the node's receipt is wrong: {error}");
         let receipt = Receipt::parse(self.receipt.as_bytes()).map_err(|error| wrong(&error))?;
@@ -36,9 +38,46 @@ impl LoggedReceipt {
             .proof()
             .verify(receipt.index(), checkpoint.size(), leaf, checkpoint.root())
             .map_err(|error| wrong(&error))?;
+        let stamp = BatchStamp::of(&checkpoint).map_err(|error| wrong(&error))?;
+        let told = self.batch_time.as_deref().map(parse_rfc3339);
+        if self.log_size != checkpoint.size().value()
+            || told.is_some_and(|time| time != stamp.map(|stamp| stamp.time.0))
+        {
+            return Err(wrong(&"the node's answer has another size or time than the receipt"));
+        }
         if let Some(policy) = policy {
             policy.check(&note).map_err(|error| wrong(&error))?;
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jurat_crypto::{KeyName, SigningKey};
+    use jurat_log::{InclusionProof, LeafIndex, Origin, SubjectRoot, TreeSize, UnixMillis};
+
+    use super::*;
+
+    #[test]
+    fn a_node_says_of_a_receipt_what_is_in_it() {
+        let (leaf, size) = (Digest::of(b"leaf"), TreeSize::new(1).unwrap());
+        let stamp = BatchStamp { epoch: 0, sequence: 1, time: UnixMillis(1_000), registry: leaf };
+        let origin = Origin::new("log.example").unwrap();
+        let text = Checkpoint::stamped(origin, size, leaf, stamp, &SubjectRoot::EMPTY).to_text();
+        let key = SigningKey::from_seed(&[1; 32]);
+        let note = Note::new(text.clone(), text.sign(KeyName::new("log.example").unwrap(), &key));
+        let receipt = Receipt::without_extra(LeafIndex::default(), InclusionProof::default(), &note);
+        let told = |log_size, time: &str| LoggedReceipt {
+            index: 0,
+            leaf_hash: leaf.to_string(),
+            log_size,
+            batch_time: Some(time.into()),
+            cosigners: Vec::new(),
+            receipt: receipt.to_string(),
+        };
+        assert_eq!(told(1, "1970-01-01T00:00:01.000Z").check(&leaf, None), Ok(()));
+        assert!(told(2, "1970-01-01T00:00:01.000Z").check(&leaf, None).is_err());
+        assert!(told(1, "2000-01-01T00:00:00.000Z").check(&leaf, None).is_err());
     }
 }

@@ -1,5 +1,4 @@
-//! Connections of the HTTP client: TCP, through a proxy or not, and TLS over it where the URL says
-//! `https`.
+//! Connections of the HTTP client: TCP, directly or through a proxy, with TLS for `https` URLs.
 
 use std::{
     io,
@@ -29,7 +28,7 @@ use super::{
     tls::{Tls, TlsError},
 };
 
-/// Why there is no connection.
+/// An error establishing a connection.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ConnectError {
     #[error(transparent)]
@@ -42,7 +41,7 @@ pub(crate) enum ConnectError {
     Slow(u64),
 }
 
-/// Makes the connections.
+/// Establishes the connections of the HTTP client.
 #[derive(Clone, Debug)]
 pub(super) struct Connector {
     dialer: Dialer,
@@ -88,12 +87,12 @@ impl Service<Uri> for Connector {
     }
 }
 
-/// What a connection reads and writes.
+/// A bidirectional stream of bytes.
 trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
 
-/// A connection, in the form that the HTTP client takes.
+/// A connection, in the form that the HTTP client requires.
 pub(super) struct Stream(TokioIo<Box<dyn Duplex>>);
 
 impl Stream {

@@ -1,5 +1,5 @@
-//! TCP connections to others: direct ones, or all of them through a SOCKS5 proxy (RFC 1928), which
-//! alone looks up names then.
+//! Outgoing TCP connections: all direct, or all through a SOCKS5 proxy (RFC 1928), which then resolves all
+//! names.
 
 use std::{
     io::{self, ErrorKind},
@@ -13,25 +13,25 @@ use tokio::{
 
 use crate::url::is_mistyped_onion;
 
-/// Names that only an onion proxy can look up (RFC 7686).
+/// Top-level domain of onion services. Only an onion proxy can resolve such names (RFC 7686).
 const ONION: &str = ".onion";
-/// The longest name that SOCKS5 carries.
+/// Maximum length of a host name in SOCKS5.
 const MAX_NAME: usize = 255;
 
-/// How connections are made.
+/// Establishes TCP connections, directly or through a proxy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Dialer {
-    /// Through this proxy, and in no other way.
+    /// The proxy for all connections; none are made without it.
     proxy: Option<SocketAddr>,
 }
 
 impl Dialer {
-    /// Connects through this proxy and in no other way, or directly.
+    /// Creates a dialer that connects only through this proxy, or directly if there is none.
     pub const fn new(proxy: Option<SocketAddr>) -> Self {
         Self { proxy }
     }
 
-    /// Whether connections go through a proxy.
+    /// Returns true if connections go through a proxy.
     #[must_use]
     pub const fn is_proxied(self) -> bool {
         self.proxy.is_some()
@@ -45,7 +45,7 @@ impl Dialer {
         self.connect_to(host.trim_start_matches('[').trim_end_matches(']'), port).await
     }
 
-    /// Connects to a name or an IP address.
+    /// Connects to a host name or an IP address.
     pub async fn connect_to(self, host: &str, port: u16) -> io::Result<TcpStream> {
         if is_mistyped_onion(host) {
             let message = format!("{host} is not an onion address: a character is wrong or missing");
@@ -53,7 +53,7 @@ impl Dialer {
         }
         let stream = match self.proxy {
             Some(proxy) => through(proxy, host, port).await?,
-            // Asking for it would tell others who is to be reached.
+            // A DNS lookup would reveal the service to others.
             None if is_onion(host) => {
                 let message =
                     format!("{host} is an onion service: set outgoing.proxy, or give a command --proxy");
@@ -65,7 +65,7 @@ impl Dialer {
         Ok(stream)
     }
 
-    /// Whether the proxy is there, if there is to be one.
+    /// Checks that the proxy accepts connections, if one is set.
     pub async fn check(self) -> io::Result<()> {
         match self.proxy {
             Some(proxy) => greet(proxy).await.map(drop),
@@ -78,7 +78,7 @@ fn is_onion(host: &str) -> bool {
     host.trim_end_matches('.').to_ascii_lowercase().ends_with(ONION)
 }
 
-/// A connection to the proxy, which takes requests without a password.
+/// Connects to the proxy and agrees on access without a password.
 async fn greet(proxy: SocketAddr) -> io::Result<TcpStream> {
     let failed = |error: io::Error| io::Error::new(error.kind(), format!("the proxy at {proxy}: {error}"));
     let mut stream = TcpStream::connect(proxy).await.map_err(failed)?;
@@ -124,7 +124,7 @@ async fn through(proxy: SocketAddr, host: &str, port: u16) -> io::Result<TcpStre
         let reason = refusal(reply);
         return Err(io::Error::other(format!("the proxy at {proxy} can't reach {host}:{port}: {reason}")));
     }
-    // The address that the proxy connects from, which is of no use here.
+    // The address from which the proxy connects. It is not needed.
     let length = match kind {
         1 => 4,
         4 => 16,
@@ -136,17 +136,17 @@ async fn through(proxy: SocketAddr, host: &str, port: u16) -> io::Result<TcpStre
     Ok(stream)
 }
 
-/// RFC 1928, section 6.
+/// Describes a reply code of RFC 1928, section 6.
 fn refusal(reply: u8) -> String {
     let known = match reply {
         1 => "it failed",
-        2 => "its rules are against it",
+        2 => "its rules don't allow it",
         3 => "the network is unreachable",
         4 => "the host is unreachable",
         5 => "the connection was refused",
         6 => "it took too long",
-        7 => "it knows no such request",
-        8 => "it knows no such address",
+        7 => "it doesn't support this request",
+        8 => "it doesn't support this kind of address",
         other => return format!("reply {other}"),
     };
     known.into()

@@ -1,7 +1,7 @@
-//! TLS towards servers: who is trusted, and what is wrong with a server that is not.
+//! TLS connections to servers: the trusted roots, and errors that explain why a server is not trusted.
 //!
-//! What a log says is checked against its policy whatever the transport. TLS keeps who reads along from
-//! seeing what is read, and names a server that is not the one that was asked for.
+//! A log's content is checked against its policy, whatever the transport. TLS hides what is read from
+//! eavesdroppers, and detects a server other than the requested one.
 
 use std::{
     fmt, io,
@@ -17,10 +17,10 @@ use rustls::{
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::{TlsConnector, client::TlsStream};
 
-/// Certificates that a file of roots may hold.
+/// Maximum number of certificates in a file of roots.
 const MAX_ROOTS: usize = 4096;
 
-/// Why there is no TLS connection. The server is named as the URL names it.
+/// An error establishing a TLS connection. Servers are named as in the URL.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TlsError {
     /// The server's certificate is not accepted.
@@ -28,53 +28,53 @@ pub enum TlsError {
     Certificate {
         /// The server.
         host: String,
-        /// What is wrong with its certificate.
+        /// The fault of its certificate.
         fault: CertificateFault,
     },
-    /// The server speaks no TLS, an old one, or breaks off.
-    #[error("no TLS with {host}: {reason}")]
+    /// The server does not speak TLS, speaks only an old version, or broke off the handshake.
+    #[error("can't establish TLS with {host}: {reason}")]
     Handshake {
         /// The server.
         host: String,
-        /// What went wrong.
+        /// The reason.
         reason: String,
     },
-    /// The URL names no server that a certificate could be for.
-    #[error("{0:?} is no name that a certificate can be for")]
+    /// The host in the URL is not a name for which a certificate can be issued.
+    #[error("{0:?} is not a name that a certificate can be issued for")]
     Name(String),
     /// A file of root certificates can't be read.
     #[error("can't read root certificates from {path}: {reason}", path = path.display())]
     Roots {
         /// The file.
         path: PathBuf,
-        /// Why not.
+        /// The reason.
         reason: String,
     },
-    /// A file has no root certificates, or too many.
+    /// A file contains no root certificates, or too many.
     #[error("{} holds no root certificates, or more than {MAX_ROOTS}", .0.display())]
     RootCount(PathBuf),
-    /// The machine trusts nobody.
+    /// This machine has no trusted root certificates.
     #[error(
         "this machine has no root certificates for https: install ca-certificates, or set outgoing.roots or SSL_CERT_FILE"
     )]
     NoRoots,
-    /// The cryptography of TLS can't run here.
+    /// This processor lacks the instructions that the TLS library requires.
     #[error("https needs a processor with AES and vector instructions, which this one lacks: use http")]
     Processor,
 }
 
-/// What is wrong with a certificate.
+/// The fault of a rejected certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CertificateFault {
-    /// Its time is over.
+    /// The certificate has expired.
     Expired,
-    /// Its time has not begun.
+    /// The certificate is not valid yet.
     NotYetValid,
-    /// It is for another name.
+    /// The certificate is for another name.
     OtherName,
-    /// Nobody who is trusted here signed it.
+    /// The certificate was not issued by a trusted authority.
     UnknownIssuer,
-    /// Anything else.
+    /// Any other fault.
     Other(String),
 }
 
@@ -85,21 +85,21 @@ impl fmt::Display for CertificateFault {
             Self::NotYetValid => f.write_str("is not valid yet: is this machine's clock right?"),
             Self::OtherName => f.write_str("is for another name"),
             Self::UnknownIssuer => f.write_str(
-                "is signed by nobody who is trusted here: a private root goes into outgoing.roots or SSL_CERT_FILE",
+                "is not signed by a trusted authority: add a private root to outgoing.roots or SSL_CERT_FILE",
             ),
             Self::Other(reason) => write!(f, "is refused: {reason}"),
         }
     }
 }
 
-/// Whom to trust; the machine's roots are read when they are first needed.
+/// TLS settings. The machine's roots are read when they are first needed.
 #[derive(Debug)]
 pub(super) struct Tls {
     own_roots: Vec<CertificateDer<'static>>,
     connector: OnceLock<Result<TlsConnectorShown, TlsError>>,
 }
 
-/// A connector, which has no `Debug` of its own.
+/// A connector with a `Debug` implementation.
 struct TlsConnectorShown(TlsConnector);
 
 impl fmt::Debug for TlsConnectorShown {
@@ -109,13 +109,13 @@ impl fmt::Debug for TlsConnectorShown {
 }
 
 impl Tls {
-    /// Trusts the machine's roots, and those in a PEM file.
+    /// Creates settings that trust the machine's roots and those in a PEM file.
     pub(super) fn new(roots: Option<&Path>) -> Result<Self, TlsError> {
         let own_roots = roots.map(read_roots).transpose()?.unwrap_or_default();
         Ok(Self { own_roots, connector: OnceLock::new() })
     }
 
-    /// Shakes hands with a server, and checks that it is `host`.
+    /// Performs a TLS handshake with a server and checks that its certificate is for `host`.
     pub(super) async fn connect<T: AsyncRead + AsyncWrite + Unpin>(
         &self,
         host: &str,
@@ -123,7 +123,7 @@ impl Tls {
     ) -> Result<TlsStream<T>, TlsError> {
         let connector = self.connector.get_or_init(|| self.connector().map(TlsConnectorShown));
         let connector = connector.as_ref().map_err(Clone::clone)?;
-        // An IPv6 address is in brackets in a URL.
+        // In a URL, an IPv6 address is in brackets.
         let bare = host.trim_start_matches('[').trim_end_matches(']');
         let name = ServerName::try_from(bare.to_owned()).map_err(|_| TlsError::Name(host.into()))?;
         connector.0.connect(name, stream).await.map_err(|error| TlsError::of(host, &error))
@@ -131,7 +131,7 @@ impl Tls {
 
     fn connector(&self) -> Result<TlsConnector, TlsError> {
         let mut roots = RootCertStore::empty();
-        // One that can't be read is as good as absent.
+        // Unreadable certificates are skipped, as if they were absent.
         roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         roots.add_parsable_certificates(self.own_roots.iter().cloned());
         if roots.is_empty() {
@@ -189,7 +189,8 @@ fn read_roots(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     if usable == 0 || usable > MAX_ROOTS { Err(TlsError::RootCount(path.into())) } else { Ok(roots) }
 }
 
-/// The cryptography of TLS, where this processor can do it: the library would stop the process.
+/// Returns the cryptography for TLS, or `None` if this processor can't run it: the library would abort the
+/// process.
 #[cfg(target_arch = "x86_64")]
 fn provider() -> Option<CryptoProvider> {
     use std::arch::is_x86_feature_detected as has;

@@ -1,67 +1,67 @@
-//! Who mostly serves whom, as JSON.
+//! Reports of federations that mostly serve each other, as JSON.
 
 use jurat_trust::{
     FederationId, Figures, Health, Parameter, ProposalId, Reciprocity, Registry, Rejection, Risk, Score,
 };
 use serde::{Deserialize, Serialize};
 
-/// The report over all federations.
+/// The collusion report of all federations.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CollusionReport {
-    /// How many federations there are; dissolved ones don't count.
+    /// Number of federations, without dissolved ones.
     pub federations: usize,
-    /// Over how many days they were judged.
+    /// Number of days that the report covers.
     pub window_days: u32,
     /// `healthy`, or `warning` if there are rings.
     pub health: String,
-    /// Pairs of which both flag the other, each once.
+    /// Pairs of federations that flag each other, each listed once.
     pub rings: Vec<(FederationId, FederationId)>,
 }
 
-/// What a federation and each of its partners did for each other.
+/// Mutual proposals and approvals of a federation and its partners.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReciprocityReport {
-    /// Whose report it is.
+    /// The federation that the report is about.
     pub federation: FederationId,
-    /// Over how many days.
+    /// Number of days that the report covers.
     pub window_days: u32,
     /// The partners, by id.
     pub partners: Vec<PartnerReport>,
 }
 
-/// What a federation and one partner did for each other.
+/// Mutual proposals and approvals of a federation and one partner.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PartnerReport {
     /// The other federation.
     pub partner: FederationId,
-    /// Proposals of either that affect the other.
+    /// Number of proposals by either federation that affect the other.
     pub mutual_proposals: u64,
-    /// All proposals of both.
+    /// Number of proposals by both federations.
     pub all_proposals: u64,
-    /// Mutual of all, in basis points.
+    /// Share of mutual proposals in all proposals, in basis points.
     pub mutual_share: Score,
-    /// Approvals of the partner's proposals.
+    /// Number of the partner's proposals that the federation approved.
     pub approvals_given: u64,
-    /// The partner's approvals.
+    /// Number of the federation's proposals that the partner approved.
     pub approvals_received: u64,
-    /// The smaller of both by the larger, in basis points.
+    /// The smaller number of approvals divided by the larger, in basis points.
     pub approval_ratio: Score,
-    /// Whether their proposals are flagged.
+    /// True if the pair is flagged for its proposals.
     pub proposals_flagged: bool,
-    /// Whether their approvals are flagged.
+    /// True if the pair is flagged for its approvals.
     pub approvals_flagged: bool,
 }
 
-/// What an approval would make of a pair.
+/// Collusion risk of approving a proposal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RiskAnswer {
-    /// The proposal, hex.
+    /// The proposal's id, hex.
     pub proposal: String,
-    /// Who would approve it.
+    /// The federation that would approve it.
     pub approver: FederationId,
     /// `none`, `low-not-enough-history`, `low`, `medium` or `high`.
     pub risk: String,
-    /// The ratio of approvals afterwards, in basis points; null where there is too little to say.
+    /// Ratio of approvals after this one, in basis points; null if there is too little to judge.
     pub ratio: Option<Score>,
 }
 

@@ -13,82 +13,82 @@ use super::rfc3339;
 /// A federation in a list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FederationBrief {
-    /// Its id.
+    /// The federation's id.
     pub id: FederationId,
-    /// Its name for people.
+    /// Display name.
     pub name: Name,
-    /// Where it stands.
+    /// State of the federation.
     pub status: Status,
-    /// Whether it has enough active teams to propose, approve and witness.
+    /// True if it has enough active teams to propose, approve and witness.
     pub operational: bool,
-    /// Whether its node is among those that order the log.
+    /// True if its node is among those that order the log.
     pub on_council: bool,
-    /// How many of its teams are active.
+    /// Number of active teams.
     pub active_teams: usize,
-    /// What those who trust it make of it, in basis points.
+    /// Reputation among the federations that trust it, in basis points.
     pub reputation: Score,
 }
 
-/// Some federations, by id.
+/// A page of federations, by id.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FederationPage {
     /// The federations.
     pub federations: Vec<FederationBrief>,
-    /// After which to go on; null at the end.
+    /// Value of `after` for the next page; null on the last page.
     pub next: Option<FederationId>,
 }
 
-/// A team.
+/// A team of a federation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TeamShown {
-    /// Its id.
+    /// The team's id.
     pub id: TeamId,
-    /// Whether it takes part.
+    /// True if the team may propose, approve and witness.
     pub active: bool,
-    /// How many of its keys must sign.
+    /// Number of keys that have to sign.
     pub threshold: u8,
     /// The keys in use, hex.
     pub keys: Vec<String>,
 }
 
-/// All about a federation.
+/// Every detail of a federation.
 #[expect(clippy::struct_excessive_bools, reason = "JSON fields for programs, not a state")]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FederationShown {
-    /// Its id.
+    /// The federation's id.
     pub id: FederationId,
-    /// Its name for people.
+    /// Display name.
     pub name: Name,
-    /// When it was registered; the Unix epoch for founders.
+    /// Time of its registration; the Unix epoch for founders.
     pub created_at: String,
-    /// Where it stands.
+    /// State of the federation.
     pub status: Status,
-    /// Whether it has enough active teams to propose, approve and witness.
+    /// True if it has enough active teams to propose, approve and witness.
     pub operational: bool,
-    /// Whether its node is among those that order the log.
+    /// True if its node is among those that order the log.
     pub on_council: bool,
-    /// Below how many active teams it is not operational.
+    /// Minimum number of active teams with which it is operational.
     pub min_team_count: u8,
-    /// Whether proposals that affect it need a witness from outside.
+    /// True if proposals that affect it need a witness from outside.
     pub requires_external_witness: bool,
-    /// How many of its admin keys must sign.
+    /// Number of admin keys that have to sign.
     pub threshold: u8,
     /// The admin keys in use, hex.
     pub admin_keys: Vec<String>,
-    /// Its teams, in the order in which they came.
+    /// Its teams, in the order in which they were added.
     pub teams: Vec<TeamShown>,
-    /// What those who trust it make of it, in basis points.
+    /// Reputation among the federations that trust it, in basis points.
     pub reputation: Score,
-    /// How many proposals it made.
+    /// Number of proposals that it made.
     pub proposal_count: u32,
-    /// Approved of its decided proposals, in basis points.
+    /// Share of its decided proposals that were approved, in basis points.
     pub success_rate: Score,
-    /// Digests of what it was quarantined for, hex.
+    /// Digests of the evidence for which it was quarantined, hex.
     pub evidence: Vec<String>,
-    /// Whether a quorum of the council can replace its admin keys.
+    /// True if a quorum of the council can replace its admin keys.
     #[serde(default)]
     pub recoverable: bool,
-    /// Its keys that were replaced or revoked, the latest to come first.
+    /// Replaced and revoked keys, the most recently added first.
     #[serde(default)]
     pub retired_keys: Vec<RetiredKeyShown>,
 }
@@ -98,22 +98,24 @@ pub struct FederationShown {
 pub struct RetiredKeyShown {
     /// The key, hex.
     pub key: String,
-    /// The team that it was of; null for an admin key.
+    /// The key's team; null for an admin key.
     pub team: Option<TeamId>,
-    /// When it was replaced or revoked.
+    /// Time at which it was replaced or revoked.
     pub revoked_at: String,
-    /// The last moment at which it works.
+    /// Last moment at which its signatures count.
     pub works_until: String,
-    /// Whether it still works.
+    /// True if its signatures still count.
     pub works: bool,
+    /// The key in use that replaced it, hex; null if there is none.
+    pub successor: Option<String>,
 }
 
-/// The last sequence of each domain of a federation: what signs next uses a higher one.
+/// The last sequence number of each domain of a federation. The next operation in a domain uses a higher one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sequences {
-    /// Whose.
+    /// The federation.
     pub federation: FederationId,
-    /// By domain.
+    /// The last sequence number of each domain.
     pub sequences: BTreeMap<SequenceDomain, u64>,
 }
 
@@ -162,12 +164,12 @@ impl From<FederationView> for FederationShown {
     }
 }
 
-/// A federation by its exact id.
+/// Returns the federation with exactly this id.
 pub(super) fn view(registry: &Registry, id: &FederationId) -> Result<FederationView, Rejection> {
     registry.federation(id).ok_or_else(|| Rejection::UnknownFederation(id.clone()))
 }
 
-/// All about a federation, the keys that it no longer uses included.
+/// Returns every detail of a federation, including retired keys.
 pub(super) fn shown(registry: &Registry, id: &FederationId) -> Result<FederationShown, Rejection> {
     let retired = registry.retired_keys(id)?.into_iter().map(|retired| RetiredKeyShown {
         key: retired.key.to_string(),
@@ -178,11 +180,12 @@ pub(super) fn shown(registry: &Registry, id: &FederationId) -> Result<Federation
         revoked_at: rfc3339(retired.revocation.revoked_at),
         works_until: rfc3339(retired.revocation.grace_until),
         works: registry.now() <= retired.revocation.grace_until,
+        successor: retired.successor.map(|key| key.to_string()),
     });
     Ok(FederationShown { retired_keys: retired.collect(), ..view(registry, id)?.into() })
 }
 
-/// At most `limit` federations by id, from the one after `after`.
+/// Returns at most `limit` federations whose ids sort after `after`.
 pub(super) fn page(registry: &Registry, after: Option<&FederationId>, limit: usize) -> FederationPage {
     let mut following = registry.federations_after(after).map(FederationBrief::from);
     let federations: Vec<_> = following.by_ref().take(limit).collect();

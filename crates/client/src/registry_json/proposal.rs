@@ -1,4 +1,4 @@
-//! Proposals and what they still need, as JSON.
+//! Proposals and their open requirements, as JSON.
 
 use data_encoding::BASE64;
 use jurat_trust::{
@@ -12,107 +12,107 @@ use super::{WhichProposals, federation, rfc3339};
 /// A proposal in a list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProposalBrief {
-    /// Its id, hex.
+    /// The proposal's id, hex.
     pub id: String,
-    /// Who proposed.
+    /// The federation that made the proposal.
     pub proposer: FederationId,
-    /// What kind of action it is for.
+    /// The kind of action proposed.
     pub action: ActionType,
-    /// What it says to people.
+    /// The proposer's description, for people.
     pub description: Description,
-    /// Where it stands.
+    /// State of the proposal.
     pub status: ProposalStatus,
-    /// How many approved.
+    /// Number of approvals.
     pub approvals: usize,
-    /// How many it affects, the proposer included.
+    /// Number of affected federations, the proposer included.
     pub affected: usize,
-    /// When it was made.
+    /// Time at which the proposal was made.
     pub created_at: String,
-    /// The last moment at which it can be decided.
+    /// Last moment at which the proposal can be decided.
     pub expires_at: String,
 }
 
-/// Some proposals, the newest first.
+/// A page of proposals, the newest first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProposalPage {
     /// The proposals.
     pub proposals: Vec<ProposalBrief>,
-    /// How many to skip to go on; null at the end.
+    /// Number of proposals to skip to get the next page; null on the last page.
     pub next: Option<usize>,
 }
 
-/// All about a proposal.
+/// Every detail of a proposal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProposalShown {
-    /// Its id, hex.
+    /// The proposal's id, hex.
     pub id: String,
-    /// Who proposed.
+    /// The federation that made the proposal.
     pub proposer: FederationId,
-    /// By which team.
+    /// The proposer's team that signed the proposal.
     pub team: TeamId,
-    /// Whom it affects, the proposer included.
+    /// The affected federations, the proposer included.
     pub affected: Vec<FederationId>,
-    /// What kind of action it is for.
+    /// The kind of action proposed.
     pub action: ActionType,
-    /// What it says to people.
+    /// The proposer's description, for people.
     pub description: Description,
-    /// What the action takes, base64.
+    /// Parameters of the action, base64.
     pub payload: String,
-    /// When it was made.
+    /// Time at which the proposal was made.
     pub created_at: String,
-    /// The last moment at which it can be decided.
+    /// Last moment at which the proposal can be decided.
     pub expires_at: String,
-    /// Where it stands.
+    /// State of the proposal.
     pub status: ProposalStatus,
-    /// What came of its action.
+    /// Outcome of the proposed action.
     pub outcome: Outcome,
-    /// Whether it needs a witness from outside.
+    /// True if a witness from outside has to testify.
     pub requires_external_witness: bool,
-    /// Who approved, in order.
+    /// Approvals, in the order in which they came.
     pub approvals: Vec<ApprovalShown>,
-    /// Who rejected; null if nobody did.
+    /// The rejection; null if nobody rejected the proposal.
     pub rejection: Option<RejectionShown>,
-    /// Who witnessed, in order.
+    /// Testimonies of witnesses, in the order in which they came.
     pub witnesses: Vec<TestimonyShown>,
 }
 
 /// One federation's approval.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ApprovalShown {
-    /// Whose.
+    /// The approving federation.
     pub federation: FederationId,
-    /// By which of its teams.
+    /// Its teams that signed the approval.
     pub teams: Vec<TeamId>,
-    /// When.
+    /// Time of the approval.
     pub at: String,
 }
 
 /// One federation's rejection.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RejectionShown {
-    /// Whose.
+    /// The rejecting federation.
     pub federation: FederationId,
-    /// When.
+    /// Time of the rejection.
     pub at: String,
 }
 
-/// One team's testimony.
+/// A witness team's testimony.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TestimonyShown {
-    /// Whose team.
+    /// The witness team's federation.
     pub federation: FederationId,
-    /// Which team.
+    /// The witness team.
     pub team: TeamId,
-    /// When.
+    /// Time of the testimony.
     pub at: String,
 }
 
-/// What a proposal has and what it lacks.
+/// Requirements of a proposal, met and unmet.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequirementsShown {
-    /// Its id, hex.
+    /// The proposal's id, hex.
     pub proposal: String,
-    /// Those.
+    /// The requirements, as fields of the same object.
     #[serde(flatten)]
     pub requirements: Requirements,
 }
@@ -168,7 +168,7 @@ impl From<ProposalView> for ProposalShown {
     }
 }
 
-/// At most `limit` proposals, the newest first.
+/// Returns at most `limit` proposals, the newest first.
 pub(super) fn page(
     registry: &Registry,
     which: &WhichProposals,
@@ -183,7 +183,7 @@ pub(super) fn page(
         WhichProposals::By(id) => Proposals::By(id),
         WhichProposals::Awaiting(id) => Proposals::Awaiting(id),
     };
-    // One more than asked for tells whether there is a next page.
+    // One more than `limit` shows whether there is a next page.
     let mut views = registry.list_proposals(asked, skip, limit.saturating_add(1));
     let next = (views.len() > limit).then(|| skip.saturating_add(limit));
     views.truncate(limit);

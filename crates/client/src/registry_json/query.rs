@@ -1,4 +1,4 @@
-//! The questions that the registry answers: read from a path, written as one, and answered.
+//! Queries to the registry: parsing and writing their paths, and answering them.
 
 use jurat_trust::{FederationId, OrderedTime, ProposalId, Registry, Rejection, Score};
 use serde::Serialize;
@@ -10,18 +10,18 @@ use crate::{
     url::{escape, unescape},
 };
 
-/// The most items of one answer.
+/// Maximum number of items in one answer.
 pub const MAX_PAGE: usize = 500;
-/// The most trust relations that are drawn at once.
+/// Maximum number of trust relations in a graph.
 pub const MAX_GRAPH_TRUSTS: u32 = 20_000;
-/// Where queries begin; everything below these paths is one as well.
+/// Paths of the registry's queries. Every path below one of them is a query too.
 pub const ROUTES: [&str; 5] =
     ["/api/v1/registry", "/api/v1/federations", "/api/v1/trust", "/api/v1/proposals", "/api/v1/collusion"];
 
 const PREFIX: &str = "/api/v1/";
 const DEFAULT_LIMIT: usize = 100;
 
-/// A question to the registry.
+/// A query to the registry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Query {
     /// `registry`: the registry as a whole, a [`Summary`].
@@ -30,9 +30,9 @@ pub enum Query {
     Sequences(FederationId),
     /// `federations?after=ID&limit=N`: a [`FederationPage`](super::FederationPage).
     Federations {
-        /// From the one after this id.
+        /// Only federations whose ids sort after this one.
         after: Option<FederationId>,
-        /// At most so many, 1 to [`MAX_PAGE`].
+        /// Maximum number of federations in the answer, 1 to [`MAX_PAGE`].
         limit: usize,
     },
     /// `federations/ID`: [`FederationShown`](super::FederationShown).
@@ -40,54 +40,55 @@ pub enum Query {
     /// `federations/ID/witnesses?exclude=ID&exclude=ID&least=SCORE`:
     /// [`EligibleWitnesses`](super::EligibleWitnesses).
     Witnesses {
-        /// Whose proposals would be witnessed.
+        /// The federation whose proposals are to be witnessed.
         proposer: FederationId,
-        /// Who is left out.
+        /// Federations to leave out.
         excluded: Vec<FederationId>,
-        /// The least score; what the policy asks for if it is not given.
+        /// Minimum trust score; the policy's minimum if absent.
         least: Option<Score>,
     },
-    /// `trust?source=ID&target=ID&skip=N&limit=N`: a [`TrustPage`](super::TrustPage), of all relations if
-    /// neither is given.
+    /// `trust?source=ID&target=ID&skip=N&limit=N`: a [`TrustPage`](super::TrustPage). Without a source and a
+    /// target, it covers all relations.
     Trust {
-        /// Of whom.
+        /// Only trust that this federation has in others.
         source: Option<FederationId>,
-        /// In whom.
+        /// Only trust that others have in this federation.
         target: Option<FederationId>,
-        /// How many to leave out first.
+        /// Number of relations to skip.
         skip: usize,
-        /// At most so many, 1 to [`MAX_PAGE`].
+        /// Maximum number of relations in the answer, 1 to [`MAX_PAGE`].
         limit: usize,
     },
     /// `trust/SOURCE/TARGET/bootstrap`: [`BootstrapShown`](super::BootstrapShown).
     Bootstrap {
-        /// Of whom.
+        /// The trusting federation.
         source: FederationId,
-        /// In whom.
+        /// The trusted federation.
         target: FederationId,
     },
-    /// `trust/SOURCE/TARGET/bootstrap?after=N&at=TIME`: [`BootstrapShown`](super::BootstrapShown) as it would be.
+    /// `trust/SOURCE/TARGET/bootstrap?after=N&at=TIME`: a forecast of
+    /// [`BootstrapShown`](super::BootstrapShown).
     Forecast {
-        /// Of whom.
+        /// The trusting federation.
         source: FederationId,
-        /// In whom.
+        /// The trusted federation.
         target: FederationId,
-        /// After so many more interactions that go well, as soon as each counts.
+        /// Number of further successful interactions to assume, each as early as it counts.
         successes: u16,
-        /// At this time; at that of the last of them if it is not given.
+        /// Time of the forecast; the time of the last assumed interaction if absent.
         at: Option<OrderedTime>,
     },
-    /// `trust/graph`: a [`TrustGraph`](jurat_trust::TrustGraph), if there are at most
+    /// `trust/graph`: a [`TrustGraph`](jurat_trust::TrustGraph). Refused if there are more than
     /// [`MAX_GRAPH_TRUSTS`] relations.
     Graph,
-    /// `proposals?by=ID&awaiting=ID&skip=N&limit=N`, at most one of the ids: a
-    /// [`ProposalPage`](super::ProposalPage).
+    /// `proposals?by=ID&awaiting=ID&skip=N&limit=N`: a [`ProposalPage`](super::ProposalPage). `by` and
+    /// `awaiting` exclude each other.
     Proposals {
-        /// Which.
+        /// The proposals to list.
         which: WhichProposals,
-        /// How many to leave out first.
+        /// Number of proposals to skip.
         skip: usize,
-        /// At most so many, 1 to [`MAX_PAGE`].
+        /// Maximum number of proposals in the answer, 1 to [`MAX_PAGE`].
         limit: usize,
     },
     /// `proposals/ID`: [`ProposalShown`](super::ProposalShown).
@@ -96,9 +97,9 @@ pub enum Query {
     Requirements(ProposalId),
     /// `proposals/ID/risk?approver=ID`: a [`RiskAnswer`](super::RiskAnswer).
     Risk {
-        /// Which proposal.
+        /// The proposal.
         proposal: ProposalId,
-        /// Who would approve it.
+        /// The federation that would approve it.
         approver: FederationId,
     },
     /// `collusion`: a [`CollusionReport`](super::CollusionReport).
@@ -107,47 +108,47 @@ pub enum Query {
     Reciprocity(FederationId),
 }
 
-/// Which proposals to list.
+/// A selection of proposals.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum WhichProposals {
-    /// All.
+    /// All proposals.
     All,
-    /// Those that a federation made.
+    /// Proposals made by this federation.
     By(FederationId),
-    /// Pending ones that affect a federation.
+    /// Pending proposals that affect this federation.
     Awaiting(FederationId),
 }
 
-/// Why a question has no answer.
+/// An error answering a query.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum QueryError {
-    /// Nothing is asked at this path.
-    #[error("nothing is asked here")]
+    /// The path does not belong to any query.
+    #[error("no query has this path")]
     Unknown,
-    /// A part of the path or a field of the query can't be read.
+    /// A part of the path or a field of the query can't be parsed.
     #[error("{field}: {reason}")]
     Field {
-        /// Which.
+        /// Name of the path part or field.
         field: &'static str,
-        /// What is wrong.
+        /// The reason.
         reason: String,
     },
-    /// A field that the question does not have, or has once only.
-    #[error("{0:?} is not a field of this query, or given twice")]
+    /// A field that the query does not have, or that may appear only once.
+    #[error("{0:?} is not a field of this query, or is given twice")]
     Stray(String),
-    /// The registry does not know what is asked about.
+    /// The registry does not know the federation or proposal in the query.
     #[error(transparent)]
     Refused(#[from] Rejection),
-    /// There is too much to draw.
-    #[error("{0} trust relations are too many to draw at once, at most {MAX_GRAPH_TRUSTS} are")]
+    /// There are too many trust relations for one graph.
+    #[error("can't draw {0} trust relations at once, the limit is {MAX_GRAPH_TRUSTS}")]
     TooLarge(u32),
 }
 
-/// The fields of a query, taken one by one.
+/// The fields of a query string. Each is removed when it is read.
 struct Fields(Vec<(String, String)>);
 
 impl Fields {
-    /// A plus sign is a plus sign: ids may have them, and this is no form.
+    /// Splits and unescapes a query string. A plus sign stays a plus sign, since ids may contain one.
     fn parse(query: &str) -> Option<Self> {
         let fields = query.split('&').filter(|field| !field.is_empty());
         let read = |field: &str| {
@@ -177,7 +178,7 @@ impl Fields {
         }
     }
 
-    /// Whatever was not taken is a mistake.
+    /// Fails if a field was not read: the query does not have it.
     fn finish(self) -> Result<(), QueryError> {
         self.0.into_iter().next().map_or(Ok(()), |(name, _)| Err(QueryError::Stray(name)))
     }
@@ -196,9 +197,9 @@ fn proposal_id(id: &str) -> Result<ProposalId, QueryError> {
 }
 
 impl Query {
-    /// Reads a question: path and query as they were asked for, escapes and all.
+    /// Parses a path with its query string, both still escaped.
     pub fn parse(path_and_query: &str) -> Result<Self, QueryError> {
-        let garbled = || wrong("path", &"an escape in it makes no sense");
+        let garbled = || wrong("path", &"it has an invalid % escape");
         let (path, query) = path_and_query.split_once('?').unwrap_or((path_and_query, ""));
         let path = path.strip_prefix(PREFIX).ok_or(QueryError::Unknown)?;
         let segments: Vec<String> =
@@ -235,7 +236,7 @@ impl Query {
     }
 
     fn parse_witnesses(proposer: FederationId, fields: &mut Fields) -> Result<Self, QueryError> {
-        // Ids may have commas, so the field is there several times instead.
+        // Ids may contain commas, so the field is repeated instead.
         let mut excluded = Vec::new();
         while let Some(id) = fields.federation("exclude")? {
             excluded.push(id);
@@ -254,7 +255,9 @@ impl Query {
     ) -> Result<Self, QueryError> {
         let successes = fields.take("after").map(|text| text.parse().map_err(|error| wrong("after", &error)));
         let at = fields.take("at").map(|text| {
-            parse_rfc3339(&text).map(OrderedTime).ok_or_else(|| wrong("at", &"it is no time of RFC 3339"))
+            parse_rfc3339(&text)
+                .map(OrderedTime)
+                .ok_or_else(|| wrong("at", &"it is not a time as in RFC 3339, such as 2026-11-20T08:00:00Z"))
         });
         Ok(match (successes.transpose()?, at.transpose()?) {
             (None, None) => Self::Bootstrap { source, target },
@@ -273,13 +276,13 @@ impl Query {
             (None, None) => WhichProposals::All,
             (Some(by), None) => WhichProposals::By(by),
             (None, Some(awaiting)) => WhichProposals::Awaiting(awaiting),
-            (Some(_), Some(_)) => return Err(wrong("awaiting", &"ask for this or for by")),
+            (Some(_), Some(_)) => return Err(wrong("awaiting", &"use either awaiting or by, not both")),
         };
         let skip = fields.number("skip")?.unwrap_or(0);
         Ok(Self::Proposals { which, skip, limit: fields.limit()? })
     }
 
-    /// The path and query by which it is asked.
+    /// Returns the path and query string of this query.
     #[must_use]
     pub fn path(&self) -> String {
         let id = |id: &FederationId| escape(id.as_str());
@@ -330,7 +333,7 @@ impl Query {
         format!("{PREFIX}{path}")
     }
 
-    /// The answer of a registry: a JSON object of the type that is said with each query.
+    /// Answers the query from a registry, as a JSON object of the type given for its variant.
     pub fn answer(&self, registry: &Registry) -> Result<Value, QueryError> {
         Ok(match self {
             Self::Summary => json(&Summary::of(registry)),
@@ -361,7 +364,7 @@ impl Query {
     }
 }
 
-/// Strings, numbers and lists of them: serde has nothing to refuse.
+/// Converts an answer to JSON. This can't fail: answers consist of strings, numbers and lists of them.
 fn json(answer: &impl Serialize) -> Value {
     serde_json::to_value(answer).unwrap_or_default()
 }

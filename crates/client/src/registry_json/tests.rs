@@ -1,4 +1,4 @@
-//! Questions, and the shapes of their answers.
+//! Tests of queries and of the shapes of their answers.
 
 use jurat_crypto::{Digest, NetworkId, SigningKey};
 use jurat_trust::{
@@ -36,8 +36,8 @@ fn run(registry: &mut Registry, by: &str, sequence: u64, act: Act, keys: &[u8]) 
     checked.id()
 }
 
-/// A founder, a laboratory that trusts a court, and a proposal of the laboratory's about the press
-/// that it approved itself.
+/// A registry with a founder, a laboratory that trusts a court, and a proposal about the press that the
+/// laboratory made and approved.
 fn world() -> World {
     let network = NetworkId(Digest::of(b"network"));
     let mut registry = Registry::founded_by(network, [(id("fed:founder"), key(1).verifying_key())]).unwrap();
@@ -72,7 +72,7 @@ fn world() -> World {
     World { registry, proposal }
 }
 
-/// All kinds of questions.
+/// One query of each kind.
 fn queries(proposal: ProposalId) -> Vec<Query> {
     let (lab, court) = (id("fed:lab"), id("fed:court/of?appeal"));
     vec![
@@ -220,15 +220,15 @@ fn pages_lead_to_everything_once() {
 fn what_can_not_be_asked_is_told_why() {
     let World { registry, proposal } = world();
     for (path, reason) in [
-        ("/api/v1/federation", "nothing is asked here"),
-        ("/api/v1/federations/fed:lab/teams", "nothing is asked here"),
-        ("/api/v1/federations/fed:lab?limit=3", "\"limit\" is not a field of this query, or given twice"),
-        ("/api/v1/federations?limit=3&limit=3", "\"limit\" is not a field of this query, or given twice"),
+        ("/api/v1/federation", "no query has this path"),
+        ("/api/v1/federations/fed:lab/teams", "no query has this path"),
+        ("/api/v1/federations/fed:lab?limit=3", "\"limit\" is not a field of this query, or is given twice"),
+        ("/api/v1/federations?limit=3&limit=3", "\"limit\" is not a field of this query, or is given twice"),
         ("/api/v1/federations?limit=0", "limit: it is 1 to 500"),
         ("/api/v1/federations?limit=501", "limit: it is 1 to 500"),
-        ("/api/v1/federations/fed%", "path: an escape in it makes no sense"),
-        ("/api/v1/federations/fed%20lab", "federation: the federation id can't have the character ' '"),
-        ("/api/v1/proposals?by=a&awaiting=b", "awaiting: ask for this or for by"),
+        ("/api/v1/federations/fed%", "path: it has an invalid % escape"),
+        ("/api/v1/federations/fed%20lab", "federation: the federation id can't contain the character ' '"),
+        ("/api/v1/proposals?by=a&awaiting=b", "awaiting: use either awaiting or by, not both"),
         (
             "/api/v1/federations/fed:lab/witnesses?least=10001",
             "least: a score is 0 to 10000 basis points, not 10001",
@@ -237,7 +237,7 @@ fn what_can_not_be_asked_is_told_why() {
         assert_eq!(Query::parse(path).unwrap_err().to_string(), reason, "{path}");
     }
     assert!(Query::parse("/api/v1/proposals/abc").unwrap_err().to_string().starts_with("proposal: "));
-    // An id is no prefix of another.
+    // A prefix of an id is a different id.
     for query in [
         Query::Federation(id("fed:la")),
         Query::Trust { source: Some(id("fed:la")), target: None, skip: 0, limit: 1 },

@@ -1,4 +1,4 @@
-//! Trust and what it still takes, as JSON.
+//! Trust between federations and its progress, as JSON.
 
 use jurat_trust::{
     BootstrapStatus, FederationId, NextLevel, OrderedTime, Parameter, Registry, Rejection, Relationship,
@@ -8,28 +8,28 @@ use serde::{Deserialize, Serialize};
 
 use super::{federation, rfc3339};
 
-/// What one federation makes of another.
+/// One federation's trust in another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrustShown {
-    /// Who trusts.
+    /// The trusting federation.
     pub source: FederationId,
-    /// Who is trusted.
+    /// The trusted federation.
     pub target: FederationId,
-    /// How they relate, as the source says.
+    /// Their relationship, as declared by the source.
     pub relationship: Relationship,
-    /// Whether the target says the same of the source.
+    /// True if the target declares the same relationship with the source.
     pub mutual: bool,
-    /// How much, in basis points.
+    /// The trust score, in basis points.
     pub score: Score,
-    /// Whether the target may witness for the source.
+    /// True if the target may witness for the source.
     pub witness_allowed: bool,
-    /// Since when.
+    /// Time at which the trust was established.
     pub established_at: String,
-    /// When they last did something together; null if they never did.
+    /// Time of their last interaction; null if there was none.
     pub last_interaction: Option<String>,
-    /// Interactions that went well.
+    /// Number of successful interactions.
     pub successful: u32,
-    /// Interactions that did not.
+    /// Number of failed interactions.
     pub failed: u32,
 }
 
@@ -50,75 +50,75 @@ impl From<TrustView> for TrustShown {
     }
 }
 
-/// Some trust relations.
+/// A page of trust relations.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrustPage {
     /// The relations.
     pub trust: Vec<TrustShown>,
-    /// How many to skip to go on; null at the end.
+    /// Number of relations to skip to get the next page; null on the last page.
     pub next: Option<usize>,
 }
 
-/// How far trust has come and what it still takes.
+/// Progress of one federation's trust in another, and the requirements of the next cap.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BootstrapShown {
-    /// Who trusts.
+    /// The trusting federation.
     pub source: FederationId,
-    /// Who is trusted.
+    /// The trusted federation.
     pub target: FederationId,
-    /// How much, in basis points.
+    /// The trust score, in basis points.
     pub score: Score,
     /// The lower of the two caps.
     pub effective_cap: Score,
-    /// The cap by the target's age.
+    /// The cap set by the target's age.
     pub cap_by_age: Score,
-    /// The cap by the pair's successful interactions.
+    /// The cap set by the pair's successful interactions.
     pub cap_by_successes: Score,
     /// The target's age in whole days.
     pub age_days: u64,
-    /// Interactions that went well.
+    /// Number of successful interactions.
     pub successful: u32,
-    /// Those of them that earn trust: under the second rules one a day.
+    /// Number of successful interactions that earn trust: one a day from the second version of the rules on.
     #[serde(default)]
     pub counted: u32,
-    /// Interactions that did not.
+    /// Number of failed interactions.
     pub failed: u32,
-    /// Whether a success now would raise the score.
+    /// True if a successful interaction would raise the score now.
     pub can_rise: bool,
-    /// The cap that comes next; null at the last.
+    /// The next higher cap; null if this is the highest.
     pub next_cap: Option<Score>,
-    /// Successful interactions that are still missing for it.
+    /// Number of successful interactions missing for the next cap.
     pub successes_needed: Option<u64>,
-    /// Days of the target's age that are still missing for it.
+    /// Days missing from the target's age for the next cap.
     pub days_needed: Option<u64>,
-    /// Of a forecast, the time that it is for.
+    /// Time of a forecast; absent from an answer about the present.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub forecast_for: Option<String>,
 }
 
-/// Who may witness proposals of a federation.
+/// Federations that may witness the proposals of another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EligibleWitnesses {
-    /// Whose proposals.
+    /// The federation whose proposals are to be witnessed.
     pub proposer: FederationId,
-    /// The least score that was asked for.
+    /// The requested minimum score.
     pub least: Score,
-    /// Who was left out.
+    /// Federations that were left out on request.
     pub excluded: Vec<FederationId>,
-    /// Who may, by falling score and then by id.
+    /// Eligible witnesses, by falling score and then by id.
     pub witnesses: Vec<WitnessScore>,
 }
 
-/// A federation that may witness.
+/// An eligible witness.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WitnessScore {
-    /// Which.
+    /// The witness.
     pub federation: FederationId,
-    /// The proposer's score of it.
+    /// The proposer's trust score of the witness.
     pub score: Score,
 }
 
-/// Trust of a source, in a target, of the one in the other, or all of it.
+/// Returns a page of trust relations, filtered by source, by target, by both or by neither.
 pub(super) fn page(
     registry: &Registry,
     (source, target): (Option<&FederationId>, Option<&FederationId>),
@@ -128,7 +128,7 @@ pub(super) fn page(
     for id in [source, target].into_iter().flatten() {
         federation::view(registry, id)?;
     }
-    // One more than asked for tells whether there is a next page.
+    // One more than `limit` shows whether there is a next page.
     let take = limit.saturating_add(1);
     let mut trust: Vec<TrustShown> = match (source, target) {
         (Some(source), Some(target)) => {

@@ -1,21 +1,21 @@
-//! The two rules by which a digest is judged: leading zero bits, and linear.
+//! The two difficulty rules for digests: leading zero bits, and linear.
 
 use core::fmt;
 
 use super::LinearDifficulty;
 use crate::Digest;
 
-/// What a stamp's digest must meet.
+/// Difficulty that a stamp's digest must meet.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Difficulty {
-    /// At least so many leading zero bits.
+    /// Minimum number of leading zero bits.
     ZeroBits(ZeroBits),
-    /// At least this many attempts' worth.
+    /// Minimum linear difficulty, an average number of attempts.
     Linear(LinearDifficulty),
 }
 
 impl Difficulty {
-    /// Whether a digest is good enough.
+    /// Returns true if `digest` meets this difficulty.
     #[must_use]
     pub fn is_met_by(&self, digest: &Digest) -> bool {
         match self {
@@ -24,8 +24,8 @@ impl Difficulty {
         }
     }
 
-    /// The highest digest at which a search stops. It is good enough, except that of [`LinearDifficulty::MAX`]
-    /// it is the zero digest, which is not.
+    /// Returns the highest digest at which a search stops. It meets the difficulty, with one exception: for
+    /// [`LinearDifficulty::MAX`] it is the zero digest, which does not.
     #[must_use]
     pub fn target(&self) -> Digest {
         match self {
@@ -52,29 +52,29 @@ impl fmt::Display for Difficulty {
     }
 }
 
-/// A number of leading zero bits, 0 to 256.
+/// A number of leading zero bits, from 0 to 256.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct ZeroBits(u16);
 
-/// More bits than a digest has.
+/// An error creating [`ZeroBits`]: a digest has only 256 bits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("a digest has at most 256 leading zero bits, {0} were asked for")]
 pub struct ZeroBitsError(pub u16);
 
 impl ZeroBits {
-    /// Takes 0 to 256 bits.
+    /// Creates a number from 0 to 256.
     pub const fn new(bits: u16) -> Result<Self, ZeroBitsError> {
         if bits <= 256 { Ok(Self(bits)) } else { Err(ZeroBitsError(bits)) }
     }
 
-    /// The bits.
+    /// Returns the number of bits.
     #[must_use]
     pub const fn value(self) -> u16 {
         self.0
     }
 }
 
-/// How many zero bits a digest begins with.
+/// Returns the number of leading zero bits of a digest.
 #[must_use]
 pub fn leading_zero_bits(digest: &Digest) -> ZeroBits {
     let mut bits = 0;

@@ -1,46 +1,52 @@
-//! Equihash (Biryukov and Khovratovich, NDSS 2016): work that is costly to do and cheap to check.
+//! Equihash (Biryukov and Khovratovich, NDSS 2016): proof of work that is expensive to create and cheap to
+//! verify.
 
-use alloc::{vec, vec::Vec};
+use alloc::vec::Vec;
 
 use blake2::{
     Blake2bMac,
     digest::{FixedOutput, InvalidLength, Update, consts::U64},
 };
 
+use jurat_lanes::{FourBlake2b, ShortMessage};
+
 use super::ProofOfWork;
 use crate::Digest;
+use solver::Word;
+
+mod solver;
 
 /// Equihash with n = 64 and k = 3: eight leaves whose hashes cancel each other out.
 ///
-/// An attempt makes 2^17 hashes of 64 bits and looks among them for two solutions on average, with
-/// about 13 MB of memory. A check makes nine short hashes, however much work was asked for: less than
-/// a signature costs. The leaves are those of Zcash, BLAKE2b with the personalisation `ZcashPoW`, n and k.
+/// An attempt computes 2^17 hashes of 64 bits and finds two solutions among them on average, with about 5 MB
+/// of memory. A check computes nine short hashes at any difficulty, which costs less than verifying a
+/// signature. The leaves are those of Zcash: BLAKE2b with the personalisation `ZcashPoW`, n and k.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Equihash;
 
-/// How many leaves a solution names.
+/// Number of leaves in a solution.
 const LEAVES: usize = 8;
 
-/// A solution of [`Equihash`]: the numbers of eight leaves, in the order of the paper's tree.
+/// A solution of [`Equihash`]: the indices of eight leaves, in the order of the paper's tree.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct EquihashSolution([u32; LEAVES]);
 
-/// Bytes are no solution of any puzzle.
+/// An error parsing an [`EquihashSolution`]: it has the wrong length.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("a solution of Equihash has {expected} bytes, not {actual}", expected = EquihashSolution::BYTES)]
 pub struct EquihashLengthError {
-    /// How many there are.
+    /// Length of the rejected bytes.
     pub actual: usize,
 }
 
-/// Before the digest that shows how much work a solution is.
+/// Domain label of the digest that is compared with the difficulty.
 const LABEL: &[u8] = b"jurat/v1/hashcash/equihash";
 
 impl EquihashSolution {
-    /// Its length as bytes: eight numbers of 17 bits.
+    /// Length of an encoded solution in bytes: eight indices of 17 bits.
     pub const BYTES: usize = LEAVES * NUMBER_BITS as usize / 8;
 
-    /// The numbers behind each other, big-endian, without gaps.
+    /// Encodes the indices back to back, big-endian.
     #[must_use]
     pub fn to_bytes(&self) -> [u8; Self::BYTES] {
         let mut bytes = [0; Self::BYTES];
@@ -51,7 +57,8 @@ impl EquihashSolution {
         bytes
     }
 
-    /// Reads what [`to_bytes`](Self::to_bytes) wrote. Whether it solves anything shows the check.
+    /// Parses the encoding of [`to_bytes`](Self::to_bytes). Only [`ProofOfWork::check`] verifies the
+    /// solution.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, EquihashLengthError> {
         let bytes: &[u8; Self::BYTES] =
             bytes.try_into().map_err(|_| EquihashLengthError { actual: bytes.len() })?;
@@ -78,18 +85,20 @@ impl ProofOfWork for Equihash {
     }
 }
 
-/// What a difficulty is asked of: the lower, the more solutions were looked at.
+/// Returns the digest that is compared with the difficulty. The lower it is, the more solutions were tried.
 fn digest(preimage: &[u8], solution: &EquihashSolution) -> Digest {
     Digest::of_parts(&[LABEL, &solution.to_bytes(), preimage])
 }
 
-/// The two numbers that the paper calls n and k.
+/// The parameters that the paper calls n and k.
 trait Shape {
-    /// n: how many bits a leaf's hash has, a multiple of 8 and of k + 1, at most 128.
+    /// n: number of bits in a leaf's hash, a multiple of 8 and of k + 1, at most 128.
     const BITS: u32;
-    /// k: how often pairs are made of pairs.
+    /// k: number of rounds, each of which forms pairs of the previous round's pairs.
     const ROUNDS: u32;
-    /// BLAKE2b with an output of as many hashes as 64 bytes hold.
+    /// Integer type of a leaf's hash.
+    type Word: Word;
+    /// BLAKE2b whose output is as many hashes as fit into 64 bytes.
     type Hasher: Clone + Update + FixedOutput;
 
     fn hasher(personalisation: &[u8]) -> Result<Self::Hasher, InvalidLength>;
@@ -100,6 +109,7 @@ struct Small;
 impl Shape for Small {
     const BITS: u32 = 64;
     const ROUNDS: u32 = 3;
+    type Word = u64;
     type Hasher = Blake2bMac<U64>;
 
     fn hasher(personalisation: &[u8]) -> Result<Self::Hasher, InvalidLength> {
@@ -107,55 +117,83 @@ impl Shape for Small {
     }
 }
 
-/// How many bits the number of a leaf has.
+/// Number of bits in a leaf's index.
 const NUMBER_BITS: u32 = round_bits::<Small>() + 1;
 
-/// In how many bits each round finds pairs that agree.
+/// Returns the number of bits in which each round finds matching pairs.
 const fn round_bits<S: Shape>() -> u32 {
     S::BITS / (S::ROUNDS + 1)
 }
 
-/// A preimage whose leaves can be hashed.
+/// The puzzle of a preimage, which computes the hashes of its leaves.
 struct Puzzle<S: Shape> {
     hasher: S::Hasher,
-}
-
-/// Two nodes of the round before whose hashes agree in that round's bits.
-struct Pair {
-    hash: u128,
-    children: [u32; 2],
+    /// Hashes four groups at once. `None` if the preimage is too long or the processor doesn't support it.
+    four: Option<(FourBlake2b, ShortMessage, u8)>,
 }
 
 impl<S: Shape> Puzzle<S> {
+    /// Number of leaves hashed together.
     const GROUP: u32 = 512 / S::BITS;
+    /// Length of a group's hashes, in bytes.
+    const OUTPUT: u8 = (Self::GROUP * S::BITS / 8).to_le_bytes()[0];
 
-    #[expect(clippy::expect_used, reason = "only a key or longer parameters are refused")]
+    #[expect(clippy::expect_used, reason = "only parameters that are too long are refused")]
     fn new(preimage: &[u8]) -> Self {
         let mut person = *b"ZcashPoW\0\0\0\0\0\0\0\0";
         person[8..12].copy_from_slice(&S::BITS.to_le_bytes());
         person[12..].copy_from_slice(&S::ROUNDS.to_le_bytes());
         let mut hasher = S::hasher(&person).expect("16 bytes");
         hasher.update(preimage);
-        Self { hasher }
+        let four = FourBlake2b::new(Self::OUTPUT, &person).and_then(|four| {
+            let mut message = [0; 128];
+            message.get_mut(..preimage.len())?.copy_from_slice(preimage);
+            let length = u8::try_from(preimage.len() + 4).ok().filter(|length| *length <= 128)?;
+            Some((four, message, length))
+        });
+        Self { hasher, four }
     }
 
-    /// The hashes that come out at once, of which a leaf has one.
-    fn hashes(&self, group: u32) -> impl Iterator<Item = u128> {
+    /// Returns the hashes of a group, back to back.
+    fn group(&self, number: u32) -> impl AsRef<[u8]> {
         let mut hasher = self.hasher.clone();
-        hasher.update(&group.to_le_bytes());
-        let output = hasher.finalize_fixed();
-        let fold = |hash: &[u8]| hash.iter().fold(0, |hash: u128, byte| hash << 8 | u128::from(*byte));
-        output.chunks_exact(S::BITS as usize / 8).map(fold).collect::<Vec<_>>().into_iter()
+        hasher.update(&number.to_le_bytes());
+        hasher.finalize_fixed()
     }
 
-    fn leaf(&self, number: u32) -> u128 {
-        let (group, place) = (number / Self::GROUP, number % Self::GROUP);
-        self.hashes(group).nth(place as usize).unwrap_or_default()
+    fn leaf(&self, number: u32) -> S::Word {
+        let hashes = self.group(number / Self::GROUP);
+        let mut hashes = hashes.as_ref().chunks_exact(S::BITS as usize / 8);
+        hashes.nth((number % Self::GROUP) as usize).map(S::Word::read).unwrap_or_default()
     }
 
-    /// Whether the leaves are a solution, as the verifier of the paper has it: in each subtree the
-    /// hashes agree in as many leading bits as it has rounds, the left half begins with a lower number
-    /// than the right, and no leaf is named twice.
+    /// Calls `found` with the index and hash of each of the first `leaves` leaves.
+    #[inline]
+    fn each_leaf(&self, leaves: u32, mut found: impl FnMut(u32, &[u8])) {
+        let mut each_of = |group: u32, hashes: &[u8]| {
+            for (number, hash) in (group * Self::GROUP..leaves).zip(hashes.chunks_exact(S::BITS as usize / 8))
+            {
+                found(number, hash);
+            }
+        };
+        let groups = leaves.div_ceil(Self::GROUP);
+        let Some((four, message, length)) = &self.four else {
+            return (0..groups).for_each(|group| each_of(group, self.group(group).as_ref()));
+        };
+        let mut messages = [*message; 4];
+        for first in (0..groups).step_by(messages.len()) {
+            for (message, group) in messages.iter_mut().zip(first..) {
+                message[usize::from(*length) - 4..usize::from(*length)].copy_from_slice(&group.to_le_bytes());
+            }
+            for (hashes, group) in four.hash(&messages, *length).iter().zip(first..groups) {
+                each_of(group, hashes);
+            }
+        }
+    }
+
+    /// Returns true if the leaves are a solution, by the rules of the paper's verifier: the hashes of each
+    /// subtree cancel out in the leading bits of its rounds, the left half begins with a lower index than the
+    /// right, and no leaf occurs twice.
     fn holds(&self, leaves: &[u32]) -> bool {
         let named_twice = |i: usize| leaves[..i].contains(&leaves[i]);
         let is_leaf = |number: &u32| number >> round_bits::<S>() <= 1;
@@ -163,95 +201,20 @@ impl<S: Shape> Puzzle<S> {
         {
             return false;
         }
-        // Order is looked at before anything is hashed.
+        // Check the order first: it needs no hashing.
         let ordered = |half: usize| leaves.chunks_exact(2 * half).all(|tree| tree[0] < tree[half]);
         if !(0..S::ROUNDS).all(|round| ordered(1 << round)) {
             return false;
         }
-        let mut hashes: Vec<u128> = leaves.iter().map(|number| self.leaf(*number)).collect();
+        let mut hashes: Vec<S::Word> = leaves.iter().map(|number| self.leaf(*number)).collect();
         for round in 1..=S::ROUNDS {
             hashes = hashes.chunks_exact(2).map(|pair| pair[0] ^ pair[1]).collect();
             let agreed = if round == S::ROUNDS { S::BITS } else { round * round_bits::<S>() };
-            if hashes.iter().any(|hash| hash >> (S::BITS - agreed) != 0) {
+            if hashes.iter().any(|hash| hash.zeros() < agreed) {
                 return false;
             }
         }
         true
-    }
-
-    /// All solutions, by Wagner's algorithm: pairs of pairs that agree in the next bits, until all
-    /// agree.
-    fn solve(&self) -> Vec<Vec<u32>> {
-        let leaves = 2_u32 << round_bits::<S>();
-        let mut hashes: Vec<u128> =
-            (0..leaves.div_ceil(Self::GROUP)).flat_map(|group| self.hashes(group)).collect();
-        hashes.truncate(leaves as usize);
-        let mut rounds: Vec<Vec<Pair>> = Vec::new();
-        for round in 1..=S::ROUNDS {
-            let is_last = round == S::ROUNDS;
-            let mut pairs = Vec::new();
-            for bucket in Buckets::of(&hashes, S::BITS - round * round_bits::<S>(), round_bits::<S>()).iter()
-            {
-                for (i, left) in bucket.iter().enumerate() {
-                    for right in &bucket[i + 1..] {
-                        let hash = hashes[*left as usize] ^ hashes[*right as usize];
-                        // Two that cancel each other out too early are made of the same leaves.
-                        if (hash == 0) == is_last {
-                            pairs.push(Pair { hash, children: [*left, *right] });
-                        }
-                    }
-                }
-            }
-            hashes = pairs.iter().map(|pair| pair.hash).collect();
-            rounds.push(pairs);
-        }
-        let last = rounds.last().map_or(0, Vec::len);
-        let trees = (0..last).map(|i| leaves_of(&rounds, u32::try_from(i).unwrap_or(u32::MAX)));
-        trees.filter(|leaves| self.holds(leaves)).collect()
-    }
-}
-
-/// The leaves under a pair of the last of these rounds, in the order that a solution has.
-fn leaves_of(rounds: &[Vec<Pair>], node: u32) -> Vec<u32> {
-    let Some((last, before)) = rounds.split_last() else { return vec![node] };
-    let [mut left, mut right] = last[node as usize].children.map(|child| leaves_of(before, child));
-    if left[0] > right[0] {
-        (left, right) = (right, left);
-    }
-    left.append(&mut right);
-    left
-}
-
-/// The numbers of hashes, those together that agree in some bits.
-struct Buckets {
-    /// Where each bucket begins, and at last where the last ends.
-    starts: Vec<u32>,
-    numbers: Vec<u32>,
-}
-
-impl Buckets {
-    fn of(hashes: &[u128], shift: u32, bits: u32) -> Self {
-        let mask = (1_usize << bits) - 1;
-        let bucket = |hash: &u128| (hash >> shift) as usize & mask;
-        let mut starts = vec![0; mask + 2];
-        for hash in hashes {
-            starts[bucket(hash) + 1] += 1;
-        }
-        for i in 1..starts.len() {
-            starts[i] += starts[i - 1];
-        }
-        let mut next = starts.clone();
-        let mut numbers = vec![0; hashes.len()];
-        for (number, hash) in (0..).zip(hashes) {
-            let place = &mut next[bucket(hash)];
-            numbers[*place as usize] = number;
-            *place += 1;
-        }
-        Self { starts, numbers }
-    }
-
-    fn iter(&self) -> impl Iterator<Item = &[u32]> {
-        self.starts.windows(2).map(|ends| &self.numbers[ends[0] as usize..ends[1] as usize])
     }
 }
 
@@ -262,12 +225,28 @@ mod tests {
     use super::*;
     use crate::{Difficulty, NonceSearch, NonceWidth, ZeroBits};
 
-    /// The shape whose solutions Zcash's own tests have.
+    impl Word for u128 {
+        fn read(bytes: &[u8]) -> Self {
+            let hash = bytes.iter().fold(0, |hash, byte| hash << 8 | Self::from(*byte));
+            hash << (Self::BITS as usize - 8 * bytes.len())
+        }
+
+        fn first(self, bits: u32) -> usize {
+            usize::try_from(self >> (Self::BITS - bits)).unwrap()
+        }
+
+        fn zeros(self) -> u32 {
+            self.leading_zeros()
+        }
+    }
+
+    /// The parameters of the solutions in Zcash's tests.
     struct Zcash96;
 
     impl Shape for Zcash96 {
         const BITS: u32 = 96;
         const ROUNDS: u32 = 5;
+        type Word = u128;
         type Hasher = Blake2bMac<U60>;
 
         fn hasher(personalisation: &[u8]) -> Result<Self::Hasher, InvalidLength> {
@@ -281,7 +260,7 @@ mod tests {
         let mut nonce = [0; 32];
         nonce[0] = 11;
         let puzzle = Puzzle::<Zcash96>::new(&[header.as_slice(), &nonce].concat());
-        // test_vectors/valid.rs of the crate equihash.
+        // From test_vectors/valid.rs of the crate equihash.
         let known = [
             1120, 77433, 58243, 76860, 11411, 96068, 13150, 35878, 15049, 88928, 20101, 104_706, 29215,
             73328, 39498, 83529, 9233, 124_174, 66731, 97423, 10823, 92444, 25647, 127_742, 12207, 46292,
@@ -293,6 +272,24 @@ mod tests {
         let mut sorted = first;
         sorted.sort_unstable();
         assert_eq!(sorted, [976, 1008, 1278, 3976, 5970]);
+    }
+
+    #[test]
+    fn leaves_are_the_same_one_by_one_and_four_at_once() {
+        // Up to 124 bytes fit into one block together with a group's number.
+        for length in [0, 5, 108, 124, 125, 200] {
+            let mut puzzle = Puzzle::<Small>::new(&vec![7; length]);
+            let leaves = |puzzle: &Puzzle<Small>| {
+                let mut leaves = Vec::new();
+                puzzle.each_leaf(75, |number, hash| leaves.push((number, u64::read(hash))));
+                leaves
+            };
+            let together = leaves(&puzzle);
+            assert_eq!(together.len(), 75);
+            assert!(together.iter().all(|(number, hash)| puzzle.leaf(*number) == *hash), "{length}");
+            puzzle.four = None;
+            assert_eq!(leaves(&puzzle), together);
+        }
     }
 
     #[test]
@@ -310,7 +307,7 @@ mod tests {
                 leaves.swap(a, b);
                 EquihashSolution(leaves)
             };
-            // The same leaves in another order would be the same work once more.
+            // Accepting the same leaves in another order would count the same work twice.
             for wrong in [swapped(0, 1), swapped(2, 3), swapped(0, 4), swapped(1, 2)] {
                 assert_eq!(Equihash.check(&preimage, &wrong), None);
             }

@@ -1,27 +1,27 @@
-//! A function by its name: what a genesis, a price or a command line chooses among.
+//! The proof-of-work functions among which a genesis, a price or a command line chooses by name.
 
 use core::fmt;
 
 use super::{CodeSize, Equihash, EquihashSolution, Hashcash, ProofOfWork, TapeHash, TapeSize};
 use crate::Digest;
 
-/// One of the ways to show work that this crate has.
+/// A proof-of-work function of this crate.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum WorkFunction {
-    /// A nonce shows the work; a check costs what an attempt costs.
+    /// Proved by a nonce. A check costs as much as an attempt.
     Tape(TapeHash),
-    /// A nonce and a solution show it; a check costs thousands of times less than an attempt.
+    /// Proved by a nonce and a solution. A check costs thousands of times less than an attempt.
     Equihash,
 }
 
-/// A stamp has not what its function needs, which shows before anything is hashed.
+/// A mismatch between a stamp's solution and its function, detected before anything is hashed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SolutionError {
-    /// Equihash without a solution.
-    #[error("equihash is checked with its solution, and there is none")]
+    /// The solution for Equihash is missing.
+    #[error("equihash needs a solution, and none is given")]
     Missing,
-    /// A solution of another function.
-    #[error("there is a solution, but only equihash has any")]
+    /// There is a solution, but the function is not Equihash.
+    #[error("a solution is given, but only equihash has one")]
     Needless,
 }
 
@@ -32,7 +32,7 @@ impl From<TapeHash> for WorkFunction {
 }
 
 impl WorkFunction {
-    /// Its name: `tapehash1`, `tapehash2`, `tapehash3` or `equihash`.
+    /// Returns the name: `tapehash1`, `tapehash2`, `tapehash3` or `equihash`.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -41,7 +41,7 @@ impl WorkFunction {
         }
     }
 
-    /// Whether there is a solution where this function has one, and only there.
+    /// Checks that there is a solution for Equihash, and none for any other function.
     pub const fn suits(self, solution: Option<&EquihashSolution>) -> Result<(), SolutionError> {
         match (self, solution) {
             (Self::Tape(_), None) | (Self::Equihash, Some(_)) => Ok(()),
@@ -50,7 +50,7 @@ impl WorkFunction {
         }
     }
 
-    /// The length of its program, if it has that parameter.
+    /// Returns the length of the function's program, if it has this parameter.
     #[must_use]
     pub const fn code_size(self) -> Option<CodeSize> {
         match self {
@@ -59,7 +59,7 @@ impl WorkFunction {
         }
     }
 
-    /// The length of its tape, if it has that parameter.
+    /// Returns the length of the function's tape, if it has this parameter.
     #[must_use]
     pub const fn tape_size(self) -> Option<TapeSize> {
         match self {
@@ -78,7 +78,7 @@ impl fmt::Display for WorkFunction {
     }
 }
 
-/// A solution belongs to Equihash and to nothing else: with one too many, or without it, nothing holds.
+/// Only Equihash has solutions: a proof with a missing or superfluous one is not valid.
 impl ProofOfWork for WorkFunction {
     type Proof = Option<EquihashSolution>;
 

@@ -1,25 +1,25 @@
-//! The linear difficulty of the Python package `tapehash`: how many attempts a digest is worth.
+//! The linear difficulty of the Python package `tapehash`: the number of attempts that a digest is worth.
 
 use alloc::{string::String, vec::Vec};
 use core::{fmt, str::FromStr};
 
 use crate::Digest;
 
-/// 64-bit limbs, the least significant first.
+/// A 256-bit number as 64-bit limbs, the least significant first.
 type U256 = [u64; 4];
 
-/// How many attempts a digest stands for on average, 0 to 2^256. Written in decimal.
+/// Average number of attempts that a digest is worth, from 0 to 2^256. Displayed in decimal.
 ///
-/// A digest of value v has difficulty 2^256 div v; the zero digest, by definition, 2^256 - 1.
-/// The digest of value 1 has 2^256, which is why this is not a 256-bit number.
+/// A digest of value v has difficulty 2^256 div v; the zero digest has 2^256 - 1, by definition. The digest
+/// of value 1 has 2^256, so a difficulty can exceed 256 bits.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct LinearDifficulty([u64; 5]);
 
 impl LinearDifficulty {
-    /// 2^256, the difficulty of the digest of value 1. No digest has more.
+    /// 2^256, the difficulty of the digest of value 1 and the highest of all.
     pub const MAX: Self = Self([0, 0, 0, 0, 1]);
 
-    /// The difficulty of a digest.
+    /// Returns the difficulty of a digest.
     #[must_use]
     pub fn of(digest: &Digest) -> Self {
         let value = limbs(digest);
@@ -30,7 +30,7 @@ impl LinearDifficulty {
         }
     }
 
-    /// Whether a digest has at least this difficulty: the package's `check_difficulty`.
+    /// Returns true if `digest` has at least this difficulty, like the package's `check_difficulty`.
     #[must_use]
     pub fn is_met_by(&self, digest: &Digest) -> bool {
         let value = limbs(digest);
@@ -47,16 +47,16 @@ impl LinearDifficulty {
             }
     }
 
-    /// The highest digest at which the package's `work` stops: 2^256 div d - 1. For difficulties of
-    /// at least 1 that is one less than what [`LinearDifficulty::is_met_by`] accepts; anyone who
-    /// searches must find the same nonce as the package does. Of [`LinearDifficulty::MAX`] it is the zero
-    /// digest, the only target that does not meet its difficulty.
+    /// Returns the highest digest at which the package's `work` stops: 2^256 div d - 1. For difficulties of
+    /// at least 1 this is one less than the highest digest that [`LinearDifficulty::is_met_by`] accepts, but
+    /// a search must find the same nonce as the package. For [`LinearDifficulty::MAX`] it is the zero digest,
+    /// the only target that does not meet its difficulty.
     #[must_use]
     pub fn target(&self) -> Digest {
         let mut target = match self.0 {
             [0 | 1, 0, 0, 0, 0] => return Digest::from_bytes([0xff; 32]),
             [low @ .., 0] => quotient(&low),
-            // Of 2^256 the quotient is 1.
+            // 2^256 div 2^256 is 1.
             _ => [1, 0, 0, 0, 0],
         };
         for limb in &mut target {
@@ -92,7 +92,7 @@ impl Ord for LinearDifficulty {
     }
 }
 
-/// The digest as a big-endian number.
+/// Returns the digest as a number, read as big-endian.
 fn limbs(digest: &Digest) -> U256 {
     let mut limbs = [0; 4];
     for (limb, chunk) in limbs.iter_mut().rev().zip(digest.as_bytes().chunks_exact(8)) {
@@ -101,7 +101,7 @@ fn limbs(digest: &Digest) -> U256 {
     limbs
 }
 
-/// 2^256 div `divisor`, by the long division of school. The divisor is not 0.
+/// Returns 2^256 div `divisor`, by schoolbook long division. The divisor must not be 0.
 fn quotient(divisor: &U256) -> [u64; 5] {
     let (mut remainder, mut quotient) = ([0; 4], [0; 5]);
     for bit in (0..=256).rev() {
@@ -133,7 +133,7 @@ fn product(a: &U256, b: &[u64; 5]) -> [u64; 9] {
     product
 }
 
-/// 10^19, the largest power of ten in a limb.
+/// 10^19, the largest power of ten that fits into a limb.
 const DECIMAL_GROUP: u64 = 10_000_000_000_000_000_000;
 
 impl fmt::Display for LinearDifficulty {
@@ -162,7 +162,7 @@ impl fmt::Debug for LinearDifficulty {
     }
 }
 
-/// A text is not a linear difficulty.
+/// An error parsing a linear difficulty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("not a difficulty: expected a decimal number from 0 to 2^256, without sign or leading zeros")]
 pub struct ParseLinearDifficultyError;
@@ -272,7 +272,7 @@ mod tests {
         assert!(vectors.check_difficulty.len() > 100 && apart > 0, "the two rules part somewhere");
     }
 
-    /// The corners: 2^256 is one bit more than fits, and a zero digest is worth one less than that.
+    /// Edge cases: 2^256 needs 257 bits, and the difficulty of the zero digest is one less.
     #[test]
     fn the_highest_difficulty_is_that_of_the_digest_one() {
         let mut one = [0; 32];
@@ -303,7 +303,7 @@ mod tests {
             let (own, asked) = (LinearDifficulty::of(&digest), LinearDifficulty::of(&other));
             prop_assert!(own.is_met_by(&digest));
             prop_assert_eq!(asked.is_met_by(&digest), own >= asked);
-            // Where the package's search would stop at 0, its check is not satisfied.
+            // For the highest difficulty the package's search stops at 0, which its check rejects.
             prop_assert_eq!(asked.is_met_by(&asked.target()), asked != LinearDifficulty::MAX);
             prop_assert_eq!(own.to_string().parse(), Ok(own));
         }

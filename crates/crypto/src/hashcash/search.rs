@@ -1,5 +1,5 @@
-//! The search for a nonce, in pieces, so that its caller can spread it over threads, show how far it
-//! is, and stop it.
+//! The search for a nonce, in steps, so that the caller can spread it over threads, show its progress and
+//! stop it.
 
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -7,7 +7,7 @@ use core::ops::Range;
 use super::{Difficulty, ProofOfWork};
 use crate::Digest;
 
-/// How many bytes a nonce has, big-endian.
+/// Width of a big-endian nonce.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NonceWidth {
     /// 32 bits.
@@ -24,7 +24,7 @@ impl NonceWidth {
         }
     }
 
-    /// The highest nonce.
+    /// Returns the highest nonce.
     #[must_use]
     pub const fn max(self) -> u64 {
         match self {
@@ -33,31 +33,31 @@ impl NonceWidth {
         }
     }
 
-    /// How many attempts there are. Of 2^64 the last is left out; nobody gets that far.
+    /// Returns the number of possible attempts. The last of 2^64 is left out; no search gets that far.
     #[must_use]
     pub const fn attempts(self) -> u64 {
         self.max().saturating_add(1)
     }
 }
 
-/// A nonce with the digest that makes it a stamp.
+/// A nonce whose digest meets the difficulty.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Stamp<P = ()> {
     /// The nonce.
     pub nonce: u64,
-    /// The digest of the preimage with this nonce.
+    /// Digest of the preimage with this nonce.
     pub digest: Digest,
-    /// How many attempts came before it, counted from the first nonce.
+    /// Number of attempts before this one, counted from the first nonce.
     pub attempt: u64,
-    /// What else shows the work.
+    /// Proof of the work, in addition to the nonce.
     pub proof: P,
 }
 
-/// A preimage with a place for a nonce, and a way to try many.
+/// A search for the nonce of a preimage.
 ///
-/// Attempt i tries the nonce first + i, modulo 2^32 or 2^64. To use several threads, clone the
-/// search and give each clone other attempts; the lowest attempt that succeeds is the one that a
-/// single thread finds.
+/// Attempt i tries the nonce first + i, modulo 2^32 or 2^64. To use several threads, clone the search and
+/// give each clone different attempts; the lowest successful attempt is the one that a single thread would
+/// find.
 ///
 /// ```
 /// use jurat_crypto::{Difficulty, Hashcash, NonceSearch, NonceWidth, TapeHash, ZeroBits};
@@ -81,22 +81,22 @@ pub struct NonceSearch<H> {
     first: u64,
 }
 
-/// A nonce does not lie within the preimage.
+/// An error creating a [`NonceSearch`]: the nonce does not lie within the preimage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("a nonce of {width} bytes at offset {offset} is not within a preimage of {length} bytes")]
 pub struct NoncePlaceError {
-    /// Where the nonce would begin.
+    /// Offset of the nonce, in bytes.
     pub offset: usize,
-    /// How long it would be.
+    /// Width of the nonce, in bytes.
     pub width: usize,
-    /// How long the preimage is.
+    /// Length of the preimage, in bytes.
     pub length: usize,
 }
 
 impl<H: ProofOfWork> NonceSearch<H> {
-    /// Searches for a nonce of `preimage` that lies at `offset`, from 0 on.
+    /// Creates a search for the nonce at `offset` in `preimage`, beginning with nonce 0.
     ///
-    /// What the preimage holds there does not matter.
+    /// The preimage's bytes at that place are ignored.
     pub fn new(
         hashcash: H,
         difficulty: Difficulty,
@@ -112,20 +112,20 @@ impl<H: ProofOfWork> NonceSearch<H> {
         Ok(Self { hashcash, target: difficulty.target(), preimage, place: offset..end, width, first: 0 })
     }
 
-    /// Begins at another nonce, taken modulo 2^32 or 2^64. A random one keeps two searches of the
-    /// same preimage from doing the same work.
+    /// Begins at another nonce, taken modulo 2^32 or 2^64. With a random one, two searches of the same
+    /// preimage don't repeat each other's work.
     #[must_use]
     pub fn starting_at(self, first: u64) -> Self {
         Self { first, ..self }
     }
 
-    /// How many attempts there are in all; after them every nonce was tried.
+    /// Returns the number of possible attempts. After them, every nonce was tried.
     #[must_use]
     pub const fn attempts(&self) -> u64 {
         self.width.attempts()
     }
 
-    /// Makes these attempts, those that exist, and returns the first that succeeds.
+    /// Makes the given attempts, ignoring impossible ones, and returns the first success.
     pub fn try_attempts(&mut self, attempts: Range<u64>) -> Option<Stamp<H::Proof>> {
         let end = attempts.end.min(self.attempts());
         (attempts.start..end).find_map(|attempt| {
@@ -189,7 +189,7 @@ mod tests {
             )
             .unwrap()
             .starting_at(case.start_nonce);
-            // In two pieces, the second of which goes on where the first ended.
+            // In two steps: the second continues where the first ended.
             let found = search
                 .try_attempts(0..3)
                 .or_else(|| search.try_attempts(3..case.max_attempts.unwrap_or(100_000)));
@@ -205,7 +205,7 @@ mod tests {
         }
     }
 
-    /// Notes what it was asked to hash, and is satisfied with nothing.
+    /// Records all preimages and returns the highest digest for each.
     struct Recorder(RefCell<Vec<Vec<u8>>>);
 
     impl Hashcash for Recorder {
@@ -237,7 +237,7 @@ mod tests {
         let search = NonceSearch::new(&recorder, one_bit, b"a....b".to_vec(), 1, NonceWidth::Four).unwrap();
         assert_eq!(search.clone().starting_at(0x7fff_ffff).try_attempts(0..2), None);
         assert_eq!(search.clone().starting_at(0xffff_ffff).try_attempts(0..2), None);
-        // The last attempt there is; those beyond would try nonces again.
+        // The last possible attempt; those beyond it would repeat nonces.
         assert_eq!(search.clone().starting_at(5).try_attempts((1 << 32) - 1..u64::MAX), None);
         assert_eq!(search.clone().try_attempts(1 << 32..u64::MAX), None);
         let tried = recorder.0.into_inner();

@@ -1,4 +1,4 @@
-//! The tape machine under tapehash: sixteen operations on a tape of bytes.
+//! The tape machine of tapehash: sixteen operations on a tape of bytes.
 
 use blake2::Blake2s256;
 use md5::Md5;
@@ -6,15 +6,15 @@ use sha2::{Digest as _, Sha256};
 use sha3::{Sha3_256, Sha3_512};
 use shake::{ExtendableOutput, Shake128, Update, XofReader};
 
-/// A tape, kept twice over: hashing operations want the tape rotated, and of the doubled tape every
-/// rotation is a slice.
+/// A tape, stored twice in a row: hashing operations need the tape rotated, and every rotation is a slice of
+/// the doubled tape.
 pub(super) struct Tape<'a> {
     twice: &'a mut [u8],
     length: usize,
 }
 
 impl<'a> Tape<'a> {
-    /// The tape that is the first half of `twice`. What the second half holds does not matter.
+    /// Creates a tape from the first half of `twice`. The content of the second half is ignored.
     pub(super) fn new(twice: &'a mut [u8]) -> Self {
         let length = twice.len() / 2;
         twice.copy_within(..length, length);
@@ -25,8 +25,7 @@ impl<'a> Tape<'a> {
         &self.twice[..self.length]
     }
 
-    /// Runs one operation, 0 to 15, at each of the pointers in turn. Pointers are below the tape's
-    /// length.
+    /// Runs an operation, 0 to 15, at each of the pointers in turn. Pointers must be below the tape's length.
     pub(super) fn execute<const N: usize>(&mut self, operation: u8, pointers: [usize; N]) {
         match operation {
             0 => {}
@@ -70,7 +69,7 @@ fn select(digest: &[u8], by: u8) -> u8 {
     digest[usize::from(by) % digest.len()]
 }
 
-/// Byte d of the output, d the first byte of the input.
+/// Returns byte d of the output, where d is the first byte of the input.
 fn shake128(rotated: &[u8]) -> u8 {
     let mut hasher = Shake128::default();
     hasher.update(rotated);
@@ -96,7 +95,7 @@ mod tests {
     #[derive(Deserialize)]
     #[serde(untagged)]
     enum Case {
-        /// The new byte for each old one.
+        /// Results of the operation for the bytes 0 to 255.
         Table {
             opcode: u8,
             table: String,

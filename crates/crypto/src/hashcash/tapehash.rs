@@ -1,6 +1,6 @@
-//! tapehash 1, 2 and 3, bit for bit those of the Python package `tapehash` 0.1.1.
+//! tapehash 1, 2 and 3, bit for bit compatible with the Python package `tapehash` 0.1.1.
 //!
-//! Each derives a program and a tape from the preimage, runs the one on the other and hashes the
+//! Each function derives a program and a tape from the preimage, runs the program on the tape and hashes the
 //! tape. A byte of the program is an operation (upper half) and a pointer (lower half).
 
 use alloc::vec;
@@ -13,17 +13,17 @@ use shake::{ExtendableOutput, Shake256, Shake256Reader, Update, XofReader};
 use super::{Hashcash, tape::Tape};
 use crate::Digest;
 
-/// The rate of SHAKE256: programs are drawn block by block, so that their length costs no memory.
-/// It is even, so no two-byte word of a program is cut.
+/// Rate of SHAKE256, in bytes. Programs are read block by block, so their length costs no memory. The rate is
+/// even, so no block splits a two-byte word of a program.
 const BLOCK: usize = 136;
-/// Tapes up to 32 times this many bytes live on the stack.
+/// Maximum length of a tape on the stack, in units of 32 bytes.
 const STACK_TAPE: usize = 8;
 
-/// One of the tapehash functions with its parameters.
+/// A tapehash function with its parameters.
 ///
-/// They are here for compatibility. An attempt costs about 10 to 30 microseconds, a check just as
-/// much, and whoever skips costly programs of [`TapeHash::V2`] with a large tape solves about four
-/// times as fast.
+/// These functions exist for compatibility. An attempt costs about 10 to 30 microseconds, and a check just as
+/// much. With [`TapeHash::V2`] and a large tape, a search that skips expensive programs is about four times
+/// as fast.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TapeHash {
     /// A program of the given length on a tape of 64 bytes.
@@ -34,7 +34,7 @@ pub enum TapeHash {
     V3(CodeSize, TapeSize),
 }
 
-/// Bytes of a tapehash program, 1 to 65 536.
+/// Length of a tapehash program in bytes, 1 to 65 536.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct CodeSize(u32);
 
@@ -42,7 +42,7 @@ pub struct CodeSize(u32);
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TapeSize(u32);
 
-/// A parameter of tapehash is out of range.
+/// An error creating a parameter of tapehash: it is out of range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TapeHashError {
     /// The program is empty or too long.
@@ -54,17 +54,17 @@ pub enum TapeHashError {
 }
 
 impl CodeSize {
-    /// The package's default for tapehash1.
+    /// Default of the Python package for tapehash1.
     pub const DEFAULT_V1: Self = Self(20);
-    /// The package's default for tapehash3.
+    /// Default of the Python package for tapehash3.
     pub const DEFAULT_V3: Self = Self(64);
 
-    /// Takes 1 to 65 536 bytes.
+    /// Creates a length of 1 to 65 536 bytes.
     pub const fn new(bytes: u32) -> Result<Self, TapeHashError> {
         if matches!(bytes, 1..=65_536) { Ok(Self(bytes)) } else { Err(TapeHashError::CodeSize(bytes)) }
     }
 
-    /// The bytes.
+    /// Returns the length in bytes.
     #[must_use]
     pub const fn bytes(self) -> u32 {
         self.0
@@ -72,10 +72,10 @@ impl CodeSize {
 }
 
 impl TapeSize {
-    /// The package's default.
+    /// Default of the Python package.
     pub const DEFAULT: Self = Self(2);
 
-    /// Takes 1 to 65 536 units of 32 bytes.
+    /// Creates a length of 1 to 65 536 units of 32 bytes.
     pub const fn new(multiplier: u32) -> Result<Self, TapeHashError> {
         if matches!(multiplier, 1..=65_536) {
             Ok(Self(multiplier))
@@ -84,7 +84,7 @@ impl TapeSize {
         }
     }
 
-    /// The units of 32 bytes.
+    /// Returns the length in units of 32 bytes.
     #[must_use]
     pub const fn multiplier(self) -> u32 {
         self.0
@@ -92,14 +92,14 @@ impl TapeSize {
 }
 
 impl TapeHash {
-    /// tapehash1 with the package's default, a program of 20 bytes.
+    /// tapehash1 with the Python package's default, a program of 20 bytes.
     pub const DEFAULT_V1: Self = Self::V1(CodeSize::DEFAULT_V1);
-    /// tapehash2 with the package's default, a tape of 64 bytes.
+    /// tapehash2 with the Python package's default, a tape of 64 bytes.
     pub const DEFAULT_V2: Self = Self::V2(TapeSize::DEFAULT);
-    /// tapehash3 with the package's defaults, a program and a tape of 64 bytes each.
+    /// tapehash3 with the Python package's defaults, a program and a tape of 64 bytes each.
     pub const DEFAULT_V3: Self = Self::V3(CodeSize::DEFAULT_V3, TapeSize::DEFAULT);
 
-    /// The name that the Python package gives the function.
+    /// Returns the function's name in the Python package.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -152,7 +152,7 @@ fn tapehash1(preimage: &[u8], code: CodeSize) -> Digest {
     Digest::of(tape.bytes())
 }
 
-/// Fills a tape of `units` times 32 bytes from `stream`, lets `run` work on it and hashes it.
+/// Fills a tape of `units` times 32 bytes from `stream`, passes it to `run` and hashes it.
 fn with_tape(units: usize, mut stream: Shake256Reader, run: impl FnOnce(&mut Tape<'_>)) -> Digest {
     let length = 32 * units;
     let (mut small, mut large);
@@ -169,8 +169,8 @@ fn with_tape(units: usize, mut stream: Shake256Reader, run: impl FnOnce(&mut Tap
     Digest::of(tape.bytes())
 }
 
-/// Runs two-byte words: the first byte is operation and pointer, both together choose the unit. A
-/// last byte that is left alone chooses by itself.
+/// Runs a program of two-byte words: the first byte is the operation and pointer, both bytes together select
+/// the unit of the tape. A single byte at the end selects the unit by itself.
 fn run_words(tape: &mut Tape<'_>, units: usize, program: &[u8]) {
     for word in program.chunks(2) {
         let number = word.iter().fold(0, |number, byte| (number << 8) | usize::from(*byte));
@@ -179,7 +179,7 @@ fn run_words(tape: &mut Tape<'_>, units: usize, program: &[u8]) {
     }
 }
 
-/// Draws a program block by block.
+/// Reads a program block by block and passes each block to `run`.
 fn blocks(mut stream: Shake256Reader, code: CodeSize, mut run: impl FnMut(&[u8])) {
     let (mut buffer, mut left) = ([0; BLOCK], code.0 as usize);
     while left > 0 {

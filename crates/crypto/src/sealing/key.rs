@@ -1,14 +1,17 @@
-//! X25519 keys that letters are sealed to, apart from the keys that sign.
+//! X25519 keys to which letters are sealed, separate from the signing keys.
 
 use core::fmt;
 
+use curve25519_dalek::edwards::CompressedEdwardsY;
 use data_encoding::HEXLOWER;
 use hpke::{Deserializable, Kem as _, Serializable};
-use zeroize::Zeroizing;
+use sha2::{Digest as _, Sha512};
+use zeroize::{Zeroize, Zeroizing};
 
 use super::Kem;
+use crate::{SigningKey, VerifyingKey};
 
-/// A secret X25519 key. Erased when dropped; its `Debug` shows the public half only.
+/// A secret X25519 key. Erased when dropped; its `Debug` output contains only the public key.
 #[derive(Clone)]
 pub struct SealingKey {
     inner: <Kem as hpke::Kem>::PrivateKey,
@@ -16,9 +19,9 @@ pub struct SealingKey {
 }
 
 impl SealingKey {
-    /// The key of 32 bytes of entropy, clamped as RFC 7748 has it.
+    /// Creates a key from 32 bytes of entropy, clamped as in RFC 7748.
     #[must_use]
-    #[expect(clippy::expect_used, reason = "32 bytes are what a private key has")]
+    #[expect(clippy::expect_used, reason = "a private key has 32 bytes")]
     pub fn from_bytes(bytes: &[u8; 32]) -> Self {
         let inner = <Kem as hpke::Kem>::PrivateKey::from_bytes(bytes).expect("32 bytes");
         let inner_public = Kem::sk_to_pk(&inner);
@@ -26,13 +29,24 @@ impl SealingKey {
         Self { inner, public: SealingPublicKey { bytes, inner: inner_public } }
     }
 
-    /// The secret's 32 bytes, clamped, for keeping it in a file.
+    /// Derives the key that opens letters sealed to [`SealingPublicKey::of_signer`]: the secret scalar with
+    /// which the same seed signs.
+    #[must_use]
+    pub fn of_signer(signer: &SigningKey) -> Self {
+        let mut hash = Sha512::digest(*Zeroizing::new(signer.to_seed()));
+        let mut scalar = Zeroizing::new([0; 32]);
+        scalar.copy_from_slice(&hash[..32]);
+        hash.as_mut_slice().zeroize();
+        Self::from_bytes(&scalar)
+    }
+
+    /// Returns the secret's 32 bytes, clamped, for storing them in a file.
     #[must_use]
     pub fn to_bytes(&self) -> Zeroizing<[u8; 32]> {
         Zeroizing::new(self.inner.to_bytes().into())
     }
 
-    /// The public half.
+    /// Returns the public key.
     #[must_use]
     pub fn public(&self) -> SealingPublicKey {
         self.public.clone()
@@ -49,26 +63,26 @@ impl fmt::Debug for SealingKey {
     }
 }
 
-/// A public X25519 key that was checked when it was made.
+/// A validated public X25519 key.
 #[derive(Clone)]
 pub struct SealingPublicKey {
     bytes: [u8; 32],
     inner: <Kem as hpke::Kem>::PublicKey,
 }
 
-/// Why 32 bytes are not a key that anything is sealed to.
+/// An error parsing a public X25519 key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SealingKeyError {
     /// The coordinate is not below the field's prime 2^255 - 19, or its unused bit is set.
     #[error("the X25519 key is not canonically encoded")]
     NonCanonical,
-    /// With one of these points every key agreement gives zeros: whatever is sealed, all can open.
+    /// Every key agreement with this point gives zeros, so anybody could open what is sealed to it.
     #[error("the X25519 key has small order")]
     SmallOrder,
 }
 
 impl SealingPublicKey {
-    /// Checks and takes a key: canonical and not of small order.
+    /// Parses a key, which must be canonical and not of small order.
     pub fn from_bytes(bytes: [u8; 32]) -> Result<Self, SealingKeyError> {
         if !is_canonical(&bytes) {
             return Err(SealingKeyError::NonCanonical);
@@ -81,7 +95,14 @@ impl SealingPublicKey {
         Ok(Self { bytes, inner })
     }
 
-    /// The u-coordinate, little-endian (RFC 7748).
+    /// Converts a signer's Ed25519 key to X25519, so that a signer who has published no other key can be
+    /// answered. It is the same point on the other form of the curve (RFC 7748, section 4.1).
+    pub fn of_signer(signer: &VerifyingKey) -> Result<Self, SealingKeyError> {
+        let point = CompressedEdwardsY(*signer.as_bytes()).decompress();
+        Self::from_bytes(point.ok_or(SealingKeyError::NonCanonical)?.to_montgomery().to_bytes())
+    }
+
+    /// Returns the u-coordinate, little-endian (RFC 7748).
     #[must_use]
     pub const fn as_bytes(&self) -> &[u8; 32] {
         &self.bytes
@@ -106,14 +127,13 @@ impl fmt::Debug for SealingPublicKey {
     }
 }
 
-/// Below 2^255 - 19.
+/// Returns true if the coordinate is below 2^255 - 19.
 fn is_canonical(bytes: &[u8; 32]) -> bool {
     let [low, middle @ .., high] = bytes;
     *high < 0x7f || (*high == 0x7f && (*low < 0xed || middle.iter().any(|byte| *byte != 0xff)))
 }
 
-/// The canonical coordinates of small order, on the curve and on its twist: 0, 1, two of order 8,
-/// and -1.
+/// Canonical coordinates of small order, on the curve and on its twist: 0, 1, two of order 8, and -1.
 const SMALL_ORDER: [[u8; 32]; 5] = [
     [
         0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00,
@@ -167,10 +187,19 @@ mod tests {
         let mut below = [0xff; 32];
         (below[0], below[31]) = (0xeb, 0x7f);
         assert!(SealingPublicKey::from_bytes(below).is_ok());
-        // Nor is a high byte at both ends enough.
+        // High bytes at both ends don't make a coordinate non-canonical.
         let mut middle = [0; 32];
         (middle[0], middle[31]) = (0xff, 0x7f);
         assert!(SealingPublicKey::from_bytes(middle).is_ok());
+    }
+
+    #[test]
+    fn whoever_signs_can_be_answered() {
+        for seed in 0..20 {
+            let signer = SigningKey::from_seed(&[seed; 32]);
+            let public = SealingPublicKey::of_signer(&signer.verifying_key()).unwrap();
+            assert_eq!(SealingKey::of_signer(&signer).public(), public);
+        }
     }
 
     #[test]

@@ -1,7 +1,7 @@
-//! Padmé, which hides lengths at a cost of at most 12 per cent.
+//! Padmé padding, which hides lengths at a cost of at most 12 per cent.
 
-/// The length to which Padmé pads `length` bytes: of its binary form only as many digits after the
-/// first are kept as that form's own length has, rounded up (Nikitin et al., "Reducing Metadata
+/// Returns the length to which Padmé pads `length` bytes. It rounds up to a number with few significant bits:
+/// after the leading one, as many as the binary form of its exponent has (Nikitin et al., "Reducing Metadata
 /// Leakage from Encrypted Files and Communication with PURBs", PETS 2019, section 4).
 #[must_use]
 pub const fn padme_length(length: usize) -> usize {
@@ -9,7 +9,7 @@ pub const fn padme_length(length: usize) -> usize {
         return length;
     }
     let exponent = length.ilog2();
-    // 2 and 3 have exponent 1, whose form has one digit: nothing is dropped.
+    // 2 and 3 have exponent 1, whose binary form has one digit: no bit is dropped.
     let kept = exponent.ilog2() + 1;
     let mask = (1 << exponent.saturating_sub(kept)) - 1;
     (length + mask) & !mask

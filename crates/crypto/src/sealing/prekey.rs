@@ -1,5 +1,5 @@
-//! Prekeys: signed, dated X25519 keys that are erased when their time is over, so that whoever
-//! steals a node's keys later opens none of its old mail.
+//! Prekeys: signed X25519 keys with a validity period. Their secrets are erased afterwards, so that keys
+//! stolen later open none of a node's old mail.
 
 use alloc::vec::Vec;
 
@@ -8,24 +8,24 @@ use crate::{Domain, KeyError, NetworkId, Signature, SigningKey, VerifyingKey};
 
 const PREKEY: Domain = Domain::new("jurat/v1/prekey");
 
-/// The most prekeys whose secrets a node keeps.
+/// Maximum number of prekeys whose secrets a node keeps.
 pub const MAX_PREKEYS: usize = 16;
 
-/// A public prekey, before its owner signs it. Times are seconds since the Unix epoch.
+/// A public prekey without its owner's signature. Times are seconds since the Unix epoch.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Prekey {
     /// The key to seal to.
     pub key: SealingPublicKey,
-    /// From when on it is used.
+    /// First second of the validity period.
     pub from: u32,
-    /// Until when it is used; after that, and a time for late mail, its secret is erased.
+    /// Last second of the validity period. The secret is erased after it, plus some time for late mail.
     pub until: u32,
 }
 
-/// A prekey that its owner signed, checked when it was made.
+/// A public prekey with its owner's verified signature.
 ///
-/// 136 bytes: owner (32), X25519 key (32), from (u32), until (u32), and the owner's signature under
-/// `jurat/v1/prekey` over the key and the two times.
+/// Its encoding has 136 bytes: owner (32), X25519 key (32), from (u32), until (u32), and the owner's
+/// signature under `jurat/v1/prekey` over the key and the two times.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SignedPrekey {
     owner: VerifyingKey,
@@ -33,28 +33,28 @@ pub struct SignedPrekey {
     signature: Signature,
 }
 
-/// Why bytes are not a signed prekey.
+/// An error signing or parsing a prekey.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum PrekeyError {
-    /// The wrong length.
+    /// The length is wrong.
     #[error("a signed prekey has {bytes} bytes, this one has {0}", bytes = SignedPrekey::BYTES)]
     Length(usize),
-    /// Its owner's key is not one.
+    /// The owner's key is not valid.
     #[error("the prekey's owner: {0}")]
     Owner(#[from] KeyError),
-    /// The key itself is not one.
+    /// The prekey itself is not a valid key.
     #[error("the prekey: {0}")]
     Key(#[from] SealingKeyError),
-    /// It ends before it begins.
+    /// The validity period ends before it begins.
     #[error("the prekey ends at {until}, before it begins at {from}")]
     Times {
-        /// Its first second.
+        /// First second of the period.
         from: u32,
-        /// Its last second.
+        /// Last second of the period.
         until: u32,
     },
-    /// The owner did not sign it, or for another network.
-    #[error("the prekey's signature does not hold")]
+    /// The signature is not valid for this owner and network.
+    #[error("the prekey's signature is not valid")]
     Signature,
 }
 
@@ -67,7 +67,7 @@ impl Prekey {
         bytes
     }
 
-    /// Signs it for publication.
+    /// Signs the prekey for publication.
     pub fn sign(self, owner: &SigningKey, network: NetworkId) -> Result<SignedPrekey, PrekeyError> {
         if self.until < self.from {
             return Err(PrekeyError::Times { from: self.from, until: self.until });
@@ -78,10 +78,10 @@ impl Prekey {
 }
 
 impl SignedPrekey {
-    /// Its length.
+    /// Length of an encoded prekey, in bytes.
     pub const BYTES: usize = 32 + 40 + 64;
 
-    /// Reads a prekey and checks its signature.
+    /// Parses a prekey and verifies its signature.
     pub fn decode(bytes: &[u8], network: NetworkId) -> Result<Self, PrekeyError> {
         let bytes: &[u8; Self::BYTES] = bytes.try_into().map_err(|_| PrekeyError::Length(bytes.len()))?;
         let (mut owner, mut key, mut signature) = ([0; 32], [0; 32], [0; 64]);
@@ -100,46 +100,46 @@ impl SignedPrekey {
         Ok(Self { owner, prekey, signature })
     }
 
-    /// The bytes to publish.
+    /// Returns the bytes to publish.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         [self.owner.as_bytes(), self.prekey.signed().as_slice(), &self.signature.to_bytes()].concat()
     }
 
-    /// Who published it.
+    /// Returns the key of the prekey's owner.
     #[must_use]
     pub const fn owner(&self) -> &VerifyingKey {
         &self.owner
     }
 
-    /// From when on it is used, in seconds since the Unix epoch.
+    /// Returns the start of the validity period, in seconds since the Unix epoch.
     #[must_use]
     pub const fn begins(&self) -> u32 {
         self.prekey.from
     }
 
-    /// The key to seal to at `now`, if it is its time.
+    /// Returns the key to seal to, if the prekey is valid at `now`.
     #[must_use]
     pub fn key_at(&self, now: u32) -> Option<&SealingPublicKey> {
         (self.prekey.from..=self.prekey.until).contains(&now).then_some(&self.prekey.key)
     }
 }
 
-/// The secrets of a node's prekeys, each until its time is over.
+/// Secrets of a node's prekeys, each kept until it expires.
 #[derive(Debug, Default)]
 pub struct PrekeyRing {
-    /// Each with the second after which it is erased.
+    /// The last second for which a secret is kept, and the secret; oldest first.
     keys: Vec<(u32, SealingKey)>,
 }
 
-/// The ring is full.
+/// An error adding a secret to a [`PrekeyRing`]: the ring is full.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("{MAX_PREKEYS} prekeys are in use; wait until one expires")]
 pub struct PrekeyRingError;
 
 impl PrekeyRing {
-    /// Keeps a secret until `erase_after`, in seconds since the Unix epoch: the end of the prekey and
-    /// a time for mail that was sealed in its last moment.
+    /// Keeps a secret until `erase_after`, in seconds since the Unix epoch: the end of the prekey's validity,
+    /// plus some time for mail that was sealed at the last moment.
     pub fn keep(&mut self, key: SealingKey, erase_after: u32) -> Result<(), PrekeyRingError> {
         if self.keys.len() >= MAX_PREKEYS {
             return Err(PrekeyRingError);
@@ -148,14 +148,14 @@ impl PrekeyRing {
         Ok(())
     }
 
-    /// Erases what is over, and says how many. Copies on disk are the caller's to erase.
+    /// Erases expired secrets and returns their number. The caller must erase copies on disk.
     pub fn erase_expired(&mut self, now: u32) -> usize {
         let before = self.keys.len();
         self.keys.retain(|(erase_after, _)| *erase_after >= now);
         before - self.keys.len()
     }
 
-    /// The secrets there are, newest first: the likeliest to open a letter.
+    /// Returns the remaining secrets, newest first: these are the most likely to open a letter.
     pub fn keys(&self) -> impl Iterator<Item = &SealingKey> {
         self.keys.iter().rev().map(|(_, key)| key)
     }

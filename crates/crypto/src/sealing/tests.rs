@@ -1,4 +1,4 @@
-//! Letters that open, and the many that must not.
+//! Tests of letters that open, and of the many that must not.
 
 use std::convert::Infallible;
 
@@ -9,7 +9,7 @@ use serde::Deserialize;
 
 use super::*;
 
-/// Entropy that the test chooses: a counter through the hash, or given bytes first.
+/// Deterministic entropy: the given bytes first, then hashes of a counter.
 struct Entropy {
     given: Vec<u8>,
     next: u64,
@@ -104,7 +104,7 @@ fn a_letter_opens_in_its_own_context_only() {
     assert!(open(&sealed, &recipient(1), &home).is_ok());
 }
 
-/// Taken apart as the module describes it, with HPKE, HKDF, the AEAD and Ed25519 alone.
+/// Decodes a letter as the module's documentation describes it, with HPKE, HKDF, the AEAD and Ed25519 alone.
 #[test]
 fn a_sealed_letter_is_what_its_description_says() {
     let (key, home) = (recipient(1), context());
@@ -152,7 +152,7 @@ fn a_sealed_letter_is_what_its_description_says() {
         .unwrap();
 }
 
-/// The shape is read off the bytes: nobody's key is asked.
+/// The form depends on the bytes alone; no key is needed.
 #[test]
 fn a_shape_has_a_version_slots_and_a_length_that_padding_gives() {
     let shaped = |version: u8, slots: u8, padded: usize| {
@@ -163,7 +163,7 @@ fn a_shape_has_a_version_slots_and_a_length_that_padding_gives() {
         recipients.is_some()
     };
     assert!(shaped(1, 1, 256) && shaped(1, 16, 256) && shaped(1, 1, 63_488));
-    // 240 is a length of Padmé as well, but below the floor.
+    // 240 is a Padmé length as well, but below the minimum.
     assert_eq!(padme_length(240), 240);
     let refused =
         [(0, 1, 256), (2, 1, 256), (1, 0, 256), (1, 17, 256), (1, 1, 240), (1, 1, 257), (1, 1, 65_536)];
@@ -173,11 +173,11 @@ fn a_shape_has_a_version_slots_and_a_length_that_padding_gives() {
     assert!(!has_sealed_shape(&[]) && !has_sealed_shape(&[1]) && !has_sealed_shape(&[1, 1]));
 }
 
-/// What an outsider or a recipient can do with a letter that is not theirs.
+/// Attacks by an outsider or a recipient on somebody else's letter.
 mod forged {
     use super::*;
 
-    /// A slot with everything right but what `alter` changes before it is sealed.
+    /// Creates a letter whose slot is valid except for what `alter` changes before it is sealed.
     fn forge(alter: impl Fn(&mut [u8; SLOT_PLAIN], &[u8; ENC], &[u8; COMMITMENT], &Digest)) -> Vec<u8> {
         let (key, info) = (recipient(1), context().info());
         let padded = pad(&letter(b"hello")).unwrap();
@@ -217,7 +217,7 @@ mod forged {
         assert!(open(&forge(|_, _, _, _| {}), &recipient(1), &context()).is_ok());
     }
 
-    /// A stranger who learned the content puts their name on it, or another's.
+    /// Somebody who learned the content replaces the author's key.
     #[test]
     fn another_author_with_the_signature_of_the_first_is_refused() {
         let other = SigningKey::from_seed(&[2; 32]).verifying_key();
@@ -225,7 +225,7 @@ mod forged {
         assert_eq!(open(&sealed, &recipient(1), &context()), Err(OpenError));
     }
 
-    /// A recipient passes a letter on, so that it seems to be written to someone else.
+    /// A recipient forwards a letter so that it seems to be addressed to someone else.
     #[test]
     fn a_signature_for_another_recipient_is_refused() {
         let sealed = forge(|plain, enc, commitment, letter| {
@@ -237,7 +237,7 @@ mod forged {
         assert_eq!(open(&sealed, &recipient(1), &context()), Err(OpenError));
     }
 
-    /// The AEAD would open the box under another key if someone made it so; the commitment does not.
+    /// The AEAD could open a crafted box under another key; the commitment prevents it.
     #[test]
     fn another_content_key_is_refused() {
         let sealed = forge(|plain, _, _, _| plain[0] ^= 1);
@@ -256,7 +256,7 @@ mod forged {
     }
 }
 
-/// A hostile author can bind a slot to whatever it likes; the slot's commitment has to be the key's.
+/// A malicious author can seal a slot with any commitment; only the one of the slot's key is accepted.
 #[test]
 fn a_slot_with_another_commitment_is_refused_though_its_author_sealed_it_so() {
     let (key, info, padded) = (recipient(1), context().info(), pad(&letter(b"hello")).unwrap());
@@ -293,7 +293,7 @@ fn above_the_floor_lengths_are_those_of_padme() {
     let [shorter, longer, longest] = [300, 308, 309].map(|length| sealed_for(&vec![b'x'; length], &[&key]));
     assert!(shorter.len() == longer.len() && longer.len() < longest.len());
     assert_eq!(open(&shorter, &key, &context()).unwrap().letter.content.len(), 300);
-    // What is over before it begins is none, though somebody padded it.
+    // A letter that expires before its creation is not valid, however it was padded.
     let backwards = Letter { created: 400, expires: 399, ..letter(b"hello") };
     assert_eq!(unpad(&pad(&backwards).unwrap()), None);
 }
@@ -401,7 +401,7 @@ fn hex(text: &str) -> Vec<u8> {
     HEXLOWER.decode(text.as_bytes()).unwrap()
 }
 
-/// The suite and the key types under the letters, against RFC 9180, appendix A.2.1.
+/// Tests the cipher suite and the key types against RFC 9180, appendix A.2.1.
 #[test]
 fn the_suite_is_that_of_rfc_9180() {
     let text = include_str!("../../../../tests/vectors/sealing/hpke_rfc9180.json");

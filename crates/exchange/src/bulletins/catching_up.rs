@@ -1,7 +1,8 @@
-//! What a member does after an absence: it asks the others, one after the other, what it lacks.
+//! Catching up after an absence: a member asks the others, one after the other, for the bulletins that it
+//! lacks.
 //!
-//! Each side asks for itself, so a difference is fetched by who lacks it, at that one's pace, and
-//! nobody is sent what it did not ask for.
+//! Each side asks for itself. So the member that lacks a bulletin fetches it at its own pace, and nobody
+//! receives anything unrequested.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -19,24 +20,25 @@ use super::{
 };
 use crate::EntryBytes;
 
-/// How many bulletins are asked for at once.
+/// Maximum number of bulletins requested at once.
 const WANTED_AT_ONCE: usize = 256;
-/// About how many bytes of them one answer has; a single one may be longer.
+/// Approximate size of the bulletins in one answer, in bytes; a single one may be longer.
 const ANSWER_BYTES: usize = 1 << 20;
-/// How long an answer may take, in milliseconds.
+/// Time to wait for an answer, in milliseconds.
 const PATIENCE: u64 = 10_000;
-/// When a member is asked again after it was asked with and without success, in milliseconds.
+/// Time until a member is asked again after a success, in milliseconds.
 const AGAIN: u64 = 300_000;
+/// Time until a member is asked again after a failure, in milliseconds.
 const AGAIN_AFTER_FAILURE: u64 = 10_000;
-/// The shortest time between two beginnings of one member, in milliseconds: each costs a hash for
-/// every bulletin here.
+/// Minimum time between two sessions begun by the same member, in milliseconds: each costs a hash for every
+/// bulletin here.
 const BEGINNINGS: u64 = 2_000;
-/// Sessions that are answered at one time; each holds some 64 bytes for every bulletin here.
+/// Maximum number of sessions answered at a time; each holds about 64 bytes for every bulletin here.
 const MAX_ANSWERED: usize = 8;
-/// A session in which nothing was asked for so many milliseconds is over.
+/// Time after which a session without questions is over, in milliseconds.
 const IDLE: u64 = 30_000;
 
-/// The sessions of a node: one in which it asks, several in which it is asked.
+/// The sessions of a node: one in which it asks, several in which it answers.
 #[derive(Debug, Default)]
 pub(super) struct CatchingUp {
     due: BTreeMap<ReplicaId, u64>,
@@ -50,10 +52,10 @@ struct Asking {
     member: ReplicaId,
     initiator: Initiator,
     wanted: VecDeque<ShortId>,
-    /// How many of these were asked for by the last message.
+    /// Number of items requested by the last message.
     asked: usize,
     fetched: Vec<Digest>,
-    /// Some of it the board here did not take, so the sets stay different for a while.
+    /// True if the board here refused some items, so the sets stay different for a while.
     refused: bool,
     deadline: u64,
 }
@@ -65,17 +67,17 @@ struct Answering {
 }
 
 impl CatchingUp {
-    /// A member is to be asked from `now` on.
+    /// Schedules a session with a member, from `now` on.
     pub(super) fn due(&mut self, member: ReplicaId, now: u64) {
         self.due.insert(member, now);
     }
 
-    /// There is no link to a member.
+    /// Ends the sessions with a member whose link is gone.
     pub(super) fn lost(&mut self, member: ReplicaId) {
         self.retain(|id| *id != member);
     }
 
-    /// Ends what has to do with others.
+    /// Ends all sessions except those with members for which `stays` is true.
     pub(super) fn retain(&mut self, stays: impl Fn(&ReplicaId) -> bool) {
         self.due.retain(|id, _| stays(id));
         self.answering.retain(|id, _| stays(id));
@@ -83,19 +85,19 @@ impl CatchingUp {
         self.asking.take_if(|asking| !stays(&asking.member));
     }
 
-    /// Whether this node is finding out what it lacks.
+    /// Returns true if this node is finding out what it lacks.
     pub(super) const fn is_under_way(&self) -> bool {
         self.asking.is_some()
     }
 
-    /// Whether postings were asked for of a member and have not come.
+    /// Returns true if a member has not yet sent postings that it was asked for.
     pub(super) fn is_asking(&self, member: ReplicaId) -> bool {
         self.asking.as_ref().is_some_and(|asking| asking.member == member && asking.asked > 0)
     }
 }
 
 impl BulletinExchange {
-    /// Begins with the next member whose turn has come, unless one is being asked.
+    /// Begins a session with the next member that is due, unless one is in progress.
     pub(super) fn catch_up(&mut self, now: Now) {
         let sessions = &mut self.catching_up;
         sessions.answering.retain(|_, answering| answering.until > now.elapsed);
@@ -109,7 +111,7 @@ impl BulletinExchange {
         let Some(member) = due.map(|(member, _)| *member) else { return };
         let salt = self.salt();
         let Ok((initiator, hello)) = Initiator::new(self.names(), salt) else {
-            // More than a board holds.
+            // There are more items than a board holds.
             self.catching_up.due.remove(&member);
             return;
         };
@@ -120,7 +122,7 @@ impl BulletinExchange {
         self.send(member, &hello, BulletinMessage::Ask);
     }
 
-    /// A member asks.
+    /// Handles a question from a member.
     pub(super) fn asked(&mut self, from: ReplicaId, bytes: &[u8], now: Now) {
         let Ok(message) = ReconcileMessage::decode(bytes) else {
             self.sent_bad(from, now);
@@ -155,7 +157,7 @@ impl BulletinExchange {
         }
     }
 
-    /// Sends as many of the wanted bulletins as fit.
+    /// Sends as many of the requested bulletins as fit.
     fn give(&mut self, to: ReplicaId, items: &[Digest], wanted: usize) {
         let (mut covered, mut bytes, mut postings) = (0, 0, Vec::new());
         for item in items.iter().take(wanted) {
@@ -168,7 +170,7 @@ impl BulletinExchange {
             }
             covered += 1;
         }
-        // Those that nobody has heard of are covered by nothing.
+        // Unknown ids need no bulletin: count them as covered.
         if covered == items.len() {
             covered = wanted;
         }
@@ -176,7 +178,7 @@ impl BulletinExchange {
         self.effects.send.push((to, BulletinMessage::Postings { covered, postings }));
     }
 
-    /// Something as it is spread.
+    /// Encodes an item as a body to spread.
     fn body_of(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
             Item::Bulletin(key) => Some(item::body(POSTING, &self.board.retrieve(key)?.encode())),
@@ -184,7 +186,7 @@ impl BulletinExchange {
         }
     }
 
-    /// The member that is asked answers.
+    /// Handles an answer from the member that was asked.
     pub(super) fn answered(&mut self, from: ReplicaId, bytes: &[u8], now: Now) {
         let Some(asking) = self.catching_up.asking.as_mut().filter(|asking| asking.member == from) else {
             return;
@@ -198,13 +200,13 @@ impl BulletinExchange {
                 self.want(now);
             }
             Err(_) => {
-                // Two names may have met by chance: that is no fault.
+                // Two names may have collided by chance, which is nobody's fault.
                 self.finish(false, now);
             }
         }
     }
 
-    /// Asks for the next bulletins, or is done.
+    /// Requests the next bulletins, or ends the session if there are none.
     fn want(&mut self, now: Now) {
         let Some(asking) = &mut self.catching_up.asking else { return };
         if asking.wanted.is_empty() {
@@ -218,7 +220,7 @@ impl BulletinExchange {
         self.send(member, &ReconcileMessage::Want(ids), BulletinMessage::Ask);
     }
 
-    /// Bulletins that were asked for have come.
+    /// Handles requested bulletins.
     pub(super) fn fetched(&mut self, from: ReplicaId, covered: u32, postings: &[EntryBytes], now: Now) {
         let covered = covered as usize;
         let fits = |asking: &&mut Asking| {
@@ -234,7 +236,7 @@ impl BulletinExchange {
         let (mut fetched, mut refused) = (Vec::new(), false);
         for posting in postings {
             let taken = self.take_from(from, &posting.0, now);
-            // It may have come another way in the meantime.
+            // It may have arrived another way in the meantime.
             if taken.as_ref().err().is_none_or(NotTaken::is_duplicate) {
                 fetched.extend(item::name_of(&posting.0));
                 if let Some(spreader) = &mut self.spreader {

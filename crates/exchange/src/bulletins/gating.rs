@@ -1,4 +1,4 @@
-//! How gates go over the links: their messages as bulletins do, key packages as prekeys.
+//! Gates on the links between members: their messages spread as bulletins do, key packages as prekeys do.
 
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_gates::GateId;
@@ -9,70 +9,88 @@ use super::{
     item::{self, GATE_ITEM, Item},
     unix_seconds,
 };
-use crate::{EntryBytes, GateExchange, GateNote, GateRow, NotDone, StorageKey, Stretch};
+use crate::{
+    EntryBytes, GateExchange, GateNote, GateRow, NotAnswered, NotDone, Outgoing, StorageKey, Stretch,
+};
 
-/// While something waits for the log, it is looked at so often, in milliseconds.
+/// Time between two looks at the log while something waits for it, in milliseconds.
 const WAITING_MILLIS: u64 = 100;
 
-/// How long what came waits at most for the end of a reconciliation, in milliseconds.
+/// Maximum time for which new messages wait for the end of a reconciliation, in milliseconds.
 const UNFED_MILLIS: u64 = 10_000;
 
 impl BulletinExchange {
-    /// Takes back what is stored of gates, once the council is set. Gives the number of rows that can't be
-    /// read.
+    /// Restores the stored rows of gates, once the council is set. Returns the number of unreadable rows.
     pub fn restore_gates(&mut self, now: Now, keys: Vec<StorageKey>, rows: Vec<(GateRow, Vec<u8>)>) -> usize {
         let unreadable = self.gates.restore(keys, rows, unix_seconds(now));
         self.items.extend(self.gates.items().map(|id| (id, Item::Gate(id))));
         unreadable
     }
 
-    /// Whether rows of gates should be sealed with a new key, and its number.
+    /// Returns the number of the next storage key if letters and gates should be sealed with a new one.
     #[must_use]
     pub fn wants_storage_key(&self, now: Now) -> Option<u32> {
-        self.gates.wants_storage_key(unix_seconds(now))
+        let now = unix_seconds(now);
+        self.gates.wants_storage_key(now).max(self.mail.wants_storage_key(now))
     }
 
-    /// Seals the rows of gates with a new key, which the caller has stored.
+    /// Seals letters and gates with a new key, which the caller has already stored.
     pub fn use_storage_key(&mut self, key: StorageKey) {
+        self.mail.use_storage_key(key.clone());
         self.gates.use_storage_key(key);
     }
 
-    /// Makes a gate with this node as its only member. The log has so many entries.
+    /// Creates a gate with this node as its only member. `log_size` is the number of entries in the log.
     pub fn create_gate(&mut self, name: &str, log_size: u64) -> Result<GateId, NotDone> {
         self.gates.create(name, log_size, &mut self.entropy)
     }
 
-    /// Proposes to add members of the council; gives the commitment to the change.
+    /// Proposes to add members of the council. Returns the commitment to the change.
     pub fn invite(&mut self, gate: &GateId, invited: &[VerifyingKey], now: Now) -> Result<Digest, NotDone> {
         self.gates.invite(gate, invited, &self.mail, unix_seconds(now), &mut self.entropy)
     }
 
-    /// Proposes to remove members; gives the commitment to the change.
+    /// Proposes to remove members. Returns the commitment to the change.
     pub fn remove(&mut self, gate: &GateId, removed: &[VerifyingKey], now: Now) -> Result<Digest, NotDone> {
         self.gates.remove(gate, removed, unix_seconds(now), &mut self.entropy)
     }
 
-    /// Proposes new keys for this node; gives the commitment to the change.
+    /// Proposes new keys for this node. Returns the commitment to the change.
     pub fn rotate(&mut self, gate: &GateId, now: Now) -> Result<Digest, NotDone> {
         self.gates.rotate(gate, unix_seconds(now), &mut self.entropy)
     }
 
-    /// Says something to all members of a gate.
+    /// Posts to all members of a gate.
     pub fn post_to_gate(&mut self, gate: &GateId, content: &[u8], now: Now) -> Result<(), NotDone> {
-        self.gates.post(gate, content, unix_seconds(now), &mut self.entropy)
+        self.post_message(gate, &Outgoing { content, ..Outgoing::default() }, now).map(drop)
     }
 
-    /// The reader has what waits in a gate up to a number.
+    /// Posts a text or a file. Returns the id by which all members know the post.
+    pub fn post_message(
+        &mut self,
+        gate: &GateId,
+        message: &Outgoing<'_>,
+        now: Now,
+    ) -> Result<Digest, NotDone> {
+        self.gates.post_message(gate, message, &self.mail, unix_seconds(now), &mut self.entropy)
+    }
+
+    /// Records that the reader has read the posts of a gate up to a number.
     pub fn has_read(&mut self, gate: &GateId, through: u64, now: Now) -> Result<(), NotDone> {
         self.gates.has_read(gate, through, unix_seconds(now))
     }
 
-    /// Drops a gate with all that waits in it.
+    /// Erases the posts of a gate up to a number.
+    pub fn erase_posts(&mut self, gate: &GateId, through: u64, now: Now) -> Result<(), NotDone> {
+        self.gates.erase(gate, through, unix_seconds(now))
+    }
+
+    /// Drops a gate with all of its posts.
     pub fn forget_gate(&mut self, gate: &GateId) -> Result<(), NotDone> {
         self.gates.forget(gate)
     }
 
-    /// What waits in a gate behind a number, not much more than so many bytes.
+    /// Returns the posts of a gate after a number, not much more than `bytes` bytes.
     pub fn read_gate(
         &self,
         gate: &GateId,
@@ -82,9 +100,14 @@ impl BulletinExchange {
         self.gates.read(gate, after, bytes)
     }
 
-    /// Reads the log where it may mean something to a gate of this node. Says whether there is more.
+    /// Reads the log where it may concern a gate of this node. Returns true if there is more to read.
     pub fn follow_log<E>(&mut self, read: impl Fn(u64) -> Result<Stretch, E>, now: Now) -> Result<bool, E> {
         self.gates.follow_log(read, unix_seconds(now))
+    }
+
+    /// Answers the author of a message to this node, who signed it with `to`.
+    pub fn answer(&mut self, to: &VerifyingKey, text: &[u8], now: Now) -> Result<Digest, NotAnswered> {
+        self.gates.answer(to, text, unix_seconds(now), &mut self.entropy)
     }
 
     /// The gates.
@@ -93,17 +116,17 @@ impl BulletinExchange {
         &self.gates
     }
 
-    /// A member's key packages, which only it itself tells.
+    /// Handles the key packages of a member. Only their owner may send them.
     pub(super) fn hear_packages(&mut self, from: ReplicaId, packages: &[EntryBytes], now: Now) {
         let Some(owner) = self.neighbours.get(&from).map(|neighbour| neighbour.key) else { return };
-        if self.gates.learn_packages(&owner, packages).is_err() {
+        if self.gates.accept_packages(&owner, packages).is_err() {
             self.sent_bad(from, now);
         }
     }
 
-    /// Does what is due, and passes on what this node's owner has said.
+    /// Does the work that is due, and spreads the new messages of this node.
     pub(super) fn wake_gates(&mut self, now: Now) {
-        // What is being fetched comes in any order.
+        // Items being fetched arrive in any order.
         if !self.gates.has_unfed() {
             self.feed_by = now.elapsed + UNFED_MILLIS;
         } else if !self.catching_up.is_under_way() || now.elapsed >= self.feed_by {
@@ -117,7 +140,7 @@ impl BulletinExchange {
             self.items.insert(id, Item::Gate(id));
             let Some((spreader, bytes)) = self.spreader.as_mut().zip(self.gates.item(&id)) else { continue };
             let body = item::body(GATE_ITEM, &bytes);
-            // What the spool takes is never longer than what is spread.
+            // The spool accepts nothing longer than a body that can be spread.
             let outputs = spreader.broadcast(body.into(), now.elapsed).map(|(_, outputs)| outputs);
             self.carry_out(outputs.unwrap_or_default(), now);
         }
@@ -126,7 +149,7 @@ impl BulletinExchange {
         }
     }
 
-    /// When gates need to be looked at next, at the latest.
+    /// Latest time of the next look at the gates.
     pub(super) fn next_gates(&self, now: Now) -> u64 {
         if self.gates.is_waiting() { now.elapsed + WAITING_MILLIS } else { u64::MAX }
     }

@@ -1,43 +1,53 @@
-//! How mail and prekeys go over the links.
+//! Mail and prekeys on the links between members.
 
-use jurat_bulletin::UnixSeconds;
+use jurat_bulletin::Effort;
 use jurat_crypto::{Digest, SealingKey, VerifyingKey};
 use jurat_pbft::{Now, ReplicaId};
 
 use super::{BulletinExchange, BulletinMessage, unix_seconds};
-use crate::{EntryBytes, MailRow, NotReceived, NotSent, SentLetter, mail::Arrival};
+use crate::{
+    EntryBytes, MailRefusal, MailRow, NotReceived, NotSent, Outgoing, SentLetter, StorageKey,
+    mail::{Arrival, read_mark, understands_parts},
+};
 
-/// How often mail is offered again to members who are there and did not take it, and what asks to be
-/// ordered is handed in again if it is not in the log, in milliseconds.
-const OFFER_MILLIS: u64 = 60_000;
-/// The most prekeys of one message: one of each member there can be.
+/// Time after which letters that ask to be ordered are submitted again if they are not in the log, in
+/// milliseconds.
+const ORDER_MILLIS: u64 = 60_000;
+/// Maximum number of read letters of one member that are reported again when its link comes up.
+const MAX_READ_AGAIN: usize = 256;
+/// Maximum number of prekeys in one message: one for each possible member.
 const MAX_PREKEYS: usize = 64;
 
 impl BulletinExchange {
-    /// Takes back mail that was stored, once the council is set.
-    pub fn restore_mail(&mut self, now: Now, rows: Vec<(MailRow, Vec<u8>)>) {
-        self.mail.restore(unix_seconds(now), rows);
+    /// Restores the keys that seal letters on the disk. Call this before restoring the letters.
+    pub fn restore_storage_keys(&mut self, keys: &[StorageKey]) {
+        self.mail.restore_storage_keys(keys);
     }
 
-    /// Takes back the secret of a prekey that is used until then.
+    /// Restores stored mail, once the council is set. Returns the number of unreadable rows.
+    pub fn restore_mail(&mut self, now: Now, rows: Vec<(MailRow, Vec<u8>)>) -> usize {
+        self.mail.restore(unix_seconds(now), rows)
+    }
+
+    /// Restores the secret of a prekey that is used until `until`.
     pub fn restore_secret(&mut self, secret: SealingKey, until: u32) {
         self.mail.keep_secret(secret, until);
     }
 
-    /// Whether a prekey is to be published, and until when it would be used.
+    /// Returns the end of the next prekey's use, if one should be published.
     #[must_use]
     pub fn wants_prekey(&self, now: Now) -> Option<u32> {
         self.me.and_then(|_| self.mail.wants_prekey(unix_seconds(now)))
     }
 
-    /// Publishes a prekey whose secret is stored.
+    /// Publishes a prekey whose secret is already stored.
     pub fn publish_prekey(&mut self, secret: SealingKey, now: Now) {
         self.mail.publish(secret, unix_seconds(now));
         self.send_prekeys(None);
     }
 
-    /// Seals a letter to a member, and sends it to all. Of one that is `ordered` a commitment goes into the
-    /// log; its reader is shown it once it is there.
+    /// Seals a letter to a member, and sends it to all members. For an `ordered` letter, a commitment goes into
+    /// the log, and its reader sees the letter once it is there.
     pub fn send_letter(
         &mut self,
         to: &VerifyingKey,
@@ -45,74 +55,116 @@ impl BulletinExchange {
         ordered: bool,
         now: Now,
     ) -> Result<SentLetter, NotSent> {
-        let sent = self.mail.send(to, content, ordered, now.wall.0, &mut self.entropy)?;
-        if self.mail.waits(&sent.id) {
-            let letter = EntryBytes(sent.event.as_slice().into());
-            self.send_to_all(&BulletinMessage::Mail(letter));
-        }
+        self.send_message(to, &Outgoing { content, ordered, ..Outgoing::default() }, now)
+    }
+
+    /// Seals a message to a member, in as many letters as needed, and sends them to all members.
+    pub fn send_message(
+        &mut self,
+        to: &VerifyingKey,
+        message: &Outgoing<'_>,
+        now: Now,
+    ) -> Result<SentLetter, NotSent> {
+        let sent = self.mail.send(to, message, now.wall.0, &mut self.entropy)?;
+        self.offers.add(&sent.events);
+        self.offer_letters(now);
         self.effects.order.extend(sent.order);
         Ok(sent)
     }
 
-    /// How many messages of anybody may wait for this node's reader; none are taken if it is 0.
+    /// Sets the maximum number of unread messages from outside; at 0, none are accepted.
     pub const fn limit_messages(&mut self, unread: usize) {
         self.mail.limit_messages(unread);
     }
 
-    /// A message that somebody handed in; its id if it is taken.
+    /// Sets the cost of a stranger's message where nothing is crowded. The default is the network's effort.
+    pub const fn price_messages(&mut self, least: Effort) {
+        self.mail.price_messages(least);
+    }
+
+    /// Accepts a message from outside. Returns its id.
     pub fn receive_message(&mut self, message: &[u8], now: Now) -> Result<Digest, NotReceived> {
         self.mail.receive_message(message, unix_seconds(now))
     }
 
-    /// The reader has a letter; whether it was there.
+    /// Sets the time for which read letters and posts are kept, in seconds.
+    pub const fn keep_read(&mut self, seconds: u32) {
+        self.mail.keep_read(seconds);
+        self.gates.keep_read(seconds);
+    }
+
+    /// Sets whether members are told that their letters were read.
+    pub const fn tell_when_read(&mut self, tells: bool) {
+        self.tells_when_read = tells;
+    }
+
+    /// Marks a letter as read. Returns true if it was there and unread.
+    pub fn has_read_letter(&mut self, id: &Digest, now: Now) -> bool {
+        let from = self.mail.member_who_wrote(id);
+        let was_unread = self.mail.has_read(id, unix_seconds(now));
+        if let Some(from) = from.filter(|_| was_unread && self.tells_when_read) {
+            let there = self.neighbours.iter().find(|(_, other)| other.is_up && other.key == from);
+            let told = there.map(|(member, _)| (*member, BulletinMessage::Filed(read_mark(id))));
+            self.effects.send.extend(told);
+        }
+        was_unread
+    }
+
+    /// Erases a letter, read or not. Returns true if it was there.
     pub fn forget_letter(&mut self, id: &Digest) -> bool {
         self.mail.forget(id)
     }
 
-    /// What a member that has just come needs to know.
+    /// Sends a member whose link has come up everything that it needs to know.
     pub(super) fn greet(&mut self, member: ReplicaId, key: &VerifyingKey, now: Now) {
         self.send_prekeys(Some(member));
         let packages = self.gates.published(unix_seconds(now));
         self.effects.send.push((member, BulletinMessage::Packages(packages)));
-        self.offer(member, key);
+        self.effects.send.push((member, BulletinMessage::Filed(understands_parts())));
+        if self.tells_when_read {
+            let read = self.mail.read_letters_of(key).into_iter().rev().take(MAX_READ_AGAIN);
+            let told = read.map(|id| (member, BulletinMessage::Filed(read_mark(&id))));
+            self.effects.send.extend(told);
+        }
+        self.offers.open(member, *key, &self.mail, now.elapsed);
+        self.offer_letters(now);
     }
 
     pub(super) fn hear_prekeys(&mut self, from: ReplicaId, prekeys: &[EntryBytes], now: Now) {
-        let bad = |reason| matches!(reason, "bad_prekey");
         let heard = prekeys.iter().take(MAX_PREKEYS);
         let heard: Vec<_> =
-            heard.map(|prekey| self.mail.learn_prekey(&prekey.0, unix_seconds(now))).collect();
-        if heard.into_iter().filter_map(Result::err).any(bad) {
+            heard.map(|prekey| self.mail.accept_prekey(&prekey.0, unix_seconds(now))).collect();
+        if heard.contains(&Err(MailRefusal::BadPrekey)) {
             self.sent_bad(from, now);
         }
     }
 
-    pub(super) fn mail_arrives(&mut self, letter: &[u8], now: Now) {
-        if let Arrival::Filed(id) = self.mail.arrive(letter, unix_seconds(now)) {
+    pub(super) fn mail_arrives(&mut self, from: &VerifyingKey, letter: &[u8], now: Now) {
+        if let Arrival::Filed(id) = self.mail.arrive(from, letter, unix_seconds(now)) {
             self.send_to_all(&BulletinMessage::Filed(id));
         }
     }
 
+    /// Handles a member's notice that it has filed or read a letter, or that it understands messages in parts.
+    pub(super) fn letter_was_filed(&mut self, from: ReplicaId, key: &VerifyingKey, id: &Digest, now: Now) {
+        self.mail.filed_by(key, id, unix_seconds(now));
+        self.offers.was_taken(from, now.elapsed);
+    }
+
     pub(super) fn wake_mail(&mut self, now: Now) {
-        let UnixSeconds(seconds) = unix_seconds(now);
-        self.mail.wake(UnixSeconds(seconds));
-        if now.elapsed >= self.offer_at {
-            self.offer_at = now.elapsed + OFFER_MILLIS;
+        self.mail.wake(unix_seconds(now));
+        if now.elapsed >= self.order_at {
+            self.order_at = now.elapsed + ORDER_MILLIS;
             if self.me.is_some() {
                 self.effects.order.extend(self.mail.orders());
             }
-            let there: Vec<_> = self.neighbours.iter().filter(|(_, neighbour)| neighbour.is_up).collect();
-            let there: Vec<_> = there.into_iter().map(|(id, neighbour)| (*id, neighbour.key)).collect();
-            for (member, key) in there {
-                self.offer(member, &key);
-            }
         }
+        self.offer_letters(now);
     }
 
-    fn offer(&mut self, member: ReplicaId, key: &VerifyingKey) {
-        for letter in self.mail.waiting_for(key) {
-            let message = BulletinMessage::Mail(EntryBytes(letter.as_slice().into()));
-            self.effects.send.push((member, message));
+    fn offer_letters(&mut self, now: Now) {
+        for (member, letter) in self.offers.next(&self.mail, now.elapsed) {
+            self.effects.send.push((member, BulletinMessage::Mail(EntryBytes(letter.into()))));
         }
     }
 

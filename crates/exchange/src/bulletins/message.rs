@@ -1,4 +1,4 @@
-//! What members say to each other about bulletins.
+//! Messages between members about bulletins, mail and gates.
 
 use jurat_crypto::Digest;
 use jurat_gossip::SpreadMessage;
@@ -7,28 +7,29 @@ use serde::{Deserialize, Serialize};
 
 use crate::EntryBytes;
 
-/// One message about bulletins.
+/// A message between members.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum BulletinMessage {
-    /// Spreading new ones.
+    /// Spreading new bulletins.
     Spread(SpreadMessage<ReplicaId>),
-    /// From who asks, to find out what it lacks: a reconciliation message in its own layout.
+    /// A question about missing bulletins: a reconciliation message in its own layout.
     Ask(EntryBytes),
-    /// From who is asked, likewise.
+    /// The answer to [`Ask`](Self::Ask), in the same layout.
     Answer(EntryBytes),
-    /// Postings that were asked for by the last want.
+    /// The postings that were last requested.
     Postings {
-        /// How many of those wanted, from the first, this covers: one that expired since is missing.
+        /// Number of requested postings, from the first, that this covers. Those that have expired since are
+        /// missing.
         covered: u32,
-        /// Them: bodies as they are spread.
+        /// The postings, as bodies to spread.
         postings: Vec<EntryBytes>,
     },
-    /// Prekeys of members that the sender knows.
+    /// Prekeys known to the sender.
     Prekeys(Vec<EntryBytes>),
-    /// A letter, sealed: for the receiver, or to be spooled.
+    /// A sealed letter, for the receiver or to be kept for its recipient.
     Mail(EntryBytes),
-    /// The sender has filed this letter to it.
+    /// The sender has filed this letter, which was for it.
     Filed(Digest),
-    /// The sender's own key packages for gates, all of them.
+    /// All of the sender's own key packages for gates.
     Packages(Vec<EntryBytes>),
 }

@@ -1,4 +1,4 @@
-//! Boards that find to each other, without sockets.
+//! Boards that reach the same state, without sockets.
 
 mod mailing;
 
@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 
 use jurat_bulletin::{Bulletin, Effort, Posting, TopicId, WorkRules};
 use jurat_crypto::NetworkId;
-use jurat_gossip::SpreadMessage;
 use jurat_pbft::BatchTime;
 use rand::SeedableRng;
 
@@ -23,7 +22,7 @@ fn topic() -> TopicId {
     TopicId(Digest::of(b"topic"))
 }
 
-/// A posting of this content at a time, with the effort done or not.
+/// Creates a posting with this content and time, and does the work for `effort`.
 fn posting(content: &[u8], now: Now, effort: u32) -> Vec<u8> {
     let bulletin = Bulletin::new(topic(), unix_seconds(now), 0, content.to_vec()).unwrap();
     let posting = Posting::new(Effort::new(effort), bulletin);
@@ -35,12 +34,12 @@ fn key(id: u16) -> SigningKey {
     SigningKey::from_seed(&[u8::try_from(id).unwrap(); 32])
 }
 
-/// Members with links between those that are up. What is sent arrives at once.
+/// Members with links between those that are up. Messages arrive at once.
 struct Council {
     members: Vec<BulletinExchange>,
     up: BTreeSet<u16>,
     now: Now,
-    /// What each stored, in order.
+    /// Everything that each member stored, in order.
     stored: Vec<Vec<Arc<[u8]>>>,
     sent: usize,
 }
@@ -94,7 +93,7 @@ impl Council {
         }
     }
 
-    /// Carries messages until none is left.
+    /// Delivers messages until none are left.
     fn deliver(&mut self) {
         loop {
             let mut sent = Vec::new();
@@ -137,7 +136,7 @@ fn what_is_posted_at_one_member_is_stored_once_by_all() {
         assert_eq!(stored.iter().collect::<BTreeSet<_>>().len(), 20);
         assert_eq!(member.board().len(), 20);
     }
-    // After their life they are gone everywhere, also from the disk.
+    // After their life the bulletins are gone everywhere, including the disks.
     council.run(3_605_000);
     assert!(council.members.iter().all(|member| member.board().is_empty() && member.items.is_empty()));
 }
@@ -174,7 +173,7 @@ fn a_member_that_floods_is_cut_off_once() {
 #[test]
 fn what_a_trusted_sender_paid_less_for_reaches_all() {
     let mut council = Council::new(4);
-    // The rules ask for four bits; trust takes three off.
+    // The rules ask for four bits, and trust takes three off.
     let posting = posting(b"cheap", council.now, 1);
     let refused = council.members[0].post(&posting, 5_999, council.now);
     assert_eq!(refused, Err(Refusal::Cheap { promised: 1, asked: 4, retry_after: 0 }));
@@ -192,7 +191,7 @@ fn a_member_that_was_away_fetches_what_is_alive() {
     for i in 0..600_u16 {
         council.post(i % 3, &[&i.to_be_bytes()[..], &[7; 5_000]].concat());
     }
-    // Longer than spreading remembers.
+    // The member is away for longer than spreading remembers.
     council.run(200_000);
     assert_eq!(council.stored[3].len(), 1);
     council.sent = 0;
@@ -202,7 +201,7 @@ fn a_member_that_was_away_fetches_what_is_alive() {
     assert_eq!(council.stored[3].len(), 601, "each once");
     let counts = council.members[3].counts();
     assert!(counts.reconciled >= 1 && counts.from_members == 601, "{counts:?}");
-    // Fetched from one of the three, not from each.
+    // The bulletins are fetched from one of the three others, not from each.
     assert!(council.sent < 4_000_000, "{} bytes for 3 MB", council.sent);
 }
 
@@ -231,7 +230,7 @@ fn bad_bulletins_are_not_passed_on_and_their_sender_is_cut_off() {
         council.members[1].receive(ReplicaId(0), body(posting), 100, council.now);
         council.deliver();
     };
-    // The work of 256 bits is never done.
+    // Work of 256 bits is never done.
     for i in 0..33_u8 {
         let bulletin = Bulletin::new(topic(), unix_seconds(council.now), 0, vec![i]).unwrap();
         give(&mut council, Posting::new(Effort::new(256), bulletin).encode());
@@ -268,4 +267,15 @@ fn strangers_and_what_was_not_asked_for_change_nothing() {
     council.post(1, b"still heard");
     council.run(3_000);
     assert_eq!(council.members[0].board().len(), 1);
+}
+
+#[test]
+fn public_counters_do_not_show_that_an_answer_was_spread() {
+    let mut council = Council::new(4);
+    council.members[0].answer(&key(9).verifying_key(), b"after six", council.now).unwrap();
+    council.run(1_000);
+    for member in &council.members {
+        let counts = member.spread_counts();
+        assert_eq!((member.gates().kept(), counts.bodies, counts.duplicates), (1, 0, 0));
+    }
 }

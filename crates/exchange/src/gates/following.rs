@@ -1,4 +1,4 @@
-//! What comes: messages of gates, and the log that decides for their commits.
+//! Incoming messages of gates, and the log entries that decide between their commits.
 
 use std::mem;
 
@@ -10,26 +10,26 @@ use rand::rngs::StdRng;
 
 use super::{
     GateChange, GateExchange, GateRow, ItemRefusal, MemberPackages, PlainRow, StorageKey, entry_of,
-    held::{GateNote, HeldGate, Said, Unsent, decode_note},
+    held::{HeldGate, Unsent, decode_note},
     inviting::Logged,
     spool::{self, Kind},
 };
-use crate::{INBOX_LIFE, MailExchange};
+use crate::MailExchange;
 
-/// How often own changes are handed in again while they wait for the log, in seconds.
+/// Time after which changes of this node that wait for the log are submitted again, in seconds.
 const ORDER_SECONDS: u32 = 5;
 
-/// A stretch of the log.
+/// A range of the log.
 #[derive(Debug, Default)]
 pub struct Stretch {
-    /// The private commitments in it, with their indices.
+    /// The private commitments in the range, with their indices.
     pub commitments: Vec<(u64, PrivateCommitment)>,
-    /// The first index behind it; that at which it begins, if the log has no more.
+    /// The first index after the range. It equals the first index of the range if the log has no more.
     pub end: u64,
 }
 
 impl GateExchange {
-    /// An item that a member passed on.
+    /// Handles an item that a member passed on.
     pub fn arrive(
         &mut self,
         bytes: &[u8],
@@ -47,7 +47,7 @@ impl GateExchange {
         Ok(id)
     }
 
-    /// Puts an item where it will be looked at.
+    /// Queues an item for later processing, according to its kind.
     fn sort(&mut self, id: Digest) {
         match self.spool.undone(&id) {
             Some((Kind::Invitation, _)) => self.untried.push(id),
@@ -56,35 +56,37 @@ impl GateExchange {
         }
     }
 
-    /// Whether messages wait to be given to their gates.
+    /// Returns true if there are messages that their gates have not received yet.
     #[must_use]
     pub fn has_unfed(&self) -> bool {
         !self.unfed.is_empty()
     }
 
-    /// Gives what came to the gates, in the order of its times: after an absence it comes in any, and a
-    /// gate keeps the keys of so many earlier messages only.
+    /// Gives new messages to their gates in the order of their times. After an absence they arrive in any
+    /// order, and a gate keeps the keys of a limited number of earlier messages.
     pub fn feed_new(&mut self, now: UnixSeconds) {
         for (_, id) in mem::take(&mut self.unfed) {
             self.feed(&id, now, true);
         }
+        self.gates.values_mut().for_each(HeldGate::sort_new);
     }
 
-    /// Gives a message to its gate, if that is one of this node's and takes it now. One that may have been
-    /// given before is not counted when it is refused.
+    /// Gives a message to its gate, if that is a gate of this node and has room. With `is_new` false, the gate
+    /// may have had the message before, so a refusal is not counted.
     fn feed(&mut self, id: &Digest, now: UnixSeconds, is_new: bool) {
         let Some((Kind::Message(head), bytes)) = self.spool.undone(id) else { return };
         let Some(held) = self.gates.get_mut(&head.gate) else { return };
         let is_full = held.is_full();
         let Some(gate) = held.gate.as_mut().filter(|_| !is_full) else { return };
+        let is_early = head.epoch > gate.epoch();
         match gate.receive(spool::body(&bytes)) {
-            // It is fed again when the gate has moved on.
+            // The message is given to the gate again when that has moved on.
             Err(Refusal::Full) => {
                 self.counts.refuse(Refusal::Full.reason());
                 return;
             }
             Err(refusal) => {
-                // A commit that stops the gate changes it too.
+                // A commit that stops the gate also changes it.
                 held.is_dirty |= matches!(refusal, Refusal::Stopped(_));
                 if is_new || matches!(refusal, Refusal::Stopped(_)) {
                     self.counts.refuse(refusal.reason());
@@ -93,10 +95,11 @@ impl GateExchange {
             Ok(delivery) => {
                 held.is_dirty = true;
                 match delivery {
+                    // The gate may drop it in favour of a message of a nearer epoch.
+                    Delivery::Waiting if is_early => return,
                     Delivery::Waiting => {}
                     Delivery::Post(post) => {
-                        let said = Said::Post(post.content);
-                        held.note(GateNote { time: now.0, epoch: post.epoch, by: post.author, said });
+                        held.note_post(post, now.0);
                         self.counts.posts += 1;
                     }
                     Delivery::Advanced(advance) => {
@@ -109,11 +112,14 @@ impl GateExchange {
         self.set_done(id);
     }
 
-    /// Gives a gate what was kept for it and could not be taken before.
+    /// Gives a gate the kept messages that it could not accept before.
     pub(super) fn feed_again(&mut self, gate: GateId, now: UnixSeconds) {
-        // Those of epochs to come are kept here as well as there.
+        // Messages of later epochs are kept both here and in the gate.
         for id in self.spool.messages(gate, 0) {
             self.feed(&id, now, false);
+        }
+        if let Some(held) = self.gates.get_mut(&gate) {
+            held.sort_new();
         }
     }
 
@@ -130,11 +136,13 @@ impl GateExchange {
         held.cursor = held.gate.as_ref().map_or(0, Gate::next_place).max(held.cursor);
         if held.gate.take_if(|gate| gate.is_closed()).is_none() {
             self.feed_again(id, now);
+        } else {
+            held.sort_new();
         }
     }
 
-    /// Reads the log where it may mean something to a gate of this node, and joins those to which it was
-    /// invited. Says whether there is more to read.
+    /// Reads the log where it may concern a gate of this node, and joins the gates to which this node was
+    /// invited. Returns true if there is more to read.
     pub fn follow_log<E>(
         &mut self,
         read: impl Fn(u64) -> Result<Stretch, E>,
@@ -167,7 +175,7 @@ impl GateExchange {
             let tag = CommitTag(*entry.tag.as_bytes());
             match gate.decide(*index, tag, entry.commitment) {
                 Ok(Decision::Ignored) => continue,
-                // Until its commit comes the log means nothing to the gate.
+                // The log means nothing to the gate until the commit arrives.
                 Ok(Decision::Waiting) => {}
                 Ok(Decision::Advanced(advance)) => {
                     if advance.by == self.key.verifying_key() {
@@ -186,12 +194,12 @@ impl GateExchange {
         }
     }
 
-    /// Does what is due.
+    /// Does the work that is due.
     pub fn wake(&mut self, mail: &MailExchange, now: UnixSeconds, entropy: &mut StdRng) {
         let over = self.spool.expire(now);
         self.changes.extend(over.iter().map(|id| PlainRow::removed(GateRow::Item(*id))));
         self.gone.extend(over);
-        self.erase_unread(now);
+        self.expire_read(now);
         self.refill(now, entropy);
         self.settle_invitations(mail, now, entropy);
         if self.is_member && now.0 >= self.order_at {
@@ -201,21 +209,16 @@ impl GateExchange {
         }
     }
 
-    /// Erases what nobody has read for as long as letters wait.
-    fn erase_unread(&mut self, now: UnixSeconds) {
-        let old = |note: &GateNote| note.time.saturating_add(INBOX_LIFE) < now.0;
-        let waiting = self.gates.iter().filter_map(|(id, held)| {
-            let last = held.notes.iter().take_while(|(_, note)| old(note)).last()?;
-            Some((*id, *last.0))
-        });
-        for (id, through) in waiting.collect::<Vec<_>>() {
-            // It is there.
-            let _ = self.has_read(&id, through, now);
+    /// Erases posts that were read long enough ago.
+    fn expire_read(&mut self, now: UnixSeconds) {
+        let life = self.read_life;
+        let over = self.gates.iter().map(|(id, held)| (*id, held.to_erase(now.0, life)));
+        for (id, through) in over.collect::<Vec<_>>() {
+            self.drop_notes(&id, through);
         }
     }
 
-    /// Takes back the keys that seal rows, and what was stored. What can't be read stays on the disk.
-    /// Gives the number of rows that can't.
+    /// Restores the keys that seal rows, and the rows. Unreadable rows stay on the disk. Returns their number.
     pub fn restore(
         &mut self,
         keys: Vec<StorageKey>,
@@ -223,9 +226,9 @@ impl GateExchange {
         now: UnixSeconds,
     ) -> usize {
         for key in keys {
-            self.rows.add(key);
+            self.rows.restore(key);
         }
-        let (mut notes, mut unreadable) = (Vec::new(), 0);
+        let (mut notes, mut marks, mut unreadable) = (Vec::new(), Vec::new(), 0);
         for (row, value) in rows {
             let Some(value) = self.rows.open(&row, &value) else {
                 unreadable += 1;
@@ -244,6 +247,10 @@ impl GateExchange {
                     HeldGate::decode(&value).is_some_and(|held| self.gates.insert(id, held).is_none())
                 }
                 GateRow::Note(_) => decode_note(&value).map(|note| notes.push(note)).is_some(),
+                GateRow::Read(id) => {
+                    marks.push((id, value));
+                    true
+                }
                 GateRow::OwnPackages => Packages::from_bytes(&value).map(|own| self.packages = own).is_ok(),
                 GateRow::MemberPackages(owner) => MemberPackages::decode(&value, &owner, self.network)
                     .is_some_and(|known| self.known.insert(owner, known).is_none()),
@@ -253,22 +260,26 @@ impl GateExchange {
         for (gate, number, note) in notes {
             match self.gates.get_mut(&gate) {
                 Some(held) => held.restore_note(number, note),
-                // A gate goes with its notes, so its own row can't be read.
+                // A gate is restored before its notes, so it was the gate's own row that could not be read.
                 None => unreadable += 1,
             }
+        }
+        for (gate, marks) in marks {
+            let held = self.gates.get_mut(&gate);
+            unreadable += usize::from(!held.is_some_and(|held| held.restore_read(&marks)));
         }
         self.packages_to_publish = true;
         unreadable
     }
 
-    /// Whether rows should be sealed with a new key, and its number.
+    /// Returns the number of the next storage key if rows should be sealed with a new one.
     #[must_use]
     pub fn wants_storage_key(&self, now: UnixSeconds) -> Option<u32> {
         self.rows.wants_new(now.0)
     }
 
-    /// Seals all rows with a new key, which the caller has stored. Once the next changes are durable, the
-    /// former keys are to be erased.
+    /// Seals all rows with a new key, which the caller has already stored. Erase the former keys once the next
+    /// changes are durable.
     pub fn use_storage_key(&mut self, key: StorageKey) {
         self.rows.add(key);
         self.packages_dirty = true;
@@ -278,7 +289,7 @@ impl GateExchange {
         self.rows.keep_last();
     }
 
-    /// What is to be stored by now.
+    /// Returns the changes to store, and clears them.
     pub fn take_changes(&mut self, entropy: &mut StdRng) -> Vec<GateChange> {
         for (id, held) in &mut self.gates {
             self.changes.extend(held.rows(id, false));
@@ -293,32 +304,32 @@ impl GateExchange {
         changes.into_iter().filter_map(|change| self.rows.seal(change, entropy)).collect()
     }
 
-    /// What is to be ordered by now.
+    /// Returns the commitments to order, and clears them.
     pub fn take_order(&mut self) -> Vec<PrivateCommitment> {
         mem::take(&mut self.order)
     }
 
-    /// Items of this node that are to be spread.
+    /// Returns the new items of this node, which are to be spread, and clears them.
     pub fn take_fresh(&mut self) -> Vec<Digest> {
         mem::take(&mut self.fresh)
     }
 
-    /// Items that are gone.
+    /// Returns the removed items, and clears them.
     pub fn take_gone(&mut self) -> Vec<Digest> {
         mem::take(&mut self.gone)
     }
 
-    /// Whether this node's packages are to be told to all members.
+    /// Returns true if this node's packages should be sent to all members, and clears the flag.
     pub fn take_publish(&mut self) -> bool {
         mem::take(&mut self.packages_to_publish)
     }
 
-    /// The items that are kept.
+    /// The kept items.
     pub fn items(&self) -> impl Iterator<Item = Digest> {
         self.spool.names()
     }
 
-    /// One of them.
+    /// Returns one kept item.
     #[must_use]
     pub fn item(&self, id: &Digest) -> Option<std::sync::Arc<[u8]>> {
         self.spool.bytes(id)

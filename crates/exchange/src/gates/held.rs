@@ -1,4 +1,4 @@
-//! A gate of this node, and what waits in it for the reader.
+//! A gate of this node, with the posts and changes for its reader.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -6,55 +6,61 @@ use std::{
 };
 
 use jurat_crypto::{Digest, VerifyingKey};
-use jurat_gates::{Advance, Gate, GateId, GateName};
+use jurat_gates::{Advance, Gate, GateId, GateName, Post, Written};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::{GateRow, GateState, GateView, PlainRow};
 use jurat_codec as codec;
 
-/// How much may wait for the reader of a gate. More waits sealed, as it came, until there is room.
+/// Maximum number of unread notes in a gate. Further messages wait as they came, sealed, until there is room.
 pub const MAX_UNREAD: usize = 1_024;
-/// And how many bytes.
+/// Maximum size of the unread notes in a gate, in bytes.
 pub const MAX_UNREAD_BYTES: usize = 4 << 20;
 
-/// How many own changes that took effect are remembered, for whoever asked for them.
+/// Maximum number of this node's successful changes that are remembered, for callers that ask about them.
 const MAX_WON: usize = 16;
-/// After how many entries of the log the place in it is stored.
+/// Time within which read notes share one mark, and so expire together, in seconds.
+const MARK_SECONDS: u32 = 3_600;
+/// Number of log entries after which the place in the log is stored.
 const STORED_EVERY: u64 = 16_384;
 
-/// Something that waits for the reader.
+/// A note for the reader.
 #[derive(Debug, Clone)]
 pub struct GateNote {
-    /// When this node had it, in seconds since the Unix epoch.
+    /// The post's id, which is the same for all members. Former versions stored none.
+    pub id: Option<Digest>,
+    /// Time at which this node received it, in seconds since the Unix epoch.
     pub time: u32,
-    /// In which epoch it was said, or which began.
+    /// Time at which a post was written, if its author states one.
+    pub written: Option<Written>,
+    /// The epoch in which it was posted, or which it began.
     pub epoch: u64,
-    /// Who said or did it.
+    /// The author.
     pub by: VerifyingKey,
-    /// What.
+    /// The content.
     pub said: Said,
 }
 
-/// What happened in a gate.
+/// The content of a note.
 #[derive(Clone)]
 pub enum Said {
-    /// A member said this.
+    /// A post of a member.
     Post(Zeroizing<Vec<u8>>),
-    /// A member changed who is in it, or only its own keys.
+    /// A member added or removed others, or changed only its own keys.
     Change {
-        /// Who was added.
+        /// The new members.
         added: Vec<VerifyingKey>,
-        /// Who was removed.
+        /// The removed members.
         removed: Vec<VerifyingKey>,
     },
-    /// A member invited this node, which is in from now on.
+    /// A member invited this node, which has now joined.
     Joined,
 }
 
 impl std::fmt::Debug for Said {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        // What members say is secret.
+        // Posts are secret.
         f.write_str(match self {
             Self::Post(_) => "Post",
             Self::Change { .. } => "Change",
@@ -64,7 +70,7 @@ impl std::fmt::Debug for Said {
 }
 
 impl GateNote {
-    /// About what it takes in memory.
+    /// Approximate size in memory, in bytes.
     pub(super) fn bytes(&self) -> usize {
         128 + match &self.said {
             Said::Post(content) => content.len(),
@@ -85,23 +91,28 @@ pub(super) struct Unsent {
 #[derive(Debug)]
 pub(super) struct HeldGate {
     pub(super) name: GateName,
-    /// None when this node was removed.
+    /// `None` once this node was removed.
     pub(super) gate: Option<Gate>,
-    /// Entries of the log before this one are of no more interest.
+    /// Index of the next log entry that may concern the gate.
     pub(super) cursor: u64,
     pub(super) notes: BTreeMap<u64, GateNote>,
-    note_bytes: usize,
     last_note: u64,
-    /// The last own changes that took effect.
+    /// The numbers up to which notes were read, with the times of reading in seconds.
+    read: VecDeque<(u64, u32)>,
+    /// The last successful changes of this node.
     pub(super) won: VecDeque<[u8; 32]>,
     pub(super) unsent: Vec<Unsent>,
-    /// It differs from what is stored.
+    /// True if the gate differs from its stored row.
     pub(super) is_dirty: bool,
-    /// Notes that are not stored yet.
+    /// Numbers of the notes that are not stored yet.
     fresh: Vec<u64>,
+    /// Number of the first note that has arrived since the last sorting.
+    first_unsorted: Option<u64>,
+    /// Time of this node's last post since its start.
+    last_written: Option<Written>,
 }
 
-/// What is stored of it before the gate's own state.
+/// The first part of a gate's row, before the state of the gate itself.
 #[derive(Serialize, Deserialize)]
 struct Header {
     name: String,
@@ -125,8 +136,23 @@ struct StoredNote {
 #[derive(Serialize, Deserialize)]
 enum StoredSaid {
     Post(Vec<u8>),
-    Change { added: Vec<[u8; 32]>, removed: Vec<[u8; 32]> },
+    Change {
+        added: Vec<[u8; 32]>,
+        removed: Vec<[u8; 32]>,
+    },
     Joined,
+    /// A post with its id.
+    Named {
+        id: [u8; 32],
+        content: Vec<u8>,
+    },
+    /// A post with its id and the time of writing.
+    Dated {
+        id: [u8; 32],
+        second: u32,
+        count: u32,
+        content: Vec<u8>,
+    },
 }
 
 impl HeldGate {
@@ -136,12 +162,14 @@ impl HeldGate {
             gate: Some(gate),
             cursor,
             notes: BTreeMap::new(),
-            note_bytes: 0,
             last_note: 0,
+            read: VecDeque::new(),
             won: VecDeque::new(),
             unsent: Vec::new(),
             is_dirty: true,
             fresh: Vec::new(),
+            first_unsorted: None,
+            last_written: None,
         }
     }
 
@@ -158,19 +186,69 @@ impl HeldGate {
                 },
             },
         };
-        GateView { id, name: self.name.clone(), state, unread: self.notes.len() }
+        let (unread, read) = (self.size(self.read_through() + 1, u64::MAX).0, self.read_through());
+        GateView { id, name: self.name.clone(), state, unread, read }
     }
 
-    /// Whether the log means something to it: it is a member, and goes on.
+    /// Returns true if log entries can concern the gate: this node is a member, and the gate goes on.
     pub(super) fn follows_log(&self) -> bool {
         self.gate.as_ref().is_some_and(|gate| gate.stopped().is_none() && !gate.awaits_commit())
     }
 
     pub(super) fn is_full(&self) -> bool {
-        self.notes.len() >= MAX_UNREAD || self.note_bytes >= MAX_UNREAD_BYTES
+        let (notes, bytes) = self.size(self.read_through() + 1, u64::MAX);
+        notes >= MAX_UNREAD || bytes >= MAX_UNREAD_BYTES
     }
 
-    /// An own change took effect.
+    /// Returns the number of notes in a range of numbers, and their size in bytes.
+    fn size(&self, from: u64, through: u64) -> (usize, usize) {
+        let notes = self.notes.range(from..=through.max(from));
+        notes.fold((0, 0), |(notes, bytes), (_, note)| (notes + 1, bytes + note.bytes()))
+    }
+
+    /// Number of the last note that was read.
+    pub(super) fn read_through(&self) -> u64 {
+        self.read.back().map_or(0, |(through, _)| *through)
+    }
+
+    /// Records that everything up to a number was read. Returns true if that is new.
+    pub(super) fn mark_read(&mut self, through: u64, now: u32) -> bool {
+        let through = through.min(self.last_note);
+        if through <= self.read_through() {
+            return false;
+        }
+        match self.read.back_mut() {
+            // One mark an hour is enough to know when to erase.
+            Some(last) if last.1.saturating_add(MARK_SECONDS) > now => last.0 = through,
+            _ => self.read.push_back((through, now)),
+        }
+        true
+    }
+
+    /// Returns the number up to which notes must be erased, because they were read long ago or have to make
+    /// room.
+    pub(super) fn to_erase(&self, now: u32, life: u32) -> u64 {
+        let old = self.read.iter().filter(|(_, read)| read.saturating_add(life) < now);
+        let old = old.map(|(through, _)| *through).max().unwrap_or_default();
+        let read = self.notes.range(..=self.read_through()).rev();
+        let sizes = read.scan((0, 0), |size, (number, note)| {
+            *size = (size.0 + 1, size.1 + note.bytes());
+            Some((*number, *size))
+        });
+        let over = sizes.filter(|(_, (notes, bytes))| *notes > MAX_UNREAD || *bytes > MAX_UNREAD_BYTES);
+        over.map(|(number, _)| number).max().unwrap_or_default().max(old)
+    }
+
+    /// Returns the row that stores which notes were read.
+    pub(super) fn read_row(&self, id: &GateId) -> PlainRow {
+        PlainRow::open(GateRow::Read(*id), codec::encode(&self.read))
+    }
+
+    pub(super) fn restore_read(&mut self, value: &[u8]) -> bool {
+        codec::decode(value).map(|read| self.read = read).is_ok()
+    }
+
+    /// Records that a change by this node took effect.
     pub(super) fn has_won(&mut self, change: &Digest) {
         self.won.truncate(MAX_WON - 1);
         self.won.push_front(*change.as_bytes());
@@ -178,32 +256,65 @@ impl HeldGate {
 
     pub(super) fn note(&mut self, note: GateNote) {
         self.last_note += 1;
-        self.note_bytes += note.bytes();
         self.fresh.push(self.last_note);
+        self.first_unsorted.get_or_insert(self.last_note);
         self.notes.insert(self.last_note, note);
         self.is_dirty = true;
     }
 
-    /// Notes what a new epoch brought: a change by another, and what had come before it.
+    /// Puts the notes that arrived together into the order of writing. Call this before they are read or stored, since
+    /// it exchanges their numbers.
+    pub(super) fn sort_new(&mut self) {
+        let Some(first) = self.first_unsorted.take() else { return };
+        // Posts of former versions have no time, and their order of arrival is the best guess.
+        let is_undated = |note: &GateNote| note.written.is_none() && matches!(note.said, Said::Post(_));
+        if self.notes.range(first..).any(|(_, note)| is_undated(note)) {
+            return;
+        }
+        let (numbers, mut notes): (Vec<_>, Vec<_>) = self.notes.split_off(&first).into_iter().unzip();
+        // A change has no time of writing, so it comes first in the epoch that it began.
+        notes.sort_by_key(|note| (note.epoch, note.written));
+        self.notes.extend(numbers.into_iter().zip(notes));
+    }
+
+    /// Returns the time for a new post, which comes after all known posts of this second.
+    pub(super) fn next_written(&mut self, second: u32) -> Written {
+        let known = self.notes.values().filter_map(|note| note.written).chain(self.last_written);
+        let last = known.filter(|written| written.second == second).max();
+        let count = last.map_or(0, |last| last.count.saturating_add(1));
+        *self.last_written.insert(Written { second, count })
+    }
+
+    /// Adds a post.
+    pub(super) fn note_post(&mut self, Post { id, author: by, epoch, written, content }: Post, time: u32) {
+        self.note(GateNote { id: Some(id), time, written, epoch, by, said: Said::Post(content) });
+    }
+
+    /// Adds the notes of a new epoch: a change by another member, and the posts that came before it.
     pub(super) fn note_advance(&mut self, advance: Advance, me: &VerifyingKey, time: u32) {
         let Advance { epoch, by, added, removed, posts, .. } = advance;
         if by != *me {
-            self.note(GateNote { time, epoch, by, said: Said::Change { added, removed } });
+            self.note(GateNote {
+                id: None,
+                written: None,
+                time,
+                epoch,
+                by,
+                said: Said::Change { added, removed },
+            });
         }
         for post in posts {
-            self.note(GateNote { time, epoch: post.epoch, by: post.author, said: Said::Post(post.content) });
+            self.note_post(post, time);
         }
     }
 
-    /// Erases what was read; gives the numbers.
+    /// Erases all notes up to a number. Returns their numbers.
     pub(super) fn erase(&mut self, through: u64) -> Vec<u64> {
         let rest = self.notes.split_off(&through.saturating_add(1));
-        let read = mem::replace(&mut self.notes, rest);
-        self.note_bytes -= read.values().map(GateNote::bytes).sum::<usize>();
-        read.into_keys().collect()
+        mem::replace(&mut self.notes, rest).into_keys().collect()
     }
 
-    /// What is to be stored by now; everything, if it is to be sealed with a new key.
+    /// Returns the rows to store: the changed ones, or with `all` every row, to seal them with a new key.
     pub(super) fn rows(&mut self, id: &GateId, all: bool) -> Vec<PlainRow> {
         let numbers = mem::take(&mut self.fresh);
         let numbers = if all { self.notes.keys().copied().collect() } else { numbers };
@@ -214,6 +325,7 @@ impl HeldGate {
         if all || mem::take(&mut self.is_dirty) {
             self.is_dirty = false;
             rows.push(PlainRow::open(GateRow::Gate(*id), self.encode()));
+            rows.extend((!self.read.is_empty()).then(|| self.read_row(id)));
         }
         rows
     }
@@ -232,7 +344,7 @@ impl HeldGate {
         [&length.to_be_bytes()[..], &header, &state].concat()
     }
 
-    /// A gate that was stored. What waited in it comes with [`restore_note`].
+    /// Decodes a stored gate. [`restore_note`](Self::restore_note) adds its notes.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let (length, rest) = bytes.split_first_chunk()?;
         let (header, state) = rest.split_at_checked(u32::from_be_bytes(*length) as usize)?;
@@ -243,33 +355,35 @@ impl HeldGate {
             gate,
             cursor: header.cursor,
             notes: BTreeMap::new(),
-            note_bytes: 0,
             last_note: header.last_note,
+            read: VecDeque::new(),
             won: header.won,
             unsent: header.unsent,
             is_dirty: false,
             fresh: Vec::new(),
+            first_unsorted: None,
+            last_written: None,
         })
     }
 
-    /// Takes over what waits in a former membership of the same gate.
+    /// Takes over the notes of a former membership in the same gate.
     pub(super) fn follow(&mut self, former: Self) {
         self.last_note = former.last_note;
+        self.read = former.read;
         self.fresh = former.fresh;
         for (number, note) in former.notes {
             self.restore_note(number, note);
         }
     }
 
-    /// Entries before this one have been told. That is stored now and then only: to tell them again does
-    /// no harm.
+    /// Records that all entries before `cursor` were handled. This is stored only now and then, since handling
+    /// them again does no harm.
     pub(super) fn move_to(&mut self, cursor: u64) {
         self.is_dirty |= cursor / STORED_EVERY > self.cursor / STORED_EVERY;
         self.cursor = self.cursor.max(cursor);
     }
 
     pub(super) fn restore_note(&mut self, number: u64, note: GateNote) {
-        self.note_bytes += note.bytes();
         self.notes.insert(number, note);
     }
 }
@@ -283,7 +397,13 @@ fn encode(id: &GateId, number: u64, note: &GateNote) -> Vec<u8> {
         epoch: note.epoch,
         by: *note.by.as_bytes(),
         said: match &note.said {
-            Said::Post(content) => StoredSaid::Post(content.to_vec()),
+            Said::Post(content) => match (note.id.map(|id| *id.as_bytes()), note.written) {
+                (Some(id), Some(Written { second, count })) => {
+                    StoredSaid::Dated { id, second, count, content: content.to_vec() }
+                }
+                (Some(id), None) => StoredSaid::Named { id, content: content.to_vec() },
+                (None, _) => StoredSaid::Post(content.to_vec()),
+            },
             Said::Change { added, removed } => {
                 StoredSaid::Change { added: keys(added), removed: keys(removed) }
             }
@@ -292,18 +412,27 @@ fn encode(id: &GateId, number: u64, note: &GateNote) -> Vec<u8> {
     })
 }
 
-/// A note that was stored, with its gate and number.
+/// Decodes a stored note, with its gate and number.
 pub(super) fn decode_note(bytes: &[u8]) -> Option<(GateId, u64, GateNote)> {
     let stored: StoredNote = codec::decode(bytes).ok()?;
     let key = |key: &[u8; 32]| VerifyingKey::from_bytes(*key).ok();
     let keys = |keys: &[[u8; 32]]| keys.iter().map(key).collect::<Option<Vec<_>>>();
+    let (mut id, mut written) = (None, None);
     let said = match stored.said {
         StoredSaid::Post(content) => Said::Post(content.into()),
+        StoredSaid::Named { id: named, content } => {
+            id = Some(Digest::from_bytes(named));
+            Said::Post(content.into())
+        }
+        StoredSaid::Dated { id: named, second, count, content } => {
+            (id, written) = (Some(Digest::from_bytes(named)), Some(Written { second, count }));
+            Said::Post(content.into())
+        }
         StoredSaid::Change { added, removed } => {
             Said::Change { added: keys(&added)?, removed: keys(&removed)? }
         }
         StoredSaid::Joined => Said::Joined,
     };
-    let note = GateNote { time: stored.time, epoch: stored.epoch, by: key(&stored.by)?, said };
+    let note = GateNote { id, time: stored.time, written, epoch: stored.epoch, by: key(&stored.by)?, said };
     Some((GateId(Digest::from_bytes(stored.gate)), stored.number, note))
 }

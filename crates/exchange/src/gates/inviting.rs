@@ -1,7 +1,7 @@
-//! Invitations: sealed for those who were added, kept by all as messages are, opened by who can.
+//! Invitations: sealed for new members, kept by all members as messages are, and opened by their recipients.
 //!
-//! An invitation says neither whom it is for nor who sent it. Each node tries every one with its own
-//! prekeys, once.
+//! An invitation does not show its recipients or its sender. Each node tries every invitation once, with its
+//! own prekeys.
 
 use jurat_bulletin::UnixSeconds;
 use jurat_crypto::{Digest, Letter, LetterId, MAX_RECIPIENTS, SealContext, VerifyingKey, seal};
@@ -16,29 +16,29 @@ use super::{
 };
 use crate::MailExchange;
 
-/// Invitations that may wait for the log. Each was opened, so members of gates made them.
+/// Maximum number of invitations waiting for the log. Each was opened, so members of gates made them.
 const MAX_JOINING: usize = 64;
 
-/// An invitation for this node that waits: for the log here, or for the end of its former membership.
+/// An invitation for this node that waits for the log here, or for the end of a former membership.
 #[derive(Debug)]
 pub(super) struct Joining {
     from: VerifyingKey,
     invitation: Invitation,
 }
 
-/// What the log has at an index.
+/// The log's entry at an index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Logged {
-    /// This node's copy does not go that far.
+    /// This node's copy is not that long.
     NotYet,
-    /// Something else than a private commitment.
+    /// An entry that is not a private commitment.
     Other,
-    /// This.
+    /// A private commitment.
     Commitment(PrivateCommitment),
 }
 
 impl GateExchange {
-    /// Seals invitations for those who were added, and opens those that came.
+    /// Seals invitations for new members, and opens those that have arrived.
     pub(super) fn settle_invitations(&mut self, mail: &MailExchange, now: UnixSeconds, entropy: &mut StdRng) {
         let inviting = self.gates.iter().filter(|(_, held)| !held.unsent.is_empty());
         let ids: Vec<GateId> = inviting.map(|(id, _)| *id).collect();
@@ -53,7 +53,7 @@ impl GateExchange {
         }
     }
 
-    /// Sends an invitation to those to whom there is a prekey. For the others it waits.
+    /// Sends an invitation to the new members with a known prekey. For the others it waits.
     fn send_invitation(
         &mut self,
         id: &GateId,
@@ -79,7 +79,9 @@ impl GateExchange {
             let prekeys: Vec<_> = some.iter().map(|(_, prekey)| prekey.clone()).collect();
             let has_room = self.spool.has_room(self.key.verifying_key().as_bytes()).is_ok();
             match seal(&letter, &self.key, &prekeys, &self.context(), entropy) {
-                Ok(sealed) if has_room => self.keep_own(spool::INVITATION, &sealed, now),
+                Ok(sealed) if has_room => {
+                    self.keep_own(spool::INVITATION, &sealed, now);
+                }
                 _ => later.extend(some.iter().map(|(key, _)| *key)),
             }
         }
@@ -95,7 +97,7 @@ impl GateExchange {
         let Some((spool::Kind::Invitation, bytes)) = self.spool.undone(&id) else { return };
         let opened = mail.open_sealed(spool::body(&bytes), &self.context());
         let opened = opened.filter(|opened| opened.letter.expires >= now.0);
-        // What does not open is for somebody else.
+        // An invitation that does not open is for another node.
         let Some(opened) = opened else {
             self.set_done(&id);
             return;
@@ -126,7 +128,8 @@ impl GateExchange {
                 continue;
             }
             let held = self.gates.get(&invitation.gate());
-            // To an epoch that is over here: it would lead back, and nobody is there any more.
+            // The epoch of this invitation is over here: joining would lead back to it, and nobody is there any
+            // more.
             if held.is_some_and(|held| invitation.index() < held.cursor) {
                 self.drop_invitation(&id, "invitation_over");
                 continue;
@@ -135,7 +138,7 @@ impl GateExchange {
                 self.drop_invitation(&id, "too_many_gates");
                 continue;
             }
-            // Who is invited again was removed before, and has yet to hear of that.
+            // A member that is invited again was removed before, and has yet to hear of that.
             if held.is_some_and(|held| held.gate.is_some()) {
                 continue;
             }
@@ -162,7 +165,7 @@ impl GateExchange {
         self.set_done(id);
     }
 
-    /// Drops the invitations to a gate that came before this place in the log.
+    /// Drops the invitations to a gate from before this place in the log.
     pub(super) fn drop_invitations(&mut self, gate: &GateId, before: u64) {
         let is_over =
             |joining: &Joining| joining.invitation.gate() == *gate && joining.invitation.index() < before;
@@ -179,7 +182,7 @@ impl GateExchange {
         if let Some(former) = self.gates.remove(&id) {
             held.follow(former);
         }
-        held.note(GateNote { time: now.0, epoch, by: from, said: Said::Joined });
+        held.note(GateNote { id: None, written: None, time: now.0, epoch, by: from, said: Said::Joined });
         self.gates.insert(id, held);
         self.counts.joined += 1;
         self.packages_dirty = true;

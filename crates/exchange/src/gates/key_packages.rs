@@ -1,18 +1,18 @@
-//! Key packages: this node's, by which it is invited while it is away, and those of other members.
+//! Key packages: this node's, with which others invite it while it is away, and those of other members.
 //!
-//! A member tells others its own packages only, and over its own link: what it says replaces what it
-//! said before, so one that was used is gone everywhere as soon as its owner is there.
+//! A member sends only its own packages, and over its own link. They replace the ones that it sent before, so a
+//! used package is gone everywhere as soon as its owner is online.
 
 use jurat_bulletin::UnixSeconds;
 use jurat_crypto::{Digest, NetworkId, VerifyingKey};
 use jurat_gates::{MAX_PACKAGES, SignedPackage};
 use rand::rngs::StdRng;
 
-use super::{GateExchange, GateRow, PlainRow};
+use super::{GateExchange, GateRow, PackageRefusal, PlainRow};
 use crate::EntryBytes;
 use jurat_codec as codec;
 
-/// The most packages of one member: two generations, with one of last resort each.
+/// Maximum number of packages of one member: two generations, each with one of last resort.
 const MAX_PUBLISHED: usize = 2 * (MAX_PACKAGES + 1);
 
 /// The packages of another member.
@@ -22,13 +22,13 @@ pub(super) struct MemberPackages(Vec<Known>);
 #[derive(Debug)]
 struct Known {
     package: SignedPackage,
-    /// This node has invited with it.
+    /// True if this node has invited with the package.
     is_used: bool,
 }
 
 impl MemberPackages {
-    /// The one that this node should invite with: one for one use, if there is any. Each node begins
-    /// with another, or two that invite at the same time would take the same.
+    /// Returns the package with which this node should invite: one for a single use, if there is any. The
+    /// choice differs between nodes, or two that invite at the same time would use the same package.
     pub(super) fn choose(&self, me: VerifyingKey, now: UnixSeconds) -> Option<&SignedPackage> {
         let usable = self.0.iter().filter(|known| known.package.until() >= now.0);
         let usable = usable.filter(|known| !known.is_used || known.package.last_resort());
@@ -55,36 +55,45 @@ impl MemberPackages {
 }
 
 impl GateExchange {
-    /// Erases own packages that are over and makes those that are missing.
+    /// Erases this node's expired packages and makes the missing ones.
     pub(super) fn refill(&mut self, now: UnixSeconds, entropy: &mut StdRng) {
-        // The key is the right one, and with it nothing fails.
+        // This can't fail, since the key is the right one.
         if self.is_member && self.packages.refill(now.0, &self.key, entropy) == Ok(true) {
             self.packages_dirty = true;
             self.packages_to_publish = true;
         }
     }
 
-    /// This node's packages, for others.
+    /// Returns this node's packages, for other members.
     pub fn published(&self, now: UnixSeconds) -> Vec<EntryBytes> {
         self.packages.offered(now.0).map(|package| EntryBytes(package.encode().into())).collect()
     }
 
-    /// A member says what its packages are. Says why they are not taken.
+    /// Like [`accept_packages`](Self::accept_packages), with a refusal's [name](PackageRefusal::reason) as the error.
     pub fn learn_packages(
         &mut self,
         owner: &VerifyingKey,
         packages: &[EntryBytes],
     ) -> Result<(), &'static str> {
+        self.accept_packages(owner, packages).map_err(|refusal| refusal.reason())
+    }
+
+    /// Accepts the packages of a member, or returns the reason for refusing them.
+    pub fn accept_packages(
+        &mut self,
+        owner: &VerifyingKey,
+        packages: &[EntryBytes],
+    ) -> Result<(), PackageRefusal> {
         if !self.members.contains(owner.as_bytes()) {
-            return Err(self.refused("package_of_nobody"));
+            return Err(self.refused(PackageRefusal::Nobody));
         }
         if packages.len() > MAX_PUBLISHED {
-            return Err(self.refused("bad_package"));
+            return Err(self.refused(PackageRefusal::Bad));
         }
         let before = self.known.remove(owner.as_bytes()).unwrap_or_default().0;
         let (mut known, mut fresh) = (Vec::new(), before.len() != packages.len());
         for EntryBytes(bytes) in packages {
-            // Known to the byte, as nearly all are: no signature is checked.
+            // The package is already known to the byte, as nearly all are, so no signature is checked.
             if let Some(old) = before.iter().find(|known| known.package.encode()[..] == **bytes) {
                 known.push(Known { package: old.package.clone(), is_used: old.is_used });
                 continue;
@@ -94,7 +103,7 @@ impl GateExchange {
                 Ok(package) if package.owner() == owner => known.push(Known { package, is_used: false }),
                 _ => {
                     self.known.insert(*owner.as_bytes(), MemberPackages(before));
-                    return Err(self.refused("bad_package"));
+                    return Err(self.refused(PackageRefusal::Bad));
                 }
             }
         }
@@ -105,7 +114,7 @@ impl GateExchange {
         Ok(())
     }
 
-    /// This node has invited with a package.
+    /// Records that this node has invited with a package.
     pub(super) fn use_up(&mut self, package: &SignedPackage) {
         let Some(MemberPackages(known)) = self.known.get_mut(package.owner().as_bytes()) else { return };
         if let Some(known) = known.iter_mut().find(|known| known.package == *package) {
@@ -120,8 +129,8 @@ impl GateExchange {
         }
     }
 
-    fn refused(&mut self, reason: &'static str) -> &'static str {
-        self.counts.refuse(reason);
-        reason
+    fn refused(&mut self, refusal: PackageRefusal) -> PackageRefusal {
+        self.counts.refuse(refusal.reason());
+        refusal
     }
 }

@@ -1,67 +1,82 @@
-//! Why something is not done, or not taken.
+//! Reasons for refusing requests about gates, and items for them.
 
 use jurat_gates::GateError;
 
-/// Why the owner's request is not done. Nothing has changed.
+use crate::NotShared;
+
+/// The reason for refusing a request of the node's owner. Nothing has changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotDone {
-    /// Only members of the council pass gates' messages on.
-    #[error("this node is no member of the council")]
+    /// This node is not a member of the council, and only members pass messages of gates on.
+    #[error("this node is not a member of the council")]
     NoMember,
-    /// The name is none.
+    /// The name is empty, too long, or has control characters.
     #[error("a gate's name has 1 to {} bytes without control characters", jurat_gates::MAX_NAME_BYTES)]
     Name,
     /// A gate of this node has the name.
     #[error("a gate of this node has that name already")]
     NameInUse,
-    /// There are too many.
+    /// The node has too many gates.
     #[error("a node has at most {} gates; forget one", super::MAX_GATES)]
     TooManyGates,
-    /// No gate is called so.
+    /// No gate has this name or id.
     #[error("this node has no such gate; `jurat gate list` shows those it has")]
     NoSuchGate,
-    /// Several are.
-    #[error("more than one gate is meant; use the first digits of its id, which `jurat gate list` shows")]
+    /// More than one gate matches.
+    #[error("more than one gate matches; use the first digits of its id, which `jurat gate list` shows")]
     Ambiguous,
-    /// Nobody has this key.
+    /// No member of the council has this key.
     #[error("only members of the council can be invited")]
     Nobody,
-    /// There is nothing to invite it with.
-    #[error("the node has not published a key package yet; it does when it runs and is linked")]
+    /// There is no key package to invite the member with.
+    #[error("the node has not published a key package yet; it does so once it runs and is linked")]
     NoPackage,
-    /// There is no key to seal the invitation to.
-    #[error("the node has not published a prekey lately; it does when it runs and is linked")]
+    /// There is no prekey to seal the invitation to.
+    #[error("the node has not published a prekey lately; it does so once it runs and is linked")]
     NoPrekey,
-    /// The members keep as much of this node's as they take.
-    #[error("the members keep as much of this node's as they take from one; it expires after a week")]
+    /// The members already keep as much from this node as they accept.
+    #[error(
+        "the members already keep as much from this node as they accept; wait until some of it expires, a week after it was sent"
+    )]
     Full,
+    /// No post is called so.
+    #[error(
+        "no post here has an id that begins so; `jurat gate read --all` shows them, or give the whole id"
+    )]
+    NoSuchPost,
+    /// Several are.
+    #[error("more than one post has an id that begins so; give more digits")]
+    AmbiguousPost,
+    /// It is too long to be kept by all.
+    #[error(transparent)]
+    Shared(#[from] NotShared),
     /// The gate does not allow it.
     #[error(transparent)]
     Gate(#[from] GateError),
 }
 
-/// Why an item is not kept.
+/// The reason for not keeping an item.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ItemRefusal {
-    /// It is neither a gate's message nor an invitation.
+    /// The item is neither a gate's message nor an invitation.
     #[error("it is neither a gate's message nor an invitation")]
     Shape,
-    /// Its time is over.
-    #[error("it expired")]
+    /// The item has expired.
+    #[error("it has expired")]
     Expired,
-    /// It asks to be kept for longer than anything is.
-    #[error("it asks to be kept for too long")]
+    /// The item asks to be kept for longer than the maximum.
+    #[error("it asks to be kept for more than a week")]
     TooLong,
-    /// It is kept already.
-    #[error("it is kept already")]
+    /// The item is already kept.
+    #[error("it is already kept")]
     Again,
-    /// Who passed it on has passed on as much as is kept of one.
-    #[error("as much is kept as is taken from one member")]
+    /// The member that passed it on has used up its share of the room.
+    #[error("the member that passed it on has used up its share of the room")]
     Full,
 }
 
 impl ItemRefusal {
-    /// The reason's name, for counting.
+    /// The name of the reason, for counters.
     #[must_use]
     pub const fn reason(&self) -> &'static str {
         match self {
@@ -70,6 +85,28 @@ impl ItemRefusal {
             Self::TooLong => "too_long_life",
             Self::Again => "again",
             Self::Full => "spool_full",
+        }
+    }
+}
+
+/// The reason for refusing the key packages of a member.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum PackageRefusal {
+    /// Their owner is not a member.
+    #[error("the owner of the key packages is not a member")]
+    Nobody,
+    /// There are too many, or one is malformed, forged or somebody else's.
+    #[error("there are too many key packages, or one is not valid")]
+    Bad,
+}
+
+impl PackageRefusal {
+    /// The name of the reason, for counters.
+    #[must_use]
+    pub const fn reason(&self) -> &'static str {
+        match self {
+            Self::Nobody => "package_of_nobody",
+            Self::Bad => "bad_package",
         }
     }
 }

@@ -1,13 +1,13 @@
-//! What is kept for all members of the council, whoever it is for: messages of gates, and invitations.
+//! Items kept for all members of the council, whoever their recipients are: messages of gates, and invitations.
 //!
 //! ```text
 //! item = until (u32) || kind (1) || body
 //! kind = 1 a gate's message, 2 an invitation sealed for those invited
 //! ```
 //!
-//! Nobody here can tell who reads an item, or whether anybody does. So each member has a share of the
-//! room for what it was the first to pass on, and an item goes when its time is over, which its maker
-//! has set: passing it on does not lengthen its life.
+//! Nobody here can tell who reads an item, or whether anybody does. So each member has a share of the room, for
+//! the items that it was the first to pass on. An item is removed at the end of its time, which its author has
+//! set: passing it on does not lengthen its life.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -15,28 +15,29 @@ use std::{
 };
 
 use jurat_bulletin::UnixSeconds;
-use jurat_crypto::{Digest, MAX_SEALED_BYTES, has_sealed_shape};
+use jurat_crypto::{Digest, MAX_SEALED_BYTES, has_sealed_shape, recipients_of};
 use jurat_gates::{GateId, MessageHead};
 
 use super::{GateRow, ItemRefusal, PlainRow};
 
-/// How long an item is kept, in seconds.
+/// Time for which an item is kept, in seconds.
 pub const ITEM_LIFE: u32 = 7 * 24 * 3600;
-/// The most items that are kept of those which one member was the first to pass on.
+/// Maximum number of kept items that one member was the first to pass on.
 pub const MAX_ITEMS_OF_ONE: usize = 4_096;
-/// And their bytes.
+/// Maximum size of the kept items that one member was the first to pass on, in bytes.
 pub const MAX_ITEM_BYTES_OF_ONE: usize = 8 << 20;
-/// How far ahead another member's clock may be, in seconds.
+/// Maximum time by which another member's clock may be ahead, in seconds.
 const AHEAD: u32 = 120;
 
 pub(super) const MESSAGE: u8 = 1;
 pub(super) const INVITATION: u8 = 2;
-/// Bytes before the body.
+/// Size of an item's fields before its body, in bytes.
 const HEADER: usize = 4 + 1;
-/// Bytes of a row before the item: who was first, whether it is done.
+/// Size of a row's fields before the item, in bytes: the member that was first to pass it on, and whether the
+/// item is done.
 const ROW_HEADER: usize = 32 + 1;
 
-/// What an item is.
+/// The kind of an item.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     Message(MessageHead),
@@ -48,30 +49,32 @@ struct Item {
     introducer: [u8; 32],
     until: UnixSeconds,
     kind: Kind,
-    /// Nothing is left to do with it here but to keep it for others.
+    /// True if the item is only kept for others now.
     is_done: bool,
     bytes: Arc<[u8]>,
 }
 
-/// The items.
+/// The kept items.
 #[derive(Debug, Default)]
 pub(super) struct Spool {
     items: BTreeMap<Digest, Item>,
-    /// Messages by gate, epoch and time: as nearly in the order in which they were made as can be told.
+    /// Messages by gate, epoch and time, which is close to the order in which they were made.
     messages: BTreeSet<(GateId, u64, UnixSeconds, Digest)>,
-    /// Items and bytes of each who was first.
+    /// Number of items and bytes of each member that was the first to pass them on.
     shares: BTreeMap<[u8; 32], (usize, usize)>,
+    /// Number of times that an item was added or removed.
+    version: u64,
 }
 
 impl Spool {
-    /// Whether one more item of any size is taken from a member.
+    /// Checks that a member has room for one more item of any size.
     pub(super) fn has_room(&self, introducer: &[u8; 32]) -> Result<(), ItemRefusal> {
         let (items, bytes) = self.shares.get(introducer).copied().unwrap_or_default();
         let fits = items < MAX_ITEMS_OF_ONE && bytes + HEADER + MAX_SEALED_BYTES <= MAX_ITEM_BYTES_OF_ONE;
         if fits { Ok(()) } else { Err(ItemRefusal::Full) }
     }
 
-    /// Takes an item that a member passed on; gives its name.
+    /// Accepts an item that a member passed on. Returns its id.
     pub(super) fn take(
         &mut self,
         bytes: &[u8],
@@ -101,9 +104,10 @@ impl Spool {
             self.messages.insert((head.gate, head.epoch, item.until, id));
         }
         self.items.insert(id, item);
+        self.version += 1;
     }
 
-    /// Takes back an item that was stored; whether it is still to be kept.
+    /// Restores a stored item. Returns false if it should no longer be kept.
     pub(super) fn restore(&mut self, id: Digest, row: &[u8], now: UnixSeconds) -> bool {
         self.try_restore(id, row, now).is_some()
     }
@@ -120,25 +124,26 @@ impl Spool {
         Some(())
     }
 
-    /// What is stored of an item.
+    /// Returns the row to store for an item.
     pub(super) fn row(&self, id: &Digest) -> Option<PlainRow> {
         let item = self.items.get(id)?;
         let header = [&item.introducer[..], &[item.is_done.into()]].concat();
         Some(PlainRow::open(GateRow::Item(*id), [&header, &*item.bytes].concat()))
     }
 
-    /// An item, as it is passed on.
+    /// Returns the bytes of an item, as they are passed on.
     pub(super) fn bytes(&self, id: &Digest) -> Option<Arc<[u8]>> {
         self.items.get(id).map(|item| item.bytes.clone())
     }
 
-    /// What an item is, and its bytes with the header that [`body`] takes off, unless it is done.
+    /// Returns the kind of an item and its bytes, with the header that [`body`] removes, unless the item is
+    /// done.
     pub(super) fn undone(&self, id: &Digest) -> Option<(Kind, Arc<[u8]>)> {
         let item = self.items.get(id).filter(|item| !item.is_done)?;
         Some((item.kind, item.bytes.clone()))
     }
 
-    /// Until when an item is kept.
+    /// Returns the last second in which an item is kept.
     pub(super) fn until(&self, id: &Digest) -> Option<UnixSeconds> {
         self.items.get(id).map(|item| item.until)
     }
@@ -149,14 +154,15 @@ impl Spool {
         }
     }
 
-    /// The messages of a gate from an epoch on, in the order of their times.
+    /// Returns the messages of a gate from an epoch on, sorted by epoch and time.
     pub(super) fn messages(&self, gate: GateId, from: u64) -> Vec<Digest> {
         let low = (gate, from, UnixSeconds(0), Digest::from_bytes([0; 32]));
         let rest = self.messages.range(low..).take_while(|message| message.0 == gate);
         rest.map(|message| message.3).collect()
     }
 
-    /// A member that joins begins with these: a former membership, which ended before, had no use for them.
+    /// Marks the messages of a gate from an epoch on as not done. A node that joins needs them, although its
+    /// former membership, which ended earlier, did not.
     pub(super) fn set_undone(&mut self, gate: GateId, from: u64) {
         for id in self.messages(gate, from) {
             if let Some(item) = self.items.get_mut(&id) {
@@ -165,12 +171,13 @@ impl Spool {
         }
     }
 
-    /// Drops what is over; gives its names.
+    /// Removes expired items. Returns their ids.
     pub(super) fn expire(&mut self, now: UnixSeconds) -> Vec<Digest> {
         let over = |item: &Item| item.until < now;
         let over: Vec<Digest> = self.items.iter().filter(|(_, item)| over(item)).map(|(id, _)| *id).collect();
         for id in &over {
             let Some(item) = self.items.remove(id) else { continue };
+            self.version += 1;
             if let Kind::Message(head) = item.kind {
                 self.messages.remove(&(head.gate, head.epoch, item.until, *id));
             }
@@ -179,6 +186,18 @@ impl Spool {
             }
         }
         over
+    }
+
+    /// Returns the items that are sealed to a single key, in the order of their digests.
+    pub(super) fn sealed_to_one(&self) -> impl Iterator<Item = Arc<[u8]>> {
+        let is_to_one = |item: &&Item| {
+            matches!(item.kind, Kind::Invitation) && recipients_of(body(&item.bytes)) == Some(1)
+        };
+        self.items.values().filter(is_to_one).map(|item| item.bytes.clone())
+    }
+
+    pub(super) const fn version(&self) -> u64 {
+        self.version
     }
 
     pub(super) fn names(&self) -> impl Iterator<Item = Digest> {
@@ -190,13 +209,13 @@ impl Spool {
     }
 }
 
-/// A new item that is kept as long as any.
+/// Encodes a new item, to be kept for the maximum time.
 pub(super) fn encode(now: UnixSeconds, kind: u8, body: &[u8]) -> Vec<u8> {
     let until = now.0.saturating_add(ITEM_LIFE);
     [&until.to_be_bytes()[..], &[kind], body].concat()
 }
 
-/// What an item carries.
+/// Returns the body of an item.
 pub(super) fn body(item: &[u8]) -> &[u8] {
     item.get(HEADER..).unwrap_or_default()
 }

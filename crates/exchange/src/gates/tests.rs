@@ -1,7 +1,9 @@
-//! Nodes with gates, one log and disks, without sockets.
+//! Nodes with gates, a shared log and disks, without sockets.
 
 mod agreeing;
+mod answering;
 mod keeping;
+mod posting;
 mod storing;
 
 use std::convert::Infallible;
@@ -14,7 +16,7 @@ use super::*;
 
 const START: u32 = 1_700_000_000;
 
-/// What a node's disk has.
+/// The content of a node's disk.
 #[derive(Debug, Default, Clone)]
 struct Disk {
     rows: BTreeMap<GateRow, Vec<u8>>,
@@ -28,7 +30,7 @@ struct Node {
     is_up: bool,
 }
 
-/// A council whose members hear of everything at once, if they are up, and of the rest when they are.
+/// A council. Members that are up hear of everything at once, and the others when they come back.
 struct Council {
     nodes: Vec<Node>,
     log: Vec<Option<PrivateCommitment>>,
@@ -76,14 +78,14 @@ impl Council {
         }
     }
 
-    /// Lets all that are up go on until nothing happens any more.
+    /// Lets all members that are up continue until nothing happens any more.
     fn run(&mut self) {
         for _ in 0..12 {
             self.step();
         }
     }
 
-    /// Each that is up does what is due, stores it, and tells the others.
+    /// Lets each member that is up do its due work, store the result and tell the others.
     fn step(&mut self) {
         self.now.0 += 1;
         for i in 0..self.nodes.len() {
@@ -119,7 +121,7 @@ impl Council {
     fn wake(&mut self, i: usize) {
         let (log, now) = (&self.log, self.now);
         let node = &mut self.nodes[i];
-        // A stretch of two entries, so that there are several.
+        // Ranges of two entries, so that there are several.
         let read = |from: u64| {
             let rest = log.iter().enumerate().skip(usize::try_from(from).unwrap()).take(2);
             let commitments = rest.clone().filter_map(|(index, entry)| Some((index as u64, (*entry)?)));
@@ -142,7 +144,7 @@ impl Council {
         }
     }
 
-    /// Has a node begin again with what is on its disk.
+    /// Restarts a node from its disk.
     fn restart(&mut self, i: usize) {
         let others: Vec<_> = (0..self.nodes.len()).filter(|j| *j != i).map(public).collect();
         let node = &mut self.nodes[i];
@@ -152,7 +154,7 @@ impl Council {
         assert_eq!(node.gates.restore(node.disk.keys.clone(), rows, self.now), 0);
     }
 
-    /// A link between two that are up: they know each other's packages.
+    /// Creates links between a node and all others, over which they learn each other's packages.
     fn meet(&mut self, i: usize) {
         for j in (0..self.nodes.len()).filter(|j| *j != i) {
             for (a, b) in [(i, j), (j, i)] {
@@ -188,7 +190,7 @@ impl Council {
         self.nodes[i].gates.post(id, content.as_bytes(), self.now, &mut self.entropy)
     }
 
-    /// A gate of all these, made by the first.
+    /// Creates a gate with these members; the first one makes it.
     fn gate_of(&mut self, members: &[usize]) -> GateId {
         let id = self.create(members[0]);
         self.invite(members[0], &id, &members[1..]).unwrap();
@@ -199,7 +201,7 @@ impl Council {
         id
     }
 
-    /// Epoch and members as a node has them, if it is in.
+    /// Returns the epoch and the members of a gate as a node sees them, if it is a member.
     fn open(&self, i: usize, id: &GateId) -> Option<(u64, Vec<VerifyingKey>)> {
         match self.nodes[i].gates.view(id)?.state {
             GateState::Open { epoch, members, .. } => Some((epoch, members)),
@@ -207,13 +209,13 @@ impl Council {
         }
     }
 
-    /// What waits for a node's reader.
+    /// Returns the notes for a node's reader.
     fn notes(&self, i: usize, id: &GateId) -> Vec<GateNote> {
         let notes = self.nodes[i].gates.read(id, 0, usize::MAX).unwrap_or_default();
         notes.into_iter().map(|(_, note)| note).collect()
     }
 
-    /// The posts that wait for a node's reader, in order.
+    /// Returns the posts for a node's reader, in order.
     fn posts(&self, i: usize, id: &GateId) -> Vec<String> {
         let text = |note: GateNote| match note.said {
             Said::Post(content) => Some(String::from_utf8(content.to_vec()).unwrap()),

@@ -1,45 +1,98 @@
-//! Messages of anybody: stamped, sealed to this node's prekey, and handed in over HTTP.
+//! Messages from non-members: stamped, sealed to this node's prekey, and submitted over HTTP.
 //!
-//! Other members hear nothing of them. Their senders are told once they are durable, and they wait in the
-//! same inbox as the members' letters, of whose room they take none.
+//! Other members hear nothing of them. A sender gets an answer once the message is durable. It waits in the
+//! same inbox as the letters of members, but takes none of their room.
 
+use std::collections::BTreeMap;
+
+use data_encoding::HEXLOWER;
 use jurat_bulletin::{Effort, Load, MessageRefusal, UnixSeconds};
-use jurat_crypto::{Digest, SignedPrekey};
+use jurat_crypto::{Digest, MAX_LETTER_BYTES, SignedPrekey, VerifyingKey};
 
 use super::{
     MailExchange, MailRow,
     inbox::{Filed, Writer},
+    parts::{MAX_MESSAGE_BYTES, PART_BYTES},
 };
 
-/// Messages of people who are no members that wait for their reader, if not told otherwise.
+/// Letters of people who are no members that wait for their reader, if not told otherwise.
 pub const MAX_UNREAD_MESSAGES: usize = 256;
 
-/// Messages that are remembered until they are over. Half of them may make this node open a letter before
-/// the price rises.
+/// Maximum number of messages remembered until they expire. Half of them may make this node open a letter
+/// before the price rises.
 pub(super) const MAX_REMEMBERED_MESSAGES: usize = 1_024;
 
-/// Why a message is not taken.
+/// The reason for refusing a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotReceived {
-    /// The node is not a member, or its operator wants none.
-    #[error("this node takes no messages")]
+    /// The node is not a member, or its operator accepts no messages.
+    #[error("this node accepts no messages")]
     Closed,
-    /// As many wait as may.
+    /// The inbox has as many unread messages as it may.
     #[error("this node's inbox is full until its reader empties it")]
     InboxFull,
-    /// The message itself.
+    /// The message itself was refused.
     #[error(transparent)]
     Refused(#[from] MessageRefusal),
 }
 
+/// The reason why there is nobody to answer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum NoWriter {
+    /// No message here has an id that begins like this.
+    #[error("no message here has this id or sender; if the message is erased, name its sender as key:KEY")]
+    NoMessage,
+    /// More than one message has an id that begins like this.
+    #[error("more than one message has an id that begins like this; give more digits")]
+    Ambiguous,
+    /// The message came from a member's node.
+    #[error("a member sent this message: answer with `jurat dm send`")]
+    Member,
+}
+
+/// Minimum number of digits of an id that identify a message.
+const LEAST_DIGITS: usize = 4;
+
 impl MailExchange {
-    /// How many messages may wait for their reader; none are taken if it is 0.
+    /// Returns the key of the non-member who wrote a message, to which an answer can be sealed. `named` is the
+    /// beginning of the message's id, or its sender's key in hexadecimal. If all messages of the sender are erased,
+    /// the key needs the prefix `key:`.
+    pub fn outside_writer(&self, named: &str) -> Result<VerifyingKey, NoWriter> {
+        if let Some(key) = named.strip_prefix("key:") {
+            return parse_key(key).ok_or(NoWriter::NoMessage);
+        }
+        let begins_so = |id: &Digest| named.len() >= LEAST_DIGITS && id.to_string().starts_with(named);
+        let mut found = self.inbox.iter().filter(|(id, _)| begins_so(id)).map(|(_, filed)| filed);
+        match (found.next(), found.next()) {
+            (Some(_), Some(_)) => Err(NoWriter::Ambiguous),
+            (Some(filed), None) if filed.writer == Writer::Anybody => Ok(filed.from),
+            (Some(_), None) => Err(NoWriter::Member),
+            (None, _) => {
+                // Every second id is a valid key, too, and an answer to it would reach nobody.
+                let has_written = |key: &VerifyingKey| self.inbox.values().any(|filed| filed.from == *key);
+                parse_key(named).filter(has_written).ok_or(NoWriter::NoMessage)
+            }
+        }
+    }
+
+    /// Sets the maximum number of unread messages; at 0, none are accepted.
     pub const fn limit_messages(&mut self, unread: usize) {
         self.max_messages = unread;
     }
 
-    /// What whoever writes to this node needs: the prekey to seal to, and the effort that a message must
-    /// promise now. None if it takes no messages.
+    /// Sets the cost of a message where nothing is crowded. The default is the network's effort.
+    pub const fn price_messages(&mut self, least: Effort) {
+        self.messages.ask_at_least(least);
+    }
+
+    /// Cost of a message where nothing is crowded.
+    #[must_use]
+    pub const fn least_price(&self) -> Effort {
+        self.messages.least()
+    }
+
+    /// Returns the terms for writing to this node: the prekey to seal to, and the effort that a message must
+    /// promise now. Returns `None` if the node accepts no messages.
     #[must_use]
     pub fn message_terms(&self, now: UnixSeconds) -> Option<(&SignedPrekey, Effort)> {
         let prekey = self.prekeys.get(self.key.verifying_key().as_bytes())?;
@@ -47,40 +100,82 @@ impl MailExchange {
         (self.max_messages > 0).then(|| (prekey, self.message_price()))
     }
 
+    /// Returns the maximum size of a non-member's message, in bytes. It takes several letters, for which there must be
+    /// room.
+    #[must_use]
+    pub fn longest_message(&self) -> usize {
+        self.max_messages.saturating_mul(PART_BYTES).clamp(MAX_LETTER_BYTES, MAX_MESSAGE_BYTES)
+    }
+
     fn message_price(&self) -> Effort {
-        self.messages.price(Load { used: self.unread_messages(), quota: self.max_messages }, 0)
+        self.messages.price(Load { used: self.letters_of_anybody(), quota: self.max_messages }, 0)
     }
 
-    fn unread_messages(&self) -> usize {
-        self.inbox.values().filter(|filed| filed.writer == Writer::Anybody).count()
+    /// Returns the number of letters of unread messages from non-members. Unfinished messages don't count.
+    fn letters_of_anybody(&self) -> usize {
+        let is_theirs = |filed: &Filed| filed.writer == Writer::Anybody && filed.read.is_none();
+        let theirs = self.inbox.iter().filter(|(_, filed)| is_theirs(filed));
+        theirs.filter_map(|(id, _)| self.letters_of(id)).map(|(_, letters)| letters.len()).sum()
     }
 
-    /// A message that somebody handed in; its id if it is taken.
+    /// Keeps unfinished messages from non-members within the room of whole ones. The one that has been silent
+    /// longest goes first: senders that never send the rest keep nobody else from writing.
+    fn bound_unfinished(&mut self) {
+        let mut unfinished: BTreeMap<([u8; 32], Digest), (u32, Vec<Digest>)> = BTreeMap::new();
+        for (id, filed) in self.inbox.iter().filter(|(_, filed)| filed.writer == Writer::Anybody) {
+            let first = *filed.first().unwrap_or(id);
+            let whole = self.letters_of(&first);
+            if !whole.is_some_and(|(_, letters)| letters.iter().any(|(letter, _)| letter == id)) {
+                let (latest, letters) = unfinished.entry((*filed.from.as_bytes(), first)).or_default();
+                *latest = filed.arrived.max(*latest);
+                letters.push(*id);
+            }
+        }
+        let mut count: usize = unfinished.values().map(|(_, letters)| letters.len()).sum();
+        let mut unfinished: Vec<_> = unfinished.into_values().collect();
+        unfinished.sort_unstable();
+        for (_, letters) in unfinished {
+            if count <= self.max_messages {
+                break;
+            }
+            count -= letters.len();
+            for letter in &letters {
+                self.drop_letter(letter);
+            }
+        }
+    }
+
+    /// Accepts a message from a non-member. Returns its id.
     pub fn receive_message(&mut self, bytes: &[u8], now: UnixSeconds) -> Result<Digest, NotReceived> {
         let Some((_, asked)) = self.message_terms(now) else {
             return self.not_received("closed", NotReceived::Closed);
         };
-        if self.unread_messages() >= self.max_messages {
+        if self.letters_of_anybody() >= self.max_messages {
             return self.not_received("inbox_full", NotReceived::InboxFull);
         }
         let received = self.messages.receive(now, bytes, asked, self.ring.keys())?;
         let (id, until) = (received.id, self.messages.end_of(received.time));
         self.received.insert(id, until);
-        self.changes.push((MailRow::Received(id), Some(until.0.to_be_bytes().to_vec())));
-        self.changes.push((MailRow::Message(id), Some(bytes.to_vec())));
+        self.store(MailRow::Received(id), until.0.to_be_bytes().to_vec());
         self.counts.messages += 1;
-        self.inbox.insert(id, Filed::message(received));
+        let mut filed = Filed::message(received, now);
+        // A writer waits for each answer, so messages arrive in the order in which they were written.
+        let earlier = self.inbox.values().filter(|other| other.from == filed.from);
+        filed.sequence = earlier.map(|other| other.sequence.saturating_add(1)).max().unwrap_or_default();
+        self.keep(id, filed);
+        self.bound_unfinished();
         Ok(id)
     }
 
-    /// Takes back a message that waits for its reader; whether it still does.
-    pub(super) fn restore_message(&mut self, now: UnixSeconds, bytes: &[u8]) -> bool {
-        let Ok(received) = self.messages.restore(now, bytes, self.ring.keys()) else { return false };
-        self.inbox.insert(received.id, Filed::message(received));
-        true
+    /// Restores a message in the format of former versions, and stores it in today's.
+    pub(super) fn restore_message(&mut self, now: UnixSeconds, bytes: &[u8]) {
+        if let Ok(received) = self.messages.restore(now, bytes, self.ring.keys()) {
+            let arrived = received.time;
+            self.keep(received.id, Filed::message(received, arrived));
+        }
     }
 
-    /// Takes back that a message came, for as long as it could come again; whether it still could.
+    /// Restores the memory of a message that came. Returns false if it can't come again.
     pub(super) fn restore_received(&mut self, now: UnixSeconds, id: Digest, value: &[u8]) -> bool {
         let until = UnixSeconds(value.first_chunk().map_or(0, |until| u32::from_be_bytes(*until)));
         if until < now {
@@ -91,7 +186,7 @@ impl MailExchange {
         true
     }
 
-    /// What was refused of messages, by reason.
+    /// Number of refused messages, by reason.
     pub fn messages_refused(&self) -> impl Iterator<Item = (&'static str, u64)> {
         let refused = self.messages.refused().iter().chain(&self.counts.messages_refused);
         refused.map(|(reason, count)| (*reason, *count))
@@ -101,4 +196,8 @@ impl MailExchange {
         *self.counts.messages_refused.entry(reason).or_default() += 1;
         Err(refusal)
     }
+}
+
+fn parse_key(digits: &str) -> Option<VerifyingKey> {
+    VerifyingKey::from_bytes(HEXLOWER.decode(digits.as_bytes()).ok()?.try_into().ok()?).ok()
 }

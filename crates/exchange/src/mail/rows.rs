@@ -1,68 +1,146 @@
-//! What is stored of mail, and what a restart takes back.
+//! Stored rows of mail, and how they are restored.
 
-use jurat_bulletin::{Freshness, MAIL_LIFE, UnixSeconds};
+use std::mem;
+
+use jurat_bulletin::UnixSeconds;
 use jurat_crypto::Digest;
+use rand::rngs::StdRng;
 
-use super::{INBOX_LIFE, MailExchange, inbox::Remembered};
+use super::{Filing, INBOX_LIFE, MailExchange};
+use crate::sealed_rows::{PlainRow, RowName, StorageKey};
 
-/// What a member's node keeps of mail, on disk as in memory.
+/// The name of a row that a member's node stores for mail.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum MailRow {
-    /// A letter that waits here, for this node's reader or another member: the event's digest.
+    /// A letter waiting for another member, by the event's digest. Former versions also stored letters to this
+    /// node in this way.
     Letter(Digest),
-    /// A letter that this node has filed already, until its hour is over.
+    /// The memory that this node has filed a letter, for as long as the letter could come again.
     Filed(Digest),
-    /// The latest prekey of a member: its link key.
+    /// The latest prekey of a member, by its link key.
     Prekey([u8; 32]),
-    /// A message of anybody that waits for this node's reader.
+    /// A message from a non-member, as former versions stored it.
     Message(Digest),
-    /// One that came, until it could not come again.
+    /// The memory that a message from a non-member came, for as long as it could come again.
     Received(Digest),
+    /// A letter to this node's reader, from anyone. It is sealed by the storage key.
+    Kept(Digest),
+    /// The time at which a message was read. It is sealed by the storage key.
+    Read(Digest),
+    /// The state of a message that this node sent. It is sealed by the storage key.
+    Sent(Digest),
+    /// The mark that a member's node can join messages that come in parts, by its link key.
+    Understands([u8; 32]),
 }
 
-/// What is to be stored: a value, or nothing any more.
+impl RowName for MailRow {
+    fn seal_label(&self) -> Option<Vec<u8>> {
+        match self {
+            Self::Kept(id) => Some([b"letter", id.as_bytes().as_slice()].concat()),
+            Self::Read(id) => Some([b"read", id.as_bytes().as_slice()].concat()),
+            Self::Sent(id) => Some([b"sent", id.as_bytes().as_slice()].concat()),
+            Self::Letter(_)
+            | Self::Filed(_)
+            | Self::Prekey(_)
+            | Self::Message(_)
+            | Self::Received(_)
+            | Self::Understands(_) => None,
+        }
+    }
+}
+
+/// A change to store: a new value, or `None` to remove the row.
 pub type MailChange = (MailRow, Option<Vec<u8>>);
 
 impl MailExchange {
-    /// Takes back what was stored, once the members are set. What is over is to be removed.
-    pub fn restore(&mut self, now: UnixSeconds, mut rows: Vec<(MailRow, Vec<u8>)>) {
-        // Letters in the order of their sequences, or the later one would make the earlier one a replay;
-        // messages before what is remembered of them, for the same reason.
-        rows.sort_by_key(|(row, value)| {
-            let is_letter = matches!(row, MailRow::Letter(_));
-            (is_letter, is_letter.then(|| value.get(32..40).map(<[u8]>::to_vec)), row.clone())
-        });
+    /// Restores the keys that seal letters. Call this before [`restore`](Self::restore).
+    pub fn restore_storage_keys(&mut self, keys: &[StorageKey]) {
+        keys.iter().cloned().for_each(|key| self.rows.restore(key));
+    }
+
+    /// Restores the stored rows, once the members are set. Expired rows are removed, and unreadable ones stay
+    /// on the disk. Returns the number of unreadable rows.
+    pub fn restore(&mut self, now: UnixSeconds, mut rows: Vec<(MailRow, Vec<u8>)>) -> usize {
+        // Messages come before the memory of them, or they would be replays; letters come before their marks.
+        rows.sort_by(|(row, _), (other, _)| row.cmp(other));
+        let mut unreadable = 0;
         for (row, value) in rows {
+            let Some(value) = self.rows.open(&row, &value) else {
+                unreadable += 1;
+                continue;
+            };
             let kept = match &row {
                 MailRow::Filed(id) => {
-                    let until = value.first_chunk().map_or(0, |until| u32::from_be_bytes(*until));
-                    let from = value.last_chunk().copied().unwrap_or_default();
-                    self.filed.insert(*id, Remembered { until: UnixSeconds(until), from });
-                    until >= now.0
+                    let filing = Filing::decode(&value).filter(|filing| filing.until >= now);
+                    filing.map(|filing| self.filed.add(*id, filing)).is_some()
                 }
                 MailRow::Prekey(owner) => self.restore_prekey(owner, &value),
-                MailRow::Letter(id) => self.restore_letter(now, *id, value).is_ok(),
-                MailRow::Message(_) => self.restore_message(now, &value),
+                MailRow::Letter(id) => self.restore_letter(now, *id, &value),
+                MailRow::Message(_) => {
+                    self.restore_message(now, &value);
+                    false
+                }
                 MailRow::Received(id) => self.restore_received(now, *id, &value),
+                MailRow::Kept(id) => {
+                    unreadable += usize::from(!self.restore_kept(*id, &value));
+                    continue;
+                }
+                MailRow::Read(id) => self.restore_read(id, &value),
+                MailRow::Sent(id) => {
+                    unreadable += usize::from(!self.restore_sent(*id, &value));
+                    continue;
+                }
+                MailRow::Understands(member) => {
+                    self.members.contains(member) && self.understanding.insert(*member)
+                }
             };
             if !kept {
-                self.changes.push((row, None));
+                self.remove(row);
             }
         }
-        self.filed.retain(|_, filed| filed.until >= now);
+        unreadable
     }
 
-    fn restore_letter(&mut self, now: UnixSeconds, id: Digest, bytes: Vec<u8>) -> Result<(), &'static str> {
-        let (event, own) = self.check(&bytes, Freshness::Stored)?;
-        let life = if own { INBOX_LIFE } else { MAIL_LIFE };
-        if event.time.0.saturating_add(life) < now.0 {
-            return Err("expired");
+    /// Restores a letter to another member. A letter to this node is stored again, in today's format. Returns true
+    /// if the row is still needed.
+    fn restore_letter(&mut self, now: UnixSeconds, id: Digest, bytes: &[u8]) -> bool {
+        let Ok((event, own)) = self.judge(bytes) else { return false };
+        if event.time.0.saturating_add(INBOX_LIFE) < now.0 {
+            return false;
         }
-        if own { self.file(id, &event) } else { self.spool(&event, bytes) }
+        if own {
+            self.file(id, &event, event.time);
+            return false;
+        }
+        self.spool(&event, bytes).is_ok()
     }
 
-    /// What is to be stored by now.
-    pub fn take_changes(&mut self) -> Vec<MailChange> {
-        std::mem::take(&mut self.changes)
+    /// Returns the number of the next storage key if rows should be sealed with a new one.
+    #[must_use]
+    pub fn wants_storage_key(&self, now: UnixSeconds) -> Option<u32> {
+        self.rows.wants_new(now.0)
+    }
+
+    /// Seals all letters to this node with a new key, which the caller has already stored. Erase the former
+    /// keys once the next changes are durable.
+    pub fn use_storage_key(&mut self, key: StorageKey) {
+        self.rows.add(key);
+        self.rows.keep_last();
+        let rows: Vec<_> = self.kept_rows().chain(self.sent_rows()).collect();
+        self.changes.extend(rows);
+    }
+
+    pub(super) fn store(&mut self, row: MailRow, value: Vec<u8>) {
+        self.changes.push(PlainRow::open(row, value));
+    }
+
+    pub(super) fn remove(&mut self, row: MailRow) {
+        self.changes.push(PlainRow::removed(row));
+    }
+
+    /// Returns the changes to store, and clears them.
+    pub fn take_changes(&mut self, entropy: &mut StdRng) -> Vec<MailChange> {
+        let changes = mem::take(&mut self.changes);
+        changes.into_iter().filter_map(|change| self.rows.seal(change, entropy)).collect()
     }
 }

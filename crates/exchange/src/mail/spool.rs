@@ -1,49 +1,108 @@
 //! Letters to other members, kept until the recipient has them.
+//!
+//! Each member keeps the letters that their authors send it, and its own. Each author has a share of the room,
+//! so that nobody's letters keep those of others out.
 
-use jurat_bulletin::{Delivery, MAIL_LIFE, MailRefusal, PrivateEvent, PrivatePayload, UnixSeconds};
+use std::collections::BTreeMap;
+
+use jurat_bulletin::{PrivateEvent, PrivatePayload, PrivateRefusal, UnixSeconds};
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::PrivateCommitment;
 
-use super::{MailExchange, MailRow, entry_of};
+use super::{INBOX_LIFE, MailExchange, MailRefusal, MailRow, entry_of, shares::Shares};
 
-/// The latest letters of one recipient that it says it has and that this node did not spool.
+/// Maximum number of remembered letters that one recipient has reported and that this node did not keep.
 const MAX_FILED_ELSEWHERE: usize = 64;
 
 #[derive(Debug)]
 pub(super) struct Spooled {
+    author: [u8; 32],
     pub(super) recipient: [u8; 32],
+    /// A number that orders the author's letters as they were written.
+    sequence: u64,
     pub(super) until: UnixSeconds,
     pub(super) bytes: Vec<u8>,
     pub(super) order: Option<PrivateCommitment>,
 }
 
-impl MailExchange {
-    pub(super) fn spool(&mut self, event: &PrivateEvent, bytes: Vec<u8>) -> Result<(), &'static str> {
-        match self.mailboxes.deliver(event, event.time).map_err(reason)? {
-            Delivery::Spooled => self.keep_spooled(event, bytes),
-            Delivery::Again => return Err("delivered"),
+/// The letters that are waiting here for other members.
+#[derive(Debug, Default)]
+pub(super) struct Spool {
+    letters: BTreeMap<Digest, Spooled>,
+    shares: Shares,
+}
+
+impl Spool {
+    /// Returns true if there is room for `letters` more letters of an author with `bytes` bytes in all.
+    pub(super) fn has_room(&self, author: &VerifyingKey, letters: usize, bytes: usize) -> bool {
+        self.shares.has_room(author.as_bytes(), letters, bytes)
+    }
+
+    fn insert(&mut self, id: Digest, letter: Spooled) {
+        self.shares.add(letter.author, letter.bytes.len());
+        self.letters.insert(id, letter);
+    }
+
+    fn remove(&mut self, id: &Digest) {
+        if let Some(letter) = self.letters.remove(id) {
+            self.shares.subtract(&letter.author, letter.bytes.len());
         }
+    }
+
+    pub(super) fn get(&self, id: &Digest) -> Option<&Spooled> {
+        self.letters.get(id)
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&Digest, &Spooled)> {
+        self.letters.iter()
+    }
+
+    /// Removes letters that have waited long enough. Returns their ids.
+    pub(super) fn expire(&mut self, now: UnixSeconds) -> Vec<Digest> {
+        let over = self.letters.iter().filter(|(_, letter)| letter.until < now).map(|(id, _)| *id);
+        let over: Vec<Digest> = over.collect();
+        for id in &over {
+            self.remove(id);
+        }
+        over
+    }
+}
+
+impl MailExchange {
+    /// Keeps a letter to another member.
+    pub(super) fn spool(&mut self, event: &PrivateEvent, bytes: &[u8]) -> Result<(), MailRefusal> {
+        let PrivatePayload::Mail { recipient, .. } = &event.payload else {
+            return Err(PrivateRefusal::Schema.into());
+        };
+        if !self.spooled.has_room(&event.author, 1, bytes.len()) {
+            return Err(MailRefusal::MailboxFull);
+        }
+        self.counts.spooled += 1;
+        let letter = Spooled {
+            author: *event.author.as_bytes(),
+            recipient: *recipient,
+            sequence: event.sequence,
+            until: UnixSeconds(event.time.0.saturating_add(INBOX_LIFE)),
+            bytes: bytes.to_vec(),
+            order: entry_of(event),
+        };
+        self.spooled.insert(event.commitment, letter);
         Ok(())
     }
 
-    pub(super) fn keep_spooled(&mut self, event: &PrivateEvent, bytes: Vec<u8>) {
-        let PrivatePayload::Mail { recipient, .. } = &event.payload else { return };
-        self.spool_rules.note(event);
-        self.counts.spooled += 1;
-        let until = UnixSeconds(event.time.0.saturating_add(MAIL_LIFE));
-        let spooled = Spooled { recipient: *recipient, until, bytes, order: entry_of(event) };
-        self.spooled.insert(event.commitment, spooled);
-    }
-
-    /// The recipient of a letter says that it has it, over its own link.
-    pub fn filed_by(&mut self, recipient: &VerifyingKey, id: &Digest) {
-        if self.spooled.get(id).is_some_and(|spooled| spooled.recipient == *recipient.as_bytes()) {
-            self.mailboxes.acknowledge(recipient, id);
-            self.spooled.remove(id);
-            self.changes.push((MailRow::Letter(*id), None));
+    /// Handles a member's notice, sent over its own link, that it has a letter, has read it, or understands
+    /// messages in parts.
+    pub fn filed_by(&mut self, recipient: &VerifyingKey, id: &Digest, now: UnixSeconds) {
+        if self.has_said(recipient, id) || self.was_read_by(recipient, id, now) {
             return;
         }
-        // It may overtake the letter itself, which comes from another member.
+        if self.spooled.get(id).is_some_and(|letter| letter.recipient == *recipient.as_bytes()) {
+            self.spooled.remove(id);
+            self.remove(MailRow::Letter(*id));
+            self.was_delivered(id, now);
+            return;
+        }
+        // The notice may overtake the letter itself, which comes from another member.
         let filed = self.filed_elsewhere.entry(*recipient.as_bytes()).or_default();
         if !filed.contains(id) {
             filed.truncate(MAX_FILED_ELSEWHERE - 1);
@@ -51,46 +110,53 @@ impl MailExchange {
         }
     }
 
-    /// Whether the recipient of a letter to another member has said that it has it. Once is enough: a letter
-    /// that was noted is a replay when it comes again.
-    pub(super) fn was_filed(&mut self, event: &PrivateEvent) -> bool {
+    /// Returns true if the recipient of a letter to another member has reported that it has the letter.
+    pub(super) fn was_filed(&self, event: &PrivateEvent) -> bool {
         let PrivatePayload::Mail { recipient, .. } = &event.payload else { return false };
-        let filed = self.filed_elsewhere.get_mut(recipient);
-        let place = filed.and_then(|filed| {
-            let place = filed.iter().position(|id| *id == event.commitment)?;
-            filed.remove(place)
-        });
-        if place.is_some() {
-            self.spool_rules.note(event);
-        }
-        place.is_some()
+        self.filed_elsewhere.get(recipient).is_some_and(|filed| filed.contains(&event.commitment))
     }
 
-    /// Whether a letter waits here for another member.
+    /// Returns true if a letter is waiting here for another member.
     #[must_use]
     pub fn waits(&self, id: &Digest) -> bool {
-        self.spooled.contains_key(id)
+        self.spooled.get(id).is_some()
     }
 
-    /// The events that wait for a member.
+    /// Returns a letter that is waiting here for another member.
+    #[must_use]
+    pub fn letter(&self, id: &Digest) -> Option<&[u8]> {
+        self.spooled.get(id).map(|letter| &*letter.bytes)
+    }
+
+    /// Returns the letters that a member should have from this node: those to it and, to be kept for their
+    /// recipients, those that this node wrote. Each author's letters are in the order in which they were
+    /// written.
+    #[must_use]
+    pub fn letters_for(&self, member: &VerifyingKey, with_own: bool) -> Vec<Digest> {
+        let own = *self.key.verifying_key().as_bytes();
+        let wanted =
+            |letter: &Spooled| letter.recipient == *member.as_bytes() || with_own && letter.author == own;
+        let wanted = self.spooled.iter().filter(|(_, letter)| wanted(letter));
+        // The letters to the member itself come first.
+        let place =
+            |letter: &Spooled| (letter.recipient != *member.as_bytes(), letter.author, letter.sequence);
+        let mut wanted: Vec<_> = wanted.map(|(id, letter)| (place(letter), *id)).collect();
+        wanted.sort_unstable();
+        wanted.into_iter().map(|(_, id)| id).collect()
+    }
+
+    /// Returns the events that are waiting for a member.
     pub fn waiting_for(&self, recipient: &VerifyingKey) -> impl Iterator<Item = &Vec<u8>> {
         let key = *recipient.as_bytes();
-        self.spooled.values().filter(move |spooled| spooled.recipient == key).map(|spooled| &spooled.bytes)
+        self.spooled
+            .iter()
+            .filter(move |(_, letter)| letter.recipient == key)
+            .map(|(_, letter)| &letter.bytes)
     }
 
-    /// How many letters wait for other members, all together: for whom is nobody's business.
+    /// Number of letters waiting for other members, all together: nobody needs to know for whom.
     #[must_use]
     pub fn spooled(&self) -> usize {
-        self.spooled.len()
-    }
-}
-
-const fn reason(refusal: MailRefusal) -> &'static str {
-    match refusal {
-        MailRefusal::NotMail => "schema",
-        MailRefusal::Expired { .. } => "expired",
-        MailRefusal::PairWaiting { .. } => "pair_waiting",
-        MailRefusal::Full { .. } => "mailbox_full",
-        MailRefusal::NoRoom { .. } => "no_room",
+        self.spooled.letters.len()
     }
 }

@@ -2,17 +2,19 @@
 
 mod keeping;
 mod messages;
+mod reading;
 mod refusals;
+mod waiting;
 
-use jurat_bulletin::MAIL_LIFE;
-use jurat_crypto::{NetworkId, SealingKey};
+use jurat_bulletin::{Message, mail_payload, sign_private};
+use jurat_crypto::{Letter, LetterId, NetworkId, SealingKey, seal};
 use jurat_log::LeafIndex;
-use rand::SeedableRng;
+use rand::{SeedableRng, rngs::StdRng};
 
 use super::*;
-use crate::LedgerError;
+use crate::{LedgerError, StorageKey};
 
-/// Where a commitment is in a log of these.
+/// Returns a function that finds the place of a commitment in a log of these.
 fn in_log(
     log: &[PrivateCommitment],
 ) -> impl Fn(&PrivateCommitment) -> Result<Option<LeafIndex>, LedgerError> {
@@ -29,7 +31,38 @@ struct Member {
     key: VerifyingKey,
 }
 
-/// Members who know each other's prekeys.
+/// Size of an event's fields before its payload, in bytes: author, sequence, time, signature.
+const EVENT_HEADER: usize = 32 + 8 + 4 + 64;
+
+/// A letter that was sent, with its first event.
+struct Written {
+    id: Digest,
+    event: Vec<u8>,
+    order: Option<PrivateCommitment>,
+}
+
+impl Member {
+    /// Receives a letter from its author.
+    fn arrive(&mut self, letter: &[u8], now: UnixSeconds) -> Arrival {
+        let author = letter.first_chunk().and_then(|author| VerifyingKey::from_bytes(*author).ok());
+        self.mail.arrive(&author.unwrap_or(self.key), letter, now)
+    }
+
+    /// Receives another member's notice that it has a letter.
+    fn filed_by(&mut self, recipient: &VerifyingKey, id: &Digest) {
+        self.mail.filed_by(recipient, id, UnixSeconds(NOW));
+    }
+
+    fn take_changes(&mut self) -> Vec<MailChange> {
+        self.mail.take_changes(&mut StdRng::seed_from_u64(5))
+    }
+}
+
+fn storage_key(number: u32) -> StorageKey {
+    StorageKey { number, key: Digest::of(&number.to_be_bytes()).as_bytes().to_owned().into() }
+}
+
+/// Creates members who know each other's prekeys.
 fn members<const N: usize>() -> [Member; N] {
     let mut members: [Member; N] = std::array::from_fn(|i| {
         let key = SigningKey::from_seed(&[u8::try_from(i).unwrap(); 32]);
@@ -40,6 +73,7 @@ fn members<const N: usize>() -> [Member; N] {
     for (i, member) in members.iter_mut().enumerate() {
         member.mail.set_members(true, keys.iter());
         member.mail.publish(SealingKey::from_bytes(&[100 + u8::try_from(i).unwrap(); 32]), UnixSeconds(NOW));
+        member.mail.use_storage_key(storage_key(NOW));
     }
     let prekeys: Vec<Vec<u8>> =
         members.iter().flat_map(|member| member.mail.prekeys().collect::<Vec<_>>()).collect();
@@ -61,19 +95,27 @@ fn send_as(
     content: &str,
     second: u32,
     ordered: bool,
-) -> Result<SentLetter, NotSent> {
+) -> Result<Written, NotSent> {
     let mut entropy = StdRng::seed_from_u64(u64::from(second));
-    from.mail.send(to, content.as_bytes(), ordered, u64::from(second) * 1000, &mut entropy)
+    let message = Outgoing { content: content.as_bytes(), ordered, ..Outgoing::default() };
+    let SentLetter { id, order, .. } =
+        from.mail.send(to, &message, u64::from(second) * 1000, &mut entropy)?;
+    Ok(Written { id, event: from.mail.letter(&id).unwrap_or_default().to_vec(), order })
 }
 
-/// What waits, with nothing in the log.
+/// Returns the unread letters, with nothing in the log.
 fn inbox(member: &Member) -> Vec<WaitingLetter> {
-    member.mail.inbox(in_log(&[])).unwrap()
+    let mut letters = member.mail.letters(in_log(&[])).unwrap();
+    letters.retain(|letter| letter.read.is_none());
+    letters
 }
 
 fn read(member: &Member) -> Vec<String> {
-    let content =
-        |letter: WaitingLetter| String::from_utf8(letter.opened.unwrap().letter.content.to_vec()).unwrap();
+    let content = |letter: WaitingLetter| {
+        let content = member.mail.content(&letter.id).unwrap();
+        assert_eq!(letter.length, content.len());
+        String::from_utf8(content.to_vec()).unwrap()
+    };
     inbox(member).into_iter().map(content).collect()
 }
 
@@ -81,23 +123,23 @@ fn read(member: &Member) -> Vec<String> {
 fn a_letter_is_spooled_by_all_and_filed_once_by_its_recipient() {
     let [mut ann, mut ben, mut eve] = members();
     let event = send(&mut ann, &ben.key, "meet me", NOW).unwrap();
-    assert_eq!(eve.mail.arrive(&event, UnixSeconds(NOW)), Arrival::Spooled);
+    assert_eq!(eve.arrive(&event, UnixSeconds(NOW)), Arrival::Spooled);
     assert!(inbox(&eve).is_empty());
     assert_eq!(eve.mail.waiting_for(&ben.key).count(), 1);
     let id = Digest::of(&event);
     for _ in 0..3 {
-        assert_eq!(ben.mail.arrive(&event, UnixSeconds(NOW + 1)), Arrival::Filed(id));
+        assert_eq!(ben.arrive(&event, UnixSeconds(NOW + 1)), Arrival::Filed(id));
     }
     assert_eq!(read(&ben), ["meet me"]);
     assert_eq!(inbox(&ben)[0].from, ann.key);
-    // Nobody but the recipient ends its waiting.
-    eve.mail.filed_by(&ann.key, &id);
+    // Only the recipient can end the waiting of a letter.
+    eve.filed_by(&ann.key, &id);
     assert_eq!(eve.mail.waiting_for(&ben.key).count(), 1);
-    eve.mail.filed_by(&ben.key, &id);
+    eve.filed_by(&ben.key, &id);
     assert_eq!(eve.mail.waiting_for(&ben.key).count(), 0);
     assert!(ben.mail.forget(&id) && !ben.mail.forget(&id));
-    // What was read does not come back.
-    assert_eq!(ben.mail.arrive(&event, UnixSeconds(NOW + 2)), Arrival::Filed(id));
+    // A letter that was erased does not come back.
+    assert_eq!(ben.arrive(&event, UnixSeconds(NOW + 2)), Arrival::Filed(id));
     assert!(inbox(&ben).is_empty());
     assert_eq!(ben.mail.counts().filed, 1);
 }
@@ -108,8 +150,8 @@ fn letters_of_one_second_are_read_in_the_order_they_were_written() {
     let texts: Vec<String> = (0..6).map(|i| i.to_string()).collect();
     for text in &texts {
         let sent = send_as(&mut ann, &ben.key, text, NOW, false).unwrap();
-        assert_eq!(ben.mail.arrive(&sent.event, UnixSeconds(NOW)), Arrival::Filed(sent.id));
-        ann.mail.filed_by(&ben.key, &sent.id);
+        assert_eq!(ben.arrive(&sent.event, UnixSeconds(NOW)), Arrival::Filed(sent.id));
+        ann.filed_by(&ben.key, &sent.id);
     }
     assert_eq!(read(&ben), texts);
 }
@@ -118,53 +160,33 @@ fn letters_of_one_second_are_read_in_the_order_they_were_written() {
 fn what_is_stored_is_there_after_a_restart_and_nothing_of_it_is_readable() {
     let [mut ann, mut ben, mut eve] = members();
     let event = send(&mut ann, &ben.key, "a secret that nobody else reads", NOW).unwrap();
-    eve.mail.arrive(&event, UnixSeconds(NOW));
-    ben.mail.arrive(&event, UnixSeconds(NOW));
+    eve.arrive(&event, UnixSeconds(NOW));
+    ben.arrive(&event, UnixSeconds(NOW));
     let [ann_key, ben_key, eve_key] = [&ann, &ben, &eve].map(|member| member.key);
     for member in [&mut ann, &mut ben, &mut eve] {
         let rows: Vec<_> =
-            member.mail.take_changes().into_iter().filter_map(|(row, value)| Some((row, value?))).collect();
+            member.take_changes().into_iter().filter_map(|(row, value)| Some((row, value?))).collect();
         assert!(rows.iter().all(|(_, value)| !value.windows(6).any(|part| part == b"secret")));
         let mut again = MailExchange::new(member.mail.rules, member.mail.key.clone());
         again.set_members(true, [&ann_key, &ben_key, &eve_key].into_iter());
         std::mem::swap(&mut again.ring, &mut member.mail.ring);
-        again.restore(UnixSeconds(NOW + 60), rows);
-        assert_eq!(again.take_changes(), [], "nothing is over");
+        again.restore_storage_keys(&[storage_key(NOW)]);
+        assert_eq!(again.restore(UnixSeconds(NOW + 60), rows), 0);
         member.mail = again;
+        assert_eq!(member.take_changes(), [], "nothing is over");
     }
     assert_eq!(read(&ben), ["a secret that nobody else reads"]);
     assert_eq!(ann.mail.waiting_for(&ben.key).count() + eve.mail.waiting_for(&ben.key).count(), 2);
-    assert_eq!(ben.mail.arrive(&event, UnixSeconds(NOW + 61)), Arrival::Filed(Digest::of(&event)));
+    assert_eq!(ben.arrive(&event, UnixSeconds(NOW + 61)), Arrival::Filed(Digest::of(&event)));
     assert_eq!(read(&ben).len(), 1);
-    // An hour later it waits nowhere; its reader has a week.
+    // A week later the letter waits nowhere, but its reader has all the time in the world.
     for member in [&mut ann, &mut ben, &mut eve] {
-        member.mail.wake(UnixSeconds(NOW + MAIL_LIFE + 1));
+        member.mail.wake(UnixSeconds(NOW + INBOX_LIFE + 1));
     }
     assert_eq!(ann.mail.waiting_for(&ben.key).count() + eve.mail.waiting_for(&ben.key).count(), 0);
     assert_eq!(read(&ben).len(), 1);
-    ben.mail.wake(UnixSeconds(NOW + INBOX_LIFE + 1));
-    assert!(inbox(&ben).is_empty());
-}
-
-#[test]
-fn one_letter_of_a_pair_waits_and_two_for_a_recipient() {
-    let [mut ann, mut ben, mut eve, dan] = members();
-    for (from, second) in [(&mut ann, NOW), (&mut ben, NOW + 1)] {
-        let event = send(from, &dan.key, "hello", second).unwrap();
-        assert_eq!(eve.mail.arrive(&event, UnixSeconds(NOW + 1)), Arrival::Spooled);
-    }
-    assert!(matches!(
-        send(&mut ann, &dan.key, "again", NOW + 2),
-        Err(NotSent::Mail(MailRefusal::PairWaiting { .. }))
-    ));
-    assert!(matches!(
-        send(&mut eve, &dan.key, "third", NOW + 2),
-        Err(NotSent::Mail(MailRefusal::Full { .. }))
-    ));
-    // To another it can be sent, and after an hour to the same.
-    send(&mut ann, &eve.key, "elsewhere", NOW + 3).unwrap();
-    ann.mail.wake(UnixSeconds(NOW + MAIL_LIFE + 2));
-    send(&mut ann, &dan.key, "again", NOW + MAIL_LIFE + 3).unwrap();
+    ben.mail.wake(UnixSeconds(NOW + 50 * INBOX_LIFE));
+    assert_eq!(read(&ben).len(), 1);
 }
 
 #[test]
@@ -174,12 +196,12 @@ fn letters_that_are_forged_stale_or_for_other_keys_are_not_filed() {
     for bit in (0..event.len() * 8).step_by(97) {
         let mut altered = event.clone();
         altered[bit / 8] ^= 1 << (bit % 8);
-        assert_eq!(ben.mail.arrive(&altered, UnixSeconds(NOW)), Arrival::Refused);
-        assert_eq!(ben.mail.arrive(&event[..bit / 8], UnixSeconds(NOW)), Arrival::Refused);
+        assert_eq!(ben.arrive(&altered, UnixSeconds(NOW)), Arrival::Refused);
+        assert_eq!(ben.arrive(&event[..bit / 8], UnixSeconds(NOW)), Arrival::Refused);
     }
-    assert_eq!(ben.mail.arrive(&event, UnixSeconds(NOW + 3601)), Arrival::Refused);
-    assert_eq!(ben.mail.arrive(&event, UnixSeconds(NOW - 121)), Arrival::Refused);
-    // Eve signs Ann's ciphertext: it is filed away unread, and Eve is told what she would be told anyway.
+    assert_eq!(ben.arrive(&event, UnixSeconds(NOW + INBOX_LIFE + 1)), Arrival::Refused);
+    assert_eq!(ben.arrive(&event, UnixSeconds(NOW - 121)), Arrival::Refused);
+    // Eve signs Ann's ciphertext. The letter is filed unread, and Eve gets the same answer as anybody.
     let PrivatePayload::Mail { ciphertext, .. } = PrivatePayload::parse(&event[EVENT_HEADER..]).unwrap()
     else {
         panic!("mail")
@@ -187,14 +209,14 @@ fn letters_that_are_forged_stale_or_for_other_keys_are_not_filed() {
     let payload = mail_payload(&ben.key, &ciphertext, None);
     let network = eve.mail.rules.network;
     let stolen = sign_private(&eve.mail.key, network, 1, UnixSeconds(NOW), &payload).unwrap();
-    assert!(matches!(ben.mail.arrive(&stolen, UnixSeconds(NOW)), Arrival::Filed(_)));
+    assert!(matches!(ben.arrive(&stolen, UnixSeconds(NOW)), Arrival::Filed(_)));
     assert!(inbox(&ben).is_empty());
     assert_eq!(ben.mail.counts().refused["sealed"], 1);
-    // A stranger's is not taken at all.
+    // A stranger's letter is refused.
     let stranger = SigningKey::from_seed(&[77; 32]);
     let strange = sign_private(&stranger, network, 1, UnixSeconds(NOW), &payload).unwrap();
-    assert_eq!(ben.mail.arrive(&strange, UnixSeconds(NOW)), Arrival::Refused);
-    assert_eq!(ben.mail.arrive(&event, UnixSeconds(NOW)), Arrival::Filed(Digest::of(&event)));
+    assert_eq!(ben.arrive(&strange, UnixSeconds(NOW)), Arrival::Refused);
+    assert_eq!(ben.arrive(&event, UnixSeconds(NOW)), Arrival::Filed(Digest::of(&event)));
     assert_eq!(read(&ben), ["good"]);
     assert!(matches!(send(&mut eve, &stranger.verifying_key(), "x", NOW), Err(NotSent::Nobody)));
 }
@@ -203,8 +225,7 @@ fn letters_that_are_forged_stale_or_for_other_keys_are_not_filed() {
 fn a_letter_does_not_show_how_long_it_is() {
     let [mut ann, ben] = members();
     let lengths = [(0, 1), (1, 20), (2, 150)].map(|(hours, length)| {
-        let second = NOW + hours * (MAIL_LIFE + 1);
-        ann.mail.wake(UnixSeconds(second));
+        let second = NOW + hours * 3_600;
         send(&mut ann, &ben.key, &"x".repeat(length), second).unwrap().len()
     });
     assert_eq!(lengths[0], lengths[1]);
@@ -228,7 +249,7 @@ fn prekeys_are_replaced_by_later_ones_of_members_only() {
     forged[..32].fill(9);
     assert_eq!(ann.mail.learn_prekey(&forged, later), Err("prekey_of_nobody"));
     let event = send(&mut ann, &ben.key, "to the new key", later.0).unwrap();
-    ben.mail.arrive(&event, later);
+    ben.arrive(&event, later);
     assert_eq!(read(&ben), ["to the new key"]);
 }
 
@@ -238,33 +259,32 @@ fn a_letter_that_asks_for_it_is_shown_once_its_own_commitment_is_in_the_log() {
     let sent = send_as(&mut ann, &ben.key, "first come, first served", NOW, true).unwrap();
     let order = sent.order.unwrap();
     assert_eq!(order.commitment, Digest::of(&sent.event));
-    assert_eq!(ben.mail.arrive(&sent.event, UnixSeconds(NOW)), Arrival::Filed(sent.id));
-    assert_eq!(eve.mail.arrive(&sent.event, UnixSeconds(NOW)), Arrival::Spooled);
-    // Whoever holds it knows what is to be ordered, though its sender may be gone.
+    assert_eq!(ben.arrive(&sent.event, UnixSeconds(NOW)), Arrival::Filed(sent.id));
+    assert_eq!(eve.arrive(&sent.event, UnixSeconds(NOW)), Arrival::Spooled);
+    // Each member that holds the letter knows its commitment, even if the sender is gone.
     for holder in [&ann, &ben, &eve] {
         assert_eq!(holder.mail.orders().collect::<Vec<_>>(), [order]);
     }
     let PrivateCommitment { commitment, tag } = order;
     let other = Digest::of(b"other");
     let others = [PrivateCommitment { commitment: other, tag }, PrivateCommitment { commitment, tag: other }];
-    assert!(ben.mail.inbox(in_log(&others)).unwrap().is_empty(), "another's commitment is none to it");
+    assert!(ben.mail.letters(in_log(&others)).unwrap().is_empty(), "another's commitment is none to it");
     let log = [others[0], order];
-    let letters = ben.mail.inbox(in_log(&log)).unwrap();
+    let letters = ben.mail.letters(in_log(&log)).unwrap();
     assert_eq!(letters[0].ordered, Some((order, LeafIndex::new(1).unwrap())));
-    // Two that are alike have nothing in common.
-    ann.mail.filed_by(&ben.key, &sent.id);
+    // The entries of two identical letters have nothing in common.
+    ann.filed_by(&ben.key, &sent.id);
     let again =
         send_as(&mut ann, &ben.key, "first come, first served", NOW + 1, true).unwrap().order.unwrap();
     assert!(again.commitment != commitment && again.tag != tag);
-    // It is restored as what it was, and expires like others; the log stays as it is.
+    // The letter is restored as it was, and expires like others; the log stays as it is.
     let rows: Vec<_> =
-        eve.mail.take_changes().into_iter().filter_map(|(row, value)| Some((row, value?))).collect();
+        eve.take_changes().into_iter().filter_map(|(row, value)| Some((row, value?))).collect();
     let mut restored = MailExchange::new(eve.mail.rules, eve.mail.key.clone());
     restored.set_members(true, [&ann.key, &ben.key, &eve.key].into_iter());
     restored.restore(UnixSeconds(NOW + 60), rows);
     assert_eq!(restored.orders().collect::<Vec<_>>(), [order]);
-    restored.wake(UnixSeconds(NOW + MAIL_LIFE + 1));
-    ben.mail.wake(UnixSeconds(NOW + INBOX_LIFE + 1));
+    restored.wake(UnixSeconds(NOW + INBOX_LIFE + 1));
+    assert!(ben.mail.has_read(&sent.id, UnixSeconds(NOW)));
     assert_eq!(restored.orders().chain(ben.mail.orders()).count(), 0);
-    assert!(ben.mail.inbox(in_log(&log)).unwrap().is_empty());
 }

@@ -1,4 +1,4 @@
-//! What a hostile member can do, who has all keys of the epoch and its own MLS.
+//! Attacks by a hostile member, who has all keys of the epoch and its own MLS implementation.
 
 use jurat_crypto::{NetworkId, SigningKey};
 use openmls::prelude::{
@@ -18,7 +18,7 @@ use crate::{
     provider::capabilities,
 };
 
-/// The rest of building a commit.
+/// Finishes the building of a commit.
 macro_rules! finish {
     ($duel:ident, $provider:ident, $builder:ident) => {
         $builder
@@ -64,7 +64,7 @@ impl Duel {
         self.villain.cover(&inner.tls_serialize_detached().unwrap(), [9; 32]).unwrap()
     }
 
-    /// The log decides for the villain's commit, and the victim gets it.
+    /// Lets the log decide for the villain's commit, and gives it to the victim.
     fn judged(mut self, commit: &MlsMessageOut) -> Stopped {
         let message = self.covered(commit);
         let commitment = message_commitment(&message);
@@ -72,7 +72,7 @@ impl Duel {
         assert!(matches!(self.victim.receive(&message), Ok(Delivery::Waiting)));
         let epoch = self.victim.epoch();
         let stopped = self.victim.decide(1, tag, commitment).unwrap_err();
-        // The gate is stopped for good, in the epoch before, and says so.
+        // The gate has stopped for good, in the previous epoch, and reports the reason.
         assert_eq!((self.victim.epoch(), self.victim.stopped()), (epoch, Some(stopped)));
         let reread = Gate::from_bytes(&self.victim.to_bytes()).unwrap();
         assert_eq!(reread.stopped(), Some(stopped));
@@ -184,7 +184,7 @@ fn what_is_covered_well_but_made_badly_is_refused_and_changes_nothing() {
     }
     assert!(duel.victim.to_bytes() == state);
 
-    // In the name of another member, or of none.
+    // The message names another member, or none.
     for name in [key(7).verifying_key(), *duel.victim.me()] {
         let keys = &duel.villain.keys;
         let message = cover(&inner, duel.villain.id, duel.villain.network, keys, &name, [9; 32]).unwrap();
@@ -240,7 +240,7 @@ fn an_own_commit_whose_state_was_lost_stops_the_gate() {
     let proposed = duel.villain.rotate(&duel.key, &mut duel.entropy).unwrap();
     let mut restored = Gate::from_bytes(&kept).unwrap();
     assert!(matches!(restored.decide(1, proposed.tag, proposed.commitment), Ok(Decision::Waiting)));
-    // Its message, come back from others, can't help: MLS keeps no copy of the keys in it.
+    // Getting its own message back from others does not help: MLS keeps no copy of the keys in it.
     assert_eq!(restored.receive(&proposed.message).unwrap_err(), Refusal::Stopped(Stopped::Lost));
     assert_eq!(restored.stopped(), Some(Stopped::Lost));
 }

@@ -1,4 +1,4 @@
-//! Whatever order messages come in, and whoever proposes at once: members of a gate agree.
+//! Members of a gate agree, in whatever order messages arrive and however many propose changes at once.
 
 use crate::circle::{Person, circle, logged};
 use jurat_crypto::{Digest, VerifyingKey};
@@ -11,12 +11,12 @@ const PEOPLE: u8 = 5;
 enum Step {
     Post(usize),
     Rotate(usize),
-    /// The first who is not in the gate, if anybody.
+    /// A member invites the first person who is not in the gate, if there is one.
     Invite(usize),
     Remove(usize, usize),
-    /// The log gets the proposal of this one, if there is one that it does not have.
+    /// The log gets the proposal of this person, if there is one that it does not have.
     Order(usize),
-    /// One reads some messages, chosen by a number, and the log if that is odd.
+    /// A person reads some messages, chosen by a number, and also the log if the number is odd.
     Read(usize, u64),
     Restart(usize),
 }
@@ -34,19 +34,19 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// The network: everything that was sent, in the order in which it was.
+/// The network: everything that was sent, in order.
 struct World {
     people: Vec<Person>,
     log: Vec<(CommitTag, Digest)>,
     messages: Vec<Vec<u8>>,
-    /// Invitations, who sent them and for whom they are.
+    /// Invitations, with their senders and recipients.
     invitations: Vec<(Invitation, usize, usize)>,
     posts: Vec<Posted>,
-    /// The epoch in which each got into the gate, the last time.
+    /// The epoch in which each person last joined the gate.
     since: Vec<u64>,
 }
 
-/// A post, and who was in the gate when it was made.
+/// A post, with the members of the gate at the time.
 struct Posted {
     author: VerifyingKey,
     epoch: u64,
@@ -94,7 +94,7 @@ impl World {
                 else {
                     return;
                 };
-                // Who was removed but does not know it is no guest yet.
+                // A person who was removed but does not know it yet can't be a guest.
                 if self.is_member(guest) || guest == by {
                     return;
                 }
@@ -186,7 +186,7 @@ impl World {
         self.people.iter().map(|person| person.gate.as_ref().map(Gate::epoch)).collect()
     }
 
-    /// Everybody gets everything, as often as it takes.
+    /// Delivers everything to everybody, as often as it takes.
     fn settle(&mut self) {
         loop {
             let before = self.epochs();
@@ -226,13 +226,14 @@ proptest! {
             prop_assert_eq!(world.people[who].epoch(), epoch);
             prop_assert_eq!(world.people[who].gate().members(), listed.clone());
             prop_assert!(world.people[who].gate().stopped().is_none());
-            // The cover's key and the tags are exported secrets of the epoch: whoever opens this has them.
+            // The cover's key and the tags are exported secrets of the epoch, so a person who can open this has
+            // them.
             if who != first {
                 prop_assert_eq!(world.people[who].reads(&probe), "probe");
             }
         }
         for (who, person) in world.people.iter().enumerate() {
-            // Each reads once what was said while they were in the gate, and nothing else.
+            // Each person reads the posts from their time in the gate once, and nothing else.
             let mut read = person.read.iter().map(number).collect::<Vec<_>>();
             read.sort_unstable();
             let all = read.len();
@@ -251,7 +252,7 @@ proptest! {
     }
 }
 
-/// Which post it is; the probe comes last.
+/// Returns the number of a post; the probe comes last.
 fn number(post: &Post) -> usize {
     let text = str::from_utf8(&post.content).unwrap();
     text.parse().unwrap_or(usize::MAX)

@@ -76,7 +76,7 @@ impl Person {
         Ok(delivery)
     }
 
-    /// What the next unread post says.
+    /// Returns the text of the next unread post.
     pub(crate) fn reads(&mut self, message: &[u8]) -> String {
         match self.receive(message) {
             Ok(Delivery::Post(post)) => String::from_utf8(post.content.to_vec()).unwrap(),
@@ -84,7 +84,7 @@ impl Person {
         }
     }
 
-    /// Reads the log from where the gate is until nothing decides any more.
+    /// Reads the log from the gate's place on until no entry decides anything any more.
     pub(crate) fn follow(&mut self, log: &[(CommitTag, Digest)]) -> Vec<Advance> {
         let mut advances = Vec::new();
         loop {
@@ -107,7 +107,7 @@ impl Person {
         self.gate = Some(self.packages.join(invitation, &from.id(), logged).unwrap());
     }
 
-    /// As after a restart.
+    /// Restores the state from its bytes, as after a restart.
     pub(crate) fn restart(&mut self) {
         if let Some(gate) = self.gate.take() {
             let state = gate.to_bytes();
@@ -123,7 +123,7 @@ pub(crate) fn logged(proposed: &Proposed) -> (CommitTag, Digest) {
     (proposed.tag, proposed.commitment)
 }
 
-/// A gate of so many people, and the log that made it.
+/// Creates a gate with `size` people, and the log that made it.
 pub(crate) fn circle(size: u8) -> (Vec<Person>, Vec<(CommitTag, Digest)>) {
     let mut people: Vec<_> = (1..=size).map(Person::new).collect();
     let mut log = Vec::new();

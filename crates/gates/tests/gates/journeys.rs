@@ -1,4 +1,4 @@
-//! What members of a gate can do, and what they see.
+//! Everything that members of a gate can do and see.
 
 use crate::circle::{NOW, Person, circle, logged, network};
 use jurat_gates::*;
@@ -34,7 +34,7 @@ fn the_first_commit_in_the_log_ends_the_epoch_whoever_made_it() {
     let proposals: Vec<_> = people.iter_mut().map(Person::rotate).collect();
     log.extend([1, 0, 2].map(|who: usize| logged(&proposals[who])));
 
-    // 0 has all commits beforehand, 1 none, 2 gets the winner's after the log.
+    // Person 0 has all commits beforehand, 1 has none, and 2 gets the winner's after the log.
     for proposed in &proposals[1..] {
         assert!(matches!(people[0].receive(&proposed.message), Ok(Delivery::Waiting)));
     }
@@ -46,7 +46,7 @@ fn the_first_commit_in_the_log_ends_the_epoch_whoever_made_it() {
     assert_eq!((advance.epoch, advance.by), (2, people[1].id()));
     assert_eq!(people[2].receive(&proposals[1].message).unwrap_err(), Refusal::Decided(1));
 
-    // Whoever lost tries again.
+    // The people whose commits lost try again.
     assert!(people.iter_mut().all(|person| person.epoch() == 2 && person.gate().proposed().is_none()));
     let again = people[2].rotate();
     log.push(logged(&again));
@@ -78,7 +78,7 @@ fn whoever_was_away_for_epochs_comes_back_and_reads_everything() {
     posts.push(people[0].post("now"));
 
     let away = &mut people[2];
-    // The newest first: the worst order.
+    // The newest messages come first, which is the worst order.
     for message in posts.iter().rev().chain(commits.iter().rev()) {
         away.receive(message).unwrap();
         away.restart();
@@ -129,7 +129,7 @@ fn who_joins_reads_nothing_before_and_who_leaves_nothing_after() {
     let message = people[0].post("welcome");
     assert_eq!(guest.reads(&message), "welcome");
 
-    // 1 gets the commit by which the guest came only now, and reads what waited for it.
+    // Person 1 gets the commit that added the guest only now, and reads the post that was waiting for it.
     assert!(matches!(people[1].receive(&message), Ok(Delivery::Waiting)));
     people[1].receive(&proposed.message).unwrap();
     let advance = people[1].follow(&log).remove(0);
@@ -154,7 +154,7 @@ fn who_joins_reads_nothing_before_and_who_leaves_nothing_after() {
     let post = guest.gate.as_mut().unwrap().post(b"still here", &guest.key, &mut guest.entropy);
     assert_eq!(post.unwrap_err(), GateError::Closed);
 
-    // Who joins again, and keeps its state when it is removed, opens nothing that comes then.
+    // A person who joins again, and keeps the state when removed, can't open later messages.
     let proposed = people[0].invite(&[&guest]);
     log.push(logged(&proposed));
     let invitation = people[0].follow(&log).remove(0).invitation.unwrap();
@@ -223,11 +223,12 @@ fn packages_are_used_once_but_for_the_last_resort() {
         assert_eq!(node.packages.offered(NOW).count(), left);
         let message = host.post("in");
         assert_eq!(node.reads(&message), "in");
-        // The same invitation again: the one-use package's keys are gone.
+        // The same invitation fails the second time, because the keys of the package are gone, unless it was
+        // one of last resort.
         let again = node.packages.join(&invitation, &host.id(), Some(log[0]));
         assert_eq!(again.is_ok(), last_resort, "{again:?}");
     }
-    // Refilled, and renewed in time; what is long over is erased.
+    // Packages are refilled, and renewed in time; those that expired long ago are erased.
     assert!(node.packages.refill(NOW, &node.key, &mut node.entropy).unwrap());
     assert!(!node.packages.refill(NOW, &node.key, &mut node.entropy).unwrap());
     assert_eq!(node.packages.offered(NOW).count(), total);

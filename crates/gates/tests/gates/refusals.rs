@@ -1,4 +1,4 @@
-//! What a gate does not take, and what its members can't do.
+//! Messages that a gate refuses, and requests that its members can't make.
 
 use crate::circle::{NOW, Person, circle, logged, network};
 use jurat_crypto::{Digest, NetworkId};
@@ -18,7 +18,7 @@ fn a_message_that_was_touched_is_refused_wherever_it_was() {
             let mut touched = message.clone();
             touched[position] ^= 1;
             match people[1].receive(&touched) {
-                // Of a higher epoch nobody can tell yet.
+                // Nobody can tell yet whether a message of a later epoch is genuine.
                 Ok(Delivery::Waiting) | Err(Refusal::NoKeys { .. }) => assert!((32..40).contains(&position)),
                 Err(Refusal::OtherGate) => assert!(position < 32),
                 Err(Refusal::Format(3 | 0)) => assert_eq!(position, 40),
@@ -37,7 +37,7 @@ fn a_message_that_was_touched_is_refused_wherever_it_was() {
 fn strangers_and_other_gates_are_not_heard() {
     let (mut people, _) = circle(2);
     let (mut others, _) = circle(2);
-    // The same people, the same entropy, even the same gate: only their network is another.
+    // People, entropy and even the gate's id are the same: only the network differs.
     assert_eq!(others[0].gate().id(), people[0].gate().id());
     let mut third = Person::new(7);
     third.create();
@@ -47,7 +47,7 @@ fn strangers_and_other_gates_are_not_heard() {
     renamed[..32].copy_from_slice(people[0].gate().id().0.as_bytes());
     renamed[32..40].copy_from_slice(&1_u64.to_be_bytes());
     assert_eq!(people[0].receive(&renamed).unwrap_err(), Refusal::Forged);
-    // Another reference than the sender's own, though the rest is whole.
+    // The reference is not the sender's, though the rest is whole.
     let post = people[0].post("mine");
     let mut foreign = post.clone();
     foreign[73..105].copy_from_slice(&message[73..105]);
@@ -58,14 +58,14 @@ fn strangers_and_other_gates_are_not_heard() {
 fn entries_that_are_not_of_the_epoch_decide_nothing() {
     let (mut people, log) = circle(2);
     let proposed = people[0].rotate();
-    // Whoever sees the entry before it is ordered can't put another in its place.
+    // Someone who sees the entry before it is ordered can't put another in its place.
     let (tag, commitment) = logged(&proposed);
     let other = Digest::of(b"something else");
     for person in &mut people {
         let gate = person.gate();
         assert!(matches!(gate.decide(1, tag, other), Ok(Decision::Ignored)));
         assert!(matches!(gate.decide(1, CommitTag([0; 32]), commitment), Ok(Decision::Ignored)));
-        // Nor does an entry before the one that began the epoch.
+        // An entry before the one that began the epoch does not decide it, either.
         assert!(matches!(gate.decide(0, tag, commitment), Ok(Decision::Ignored)));
         assert!(matches!(gate.decide(0, log[0].0, log[0].1), Ok(Decision::Ignored)));
         assert_eq!(gate.epoch(), 1);
@@ -186,11 +186,11 @@ fn what_waits_is_bounded() {
     assert!(people[1].receive(&ahead(9, 0)).is_ok(), "the same again takes no place");
     assert_eq!(people[1].receive(&ahead(9, 255)).unwrap_err(), Refusal::Full);
     assert_eq!(people[1].receive(&ahead(10, 0)).unwrap_err(), Refusal::Full);
-    // What is nearer comes first.
+    // Messages of nearer epochs take precedence.
     assert!(people[1].receive(&ahead(8, 0)).is_ok());
     people[1].restart();
 
-    // Commits: one member can't fill the memory of another.
+    // One member can't fill the memory of another with commits.
     let mut waiting = Vec::new();
     for _ in 0..=MAX_CANDIDATES {
         people[0].restart();

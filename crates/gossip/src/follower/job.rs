@@ -1,5 +1,5 @@
-//! What a follower works on, one thing after the other: looking for a smaller checkpoint in our own
-//! tree, or taking over what a larger one has more.
+//! Jobs of a follower, done one after the other: finding a smaller checkpoint in our own tree, or copying what
+//! a larger one adds to it.
 
 use alloc::{
     boxed::Box,
@@ -21,17 +21,17 @@ use crate::{
 
 #[derive(Debug)]
 pub(super) struct Job {
-    /// Whose checkpoint this is about.
+    /// The source of the checkpoint.
     source: usize,
     reading: Reading,
-    /// Our tree is the one that is read.
+    /// True if our own tree is the one being read.
     is_back: bool,
-    /// Once the larger tree has shown that ours is part of it.
+    /// Set once the larger tree has shown that ours is part of it.
     copying: Option<Copying>,
     last: Option<Arrival>,
 }
 
-/// What came last: if something is wrong now, it is this.
+/// The last resource received. If something is wrong now, this is the cause.
 #[derive(Debug)]
 struct Arrival {
     from: Supplier,
@@ -43,16 +43,16 @@ struct Copying {
     offer: Offer,
     work: Box<dyn Iterator<Item = TileCoord> + Send>,
     active: Vec<TileCoord>,
-    /// Paths of those that are not among what is stored.
+    /// Paths of resources that the local store lacks.
     not_stored: BTreeSet<String>,
-    /// Who does not have the one partial bundle, and must have the full one.
+    /// The supplier that lacks the one partial bundle and has to be asked for the full one.
     without_partial: Option<Supplier>,
-    /// From which entry on sources have the log that were pruned (C2SP tlog-tiles, "Pruning"). Only a log that
-    /// is new here can begin later.
+    /// First entry that each pruned source still has (C2SP tlog-tiles, "Pruning"). Only a log that is new here
+    /// can begin later.
     begins: BTreeMap<usize, TreeSize>,
-    /// The first bundle that came.
+    /// The first bundle received.
     first_copied: Option<u64>,
-    /// Sources that sent something which is not of this tree, with what is wrong with it.
+    /// Sources that sent something from another tree, with a description of the fault.
     misfits: BTreeMap<usize, String>,
 }
 
@@ -62,16 +62,16 @@ impl fmt::Debug for Copying {
     }
 }
 
-/// How far a job came.
+/// The state in which a job stops.
 pub(super) enum Run {
     /// It waits for answers.
     Waits,
-    /// It is over; the standing of its source, or ours, has changed.
+    /// It is over; the standing of its source, or our own checkpoint, has changed.
     Over,
 }
 
 impl Job {
-    /// Smaller checkpoints first, because they cost little; then the largest.
+    /// Returns the next job. Smaller checkpoints come first, because they cost little; then the largest.
     pub(super) fn next(head: Option<&Checkpoint>, sources: &[FollowedSource]) -> Option<Self> {
         let size = |source: &FollowedSource| Some(source.offer()?.checkpoint.size());
         let offers = || sources.iter().enumerate().filter_map(|(at, source)| Some((at, size(source)?)));
@@ -91,7 +91,7 @@ impl Job {
         Some(job(source, &sources[source].offer()?.checkpoint, false))
     }
 
-    /// Takes a resource, or that the supplier does not have it.
+    /// Records a resource, or its absence at the supplier.
     pub(super) fn take(&mut self, from: Supplier, path: String, content: Option<Vec<u8>>) {
         let is_missing = content.is_none();
         if let Some(copying) = self.copying.as_mut().filter(|_| is_missing) {
@@ -105,7 +105,7 @@ impl Job {
         self.reading.put(path, content);
     }
 
-    /// A source was given up: others are asked for what it did not have.
+    /// Allows missing resources to be requested again: their source was given up, and others may have them.
     pub(super) fn ask_again(&mut self) {
         self.reading.forget_missing();
     }
@@ -114,7 +114,7 @@ impl Job {
 impl Copying {
     fn new(offer: Offer, old: TreeSize) -> Self {
         let size = offer.checkpoint.size();
-        // Those of level 0 come with the entries.
+        // Tiles of level 0 come with the entries.
         let upper = TileCoord::new_tree_tiles(old, size).filter(|tile| tile.kind() != TileKind::Hashes(0));
         let work = Box::new(TileCoord::new_entry_tiles(old, size).chain(upper));
         Self {
@@ -129,7 +129,8 @@ impl Copying {
         }
     }
 
-    /// Takes it that a source was pruned, if that is why it lacks a tile: nothing before the tile has come.
+    /// Returns true if a source lacks a tile because it was pruned, and remembers where its log begins. That
+    /// can't be the reason once anything before the end of the tile has been copied.
     fn is_pruned(&mut self, source: usize, path: &str) -> bool {
         let Ok(tile) = path.parse::<TileCoord>() else { return false };
         let TileKind::Hashes(level) = tile.kind() else { return false };
@@ -145,12 +146,12 @@ impl Copying {
         true
     }
 
-    /// Whether a source may have a tile, as far as it was pruned.
+    /// Returns false if the source has pruned the tile.
     fn keeps(&self, source: usize, tile: TileCoord) -> bool {
         self.begins.get(&source).is_none_or(|begin| !tile.may_be_pruned(*begin))
     }
 
-    /// Whether a tile lies before the log's first entry that any source has.
+    /// Returns true if the tile lies before the first entry that any source still has.
     fn is_gone(&self, tile: TileCoord) -> bool {
         self.begins.values().min().is_some_and(|begin| tile.may_be_pruned(*begin))
     }
@@ -167,7 +168,7 @@ impl Follower {
         if job.copying.is_some() {
             return self.copy(job, turn);
         }
-        // The source may have failed meanwhile.
+        // The source may have failed in the meantime.
         let Some(offer) = self.sources[job.source].offer().cloned() else { return Run::Over };
         let known = if job.is_back { Some(&offer.checkpoint) } else { self.head() };
         let prefix = match known {
@@ -203,7 +204,7 @@ impl Follower {
                 self.sources[job.source].failed(text, 0, self.times, turn.now, turn.jitter);
                 Run::Over
             }
-            // All tiles so far are this source's.
+            // All tiles so far came from this source.
             Err(Stop::Wrong(error)) => {
                 self.fail(job.source, failure(job.last.as_ref()), error, 0, turn);
                 Run::Over
@@ -211,7 +212,7 @@ impl Follower {
         }
     }
 
-    /// Gets what the followed checkpoint has more than ours.
+    /// Copies what the followed checkpoint adds to ours.
     fn copy(&mut self, job: &mut Job, turn: &mut Turn) -> Run {
         let Job { source, reading, copying: Some(copying), last, .. } = job else { return Run::Over };
         let mut at = 0;
@@ -239,7 +240,7 @@ impl Follower {
                         copying.active.swap_remove(at);
                     } else {
                         if !copying.begins.is_empty() {
-                            let error = format!("nobody has {path}, which a pruned log keeps");
+                            let error = format!("no source has {path}, which even a pruned log keeps");
                             self.fail(*source, SourceFailure::Missing, error, 0, turn);
                         }
                         return Run::Over;
@@ -256,7 +257,8 @@ impl Follower {
                         Some(Arrival { from: Supplier::Source(from), path, is_missing: true })
                             if self.takes_pruned && self.head.is_none() && copying.is_pruned(from, &path) => {
                         }
-                        // Its own checkpoint may be of another history, which shows once there is a copy.
+                        // The source's own checkpoint may be of another history, which shows once there is a
+                        // copy.
                         Some(Arrival { from: Supplier::Source(from), is_missing: false, .. })
                             if self.offers_other(from, &copying.offer) =>
                         {
@@ -288,7 +290,7 @@ impl Follower {
         Run::Over
     }
 
-    /// Whether a source has a checkpoint of another tree, which was not compared with ours yet.
+    /// Returns true if a source has a checkpoint of another tree that was not yet compared with ours.
     fn offers_other(&self, source: usize, followed: &Offer) -> bool {
         let theirs = self.sources[source].offer();
         theirs.is_some_and(|theirs| theirs.checkpoint.root() != followed.checkpoint.root())
@@ -301,8 +303,8 @@ impl Follower {
         }
     }
 
-    /// Who is asked for a resource: our own disk first, then whichever source that should have it is
-    /// asked for the least.
+    /// Chooses the supplier of a resource: the local store first, then the source with the fewest open requests
+    /// among those that should have it.
     fn supplier(&self, path: &str, copying: &Copying) -> Option<Supplier> {
         let coord: TileCoord = path.parse().ok()?;
         if !coord.is_within(copying.offer.checkpoint.size()) {
@@ -311,7 +313,7 @@ impl Follower {
         if coord.is_full() && !copying.not_stored.contains(path) {
             return Some(Supplier::Stored);
         }
-        // Partial tiles are there in the widths of a source's own checkpoints alone.
+        // A source has partial tiles only in the widths of its own checkpoint.
         let has = |source: &FollowedSource| {
             let there = source.has().and_then(|size| TileCoord::in_tree(coord.kind(), coord.index(), size));
             there.is_some_and(|there| there.is_full() || there == coord)

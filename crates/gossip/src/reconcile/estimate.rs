@@ -1,19 +1,19 @@
-//! Guessing how much two sets differ, to send about as many symbols as that takes.
+//! Estimates of the difference between two sets, for sending about as many symbols as it takes.
 //!
-//! A guess that is too low costs another question, one that is too high some symbols. Nothing else
-//! depends on it, so nothing here has to be agreed on but the sketch.
+//! An estimate that is too low costs another question, one that is too high some symbols. Nothing else depends
+//! on it, so the two sides only have to agree on the sketch.
 
 use alloc::boxed::Box;
 
 use super::symbol::Symbol;
 
-/// Bytes of a sketch.
+/// Size of a sketch, in bytes.
 pub(super) const SKETCH_BYTES: usize = 256;
 
-/// Counters by which two sets' difference can be guessed: each item adds one to one of them, or takes
-/// one from it. What both sets have cancels out, and what is left has the size of the difference as
-/// the expected sum of its squares ("Finding Frequent Items in Data Streams", Charikar, Chen and
-/// Farach-Colton, 2002). With 256 counters that is a tenth off, and it works up to a million.
+/// Counters for estimating the difference between two sets. Each item adds one to one of them, or subtracts one
+/// from it. Common items cancel out, and the expected sum of the squares of the rest is the size of the
+/// difference ("Finding Frequent Items in Data Streams", Charikar, Chen and Farach-Colton, 2002). With 256
+/// counters the error is about a tenth, for differences of up to a million.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Sketch(Box<[u8; SKETCH_BYTES]>);
 
@@ -28,7 +28,7 @@ impl Sketch {
         Self(counters)
     }
 
-    /// About how many items the sets of two sketches differ in.
+    /// Estimates the number of items by which the sets of two sketches differ.
     pub(super) fn difference(&self, other: &Self) -> u32 {
         let pairs = self.0.iter().zip(&*other.0);
         pairs
@@ -45,10 +45,10 @@ impl Sketch {
     }
 }
 
-/// About how many items are in symbols, if nothing was taken out of them, and how many of the symbols
-/// are zero, by which this is told.
+/// Estimates the number of items in symbols from which none was removed. Also returns the number of zero
+/// symbols, on which the estimate is based.
 pub(super) fn items_in(symbols: &[Symbol]) -> (u32, u64) {
-    // Of many symbols some tell as much.
+    // A sample of many symbols is as good as all of them.
     let stride = symbols.len().div_ceil(1 << 12).max(1);
     let sampled = || (0_u64..).zip(symbols).step_by(stride);
     let zeros = sampled().filter(|(_, symbol)| symbol.is_zero()).count() as u64;
@@ -58,10 +58,10 @@ pub(super) fn items_in(symbols: &[Symbol]) -> (u32, u64) {
     (u32::try_from(least(bound, |count| expected(count) <= zeros * ONE)).unwrap_or(u32::MAX), zeros)
 }
 
-/// 1, as a fraction of 32 bits.
+/// 1, as a number with 32 fractional bits.
 const ONE: u64 = 1 << 32;
 
-/// A fraction of at most 1 to a power.
+/// Raises a fraction of at most 1 to a power.
 fn power(mut base: u64, mut exponent: u64) -> u64 {
     let mut product = ONE;
     while exponent > 0 {
@@ -74,7 +74,7 @@ fn power(mut base: u64, mut exponent: u64) -> u64 {
     product
 }
 
-/// The least number below `bound` from which on something holds, or `bound`.
+/// Returns the least number below `bound` from which on `holds` is true, or `bound`.
 fn least(bound: u64, holds: impl Fn(u64) -> bool) -> u64 {
     let (mut low, mut high) = (0, bound);
     while low < high {
@@ -92,7 +92,7 @@ fn least(bound: u64, holds: impl Fn(u64) -> bool) -> u64 {
 mod tests {
     use super::{super::symbol::mix, *};
 
-    /// Fixed ids, so that this holds always or never.
+    /// The ids are fixed, so the result is always the same.
     #[test]
     fn a_sketch_tells_a_difference_of_any_size_within_a_third() {
         for apart in [0_u64, 1, 30, 1_000, 50_000] {

@@ -1,4 +1,4 @@
-//! A set, named for one session.
+//! The items of a set, with their names in one session.
 
 use alloc::vec::Vec;
 
@@ -6,10 +6,10 @@ use jurat_crypto::Digest;
 
 use super::{ReconcileError, ReconcileSalt, ShortId, estimate::Sketch};
 
-/// The most items of one session. While it lasts they take about 64 bytes each.
+/// Maximum number of items in a session. While it lasts they take about 64 bytes each.
 pub const MAX_RECONCILED: usize = 1 << 20;
 
-/// What both sides of a session name items with.
+/// The key with which both sides of a session name items.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SessionKey([u8; 16]);
 
@@ -18,7 +18,7 @@ impl SessionKey {
         Self::of(&[&b"jurat/v1/reconcile\n"[..], &initiator.0, &responder.0].concat())
     }
 
-    /// The key of the sketch, before the other salt is known.
+    /// The key of the sketch, which is made before the other salt is known.
     pub(super) fn of_sketch(initiator: ReconcileSalt) -> Self {
         Self::of(&[&b"jurat/v1/reconcile-sketch\n"[..], &initiator.0[..]].concat())
     }
@@ -29,7 +29,7 @@ impl SessionKey {
         Self(key)
     }
 
-    /// What symbols' checks and places depend on.
+    /// The seed of the symbols' checks and places.
     pub(super) fn word(self) -> u64 {
         u64::from_be_bytes(*self.0.first_chunk().unwrap_or(&[0; 8]))
     }
@@ -51,12 +51,12 @@ impl SessionKey {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Named {
     pub(super) id: ShortId,
-    /// What it adds to the sum over the set.
+    /// The item's contribution to the sum over the set.
     pub(super) check: u128,
     pub(super) item: Digest,
 }
 
-/// A set's items, by their names.
+/// The items of a set, by their names.
 #[derive(Clone, Debug)]
 pub(super) struct Items {
     named: Vec<(ShortId, Digest)>,
@@ -65,7 +65,7 @@ pub(super) struct Items {
 }
 
 impl Items {
-    /// Names items, each of which may be given more than once.
+    /// Names items. Duplicates are allowed.
     pub(super) fn new(items: &[Digest], key: SessionKey) -> Result<Self, ReconcileError> {
         let mut named: Vec<Named> = items.iter().map(|item| key.name(item)).collect();
         named.sort_unstable_by_key(|named| (named.id, named.item));
@@ -91,7 +91,7 @@ impl Items {
     }
 }
 
-/// A sketch of items, and how many may be given at all.
+/// Returns a sketch of items, or an error if there are too many for a session.
 pub(super) fn sketch(items: &[Digest], key: SessionKey) -> Result<Sketch, ReconcileError> {
     if items.len() > MAX_RECONCILED {
         return Err(ReconcileError::TooMany(items.len()));

@@ -1,4 +1,4 @@
-//! What the two sides say, and its layout.
+//! Messages between the two sides of a session, and their layout.
 
 use alloc::vec::Vec;
 
@@ -8,13 +8,13 @@ use super::{
     symbol::Symbol,
 };
 
-/// Bytes of a symbol.
+/// Size of a symbol, in bytes.
 pub const SYMBOL_BYTES: usize = 8 + 3;
 
-/// The most symbols in one message.
+/// Maximum number of symbols in one message.
 pub const MAX_SYMBOLS_SENT: usize = 1 << 15;
 
-/// The most items asked for in one message.
+/// Maximum number of items requested in one message.
 pub const MAX_WANTED: usize = 1 << 15;
 
 const VERSION: u8 = 1;
@@ -37,39 +37,39 @@ const WANT: u8 = 5;
 /// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ReconcileMessage {
-    /// The first side begins.
+    /// Begins a session.
     Hello {
-        /// Its salt.
+        /// The salt of the side that begins.
         salt: ReconcileSalt,
-        /// By which the other guesses the difference.
+        /// A sketch, from which the other side estimates the difference.
         sketch: SketchBytes,
     },
-    /// The other side answers.
+    /// Answers [`Hello`](Self::Hello).
     Offer {
-        /// Its salt.
+        /// The salt of the answering side.
         salt: ReconcileSalt,
-        /// How many items it has.
+        /// Number of items of the answering side.
         count: u32,
-        /// The sum over its set.
+        /// The sum over the answering side's set.
         check: u128,
-        /// Its first symbols.
+        /// The first symbols of the answering side.
         symbols: SymbolBytes,
     },
-    /// The first side needs more symbols.
+    /// Requests more symbols.
     More {
-        /// From this one on.
+        /// Number of the first symbol to send.
         first: u32,
-        /// So many.
+        /// Number of symbols to send.
         count: u32,
     },
-    /// More symbols.
+    /// The symbols requested by [`More`](Self::More).
     Symbols {
-        /// The number of the first.
+        /// Number of the first symbol.
         first: u32,
-        /// At most [`MAX_SYMBOLS_SENT`].
+        /// The symbols, at most [`MAX_SYMBOLS_SENT`].
         symbols: SymbolBytes,
     },
-    /// The first side wants these items, at most [`MAX_WANTED`].
+    /// Requests items by their names, at most [`MAX_WANTED`].
     Want(Vec<ShortId>),
 }
 
@@ -77,12 +77,12 @@ pub enum ReconcileMessage {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SketchBytes(pub(super) Sketch);
 
-/// Symbols one after the other.
+/// A sequence of symbols.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SymbolBytes(pub(super) Vec<Symbol>);
 
 impl SymbolBytes {
-    /// How many there are.
+    /// Number of symbols.
     #[must_use]
     pub fn count(&self) -> usize {
         self.0.len()
@@ -90,7 +90,7 @@ impl SymbolBytes {
 }
 
 impl ReconcileMessage {
-    /// What the message is called.
+    /// The name of the kind of message.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {
@@ -102,7 +102,7 @@ impl ReconcileMessage {
         }
     }
 
-    /// The message's bytes.
+    /// Encodes the message.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut out = Vec::from([VERSION]);
@@ -137,7 +137,7 @@ impl ReconcileMessage {
         out
     }
 
-    /// Reads a message, all of the bytes.
+    /// Decodes a message, which must take up all of the bytes.
     pub fn decode(bytes: &[u8]) -> Result<Self, ReconcileError> {
         let mut rest = bytes;
         let [version, kind] = take(&mut rest, "it ends in its header")?;
@@ -196,7 +196,7 @@ fn take<const N: usize>(rest: &mut &[u8], what: &'static str) -> Result<[u8; N],
     Ok(*bytes)
 }
 
-/// The rest, in equal parts.
+/// Splits the rest into equal parts.
 fn take_all<'a, const N: usize>(rest: &mut &'a [u8], most: usize) -> Result<&'a [[u8; N]], ReconcileError> {
     let (parts, behind) = rest.as_chunks();
     if parts.len() > most {

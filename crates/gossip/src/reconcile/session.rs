@@ -13,10 +13,10 @@ use super::{
     symbol::{Coder, MAX_SYMBOLS, Symbol},
 };
 
-/// Symbols in an offer, at least.
+/// Minimum number of symbols in an offer.
 const FEWEST: u32 = 8;
 
-/// The side that begins, and learns the difference.
+/// The side that begins a session, and learns the difference.
 #[derive(Clone, Debug)]
 pub struct Initiator {
     given: Vec<Digest>,
@@ -24,36 +24,36 @@ pub struct Initiator {
     state: Option<Decoding>,
 }
 
-/// From the offer on.
+/// The state of a session from the offer on.
 #[derive(Clone, Debug)]
 struct Decoding {
     key: SessionKey,
     items: Items,
     coder: Coder,
     peeler: Peeler,
-    /// As the other side says.
+    /// The sum over the other side's set, as that side reports it.
     their_check: u128,
     their_count: u32,
-    /// How many symbols were asked for.
+    /// Number of symbols requested.
     awaited: u32,
 }
 
-/// What one side has and the other has not.
+/// The difference between the sets of the two sides.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Difference {
-    /// Items that the other side has alone, at most [`MAX_WANTED`] in one
-    /// [`Want`](ReconcileMessage::Want).
+    /// Items that only the other side has. One [`Want`](ReconcileMessage::Want) requests at most [`MAX_WANTED`]
+    /// of them.
     pub missing: Vec<ShortId>,
-    /// Items that this side has alone.
+    /// Items that only this side has.
     pub surplus: Vec<Digest>,
 }
 
-/// How far a session is.
+/// The progress of a session.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Progress {
-    /// To be sent to the other side.
+    /// Send this message to the other side.
     Ask(ReconcileMessage),
-    /// The difference is known. Nothing follows but fetching it.
+    /// The difference is known. Only the missing items remain to be fetched.
     Known(Difference),
 }
 
@@ -73,17 +73,17 @@ struct Coding {
     sent: u32,
 }
 
-/// What an answering side does.
+/// The next step of the answering side.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Answer {
-    /// To be sent to the other side.
+    /// Send this message to the other side.
     Reply(ReconcileMessage),
-    /// The other side wants these of its items.
+    /// The other side wants these items.
     Wanted(Vec<Digest>),
 }
 
 impl Initiator {
-    /// Begins a session about at most [`MAX_RECONCILED`] items, with fresh random bytes.
+    /// Begins a session about at most [`MAX_RECONCILED`] items. `salt` must be fresh random bytes.
     pub fn new(
         items: impl Into<Vec<Digest>>,
         salt: ReconcileSalt,
@@ -94,7 +94,7 @@ impl Initiator {
         Ok((Self { given, salt, state: None }, hello))
     }
 
-    /// Takes what the other side sent. After an error the session is of no use.
+    /// Handles a message from the other side. After an error the session is of no use.
     pub fn receive(&mut self, message: ReconcileMessage) -> Result<Progress, ReconcileError> {
         match (message, &mut self.state) {
             (ReconcileMessage::Offer { salt, count, check, symbols }, None) => {
@@ -128,8 +128,8 @@ impl Initiator {
         }
     }
 
-    /// Checks, once all missing items were fetched, that with them and without the surplus the own
-    /// set is the other's.
+    /// Checks that this side's set, with the fetched items and without the surplus, equals the other side's.
+    /// Call this once all missing items are fetched.
     pub fn confirm(&self, fetched: &[Digest]) -> Result<(), ReconcileError> {
         let Some(Decoding { key, items, peeler, their_check, .. }) =
             self.state.as_ref().filter(|decoding| decoding.peeler.is_done())
@@ -162,7 +162,7 @@ impl Decoding {
         let first = self.peeler.given();
         let mut symbols = symbols.0;
         self.coder.add_to(first, &mut symbols, self.key.word());
-        // Of the first ones it can be told how many items are in them: none was taken out yet.
+        // No item was removed from the first symbols yet, so they allow a better estimate.
         let guess = if first == 0 { better_guess(&symbols) } else { 0 };
         self.peeler.extend(symbols).map_err(|FoundTwice| ReconcileError::Contradiction)?;
         if self.peeler.is_done() {
@@ -180,7 +180,7 @@ impl Decoding {
 
     fn ask(&mut self, guess: u32) -> Result<Progress, ReconcileError> {
         let first = self.peeler.given();
-        // Sets without anything in common take so many.
+        // Sets without any common item need this many symbols.
         let items = u64::from(self.their_count) + self.items.len() as u64;
         let most = u32::try_from(2 * items + 64).unwrap_or(MAX_SYMBOLS).min(MAX_SYMBOLS);
         if first >= most {
@@ -194,32 +194,33 @@ impl Decoding {
     }
 }
 
-/// How many symbols an offer has for a difference that is guessed from the sketch: as a rule too few,
-/// but enough to guess better.
+/// Returns the number of symbols to offer for a difference estimated from the sketch: usually too few to decode
+/// it, but enough for a better estimate.
 const fn offered_for(guess: u32) -> u32 {
     let count = guess.saturating_mul(6) / 5;
     if count < FEWEST { FEWEST } else { count }
 }
 
-/// How many items are in an offer's symbols, by what they show and what the other side guessed.
+/// Estimates the number of items in an offer's symbols, from the symbols and from the other side's estimate.
 fn better_guess(symbols: &[Symbol]) -> u32 {
     let (shown, zeros) = items_in(symbols);
     let offered = symbols.len() as u64;
-    // Each counts by the inverse square of how much it is off: for the sketch 256 / 2, for the symbols
-    // about 4 for each that is zero.
+    // Each estimate is weighted by the inverse square of its error: 256 / 2 for the sketch, and for the symbols
+    // about 4 for each one that is zero.
     let weight = 4 * zeros;
     let guess = (128 * (offered * 5 / 6) + weight * u64::from(shown)) / (128 + weight);
     u32::try_from(guess).unwrap_or(MAX_SYMBOLS)
 }
 
-/// How many symbols give a difference of so many items nine times in ten, the guess being off.
+/// Returns the number of symbols that give a difference of about `items` items nine times in ten, with the
+/// error of the estimate taken into account.
 fn enough_for(items: u32) -> u32 {
     let items = u64::from(items);
     u32::try_from(items * 147 / 100 + 5 * items.isqrt() / 2 + 2).unwrap_or(MAX_SYMBOLS)
 }
 
 impl Responder {
-    /// Answers about at most [`MAX_RECONCILED`] items, with fresh random bytes.
+    /// Prepares to answer about at most [`MAX_RECONCILED`] items. `salt` must be fresh random bytes.
     pub fn new(items: impl Into<Vec<Digest>>, salt: ReconcileSalt) -> Result<Self, ReconcileError> {
         let given = items.into();
         if given.len() > MAX_RECONCILED {
@@ -228,7 +229,7 @@ impl Responder {
         Ok(Self { given, salt, state: None })
     }
 
-    /// Takes what the other side sent. After an error the session is of no use.
+    /// Handles a message from the other side. After an error the session is of no use.
     pub fn receive(&mut self, message: ReconcileMessage) -> Result<Answer, ReconcileError> {
         match (message, &mut self.state) {
             (ReconcileMessage::Hello { salt, sketch: theirs }, None) => {

@@ -1,25 +1,25 @@
-//! Coded symbols: sums of items, of which there are as many as anyone asks for.
+//! Coded symbols: sums of items, of which any number can be made.
 
 use alloc::vec::Vec;
 
-/// The most symbols of one session. A difference takes about 1.4 each.
+/// Maximum number of symbols in a session. A difference takes about 1.4 for each item.
 pub(super) const MAX_SYMBOLS: u32 = 1 << 20;
 
-/// How many bits of each random number choose an item's next symbol. `MAX_SYMBOLS` squared times
-/// this must fit 64 bits.
+/// Number of bits of each random number that choose an item's next symbol. `MAX_SYMBOLS` squared times the
+/// numbers of this width must fit 64 bits.
 const STEP_BITS: u32 = 22;
 
-/// The sum of those items of a set that are in one symbol.
+/// The sum of the items of a set that are in one symbol.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) struct Symbol {
     /// The items' short ids, exclusive-ored.
     pub(super) ids: u64,
-    /// Their checks of 24 bits, exclusive-ored: tells a symbol with one item from one with several.
+    /// The items' checks of 24 bits, exclusive-ored. They tell a symbol with one item from one with several.
     pub(super) checks: u32,
 }
 
 impl Symbol {
-    /// What one item adds to each of its symbols, and also takes from it.
+    /// The contribution of one item to each of its symbols. Adding it again removes the item.
     pub(super) fn of(id: u64, key: u64) -> Self {
         let checks = (mix(id ^ key) >> 40) as u32;
         Self { ids: id, checks }
@@ -35,24 +35,24 @@ impl Symbol {
     }
 }
 
-/// In which symbols an item is: in the first, and in symbol `i` with probability 2 / (i + 2).
+/// The symbols that contain an item: the first, and symbol `i` with probability 2 / (i + 2).
 ///
 /// After symbol `i` the next one lies beyond `j` with probability
 /// `(i + 1) (i + 2) / ((j + 1) (j + 2))`, so one random number and a square root give it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Places {
-    /// The item's next symbol, or [`MAX_SYMBOLS`] if it is in none any more.
+    /// The item's next symbol, or [`MAX_SYMBOLS`] if there are no more.
     next: u32,
     random: u64,
 }
 
 impl Places {
     pub(super) fn of(id: u64, key: u64) -> Self {
-        // Another function of the id than its check.
+        // The places must not depend on the id in the same way as the check.
         Self { next: 0, random: id.rotate_left(32) ^ !key }
     }
 
-    /// Takes the item's next symbol if it is before `end`.
+    /// Returns the item's next symbol if it is before `end`, and moves on to the one after.
     pub(super) fn next_before(&mut self, end: u32) -> Option<u32> {
         let place = self.next;
         if place >= end {
@@ -85,7 +85,7 @@ impl Coder {
         self.items.push((id, places));
     }
 
-    /// Adds the items to the symbols that follow those added to before; the first is number `first`.
+    /// Adds the items to the symbols that follow the previous ones; `first` is the number of the first.
     pub(super) fn add_to(&mut self, first: u32, symbols: &mut [Symbol], key: u64) {
         let end = u32::try_from(symbols.len()).map_or(MAX_SYMBOLS, |len| first.saturating_add(len));
         for (id, places) in &mut self.items {
@@ -126,7 +126,7 @@ mod tests {
         }
         for (place, count) in (0_u64..).zip(counts) {
             let expected = 2 * ITEMS / (place + 2);
-            // Five standard deviations at most: fixed numbers, so this holds always or never.
+            // Five standard deviations at most. The numbers are fixed, so the result is always the same.
             assert!(count.abs_diff(expected).pow(2) <= 25 * expected, "{count} of {expected} at {place}");
         }
     }

@@ -1,4 +1,5 @@
-//! A simulated node: it spreads, keeps whatever it has found good, and asks new neighbours what it lacks.
+//! A simulated node: it spreads bodies, keeps those found good, and asks new neighbours for those that it
+//! lacks.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -13,49 +14,49 @@ use crate::{
     SpreadMessage, SpreadOutput, Spreader, spread::entropy::Entropy,
 };
 
-/// How long an answer may take, and when who did not answer is asked again, in milliseconds.
+/// Time to wait for an answer, and until a silent neighbour is asked again, in milliseconds.
 const PATIENCE: u64 = 10_000;
 
-/// When a neighbour is asked again, in milliseconds.
+/// Time until a neighbour is asked again, in milliseconds.
 const AGAIN: u64 = 300_000;
 
-/// What came within so many milliseconds is not offered to others: spreading brings it to them.
+/// Age from which a body is offered to others, in milliseconds: spreading brings them newer ones.
 const FRESH: u64 = 10_000;
 
-/// How many bodies are asked for at once.
+/// Maximum number of bodies requested at once.
 const WANTED_AT_ONCE: usize = 256;
 
-/// What crosses a link.
+/// A message on a link.
 #[derive(Clone, Debug)]
 pub(super) enum Packet {
     Spread(SpreadMessage<u32>),
-    /// A reconciliation message from who lacks something, in its layout.
+    /// A reconciliation message from the side that lacks something, in its layout.
     Ask(Vec<u8>),
-    /// And one to it.
+    /// A reconciliation message to the side that asked, in its layout.
     Answer(Vec<u8>),
-    /// What it wanted.
+    /// The requested bodies.
     Bodies(Vec<Arc<[u8]>>),
-    /// Who asked has found that it has more: it is worth asking back.
+    /// The side that asked has found that it has more: it is worth asking back.
     News,
 }
 
-/// What a node wants done.
+/// An effect for the simulation to apply.
 #[derive(Clone, Debug)]
 pub(super) enum Effect {
     Send(u32, Packet),
-    /// A body was checked, found good and kept; over so many links it was pushed.
+    /// A body was checked, found good and kept. The number is that of the links over which it was pushed.
     Kept(SpreadId, u8),
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct Node {
     pub(super) spreader: Spreader<u32>,
-    /// The bodies that were found good, and since when.
+    /// Bodies that were found good, with the time at which they came; 0 for fetched ones, which count as old.
     kept: BTreeMap<Digest, (Arc<[u8]>, u64)>,
     entropy: Entropy,
     reconciles: bool,
     neighbours: BTreeSet<u32>,
-    /// Whom to ask, and when.
+    /// The neighbours to ask, with the time for each.
     due: BTreeMap<u32, u64>,
     asking: Option<Asking>,
     answering: BTreeMap<u32, Responder>,
@@ -120,7 +121,7 @@ impl Node {
         core::mem::take(&mut self.out)
     }
 
-    /// When to wake it. It looks at its neighbours whenever the spreader has something to do.
+    /// Time of the next wake-up. The node looks at its neighbours whenever the spreader has something to do.
     pub(super) fn next_wake(&self) -> u64 {
         let asking = self.asking.as_ref().map(|asking| asking.deadline);
         self.spreader.next_wake().min(asking.unwrap_or(u64::MAX))
@@ -146,7 +147,7 @@ impl Node {
         }
     }
 
-    /// Asks new neighbours and those whose time has come, one after the other.
+    /// Asks new neighbours, and those that are due, one after the other.
     fn catch_up(&mut self, now: u64) {
         let neighbours: BTreeSet<u32> = self.spreader.neighbours().map(|(peer, _)| peer).collect();
         for new in neighbours.difference(&self.neighbours) {
@@ -184,7 +185,7 @@ impl Node {
                 let body = |item| self.kept.get(item).map(|(body, _)| Arc::clone(body));
                 Packet::Bodies(items.iter().filter_map(body).collect())
             }
-            // A question came twice, or one before it got lost.
+            // A question arrived twice, or an earlier one was lost.
             Err(_) => {
                 self.answering.remove(&from);
                 return;
@@ -220,7 +221,7 @@ impl Node {
         if asking.wanted.is_empty() {
             let equal = asking.initiator.confirm(&asking.fetched).is_ok();
             if !asking.fetched.is_empty() {
-                // The others may lack it as well: they are asked, and told.
+                // The other neighbours may lack it as well: ask them, and tell them.
                 self.due.values_mut().for_each(|at| *at = now);
             }
             self.asking = None;
@@ -238,7 +239,7 @@ impl Node {
         for body in bodies {
             let id = SpreadId::of(&body);
             asking.fetched.push(*id.digest());
-            // It may have come over the tree meanwhile.
+            // It may have arrived over the tree in the meantime.
             if !self.kept.contains_key(id.digest()) {
                 self.kept.insert(*id.digest(), (body, 0));
                 self.spreader.met(id);

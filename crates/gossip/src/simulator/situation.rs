@@ -1,18 +1,18 @@
-//! The situations by which spreading is judged: what happens, and what came of it.
+//! Situations for judging how well spreading works, and their outcomes.
 
 use super::{Simulation, SimulationSetup, Ways};
 use crate::ViewSize;
 
-/// How long nodes find each other before anything is sent, in milliseconds.
+/// Time for the nodes to find each other before anything is sent, in milliseconds.
 const WARM_UP: u64 = 20_000;
 
-/// How long broadcasts go on, in seconds.
+/// Duration of the broadcasts, in seconds.
 const SECONDS: u64 = 30;
 
-/// After how long what has not arrived counts as lost, in milliseconds.
+/// Time after which a missing body counts as lost, in milliseconds.
 const PATIENCE: u64 = 600_000;
 
-/// What happens to a network that has just formed. Senders are drawn anew for each broadcast.
+/// The events in a network that has just formed. The sender of each broadcast is drawn anew.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Situation {
     /// 100 broadcasts, one every three seconds.
@@ -24,52 +24,53 @@ pub enum Situation {
     /// A node dies without a word and another starts every two seconds; a broadcast every second. The
     /// first three nodes, which the others know from the start, stay.
     Churn,
-    /// Half a minute in two halves that don't hear each other; a broadcast every second.
+    /// Two halves that don't hear each other for half a minute; a broadcast every second.
     Partition,
-    /// The same, and the halves stay apart for five minutes: longer than spreading holds anything.
+    /// Two halves that don't hear each other for five minutes, which is longer than spreading holds anything; a
+    /// broadcast every second.
     Absence,
 }
 
-/// What came of it. All was delivered.
+/// The outcome of a situation in which everything was delivered.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Outcome {
-    /// How many broadcasts there were.
+    /// Number of broadcasts.
     pub broadcasts: u64,
-    /// How many bodies had to be received: one for each broadcast and node, the sender not counted.
+    /// Number of bodies that had to be received: one for each broadcast and node, without the sender.
     pub needed: u64,
-    /// How many were received, by spreading and by reconciliation.
+    /// Number of bodies received, by spreading and by reconciliation.
     pub received: u64,
-    /// How many of these came by reconciliation.
+    /// Number of bodies received by reconciliation.
     pub fetched: u64,
-    /// How many were checked.
+    /// Number of bodies checked.
     pub checks: u64,
-    /// The longest that a broadcast took to a node that was there when it was sent, in milliseconds; from
-    /// the end of a partition, if there was one.
+    /// The longest time in which a broadcast reached a node that was there when it was sent, in milliseconds.
+    /// If there was a partition, it counts from its end.
     pub slowest: u64,
     /// The ways over which bodies were pushed to the nodes.
     pub taken: Ways,
-    /// The shortest over the same links.
+    /// The shortest ways over the same links.
     pub best: Ways,
 }
 
-/// Something did not arrive within ten minutes.
+/// An error: something did not arrive within ten minutes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("{situation:?}, {nodes} nodes, seed {seed}: not everybody has everything after ten minutes")]
 pub struct NotDelivered {
-    /// What happened.
+    /// The situation.
     pub situation: Situation,
-    /// How many nodes there were.
+    /// Number of nodes.
     pub nodes: u32,
-    /// What everything was drawn from.
+    /// The seed of the simulation.
     pub seed: u64,
 }
 
 impl Situation {
-    /// All there are.
+    /// All situations.
     pub const ALL: [Self; 6] =
         [Self::OneByOne, Self::AtOnce, Self::Loss, Self::Churn, Self::Partition, Self::Absence];
 
-    /// Lets it happen to so many nodes, until all that are alive have everything, newcomers too.
+    /// Runs the situation with `nodes` nodes until all that are alive have everything, newcomers included.
     pub fn run(self, seed: u64, nodes: u32, size: ViewSize) -> Result<Outcome, NotDelivered> {
         let loss = if self == Self::Loss { 20 } else { 0 };
         let mut simulation = Simulation::new(SimulationSetup { seed, nodes, size, loss, reconciles: true });

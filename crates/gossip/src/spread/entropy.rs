@@ -1,5 +1,5 @@
-//! Choices from a seed that the caller draws: SplitMix64 (Steele, Lea, Flood: Fast Splittable
-//! Pseudorandom Number Generators, OOPSLA 2014). Nothing secret hangs on it.
+//! Random choices from a seed that the caller draws: SplitMix64 (Steele, Lea, Flood: Fast Splittable
+//! Pseudorandom Number Generators, OOPSLA 2014). No secret depends on them.
 
 #[derive(Clone, Debug)]
 pub(crate) struct Entropy(u64);
@@ -17,8 +17,8 @@ impl Entropy {
         z ^ (z >> 31)
     }
 
-    /// Evenly from 0 to `bound` - 1; the bias of the remainder is below 2^-32 for what is counted
-    /// here. 0 for a bound of 0.
+    /// Returns a number evenly from 0 to `bound` - 1, or 0 for a bound of 0. The bias of the remainder is below
+    /// 2^-32 for the bounds used here.
     #[expect(clippy::cast_possible_truncation, reason = "the remainder is below a usize")]
     pub(crate) const fn below(&mut self, bound: usize) -> usize {
         if bound == 0 { 0 } else { (self.next() % bound as u64) as usize }

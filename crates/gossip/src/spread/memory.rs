@@ -1,4 +1,4 @@
-//! What a spreading node remembers of messages: ids that it has met, bodies that it can still give.
+//! A spreading node's memory of messages: ids that it has met, and bodies that it can still give.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -10,22 +10,22 @@ use jurat_crypto::Digest;
 
 use super::{SUMMARY_PARTS, SpreadId};
 
-/// How many ids a node remembers having met. One that comes back after so many others is checked
-/// again.
+/// Maximum number of ids that a node remembers having met. One that comes back after this many others is
+/// checked again.
 pub const MAX_SEEN: usize = 65_536;
 
-/// How many bodies a node holds for those who ask.
+/// Maximum number of bodies held for peers that ask for them.
 pub const MAX_HELD: usize = 4_096;
 
-/// How many bytes the held bodies have together.
+/// Maximum total size of the held bodies, in bytes.
 pub const MAX_HELD_BYTES: usize = 16 << 20;
 
-/// For how long a body is held, in milliseconds: an absence within it is healed by spreading
-/// itself, a longer one by following the log.
+/// Time for which a body is held, in milliseconds. Spreading itself heals an absence within it; following the
+/// log heals a longer one.
 pub const HELD_MILLIS: u64 = 120_000;
 
-/// How many peers are remembered to hold a message: a few times the neighbours, so that strangers
-/// can't fill it without end.
+/// Maximum number of peers remembered to hold a message: a few times the number of neighbours, so that
+/// strangers can't fill it without end.
 pub(super) const MAX_KNOWN: usize = 64;
 
 /// The ids that were met last.
@@ -44,7 +44,7 @@ impl Seen {
         if !self.ids.insert(id) {
             return;
         }
-        // The oldest goes first: one more than a power of two would double the queue's memory.
+        // Remove the oldest first: one more than a power of two would double the queue's memory.
         if self.order.len() >= MAX_SEEN
             && let Some(oldest) = self.order.pop_front()
         {
@@ -54,20 +54,20 @@ impl Seen {
     }
 }
 
-/// A body that was accepted.
+/// An accepted body.
 #[derive(Clone, Debug)]
 pub(super) struct Held<P> {
     pub(super) body: Arc<[u8]>,
-    /// Over how many links it came.
+    /// Number of links over which it came.
     pub(super) hops: u8,
-    /// Who sent it first; nobody for our own and for those that were pulled.
+    /// The peer that pushed it first; `None` for this node's own bodies and for those that were pulled.
     pub(super) parent: Option<P>,
     /// Neighbours that have shown that they hold it.
     pub(super) known: BTreeSet<P>,
     at: u64,
 }
 
-/// The bodies that were accepted last.
+/// The last accepted bodies.
 #[derive(Clone, Debug)]
 pub(super) struct Bodies<P> {
     held: BTreeMap<SpreadId, Held<P>>,
@@ -103,7 +103,7 @@ impl<P: Copy + Ord> Bodies<P> {
         self.held.get(id)
     }
 
-    /// A neighbour has shown that it holds a message.
+    /// Records that a neighbour holds a message.
     pub(super) fn known_to(&mut self, id: &SpreadId, peer: P) {
         if let Some(held) = self.held.get_mut(id)
             && held.known.len() < MAX_KNOWN
@@ -127,7 +127,7 @@ impl<P: Copy + Ord> Bodies<P> {
         })
     }
 
-    /// Up to `most` held messages of the parts in which `theirs` differs, parts from `first` on.
+    /// Returns up to `most` held messages of the parts in which `theirs` differs, from part `first` on.
     pub(super) fn differing(
         &self,
         salt: u64,
@@ -146,7 +146,7 @@ impl<P: Copy + Ord> Bodies<P> {
                 break;
             }
         }
-        // A part with more than `most` is told from another place each time.
+        // A part with more than `most` is sent from another place each time.
         if differing.len() > most {
             let turn = first % differing.len();
             differing.rotate_left(turn);

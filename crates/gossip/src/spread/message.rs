@@ -1,29 +1,29 @@
-//! What spreading nodes say to each other.
+//! Messages between spreading nodes.
 
 use alloc::{sync::Arc, vec::Vec};
-use core::fmt;
+use core::{fmt, marker::PhantomData};
 
 use jurat_crypto::Digest;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, de};
 
-/// The largest body that is spread, in bytes: 64 KiB and what goes before them.
+/// Maximum size of a body, in bytes: 64 KiB, and 128 bytes for a header.
 pub const MAX_SPREAD_BYTES: usize = 64 * 1024 + 128;
 
-/// The most messages that one announcement names.
+/// Maximum number of messages in one announcement.
 pub const MAX_ANNOUNCED: usize = 256;
 
-/// The most peers that one shuffle names.
+/// Maximum number of peers in one shuffle.
 pub const MAX_SHUFFLED: usize = 8;
 
-/// Over how many parts of the id space a [`SpreadMessage::Summary`] goes.
+/// Number of parts of the id space in a [`SpreadMessage::Summary`].
 pub const SUMMARY_PARTS: usize = 16;
 
-/// What names a message: the digest of its body, so that nobody can announce one and send another.
+/// Identifies a message by the digest of its body, so that nobody can announce one and send another.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct SpreadId(Digest);
 
 impl SpreadId {
-    /// The id of a body.
+    /// Returns the id of a body.
     #[must_use]
     pub fn of(body: &[u8]) -> Self {
         Self(Digest::of(body))
@@ -46,75 +46,104 @@ impl fmt::Debug for SpreadId {
     }
 }
 
-/// One message between two nodes. `P` names a peer.
+/// A message between two nodes. `P` identifies a peer.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(bound(deserialize = "P: Deserialize<'de>"))]
 pub enum SpreadMessage<P> {
-    /// I am new: take me as a neighbour and tell others (HyParView, 4.2).
+    /// The sender is new: take it as a neighbour and tell others (HyParView, 4.2).
     Join,
-    /// This peer is new; who holds this when `ttl` is 0 takes it as a neighbour.
+    /// A peer is new. A node that receives this with a `ttl` of 0 takes it as a neighbour.
     ForwardJoin {
-        /// Who is new.
+        /// The new peer.
         peer: P,
-        /// How many steps are left.
+        /// Number of steps left.
         ttl: u8,
     },
-    /// Be my neighbour (HyParView, 4.3).
+    /// The sender asks to be a neighbour (HyParView, 4.3).
     Neighbour {
-        /// I have none left: take me even if you are full.
+        /// True if the sender has no neighbours left: accept it even if there is no room.
         urgent: bool,
-        /// Bodies go over this link at once, both ways.
+        /// True if bodies go over this link at once, both ways.
         eager: bool,
     },
-    /// I am not your neighbour, or no longer.
+    /// The sender is not a neighbour, or no longer.
     Disconnect,
     /// Peers to know of, on a random walk (HyParView, 4.4).
     Shuffle {
-        /// Who began, and gets the reply.
+        /// The node that began the shuffle, and gets the reply.
         origin: P,
-        /// At most [`MAX_SHUFFLED`].
+        /// The peers, at most [`MAX_SHUFFLED`].
+        #[serde(deserialize_with = "few")]
         peers: Vec<P>,
-        /// How many steps are left.
+        /// Number of steps left.
         ttl: u8,
     },
-    /// Peers to know of in return.
+    /// Peers to know of, in return for a [`Shuffle`](Self::Shuffle).
     ShuffleReply {
-        /// At most [`MAX_SHUFFLED`].
+        /// The peers, at most [`MAX_SHUFFLED`].
+        #[serde(deserialize_with = "few")]
         peers: Vec<P>,
     },
     /// A message in full (Plumtree's GOSSIP).
     Body {
-        /// What was broadcast.
+        /// The body.
         #[serde(with = "shared")]
         body: Arc<[u8]>,
-        /// How many links it has crossed before this one.
+        /// Number of links that the message has crossed before this one.
         hops: u8,
-        /// It was asked for by a `Graft` that left the link lazy.
+        /// True if the body was requested by a `Graft` that left the link lazy.
         pulled: bool,
     },
-    /// Messages that the sender holds (Plumtree's IHAVE), with the hops that each took to it.
+    /// Messages that the sender holds (Plumtree's IHAVE), with the number of links that each crossed to reach
+    /// it.
     Announce(Vec<(SpreadId, u8)>),
-    /// Send me this message (Plumtree's GRAFT).
+    /// The sender requests a message (Plumtree's GRAFT).
     Graft {
-        /// Which one; `None` only to make the link eager.
+        /// The requested message; `None` only to make the link eager.
         id: Option<SpreadId>,
-        /// From now on send me bodies at once.
+        /// True if the sender wants bodies at once from now on.
         eager: bool,
     },
-    /// From now on announce to me (Plumtree's PRUNE).
+    /// The sender wants only announcements from now on (Plumtree's PRUNE).
     Prune,
-    /// I am here, and this is what I hold: who holds something else announces it.
+    /// A sign of life, with a summary of the messages that the sender holds. A receiver that holds others
+    /// announces them.
     Summary {
-        /// Drawn for this summary, so that nobody can prepare ids that hide a difference.
+        /// A salt drawn for this summary, so that nobody can prepare ids that hide a difference.
         salt: u64,
-        /// Eight bytes of the digest of the salt and the ids in order, for each part of the id
-        /// space.
+        /// For each part of the id space, eight bytes of the digest of the salt and the ids in order.
         parts: [u64; SUMMARY_PARTS],
-        /// Between nodes that are not neighbours.
+        /// True between nodes that are not neighbours.
         probe: bool,
     },
 }
 
-/// An `Arc` of bytes as a sequence of bytes.
+/// Reads at most [`MAX_SHUFFLED`] peers. Reading a peer may include a check of its key, so a long list is
+/// refused before the rest of it is read.
+fn few<'de, P: Deserialize<'de>, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<P>, D::Error> {
+    struct Few<P>(PhantomData<P>);
+    impl<'de, P: Deserialize<'de>> de::Visitor<'de> for Few<P> {
+        type Value = Vec<P>;
+
+        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            write!(f, "at most {MAX_SHUFFLED} peers")
+        }
+
+        fn visit_seq<A: de::SeqAccess<'de>>(self, mut peers: A) -> Result<Vec<P>, A::Error> {
+            let mut few = Vec::new();
+            while let Some(peer) = peers.next_element()? {
+                if few.len() >= MAX_SHUFFLED {
+                    return Err(de::Error::invalid_length(few.len() + 1, &self));
+                }
+                few.push(peer);
+            }
+            Ok(few)
+        }
+    }
+    deserializer.deserialize_seq(Few(PhantomData))
+}
+
+/// Serialises an `Arc` of bytes as a sequence of bytes.
 mod shared {
     use alloc::{sync::Arc, vec::Vec};
 

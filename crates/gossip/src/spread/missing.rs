@@ -1,4 +1,4 @@
-//! Messages that were announced and have not come: who can be asked for them, and when.
+//! Announced messages that have not come: the peers to ask for them, and when.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -7,27 +7,27 @@ use alloc::{
 
 use super::SpreadId;
 
-/// How many announced messages a node may be missing; more are not asked for until announced again.
+/// Maximum number of missing messages; more are not requested until they are announced again.
 pub const MAX_MISSING: usize = 4_096;
 
-/// How many of these one peer may have announced first, so that one that announces what does not exist
-/// leaves room for the others.
+/// Maximum number of missing messages that one peer announced first, so that a peer that announces messages
+/// which don't exist leaves room for the others.
 pub const MAX_MISSING_OF_ONE: usize = 1_024;
 
-/// How long to wait for an announced body before asking for it, and between two requests. Longer
-/// than a body needs over the tree, or the tree would be torn up for being slow.
+/// Time to wait for an announced body before requesting it, and between two requests, in milliseconds. It is
+/// longer than a body needs over the tree, or the tree would be torn up for being slow.
 pub(super) const GRAFT_MILLIS: u64 = 600;
 
-/// How many announcers of one missing message are remembered.
+/// Maximum number of remembered announcers of one missing message.
 const MAX_ANNOUNCERS: usize = 8;
 
-/// How many requests a missing message is worth.
+/// Maximum number of requests for one missing message.
 const MAX_REQUESTS: u8 = 12;
 
 #[derive(Clone, Debug)]
 pub(super) struct Missing<P> {
     messages: BTreeMap<SpreadId, Message<P>>,
-    /// How many of these each peer has announced first.
+    /// Number of missing messages that each peer announced first.
     of: BTreeMap<P, usize>,
 }
 
@@ -44,7 +44,7 @@ impl<P: Copy + Ord> Missing<P> {
         Self { messages: BTreeMap::new(), of: BTreeMap::new() }
     }
 
-    /// Whether there was room for it.
+    /// Records an announcement. Returns false if there is no room for it.
     pub(super) fn announced(&mut self, id: SpreadId, from: P, now: u64) -> bool {
         if let Some(message) = self.messages.get_mut(&id) {
             if message.announcers.len() < MAX_ANNOUNCERS && !message.announcers.contains(&from) {
@@ -62,7 +62,7 @@ impl<P: Copy + Ord> Missing<P> {
         true
     }
 
-    /// It has come, or is not wanted any more. Returns who has announced it.
+    /// Removes a message that has come or is no longer wanted. Returns the peers that announced it.
     pub(super) fn remove(&mut self, id: &SpreadId) -> BTreeSet<P> {
         let Some(message) = self.messages.remove(id) else { return BTreeSet::new() };
         if let Some(count) = self.of.get_mut(&message.first) {
@@ -74,7 +74,7 @@ impl<P: Copy + Ord> Missing<P> {
         message.announcers.into_iter().collect()
     }
 
-    /// Those to be asked for now.
+    /// Returns the messages to request now.
     pub(super) fn due(&self, now: u64) -> Vec<SpreadId> {
         self.messages.iter().filter(|(_, message)| message.due <= now).map(|(id, _)| *id).collect()
     }
@@ -83,14 +83,15 @@ impl<P: Copy + Ord> Missing<P> {
         self.messages.values().map(|message| message.due).min()
     }
 
-    /// Whom to ask for it now. Nobody when it was asked for often enough: then it is given up.
+    /// Returns the peer to ask for a message now. After too many requests it returns `None` and gives the
+    /// message up.
     pub(super) fn ask_next(&mut self, id: &SpreadId, now: u64) -> Option<P> {
         let message = self.messages.get_mut(id)?;
         message.due = now + GRAFT_MILLIS;
         message.requests += 1;
         let announcer = message.announcers.pop_front().filter(|_| message.requests <= MAX_REQUESTS);
         match announcer {
-            // The others have their turn before this one is asked again.
+            // The other announcers have their turn before this one is asked again.
             Some(announcer) => message.announcers.push_back(announcer),
             None => drop(self.remove(id)),
         }

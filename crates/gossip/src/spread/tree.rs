@@ -1,4 +1,4 @@
-//! The tree: bodies over eager links, ids over lazy ones, and how the one heals from the other.
+//! The broadcast tree: bodies go over eager links, ids over lazy ones, and lazy links heal the tree.
 
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 
@@ -7,30 +7,30 @@ use super::{
     SpreadId, SpreadMessage, SpreadOutput, Spreader, memory::MAX_KNOWN, missing::GRAFT_MILLIS,
 };
 
-/// A link that would have saved more than so many hops takes the place of the one that was used
-/// (Plumtree, 3.8).
+/// A lazy link replaces the eager one in use if it would have saved more than this number of links (Plumtree,
+/// 3.8).
 const OPTIMISE_HOPS: u8 = 3;
 
-/// At most one such exchange in so many milliseconds.
+/// Minimum time between two such replacements, in milliseconds.
 const OPTIMISE_MILLIS: u64 = 1_000;
 
-/// The shortest time between two summaries of one peer that are answered, in milliseconds.
+/// Minimum time between two answers to summaries of one peer, in milliseconds.
 const SUMMARY_MILLIS: u64 = 500;
 
-/// The shortest time between two summaries of any peers that are not neighbours.
+/// Minimum time between two answers to summaries of peers that are not neighbours, in milliseconds.
 const PROBE_ANSWER_MILLIS: u64 = 50;
 
-/// A body that waits for its check.
+/// A body waiting for its check.
 #[derive(Clone, Debug)]
 pub(super) struct Unchecked<P> {
     pub(super) body: Arc<[u8]>,
-    /// Over how many links it came.
+    /// Number of links over which it came.
     pub(super) hops: u8,
-    /// Who sent it; nobody for our own.
+    /// The peer that sent it; `None` for this node's own bodies.
     pub(super) sender: Option<P>,
-    /// Who pushed it; nobody for our own and for those that were pulled.
+    /// The peer that pushed it; `None` for this node's own bodies and for those that were pulled.
     pub(super) parent: Option<P>,
-    /// Who holds it, as far as was shown.
+    /// The peers that have shown that they hold it.
     pub(super) known: BTreeSet<P>,
 }
 
@@ -46,7 +46,7 @@ impl<P: Copy + Ord> Spreader<P> {
         if self.seen.contains(&id) || self.unchecked.contains_key(&id) {
             self.counts.duplicates += 1;
             self.bodies.known_to(&id, from);
-            // The link closes a circle. What was pulled says nothing about the tree.
+            // The link closes a circle. A pulled body says nothing about the tree.
             if !pulled && self.has_tree() && self.links.contains_key(&from) {
                 self.set_eager(from, false);
                 self.send(from, SpreadMessage::Prune);
@@ -79,7 +79,7 @@ impl<P: Copy + Ord> Spreader<P> {
         self.out.push(SpreadOutput::Check { id, from, body });
     }
 
-    /// `false` when no such body waits for its check.
+    /// Records that a peer holds a body. Returns false if no such body is waiting for its check.
     fn known_while_unchecked(&mut self, id: &SpreadId, peer: P) -> bool {
         let unchecked = self.unchecked.get_mut(id);
         let waits = unchecked.is_some();
@@ -89,7 +89,7 @@ impl<P: Copy + Ord> Spreader<P> {
         waits
     }
 
-    /// A good body: holds it and passes it on.
+    /// Holds a good body and passes it on.
     pub(super) fn accept(&mut self, id: SpreadId, good: Unchecked<P>, now: u64) {
         let Unchecked { body, hops, parent, known, .. } = good;
         self.seen.insert(id);
@@ -110,7 +110,7 @@ impl<P: Copy + Ord> Spreader<P> {
         }
     }
 
-    /// Announces what has gathered, but not to those who have shown since that they hold it.
+    /// Announces the gathered ids, except to peers that have shown since that they hold the message.
     pub(super) fn flush(&mut self) {
         self.flush_at = None;
         for (peer, ids) in core::mem::take(&mut self.to_announce) {
@@ -143,14 +143,14 @@ impl<P: Copy + Ord> Spreader<P> {
                 }
                 self.bodies.known_to(id, from);
             } else if self.seen.contains(id) || self.known_while_unchecked(id, from) {
-                // Refused, held no longer, or here already.
+                // The message was refused, is no longer held, or is already here.
             } else if !self.missing.announced(*id, from, now) {
                 self.counts.missing_full += 1;
             }
         }
     }
 
-    /// Takes a shorter way into the tree and gives up the longer.
+    /// Switches to a shorter way into the tree and gives up the longer one.
     fn optimise(&mut self, parent: P, shorter: P, now: u64) {
         let is = |peer: &P, eager| self.links.get(peer).is_some_and(|link| link.eager == eager);
         if now < self.optimised_at + OPTIMISE_MILLIS || !is(&parent, true) || !is(&shorter, false) {
@@ -201,12 +201,12 @@ impl<P: Copy + Ord> Spreader<P> {
         probe: bool,
         now: u64,
     ) {
-        // An answer costs a hash over all held ids, so it has its pace; who floods does not push back
-        // the next one.
+        // An answer costs a hash over all held ids, so the rate is limited. A flood does not delay the next
+        // answer.
         let (answered, pace) = match self.links.get_mut(&from) {
             Some(link) => (&mut link.answered, SUMMARY_MILLIS),
             None if probe => (&mut self.probe_answered_at, PROBE_ANSWER_MILLIS),
-            // It holds us for a neighbour: the message that would have told us was lost.
+            // The peer takes this node for a neighbour: the message that would have told us was lost.
             None => return self.neighbour(from, false, false, now),
         };
         if answered.is_some_and(|at| now < at + pace) {
@@ -214,7 +214,7 @@ impl<P: Copy + Ord> Spreader<P> {
             return;
         }
         *answered = Some(now);
-        // Our own side of a probe, once: who asked does not answer the answer.
+        // Send our own side of a probe once: the peer that asked does not answer the answer.
         if probe && self.probing.take() != Some(from) {
             self.send_summary(from, true);
             self.probing = Some(from);
@@ -232,7 +232,7 @@ impl<P: Copy + Ord> Spreader<P> {
         self.send(to, SpreadMessage::Summary { salt, parts, probe });
     }
 
-    /// Changes nothing for who is no neighbour.
+    /// Makes a link eager or lazy. Does nothing for a peer that is not a neighbour.
     pub(super) fn set_eager(&mut self, peer: P, eager: bool) {
         let eager = eager && self.has_tree();
         if let Some(link) = self.links.get_mut(&peer) {

@@ -1,29 +1,29 @@
-//! Neighbours and others: who is linked to whom, and who takes the place of the lost.
+//! Neighbours and other known nodes: links, and replacements for lost ones.
 
 use alloc::vec::Vec;
 
 use super::{MAX_SHUFFLED, SILENT_MILLIS, SpreadMessage, Spreader, ViewSize};
 
-/// How far a newcomer is carried (HyParView's ARWL).
+/// Number of steps that a newcomer is passed on (HyParView's ARWL).
 const JOIN_STEPS: u8 = 6;
 
-/// At how many steps from its end a newcomer is written down on the way (HyParView's PRWL).
+/// Number of steps before the end at which a newcomer is remembered on the way (HyParView's PRWL).
 const REMEMBER_STEPS: u8 = 3;
 
-/// How far a shuffle goes.
+/// Number of steps that a shuffle is passed on.
 const SHUFFLE_STEPS: u8 = 4;
 
-/// After so many silences in a row a peer is forgotten, unless it is an anchor.
+/// Number of consecutive silences after which a peer is forgotten, unless it is an anchor.
 const MAX_SILENCES: u8 = 3;
 
-/// A neighbour.
+/// A link to a neighbour.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Link {
-    /// Bodies go to it at once.
+    /// True if bodies go to the neighbour at once.
     pub(super) eager: bool,
-    /// When it last said anything.
+    /// Time of the neighbour's last message.
     pub(super) heard: u64,
-    /// When a summary of its was last answered.
+    /// Time at which a summary of the neighbour was last answered.
     pub(super) answered: Option<u64>,
 }
 
@@ -73,7 +73,7 @@ impl<P: Copy + Ord> Spreader<P> {
         }
     }
 
-    /// A peer does not answer.
+    /// Records that a peer does not answer.
     pub(super) fn silent(&mut self, peer: P) {
         let linked = self.links.remove(&peer).is_some();
         let silences = self.others.remove(&peer).unwrap_or(0).saturating_add(1);
@@ -88,7 +88,7 @@ impl<P: Copy + Ord> Spreader<P> {
         }
     }
 
-    /// Signs of life to all neighbours; the silent are replaced.
+    /// Sends signs of life to all neighbours, and replaces the silent ones.
     pub(super) fn beat(&mut self, now: u64) {
         let silent = |link: &Link| now.saturating_sub(link.heard) >= SILENT_MILLIS;
         let lost: Vec<P> =
@@ -144,7 +144,7 @@ impl<P: Copy + Ord> Spreader<P> {
         self.learn(&[origin]);
     }
 
-    /// Asks somebody who is no neighbour what it holds.
+    /// Compares held messages with a node that is not a neighbour.
     pub(super) fn probe(&mut self) {
         if let Some(other) = self.other() {
             self.probing = Some(other);
@@ -152,7 +152,7 @@ impl<P: Copy + Ord> Spreader<P> {
         }
     }
 
-    /// Gives up one lazy link for one to somebody else.
+    /// Gives up one lazy link for a link to another node.
     pub(super) fn exchange(&mut self, now: u64) {
         if self.has_tree()
             && self.is_full()
@@ -163,7 +163,7 @@ impl<P: Copy + Ord> Spreader<P> {
         }
     }
 
-    /// Writes down others, at most [`MAX_SHUFFLED`] at a time; somebody at random makes room.
+    /// Remembers other nodes, at most [`MAX_SHUFFLED`] at a time. A random one makes room.
     pub(super) fn learn(&mut self, peers: &[P]) {
         if peers.len() > MAX_SHUFFLED {
             self.counts.oversized += 1;
@@ -182,8 +182,7 @@ impl<P: Copy + Ord> Spreader<P> {
         }
     }
 
-    /// Makes somebody a neighbour without waiting for the answer: a refusal undoes it, silence ends
-    /// it.
+    /// Makes a peer a neighbour without waiting for its answer. A refusal undoes it, and silence ends it.
     fn ask(&mut self, peer: P, urgent: bool, now: u64) {
         let eager = self.has_tree() && !self.links.values().any(|link| link.eager);
         if self.link(peer, eager, now) {
@@ -191,8 +190,8 @@ impl<P: Copy + Ord> Spreader<P> {
         }
     }
 
-    /// Makes room by giving up a lazy link. `false` when all links are of the tree: giving one of
-    /// them up would cut it.
+    /// Adds a link, giving up a lazy one if there is no room. Returns false if all links belong to the tree:
+    /// giving up one of them would cut it.
     fn link(&mut self, peer: P, eager: bool, now: u64) -> bool {
         let eager = eager && self.has_tree();
         if let Some(link) = self.links.get_mut(&peer) {
@@ -211,7 +210,7 @@ impl<P: Copy + Ord> Spreader<P> {
         true
     }
 
-    /// Who has no eager link left takes a lazy one, without waiting for something to be missing.
+    /// Makes a lazy link eager if no eager one is left, without waiting for something to be missing.
     fn keep_in_tree(&mut self) {
         if !self.has_tree() || self.links.values().any(|link| link.eager) {
             return;
@@ -223,7 +222,7 @@ impl<P: Copy + Ord> Spreader<P> {
         }
     }
 
-    /// Whether bodies go from node to node; else from who broadcasts to all.
+    /// Returns true if bodies go from node to node, and false if their sender sends them to all.
     pub(super) fn has_tree(&self) -> bool {
         self.size == ViewSize::Partial
     }
@@ -232,14 +231,14 @@ impl<P: Copy + Ord> Spreader<P> {
         self.links.len() >= self.size.neighbours()
     }
 
-    /// Somebody who is no neighbour, the anchors included.
+    /// Returns a random known node that is not a neighbour. It may be an anchor.
     fn other(&mut self) -> Option<P> {
         let known = self.others.keys().chain(&self.anchors);
         let others: Vec<P> = known.filter(|peer| !self.links.contains_key(peer)).copied().collect();
         self.entropy.pick(&others).copied()
     }
 
-    /// Some of those we know, for `to`.
+    /// Returns a random sample of known nodes to send to `to`.
     fn sample(&mut self, to: P) -> Vec<P> {
         let known = self.links.keys().chain(self.others.keys());
         let mut known: Vec<P> = known.filter(|peer| **peer != to).copied().collect();

@@ -13,7 +13,7 @@ use proptest::{collection::vec, prelude::*};
 use site::{COMMON, Lie, Site, policy};
 use world::World;
 
-/// Long after any backoff.
+/// A time long after any backoff.
 const LATER: u64 = 4_000_000;
 
 fn count(counts: &FollowCounts, failure: SourceFailure) -> u64 {
@@ -86,8 +86,8 @@ fn each_lie_is_named_and_none_is_stored() {
     }
 }
 
-/// All else goes on meanwhile: the dripping source holds up what it was asked for, at most half of what is
-/// got at a time, until one deadline.
+/// The dripping source delays only what it was asked for, at most half of the requests at a time, until one
+/// deadline. Everything else goes on meanwhile.
 #[test]
 fn a_source_that_drips_costs_one_deadline() {
     let mut world = World::new(12, vec![Site::new(20_000, ""), Site::lying(20_000, Lie::Drips)]);
@@ -151,7 +151,7 @@ fn a_smaller_checkpoint_is_no_fork_and_a_contradicting_one_is() {
         let [(1, evidence)] = &world.forks[..] else { panic!("{size}: {:?}", world.forks) };
         let evidence = ForkEvidence::parse(evidence.to_string().as_bytes()).unwrap();
         assert_eq!(evidence.verify(&policy()).unwrap().both.len(), 1);
-        // It is not asked again, and the other one is.
+        // The source with the fork is not asked again, and the other one is.
         world.sites[0].grow(1_200);
         let gets = world.gets[1];
         world.later();
@@ -170,12 +170,12 @@ fn of_two_sources_that_contradict_each_other_none_is_followed() {
     world.assert_copied();
 }
 
-/// Whatever order the answers come in, and though each source is asked for parts of the other's tree.
+/// This holds for any order of the answers, and although each source is asked for parts of the other's tree.
 #[test]
 fn sources_of_different_sizes_that_disagree_leave_evidence_and_none_is_blamed() {
     for seed in 20..60 {
         let sizes = [(1_000, 700), (700, 1_000), (2_000, 255), (1, 600)][seed as usize % 4];
-        // The first time; and once a part is copied that both have.
+        // First with nothing copied, then with a copied part that both histories share.
         for (copied, history) in [(0, "fork"), (COMMON - 100, "late")] {
             let sizes = (copied + sizes.0, copied + COMMON + sizes.1);
             let mut world = World::new(seed, vec![Site::new(copied, ""), Site::new(copied, history)]);
@@ -197,7 +197,7 @@ fn sources_of_different_sizes_that_disagree_leave_evidence_and_none_is_blamed() 
             let evidence = ForkEvidence::parse(evidence.to_string().as_bytes()).unwrap();
             assert_eq!(evidence.verify(&policy()).unwrap().both.len(), 1);
             world.assert_copied();
-            // Nor later, when one of the histories has been the copy's for long.
+            // This also holds later, when one of the histories has long been the copy's.
             world.sites[0].grow(3_000);
             world.sites[1].grow(3_500);
             world.later();
@@ -221,8 +221,8 @@ fn damage_to_what_is_stored_is_told_and_blamed_on_nobody() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(40))]
 
-    /// Whatever the sources do and in whatever order they answer, what is stored is the log's, and
-    /// one honest source is enough.
+    /// Whatever the sources do and in whatever order they answer, only data of the log is stored, and one
+    /// honest source is enough.
     #[test]
     fn one_honest_source_is_enough(
         seed: u64,

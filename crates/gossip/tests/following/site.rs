@@ -9,19 +9,19 @@ use jurat_log::{
 
 pub(crate) const ORIGIN: &str = "log.example/followed";
 
-/// What a source does instead of serving the log.
+/// The misbehaviour of a source.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Lie {
     Down,
-    /// It answers, until the middle of the entries.
+    /// Answers until the middle of the entries.
     Stops,
-    /// It answers for its checkpoint, and then keeps every line open until its deadline.
+    /// Sends its checkpoint, and then keeps every connection open until its deadline.
     Drips,
     NoCheckpoint,
     Gibberish,
     OtherLog,
     Unsigned,
-    /// The log's own signature on a size that nobody can have.
+    /// Signs a size that no log can have with the log's own key.
     Huge,
     WrongEdge,
     ShortTile,
@@ -70,10 +70,10 @@ pub(crate) struct Site {
     tree: Tree,
 }
 
-/// How much the history `late` has in common with the log's.
+/// Number of entries that the history `late` has in common with the log's.
 pub(crate) const COMMON: u64 = 500;
 
-/// Entry `index`: other histories differ from the first one on.
+/// Returns entry `index`. Other histories differ from the first entry on.
 pub(crate) fn entry(history: &str, index: u64) -> Vec<u8> {
     let history = if history == "late" && index < COMMON { "" } else { history };
     format!("{history} entry {index}").into_bytes()
@@ -117,13 +117,13 @@ impl Site {
         Self { lie: Some(lie), ..Self::new(leaves, "") }
     }
 
-    /// The log is so large now, and says so.
+    /// Grows the log to `leaves` entries and shows a checkpoint of that size.
     pub(crate) fn grow(&mut self, leaves: u64) {
         self.publish(leaves);
         self.served = leaves;
     }
 
-    /// Tiles of this size are there.
+    /// Makes the tiles of this size available.
     pub(crate) fn publish(&mut self, leaves: u64) {
         let old = self.edge.size();
         let hashes: Vec<_> =
@@ -148,7 +148,7 @@ impl Site {
         Checkpoint::new(Origin::new(ORIGIN).unwrap(), size(leaves), root)
     }
 
-    /// What it answers: nothing for "not found", an error if it does not answer.
+    /// Answers a request: `Ok(None)` for "not found", an error if there is no answer.
     pub(crate) fn answer(&self, path: &str) -> Result<Option<Vec<u8>>, String> {
         if self.lie == Some(Lie::Down) {
             return Err("no answer".into());
@@ -203,7 +203,7 @@ fn flip(mut bytes: Vec<u8>) -> Vec<u8> {
     bytes
 }
 
-/// Another bundle of the same width, or one that is damaged where there is none.
+/// Returns another bundle of the same width, or a damaged one if there is none.
 fn other_bundle(path: &str, files: &BTreeMap<String, Vec<u8>>) -> Option<Vec<u8>> {
     let coord: TileCoord = path.parse().unwrap();
     let other = |(other, bytes): (&String, &Vec<u8>)| {
@@ -223,7 +223,7 @@ fn with_entries(bundle: &[u8], change: impl FnOnce(&mut Vec<Vec<u8>>)) -> Vec<u8
         rest = after;
     }
     if entries.len() == 1 {
-        // Nothing to repeat or to swap.
+        // There is nothing to repeat or to swap.
         entries[0].push(0);
     } else {
         change(&mut entries);

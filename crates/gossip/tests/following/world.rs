@@ -31,13 +31,13 @@ pub(crate) struct World {
     pub(crate) follower: Follower,
     pub(crate) stored: Stored,
     pub(crate) now: u64,
-    /// Requests by source.
+    /// Number of requests to each source.
     pub(crate) gets: Vec<usize>,
     pub(crate) forks: Vec<(usize, ForkEvidence)>,
     pub(crate) damaged: usize,
-    /// Requests that were open until their deadline, with nothing else left to do.
+    /// Number of requests that were open until their deadline, with nothing else left to do.
     pub(crate) deadlines: usize,
-    /// Any site's history may be followed; otherwise only the log's own.
+    /// True if any site's history may be followed, and false if only the log's own may.
     pub(crate) is_contested: bool,
     open: Vec<Get>,
     dice: u64,
@@ -71,7 +71,7 @@ impl World {
         self.follower.head().map(|head| head.size().value())
     }
 
-    /// One round, with answers in any order.
+    /// Runs one round, with answers in any order.
     pub(crate) fn round(&mut self) {
         self.begin();
         while !self.open.is_empty() {
@@ -87,7 +87,7 @@ impl World {
         assert!(!self.follower.is_busy());
     }
 
-    /// One round, with answers in the order of the requests.
+    /// Runs one round, with answers in the order of the requests.
     pub(crate) fn round_in_order(&mut self) {
         self.begin();
         while !self.open.is_empty() {
@@ -95,7 +95,7 @@ impl World {
         }
     }
 
-    /// A round that ends after so many answers, with the process.
+    /// Begins a round that ends after `answers` answers, together with the process.
     pub(crate) fn crash_after(&mut self, answers: usize) {
         self.later();
         self.begin();
@@ -109,7 +109,7 @@ impl World {
         self.follower = follower(&self.sites, &self.stored);
     }
 
-    /// The answer to this request comes at its deadline, when all else has come.
+    /// Returns true if the answer to a request comes only at its deadline, after everything else.
     fn drips(&self, at: usize) -> bool {
         let (_, from, path, _) = &self.open[at];
         matches!(from, Supplier::Source(source) if self.sites[*source].lie == Some(Lie::Drips))
@@ -161,7 +161,7 @@ impl World {
         assert!(self.open.len() <= self.sites.len() + 16, "too many requests: {:?}", self.open);
     }
 
-    /// All that the published checkpoint covers is there, and it is the log's.
+    /// Asserts that everything covered by the published checkpoint is there and belongs to the log.
     pub(crate) fn assert_copied(&self) {
         let note = self.stored.checkpoint.as_ref().unwrap();
         let checkpoint = Checkpoint::parse(note.text()).unwrap();
@@ -173,7 +173,7 @@ impl World {
         self.assert_stored_is_true();
     }
 
-    /// The history that is followed.
+    /// Returns the history that is followed.
     fn history(&self) -> &'static str {
         let Some(note) = self.stored.checkpoint.as_ref().filter(|_| self.is_contested) else { return "" };
         let published = Checkpoint::parse(note.text()).unwrap();
@@ -182,7 +182,7 @@ impl World {
         self.sites.iter().find(has).unwrap().history
     }
 
-    /// No file holds anything but what the log has there, and none is shorter than its name says.
+    /// Asserts that each file holds only what the log has there, and is as long as its name says.
     pub(crate) fn assert_stored_is_true(&self) {
         let most = self.sites.iter().map(|site| site.served).max().unwrap();
         let mut truth = Site::new(0, self.history());
@@ -202,7 +202,7 @@ impl World {
     }
 
     fn draw(&mut self, below: usize) -> usize {
-        // xorshift: all that is needed is another order for another seed.
+        // xorshift is enough: it gives another order for another seed.
         self.dice ^= self.dice << 13;
         self.dice ^= self.dice >> 7;
         self.dice ^= self.dice << 17;

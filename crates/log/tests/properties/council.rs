@@ -1,4 +1,4 @@
-//! A council to test with: keys from small numbers, notes signed by whoever is named.
+//! A test council: keys derived from small numbers, and notes signed by chosen members.
 
 use jurat_crypto::{Digest, KeyName, SignatureType, SigningKey, Vkey};
 use jurat_log::{
@@ -64,7 +64,7 @@ pub(crate) fn checkpoint_over(size: TreeSize, root: Digest, subjects: &SubjectRo
     Checkpoint::stamped(Origin::new(ORIGIN).unwrap(), size, root, stamp(), subjects)
 }
 
-/// When a member cosigns: each at another second.
+/// Time of a member's cosignature, different for each member.
 pub(crate) fn time(member: u8) -> UnixSeconds {
     UnixSeconds::new(1_700_000_001 + u64::from(member)).unwrap()
 }
@@ -74,7 +74,7 @@ pub(crate) fn cosignature(checkpoint: &Checkpoint, member: u8) -> NoteSignature 
     Cosignature::sign(checkpoint, &key, time(member)).to_line(cosigner_name(member), key.verifying_key())
 }
 
-/// A note signed by member 0 as the log and cosigned by the members named.
+/// A note signed by member 0 as the log and cosigned by the given members.
 pub(crate) fn note(checkpoint: &Checkpoint, cosigners: impl IntoIterator<Item = u8>) -> Note {
     let text = checkpoint.to_text();
     let signature = text.sign(KeyName::new(ORIGIN).unwrap(), &log_key(0));

@@ -1,4 +1,4 @@
-//! Entries and envelopes: one encoding each, strict, and nothing lost in between.
+//! Entries and envelopes: each has one encoding, parsing is strict, and nothing is lost on the way.
 
 use jurat_crypto::{Digest, KeyName, Signature, SignatureType, SigningKey, Vkey};
 use jurat_log::{
@@ -25,7 +25,7 @@ fn decoded(bytes: &[u8]) -> Result<Attestation, EntryError> {
     }
 }
 
-/// Byte by byte, as the module's documentation has it, so that another language can do the same.
+/// Checks the layout in the module's documentation byte by byte, for implementations in other languages.
 #[test]
 fn an_entry_has_the_documented_layout() {
     let attestation = attestation();
@@ -46,7 +46,7 @@ fn an_entry_has_the_documented_layout() {
     assert_eq!(decoded(&expected), Ok(attestation));
 }
 
-/// The log takes what it does not understand, as long as it is bounded, and never alters it.
+/// The log accepts bytes that it does not understand, up to a limit, and never alters them.
 #[test]
 fn a_council_change_is_bytes() {
     let change = OpaqueChange::new(b"remove node-2".to_vec()).unwrap();
@@ -62,7 +62,7 @@ fn a_council_change_is_bytes() {
     assert_eq!(Entry::decode(&[1, 4]), Err(EntryError::ChangeLength(0)));
 }
 
-/// As with a council change: the registry alone understands it.
+/// Only the registry interprets the bytes of an operation.
 #[test]
 fn a_registry_operation_is_bytes() {
     let operation = OpaqueOperation::new(b"trust node-2".to_vec()).unwrap();
@@ -92,7 +92,7 @@ fn a_private_commitment_is_two_digests() {
     assert_eq!(Entry::decode(&bytes[..33]), Err(EntryError::Truncated("commitment")));
     assert_eq!(Entry::decode(&bytes[..65]), Err(EntryError::Truncated("tag")));
     assert_eq!(Entry::decode(&[&*bytes, &[0]].concat()), Err(EntryError::AfterCommitment(1)));
-    // Nobody refuses it when it is its turn: there is nothing to judge.
+    // A private commitment has no refused form, because nothing in it can be refused.
     assert_eq!(refused_form(bytes.clone()), bytes);
 }
 
@@ -107,7 +107,7 @@ fn an_ordered_time_is_a_sequence_and_a_time() {
     assert_eq!(Entry::decode(&[&*bytes, &[0]].concat()), Err(EntryError::AfterTime(1)));
 }
 
-/// The mark changes the leaf and nothing else, and can be taken off again.
+/// The mark changes only the kind, and can be removed again.
 #[test]
 fn an_entry_that_was_refused_keeps_its_body_and_its_name() {
     let operation = Entry::RegistryOperation(OpaqueOperation::new(b"trust node-2".to_vec()).unwrap());
@@ -237,7 +237,7 @@ fn a_wrong_envelope_is_refused_with_the_field_in_question() {
     assert_eq!(Attestation::from_envelope(b"\xff"), Err(EnvelopeError::NotUtf8));
     let large = vec![b' '; MAX_ENVELOPE_BYTES + 1];
     assert_eq!(Attestation::from_envelope(&large), Err(EnvelopeError::TooLarge(large.len())));
-    // As deep as it fits: no stack is spent on what nobody reads.
+    // Nested as deeply as the size allows. Unread members must not use stack.
     let deep = format!("{{\"x\":{}", "[".repeat(MAX_ENVELOPE_BYTES - 5));
     let Err(EnvelopeError::Json(error)) = Attestation::from_envelope(deep.as_bytes()) else {
         panic!("taken")
@@ -256,7 +256,7 @@ fn the_largest_attestation_fits_into_an_envelope() {
 }
 
 prop_compose! {
-    /// Attestations of any content; most signatures don't hold, which decoding doesn't ask.
+    /// Attestations of any content. Most signatures are invalid, which decoding does not check.
     fn attestations()(
         seed: [u8; 32], name in "[^\\s+\\p{C}]{1,60}", payload_type in "\\PC{1,60}",
         payload in vec(any::<u8>(), 0..200), signature: [u8; 32],
@@ -300,7 +300,7 @@ proptest! {
             &key(), attestation.attestor().name().clone(), attestation.payload_type(), attestation.payload().to_vec(),
         ).unwrap();
         prop_assert!(signed.verify_signature().is_ok());
-        // The name is the one part that no signature covers; statements carry it for that reason.
+        // The name is the only part that no signature covers, which is why statements contain it too.
         let unsigned = 3 + signed.attestor().name().as_str().len();
         let mut bytes = Entry::Attestation(signed).encode();
         let at = unsigned + byte.index(bytes.len() - unsigned);

@@ -1,11 +1,11 @@
-//! What one faulty member of a council can make others believe, whatever their policy: it rewrites a
-//! line of a checkpoint and signs that with all its keys, honest witnesses outside the council cosign it
-//! unread, and what the other members have signed is carried over as far as it covers the text.
+//! Attacks by one faulty member of a council, which must fail under any policy. The member rewrites a line of
+//! a checkpoint and signs it with all its keys. Honest witnesses outside the council cosign it unread, and
+//! signatures of the other members are copied if they still cover the text.
 
 use jurat_crypto::{Digest, KeyName, MlDsaSigningKey, MlDsaVkey, SignatureType, Vkey};
 use jurat_log::{
     Check, Checkpoint, Cosignature, InclusionProof, LeafIndex, MlDsaCosignature, Note, NoteSignature,
-    NoteText, Policy, Receipt, SubjectMap, Tree, leaf_hash, verify_leaf, verify_subject,
+    NoteText, Policy, Receipt, SubjectMap, Tree, UnixSeconds, leaf_hash, verify_leaf, verify_subject,
 };
 use proptest::prelude::*;
 
@@ -16,7 +16,7 @@ use crate::{
 };
 
 const MEMBERS: u8 = 4;
-/// Witnesses outside the council have the keys from this number on.
+/// Number of the first witness outside the council; the others follow.
 const OUTSIDE: u8 = 50;
 
 fn name(signer: u8) -> KeyName {
@@ -50,7 +50,17 @@ fn cosign_ml_dsa(checkpoint: &Checkpoint, signer: u8) -> NoteSignature {
     MlDsaCosignature::sign(checkpoint, &name(signer), &key, time(signer)).to_line(&vkey)
 }
 
-/// A log of nine leaves, of which leaf 4 is about a file, with a checkpoint.
+/// A member's log key of type 0x06.
+fn ml_dsa_log_vkey(member: u8) -> MlDsaVkey {
+    MlDsaVkey::new(KeyName::new(ORIGIN).unwrap(), ml_dsa_key(member).verifying_key().clone())
+}
+
+fn sign_ml_dsa(checkpoint: &Checkpoint, member: u8) -> NoteSignature {
+    let (key, vkey) = (ml_dsa_key(member), ml_dsa_log_vkey(member));
+    MlDsaCosignature::sign(checkpoint, vkey.name(), &key, time(member)).to_line(&vkey)
+}
+
+/// A log of nine leaves with a checkpoint. Leaf 4 is about a file.
 struct Log {
     tree: Tree,
     nodes: Memory,
@@ -78,31 +88,35 @@ impl Log {
     }
 }
 
-/// The checkpoint with one of its lines rewritten: each still reads as what it was.
+/// Rewrites one line of the checkpoint; the result is still well-formed.
 fn rewrite(checkpoint: &Checkpoint, line: usize) -> Checkpoint {
     let text = checkpoint.to_text();
     let mut lines: Vec<String> = text.as_str().lines().map(str::to_owned).collect();
     let other = data_encoding::BASE64.encode(Digest::of(b"").as_bytes());
-    lines[line] = match line {
+    let at = line.min(5);
+    lines[at] = match line {
         0 => "other.example/log".into(),
         1 => "10".into(),
         2 => other,
         3 => "jurat.batch 3 1234 946684800000".into(),
         4 => format!("jurat.registry {other}"),
-        _ => format!("jurat.subjects {other}"),
+        5 => format!("jurat.subjects {other}"),
+        // An additional line, which claims that all attestations in the log have SHA-256 digests.
+        _ => lines[5].clone() + "\njurat.digests sha256",
     };
     Checkpoint::parse(&NoteText::new(lines.join("\n") + "\n").unwrap()).unwrap()
 }
 
-/// What member 0 makes of a checkpoint alone.
+/// Creates the note that member 0 can forge from a checkpoint alone.
 fn forged(honest: &Checkpoint, line: usize) -> Note {
     let forged = rewrite(honest, line);
     let text = forged.to_text();
     let mut note = Note::new(text.clone(), text.sign(KeyName::new(ORIGIN).unwrap(), &log_key(0)));
-    let mut lines = vec![cosign(&forged, 0), cosign_ml_dsa(&forged, 0)];
-    // What the others sign themselves is the tree: for another one they would have to be faulty too.
+    let mut lines = vec![cosign(&forged, 0), cosign_ml_dsa(&forged, 0), sign_ml_dsa(&forged, 0)];
+    // The others sign the tree themselves, so they would have to be faulty too to sign a different one.
     if line > 2 {
         lines.extend((1..MEMBERS).map(|member| cosign_ml_dsa(honest, member)));
+        lines.extend((1..MEMBERS).map(|member| sign_ml_dsa(honest, member)));
         lines.extend((OUTSIDE..OUTSIDE + MEMBERS).map(|witness| cosign(&forged, witness)));
     }
     for line in lines {
@@ -111,7 +125,7 @@ fn forged(honest: &Checkpoint, line: usize) -> Note {
     note
 }
 
-/// A policy with all witnesses there are, and these groups.
+/// A policy with these groups and all existing witnesses.
 fn policy(log_keys: u8, groups: &str) -> Policy {
     let mut text: String = (0..log_keys).map(|member| format!("log {}\n", log_vkey(member))).collect();
     for place in 0..MEMBERS {
@@ -119,7 +133,7 @@ fn policy(log_keys: u8, groups: &str) -> Policy {
         text += &format!("witness pq-{place} {}\n", ml_dsa_vkey(place));
         text += &format!("witness out-{place} {}\n", vkey(OUTSIDE + place));
     }
-    // A policy may list fewer than it knows of.
+    // A policy may list only some of the witnesses.
     if log_keys == 1 {
         let keep = |line: &&str| line.starts_with("log") || groups.contains(line.split(' ').nth(1).unwrap());
         text = text.lines().filter(keep).map(|line| format!("{line}\n")).collect();
@@ -132,7 +146,7 @@ fn group(name: &str, threshold: &str) -> String {
 }
 
 prop_compose! {
-    /// One to three kinds of witnesses, each with a threshold, under any rule.
+    /// Policies with one to three kinds of witnesses, a threshold for each, and any rule over them.
     fn policies()(
         kinds in prop::sample::subsequence(vec!["own", "pq", "out"], 1..=3),
         thresholds in prop::array::uniform3(prop::sample::select(vec!["any", "2", "3", "all"])),
@@ -147,21 +161,77 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn one_member_proves_no_time_and_no_absence_under_any_policy(policy in policies(), line in 0_usize..6) {
+    fn one_member_proves_no_time_and_no_absence_under_any_policy(policy in policies(), line in 0_usize..=6) {
         let mut log = log();
         let note = forged(&log.checkpoint, line);
         if let Ok(verified) = verify_leaf(log.receipt(&note).as_bytes(), &leaf_hash(&[4]), &policy) {
             prop_assert_eq!(verified.endorsement.checkpoint.root(), log.checkpoint.root());
             prop_assert_eq!(verified.batch, None);
         }
-        // Either the map is empty now, or the forger proves what is true under another date.
+        // Either the map is now empty, or the forger proves the truth with another date.
         let map = if line == 5 { SubjectMap::EMPTY } else { log.subjects };
         let proof = map.prove(&mut log.nodes, &attested()).unwrap().with_checkpoint(&note).to_string();
         prop_assert!(verify_subject(proof.as_bytes(), &attested(), &policy).is_err());
     }
 }
 
-/// With honest signatures: what each policy proves.
+/// Returns one policy of each type that people write. Each lists only the keys that it needs.
+fn types_of_policies() -> Vec<(&'static str, Policy)> {
+    let logs = |count| (0..count).map(|member| format!("log {}\n", log_vkey(member))).collect::<String>();
+    let ml_dsa_logs =
+        |count| (0..count).map(|member| format!("log {}\n", ml_dsa_log_vkey(member))).collect::<String>();
+    let witnesses = |kind: &str, vkey: fn(u8) -> String| {
+        let lines = (0..MEMBERS).map(|place| format!("witness {kind}-{place} {}\n", vkey(place)));
+        lines.collect::<String>() + &group(kind, "3") + &format!("quorum {kind}\n")
+    };
+    let own = witnesses("own", |place| vkey(place).to_string());
+    let outside = witnesses("out", |place| vkey(OUTSIDE + place).to_string());
+    let ml_dsa = witnesses("pq", |place| ml_dsa_vkey(place).to_string());
+    let types = [
+        ("a council", logs(MEMBERS) + &own),
+        ("a lone log key and the council", logs(1) + &own),
+        ("a lone log key and outside witnesses", logs(1) + &outside),
+        ("outside witnesses", logs(MEMBERS) + &outside),
+        ("ML-DSA witnesses", logs(MEMBERS) + &ml_dsa),
+        ("a lone ML-DSA log key and outside witnesses", ml_dsa_logs(1) + &outside),
+        ("ML-DSA log keys and witnesses", ml_dsa_logs(MEMBERS) + &ml_dsa),
+    ];
+    types.map(|(name, text)| (name, Policy::parse(text.as_bytes()).unwrap())).into()
+}
+
+#[test]
+fn one_member_alters_no_line_under_a_policy_of_any_type() {
+    let mut log = log();
+    let text = log.checkpoint.to_text();
+    let sign = |member| text.sign(KeyName::new(ORIGIN).unwrap(), &log_key(member));
+    let mut honest = Note::new(text.clone(), sign(0));
+    for place in 0..MEMBERS {
+        honest.add(cosign(&log.checkpoint, place)).unwrap();
+        honest.add(cosign(&log.checkpoint, OUTSIDE + place)).unwrap();
+        honest.add(cosign_ml_dsa(&log.checkpoint, place)).unwrap();
+        honest.add(sign_ml_dsa(&log.checkpoint, place)).unwrap();
+    }
+    for (name, policy) in types_of_policies() {
+        let verify =
+            |log: &Log, note: &Note| verify_leaf(log.receipt(note).as_bytes(), &leaf_hash(&[4]), &policy);
+        verify(&log, &honest).unwrap_or_else(|error| panic!("{name}: {error}"));
+        for line in 0..=6 {
+            let note = forged(&log.checkpoint, line);
+            // No policy takes one member's word for the origin or the tree, whatever proof leads there.
+            assert!(line > 2 || policy.check(&note).is_err(), "{name}, line {line}");
+            if let Ok(verified) = verify(&log, &note) {
+                assert!(line > 2 && verified.batch.is_none(), "{name}, line {line}");
+            }
+            for map in [SubjectMap::EMPTY, log.subjects] {
+                let proof = map.prove(&mut log.nodes, &attested()).unwrap().with_checkpoint(&note);
+                let proven = verify_subject(proof.to_string().as_bytes(), &attested(), &policy);
+                assert!(proven.is_err(), "{name}, line {line}: {proven:?}");
+            }
+        }
+    }
+}
+
+/// Shows what each policy proves with honest signatures.
 #[test]
 fn time_and_absence_take_a_quorum_of_the_log_s_own_members() {
     let mut log = log();
@@ -188,12 +258,12 @@ fn time_and_absence_take_a_quorum_of_the_log_s_own_members() {
         }
         verified.batch.is_some()
     };
-    // Whoever makes the quorum, the members' signatures count where the policy lists their keys.
+    // The members' signatures count if the policy lists their keys, whichever witnesses form the quorum.
     for kind in ["own", "pq", "out"] {
         let policy = policy(MEMBERS, &(group(kind, "3") + &format!("quorum {kind}\n")));
         assert!(proves(&mut log, &note, &policy), "{kind}");
     }
-    // A policy that lists none of the members' cosigning keys has the log's signatures left.
+    // If the policy lists none of the members' cosigning keys, only the log's signatures remain.
     let others = |kind: &str| {
         let policy = policy(MEMBERS, &(group(kind, "3") + &format!("quorum {kind}\n"))).to_string();
         let listed = policy.lines().filter(|line| !line.starts_with("witness own-"));
@@ -203,12 +273,45 @@ fn time_and_absence_take_a_quorum_of_the_log_s_own_members() {
         assert!(!proves(&mut log, &note, &others(kind)), "{kind}");
         assert!(proves(&mut log, &all_logs, &others(kind)), "{kind} with three log signatures");
     }
-    // One log key may be any member's.
+    // A log key may belong to any member, and a policy that requires other cosigners than the named member
+    // does not trust that member alone.
+    for groups in ["own-0 out-0 out-1", "own-1 out-0 out-1", "pq-1 out-0 out-1", "pq-0 out-0 out-1"] {
+        let policy = policy(1, &format!("group two 2 {groups}\nquorum two\n"));
+        assert!(!proves(&mut log, &forged(&checkpoint, 3), &policy), "{groups}");
+    }
     assert!(!proves(&mut log, &note, &policy(1, "quorum out-0\n")));
     assert!(proves(&mut log, &note, &policy(1, "quorum own-0\n")), "a log that is kept alone");
+    assert!(proves(&mut log, &note, &policy(1, "group both all own-0 pq-0\nquorum both\n")));
 }
 
-/// A log's key may be of type 0x06 (C2SP tlog-checkpoint): it signs the tree, in the origin's name.
+/// A source that always serves the same checkpoint can't make it look recent: no minority can give it a new
+/// date.
+#[test]
+fn a_checkpoint_is_as_recent_as_a_quorum_says() {
+    let log = log();
+    let at = |place: u8, seconds| {
+        let (key, name) = (cosigning_key(OUTSIDE + place), name(OUTSIDE + place));
+        let time = UnixSeconds::new(seconds).unwrap();
+        Cosignature::sign(&log.checkpoint, &key, time).to_line(name, key.verifying_key())
+    };
+    let text = log.checkpoint.to_text();
+    let mut note = Note::new(text.clone(), text.sign(KeyName::new(ORIGIN).unwrap(), &log_key(0)));
+    for (place, seconds) in (0..).zip([100, 90, 80, 4_000_000_000]) {
+        note.add(at(place, seconds)).unwrap();
+    }
+    let date = |groups: &str| {
+        let text = policy(MEMBERS, groups).to_string();
+        let listed = text.lines().filter(|line| !line.starts_with("witness own-"));
+        let policy = Policy::parse(listed.map(|line| format!("{line}\n")).collect::<String>().as_bytes());
+        policy.unwrap().check(&note).unwrap().time().map(|time| time.0)
+    };
+    assert_eq!(date(&(group("out", "3") + "quorum out\n")), Some(90_000));
+    assert_eq!(date(&(group("out", "all") + "quorum out\n")), Some(80_000));
+    // If no cosignature is required, any date counts.
+    assert_eq!(date("quorum none\n"), Some(4_000_000_000_000));
+}
+
+/// A log's key may be of type 0x06 (C2SP tlog-checkpoint). It signs the tree in the name of the origin.
 #[test]
 fn a_log_may_sign_with_ml_dsa() {
     let log = log();

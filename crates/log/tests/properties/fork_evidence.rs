@@ -1,4 +1,4 @@
-//! Evidence of forks: any two contradictory checkpoints make it, no two of one log do.
+//! Fork evidence: any two contradictory checkpoints give evidence, and two checkpoints of one log never do.
 
 use jurat_crypto::{Digest, KeyName, SignatureType, SigningKey, Vkey};
 use jurat_log::{
@@ -16,7 +16,7 @@ fn vkey(name: &str, kind: SignatureType, seed: u8) -> Vkey {
     Vkey::new(KeyName::new(name).unwrap(), kind, key)
 }
 
-/// Signed by the log's key number `log`, and cosigned by these witnesses.
+/// A note signed with the log's key number `log` and cosigned by these witnesses.
 fn note(leaves: usize, root: Digest, log: u8, witnesses: &[u8]) -> Note {
     let checkpoint = Checkpoint::new(Origin::new(LOG).unwrap(), size(leaves), root);
     let text = checkpoint.to_text();
@@ -30,7 +30,7 @@ fn note(leaves: usize, root: Digest, log: u8, witnesses: &[u8]) -> Note {
     note
 }
 
-/// Two log keys, 1 and 2, and two witnesses, 11 and 12.
+/// A policy with the log keys 1 and 2 and the witnesses 11 and 12.
 fn policy() -> Policy {
     let mut text = String::new();
     for log in [1, 2] {
@@ -66,7 +66,7 @@ fn the_signers_of_both_are_named() {
     counts.sort_unstable();
     assert_eq!(counts, [2, 3]);
 
-    // Strangers can sign what they like.
+    // Keys outside the policy can't contribute evidence.
     let stranger = note(5, forked(5, 2).root(), 3, &[]);
     let evidence = ForkEvidence::same_size(one.clone(), stranger).unwrap();
     assert!(evidence.verify(&policy()).is_err());
@@ -110,7 +110,7 @@ proptest! {
         let evidence = ForkEvidence::different_sizes(smaller.clone(), larger.clone(), proof.clone()).unwrap();
         prop_assert_eq!(evidence.verify(&policy()).unwrap().both.len(), 2);
         prop_assert_eq!(ForkEvidence::parse(evidence.to_string().as_bytes()), Ok(evidence.clone()));
-        // Not with other hashes, and not against checkpoints of one log.
+        // Other hashes are refused, and so are two checkpoints of one log.
         for changed in damage(proof.hashes(), bit) {
             let changed = ConsistencyProof::new(changed).unwrap();
             prop_assert!(ForkEvidence::different_sizes(smaller.clone(), larger.clone(), changed).is_err());
@@ -124,7 +124,7 @@ proptest! {
             let changed = ConsistencyProof::new(changed).unwrap();
             prop_assert!(ForkEvidence::different_sizes(honest.clone(), larger.clone(), changed).is_err());
         }
-        // A file with a changed byte accuses nobody who is not accused already.
+        // A file with a changed byte accuses no further signer.
         let mut bytes = evidence.to_string().into_bytes();
         let position = bit % bytes.len();
         bytes[position] ^= 1;

@@ -1,4 +1,4 @@
-//! Many inclusion proofs at once: the verdict is the one that single checks give.
+//! Batches of inclusion proofs: the result must equal that of single verifications.
 
 use jurat_crypto::Digest;
 use jurat_log::{
@@ -22,7 +22,7 @@ fn batch(items: &[Item]) -> Vec<Inclusion<'_>> {
         .collect()
 }
 
-/// One by one, in order.
+/// Verifies the proofs one by one, in order.
 fn single(size: TreeSize, root: &Digest, items: &[Item]) -> Result<(), FailedInclusion> {
     for (position, Item { index, leaf, proof }) in items.iter().enumerate() {
         proof.verify(*index, size, leaf, root).map_err(|reason| FailedInclusion { position, reason })?;
@@ -43,7 +43,7 @@ fn prove(count: usize, picked: impl Iterator<Item = usize>) -> (Tree, Vec<Item>)
     (tree, items)
 }
 
-/// Every set of leaves of every tree of up to nine.
+/// Covers every set of leaves in every tree of up to nine.
 #[test]
 fn all_sets_of_leaves_of_small_trees_hold() {
     for count in 0..=9_usize {
@@ -77,7 +77,7 @@ proptest! {
         prop_assert_eq!(verify_inclusions(size(count), &tree.root(), &batch(&items)), Ok(()));
     }
 
-    /// Also where the damaged proof shares its upper part with sound ones.
+    /// Includes damaged proofs that share their upper part with valid ones.
     #[test]
     fn batches_refuse_what_single_checks_refuse(
         count in 1_usize..100,

@@ -1,6 +1,6 @@
-//! What must hold for trees, texts and receipts of any shape.
+//! Properties of trees, texts and receipts of any shape.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops where its ground gives way")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "a failed precondition must fail the test")]
 
 mod council;
 mod entries;

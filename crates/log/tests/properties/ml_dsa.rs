@@ -1,4 +1,4 @@
-//! Cosignatures of type 0x06 beside those of type 0x04: made by a witness, asked for by a policy.
+//! Cosignatures of type 0x06 alongside those of type 0x04, by a witness and under a policy.
 
 use jurat_crypto::{
     Digest, KeyName, MlDsaSigningKey, MlDsaVkey, SignatureType, SigningKey, VerifyError, Vkey,
@@ -27,7 +27,7 @@ fn log_vkey() -> Vkey {
     Vkey::new(KeyName::new(LOG).unwrap(), SignatureType::Ed25519, key)
 }
 
-/// A checkpoint that the log and the witness, with both keys, have signed.
+/// A checkpoint signed by the log and cosigned by the witness with both keys.
 fn cosigned() -> (Note, Vec<NoteSignature>) {
     let checkpoint = Checkpoint::new(Origin::new(LOG).unwrap(), size(7), Digest::of(b"root"));
     let text = checkpoint.to_text();
@@ -85,13 +85,13 @@ fn a_cosignature_that_fails_refuses_the_note() {
     let refused = EndorsementError::BadCosignature(Box::new(vkey.clone().into()));
     assert_eq!(policy("classic").check(&forged), Err(refused));
 
-    // It covers origin, size and root, and no extension line.
+    // The cosignature covers origin, size and root, but not extension lines.
     let cosignature = MlDsaCosignature::from_bytes(lines[1].bytes()).unwrap();
     assert_eq!(cosignature.verify(&text, &vkey), Err(VerifyError));
     moved = note.text().as_str().to_owned() + "an extension\n";
     assert_eq!(cosignature.verify(&NoteText::new(moved).unwrap(), &vkey), Ok(()));
     assert_eq!(cosignature.verify(&NoteText::new("no checkpoint\n").unwrap(), &vkey), Err(VerifyError));
-    // With a time, it is over a whole tree.
+    // A cosignature with a time is valid only for a whole tree.
     let part = Subtree::new(4, size(7)).unwrap();
     let origin = Origin::new(LOG).unwrap();
     assert_eq!(cosignature.verify_subtree(&origin, part, &Digest::of(b"root"), &vkey), Err(VerifyError));
@@ -106,6 +106,6 @@ fn one_key_is_one_witness() {
         Policy::parse(text.as_bytes()),
         Err(PolicyTextError::Line { number: 2, reason: PolicyLineError::Policy(_) })
     ));
-    // As a log's key it is another's, as the name says.
+    // A key can't belong to two logs either.
     assert!(Policy::parse(format!("log {vkey}\nlog {renamed}\nquorum none\n").as_bytes()).is_err());
 }

@@ -1,4 +1,4 @@
-//! Notes, checkpoints and cosignatures: strict, exact and sensitive to every bit.
+//! Notes, checkpoints and cosignatures: parsing is strict, and every changed bit is detected.
 
 use jurat_crypto::{Digest, KeyName, SigningKey};
 use jurat_log::{
@@ -64,7 +64,7 @@ fn a_note_is_bounded_and_its_text_clean() {
     assert_eq!(NoteText::new(&*long), Err(NoteError::LongText(long.len())));
     let line = |bytes: usize| format!("\u{2014} a {}", data_encoding::BASE64.encode(&vec![7; bytes]));
     assert!(matches!(line(6200).parse::<NoteSignature>(), Err(SignatureLineError::TooLong(_))));
-    // Ninety lines of 6 kB: fewer than a hundred, and yet too much.
+    // Ninety lines of 6 kB: within the number of signatures, but above the maximum size.
     let mut large = Note::new(text("x\n"), signature.clone());
     let added = (0..90).try_for_each(|i| large.add(line(6100 - i).parse().unwrap()));
     assert!(matches!(added, Err(NoteError::TooLarge(_))));
@@ -74,7 +74,7 @@ fn a_note_is_bounded_and_its_text_clean() {
     assert_eq!(Note::parse(b"a\n\n"), Err(NoteError::Unsigned));
     assert_eq!(Note::parse(b"a\n"), Err(NoteError::NoSeparator));
     assert_eq!(Note::parse(b"\xff\n\n"), Err(NoteError::NotUtf8));
-    // Text may have empty lines and even look like a signature.
+    // The text may contain empty lines and lines that look like signatures.
     let odd = Note::new(text(&format!("\n\n{signature}\n\n")), signature);
     assert_eq!(Note::parse(odd.to_string().as_bytes()), Ok(odd));
 }
@@ -107,7 +107,7 @@ fn checkpoints_are_strict() {
     assert_eq!(refused(&format!("o\u{85}\n1\n{root}\n")), CheckpointError::OriginControl('\u{85}'));
     assert!(matches!(refused(&format!("o\n01\n{root}\n")), CheckpointError::Size(_)));
     assert!(matches!(refused(&format!("o\n9223372036854775808\n{root}\n")), CheckpointError::Size(_)));
-    // The last character before the padding has two bits that are not used.
+    // The last character before the padding has two unused bits.
     for wrong in [&root[..43], &root.replace("FU=", "FV="), &root.replace('+', "-"), "", "AAAA"] {
         assert_eq!(refused(&format!("o\n1\n{wrong}\n")), CheckpointError::Root, "{wrong}");
     }

@@ -1,4 +1,4 @@
-//! Policies: the text form, the quorum, and which ones are too weak for a council.
+//! Policies: the text form, the quorum, and weaknesses with regard to a council.
 
 use jurat_crypto::{Digest, KeyName, SignatureType, SigningKey, Vkey};
 use jurat_log::{
@@ -17,7 +17,7 @@ fn word(text: &str) -> PolicyWord {
     PolicyWord::new(text).unwrap()
 }
 
-/// Numbers in angle brackets stand for keys: `<log 1>`, `<witness 1>`.
+/// Replaces placeholders by keys: `<log 1>`, `<witness 1>`.
 fn with_keys(text: &str) -> String {
     (0..100).fold(text.to_owned(), |text, number| {
         text.replace(&format!("<log {number}>"), &log_vkey(number).to_string())
@@ -25,7 +25,7 @@ fn with_keys(text: &str) -> String {
     })
 }
 
-/// The example of the C2SP page, with comments and odd spacing.
+/// The example of the C2SP specification, with comments and unusual spacing.
 fn example() -> String {
     with_keys(
         "# A quorum of two levels\n\
@@ -83,10 +83,20 @@ fn octets_beyond_ascii_are_opaque() {
     let policy = Policy::parse(&text).unwrap();
     assert_eq!(policy.witnesses()[0].name.as_bytes(), b"\xff\xfe");
     assert_eq!(Policy::parse(&policy.to_bytes()), Ok(policy));
-    // A Kelvin sign is not a K.
+    // A Kelvin sign is different from a K.
     let error = parse(&with_keys("witness \u{212a} <witness 1>\nquorum K\n")).unwrap_err();
     let reason = PolicyLineError::Policy(PolicyError::UnknownName(word("K")));
     assert_eq!(error, PolicyTextError::Line { number: 2, reason });
+}
+
+/// A sentence may begin with a word of policies, and may be a passphrase.
+#[test]
+fn a_file_that_defines_no_witness_is_not_quoted() {
+    for text in ["group hunter2 horse battery\n", "quorum hunter2\n", "group hunter2\n"] {
+        let error = parse(&with_keys(&format!("log <log 0>\n{text}"))).unwrap_err();
+        assert_eq!(error, PolicyTextError::Line { number: 2, reason: PolicyLineError::NoWitness }, "{text}");
+        assert!(!error.to_string().contains("hunter2"));
+    }
 }
 
 #[test]
@@ -136,7 +146,7 @@ fn each_wrong_line_has_its_error() {
     assert_eq!(rule("witness c <log 1>"), PolicyError::NotCosigner(log_vkey(1).into()));
     assert_eq!(rule("witness c <witness 1>"), PolicyError::DuplicateKey(cosigner_vkey(1).into()));
     assert_eq!(rule("quorum c"), PolicyError::UnknownName(word("c")));
-    // The same public key under another name and id.
+    // The same public key, with another name and id.
     let renamed = Vkey::new(KeyName::new("other").unwrap(), SignatureType::Ed25519, *log_vkey(0).key());
     assert_eq!(rule(&format!("log {renamed}")), PolicyError::DuplicateKey(renamed.into()));
 
@@ -160,7 +170,7 @@ fn thirty_two_of_each_fit_and_257_do_not() {
     for i in 0..MAX_POLICY_ITEMS {
         draft.add_log(vkey(i, SignatureType::Ed25519), None).unwrap();
         draft.add_witness(word(&format!("w{i}")), vkey(i, SignatureType::CosignatureV1), None).unwrap();
-        // A chain as deep as it gets: each group holds the one before.
+        // The deepest possible chain: each group contains the previous one.
         let mut inner = vec![word(&format!("w{i}"))];
         inner.extend(i.checked_sub(1).map(|below| word(&format!("g{below}"))));
         draft.add_group(word(&format!("g{i}")), Threshold::All, &inner).unwrap();
@@ -228,7 +238,7 @@ fn weak_policies_are_noticed_however_they_are_written() {
         ("quorum a\n", 1),
         ("group g any a b c d\nquorum g\n", 1),
         ("group g 2 a b c d\nquorum g\n", 2),
-        // Three cosignatures, or one of them in its place.
+        // Three cosignatures, or a single one as an alternative.
         ("group g 3 a b c\ngroup h any g d\nquorum h\n", 1),
     ] {
         let Some(CouncilWeakness::TooFew { members: 4, fewest, needed: 3, .. }) = weakness(weak) else {
@@ -237,7 +247,7 @@ fn weak_policies_are_noticed_however_they_are_written() {
         assert_eq!(fewest, found, "{weak}");
     }
     for (weak, found) in [
-        // Three of seven leave room for two quorums without anyone in common.
+        // With three of seven, two quorums can have no witness in common.
         ("group g 3 a b c d x y z\nquorum g\n", 0),
         ("group g 4 a b c d x y z\nquorum g\n", 1),
         ("group g all a b c\ngroup h all x y z d\ngroup i any g h\nquorum i\n", 0),
@@ -247,7 +257,7 @@ fn weak_policies_are_noticed_however_they_are_written() {
         };
         assert_eq!(overlap, found, "{weak}");
     }
-    // One key of one origin is no council.
+    // A single key for an origin is not a council.
     let solo =
         with_keys("log <log 0>\nwitness a <witness 0>\nwitness b <witness 1>\ngroup g any a b\nquorum g\n");
     assert_eq!(parse(&solo).unwrap().council_weakness(), None);
@@ -264,7 +274,7 @@ fn a_note_is_refused_for_what_is_wrong_with_it() {
     let cosigners: Vec<_> = endorsement.cosigners.iter().map(|by| (by.vkey.clone(), by.time)).collect();
     assert_eq!(cosigners, [0, 1, 2].map(|member| (cosigner_vkey(member).into(), council::time(member))));
 
-    // The same member twice counts once.
+    // Two cosignatures by one member count once.
     let twice = note(&checkpoint, [0, 1, 1]);
     let mut later = twice.clone();
     let key = council::cosigning_key(1);
@@ -275,7 +285,7 @@ fn a_note_is_refused_for_what_is_wrong_with_it() {
         assert_eq!(policy.check(&note), Err(EndorsementError::NoQuorum { have: 2, need: 3 }));
     }
 
-    // A cosignature of another checkpoint, beside a full quorum of good ones.
+    // An invalid cosignature, made for another checkpoint, alongside a full quorum of valid ones.
     let other = council::checkpoint(TreeSize::new(8).unwrap(), Digest::of(b"other"));
     let mut mixed = good.clone();
     mixed.add(council::cosignature(&other, 3)).unwrap();
@@ -288,12 +298,12 @@ fn a_note_is_refused_for_what_is_wrong_with_it() {
     mixed.add(other.to_text().sign(KeyName::new(council::ORIGIN).unwrap(), &council::log_key(1))).unwrap();
     assert_eq!(policy.check(&mixed), Err(EndorsementError::BadLogSignature(Box::new(log_vkey(1)))));
 
-    // Strangers are ignored, even with a name and signature of their own.
+    // Signatures by unlisted keys are ignored, valid or not.
     let mut crowded = good;
     crowded.add(council::cosignature(&other, 40)).unwrap();
     assert_eq!(policy.check(&crowded), Ok(endorsement));
 
-    // Cosigners alone are no log.
+    // Cosignatures don't replace the log's signature.
     let text = checkpoint.to_text();
     let mut unsigned = jurat_log::Note::new(text, council::cosignature(&checkpoint, 0));
     unsigned.add(council::cosignature(&checkpoint, 1)).unwrap();

@@ -1,5 +1,5 @@
-//! A log read from a source that is not trusted: what is handed on is the log's, or an error says
-//! what the source did.
+//! A log read from an untrusted source: the reader returns only data of the log, or an error that tells what
+//! was wrong.
 
 use std::{cell::Cell, collections::BTreeMap, rc::Rc};
 
@@ -16,7 +16,7 @@ use crate::tree::{flip, index, size};
 #[error("{0} bytes, more than asked for")]
 struct TooMuch(usize);
 
-/// What a web server of a log has, as it was published at some sizes of it.
+/// The files on a log's web server, as published at several sizes of the log.
 #[derive(Clone, Default, Debug)]
 struct Site {
     files: BTreeMap<String, Vec<u8>>,
@@ -70,7 +70,7 @@ fn read_all<F: Fetch>(reader: &LogReader<F>) -> Result<Vec<Vec<u8>>, ReadError<F
     Ok((0..bundles).map(|bundle| reader.entries(bundle)).collect::<Result<Vec<_>, _>>()?.concat())
 }
 
-/// Over 65 536 entries, so that full tiles of level 0 lie under a full one of level 1.
+/// More than 65 536 entries, so that a full tile of level 1 has full tiles of level 0 below it.
 #[test]
 fn a_large_log_is_read_with_each_tile_fetched_once() {
     let count = 66_000;
@@ -78,7 +78,7 @@ fn a_large_log_is_read_with_each_tile_fetched_once() {
     let fetched = site.fetched.clone();
     let reader = LogReader::open(&checkpoint(count, &tree), site).unwrap();
     assert_eq!(read_all(&reader).unwrap(), (0..count).map(entry).collect::<Vec<_>>());
-    // Level 0 and 1, the partial tiles of three levels, and the bundles.
+    // Full tiles of levels 0 and 1, the partial tiles of three levels, and the bundles.
     let needed = 257 + 1 + 3 + 258;
     assert_eq!(fetched.get(), needed);
     reader.confirm(size(65_000), &tree.root_at(size(65_000)).unwrap()).unwrap();
@@ -90,7 +90,7 @@ fn a_large_log_is_read_with_each_tile_fetched_once() {
 
 #[test]
 fn where_partial_tiles_are_gone_the_full_ones_are_read() {
-    // Published at 300 and at 600 entries; the partial tiles of 300 were taken away since.
+    // Published at 300 and at 600 entries; the partial tiles for 300 were later deleted.
     let (mut site, tree) = publish(600, &[300], entry);
     assert!(site.files.remove("tile/0/001.p/44").is_some());
     assert!(site.files.remove("tile/entries/001.p/44").is_some());
@@ -134,10 +134,10 @@ fn what_the_source_did_is_told() {
     let long = with("tile/0/000", &|bytes| bytes.resize(8193, 0));
     assert!(matches!(long, ReadError::Fetch { path, error: TooMuch(8193) } if path == "tile/0/000"));
 
-    // A source that lies about the log's size has no tiles for it.
+    // If a source claims a larger size, it lacks the tiles for it.
     let lie = Checkpoint::new(at_1000.origin().clone(), size(2000), *at_1000.root());
     assert!(matches!(LogReader::open(&lie, site.clone()), Err(ReadError::Missing(_))));
-    // One that shows an older checkpoint than before is told apart from a fork.
+    // A source with an older checkpoint is not mistaken for a fork.
     let older = LogReader::open(&checkpoint(512, &tree), publish(512, &[], entry).0).unwrap();
     assert_eq!(
         older.confirm(size(1000), at_1000.root()),
@@ -152,7 +152,7 @@ fn what_the_source_did_is_told() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(40))]
 
-    /// Whatever one file of a source is changed to, the log is read as it is or not at all.
+    /// If any file of a source is changed, the log is either read unchanged or not at all.
     #[test]
     fn a_changed_file_never_changes_the_log(
         count in 1_usize..1500, (file, position) in any::<(Index, Index)>(), bit in 0_u32..8, cut: bool,
@@ -171,7 +171,7 @@ proptest! {
         prop_assert!(read.is_err(), "{}", file);
     }
 
-    /// A mirror that follows from any size to any other has what the log has.
+    /// A mirror that catches up from any size to any other has the same entries as the log.
     #[test]
     fn a_mirror_follows_a_log(old in 0_usize..900, grown in 0_usize..900, bit: usize) {
         let new = old + grown;

@@ -103,7 +103,7 @@ fn a_name_that_nobody_signed_is_told_apart() {
     let attestation =
         Attestation::sign(&ana(), name(), STATEMENT_PAYLOAD_TYPE, payload.clone().into_bytes()).unwrap();
     assert!(!verify(&receipt_of(&attestation, &[0, 1, 2])).unwrap().name_is_signed());
-    // Which is why another name can be put in its place, and the log holds both.
+    // The name is unsigned, so it can be replaced, and the log can contain both entries.
     let renamed = KeyName::new("bank.example").unwrap();
     let renamed = Attestation::sign(&ana(), renamed, STATEMENT_PAYLOAD_TYPE, payload.into_bytes()).unwrap();
     assert_eq!(renamed.signature(), attestation.signature());
@@ -117,7 +117,7 @@ fn each_check_fails_for_its_own_reason() {
     assert_eq!(failed(&text.replace("jurat.batch 3", "jurat.batch x")).0, Check::Receipt);
     assert_eq!(failed(&text[..text.len() - 1]).0, Check::Receipt);
 
-    // Another spelling of the same attestation, and none at all.
+    // A second spelling of the attestation, and a receipt without one.
     let envelope = attestation().to_envelope();
     let extra = |bytes: &[u8]| format!("extra {}\n", data_encoding::BASE64.encode(bytes));
     let spaced = text.replace(&extra(envelope.as_bytes()), &extra(envelope.replace(',', ", ").as_bytes()));
@@ -206,7 +206,7 @@ fn the_receipt_of_an_entry_of_any_kind_holds_against_its_leaf_hash_only() {
     let text =
         |cosigners: &[u8]| Receipt::without_extra(log.index, log.proof(), &log.note(cosigners)).to_string();
     let checked = |text: &str, leaf: &Digest| verify_leaf(text.as_bytes(), leaf, &policy(4));
-    // With an attestation's envelope or without.
+    // Both with an attestation's envelope and without.
     for text in [text(&[0, 1, 2]), receipt()] {
         let verified = checked(&text, &leaf).unwrap();
         assert_eq!((verified.index.value(), verified.batch), (6, Some(stamp())));
@@ -243,8 +243,8 @@ fn a_receipt_is_strict_and_bounded() {
     assert_eq!(refused(&long), ReceiptError::TooLarge(long.len()));
 }
 
-/// With exactly a quorum of cosigners, every bit of a receipt counts. (Beyond a quorum, and in
-/// lines of strangers, a bit more or less leaves enough: C2SP has unknown lines ignored.)
+/// With exactly a quorum of cosigners, every bit of a receipt matters. With more cosigners, or in lines by
+/// unknown keys, a changed bit may be harmless, because C2SP demands that unknown lines are ignored.
 #[test]
 fn no_bit_of_a_receipt_can_be_flipped() {
     let good = receipt().into_bytes();
@@ -279,7 +279,7 @@ proptest! {
         }
     }
 
-    /// Texts without a note in place of the checkpoint: read, written, and refused when verified.
+    /// Texts other than a note in place of the checkpoint can be parsed and written, but not verified.
     #[test]
     fn no_other_checkpoint_verifies(checkpoint in "[a-z\n]{1,40}") {
         let receipt = receipt();

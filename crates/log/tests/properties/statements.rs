@@ -1,4 +1,4 @@
-//! Statements: what the log takes, and what it refuses because parsers would differ on it.
+//! Statements: those that the log accepts, and those that it refuses because parsers would disagree on them.
 
 use jurat_crypto::{Digest, KeyName, SignatureType, SigningKey, Vkey};
 use jurat_log::{
@@ -77,7 +77,7 @@ fn a_composed_statement_says_what_was_put_in() {
     }
 }
 
-/// in-toto's own libraries refuse members that they don't know at the top, and want a predicate.
+/// in-toto's own libraries refuse unknown members at the top level and require a predicate.
 #[test]
 fn the_attestor_is_named_in_the_predicate() {
     let subject = [Subject::unnamed(&Digest::of(b"a"))];
@@ -92,7 +92,7 @@ fn the_attestor_is_named_in_the_predicate() {
         assert_eq!(fields, ["_type", "predicate", "predicateType", "subject"]);
         assert_eq!((statement.attestor(), statement.subjects()[0].name()), (Some(&ana()), None));
     }
-    // A predicate with another use for the member keeps it, and the name is then a label that nobody signed.
+    // A predicate that uses the member for something else keeps it; the name is then an unsigned label.
     for own in ["{\"attestor\":\"us\"}", "{\"attestor\":1,\"attestor\":2}"] {
         let (_, statement) = compose(Some(own));
         assert_eq!((statement.predicate(), statement.attestor()), (Some(own), None));
@@ -189,7 +189,7 @@ fn each_wrong_field_has_its_error() {
     assert_eq!(validate_attestation(&other), Err(StatementError::PayloadType("text/plain".into())));
 }
 
-/// Some parsers take the first of two members, some the last, some ignore case.
+/// Some parsers use the first of two equal members, some the last, and some ignore case.
 #[test]
 fn members_on_which_parsers_differ_are_refused() {
     let text = good().to_string();
@@ -239,7 +239,7 @@ fn nesting_is_bounded() {
         let deep = format!("{}{}", "[".repeat(levels), "]".repeat(levels));
         changed.to_string().replace("\"DEEP [ { \\\\\\\" [\"", &deep)
     };
-    // The statement, the predicate, and so many arrays.
+    // The statement, the predicate and the given number of arrays.
     assert!(validate(nested(MAX_STATEMENT_NESTING - 2)).is_ok());
     assert_eq!(refusal(nested(MAX_STATEMENT_NESTING - 1)), "the statement is nested deeper than 64 levels");
     assert_eq!(refusal("[".repeat(60_000)), "the statement is nested deeper than 64 levels");

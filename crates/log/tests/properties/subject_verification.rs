@@ -1,4 +1,4 @@
-//! Subject proofs checked offline: each check fails for its own reason, and no bit can be changed.
+//! Offline verification of subject proofs: each check fails for its own reason, and no bit can be changed.
 
 use jurat_crypto::Digest;
 use jurat_log::{
@@ -17,7 +17,7 @@ fn file(name: &str) -> Digest {
     Digest::of(name.as_bytes())
 }
 
-/// The map of a log of 9 entries, of which 4 and 7 are about `attested`.
+/// The map of a log of 9 entries, of which entries 4 and 7 are about `attested`.
 fn map() -> (Memory, SubjectMap) {
     let (mut nodes, mut map) = (Memory::default(), SubjectMap::EMPTY);
     let others = (0..9).map(|at| (file(&format!("other {at}")), index(at)));
@@ -60,6 +60,18 @@ fn a_proof_tells_what_the_log_has_when_and_before_whom() {
     assert_eq!(verified.entries, None);
 }
 
+/// Old logs may have attestations that name a file only by another digest.
+#[test]
+fn absence_takes_a_log_that_takes_no_other_digests() {
+    let checkpoint = checkpoint(&map().1.root());
+    for (checkpoint, absent) in [(checkpoint.clone(), false), (checkpoint.with_all_digests(), true)] {
+        let text = proof("never", &note(&checkpoint, [0, 1, 2]));
+        let verified = verify_subject(text.as_bytes(), &file("never"), &policy(4)).unwrap();
+        assert_eq!((verified.entries, verified.is_absent()), (None, absent));
+        assert_eq!(verified.batch, Some(stamp()));
+    }
+}
+
 #[test]
 fn each_check_fails_for_its_own_reason() {
     let text = good("never");
@@ -72,10 +84,10 @@ fn each_check_fails_for_its_own_reason() {
     assert_eq!(failed(&text.replace("jurat.batch 3", "jurat.batch x"), "never").0, Check::Receipt);
     assert_eq!(failed(&text, "another").0, Check::Subject);
 
-    // The proof of one file under the name of another.
+    // The proof of one file with the name of another.
     let stolen = text.replace(&file("never").to_string(), &file("attested").to_string());
     assert_eq!(failed(&stolen, "attested").0, Check::Inclusion);
-    // A checkpoint that commits to another map, and one that commits to none.
+    // A checkpoint that commits to a different map, and one that commits to none.
     let other = proof("never", &note(&checkpoint(&SubjectRoot::EMPTY), [0, 1, 2]));
     assert_eq!(failed(&other, "never").0, Check::Inclusion);
     let plain = Checkpoint::new(Origin::new(council::ORIGIN).unwrap(), size(9), Digest::of(b"the tree"));
@@ -106,8 +118,8 @@ proptest! {
         let at = byte.index(text.len());
         text[at] ^= 1 << bit;
         let verified = verify_subject(&text, &file(name), &policy(4));
-        // A signature by someone unknown is passed over, so a bit of its name or key id may change
-        // as long as the quorum stands without it: three of four are the least.
+        // A signature by an unknown key is ignored, so its name or key id may change if the quorum is
+        // complete without it. Here the quorum is three of four.
         prop_assert!(verified.is_err());
     }
 }

@@ -1,4 +1,4 @@
-//! The subject map: its root depends on what is in it alone, and proofs hold for it alone.
+//! The subject map: its root depends only on its content, and proofs are valid only for that content.
 
 use std::{collections::BTreeMap, convert::Infallible};
 
@@ -33,7 +33,7 @@ impl SubjectNodesMut for Memory {
     }
 }
 
-/// One of 64 subjects, whose keys begin alike now and then.
+/// One of 64 subjects; some of their keys have common prefixes.
 fn subject(number: u8) -> Digest {
     Digest::of(&[number])
 }
@@ -50,7 +50,7 @@ fn lists(pairs: &[(Digest, LeafIndex)]) -> BTreeMap<Digest, Vec<LeafIndex>> {
     lists
 }
 
-/// The map by its definition: everything at once, from sorted lists.
+/// Computes the root by its definition: all at once, from sorted lists.
 fn naive_root(pairs: &[(Digest, LeafIndex)]) -> SubjectRoot {
     let lists = lists(pairs);
     let mut by_key: Vec<_> = lists.iter().map(|(subject, indices)| (key(subject), indices)).collect();
@@ -93,7 +93,7 @@ fn build(pairs: &[(Digest, LeafIndex)]) -> (Memory, SubjectMap) {
     (store, map)
 }
 
-/// Whether what was proven is the list.
+/// Returns true if the proven entries are those in the list.
 fn is_list(proven: Option<SubjectEntries>, indices: &[LeafIndex]) -> bool {
     match proven {
         None => indices.is_empty(),
@@ -116,7 +116,7 @@ fn a_checkpoint_commits_to_one_map() {
     assert_eq!(SubjectRoot::of(&malformed), Err(SubjectProofError::MalformedRoot));
 }
 
-/// Whoever attests can choose digests that begin alike. Their keys don't.
+/// Attestors can choose digests with a common prefix, but the keys of these digests have none.
 #[test]
 fn digests_that_begin_alike_make_no_deep_trie() {
     let alike = |number: u16| {
@@ -156,7 +156,7 @@ proptest! {
             map.extend(&mut store, &pairs[cut[0]..cut[1]]).unwrap();
             maps.push((cut[1], map));
         }
-        // Each map that there was is still there, behind all that was added since.
+        // Each earlier map is still available, whatever was added later.
         for (end, map) in maps {
             prop_assert_eq!(map.root(), naive_root(&pairs[..end]));
             let lists = lists(&pairs[..end]);
@@ -179,7 +179,7 @@ proptest! {
             prop_assert!(is_list(proof.verify(&root).unwrap(), &indices));
             let text = proof.to_string();
             prop_assert_eq!(SubjectProof::parse(text.as_bytes()), Ok(proof));
-            // Another map, and every other spelling of this text.
+            // A different map, and every other spelling of this text.
             let other = SubjectRoot::from_digest(crate::tree::flip(*root.digest(), bit));
             prop_assert!(SubjectProof::parse(text.as_bytes()).unwrap().verify(&other).is_err());
             let mut bytes = text.clone().into_bytes();
@@ -193,8 +193,8 @@ proptest! {
         }
     }
 
-    /// Whoever has a map's nodes can't prove the presence of what is absent, nor the reverse: the
-    /// ends of all subjects' proofs, under the way of any other.
+    /// The nodes of a map can't be used to prove the presence of an absent subject, nor the reverse. The test
+    /// combines the end of each subject's proof with the path of every other.
     #[test]
     fn no_recombination_of_proofs_says_something_else(
         subjects in vec(0_u8..64, 1..30), (one, other) in (0_u8..64, 0_u8..64),

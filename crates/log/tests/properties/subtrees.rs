@@ -1,4 +1,4 @@
-//! Subtree proofs: they hold for their subtree, size and roots only.
+//! Subtree proofs are valid only for their subtree, size and roots.
 
 use jurat_crypto::Digest;
 use jurat_log::{ConsistencyProof, EMPTY_ROOT, ProofError, Subtree, Tree, tree_root};

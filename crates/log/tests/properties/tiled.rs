@@ -1,4 +1,4 @@
-//! Tiles against the tree in memory: the same roots, the same proofs, resumed anywhere.
+//! Compares tiles with the tree in memory: the roots and proofs must be equal, wherever appending is resumed.
 
 use std::{collections::BTreeMap, convert::Infallible, sync::Arc};
 
@@ -10,7 +10,7 @@ use proptest::{collection::vec, prelude::*, sample::Index};
 
 use crate::tree::{leaves, size};
 
-/// Tiles as a web server would hold them.
+/// The tiles on a log's web server.
 #[derive(Default)]
 struct Files(BTreeMap<String, Vec<u8>>);
 
@@ -35,7 +35,7 @@ impl Files {
         Ok(Tile::from_bytes(coord, bytes).unwrap())
     }
 
-    /// Appends in batches, from stored tiles each time, and keeps every tile that comes out.
+    /// Appends in batches, each time restored from stored tiles, and stores all resulting tiles.
     fn of(batches: &[usize]) -> Self {
         let all = leaves(batches.iter().sum());
         let mut files = Self::default();
@@ -127,7 +127,7 @@ proptest! {
     ) {
         let files = Files::of(&batches);
         let tree: Tree = leaves(batches.iter().sum()).into_iter().collect();
-        // A size at which a batch ended, for which partial tiles were kept.
+        // A size at which a batch ended, so that its partial tiles were stored.
         let batch = past.index(batches.len());
         let count: usize = batches[..=batch].iter().sum();
         let nodes = files.nodes(size(count));

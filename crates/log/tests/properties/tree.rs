@@ -1,4 +1,4 @@
-//! Roots and proofs against the recursive definitions of RFC 6962, and against damage.
+//! Compares roots and proofs with the recursive definitions of RFC 6962, and checks that damaged proofs fail.
 
 use std::convert::Infallible;
 
@@ -25,7 +25,7 @@ fn split(leaves: &[Digest]) -> (&[Digest], &[Digest]) {
     leaves.split_at(leaves.len().next_power_of_two() / 2)
 }
 
-/// MTH of RFC 6962, section 2.1, with its own hashing.
+/// MTH of RFC 6962, section 2.1, with independent hashing.
 pub(crate) fn naive_root(leaves: &[Digest]) -> Digest {
     match leaves {
         [] => Digest::of(b""),
@@ -67,7 +67,7 @@ fn naive_subproof(old: usize, leaves: &[Digest], complete: bool) -> Vec<Digest> 
     proof
 }
 
-/// Every size up to 70, every leaf, every older size: each corner of the arithmetic.
+/// Covers every size up to 70 with every leaf and every older size.
 #[test]
 fn all_small_trees_agree_with_the_definitions() {
     let all = leaves(70);
@@ -112,7 +112,7 @@ fn there_are_no_proofs_outside_the_tree_or_from_the_empty_one() {
         InclusionProof::generate(&tree, index(0), size(4)),
         Err(ProveError::Nodes(missing)) if missing.size == size(3)
     ));
-    // A proof that was made before is of no use after an error.
+    // After an error, the previous proof is gone.
     let mut reused = InclusionProof::generate(&tree, index(0), size(3)).unwrap();
     assert_eq!(reused.regenerate(&tree, index(3), size(3)), Err(ProveError::Impossible(outside)));
     assert!(reused.hashes().is_empty());
@@ -120,8 +120,8 @@ fn there_are_no_proofs_outside_the_tree_or_from_the_empty_one() {
     assert_eq!(ConsistencyProof::new(vec![EMPTY_ROOT; 65]), Err(ProofError::TooLong));
 }
 
-/// The longest paths, of a tree too large to be built: whatever 63 hashes are, they lead to some
-/// root, and it depends on each of them.
+/// Covers the longest paths, in a tree too large to build. Any 63 hashes lead to some root, which depends on
+/// each of them.
 #[test]
 fn the_largest_tree_is_within_bounds() {
     let hashes = leaves(64);
@@ -137,8 +137,8 @@ fn the_largest_tree_is_within_bounds() {
     assert_eq!(refused, Err(ProofError::WrongOldRoot));
 }
 
-/// A tree of any size up to the largest: all leaves are the same but one, so that each node is
-/// computed on demand.
+/// A tree of any size up to the largest. All leaves but one are equal, so that each node can be computed on
+/// demand.
 struct OneOdd(u64);
 
 impl Nodes for OneOdd {
@@ -248,7 +248,7 @@ pub(crate) fn flip(hash: Digest, bit: usize) -> Digest {
     Digest::from_bytes(bytes)
 }
 
-/// The hashes with one bit flipped in each of them, with one left out, and with one too many.
+/// Returns the hashes with one bit flipped in each of them, with one removed, and with one added.
 pub(crate) fn damage(hashes: &[Digest], bit: usize) -> Vec<Vec<Digest>> {
     let mut damaged = Vec::new();
     for i in 0..hashes.len() {

@@ -1,4 +1,4 @@
-//! A witness: each row of the protocol's table, in its order, and what is stored and shown.
+//! Witnesses: each row of the protocol's table, in its order, and the stored records.
 
 use jurat_crypto::{Digest, KeyName, SignatureType, SigningKey, Vkey};
 use jurat_log::{
@@ -66,7 +66,7 @@ fn a_log_is_cosigned_as_it_grows_and_not_otherwise() {
     let line = NoteSignature::parse_lines(&lines).unwrap().remove(0);
     assert_eq!(line.verify(note(5, root(5)).text(), witness().vkey()), Ok(Some(now())));
     let (eight, _) = store(&request(5, proof(5, 8), note(8, root(8))), Some(&five)).unwrap();
-    // The same once more: the time is renewed.
+    // A repeated request renews the time.
     store(&request(8, proof(8, 8), note(8, root(8))), Some(&eight)).unwrap();
     assert_eq!(eight.checkpoint().root(), &root(8));
 
@@ -95,14 +95,14 @@ fn each_row_comes_before_those_below_it() {
         witness().decide(request, keys, None, now).map(|_| ()).map_err(|refusal| refusal.status())
     };
     let trusted = std::slice::from_ref(&vkey);
-    // Wrong in every respect: unknown origin, unsigned, old beyond size, conflict, wrong proof.
+    // Wrong in every respect: unknown origin, unsigned, old size too large, conflict, wrong proof.
     let mut wrong = note(0, root(1));
     let request_of = |note: &Note| request(3, proof(3, 8), note.clone());
     assert_eq!(decide(&request_of(&wrong), &[], now()), Err(404));
     let stranger = Vkey::new(KeyName::new(LOG).unwrap(), SignatureType::Ed25519, key(9).verifying_key());
     assert_eq!(decide(&request_of(&wrong), &[stranger], now()), Err(403));
     assert_eq!(decide(&request_of(&wrong), trusted, now()), Err(400));
-    // A line in the log's name that fails spoils the note, whatever else is on it.
+    // An invalid signature in the log's name makes the whole note invalid.
     let forged = NoteSignature::by(&vkey, &[0; 64]);
     wrong.add(forged).unwrap();
     assert_eq!(decide(&request_of(&wrong), trusted, now()), Err(403));
@@ -132,7 +132,7 @@ fn the_record_is_what_monitors_see() {
     signed.add(by_stranger).unwrap();
     let (cosigned, _) = store(&request(0, proof(0, 5), signed), None).unwrap();
     let record = cosigned.to_string();
-    // The witness's line and the log's, and not the stranger's, which nobody checked.
+    // The record has the lines of the witness and the log, but not the unverified one by an unknown key.
     let shown = Note::parse(record.as_bytes()).unwrap();
     assert_eq!(shown.signatures().len(), 2);
     assert_eq!(shown.verify([witness().vkey(), &log_vkey()]).unwrap().len(), 2);
@@ -184,8 +184,8 @@ proptest! {
         }
     }
 
-    /// However a log grows and whoever asks in between, the cosigned sizes only rise and each is
-    /// cosigned with one root.
+    /// However a log grows and whoever sends requests in between, the cosigned sizes only increase, and each
+    /// size is cosigned with only one root.
     #[test]
     fn a_witness_never_steps_back(steps in proptest::collection::vec((0_usize..20, any::<bool>()), 1..12)) {
         let mut last: Option<Cosigned> = None;

@@ -1,5 +1,5 @@
-//! Checkpoints of transparency-dev/formats, whose parser is laxer than C2SP: it takes roots of any
-//! length and empty extension lines. Cases that are marked lax are refused here.
+//! Checkpoints of transparency-dev/formats, whose parser is laxer than C2SP: it accepts roots of any length
+//! and empty extension lines. This crate refuses the cases marked `lax`.
 
 use jurat_log::{Checkpoint, NoteText};
 use serde::Deserialize;
@@ -27,7 +27,7 @@ fn accepts(text: &str) -> bool {
 fn every_case_has_the_strict_verdict() {
     let vectors: Vectors = super::read("checkpoint_parse.json");
     assert_eq!(vectors.cases.len(), 12);
-    // The same cases with a root of 32 bytes in the place of theirs show what else matters.
+    // The same cases with a root of 32 bytes in place of their own, to test the other rules.
     let root = "47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=";
     let mut accepted = 0;
     for Case { desc, input, want_err, lax } in vectors.cases {

@@ -1,4 +1,4 @@
-//! Consistency proofs, good and damaged, of transparency-dev/merkle.
+//! Valid and damaged consistency proofs of transparency-dev/merkle.
 
 use jurat_log::{ConsistencyProof, TreeSize};
 use serde::Deserialize;
@@ -14,9 +14,8 @@ struct Case {
     want_err: bool,
 }
 
-/// The one case that a strict verifier can't accept: its two roots are equal texts of twelve
-/// bytes, and roots here are hashes of 32 bytes. The same case with real roots is in
-/// `consistency/0/happy-path.json`.
+/// The only case that a strict verifier can't accept: its two roots are equal texts of twelve bytes, but
+/// roots here are hashes of 32 bytes. The same case with real roots is in `consistency/0/happy-path.json`.
 const NOT_REPRESENTABLE: &str = "additional/sizes-are-equal-one-and-proof-is-empty.json";
 
 fn verify(case: &Case) -> Option<()> {

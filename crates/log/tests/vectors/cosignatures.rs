@@ -1,5 +1,5 @@
-//! Cosignatures and log signatures of real logs and witnesses (sunlight, torchwood, Go's sum
-//! database, transparency-dev/formats).
+//! Cosignatures and log signatures of real logs and witnesses: sunlight, torchwood, Go's checksum database
+//! and transparency-dev/formats.
 
 use jurat_crypto::{SignatureType, Vkey, VkeyError};
 use jurat_log::{Checkpoint, Cosignature, Note, UnixSeconds};
@@ -57,7 +57,7 @@ fn signatures_have_the_stated_verdict() {
         let is_timed = verified.unwrap()[0].time.is_some();
         assert_eq!(is_timed, kind == SignatureType::CosignatureV1);
 
-        // The check can fail: another size.
+        // Verification must fail for another size.
         let other = case.checkpoint.replacen("\n3", "\n4", 1);
         assert_ne!(other, case.checkpoint);
         assert!(Note::parse(other.as_bytes()).unwrap().verify([&case.vkey]).is_err());
@@ -72,7 +72,7 @@ fn the_timestamp_is_read_from_behind_the_key_id() {
     assert_eq!(cosignature.time(), UnixSeconds::new(unix).unwrap());
 }
 
-/// ML-DSA-44 (0x06) is the one kind of key that the vectors have and this crate has not yet.
+/// ML-DSA-44 (0x06) is the only type of key in the vectors that `Vkey` does not support.
 #[test]
 fn vkeys_parse_as_stated() {
     let mut later = 0;

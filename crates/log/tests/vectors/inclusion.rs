@@ -1,4 +1,4 @@
-//! Inclusion proofs, good and damaged, of transparency-dev/merkle.
+//! Valid and damaged inclusion proofs of transparency-dev/merkle.
 
 use jurat_log::{InclusionProof, LeafIndex, TreeSize};
 use serde::Deserialize;
@@ -14,7 +14,7 @@ struct Case {
     want_err: bool,
 }
 
-/// The verdict; hashes of another length and numbers beyond 2^63 can't even be represented.
+/// Verifies a case. Hashes of another length and numbers beyond 2^63 can't be represented, so they fail too.
 fn verify(case: &Case) -> Option<()> {
     let hashes: Option<Vec<_>> = case.proof.iter().flatten().map(|text| super::hash(text)).collect();
     let index = LeafIndex::new(case.leaf_idx).ok()?;

@@ -1,7 +1,7 @@
-//! Foreign test vectors (`tests/vectors/merkle` at the root of the repository): where one
-//! disagrees with this crate, the crate is wrong.
+//! External test vectors, from `tests/vectors/merkle` at the root of the repository. If one disagrees with
+//! this crate, the crate is wrong.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test stops where its ground gives way")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "a failed precondition must fail the test")]
 
 mod checkpoints;
 mod consistency;
@@ -36,7 +36,7 @@ fn read<T: DeserializeOwned>(path: impl AsRef<Path>) -> T {
     serde_json::from_str(&text).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-/// The files below a folder of vectors, in a fixed order.
+/// Returns the files below a folder of vectors, in a fixed order.
 fn files_below(name: &str) -> Vec<PathBuf> {
     let mut files = Vec::new();
     let mut folders = vec![folder().join(name)];
@@ -54,7 +54,7 @@ fn files_below(name: &str) -> Vec<PathBuf> {
     files
 }
 
-/// A hash of exactly 32 bytes; anything else can't be represented and is refused with that.
+/// Decodes a hash of exactly 32 bytes. Other lengths can't be represented, so the case counts as refused.
 fn hash(text: &str) -> Option<Digest> {
     base64(text).try_into().ok().map(Digest::from_bytes)
 }

@@ -1,4 +1,4 @@
-//! A checkpoint that torchwood signed with ML-DSA-44.
+//! A checkpoint signed with ML-DSA-44 by torchwood.
 
 use jurat_crypto::{KeyName, MlDsaSigningKey, MlDsaVkey, VerifyError};
 use jurat_log::{Checkpoint, MlDsaCosignature, Note, NoteText};
@@ -28,7 +28,7 @@ fn a_foreign_signature_holds_under_the_key_of_its_seed() {
     assert_eq!(cosignature.to_line(&vkey), *line);
     assert_eq!((cosignature.time().value(), cosignature.verify(note.text(), &vkey)), (0, Ok(())));
 
-    // The check can fail: another size, another origin, another cosigner.
+    // Verification must fail for another size, origin or cosigner.
     for (from, to) in [("\n1\n", "\n2\n"), ("example.com/", "example.org/")] {
         let changed = NoteText::new(note.text().as_str().replacen(from, to, 1)).unwrap();
         assert_eq!(cosignature.verify(&changed, &vkey), Err(VerifyError));

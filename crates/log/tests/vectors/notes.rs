@@ -1,4 +1,4 @@
-//! Signed notes and vkeys of golang.org/x/mod and of the C2SP page.
+//! Signed notes and vkeys of golang.org/x/mod and of the C2SP specification.
 
 use jurat_crypto::{SecretKey, Vkey};
 use jurat_log::{Note, NoteText, NoteVerifyError};
@@ -84,7 +84,7 @@ fn malformed_notes_are_refused() {
     }
 }
 
-/// Besides the listed ones: every part of a good vkey, and every byte of it raised by one.
+/// In addition to the listed vkeys: every prefix of a valid one, and every byte of it increased by one.
 #[test]
 fn bad_vkeys_are_refused() {
     let vectors = vectors();

@@ -1,4 +1,4 @@
-//! Proofs of transparency-dev/formats, whose checkpoints are no notes: they are taken verbatim.
+//! Proofs of transparency-dev/formats. Their checkpoints are not notes, but a receipt keeps them verbatim.
 
 use jurat_crypto::Digest;
 use jurat_log::Receipt;

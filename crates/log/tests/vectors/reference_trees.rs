@@ -1,4 +1,4 @@
-//! The eight trees that implementations of RFC 6962 have in common.
+//! The eight reference trees shared by implementations of RFC 6962.
 
 use jurat_crypto::Digest;
 use jurat_log::{Frontier, Tree, TreeSize, leaf_hash};

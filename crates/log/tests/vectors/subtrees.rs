@@ -1,5 +1,5 @@
-//! The accumulated vectors of draft-ietf-plants-merkle-tree-certs: one hash over the roots or
-//! proofs of every subtree of every tree of up to 130 leaves.
+//! The accumulated vectors of draft-ietf-plants-merkle-tree-certs: one hash over the roots or proofs of every
+//! subtree in every tree of up to 130 leaves.
 
 use std::fmt::Write as _;
 
@@ -18,7 +18,7 @@ fn size(leaves: u64) -> TreeSize {
     TreeSize::new(leaves).unwrap()
 }
 
-/// The subtrees that end at `end`, by start.
+/// The subtrees that end at `end`, ordered by their start.
 fn ending_at(end: u64) -> impl Iterator<Item = Subtree> {
     (0..=end).filter_map(move |start| Subtree::new(start, size(end)).ok())
 }

@@ -1,5 +1,5 @@
-//! Names and numbers of tiles from C2SP tlog-tiles. The counts of Go's `NewTiles`, made with
-//! tiles of height 10, are checked beside the function that they are about, in `tile_coord.rs`.
+//! Paths and numbers of tiles from C2SP tlog-tiles. The counts of Go's `NewTiles`, made with tiles of height
+//! 10, are tested in `tile_coord.rs`, next to the function that computes them.
 
 use std::collections::BTreeMap;
 
@@ -37,7 +37,7 @@ fn an_index_is_spelled_as_in_the_specification() {
     }
 }
 
-/// Full tiles are counted, partial ones given by their width: the form of the vectors.
+/// Summarises tiles in the form of the vectors: the number of full tiles and the width of partial ones.
 fn summary(size: u64) -> BTreeMap<String, usize> {
     let mut summary = BTreeMap::new();
     for tile in TileCoord::tree_tiles(TreeSize::new(size).unwrap()) {

@@ -1,5 +1,5 @@
-//! A log that grows from 5 to 8 entries, from the tests of transparency-dev/witness; two requests
-//! to a witness that race, from those of torchwood.
+//! A log that grows from 5 to 8 entries, from the tests of transparency-dev/witness, and two concurrent
+//! requests to a witness, from the tests of torchwood.
 
 use jurat_crypto::{KeyName, SecretKey, SignatureType, SigningKey, VerifyingKey, Vkey};
 use jurat_log::{

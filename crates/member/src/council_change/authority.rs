@@ -1,4 +1,4 @@
-//! Whether a change may be made: by the members' signatures, or by what the registry has carried out.
+//! Authorisation of council changes, by members' signatures or by proposals that the registry has executed.
 
 use jurat_crypto::{Digest, Signature};
 use jurat_pbft::{Change, Council, ReplicaId, Sequence};
@@ -8,10 +8,11 @@ use super::{Approved, Authority, CHANGE, ChangeRefusal, CouncilChange, Membershi
 use crate::{CouncilHistory, Newcomer};
 
 impl CouncilChange {
-    /// What the change does to the consensus council of this history's last epoch, if it may: the
-    /// epoch is that one, the newcomer holds its keys, which are nobody else's and never were, and
-    /// at least a quorum of the members signed, each signature holding, or the registry says that
-    /// proposals were approved for just this. All members decide the same.
+    /// Returns the change to make to the consensus council, if it is authorised for the last epoch of this
+    /// history. The change must end this epoch. The joining node must hold its keys, which no other member
+    /// has or ever had. And either at least a quorum of the members has signed, with only valid signatures,
+    /// or the registry shows that proposals were approved for exactly this change. All members reach the same
+    /// result.
     pub fn authorise(&self, history: &CouncilHistory, registry: &Registry) -> Result<Change, ChangeRefusal> {
         if let Authority::Proposals(approved) = &self.authority {
             self.check_proposals(history, registry, approved)?;
@@ -19,14 +20,14 @@ impl CouncilChange {
         self.follow(history)
     }
 
-    /// Like [`authorise`](Self::authorise), for readers who have the council's word that it executed the
-    /// change: the registry is not asked.
+    /// Like [`authorise`](Self::authorise), but without the registry, for readers that have the council's
+    /// certificate for executing the change.
     pub fn follow(&self, history: &CouncilHistory) -> Result<Change, ChangeRefusal> {
         if let Authority::Members(signatures) = &self.authority {
             self.check_epoch(history)?;
             let council = history.council();
             let (have, need, of) = (signatures.len(), council.quorum(), council.size());
-            // Counting comes first: it costs nothing.
+            // Counting comes first, because it costs nothing.
             if have < need {
                 return Err(ChangeRefusal::TooFew { have, need, of });
             }
@@ -37,7 +38,8 @@ impl CouncilChange {
         self.check_request(history)
     }
 
-    /// The registry must have carried out these proposals for just these nodes, and not have undone it.
+    /// Checks that the registry has executed these proposals for exactly these nodes, and has not undone
+    /// that.
     fn check_proposals(
         &self,
         history: &CouncilHistory,
@@ -60,8 +62,8 @@ impl CouncilChange {
         Ok(())
     }
 
-    /// The change with the proof, from the registry that has just executed it, that the node that joins is
-    /// the one that was approved. Changes that members signed prove that themselves.
+    /// Adds the proof that the joining node is the approved one, from the registry that has just executed the
+    /// change. Changes signed by members prove this themselves.
     pub(crate) fn proven_by(mut self, registry: &Registry) -> Self {
         let joins = self.change.joins().is_some();
         if let Authority::Proposals(approved) = &mut self.authority
@@ -72,9 +74,9 @@ impl CouncilChange {
         self
     }
 
-    /// Whether the name and all keys of the node that joins are proven: a quorum signed them, or a
-    /// registry with this digest had carried out a proposal for them. The council's certificate names
-    /// the voting key alone, and whoever holds that could show another name.
+    /// Returns true if the name and all keys of the joining node are proven: either a quorum signed them, or
+    /// a registry with this digest had executed a proposal for them. The council's certificate contains only
+    /// the voting key, so the holder of this key could otherwise show a different name.
     pub(crate) fn proves_newcomer(&self, history: &CouncilHistory, registry: &Digest) -> bool {
         let (Some(newcomer), Authority::Proposals(approved)) = (self.change.joins(), &self.authority) else {
             return true;
@@ -84,8 +86,8 @@ impl CouncilChange {
         proven.is_some_and(|(id, action)| id == approved.add && adds(&action, newcomer))
     }
 
-    /// All that [`authorise`](Self::authorise) checks but whether it is wanted: whether the change is
-    /// worth signing.
+    /// Makes all checks of [`authorise`](Self::authorise) except that for signatures or proposals, to decide
+    /// whether the change is worth signing.
     pub fn check_request(&self, history: &CouncilHistory) -> Result<Change, ChangeRefusal> {
         self.check_epoch(history)?;
         let council = history.council();
@@ -99,8 +101,8 @@ impl CouncilChange {
                 Change::Replace { leave: *leave, join: *join.vote() }
             }
         };
-        // The sequence that ends the epoch is not known before the change is executed; any later one
-        // shows whether the members make a council.
+        // The sequence that ends the epoch is unknown until the change is executed. Any later one suffices to
+        // check whether the members form a council.
         council.successor(&change, Sequence(council.base().0.saturating_add(1)))?;
         Ok(change)
     }
@@ -114,8 +116,8 @@ impl CouncilChange {
         }
     }
 
-    /// The newcomer holds its keys; they and its name are and were nobody else's, and receipts can be
-    /// verified with it as a member.
+    /// Checks that the joining node holds its keys, that no other member has or ever had its keys or name,
+    /// and that receipts can be verified with it as a member.
     fn check_newcomer(&self, history: &CouncilHistory, newcomer: &Newcomer) -> Result<(), ChangeRefusal> {
         newcomer.verify(history.genesis().network(), self.epoch)?;
         let member = newcomer.member(history.genesis().origin())?;
@@ -132,7 +134,7 @@ impl CouncilChange {
             .map_err(|error| ChangeRefusal::Unnameable { name: member.name, reason: error.to_string() })
     }
 
-    /// The members whose signatures hold, and those whose are missing, by id.
+    /// Returns the members with valid signatures and those without, ordered by id.
     #[must_use]
     pub fn support(&self, history: &CouncilHistory) -> (Vec<ReplicaId>, Vec<ReplicaId>) {
         let council = history.council();
@@ -159,7 +161,7 @@ impl CouncilChange {
     }
 }
 
-/// Whether an action adds this newcomer, with the same name and keys.
+/// Returns true if an action adds this node with the same name and keys.
 fn adds(action: &Action, newcomer: &Newcomer) -> bool {
     matches!(action, Action::CouncilAdd(node)
         if node.name.as_str() == newcomer.name.as_str()

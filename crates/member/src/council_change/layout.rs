@@ -1,20 +1,23 @@
-//! The bytes of a change, as `docs/formats.md` has them.
+//! The encoding of a change, defined in `docs/formats.md`.
 
 use jurat_crypto::Signature;
 use jurat_pbft::{Epoch, MAX_MEMBERS, ReplicaId};
 use jurat_trust::{ActionProof, ProposalId};
 
 use super::{Approved, Authority, CouncilChange, MembershipChange};
-use crate::{LayoutError, Newcomer, layout::Reader};
+use crate::{
+    LayoutError, Newcomer,
+    layout::{Read, Reader},
+};
 
 const JOINS: u8 = 1;
 const LEAVES: u8 = 2;
 const REPLACES: u8 = 3;
-/// Stands for the number of signatures where the ids of proposals follow.
+/// Replaces the number of signatures if the ids of proposals follow.
 const PROPOSED: u8 = u8::MAX;
 
 impl CouncilChange {
-    /// What members sign: all but their signatures.
+    /// Returns the bytes that members sign: everything except their signatures.
     pub(super) fn body(&self) -> Vec<u8> {
         let mut out = self.epoch.0.to_be_bytes().to_vec();
         out.push(match &self.change {
@@ -31,13 +34,13 @@ impl CouncilChange {
         out
     }
 
-    /// The layout of `docs/formats.md`.
+    /// Encodes the change with the layout in `docs/formats.md`.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut out = self.body();
         match &self.authority {
             Authority::Members(signatures) => {
-                // At most MAX_MEMBERS, which is below what stands for a proposal.
+                // The number is at most MAX_MEMBERS, which is below the mark for proposals.
                 out.push(u8::try_from(signatures.len()).unwrap_or(u8::MAX));
                 for (id, signature) in signatures {
                     out.extend_from_slice(&id.0.to_be_bytes());
@@ -57,11 +60,11 @@ impl CouncilChange {
         out
     }
 
-    /// Reads the layout. What it reads encodes to the same bytes. No signature is checked.
+    /// Decodes the layout strictly: a decoded change encodes to the same bytes. Signatures are not verified.
     pub fn decode(bytes: &[u8]) -> Result<Self, LayoutError> {
         let mut reader = Reader::new(bytes);
-        let epoch = Epoch(reader.long("epoch")?);
-        let change = match reader.byte("kind of the change")? {
+        let epoch = Epoch(reader.u64("epoch")?);
+        let change = match reader.u8("kind of the change")? {
             JOINS => MembershipChange::Add(Newcomer::read(&mut reader)?),
             LEAVES => MembershipChange::Remove(reader.replica("id of who leaves")?),
             REPLACES => {
@@ -70,7 +73,7 @@ impl CouncilChange {
             }
             unknown => return Err(LayoutError::Unknown(unknown, "kind of a change")),
         };
-        let authority = match reader.byte("number of signatures")? {
+        let authority = match reader.u8("number of signatures")? {
             PROPOSED => {
                 let first = ProposalId(reader.digest("proposal")?);
                 let second = match &change {
@@ -85,7 +88,7 @@ impl CouncilChange {
         Ok(Self { epoch, change, authority })
     }
 
-    /// The proof that follows a change in a step of the council's history.
+    /// The proof that follows the change in a step of the council's history.
     pub(crate) fn proof(&self) -> Option<&ActionProof> {
         match &self.authority {
             Authority::Proposals(approved) => approved.proof.as_deref(),
@@ -93,7 +96,7 @@ impl CouncilChange {
         }
     }
 
-    /// Takes the proof that follows a change in a step; false if the change can have none.
+    /// Sets the proof that follows the change in a step. Returns false if the change can't have one.
     pub(crate) fn set_proof(&mut self, proof: ActionProof) -> bool {
         let joins = self.change.joins().is_some();
         match &mut self.authority {

@@ -1,5 +1,5 @@
-//! `council.json`: a council's history for programs and people. What counts are the genesis and
-//! the steps; the fields beside them are for reading, and must say the same.
+//! `council.json`, a council's history for programs and people. Only the genesis and the steps are
+//! authoritative; the other fields make them readable and must agree with them.
 
 use data_encoding::BASE64;
 use jurat_pbft::{Epoch, ReplicaId};
@@ -8,14 +8,14 @@ use serde::{Deserialize, Serialize};
 use super::{CouncilHistory, EpochStep, HistoryError, MAX_HISTORY_BYTES, StepError};
 use crate::{Genesis, LayoutError};
 
-/// The document.
+/// Content of `council.json`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Document {
-    /// The network's id, in hex: it follows from the genesis.
+    /// Id of the network in hex, derived from the genesis.
     network: String,
     genesis: Genesis,
-    /// The epochs after the first.
+    /// All epochs after the first.
     epochs: Vec<LaterEpoch>,
 }
 
@@ -23,17 +23,17 @@ struct Document {
 #[serde(deny_unknown_fields)]
 struct LaterEpoch {
     epoch: u64,
-    /// The log's size when it began: larger checkpoints are signed by its members.
+    /// Size of the log at the beginning of the epoch. Its members sign larger checkpoints.
     after_size: u64,
-    /// The last sequence of the epoch before.
+    /// Last sequence of the previous epoch.
     after_sequence: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     joined: Option<Named>,
     #[serde(skip_serializing_if = "Option::is_none")]
     left: Option<Named>,
-    /// The names of its members, by id.
+    /// Names of the members, ordered by id.
     members: Vec<String>,
-    /// The step that began it, in base64.
+    /// The step that began the epoch, in base64.
     step: String,
 }
 
@@ -47,7 +47,7 @@ struct Named {
 }
 
 impl CouncilHistory {
-    /// The history as `council.json` and `GET /api/v1/council` have it.
+    /// Writes the history as in `council.json` and `GET /api/v1/council`.
     #[must_use]
     pub fn to_json(&self) -> String {
         let mut json = serde_json::to_string_pretty(&self.document()).unwrap_or_default();
@@ -55,13 +55,13 @@ impl CouncilHistory {
         json
     }
 
-    /// Reads `council.json`, verifying every step from the genesis on.
+    /// Parses `council.json` and verifies every step from the genesis on.
     pub fn from_json(json: &[u8]) -> Result<Self, HistoryError> {
         Self::read_json(json, |history, step| history.push(step).map(drop))
     }
 
-    /// Reads a `council.json` that this node has verified before and kept. An old one may lack
-    /// proofs that are asked of others.
+    /// Parses a `council.json` that this node has already verified and stored. An old one may lack proofs
+    /// that are required from others.
     pub fn from_kept_json(json: &[u8]) -> Result<Self, HistoryError> {
         Self::read_json(json, |history, step| history.push_executed(step).map(drop))
     }

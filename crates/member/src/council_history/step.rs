@@ -1,4 +1,4 @@
-//! The end of an epoch: what changed the council, and all that proves it.
+//! The end of an epoch, with the change of the council and its proof.
 
 use jurat_crypto::Digest;
 use jurat_log::TreeSize;
@@ -10,48 +10,48 @@ use crate::{
     layout::{Reader, push_block},
 };
 
-/// The end of an epoch, with all that proves it to who knows the council.
+/// The end of an epoch, with everything that proves it to someone who knows the council.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct EpochStep {
-    /// What a quorum of the epoch's members signed, or a proposal was approved for.
+    /// The change, signed by a quorum of the epoch's members or authorised by a proposal.
     pub change: CouncilChange,
-    /// What the same council certified once it had executed the change.
+    /// The same council's certificate for executing the change.
     pub link: EpochLink,
-    /// The log's size then: the last that the epoch's members sign.
+    /// Size of the log at the end of the epoch, which is the last one that its members sign.
     pub size: TreeSize,
-    /// Its root.
+    /// Root of the log at this size.
     pub root: Digest,
-    /// The registry's digest then.
+    /// Digest of the registry at this size.
     pub registry: Digest,
 }
 
-/// Why a step does not follow.
+/// An error verifying a step.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StepError {
     /// The change was not allowed.
     #[error(transparent)]
     Change(#[from] ChangeRefusal),
-    /// A proposal is said to have brought in a node, and nothing proves that it was this one.
+    /// A node joined by a proposal, but its identity is not proven.
     #[error(
         "nothing proves that the node that joined is {0}: take the history from another member's /api/v1/council"
     )]
     Unproven(MemberName),
-    /// The link is about another change.
+    /// The link certifies a different change.
     #[error("the council certified another change than the one that is shown")]
     OtherChange,
-    /// The link does not hold.
+    /// The link is invalid.
     #[error(transparent)]
     Link(#[from] LinkError),
-    /// Size, root and registry are not what the link's certificate is over.
+    /// Size, root and registry are not those certified by the link.
     #[error("the council certified another log or registry than size {0} with the root and registry given")]
     State(TreeSize),
-    /// The log did not grow, though it must hold the change.
+    /// The log did not grow, although it must contain the change.
     #[error("the log has {0} entries, no more than when the epoch began, and can't hold the change")]
     Size(TreeSize),
 }
 
 impl EpochStep {
-    /// The layout of `docs/formats.md`.
+    /// Encodes the step with the layout in `docs/formats.md`.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut out = Vec::new();
@@ -66,16 +66,16 @@ impl EpochStep {
         out
     }
 
-    /// Reads the layout. What it reads encodes to the same bytes. Nothing is verified.
+    /// Decodes the layout strictly: a decoded step encodes to the same bytes. Nothing is verified.
     pub fn decode(bytes: &[u8]) -> Result<Self, LayoutError> {
         let mut reader = Reader::new(bytes);
-        let mut change = CouncilChange::decode(reader.block("change")?)?;
-        let link = EpochLink::decode(reader.block("link")?)?;
-        let size = reader.long("size")?;
+        let mut change = CouncilChange::decode(reader.part("change")?)?;
+        let link = EpochLink::decode(reader.part("link")?)?;
+        let size = reader.u64("size")?;
         let size = TreeSize::new(size).map_err(|_| LayoutError::Text(size.to_string(), "size of a log"))?;
         let (root, registry) = (reader.digest("root")?, reader.digest("registry digest")?);
         if !reader.is_empty() {
-            let proof = reader.block("proof of the change")?;
+            let proof = reader.part("proof of the change")?;
             let trailing = LayoutError::Trailing(proof.len());
             if !change.set_proof(ActionProof::decode(proof)?) {
                 return Err(trailing);
@@ -86,8 +86,8 @@ impl EpochStep {
     }
 }
 
-/// What members agree on after a sequence: SHA-256 of the label `jurat/v1/state` and LF, the log's
-/// size (8 bytes, big-endian) and root, and the registry's digest.
+/// Computes the digest of the state that members agree on after a sequence: SHA-256 over the label
+/// `jurat/v1/state` and LF, the log's size (8 bytes, big-endian) and root, and the registry's digest.
 #[must_use]
 pub fn state_digest(size: TreeSize, root: &Digest, registry: &Digest) -> StateDigest {
     let size = size.value().to_be_bytes();

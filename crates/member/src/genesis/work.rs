@@ -1,66 +1,70 @@
-//! What a network asks of who posts: written in its genesis, and told by its nodes.
+//! The price of posting in a network: rules for proofs of work, stated in the genesis and by the network's
+//! nodes.
 
 use jurat_bulletin::{Effort, EffortRule, WorkRules};
 use jurat_crypto::{CodeSize, TapeHash, TapeHashError, TapeSize, WorkFunction};
 use serde::{Deserialize, Serialize};
 
-/// The most zero bits of tapehash that a bulletin or message may cost where nothing is crowded: a year of
-/// one processor, and far too much already.
+/// Maximum price of a bulletin or message without congestion, in zero bits of tapehash. It would take one
+/// processor a year, which is already far too much.
 const MAX_TAPE_BITS: u32 = 40;
-/// The same of Equihash, whose attempts take some hundred times as long: half a year.
+/// Maximum price of a bulletin or message without congestion, in zero bits of Equihash. An attempt takes
+/// about a hundred times as long as with tapehash, so this is half a year.
 const MAX_EQUIHASH_BITS: u32 = 31;
 
-/// [`WorkRules`] as a genesis has them.
+/// [`WorkRules`] in the form used by a genesis.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct WorkJson {
-    /// The function: `tapehash1`, `tapehash2`, `tapehash3` or `equihash`.
+    /// Name of the function: `tapehash1`, `tapehash2`, `tapehash3` or `equihash`.
     pub algorithm: String,
-    /// Bytes of its program, if it has that parameter.
+    /// Size of the function's program in bytes, if it has this parameter.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub code_size: Option<u32>,
-    /// Length of its tape in units of 32 bytes, if it has that parameter.
+    /// Length of the function's tape in units of 32 bytes, if it has this parameter.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tape_size_multiplier: Option<u32>,
-    /// How effort is counted: `zero_bits` or `linear`.
+    /// Measure of effort: `zero_bits` or `linear`.
     pub rule: String,
-    /// What a bulletin costs where nothing is crowded.
+    /// Price of a bulletin without congestion.
     pub bulletins: u32,
-    /// What a message costs where nothing is crowded.
+    /// Price of a message without congestion.
     pub messages: u32,
 }
 
-/// Why rules about work make no sense.
+/// An error in the rules for proofs of work.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WorkError {
     /// The function is unknown.
-    #[error("{0:?} is no function of this version; it knows tapehash1, tapehash2, tapehash3 and equihash")]
+    #[error(
+        "{0:?} is not a function that this version knows: use tapehash1, tapehash2, tapehash3 or equihash"
+    )]
     Algorithm(String),
-    /// The function has other parameters.
+    /// The function has different parameters.
     #[error("{0}")]
     Parameters(&'static str),
     /// A parameter is out of range.
     #[error(transparent)]
     Parameter(#[from] TapeHashError),
-    /// The rule is unknown.
-    #[error("effort counts in zero_bits or is linear, not {0:?}")]
+    /// The measure of effort is unknown.
+    #[error("the measure of effort is zero_bits or linear, not {0:?}")]
     Rule(String),
-    /// Nobody would ever be done.
-    #[error("effort {asked} is never done; with {algorithm}, {rule}, {most} is the most")]
+    /// The price is so high that nobody could pay it.
+    #[error("effort {asked} is out of reach; the maximum with {algorithm}, {rule} is {most}")]
     TooMuch {
-        /// What a bulletin or message would cost.
+        /// Price of the bulletin or message.
         asked: u32,
-        /// What it may cost.
+        /// Maximum price.
         most: u32,
-        /// The function's name.
+        /// Name of the function.
         algorithm: &'static str,
-        /// How effort is counted.
+        /// Measure of effort.
         rule: String,
     },
 }
 
 impl WorkJson {
-    /// The rules, written out.
+    /// Converts rules to the form used by a genesis.
     #[must_use]
     pub fn new(rules: &WorkRules) -> Self {
         let rule = match rules.rule {
@@ -77,7 +81,7 @@ impl WorkJson {
         }
     }
 
-    /// The rules that are written here, if this program knows them.
+    /// Converts to the actual rules, if this program knows them.
     pub fn rules(&self) -> Result<WorkRules, WorkError> {
         let code = self.code_size.map(CodeSize::new).transpose()?;
         let tape = self.tape_size_multiplier.map(TapeSize::new).transpose()?;
@@ -122,7 +126,7 @@ impl WorkJson {
     }
 }
 
-/// What the network id covers of rules that are not the default.
+/// Returns the part of the network id's input for rules that are not the default.
 pub(super) fn hashed(rules: &WorkRules) -> [u8; 18] {
     let function = match rules.function {
         WorkFunction::Tape(TapeHash::V1(_)) => 1,
@@ -164,7 +168,7 @@ mod tests {
         let mut file = serde_json::to_value(&default).unwrap();
         assert_eq!(file["work"]["bulletins"], 7);
         assert_eq!(serde_json::from_value::<Genesis>(file.clone()).unwrap(), default);
-        // As early networks have it.
+        // Early networks lack the field.
         file.as_object_mut().unwrap().remove("work");
         assert_eq!(serde_json::from_value::<Genesis>(file.clone()).unwrap(), default);
         let dear = genesis(WorkRules { bulletins: Effort::new(20), ..WorkRules::default() });
@@ -208,7 +212,7 @@ mod tests {
         assert_eq!(parameters(refused(|work| work.tape_size_multiplier = Some(2))), "tapehash1");
         assert_eq!(parameters(refused(|work| work.algorithm = "tapehash2".into())), "tapehash2");
         assert_eq!(parameters(refused(|work| work.algorithm = "tapehash3".into())), "tapehash3");
-        // Its program is that of tapehash1.
+        // The given parameters are those of tapehash1.
         assert_eq!(parameters(refused(|work| work.algorithm = "equihash".into())), "equihash");
         assert_eq!(refused(|work| work.code_size = Some(0)), TapeHashError::CodeSize(0).into());
         assert_eq!(refused(|work| work.rule = "moon".into()), WorkError::Rule("moon".into()));

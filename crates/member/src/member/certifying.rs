@@ -1,17 +1,24 @@
-//! Signing checkpoints, and bringing the signatures of a quorum together.
+//! Certification: signs checkpoints and collects the signatures of a quorum.
 
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, Note, TreeSize};
 use jurat_pbft::{Recipient, ReplicaId};
+use jurat_trust::RegistryRules;
 
 use super::Core;
 use crate::{Event, Frame, Halt, Ledger, MemberSignatures, Sealed, cosigning::Progress};
 
 impl<L: Ledger> Core<L> {
-    /// Signs the checkpoint of the log as it stands.
+    /// Signs the checkpoint of the log's current state.
     pub(crate) fn cosign(&mut self, size: TreeSize, root: Digest, stamp: BatchStamp) -> Result<(), Halt> {
         let subjects = self.ledger.subjects();
-        let checkpoint = Checkpoint::stamped(self.genesis().origin().clone(), size, root, stamp, &subjects);
+        let mut checkpoint =
+            Checkpoint::stamped(self.genesis().origin().clone(), size, root, stamp, &subjects);
+        // A log that began with the first rules may contain attestations without SHA-256 digests, even if its
+        // rules have changed since.
+        if self.genesis().registry_rules() >= RegistryRules::Second {
+            checkpoint = checkpoint.with_all_digests();
+        }
         let electorate = if stamp.epoch == self.history.council().epoch().0 {
             self.electorate.clone()
         } else {
@@ -33,6 +40,20 @@ impl<L: Ledger> Core<L> {
         Ok(())
     }
 
+    /// Promises a date for one more cosignature on the whole log. No larger tree was signed by then, and none will get
+    /// an earlier date, even if the clock is set back. `now` is in seconds since the Unix epoch. Returns `None` if the
+    /// log has a different tree.
+    ///
+    /// The date may be used once the records of the next [`take_effects`](Self::take_effects) are durable.
+    pub fn date_again(&mut self, size: TreeSize, root: Digest, now: u64) -> Option<u64> {
+        if self.ledger.head() != (size, root) {
+            return None;
+        }
+        let (time, record) = self.cosigning.date_again(size, root, now)?;
+        self.effects.records.extend(record);
+        Some(time)
+    }
+
     pub(super) fn on_signatures(&mut self, member: ReplicaId, signatures: MemberSignatures) {
         let Ok(size) = TreeSize::new(signatures.size) else {
             self.counters.bad_signatures += 1;
@@ -41,12 +62,12 @@ impl<L: Ledger> Core<L> {
         if size > self.ledger.head().0 {
             return self.cosigning.keep_early(member, signatures);
         }
-        if self.cosigning.needs(member, size) && !self.cosigning.count(member, signatures) {
-            self.counters.bad_signatures += 1;
+        if self.cosigning.needs(member, size) {
+            self.cosigning.take(member, signatures);
         }
     }
 
-    /// Certifies what has its quorum.
+    /// Certifies all checkpoints that have their quorum.
     pub(super) fn certify(&mut self) {
         self.next_certification = None;
         let sizes: Vec<TreeSize> = self.cosigning.pending_sizes().collect();
@@ -61,6 +82,7 @@ impl<L: Ledger> Core<L> {
                 Progress::Certified(note) => self.settle(size, &note),
             }
         }
+        self.counters.bad_signatures += self.cosigning.take_refused();
     }
 
     pub(super) fn settle(&mut self, size: TreeSize, note: &Note) {
@@ -85,7 +107,7 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// Takes a certified checkpoint for a size that waits here.
+    /// Accepts a certified checkpoint from another member if one of this size is pending here.
     pub(super) fn on_checkpoint(&mut self, from: ReplicaId, note: &str) {
         let now = self.now.elapsed;
         if !self.allowance(from).may_send_checkpoint(now) {

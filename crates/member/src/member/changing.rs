@@ -1,9 +1,9 @@
-//! Changes of the council: entries that end an epoch, and the links that prove what came of them.
+//! Execution of council changes: entries that end an epoch, and the links that prove the result.
 //!
-//! An epoch's last batch is executed before the council has certified it, so what it changed waits
-//! here for its link. After a restart the journal may hold the link while the batch runs again:
-//! then the link waits for the batch. Either way the history grows when both are there, in the order
-//! of execution, and its last council is always the one under which the next batch is executed.
+//! The last batch of an epoch is executed before the council has certified it, so its change waits here for
+//! the link. After a restart, the journal may already contain the link while the batch is executed again; the
+//! link then waits for the batch. In both cases the history is extended once both are available, in the order
+//! of execution. Its last council is always the one under which the next batch is executed.
 
 use std::sync::Arc;
 
@@ -15,30 +15,30 @@ use serde::{Deserialize, Serialize};
 use super::Core;
 use crate::{CheckedEntry, CouncilChange, CouncilHistory, EpochStep, Halt, Ledger, electorate::Electorate};
 
-/// What the last batch of the epoch changed, until the council has certified it.
+/// The change made by the last batch of an epoch, until the council has certified it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Ending {
     sequence: u64,
-    /// Encoded.
+    /// The encoded [`CouncilChange`].
     change: Vec<u8>,
     size: u64,
     root: Digest,
     registry: Digest,
 }
 
-/// Where a node stands towards its council.
+/// Relation of a node to its council.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Standing {
-    /// Not a member yet: it executes what was decided before, and waits to be taken in.
+    /// The node is not yet a member. It executes earlier decisions and waits to be added.
     Newcomer,
-    /// A member.
+    /// The node is a member.
     Member,
-    /// It was removed.
+    /// The node was removed.
     Former,
 }
 
 impl<L: Ledger> Core<L> {
-    /// Where this node stands towards its council.
+    /// Returns the relation of this node to its council.
     #[must_use]
     pub fn standing(&self) -> Standing {
         if self.replica.is_retired() {
@@ -50,18 +50,18 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// The council's history as far as this node has executed it.
+    /// History of the council, as far as this node has executed it.
     #[must_use]
     pub const fn history(&self) -> &Arc<CouncilHistory> {
         &self.history
     }
 
-    /// The first of a batch's entries that changes the council, if any may. Each member decides the
-    /// same: by the entries, the councils up to this one, and the registry.
+    /// Returns the first authorised change of the council among a batch's entries, if any. Every member
+    /// reaches the same result, because it depends only on the entries, the councils so far and the registry.
     pub(super) fn change_in(&mut self, entries: &[CheckedEntry]) -> Option<(CouncilChange, Change)> {
         let mut made = None;
         for entry in entries.iter().filter(|entry| entry.is_council_change()) {
-            // After the first the council is another than the one that authorised the rest.
+            // After the first change, the council is no longer the one that authorised the others.
             let change = if made.is_none() { entry.council_change() } else { None };
             let authorised = change.and_then(|change| {
                 let made = change.authorise(&self.history, &self.registry).ok()?;
@@ -92,7 +92,7 @@ impl<L: Ledger> Core<L> {
 
     pub(super) fn on_links(&mut self, links: Vec<EpochLink>) -> Result<(), Halt> {
         for link in links {
-            // After a restart some come again.
+            // After a restart, some links are repeated.
             let known = self.links.back().map_or(self.history.council().base(), EpochLink::sequence);
             if link.sequence() > known {
                 self.links.push_back(link);
@@ -105,7 +105,7 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// Takes the step to the next council if both its change and its link are here.
+    /// Extends the history by the next council if both its change and its link are available.
     pub(super) fn go_to_next_epoch(&mut self) -> Result<(), Halt> {
         let Some(link) = self.links.front() else { return Ok(()) };
         let Some(Ending { change, size, root, registry, .. }) =
@@ -129,14 +129,14 @@ impl<L: Ledger> Core<L> {
         Ok(())
     }
 
-    /// Who certifies the checkpoints of an epoch.
+    /// Returns the members that certify the checkpoints of an epoch.
     pub(super) fn electorate_of(&self, epoch: u64) -> Result<Arc<Electorate>, Halt> {
         let electorate = Electorate::of(&self.history, jurat_pbft::Epoch(epoch)).ok_or(Halt::Epoch(epoch))?;
         Ok(Arc::new(electorate.map_err(|error| Halt::Council(error.to_string()))?))
     }
 
-    /// The links that lead on from who executed as far as before `sequence`, first those that make up
-    /// the history.
+    /// Returns the links needed by a node that has executed everything before `sequence`, beginning with
+    /// those in the history.
     pub(crate) fn links_from(&self, sequence: Sequence) -> impl Iterator<Item = &EpochLink> {
         let steps = self.history.steps().iter().map(|step| &step.link);
         steps.chain(&self.links).filter(move |link| link.sequence() >= sequence)

@@ -1,4 +1,4 @@
-//! Entries on their way in: held, spread to the other members, asked for where they are missing.
+//! Incoming entries: they are stored, sent to the other members, and requested if missing.
 
 use jurat_crypto::Digest;
 use jurat_pbft::{Input, Recipient, ReplicaId, RequestDigest, Wanted};
@@ -6,18 +6,29 @@ use jurat_pbft::{Input, Recipient, ReplicaId, RequestDigest, Wanted};
 use super::{Core, Standing};
 use crate::{CheckedEntry, EntryBytes, Frame, Ledger, Limits, recovery::entry_records};
 
-/// Bytes of entries in one frame, about.
+/// Approximate size of the entries in one frame, in bytes.
 const ENTRIES_FRAME_BYTES: usize = 256 * 1024;
-/// Entries asked for in one frame.
+/// Maximum number of entries requested in one frame.
 pub(super) const FETCH_LIMIT: usize = 2048;
-/// Bytes of entries sent in answer to one frame.
-const FETCH_ANSWER_BYTES: usize = 4 << 20;
+/// Maximum size of the entries sent in answer to one frame, in bytes.
+pub(super) const FETCH_ANSWER_BYTES: usize = 4 << 20;
+
+/// Result of storing received entries.
+#[derive(Default)]
+pub(super) struct Held {
+    /// Entries that were new.
+    new: Vec<EntryBytes>,
+    /// New entries that may be ordered, each with its size in bytes.
+    pub(super) requests: Vec<(RequestDigest, usize)>,
+    /// Entries that are already in the log.
+    logged: Vec<RequestDigest>,
+}
 
 impl<L: Ledger> Core<L> {
     pub(super) fn on_submitted(&mut self, entries: Vec<CheckedEntry>) {
         let entries = self.within_budget(self.replica.id(), entries);
         let entries = self.keep_possible_changes(self.replica.id(), entries);
-        let new = self.take_in(self.replica.id(), entries);
+        let new = self.offer_entries(self.replica.id(), entries);
         self.spread(Recipient::All, new);
     }
 
@@ -25,11 +36,11 @@ impl<L: Ledger> Core<L> {
         self.counters.bad_entries += refused as u64;
         let entries = self.within_budget(from, entries);
         let entries = self.keep_possible_changes(from, entries);
-        self.take_in(from, entries);
+        self.offer_entries(from, entries);
     }
 
-    /// Drops private commitments of who hands in too many: no signature says whose they are, so those
-    /// who pass them on answer for them. What the order waits for is taken all the same.
+    /// Removes private commitments of members that submit too many. No signature shows their author, so the
+    /// members that forward them are responsible. Commitments needed by a proposal are accepted in any case.
     fn within_budget(&mut self, from: ReplicaId, mut entries: Vec<CheckedEntry>) -> Vec<CheckedEntry> {
         let now = self.now.elapsed;
         entries.retain(|entry| {
@@ -42,29 +53,11 @@ impl<L: Ledger> Core<L> {
         entries
     }
 
-    /// Holds new entries, journaled, and gives them to the replica. Gives back those that were new.
-    pub(super) fn take_in(&mut self, from: ReplicaId, entries: Vec<CheckedEntry>) -> Vec<EntryBytes> {
-        let (mut new, mut requests, mut held) = (Vec::new(), Vec::new(), Vec::new());
-        for entry in entries {
-            let request = RequestDigest(*entry.leaf());
-            match self.ledger.index_of(entry.leaf()) {
-                Err(error) => {
-                    self.halt(error);
-                    return Vec::new();
-                }
-                Ok(Some(_)) => held.push(request),
-                Ok(None) => {
-                    if self.pool.insert(&entry, from, self.now.elapsed) {
-                        if !self.is_held_back(entry.leaf()) {
-                            requests.push((request, entry.bytes().0.len()));
-                        }
-                        new.push(entry.bytes().clone());
-                    }
-                }
-            }
-        }
-        self.effects.records.extend(entry_records(&new));
-        for request in held {
+    /// Stores new entries, with a record for the journal, and passes them to the replica. Returns the new
+    /// ones.
+    pub(super) fn offer_entries(&mut self, from: ReplicaId, entries: Vec<CheckedEntry>) -> Vec<EntryBytes> {
+        let Held { new, requests, logged } = self.hold_new(from, entries);
+        for request in logged {
             self.consensus(Input::Held(request));
         }
         if !requests.is_empty() {
@@ -73,7 +66,32 @@ impl<L: Ledger> Core<L> {
         new
     }
 
-    /// Sends entries in frames of bounded size.
+    /// Stores new entries, with a record for the journal.
+    pub(super) fn hold_new(&mut self, from: ReplicaId, entries: Vec<CheckedEntry>) -> Held {
+        let mut held = Held::default();
+        for entry in entries {
+            let request = RequestDigest(*entry.leaf());
+            match self.ledger.index_of(entry.leaf()) {
+                Err(error) => {
+                    self.halt(error);
+                    return Held::default();
+                }
+                Ok(Some(_)) => held.logged.push(request),
+                Ok(None) => {
+                    if self.pool.insert(&entry, from, self.now.elapsed) {
+                        if !self.is_held_back(entry.leaf()) {
+                            held.requests.push((request, entry.bytes().0.len()));
+                        }
+                        held.new.push(entry.bytes().clone());
+                    }
+                }
+            }
+        }
+        self.effects.records.extend(entry_records(&held.new));
+        held
+    }
+
+    /// Sends entries in frames of limited size.
     pub(super) fn spread(&mut self, to: Recipient, entries: Vec<EntryBytes>) {
         let (mut frame, mut bytes) = (Vec::new(), 0);
         for entry in entries {
@@ -89,7 +107,7 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// Drops what is known before anyone spends a signature check on it.
+    /// Removes known entries before their signatures are verified.
     pub(super) fn on_entries(&mut self, from: ReplicaId, entries: Vec<EntryBytes>) {
         let (is_member, now) = (self.history.council().contains(from), self.now.elapsed);
         let (mut unknown, mut left) = (Vec::new(), entries.len() as u64);
@@ -123,8 +141,8 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// Whether an entry may come from a node that is no member. One that left hands over what waited
-    /// there, and no more than could.
+    /// Returns true if this entry may come from a node that is not a member. A former member hands over the
+    /// entries that were waiting there, but no more than it could have held.
     fn is_handed_over(&mut self, from: ReplicaId, bytes: usize) -> bool {
         let Limits { max_waiting_entries, max_waiting_bytes, .. } = self.limits;
         self.history.seat(from).is_some()
@@ -172,8 +190,8 @@ impl<L: Ledger> Core<L> {
         if missing.is_empty() {
             return;
         }
-        // What a proposal names is on its way from whoever took it in, unless a link broke; what
-        // is being caught up with nobody sends unasked.
+        // An entry named by a proposal is probably still in transit from the member that received it, unless
+        // a link broke. While catching up, however, nobody sends entries without a request.
         let delay = if self.replica.is_behind() { 0 } else { self.limits.fetch_delay };
         self.fetches.push((self.now.elapsed + delay, want.ask, missing));
     }
@@ -191,7 +209,7 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// Whether an entry that nobody asked for is taken from a member.
+    /// Returns true if an unrequested entry from this member can be accepted.
     fn has_room_for(&self, from: ReplicaId) -> bool {
         let Limits { max_waiting_entries, max_waiting_bytes, .. } = self.limits;
         self.accepts_entries() && self.pool.has_room_for(from, max_waiting_entries, max_waiting_bytes)

@@ -1,8 +1,8 @@
-//! What ordered entries do to the registry, and which of them count.
+//! Execution of ordered entries: their effect on the registry, and the refusal of invalid ones.
 //!
-//! An operation that the registry refuses when it is its turn changes nothing, and an attestation
-//! whose key was taken out of use, or that nobody would find, attests nothing. All are logged as refused,
-//! so that they are disposed of for ever, and whoever replays the log can judge them too.
+//! An operation that the registry refuses at execution changes nothing. An attestation has no effect if its
+//! key was taken out of use or if it could not be found later. All of them are logged as refused, so that
+//! they can't be ordered again and anyone who replays the log can judge them too.
 
 use std::sync::Arc;
 
@@ -14,20 +14,20 @@ use jurat_trust::{CheckedOperation, KeyBytes, KeyStanding, OrderedTime, Registry
 use super::Core;
 use crate::{CheckedEntry, CouncilHistory, Halt, Ledger, OrderRefusal, checking::Content, judge_evidence};
 
-/// What became of a batch's entries.
+/// Result of executing a batch's entries.
 #[derive(Default)]
 pub(super) struct Folded {
-    /// What the log takes, in order.
+    /// Entries to log, in order.
     pub(super) logged: Vec<CheckedEntry>,
-    /// Which of it was refused, by name.
+    /// Refused entries, by leaf hash as submitted, with the reasons.
     pub(super) refused: Vec<(Digest, OrderRefusal)>,
-    /// What the registry took.
+    /// Operations that the registry accepted.
     pub(super) operations: Vec<Arc<CheckedOperation>>,
 }
 
 impl CheckedEntry {
-    /// Whether this entry would count if it were ordered now. The order decides, this only
-    /// spares those who ask the wait.
+    /// Checks whether this entry would take effect if it were ordered now. Only the actual order decides;
+    /// this check merely saves clients from waiting.
     pub fn judge(
         &self,
         registry: &Registry,
@@ -44,14 +44,14 @@ impl CheckedEntry {
         }
     }
 
-    /// Whether the entry is a registry operation, which what comes before it may make possible.
+    /// Returns true if the entry is a registry operation, which earlier entries may make valid.
     #[must_use]
     pub const fn is_operation(&self) -> bool {
         matches!(self.content(), Content::Operation(_))
     }
 }
 
-/// Whether an attestation by this key counts, as of the registry's time.
+/// Checks whether attestations by this key take effect at the registry's current time.
 pub fn judge_attestor(registry: &Registry, key: &VerifyingKey) -> Result<(), OrderRefusal> {
     match registry.key_standing(key) {
         KeyStanding::Revoked(revocation) => {
@@ -61,8 +61,8 @@ pub fn judge_attestor(registry: &Registry, key: &VerifyingKey) -> Result<(), Ord
     }
 }
 
-/// Whether an attestation by this key counts, as of the registry's time. Since the second rules each of its
-/// subjects must be one that can be found, so that no proof of absence is about an attested file.
+/// Checks whether an attestation by this key takes effect at the registry's current time. Since the second
+/// rules, each of its subjects must be findable, so that no attested file can be proven absent.
 pub fn judge_attestation(
     registry: &Registry,
     key: &VerifyingKey,
@@ -76,7 +76,7 @@ pub fn judge_attestation(
 }
 
 impl<L: Ledger> Core<L> {
-    /// Takes the bodies of a batch's entries that are not in the log.
+    /// Removes the batch's entries from the pool, and returns those that are not in the log yet.
     pub(super) fn take_bodies(&mut self, batch: &Batch) -> Result<Vec<CheckedEntry>, Halt> {
         let mut taken = Vec::with_capacity(batch.requests.len());
         for RequestDigest(leaf) in &batch.requests {
@@ -91,7 +91,7 @@ impl<L: Ledger> Core<L> {
         Ok(taken)
     }
 
-    /// Moves the registry through a batch: to its time, then through its entries in their order.
+    /// Advances the registry to the time of a batch, then applies the batch's entries in order.
     pub(super) fn fold(
         &mut self,
         sequence: Sequence,
@@ -99,10 +99,10 @@ impl<L: Ledger> Core<L> {
         entries: Vec<CheckedEntry>,
     ) -> Folded {
         let at = OrderedTime(time.0);
-        // The replica's times only go forward.
+        // The replica's times never decrease.
         let _ = self.registry.advance(at);
         let mut folded = Folded::default();
-        // Whoever replays the log judges them at the same time.
+        // Anyone who replays the log must judge these entries at the same time.
         let mut needs_time = false;
         for entry in entries {
             let verdict = match entry.content() {

@@ -1,9 +1,18 @@
-//! What is done from time to time: comparing clocks, and sending again what should be done with.
+//! Periodic tasks: compares clocks, and sends overdue messages again.
 
 use jurat_pbft::{Recipient, ReplicaId};
 
-use super::{Core, Standing, entries::FETCH_LIMIT};
+use super::{
+    Core, Standing,
+    entries::{FETCH_ANSWER_BYTES, FETCH_LIMIT},
+};
 use crate::{ClockTrouble, Frame, Halt, Ledger};
+
+/// Multiple of [`Limits::overdue`](crate::Limits::overdue) after which a member without a view sends an entry to
+/// all others. Most view changes are over sooner.
+const OVERDUE_WITHOUT_VIEW: u64 = 5;
+/// Maximum size of the entries that a member without a view sends at a time, in bytes. The new view needs the links.
+const BYTES_WITHOUT_VIEW: usize = 128 << 10;
 
 impl<L: Ledger> Core<L> {
     pub(super) fn on_clock(&mut self, member: ReplicaId, wall: u64) {
@@ -13,9 +22,9 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// Stops if more members than can be faulty say that this machine's clock is off.
+    /// Stops the member if more members than can be faulty report that this machine's clock is wrong.
     fn compare_clocks(&mut self) {
-        // Members that left keep their links, and must not count among those who are there.
+        // Former members keep their links, but must not count among the current ones.
         self.clocks.retain(|member| self.replica.council().contains(member));
         let (limit, max_faulty) = (self.max_clock_offset(), self.replica.council().max_faulty());
         let now = self.now.elapsed;
@@ -26,7 +35,7 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// What is odd about this machine's clock, if anything is.
+    /// Returns the problem with this machine's clock, if there is one.
     #[must_use]
     pub fn clock_trouble(&self) -> Option<ClockTrouble> {
         let (limit, max_faulty) = (self.max_clock_offset(), self.replica.council().max_faulty());
@@ -49,13 +58,26 @@ impl<L: Ledger> Core<L> {
         self.effects.frames.push((Recipient::All, Frame::Clock(self.now.wall.0)));
         self.compare_clocks();
         self.review_changes();
-        // A link may have dropped what it could not hold: the primary must know what waits.
+        // A link may have dropped messages when it was full, so the primary may not know all waiting entries.
         let (primary, is_former) = (self.replica.primary(), self.standing() == Standing::Former);
-        if is_former || (primary != self.replica.id() && !self.replica.is_changing_view()) {
+        let has_primary = self.standing() == Standing::Member
+            && primary != self.replica.id()
+            && !self.replica.is_changing_view();
+        if is_former || has_primary {
             let before = self.now.elapsed.saturating_sub(self.limits.overdue);
-            let overdue = self.pool.overdue(before, self.now.elapsed, FETCH_LIMIT);
-            // Who left does not know the primary of those who order what it took.
+            let overdue = self.pool.overdue(before, self.now.elapsed, FETCH_LIMIT, FETCH_ANSWER_BYTES);
+            // A former member does not know the current primary, so it sends its waiting entries to all.
             self.spread(if is_former { Recipient::All } else { Recipient::One(primary) }, overdue);
+        } else if self.replica.is_changing_view() {
+            // This member may be alone with its call. The others join it only if they wait for its entries too.
+            let age = self.limits.overdue.saturating_mul(OVERDUE_WITHOUT_VIEW);
+            let overdue = self.pool.overdue(
+                self.now.elapsed.saturating_sub(age),
+                self.now.elapsed,
+                FETCH_LIMIT,
+                BYTES_WITHOUT_VIEW,
+            );
+            self.spread(Recipient::All, overdue);
         }
         if let Some(size) = self.cosigning.pending_sizes().next_back() {
             let last = self.cosigning.own_pending(self.replica.id()).next_back().cloned();

@@ -1,10 +1,10 @@
-//! What the replica asks for, and executing what it decides.
+//! Consensus output: requests of the replica, and execution of its decisions.
 
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, UnixMillis};
 use jurat_pbft::{
     Batch, Change, CommitProof, Decision, Input, MAX_LINKS_AHEAD, Message, Outbound, Ready, Recipient,
-    Sequence, StateDigest,
+    Sequence, Serve, StateDigest,
 };
 use jurat_trust::OrderedTime;
 
@@ -15,7 +15,7 @@ use crate::{
 };
 
 impl<L: Ledger> Core<L> {
-    /// Steps the replica and carries out what it asks for.
+    /// Passes an input to the replica and processes its output.
     pub(super) fn consensus(&mut self, input: Input) {
         self.replica.step(self.now, input);
         let ready = self.replica.take_ready();
@@ -23,9 +23,9 @@ impl<L: Ledger> Core<L> {
     }
 
     pub(crate) fn carry_out(&mut self, ready: Ready) {
-        // Every decision is kept, so no state is ever fetched.
+        // Every decision is stored, so no state is ever fetched.
         let Ready { records, messages, sealed, wanted, decisions, serve, links, evidence, halt, .. } = ready;
-        // Handed out even by who must stop: then it matters most.
+        // Evidence is published even if this member must stop, because it matters most then.
         self.counters.evidence += evidence.len() as u64;
         self.effects.evidence.extend(evidence);
         if let Some(halt) = halt {
@@ -33,17 +33,16 @@ impl<L: Ledger> Core<L> {
         }
         self.effects.records.extend(records.into_iter().map(Record::Consensus));
         let frame = |Outbound { to, message }| (to, Frame::Consensus(message));
-        self.effects.frames.extend(messages.into_iter().map(frame));
+        let messages: Vec<_> = messages.into_iter().map(|out| self.with_entries(frame(out))).collect();
+        self.effects.frames.extend(messages);
         self.effects.sealed.extend(sealed.into_iter().map(frame).map(|(to, frame)| Sealed::Send(to, frame)));
         if let Err(halt) = self.on_links(links) {
             return self.halt(halt);
         }
         for range in serve {
-            // The proofs may bear own votes that are not durable yet.
+            // The proofs may contain votes of this member that are not durable yet.
             let answer = |message| Sealed::Send(Recipient::One(range.to), Frame::Consensus(message));
-            let from = Sequence(range.from.0.saturating_sub(1));
-            let links: Vec<_> = self.links_from(from).take(MAX_LINKS_AHEAD).cloned().collect();
-            self.effects.sealed.extend(links.into_iter().map(Message::Epoch).map(answer));
+            self.serve_links(&range);
             for sequence in range.from.0..=range.through.0 {
                 match self.executed_at(Sequence(sequence)) {
                     Ok(Some((batch, proof))) => {
@@ -66,15 +65,28 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// Executes what is decided, as far as the log has room. The replica's window bounds the rest.
+    /// Sends the links to the councils that made the decisions of a range.
+    pub(super) fn serve_links(&mut self, range: &Serve) {
+        let from = Sequence(range.from.0.saturating_sub(1));
+        let links: Vec<_> = self.links_from(from).take(MAX_LINKS_AHEAD).cloned().collect();
+        let answer = |link| Sealed::Send(Recipient::One(range.to), Frame::Consensus(Message::Epoch(link)));
+        self.effects.sealed.extend(links.into_iter().map(answer));
+    }
+
+    /// Executes decided batches while the log has room. The replica's window limits the number of the others.
     ///
-    /// The replica gives one decision at a time, so each execution brings the next; after a restart
-    /// there may be thousands. They are done here in turn, never within each other.
-    pub(crate) fn execute_decisions(&mut self) {
-        while self.effects.halt.is_none()
+    /// The replica outputs one decision at a time, so each execution leads to the next, and after a restart
+    /// or while catching up there may be thousands. They are executed in a loop, without recursion, and no
+    /// further batch is begun after `most` entries: the others would consider a member dead if it were silent
+    /// for seconds.
+    pub(crate) fn execute_decisions(&mut self, most: usize) {
+        let mut entries = 0;
+        while entries < most
+            && self.effects.halt.is_none()
             && self.ledger.has_room()
             && let Some(decision) = self.decisions.pop_front()
         {
+            entries += 1 + decision.batch.requests.len();
             let sequence = decision.sequence;
             match self.execute(decision) {
                 Ok((state, None)) => self.consensus(Input::Executed(sequence, state)),
@@ -84,8 +96,8 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// Appends a decided batch to the log and signs the checkpoint that follows from it. Gives the
-    /// state after it, and how it changes the council if it does.
+    /// Appends a decided batch to the log and signs the resulting checkpoint. Returns the new state, and the
+    /// change of the council if there is one.
     pub(super) fn execute(&mut self, decision: Decision) -> Result<(StateDigest, Option<Change>), Halt> {
         let Decision { sequence, time, batch, proof } = decision;
         let entries = self.take_bodies(&batch)?;
@@ -93,6 +105,9 @@ impl<L: Ledger> Core<L> {
         let time = UnixMillis(time.0);
         let Folded { logged, refused, operations } =
             if batch.is_null() { Folded::default() } else { self.fold(sequence, time, entries) };
+        if let Some(rules) = self.registry.later_rules() {
+            return Err(Halt::Rules(rules));
+        }
         self.counters.executed_batches += 1;
         self.counters.executed_entries += logged.len() as u64;
         let executed = Executed { batch, proof, entries: bodies };
@@ -124,7 +139,7 @@ impl<L: Ledger> Core<L> {
         Ok((state, change))
     }
 
-    /// What was decided and executed as a sequence; its entries are in the log.
+    /// Returns the decision that was executed at a sequence. Its entries are in the log.
     pub(super) fn executed_at(
         &self,
         sequence: Sequence,

@@ -1,9 +1,9 @@
 //! Changes of the council that wait to be ordered.
 //!
-//! A change stays in the log for ever, and judging it takes signature checks. So one is held only while
-//! the council would make it. It is proposed only once the council that follows from it could decide:
-//! a node that joins counts as soon as it has caught up. Until then that node is a learner, with
-//! links to the members and no vote, and the present council goes on without it.
+//! A change stays in the log for ever, and judging it takes signature checks. Therefore it is stored only
+//! while the council would make it. It is proposed only once the resulting council could decide; the joining
+//! node counts for this as soon as it has caught up. Until then, the node is a learner: it has links to the
+//! members but no vote, and the current council continues without it.
 
 use jurat_crypto::Digest;
 use jurat_pbft::{Council, Epoch, Input, ReplicaId, RequestDigest, Sequence};
@@ -11,29 +11,29 @@ use jurat_pbft::{Council, Epoch, Input, ReplicaId, RequestDigest, Sequence};
 use super::{Core, Standing};
 use crate::{CheckedEntry, CouncilChange, Ledger, Newcomer};
 
-/// The most changes that wait at one time. As many more are held that can be made at once, so that requests of a
-/// node which never comes keep no dead member from being replaced.
+/// Maximum number of waiting changes. The same number again is reserved for changes that can be made
+/// immediately, so that requests of nodes that never appear can't prevent the replacement of a dead member.
 const MAX_WAITING: usize = 16;
-/// How many sequences a node may be behind and still count as caught up.
+/// Maximum number of sequences by which a node may be behind and still count as caught up.
 const MAX_LAG: u64 = 16;
 
-/// How long members call a node that does not answer before they call another that wants to join, in
+/// Time for which members call an unresponsive node before they call another one that wants to join, in
 /// milliseconds.
 const TURN: u64 = 30_000;
 
-/// A change that waits.
+/// A change of the council that waits to be ordered.
 #[derive(Debug)]
 pub(crate) struct WaitingChange {
-    /// The change with the council that it leads to; none once it can't be made any more.
+    /// The change with the resulting council; `None` if it can't be made any more.
     possible: Option<(CouncilChange, Council)>,
-    /// When it was judged last: in which epoch, and after how many operations.
+    /// State in which the change was last judged: the epoch, and the number of applied operations.
     judged: (Epoch, u64),
-    /// Whether the replica may propose it.
+    /// True if the replica may propose the change.
     is_offered: bool,
 }
 
 impl WaitingChange {
-    /// The node that joins, if one does.
+    /// Returns the joining node, if there is one.
     fn learner(&self) -> Option<Learner> {
         let (change, next) = self.possible.as_ref()?;
         let node = change.change().joins()?;
@@ -41,24 +41,25 @@ impl WaitingChange {
     }
 }
 
-/// A node that joins once it has caught up.
+/// A node that will join once it has caught up.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Learner {
-    /// The id that it will have.
+    /// Id that the node will have.
     pub id: ReplicaId,
-    /// Its name, keys and addresses.
+    /// Name, keys and addresses of the node.
     pub node: Newcomer,
 }
 
 impl<L: Ledger> Core<L> {
-    /// The node that catches up before it joins, if one does.
+    /// Returns the node that is catching up before it joins, if there is one.
     #[must_use]
     pub fn learner(&self) -> Option<Learner> {
         self.changes.get(self.learner.as_ref()?)?.learner()
     }
 
-    /// One node catches up at a time, as all would have the next id. Several may want to join, and one twice if
-    /// its first address was wrong, so those who do not answer take turns, at the same time with all members.
+    /// Chooses the node that catches up. There is only one at a time, because all would get the next id.
+    /// Several nodes may want to join, and a node may apply twice if its first address was wrong.
+    /// Unresponsive ones therefore take turns, which change at the same time at all members.
     fn choose_learner(&mut self) {
         let joins: Vec<(&Digest, ReplicaId)> =
             self.changes.iter().filter_map(|(leaf, waiting)| Some((leaf, waiting.learner()?.id))).collect();
@@ -73,14 +74,15 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// How many sequences a node is behind this one, as it last said.
+    /// Returns the number of sequences by which a node is behind this one, according to its last status.
     #[must_use]
     pub fn lag_of(&self, id: ReplicaId) -> Option<u64> {
         Some(self.replica.executed().0.saturating_sub(self.replica.status_of(id)?.executed.0))
     }
 
-    /// Drops changes that the council would not make now. Nobody hands in such a change for others, so
-    /// it says who is faulty or late. What the order waits for is taken all the same.
+    /// Removes changes that the council would not make now. Honest members don't forward such changes, so
+    /// they are counted as a sign of a faulty or slow member. Changes needed by a proposal are accepted in
+    /// any case.
     pub(super) fn keep_possible_changes(
         &mut self,
         from: ReplicaId,
@@ -95,7 +97,8 @@ impl<L: Ledger> Core<L> {
             let possible = if is_wanted { None } else { self.possible_change(from, entry) };
             let is_taken = is_wanted || possible.is_some();
             if is_taken {
-                // What a proposal names is needed for as long as it does, whether it can be made or not.
+                // A change named by a proposal is needed as long as the proposal exists, even if it can't be
+                // made.
                 self.changes.insert(*entry.leaf(), WaitingChange { possible, judged, is_offered: is_wanted });
             }
             self.counters.refused_changes += u64::from(!is_taken);
@@ -104,8 +107,8 @@ impl<L: Ledger> Core<L> {
         entries
     }
 
-    /// The change that an entry asks for, if the council would make it now and it is new. What costs least
-    /// is looked at first.
+    /// Returns the change that an entry asks for, if the council would make it now and it is new. The
+    /// cheapest checks come first.
     fn possible_change(&mut self, from: ReplicaId, entry: &CheckedEntry) -> Option<(CouncilChange, Council)> {
         let (is_own, now) = (from == self.replica.id(), self.now.elapsed);
         let may_be = self.standing() == Standing::Member
@@ -128,14 +131,14 @@ impl<L: Ledger> Core<L> {
         has_room.then_some((change, next))
     }
 
-    /// The council that a change leads to, if it may be made now.
+    /// Returns the council that results from a change, if the change can be made now.
     fn council_after(&self, change: &CouncilChange) -> Option<Council> {
         let made = change.authorise(&self.history, &self.registry).ok()?;
         let council = self.history.council();
         council.successor(&made, Sequence(council.base().0.saturating_add(1))).ok()
     }
 
-    /// Takes up the changes that wait in the journal.
+    /// Restores the waiting changes from the journal.
     pub(crate) fn resume_changes(&mut self) {
         let waiting: Vec<_> =
             self.pool.entries().filter_map(|e| Some((*e.leaf(), e.council_change()?))).collect();
@@ -147,7 +150,7 @@ impl<L: Ledger> Core<L> {
         self.choose_learner();
     }
 
-    /// Offers the replica what can be made without stopping the council.
+    /// Offers the replica the changes that can be made without stopping the council.
     pub(super) fn offer_changes(&mut self) {
         if self.changes.values().all(|waiting| waiting.is_offered) {
             return;
@@ -167,8 +170,8 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// Whether enough members of a council are here to decide; the node that joins only counts if it is the one
-    /// that catches up now, at the address that this change names.
+    /// Returns true if enough members of a council are connected to decide. The joining node counts only if
+    /// it is the one that is catching up, at the address in this change.
     fn could_decide(&self, next: &Council, is_learner: bool) -> bool {
         let is_here = |id: &ReplicaId| {
             let is_member = self.replica.council().contains(*id);
@@ -178,8 +181,8 @@ impl<L: Ledger> Core<L> {
         next.members().filter(is_here).count() >= next.quorum()
     }
 
-    /// Judges what waits anew: the epoch may have ended, or the registry undone a proposal. Nobody else
-    /// would take a change that can't be made, so waiting for it would be in vain.
+    /// Judges the waiting changes again, because the epoch may have ended or the registry may have undone a
+    /// proposal. Changes that can't be made any more are removed, because no other member would accept them.
     pub(super) fn review_changes(&mut self) {
         let judged = self.time_of_judgement();
         for leaf in self.changes.keys().copied().collect::<Vec<_>>() {
@@ -193,7 +196,7 @@ impl<L: Ledger> Core<L> {
             let is_void = self.changes.get(&leaf).is_some_and(|waiting| waiting.possible.is_none());
             let request = RequestDigest(leaf);
             let is_decided = self.decisions.iter().any(|decision| decision.batch.requests.contains(&request));
-            // What a proposal names may still be decided, and is needed then.
+            // A change named by a proposal may still be decided, and is then needed.
             if is_void && !is_decided && !self.replica.is_named(&request) {
                 self.consensus(Input::Withdrawn(request));
                 self.pool.remove(&leaf);
@@ -203,17 +206,18 @@ impl<L: Ledger> Core<L> {
         self.choose_learner();
     }
 
-    /// What a judgement depends on: the council and the registry.
+    /// Returns the state on which a judgement depends: the epoch, and the number of operations applied to the
+    /// registry.
     fn time_of_judgement(&self) -> (Epoch, u64) {
         (self.history.epoch(), self.counters.applied_operations)
     }
 
-    /// Whether an entry waits until the change that it asks for can be made.
+    /// Returns true if an entry waits until its change of the council can be made.
     pub(crate) fn is_held_back(&self, leaf: &Digest) -> bool {
         self.changes.get(leaf).is_some_and(|waiting| !waiting.is_offered)
     }
 
-    /// A change was ordered.
+    /// Removes a change that was ordered.
     pub(super) fn forget_change(&mut self, leaf: &Digest) {
         self.changes.remove(leaf);
     }

@@ -1,6 +1,6 @@
-//! A council whose seeds are known, and steps from one epoch to the next that it really signed.
+//! A council with known seeds, and correctly signed steps between its epochs.
 
-#![allow(dead_code, unreachable_pub, reason = "each test uses a part")]
+#![allow(dead_code, unreachable_pub, reason = "each test uses only a part")]
 #![expect(clippy::expect_used, reason = "a test fails by panicking")]
 
 use jurat_crypto::{Digest, KeyUse, Seed, Signature};
@@ -16,7 +16,7 @@ use jurat_pbft::{
 
 pub(crate) const ORIGIN: &str = "log.example/council";
 
-/// The seed of the member with a number; ids count from 0, these from 1.
+/// Returns the seed of a member by its number. Ids are counted from 0, these numbers from 1.
 pub(crate) fn seed(member: u8) -> Seed {
     Seed::from_bytes([member; 32])
 }
@@ -50,7 +50,7 @@ pub(crate) fn replace(history: &CouncilHistory, leave: u16, member: u8) -> Counc
     CouncilChange::new(history.epoch(), MembershipChange::Replace { leave, join })
 }
 
-/// The change with the signatures of so many members.
+/// Adds the signatures of the first `signers` members to the change.
 pub(crate) fn signed(history: &CouncilHistory, mut change: CouncilChange, signers: usize) -> CouncilChange {
     for ReplicaId(id) in history.council().members().take(signers) {
         let vote = vote_seed(id).signing_key(KeyUse::Vote);
@@ -63,7 +63,7 @@ fn vote_seed(id: u16) -> Seed {
     seed(u8::try_from(id + 1).expect("a small council"))
 }
 
-/// The message and signature of a statement by a member.
+/// Signs a statement in the name of a member; returns the message and the signature.
 pub(crate) fn sign(council: &Council, id: ReplicaId, statement: impl Statement) -> (Vec<u8>, Signature) {
     let mut body = council.epoch().0.to_be_bytes().to_vec();
     body.extend_from_slice(council.digest().as_bytes());
@@ -76,7 +76,7 @@ pub(crate) fn sign(council: &Council, id: ReplicaId, statement: impl Statement) 
     (domain.message(council.network(), &body), signature)
 }
 
-/// Evidence that the second of four members voted for two batches, and that it vouched for two states.
+/// Evidence that the second of four members voted for two batches, and that it signed two different states.
 pub(crate) fn lies() -> [Evidence; 2] {
     fn signed<S: Statement + Copy>(council: &Council, statement: S) -> Signed<S> {
         let signer = ReplicaId(1);
@@ -97,7 +97,7 @@ pub(crate) fn lies() -> [Evidence; 2] {
     [votes, checkpoints].map(|lie| lie.expect("a contradiction"))
 }
 
-/// The step that the council makes when it executes a change at a size and sequence.
+/// Creates the council's step for executing a change at a given size and sequence.
 pub(crate) fn step(history: &CouncilHistory, change: CouncilChange, size: u64, sequence: u64) -> EpochStep {
     let council = history.council();
     let (root, registry) = (Digest::of(&size.to_be_bytes()), Digest::of(b"registry"));
@@ -112,7 +112,8 @@ pub(crate) fn step(history: &CouncilHistory, change: CouncilChange, size: u64, s
     EpochStep { change, link, size, root, registry }
 }
 
-/// Four members; a fifth joins at size 10, the second leaves at 20, a sixth joins at 30.
+/// A history with four founders. A fifth member joins at size 10, the second leaves at 20, and a sixth joins
+/// at 30.
 pub(crate) fn history() -> CouncilHistory {
     let mut history = CouncilHistory::new(genesis(4)).expect("a history");
     for (i, size) in [(0, 10), (1, 20), (2, 30)] {

@@ -1,15 +1,15 @@
-//! What one member may cost this replica.
+//! Allowances, which limit the cost that each member can cause.
 
 use alloc::collections::BTreeMap;
 
 use crate::ReplicaId;
 
-/// So much of something for each member at once, and so much more with each millisecond.
+/// A rate limit per member: a burst of `at_once`, refilled by `per_ms` each millisecond.
 #[derive(Clone, Hash, Debug)]
 pub(super) struct Allowance {
     per_ms: u64,
     at_once: u64,
-    /// What each member used, on a scale on which time passes too.
+    /// Consumption of each member, on a scale on which the refill of each millisecond also counts.
     used: BTreeMap<ReplicaId, u64>,
 }
 
@@ -18,14 +18,14 @@ impl Allowance {
         Self { per_ms, at_once, used: BTreeMap::new() }
     }
 
-    /// Whether nothing is left to a member now.
+    /// Returns true if a member has no allowance left.
     pub(super) fn is_used_up(&self, member: ReplicaId, now: u64) -> bool {
         let now = now.saturating_mul(self.per_ms);
         self.used.get(&member).is_some_and(|used| *used > now.saturating_add(self.at_once))
     }
 
-    /// Uses some of it, unless nothing is left. What costs more than is left is granted once, so that
-    /// nothing is too large to be had; the next has to wait for it.
+    /// Consumes allowance and returns true, unless none is left. A cost above the remaining allowance is
+    /// granted once, so that no single cost is too large; the member then has to wait until it is refilled.
     pub(super) fn use_up(&mut self, member: ReplicaId, now: u64, cost: u64) -> bool {
         if self.is_used_up(member, now) {
             return false;

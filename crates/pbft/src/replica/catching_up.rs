@@ -1,36 +1,38 @@
-//! Telling where one stands, and helping those who stand behind.
+//! Status messages, and help for members that are behind.
 //!
-//! Links lose what was in flight when they break, and a member may be down for days. Nothing is
-//! retransmitted blindly: members exchange [`Status`], and each answers what the other lacks.
+//! Messages in flight are lost when a link breaks, and a member may be down for days. Nothing is
+//! retransmitted blindly: members exchange their [`Status`], and each sends the messages that the other
+//! lacks.
 
 use alloc::vec::Vec;
 
-use super::{Halt, Refusal, Replica, fetching::Fetching};
+use super::{Refusal, Replica, fetching::Fetching};
 use crate::{
     Batch, CheckpointCertificate, CommitProof, Council, EpochLink, Message, Phase, Recipient, ReplicaId,
     Sequence, Status, slot::ProposalState,
 };
 
-/// How many times rarer an idle replica tells its status.
+/// Factor by which an idle replica sends its status less often.
 const IDLE_FACTOR: u64 = 10;
-/// How many slots' votes are sent again in answer to one status.
+/// Maximum number of slots whose votes are sent again in answer to one status.
 const RESENT_SLOTS: usize = 16;
 
-/// What others are known to have done and this replica has not.
+/// Progress of the others that this replica has not made yet.
 #[derive(Clone, Hash, Debug, Default)]
 pub(super) struct Lag {
-    /// A certificate for a state that this replica has not reached, by the council of its own epoch
-    /// or that after `links`.
+    /// Certificate for a state that this replica has not reached. It is by the current epoch's council, or by
+    /// the one that `links` lead to.
     pub(super) ahead: Option<CheckpointCertificate>,
-    /// Verified links from the own epoch on, each with the council it leads to; few.
+    /// Verified links from the current epoch on, each with its next council; at most
+    /// [`MAX_LINKS_AHEAD`](super::MAX_LINKS_AHEAD).
     pub(super) links: Vec<(EpochLink, Council)>,
-    /// Who was asked for decisions, while others are ahead.
+    /// Requests for decisions, while other members are ahead.
     pub(super) fetching: Option<Fetching>,
-    /// `delivered` at the last status, to tell lagging from being a moment behind.
+    /// Value of `delivered` at the last status. It distinguishes a lasting delay from a momentary one.
     pub(super) delivered_at_status: Sequence,
-    /// Status intervals without any arrival while others are ahead.
+    /// Number of status intervals without new decisions while others are ahead.
     pub(super) stalled: u32,
-    /// The state that the application was told to fetch, and when.
+    /// Sequence of the state that the application was asked to fetch, and the time of the request.
     pub(super) target: Option<(Sequence, u64)>,
 }
 
@@ -47,7 +49,7 @@ impl Replica {
     }
 
     pub(super) fn on_connected(&mut self, peer: ReplicaId) {
-        // Who joins with the next epoch may be here before it begins.
+        // The member that joins with the next epoch may connect before the epoch begins.
         if peer == self.voter.id {
             return;
         }
@@ -100,7 +102,7 @@ impl Replica {
         let earlier = self.peers.statuses.get(&from).copied();
         self.peers.statuses.insert(from, status);
         self.catch_up_with(&status);
-        // Who just came into this epoch has missed what was sent before. It comes once.
+        // A member that has just entered this epoch missed the earlier messages. It receives them once.
         let arrives = status.epoch == epoch && self.peers.welcomed.insert(from);
         if self.was_just_helped(from) && !arrives {
             return;
@@ -111,12 +113,12 @@ impl Replica {
             if let Some(link) = link {
                 self.answer(from, Message::Epoch(link));
             }
-            // Links before that one come with the decisions, when it asks for those.
+            // Earlier links are sent together with the decisions that the member requests.
             if let Some(certificate) = self.stable.clone() {
                 self.answer(from, Message::Stable(certificate));
             }
             if !self.council.contains(from) {
-                // It is not among those who are told regularly.
+                // Only members of the council receive regular statuses.
                 self.answer(from, Message::Status(self.status()));
             }
             return;
@@ -139,8 +141,8 @@ impl Replica {
         }
     }
 
-    /// Sends a member what it asked for or lacks, unless it had too much lately: questions are small and
-    /// answers may be large.
+    /// Sends a message that a member requested or lacks, unless it has received too much recently. Requests
+    /// are small, but answers may be large.
     pub(super) fn answer(&mut self, to: ReplicaId, message: Message) {
         if !self.peers.answers.use_up(to, self.now.elapsed, message.weight()) {
             self.refuse(Refusal::Overflow);
@@ -151,7 +153,7 @@ impl Replica {
         }
     }
 
-    /// Whether a member asks again too soon; counts that, or notes that it is helped now.
+    /// Returns true if a member asks again too soon, and counts that. Otherwise records the time.
     fn was_just_helped(&mut self, member: ReplicaId) -> bool {
         let now = self.now.elapsed;
         let soon =
@@ -164,7 +166,7 @@ impl Replica {
         soon
     }
 
-    /// Sends the own Checkpoints above its stable one to a member again.
+    /// Sends a member this replica's Checkpoints above `stable` again.
     fn resend_checkpoints(&mut self, to: ReplicaId, stable: Sequence) {
         let own: Vec<_> = self
             .checkpoints
@@ -178,10 +180,10 @@ impl Replica {
 
     fn catch_up_with(&mut self, status: &Status) {
         if status.executed > self.delivered {
-            // An idle replica that learns it is behind looks again soon.
+            // An idle replica that learns that it is behind checks again soon.
             self.next_status = self.next_status.min(self.now.elapsed + self.config.status_interval);
         }
-        // Far behind, as after a restart: no use in waiting for that.
+        // If the replica is far behind, for example after a restart, it does not wait for the next status.
         if self.lag.fetching.is_none() && status.executed > self.delivered.plus(self.config.max_in_flight) {
             self.fetch_decisions();
         }
@@ -202,7 +204,7 @@ impl Replica {
         }
     }
 
-    /// Sends the own votes of the current view for the slots after `executed` again.
+    /// Sends this replica's votes in the current view for the slots after `executed` again.
     fn resend_votes(&mut self, to: ReplicaId, executed: Sequence) {
         let mut messages = Vec::new();
         for slot in self.slots.range(executed.next()..).map(|(_, slot)| slot).take(RESENT_SLOTS) {
@@ -222,27 +224,8 @@ impl Replica {
     }
 
     pub(super) fn on_decided(&mut self, batch: Batch, proof: CommitProof) {
-        let CommitProof { sequence, batch: digest, .. } = proof;
-        let last = self.last_of_epoch().unwrap_or(Sequence(u64::MAX));
-        if sequence <= self.delivered || sequence > self.delivered.plus(self.config.window).min(last) {
-            return self.refuse(Refusal::OutOfWindow);
+        if let Some(proven) = self.prove_decision(batch, proof) {
+            self.on_proven(proven, Vec::new());
         }
-        if self.slots.get(&sequence).is_some_and(|slot| slot.decided_batch().is_some()) {
-            return self.refuse(Refusal::NotNeeded);
-        }
-        if batch.digest() != digest {
-            return self.refuse(Refusal::BadBatch);
-        }
-        if proof.verify(&self.council).is_err() {
-            return self.refuse_certificate(proof.commits.len());
-        }
-        if self.slots.get(&sequence).is_some_and(|slot| slot.decided_otherwise(digest)) {
-            self.ready.halt = Some(Halt::Split(sequence));
-            return;
-        }
-        let slot = self.slots.entry(sequence).or_default();
-        slot.add_batch(digest, batch);
-        slot.decided = Some(proof);
-        self.on_decision(sequence, digest);
     }
 }

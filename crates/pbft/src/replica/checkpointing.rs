@@ -1,4 +1,4 @@
-//! Checkpoints: agreeing on the state, moving the watermarks, dropping what lies below them
+//! Checkpoints: agreement on the state, after which the watermarks move and everything below them is deleted
 //! (section 4.3, "Garbage collection").
 
 use super::{Halt, Refusal, Replica};
@@ -13,9 +13,10 @@ impl Replica {
             return self.refuse(Refusal::Unasked);
         }
         self.executed = sequence;
+        self.requests.end_execution();
         self.note_execution(sequence);
-        // After a restart, what lies below a stable checkpoint may run again; so may the last batch of
-        // an epoch that is over.
+        // After a restart, batches below a stable checkpoint may be executed again, including the last batch
+        // of a previous epoch.
         if sequence > self.low() {
             if let Some(change) = change {
                 self.note_ending(sequence, change);
@@ -36,7 +37,7 @@ impl Replica {
     }
 
     fn reach_checkpoint(&mut self, sequence: Sequence, state: StateDigest, change: Option<Change>) {
-        // While decisions run again after a restart, an ending may be known before it is reached.
+        // While decisions are executed again after a restart, the end of the epoch may be known in advance.
         let ending = self.epoch.ending.as_ref().filter(|ending| ending.sequence == sequence);
         let next = ending.map(|ending| *ending.next.digest());
         let checkpoint = Checkpoint { sequence, state, next };
@@ -46,7 +47,8 @@ impl Replica {
         if let Some(earlier) = self.states.insert(sequence, checkpoint)
             && earlier != checkpoint
         {
-            // Executed again after a restart, with another outcome: signing both would be a lie.
+            // The batch was executed again after a restart with a different result. Signing both states would
+            // be equivocation.
             self.diverge(earlier, checkpoint);
             return;
         }
@@ -54,7 +56,8 @@ impl Replica {
         self.ready.records.push(Record::Checkpoint(checkpoint.clone(), change));
         self.checkpoints.entry(sequence).or_default().insert(self.voter.id, checkpoint.clone());
         if self.is_following() {
-            // Nobody counts its word. After a restart it tells that what this council decided next is void.
+            // Nobody counts this replica's Checkpoint. The record shows after a restart that further
+            // decisions of this council are void.
             return;
         }
         self.send_sealed(Recipient::All, Message::Checkpoint(checkpoint));
@@ -101,8 +104,8 @@ impl Replica {
         self.check_stable(sequence);
     }
 
-    /// Above the high watermark a member has one Checkpoint here, its latest, so that flooding
-    /// sequences of the far future costs no memory.
+    /// Removes a member's Checkpoints above the high watermark before its latest one is stored. A flood of
+    /// sequences from the far future therefore uses no memory.
     fn forget_beyond_window(&mut self, member: ReplicaId) {
         let high = self.low().plus(self.config.window);
         let mut forgotten = false;
@@ -112,7 +115,7 @@ impl Replica {
         self.checkpoints.retain(|_, members| !members.is_empty());
         if forgotten {
             self.refuse(Refusal::Overflow);
-            // The one before was checked in vain.
+            // The removed Checkpoint's signature was verified for nothing.
             self.refused.checks += 1;
         }
     }
@@ -143,8 +146,8 @@ impl Replica {
         self.adopt(certificate);
     }
 
-    /// Takes a verified certificate: moves the watermarks to it, or remembers it until the state
-    /// is reached here.
+    /// Applies a verified certificate: moves the watermarks to it, or keeps it until this replica reaches the
+    /// state.
     pub(super) fn adopt(&mut self, certificate: CheckpointCertificate) {
         let sequence = certificate.sequence();
         if sequence <= self.low() {
@@ -161,7 +164,7 @@ impl Replica {
             }
             return;
         }
-        // A state from before a restart may be unknown here; it was compared when it was computed.
+        // A state from before a restart may be unknown here, but it was compared when it was computed.
         if let Some(own) = self.states.get(&sequence).copied()
             && own != certificate.checkpoint
         {
@@ -173,7 +176,7 @@ impl Replica {
         self.make_stable(certificate);
     }
 
-    /// Moves the low watermark, and drops what lies below it.
+    /// Moves the low watermark and deletes everything below it.
     pub(super) fn make_stable(&mut self, certificate: CheckpointCertificate) {
         let sequence = certificate.sequence();
         self.ready.records.push(Record::Stable(certificate.clone()));

@@ -1,18 +1,18 @@
-//! The end of an epoch and the beginning of the next.
+//! Transition from one epoch to the next.
 //!
-//! The batch that changes the council is the last of its epoch. Nothing after it is executed until
-//! the checkpoint after it is stable; then the next sequence begins with the new council in view 0.
-//! What the old epoch proposed or even committed beyond its last batch is nobody's: nobody executed
-//! it, and its requests wait again.
+//! The batch that changes the council is the last of its epoch. Nothing is executed after it until its
+//! checkpoint is stable; the next sequence then begins with the new council in view 0. Batches that the old
+//! council proposed or even committed after its last batch are void: nobody executed them, and their requests
+//! wait again.
 
 use super::{Halt, Mode, Refusal, Replica};
 use crate::{Change, CheckpointCertificate, Council, EpochLink, Message, Recipient, Record, Sequence, View};
 
-/// How many links a replica holds that lead on from its own epoch, at most. More are not refused
-/// for good: they are asked for again when these are used up.
+/// Maximum number of links that a replica stores beyond its current epoch. Further links are refused for now
+/// and requested again later.
 pub const MAX_LINKS_AHEAD: usize = 32;
 
-/// The last batch of the epoch was executed here.
+/// The end of the epoch, after its last batch was executed here.
 #[derive(Clone, Hash, Debug)]
 pub(super) struct Ending {
     pub(super) sequence: Sequence,
@@ -20,17 +20,17 @@ pub(super) struct Ending {
     pub(super) next: Council,
 }
 
-/// How this replica's epoch began, and how it ends.
+/// The beginning and the end of this replica's epoch.
 #[derive(Clone, Hash, Debug, Default)]
 pub(super) struct EpochEnds {
-    /// The link that began it, if it is not the first.
+    /// Link that began the epoch; `None` for the first epoch.
     pub(super) began_with: Option<EpochLink>,
-    /// What was executed here as its last batch, until that is certified.
+    /// End of the epoch as executed here, until it is certified.
     pub(super) ending: Option<Ending>,
 }
 
 impl Replica {
-    /// Notes that the application made this sequence the last of the epoch.
+    /// Records that the application made this sequence the last of the epoch.
     pub(super) fn note_ending(&mut self, sequence: Sequence, change: Change) {
         match self.council.successor(&change, sequence) {
             Ok(next) => self.epoch.ending = Some(Ending { sequence, change, next }),
@@ -38,13 +38,13 @@ impl Replica {
         }
     }
 
-    /// The last sequence of the epoch, once it is known: executed here, or certified by the others.
+    /// Last sequence of the epoch, if it is known because it was executed here or certified by the others.
     pub(super) fn last_of_epoch(&self) -> Option<Sequence> {
         let executed = self.epoch.ending.as_ref().map(|ending| ending.sequence);
         executed.or_else(|| self.lag.links.first().map(|(link, _)| link.sequence()))
     }
 
-    /// A verified certificate says that the epoch ended with a sequence that was executed here.
+    /// Ends the epoch with a verified certificate for a sequence that was executed here.
     pub(super) fn end_epoch(&mut self, certificate: CheckpointCertificate) {
         let checkpoint = certificate.checkpoint;
         match self.epoch.ending.clone() {
@@ -53,8 +53,8 @@ impl Replica {
             {
                 self.begin_epoch(EpochLink { change, certificate }, next);
             }
-            // The journal of one that follows may be of a version that did not write down what it executed
-            // last.
+            // The journal of a replica that is not yet a member may come from a version that did not record
+            // the end of the last executed epoch.
             None if self.is_following() => {
                 if let Some((link, next)) = self.lag.links.first().cloned() {
                     self.begin_epoch(link, next);
@@ -64,14 +64,14 @@ impl Replica {
         }
     }
 
-    /// Leaves the epoch through a verified link: into the next, or out of the council.
+    /// Leaves the epoch with a verified link and enters the next one, or leaves the council.
     pub(super) fn begin_epoch(&mut self, link: EpochLink, next: Council) {
         self.ready.records.push(Record::Epoch(link.clone()));
         if let Some(removed) = link.change.leaves()
             && removed != self.voter.id
             && !self.is_following()
         {
-            // It is no member of the next council, so nobody else would tell it.
+            // The removed member does not belong to the next council, so nobody else would inform it.
             self.send_sealed(Recipient::One(removed), Message::Epoch(link.clone()));
         }
         self.slots.clear();
@@ -80,11 +80,11 @@ impl Replica {
             self.requests.begin_view(self.now.elapsed);
             self.next_proposal = self.delivered.next();
         }
-        // The others may wait for this replica.
+        // The others may be waiting for this replica's status.
         self.next_status = self.now.elapsed;
     }
 
-    /// What beginning an epoch and replaying its beginning have in common: all but the slots.
+    /// Shared part of beginning an epoch and of replaying its beginning: everything except the slots.
     pub(super) fn enter_epoch(&mut self, link: EpochLink, next: Council) {
         let base = next.base();
         self.ready.links.push(link.clone());
@@ -127,19 +127,19 @@ impl Replica {
         self.epoch.ending = None;
     }
 
-    /// The link that led this replica out of the council.
+    /// Returns the link that removed this replica from the council.
     pub(super) fn retired_with(&self) -> Option<EpochLink> {
         let ending = self.epoch.ending.as_ref().filter(|_| self.mode == Mode::Retired)?;
         Some(EpochLink { change: ending.change, certificate: self.stable.clone()? })
     }
 
-    /// The council that is proven to decide after the last link known here.
+    /// Returns the council after the last known link.
     pub(super) fn furthest_council(&self) -> &Council {
         self.lag.links.last().map_or(&self.council, |(_, council)| council)
     }
 
-    /// Nobody goes with the council further than to the end of its own part in it; who follows has
-    /// not begun that.
+    /// Returns true if this replica needs links beyond `furthest`. A member needs them only up to the end of
+    /// its own membership, which has not yet begun for a replica that is not yet a member.
     fn goes_beyond(&self, furthest: &Council) -> bool {
         let key = self.voter.verifying_key();
         let begins = |council: &Council| council.id_of(&key).is_some();
@@ -149,7 +149,7 @@ impl Replica {
 
     pub(super) fn on_epoch(&mut self, link: EpochLink) {
         let furthest = self.furthest_council();
-        // Links come in order.
+        // Links must arrive in order.
         if link.sequence() <= furthest.base() || !self.goes_beyond(furthest) {
             return self.refuse(Refusal::NotNeeded);
         }

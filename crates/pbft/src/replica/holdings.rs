@@ -1,11 +1,11 @@
-//! How much a replica holds because of others, and how much that can be.
+//! Limits on the messages and batches that a replica holds.
 
 use super::Replica;
 use crate::Config;
 
 impl Replica {
-    /// How many votes, proposals, checkpoints, view changes and early messages of one signer or
-    /// sender are held. Never more than [`Config::max_held`], whatever it sends.
+    /// Number of votes, proposals, checkpoints, view changes and early messages held from one signer or
+    /// sender. It never exceeds [`Config::max_held`], whatever the member sends.
     #[must_use]
     pub fn held(&self, member: crate::ReplicaId) -> usize {
         let votes: usize = self.slots.values().map(|slot| slot.votes_of(member)).sum();
@@ -14,7 +14,7 @@ impl Replica {
         votes + checkpoints + early + usize::from(self.view_changes.contains_key(&member))
     }
 
-    /// How many batches are held: proposed, prepared, or fetched and not delivered. Never more than
+    /// Number of batches held: proposed, prepared, or fetched and not yet delivered. It never exceeds
     /// [`Config::max_batches`].
     #[must_use]
     pub fn held_batches(&self) -> usize {
@@ -23,23 +23,24 @@ impl Replica {
 }
 
 impl Config {
-    /// How many messages of one member a replica holds at most: for each sequence between the
-    /// watermarks a proposal, a Prepare, a Commit and a Checkpoint, a Checkpoint beyond them, a
-    /// ViewChange, and a share of messages for views that have not begun.
+    /// Maximum number of messages that a replica holds from one member. For each sequence between the
+    /// watermarks these are a proposal, a Prepare, a Commit and a Checkpoint; in addition, there are a
+    /// Checkpoint beyond the watermarks, a ViewChange and a share of messages for views that have not begun.
     #[must_use]
     pub const fn max_held(&self) -> u64 {
         4 * self.window + 2 + self.max_early()
     }
 
-    /// How many batches a replica holds at most, for each sequence one that was prepared or decided
-    /// before and one that is proposed now. Each has at most `max_batch_requests` digests.
+    /// Maximum number of batches that a replica holds. For each sequence these are one that was prepared or
+    /// decided earlier and one that is proposed now. Each batch has at most `max_batch_requests` digests.
     #[must_use]
     pub const fn max_batches(&self) -> u64 {
-        // Decisions may arrive for a window beyond what was delivered, itself a window beyond h.
+        // Decisions may arrive for a window after the last delivered sequence, which may itself be a window
+        // above h.
         4 * self.window
     }
 
-    /// A member's share of messages for views that have not begun here.
+    /// Maximum number of messages held from one member for views that have not begun here.
     pub(crate) const fn max_early(&self) -> u64 {
         4 * self.max_in_flight
     }

@@ -1,4 +1,4 @@
-//! What an operator sees of a replica.
+//! Read access to a replica's state, for operators and applications.
 
 use alloc::collections::BTreeMap;
 
@@ -6,13 +6,14 @@ use super::{Mode, Refusal, Replica, ViewChangeReason};
 use crate::{Council, ReplicaId, RequestDigest, Sequence, Status, View};
 
 impl Replica {
-    /// This replica's id; while it [follows](Self::is_following), one that is nobody's.
+    /// Id of this replica. While [`is_following`](Self::is_following) is true, it is an id that no member
+    /// has.
     #[must_use]
     pub const fn id(&self) -> ReplicaId {
         self.voter.id
     }
 
-    /// The council of the current epoch; if this replica was removed, that of its last.
+    /// Council of the current epoch, or of the last one to which this replica belonged if it was removed.
     #[must_use]
     pub const fn council(&self) -> &Council {
         &self.council
@@ -24,25 +25,26 @@ impl Replica {
         self.view
     }
 
-    /// Whether the replica waits for its view to begin.
+    /// Returns true if the replica is waiting for its view to begin.
     #[must_use]
     pub const fn is_changing_view(&self) -> bool {
         matches!(self.mode, Mode::Changing { .. })
     }
 
-    /// Whether the replica was removed from the council.
+    /// Returns true if the replica was removed from the council.
     #[must_use]
     pub fn is_retired(&self) -> bool {
         self.mode == Mode::Retired
     }
 
-    /// Whether the replica has not reached the first council of which it is a member.
+    /// Returns true if the replica has not yet reached the first council to which it belongs.
     #[must_use]
     pub fn is_following(&self) -> bool {
         self.mode == Mode::Following
     }
 
-    /// Whether the last batch of the epoch was executed here, and the others' word on it is awaited.
+    /// Returns true if the replica has executed the last batch of the epoch and is waiting for the others to
+    /// certify the result.
     #[must_use]
     pub fn is_ending_epoch(&self) -> bool {
         self.epoch.ending.is_some() && !self.is_retired()
@@ -54,61 +56,62 @@ impl Replica {
         self.council.primary(self.view)
     }
 
-    /// The last executed sequence.
+    /// Last executed sequence.
     #[must_use]
     pub const fn executed(&self) -> Sequence {
         self.executed
     }
 
-    /// The last stable checkpoint's sequence.
+    /// Sequence of the last stable checkpoint.
     #[must_use]
     pub fn stable(&self) -> Sequence {
         self.low()
     }
 
-    /// Requests that are held and not executed.
+    /// Number of requests that are held and not yet executed.
     #[must_use]
     pub fn waiting_requests(&self) -> usize {
         self.requests.len()
     }
 
-    /// Whether this request is held and waits to be executed.
+    /// Returns true if this request is held and not yet executed.
     #[must_use]
     pub fn is_waiting(&self, digest: &RequestDigest) -> bool {
         self.requests.contains(digest)
     }
 
-    /// Whether the replica is catching up with decisions that others have executed.
+    /// Returns true if the replica is fetching decisions that others have executed.
     #[must_use]
     pub const fn is_behind(&self) -> bool {
         self.lag.fetching.is_some()
     }
 
-    /// Whether a [`Ready::wanted`](crate::Ready::wanted) asked for this request's body and it has not come.
+    /// Returns true if this request's body was requested with [`Ready::wanted`](crate::Ready::wanted) and has
+    /// not arrived.
     #[must_use]
     pub fn is_wanted(&self, digest: &RequestDigest) -> bool {
         self.slots.values().any(|slot| slot.misses(digest))
     }
 
-    /// Whether a proposal or decision that is known here names this request.
+    /// Returns true if a proposal or decision known here contains this request.
     #[must_use]
     pub fn is_named(&self, digest: &RequestDigest) -> bool {
         self.slots.values().any(|slot| slot.names(digest))
     }
 
-    /// The last status of a member.
+    /// Returns the last status received from a member.
     #[must_use]
     pub fn status_of(&self, member: ReplicaId) -> Option<&Status> {
         self.peers.statuses.get(&member)
     }
 
-    /// Whether the link to a member is up.
+    /// Returns true if the link to a member is up.
     #[must_use]
     pub fn is_connected(&self, member: ReplicaId) -> bool {
         self.peers.connected.contains(&member)
     }
 
-    /// Whether enough members are connected to decide anything together with this one.
+    /// Returns true if this replica and the connected members form a quorum.
     #[must_use]
     pub fn has_quorum(&self) -> bool {
         if self.is_following() {
@@ -118,13 +121,13 @@ impl Replica {
         connected.count() + 1 >= self.council.quorum()
     }
 
-    /// How often this replica called for a new view since it started, and why it did last.
+    /// Number of this replica's calls for a new view since it started, and the reason for the last one.
     #[must_use]
     pub const fn view_changes(&self) -> (u64, Option<ViewChangeReason>) {
         self.progress.calls
     }
 
-    /// Messages that were not acted on, by reason.
+    /// Number of refused messages, by reason.
     #[must_use]
     pub const fn refused(&self) -> &BTreeMap<Refusal, u64> {
         &self.refused.by_reason

@@ -1,4 +1,4 @@
-//! The normal case: propose, prepare, commit, deliver (section 4.3 of the TOCS paper).
+//! The normal case: batches are proposed, prepared, committed and delivered (section 4.3 of the TOCS paper).
 
 use alloc::{collections::BTreeSet, vec::Vec};
 
@@ -13,17 +13,23 @@ use crate::{
 impl Replica {
     pub(super) fn on_requests(&mut self, requests: Vec<(RequestDigest, usize)>) {
         let slack = 4 * self.config.max_batch_requests;
+        // Only the arrival of a missing body makes the replica look for further ones.
+        let is_any_missing =
+            self.slots.values().flat_map(|slot| slot.missing.values()).any(|missing| !missing.is_empty());
         for (digest, size) in requests {
             self.requests.insert(digest, size, self.now.elapsed, slack);
-            self.on_held(&digest);
+            if is_any_missing {
+                self.on_held(&digest, size);
+            }
         }
     }
 
-    pub(super) fn on_held(&mut self, digest: &RequestDigest) {
+    /// Handles a body that is available now. Its size is 0 if it was in the log already.
+    pub(super) fn on_held(&mut self, digest: &RequestDigest, size: usize) {
         let complete: Vec<Sequence> = self
             .slots
             .iter_mut()
-            .filter_map(|(sequence, slot)| slot.take_body(digest).then_some(*sequence))
+            .filter_map(|(sequence, slot)| slot.take_body(digest, size).then_some(*sequence))
             .collect();
         for sequence in &complete {
             self.try_accept_from(*sequence);
@@ -33,7 +39,7 @@ impl Replica {
         }
     }
 
-    /// How many batches are proposed and not decided here.
+    /// Number of batches that are proposed and not yet delivered here.
     fn in_flight(&self) -> u64 {
         self.next_proposal.0.saturating_sub(self.delivered.0 + 1)
     }
@@ -47,7 +53,8 @@ impl Replica {
             && self.time_before(self.next_proposal).is_some()
     }
 
-    /// With nothing under way a batch goes at once; otherwise when it is full, or was waited for.
+    /// Returns true if a batch should be proposed now. If none is in flight, this is immediately; otherwise,
+    /// once the batch is full or the delay has passed.
     fn batch_is_due(&self) -> bool {
         self.in_flight() == 0
             || self.requests.unproposed() >= self.config.max_batch_requests
@@ -86,7 +93,7 @@ impl Replica {
         if view < self.view {
             return self.refuse(Refusal::StaleView);
         }
-        // Too large a batch is not worth the memory, whoever signed it.
+        // Batches above the limit are not worth their memory, whoever signed them.
         if batch.requests.len() > self.config.max_batch_requests {
             return self.refuse(Refusal::BadBatch);
         }
@@ -106,7 +113,7 @@ impl Replica {
             }
             return self.on_contradiction(known, vote);
         }
-        // The batch is not signed: a wrong one may be the work of whoever passed it on.
+        // The batch is not signed, so a wrong one may come from a member that forwarded the proposal.
         if batch.digest() != digest {
             return self.refuse(Refusal::BadBatch);
         }
@@ -124,7 +131,8 @@ impl Replica {
         self.try_accept_from(sequence);
     }
 
-    /// Two votes of one member for one slot: if the second is genuine too, that is evidence.
+    /// Handles a second, different vote by one member for one slot. If its signature is valid, the two votes
+    /// are evidence.
     fn on_contradiction(&mut self, known: Signed<Vote>, vote: Signed<Vote>) {
         if self.peers.accused.contains(&vote.signer) {
             return self.refuse(Refusal::NotNeeded);
@@ -136,7 +144,7 @@ impl Replica {
         self.accuse(evidence);
     }
 
-    /// Accepts the proposal of `sequence` and of those after it, as far as they are complete.
+    /// Accepts the proposal of `sequence` and the following ones, up to the first that is incomplete.
     pub(super) fn try_accept_from(&mut self, sequence: Sequence) {
         let mut next = sequence;
         while self.try_accept(next) {
@@ -144,8 +152,8 @@ impl Replica {
         }
     }
 
-    /// Says whether the proposal was accepted now. Proposals are accepted in order, because a
-    /// batch's time is judged against its predecessor's.
+    /// Tries to accept a proposal; returns true if it was accepted now. Proposals are accepted in order,
+    /// because a batch's time is checked against that of the previous batch.
     fn try_accept(&mut self, sequence: Sequence) -> bool {
         if !self.is_active() || sequence > self.high() {
             return false;
@@ -173,8 +181,8 @@ impl Replica {
             }
             return false;
         }
-        // Asked even where it is decided: the batch may have come last, and nothing may be delivered
-        // without its bodies.
+        // Also called for decided batches: the batch itself may have arrived last, and nothing may be
+        // delivered without its bodies.
         let lacks = self.lacks_bodies(sequence, digest);
         if lacks && !decided {
             return false;
@@ -183,17 +191,18 @@ impl Replica {
         true
     }
 
-    /// Whether a batch that was first seen at `since` may have this time: later than the batch before,
-    /// and near the clock here.
+    /// Returns true if a batch first seen at `since` may have this time: it must be later than the previous
+    /// batch's, and close to this replica's clock.
     ///
-    /// Clocks may be set back, and a faulty primary may date a batch as late as it can. So a millisecond
-    /// after the batch before is never too late. It may be too early: who follows an old batch at that
-    /// distance backdates.
+    /// Clocks may be set back, and a faulty primary may date a batch as late as it can. Therefore a time one
+    /// millisecond after the previous batch is never too late. It may be too early, though: a primary that
+    /// follows an old batch so closely is backdating.
     fn is_timely(&self, time: BatchTime, earlier: BatchTime, since: u64) -> bool {
         let seen = self.now.wall.0.saturating_sub(self.now.elapsed.saturating_sub(since));
         let skew = self.config.max_clock_skew;
         let latest = seen.saturating_add(skew).max(earlier.0.saturating_add(1));
-        // A proposal is on its way for a while: its primary's disk must have it first.
+        // A proposal may have been in transit for a while, because its primary must store it before sending
+        // it.
         let earliest = seen.saturating_sub(skew.saturating_add(self.timeout()));
         time > earlier && time.0 <= latest && time.0 >= earliest
     }
@@ -208,7 +217,7 @@ impl Replica {
         let vote = proposal.vote.clone();
         self.ready.records.push(Record::Accepted(vote.clone(), batch.clone()));
         if vote.signer == self.voter.id {
-            // In a new view the batches are named by the NewView, and most members hold them.
+            // In a new view, the NewView identifies the batches, and most members already have them.
             self.send_sealed(Recipient::All, Message::PrePrepare(vote, batch));
         } else {
             let prepare = Vote { phase: Phase::Prepare, ..vote.statement };
@@ -217,7 +226,7 @@ impl Replica {
         self.check_prepared(sequence);
     }
 
-    /// Signs a vote, counts it here and sends it to all.
+    /// Signs a vote, counts it here and sends it to all members.
     fn cast(&mut self, vote: Vote) {
         let vote = self.sign_and_count(vote);
         self.send_sealed(Recipient::All, Message::Vote(vote));
@@ -291,11 +300,11 @@ impl Replica {
         self.on_decision(sequence, digest);
     }
 
-    /// A batch is proven decided: see that the batch and its bodies are here, then deliver.
+    /// Handles a decision: requests the batch or its bodies if they are missing, so that it can be delivered.
     pub(super) fn on_decision(&mut self, sequence: Sequence, digest: BatchDigest) {
         let Some(slot) = self.slots.get(&sequence) else { return };
         if slot.batch(&digest).is_some() {
-            // A decision learned from others' Commits or from a proof may come before the bodies.
+            // A decision learned from Commits or from a proof may arrive before the bodies.
             self.lacks_bodies(sequence, digest);
         } else {
             let ask = self.first_to_ask(sequence);
@@ -303,17 +312,17 @@ impl Replica {
         }
     }
 
-    /// Hands decisions to the application, in order and only when all their bodies are here.
+    /// Passes decisions to the application, in order and only with all their bodies.
     pub(super) fn deliver(&mut self) {
         while self.deliver_next() {
             self.try_accept_from(self.delivered.next());
-            // What is executed need not be fetched any more to begin a view.
+            // A new view does not need the batches that are now executed.
             self.begin_as_primary();
         }
     }
 
     fn deliver_next(&mut self) -> bool {
-        // What a batch does to the council shows when it is executed: until then none may follow.
+        // Only execution shows whether a batch changes the council, so the next one must wait for it.
         if self.delivered != self.executed || self.mode == Mode::Retired {
             return false;
         }
@@ -324,7 +333,8 @@ impl Replica {
         let Some(slot) = self.slots.get(&sequence) else { return false };
         let Some((batch, proof)) = slot.deliverable() else { return false };
         let (batch, proof) = (batch.clone(), proof.clone());
-        // Learned from a proof alone: no later view change needs this slot.
+        let was_copied = self.is_copying();
+        // The decision was learned only from a proof, so no later view change needs this slot.
         if slot.proposal.is_none() && slot.prepared.is_none() {
             self.slots.remove(&sequence);
         }
@@ -335,14 +345,14 @@ impl Replica {
         for request in &batch.requests {
             removed += self.requests.remove(request);
         }
-        self.note_delivery(removed);
+        self.note_delivery(removed, was_copied);
         self.ready.records.push(Record::Decided(batch.clone(), proof.clone()));
         self.ready.decisions.push(Decision { sequence, time: self.delivered_time, batch, proof });
         true
     }
 
-    /// The time of the sequence before this one, if all batches since the delivered one are accepted.
-    /// It is the same on every member, whatever it has delivered.
+    /// Returns the time of the previous sequence, if all batches since the last delivered one are accepted.
+    /// Every member computes the same time, whatever it has delivered.
     fn time_before(&self, sequence: Sequence) -> Option<BatchTime> {
         let mut time = self.delivered_time;
         for at in (self.delivered.next().0..sequence.0).map(Sequence) {
@@ -351,12 +361,12 @@ impl Replica {
         Some(time)
     }
 
-    /// Asks for a batch that is named but not here.
+    /// Requests a batch of which only the digest is known.
     fn want_batch(&mut self, sequence: Sequence, digest: BatchDigest, ask: ReplicaId) {
         self.send(Recipient::One(ask), Message::FetchBatch(sequence, digest));
     }
 
-    /// Whether bodies of a batch are missing. The first time it notes which, and asks for them.
+    /// Returns true if bodies of a batch are missing. The first call records and requests them.
     pub(super) fn lacks_bodies(&mut self, sequence: Sequence, digest: BatchDigest) -> bool {
         let ask = self.first_to_ask(sequence);
         let Some(slot) = self.slots.get_mut(&sequence) else { return false };
@@ -374,8 +384,8 @@ impl Replica {
         lacks
     }
 
-    /// Who most likely has what a proposal names: its primary, or else the next member. Who serves
-    /// decisions has executed them.
+    /// Returns the member that most likely has a proposal's batch and bodies: its primary, or else the next
+    /// member. For a decision, this is the member that was asked for it, because it has executed it.
     fn first_to_ask(&self, sequence: Sequence) -> ReplicaId {
         let is_proposed = self.slots.get(&sequence).is_some_and(|slot| slot.proposal.is_some());
         let server = self.lag.fetching.as_ref().and_then(|fetching| fetching.asked_for(sequence));
@@ -386,9 +396,9 @@ impl Replica {
         if primary == self.voter.id { self.council.primary(self.view.next()) } else { primary }
     }
 
-    /// Asks again for what is still missing: a different connected member each time, since any that
-    /// prepared has it. Where nothing is, a proposal may have waited for the window or for this replica to
-    /// come back.
+    /// Requests everything that is still missing from a different connected member each time, because every
+    /// member that prepared a batch has it. If a slot lacks nothing, its proposal may have been waiting for
+    /// the window to move or for this replica to recover, so it is tried again.
     pub(super) fn ask_again(&mut self) {
         let turn = self.now.elapsed / self.config.status_interval.max(1);
         let connected: Vec<ReplicaId> = self.peers.connected.iter().copied().collect();

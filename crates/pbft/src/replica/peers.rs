@@ -1,44 +1,43 @@
-//! The other members: who is there, where each stands, and what each may cost this replica.
+//! The other members: their connections and statuses, and their allowances at this replica.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 
 use super::allowance::Allowance;
 use crate::{Config, Council, ReplicaId, Status};
 
-/// Bytes sent to a member in answer to its questions: in a millisecond, and at once.
+/// Bytes sent to a member in answer to its requests: refill per millisecond, and burst.
 const ANSWERS_PER_MS: u64 = 4 << 10;
 const ANSWERS_AT_ONCE: u64 = 16 << 20;
-/// Decisions that a member is served with: in a millisecond, and windows of them at once.
+/// Decisions served to a member: refill per millisecond, and burst as a number of windows.
 const SERVED_PER_MS: u64 = 4;
 const SERVED_AT_ONCE: u64 = 4;
-/// Signatures that are checked in vain because of a member: in a millisecond, and at once. Around a change
-/// of the council honest members send some, for an epoch that is over or has not begun here.
+/// Invalid signatures verified because of a member: refill per millisecond, and burst. Honest members send
+/// some around a change of the council, for an epoch that is over or has not begun here.
 const MISTAKES_PER_MS: u64 = 1;
 const MISTAKES_AT_ONCE: u64 = 1024;
-/// How many status intervals apart calls of a member for a new view may be on average is one; this many
-/// may come at once.
+/// Burst of a member's calls for a new view. On average, one is allowed per status interval.
 const CALLS_AT_ONCE: u64 = 8;
 
 #[derive(Clone, Hash, Debug)]
 pub(super) struct Peers {
-    /// Members with a link.
+    /// Members whose link is up.
     pub(super) connected: BTreeSet<ReplicaId>,
     pub(super) statuses: BTreeMap<ReplicaId, Status>,
-    /// When each member was last helped: helping costs more than asking, so nobody is helped at every
-    /// call.
+    /// Time at which each member was last helped. Helping costs more than asking, so not every request is
+    /// answered.
     pub(super) helped: BTreeMap<ReplicaId, u64>,
-    /// Members that were helped when they came into this epoch.
+    /// Members that were already helped when they entered this epoch.
     pub(super) welcomed: BTreeSet<ReplicaId>,
-    /// Members against whom evidence was handed out: once is enough.
+    /// Members against which evidence was published; this happens only once.
     pub(super) accused: BTreeSet<ReplicaId>,
 
-    /// Bytes of answers.
+    /// Limits the bytes of answers.
     pub(super) answers: Allowance,
-    /// Decisions that the application was asked to serve.
+    /// Limits the decisions that the application is asked to serve.
     pub(super) served: Allowance,
-    /// Signatures that were checked in vain.
+    /// Limits the invalid signatures that are verified.
     pub(super) mistakes: Allowance,
-    /// ViewChanges, each for a status interval.
+    /// Limits the ViewChanges; each costs one status interval.
     pub(super) calls: Allowance,
 }
 
@@ -57,7 +56,7 @@ impl Peers {
         }
     }
 
-    /// Forgets who is not in this council.
+    /// Removes the records of replicas that are not in this council.
     pub(super) fn begin_epoch(&mut self, council: &Council) {
         let is_member = |member| council.contains(member);
         self.statuses.retain(|member, _| is_member(*member));

@@ -1,66 +1,69 @@
-//! Judging the primary: what it must get done to keep its place (section 4.4 of the TOCS paper, and
-//! more).
+//! Supervision of the primary: the progress that it must make to remain primary (section 4.4 of the TOCS
+//! paper, with additions).
 //!
-//! Only requests that wait here count, so a primary gains nothing by ordering again what was executed
-//! long ago. While some wait it must execute
+//! Only requests that are waiting here count, so a primary gains nothing by ordering old requests again.
+//! While some are waiting, it must execute
 //!
-//! - one in each timeout,
-//! - within two timeouts all that waited when these began, or a fair share of a full batch,
-//! - the oldest within eight timeouts of becoming that, and before too many others that came later.
+//! - one of them within each timeout,
+//! - within two timeouts all that were waiting at the beginning of that time, or a fair share of a full
+//!   batch,
+//! - the oldest one within eight timeouts of its becoming the oldest, and before too many later ones.
+//!
+//! These clocks stand still while this replica copies batches that were decided without it.
 
 use super::{Mode, Replica, ViewChangeReason};
 use crate::{Config, Sequence, requests::Removed};
 
-/// A primary with more to do than fits into a batch must execute this part of a full one within two
-/// timeouts. Less than all of it, because members may differ in how large they make their batches.
+/// A primary whose queue exceeds one batch must execute at least the full batch divided by this number within
+/// two timeouts. A full batch is not required, because members may have different batch limits.
 const FAIR_SHARE: usize = 4;
-/// How many timeouts the oldest request may wait, however many others are executed meanwhile. Members
-/// learn of requests in different orders, so it need not be the primary's oldest.
+/// Number of timeouts for which the oldest request may wait, however many others are executed meanwhile.
+/// Members receive requests in different orders, so it need not be the primary's oldest.
 const OLDEST_TIMEOUTS: u64 = 8;
 
-/// The progress timer and the timeout that it runs by.
+/// The progress timer and the current timeout.
 #[derive(Clone, Hash, Debug, Default)]
 pub(super) struct Progress {
-    /// Since when something waits and no request that waited here was executed.
+    /// Start of the current wait: time since which requests are waiting and none of them was executed.
     idle_since: Option<u64>,
     goal: Option<Goal>,
-    /// The oldest request that waits, by its number in the order of arrival, and since when it is that.
+    /// Arrival number of the oldest waiting request, and the time at which it became the oldest.
     oldest: Option<(u64, u64)>,
-    /// When the application was given the decision that it is executing. The primary can't help how
-    /// long that takes.
+    /// Time at which the application received the decision that it is executing. The primary is not
+    /// responsible for the duration of the execution.
     delivered_at: u64,
-    /// How many times the timeout is doubled: once more with each view change, and as many times
-    /// less as the batches that execute allow.
+    /// Number of times that the timeout is doubled. It increases by one with each view change, and decreases
+    /// as far as the execution times of batches allow.
     doublings: u32,
-    /// How often this replica called for a new view, and why it did last.
+    /// Number of this replica's calls for a new view, and the reason for the last one.
     pub(super) calls: (u64, Option<ViewChangeReason>),
 }
 
-/// What must be executed within two timeouts.
+/// Requests that must be executed within two timeouts.
 #[derive(Clone, Hash, Debug)]
 struct Goal {
     since: u64,
-    /// Requests that arrived before this one, by their numbers in the order of arrival.
+    /// Arrival number below which all requests belong to the goal.
     before: u64,
-    /// What was executed since, of all requests that waited here.
+    /// All requests executed since the goal was set, of those that were waiting here.
     executed: Removed,
 }
 
 impl Progress {
-    /// Forgets what was expected of a primary whose view or epoch is over. The timeout stays.
+    /// Resets the expectations when a view or epoch ends. The timeout is kept.
     pub(super) const fn stop(&mut self) {
         self.idle_since = None;
         self.goal = None;
         self.oldest = None;
     }
 
-    /// Starts over with the shortest timeout.
+    /// Resets the expectations and the timeout.
     pub(super) const fn reset(&mut self) {
         self.stop();
         self.doublings = 0;
     }
 
-    /// Grants the primary the time from `from` to `now`, which it could not use.
+    /// Extends all deadlines by the time from `from` to `now`, which the primary could not use.
     fn grant(&mut self, from: u64, now: u64) {
         let oldest = self.oldest.iter_mut().map(|(_, since)| since);
         let since = self.idle_since.iter_mut().chain(self.goal.iter_mut().map(|goal| &mut goal.since));
@@ -85,26 +88,30 @@ impl Replica {
         }
     }
 
-    /// After a batch was executed: the timeout goes back to the shortest that is twice as long as the
-    /// batch took from its proposal. On a healthy network that is where it began, after the first
-    /// batch. On one that is slower than the configured timeout it stays long enough; there, going
-    /// back all the way would cost every batch a view change.
+    /// Shortens the timeout after a batch was executed, to the shortest that is at least twice as long as the
+    /// batch took since its proposal. On a healthy network this is the initial timeout, after the first
+    /// batch. On a network that is slower than the configured timeout it stays long enough; resetting it
+    /// completely would cause a view change for every batch.
     ///
-    /// A primary can't keep it long by holding proposals back: that time does not count. A batch that
-    /// was learned from its proof says nothing of how long agreement takes.
+    /// A primary can't keep the timeout long by delaying proposals, because that time does not count. A batch
+    /// that was learned from its proof does not show how long agreement takes.
     fn shorten_timeout(&mut self, sequence: Sequence) {
         let Some(proposal) = self.slots.get(&sequence).and_then(|slot| slot.proposal.as_ref()) else {
             return;
         };
-        // Two rounds of messages follow a proposal; up to two messages lie between a request's arrival
-        // and that.
+        // Two rounds of messages follow a proposal, and up to two messages lie between a request's arrival
+        // and its proposal.
         let needed = 2 * self.now.elapsed.saturating_sub(proposal.since);
         let enough = (0..self.progress.doublings).find(|times| self.timeout_doubled(*times) >= needed);
         self.progress.doublings = enough.unwrap_or(self.progress.doublings);
     }
 
-    /// A decision goes to the application; `removed` are the requests in it that waited here.
-    pub(super) fn note_delivery(&mut self, removed: Removed) {
+    /// Records that a decision was passed to the application. `removed` are its requests that were waiting
+    /// here.
+    pub(super) fn note_delivery(&mut self, removed: Removed, was_copied: bool) {
+        if was_copied {
+            self.requests.excuse_overtaking(removed.requests);
+        }
         self.progress.delivered_at = self.now.elapsed;
         if removed.requests > 0 || self.requests.is_empty() {
             self.progress.idle_since = None;
@@ -119,8 +126,18 @@ impl Replica {
         self.progress.grant(self.progress.delivered_at, self.now.elapsed);
     }
 
+    /// Returns true if an honest member has executed the next batch, and this replica has not voted for it.
+    ///
+    /// Waiting requests may then be executed everywhere else, and a call for a new view would exclude this replica
+    /// from a view that works. A faulty primary gains little by leaving members out: the f + 1 honest members
+    /// that voted for its latest batch hold all earlier ones, so their clocks run.
+    pub(super) fn is_copying(&self) -> bool {
+        self.slots.get(&self.delivered.next()).is_none_or(|slot| slot.accepted_batch().is_none())
+            && self.members_ahead().count() > self.council.max_faulty()
+    }
+
     fn is_waiting_for_progress(&self) -> bool {
-        // At the end of an epoch there is nothing left that a primary could do.
+        // At the end of an epoch, the primary has nothing left to do.
         if self.epoch.ending.is_some() {
             return false;
         }
@@ -128,8 +145,8 @@ impl Replica {
             || self.slots.range(self.delivered.next()..).any(|(_, slot)| slot.proposal.is_some())
     }
 
-    /// When to give up on the primary. Without a quorum of links no call could succeed, so none
-    /// is made.
+    /// Returns the time at which to give up on the primary. Without links to a quorum, a call for a new view
+    /// could not succeed, so none is made.
     pub(super) fn progress_deadline(&self) -> Option<u64> {
         if !self.has_quorum() {
             return None;
@@ -138,6 +155,7 @@ impl Replica {
             Mode::Following | Mode::Retired => None,
             Mode::Changing { deadline } => deadline,
             Mode::Active if self.epoch.ending.is_some() || self.delivered != self.executed => None,
+            Mode::Active if self.is_copying() => None,
             Mode::Active => {
                 let stuck = self.progress.idle_since.map(|since| since.saturating_add(self.timeout()));
                 [stuck, self.starvation_deadline()].into_iter().flatten().min()
@@ -145,7 +163,7 @@ impl Replica {
         }
     }
 
-    /// When the primary will have left out a request for too long, or all but a few.
+    /// Returns the time at which the primary will have left out a request, or all but a few, for too long.
     fn starvation_deadline(&self) -> Option<u64> {
         let after = |since: u64, timeouts: u64| since.saturating_add(timeouts.saturating_mul(self.timeout()));
         let overtaken = self.requests.starved_since().map(|since| after(since, 2));
@@ -154,11 +172,15 @@ impl Replica {
         [overtaken, goal, oldest].into_iter().flatten().min()
     }
 
-    /// A replica that is stepped late was stopped or starved of its processor. That time is not the
-    /// primary's: whoever calls for a view alone takes no part in the one that goes on without it.
+    /// Extends all deadlines if this replica is stepped late, because it was stopped or lacked processor
+    /// time. This delay is not the primary's fault, and a replica that calls for a new view alone is excluded
+    /// from the current one.
     pub(super) fn forgive_lateness(&mut self, now: u64) {
         let due = self.next_deadline();
-        self.progress.grant(due, now);
+        self.progress.grant(if self.is_copying() { self.now.elapsed } else { due }, now);
+        if let Some(fetching) = &mut self.lag.fetching {
+            fetching.grant(now.saturating_sub(due));
+        }
         if let Mode::Changing { deadline: Some(deadline) } = &mut self.mode {
             *deadline = deadline.saturating_add(now.saturating_sub(due));
         }
@@ -184,7 +206,7 @@ impl Replica {
         }
     }
 
-    /// Sets the next goal once there is none or the last is reached.
+    /// Sets the next goal if there is none or the last one is reached.
     fn set_goal(&mut self) {
         let oldest = self.requests.oldest().filter(|_| self.progress.idle_since.is_some());
         if self.progress.oldest.map(|(arrival, _)| arrival) != oldest {

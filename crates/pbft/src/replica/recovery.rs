@@ -1,4 +1,4 @@
-//! Coming back after a crash with every promise intact.
+//! Recovery after a crash, which restores every promise that the replica made.
 
 use alloc::vec::Vec;
 
@@ -12,28 +12,29 @@ use crate::{
     view_change::StartingPoint,
 };
 
-/// What the application has executed durably, apart from the journal.
+/// The application's durable progress, which is stored separately from the journal.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Executed {
-    /// The last executed sequence; 0 for none.
+    /// Last executed sequence; 0 if there is none.
     pub sequence: Sequence,
-    /// The time that this sequence counted as ordered, as its [`Decision`](crate::Decision) said.
+    /// Time at which this sequence counts as ordered, from its [`Decision`](crate::Decision).
     pub time: BatchTime,
 }
 
 impl Replica {
-    /// A member that comes back: from what its application executed, and from every record of its
-    /// journal, in order. Records of what was executed already do no harm.
+    /// Restores a member from the progress of its application and from all records of its journal, in order.
+    /// Records of batches that were already executed are harmless.
     ///
-    /// `council` is the last that the application knows to have begun: the journal may begin in an
-    /// earlier epoch and end in a later one. The first of the decisions that the application lacks is
-    /// in the first [`Ready`], the others follow as they are executed. Bodies of requests that
-    /// still wait must be given again with [`Input::Requests`](crate::Input::Requests).
+    /// `council` is the latest one that the application knows to have begun; the journal may begin in an
+    /// earlier epoch and end in a later one. The first [`Ready`] contains the first decision that the
+    /// application lacks, and the others follow as they are executed. Bodies of requests that still wait must
+    /// be passed in again with [`Input::Requests`](crate::Input::Requests).
     ///
-    /// A member that joins is made the same way, once the [`EpochChain`](crate::EpochChain) up to its
-    /// first council is verified and a certified state of that epoch is installed: its journal has the
-    /// [`Record::Epoch`] of the last link, and the [`Record::Stable`] of the state's certificate if
-    /// that is not the link's. A member that lost its journal must not do so: it has voted.
+    /// A joining member can be created in the same way, after its [`EpochChain`](crate::EpochChain) up to its
+    /// first council was verified and a certified state of that epoch was installed. Its journal then
+    /// contains the [`Record::Epoch`] of the last link, and the [`Record::Stable`] of the state's certificate
+    /// unless the link already has that certificate. Never do this for a member that lost its journal: it has
+    /// already voted.
     pub fn recover(
         config: Config,
         council: Council,
@@ -44,12 +45,12 @@ impl Replica {
         Ok(Self::new(config, council, key)?.resume(executed, records))
     }
 
-    /// As [`recover`](Self::recover), for who will be a member of a later council, or is one of this:
-    /// until the links lead to a council that has its key, it executes what is decided and proven to
-    /// it and votes on nothing. Where every decision is kept, that is all that joining takes: from
-    /// the first council, an empty state and an empty journal.
+    /// Like [`recover`](Self::recover), but `key` need not belong to a member of `council` yet. Until the
+    /// links lead to a council with this key, the replica executes proven decisions without voting. If the
+    /// other members keep all decisions, a new member can join from the first council with an empty state and
+    /// an empty journal.
     ///
-    /// It does not ask for states ([`Ready::transfer`]) before it is a member.
+    /// The replica does not request states ([`Ready::transfer`]) before it is a member.
     pub fn follow(
         config: Config,
         council: Council,
@@ -76,16 +77,16 @@ impl Replica {
         for record in records {
             self.restore(record);
         }
-        // What was restored is in the journal and was sent or will be asked for.
+        // Restored records are already in the journal, and their messages were sent or will be requested.
         let Ready { links, halt, .. } = core::mem::take(&mut self.ready);
         self.ready = Ready { links, halt, ..Ready::default() };
         self.deliver_restored();
         self
     }
 
-    /// Drops what was promised in epochs before the council's: it binds nobody any more. Only
-    /// decisions that the application lacks still count. Without the link that began this epoch
-    /// nothing was promised in it.
+    /// Removes the promises of earlier epochs, which are no longer binding. Only their decisions that the
+    /// application lacks are still needed. If the link that began this epoch is missing, nothing was promised
+    /// in it.
     fn skip_to_epoch(&mut self, records: &mut Vec<Record>) {
         let base = self.council.base();
         let begins = |record: &Record| matches!(record, Record::Epoch(link) if link.sequence() == base);
@@ -156,7 +157,7 @@ impl Replica {
             }
             Record::Epoch(link) => match link.verify(&self.council) {
                 Ok(next) => {
-                    // Decisions that the application lost must run again.
+                    // Decisions that the application has lost must be executed again.
                     let lost = core::mem::take(&mut self.slots).into_iter();
                     let lost = lost.filter(|(sequence, _)| *sequence > self.executed);
                     self.slots =
@@ -170,7 +171,7 @@ impl Replica {
                 if certificate.sequence() > self.low() {
                     let (sequence, delivered) = (certificate.sequence(), self.delivered);
                     self.stable = Some(certificate);
-                    // Decisions below the checkpoint that the application lost must run again.
+                    // Decisions below the checkpoint that the application has lost must be executed again.
                     self.slots.retain(|slot, _| *slot > sequence || *slot > delivered);
                     self.states.retain(|checkpoint, _| *checkpoint > sequence);
                     self.checkpoints.retain(|checkpoint, _| *checkpoint > sequence);
@@ -188,16 +189,16 @@ impl Replica {
         }
     }
 
-    /// Delivers what the journal says is decided and the application has not executed. Their
-    /// bodies were journaled before, so none is missing.
+    /// Delivers decisions that the journal contains and the application has not executed. Their bodies were
+    /// journaled earlier, so none is missing.
     fn deliver_restored(&mut self) {
         self.deliver();
         self.ready.records.clear();
     }
 
-    /// The records that a shortened journal must begin with: what this replica promised and has
-    /// not seen made stable. Decisions that the application has not stored durably are the
-    /// caller's to add, first.
+    /// Returns the records with which a compacted journal must begin: this replica's promises that are not
+    /// yet covered by a stable checkpoint. The caller must put decisions that the application has not stored
+    /// durably in front of them.
     #[must_use]
     pub fn live_records(&self) -> Vec<Record> {
         let mut records = Vec::new();
@@ -225,8 +226,8 @@ impl Replica {
                 records.extend(batch.map(|batch| Record::Batch(*sequence, batch)));
                 records.push(Record::Prepared(certificate.clone()));
             }
-            // Recovery delivers what is decided here, so its bodies must be held: one that still
-            // waits for them is learned again from the others.
+            // Recovery delivers the decisions in this journal, so their bodies must be held. A decision that
+            // still waits for bodies is learned from the others again.
             if *sequence <= self.delivered
                 && let Some((batch, proof)) = slot.decided_batch()
             {

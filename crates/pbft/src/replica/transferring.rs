@@ -1,42 +1,42 @@
-//! State transfer: when the decisions that are missing are not to be had any more, the application
-//! fetches a certified state instead (section 5.3 of the TOCS paper, "State transfer").
+//! State transfer: if missing decisions are no longer available, the application fetches a certified state
+//! instead (section 5.3 of the TOCS paper, "State transfer").
 //!
-//! The replica only names a target and goes on from it. How the state is fetched, from how many
-//! members at once and resumed how, is the application's: whatever hashes to the certified state is
-//! right, wherever it came from.
+//! The replica only names the state and continues from it. The application decides how to fetch it, from how
+//! many members and with which method of resuming: any data that matches the certified digest is correct,
+//! whatever its source.
 
 use alloc::vec::Vec;
 
 use super::{Executed, Refusal, Replica};
 use crate::{CheckpointCertificate, EpochLink, Sequence};
 
-/// For how many status intervals nothing may arrive before decisions count as not to be had.
+/// Number of status intervals without new decisions after which the missing ones count as unavailable.
 const STALLED_INTERVALS: u32 = 3;
-/// For how many status intervals a target stays, however far the council goes on. After that a
-/// later one replaces it, for who can serve it may have forgotten it.
+/// Number of status intervals for which a requested state is kept, however far the council advances. A later
+/// state then replaces it, because other members may have deleted the old one.
 const TARGET_INTERVALS: u64 = 50;
 
-/// A state that is certified and ahead of this replica, for the application to fetch.
+/// A certified state ahead of this replica, which the application should fetch.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Transfer {
-    /// The state, by its digest. If it lies in a later epoch, the last of `links` leads to the
-    /// council that certified it, or it is the certificate of that link itself.
+    /// Certificate of the state. If the state belongs to a later epoch, the certificate is by the council
+    /// that the last of `links` leads to, or is the certificate of that link itself.
     pub certificate: CheckpointCertificate,
-    /// From the replica's epoch to that of the state. They are verified.
+    /// Verified links from the replica's epoch to that of the state.
     pub links: Vec<EpochLink>,
 }
 
 impl Replica {
-    /// The furthest state that is known to be certified and is not reached here.
+    /// Returns the latest certified state that this replica knows and has not reached.
     fn transferable(&self) -> Option<Transfer> {
         let links: Vec<EpochLink> = self.lag.links.iter().map(|(link, _)| link.clone()).collect();
-        // At the end of an epoch the certificate alone does not say how to go on. Its link does.
+        // The certificate alone does not determine the next epoch, but its link does.
         let ahead = self.lag.ahead.clone().filter(|ahead| ahead.checkpoint.next.is_none());
         let certificate = ahead.or_else(|| links.last().map(|link| link.certificate.clone()))?;
         (certificate.sequence() > self.executed).then_some(Transfer { certificate, links })
     }
 
-    /// Counts the status intervals without an arrival, and names a target after a few.
+    /// Counts the status intervals without new decisions, and requests a state after a few.
     pub(super) fn watch_stall(&mut self) {
         let waits_for_others =
             self.delivered == self.executed && self.delivered == self.lag.delivered_at_status;
@@ -49,7 +49,8 @@ impl Replica {
             return;
         }
         if !self.furthest_council().contains(self.voter.id) {
-            // Nobody keeps what led to its removal, and it needs no state to be gone.
+            // The other members don't keep the decisions up to this replica's removal, and it needs no state
+            // to leave the council.
             return self.pass(self.lag.links.len());
         }
         let sequence = transfer.certificate.sequence();
@@ -80,7 +81,7 @@ impl Replica {
         }
         (self.executed, self.delivered) = (sequence, sequence);
         self.delivered_time = executed.time;
-        // The application knows which of them are in the state, and gives the others again.
+        // The application knows which requests are included in the state, and passes the others in again.
         self.requests.clear();
         self.pass(passed);
         if !begins_epoch {
@@ -93,14 +94,14 @@ impl Replica {
         self.next_status = self.now.elapsed;
     }
 
-    /// Goes through epochs without executing what they decided.
+    /// Skips epochs without executing their decisions.
     fn pass(&mut self, links: usize) {
         for (link, council) in self.lag.links.drain(..links).collect::<Vec<_>>() {
             self.begin_epoch(link, council);
         }
     }
 
-    /// The sequence of the state that the application was told to fetch and has not reached.
+    /// Sequence of the requested state that the application has not yet installed.
     #[must_use]
     pub fn transfer_target(&self) -> Option<Sequence> {
         self.lag.target.map(|(target, _)| target).filter(|target| *target > self.executed)

@@ -1,9 +1,9 @@
-//! View changes: calling for the next view, and beginning it (section 4.4 of the TOCS paper).
+//! View changes: members call for the next view, and its primary begins it (section 4.4 of the TOCS paper).
 //!
-//! A call costs its receiver one signature check, whatever it contains. Only the primary of the view that
-//! is called for looks at the certificates, once a quorum calls, and everybody else at those that it
-//! chose. It chooses calls whose batches it holds with all bodies: a faulty member may keep a certificate for
-//! a batch that honest ones have forgotten, and a view that began with it would never get on.
+//! Receiving a call costs one signature check, whatever it contains. Only the primary of the requested view
+//! verifies the certificates, once a quorum has called; all others verify only those that it chose. The
+//! primary chooses calls whose batches it has with all bodies. A faulty member may keep a certificate for a
+//! batch that honest members have forgotten, and a view that began with it would never make progress.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -20,14 +20,14 @@ use crate::{
     view_change::StartingPoint,
 };
 
-/// A member's latest ViewChange. Its signature holds.
+/// The latest ViewChange of a member, with a verified signature.
 #[derive(Clone, Hash, Debug)]
 pub(super) struct Call {
     pub(super) change: Signed<ViewChange>,
     certificates: Certificates,
 }
 
-/// Whether the certificates in a ViewChange hold.
+/// Verification state of the certificates in a ViewChange.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum Certificates {
     Unchecked,
@@ -36,7 +36,7 @@ enum Certificates {
 }
 
 impl Call {
-    /// This replica's own call.
+    /// Creates this replica's own call.
     pub(super) const fn own(change: Signed<ViewChange>) -> Self {
         Self { change, certificates: Certificates::Valid }
     }
@@ -54,13 +54,13 @@ impl Replica {
         self.lengthen_timeout();
         self.progress.calls = (self.progress.calls.0 + 1, Some(reason));
         self.progress.stop();
-        // Calls that are lost are sent again in answer to a status.
+        // Lost calls are sent again in answer to a status.
         self.next_status = self.next_status.min(self.now.elapsed + self.config.status_interval);
         self.drop_early();
-        // Batches that were fetched to begin a view that never began.
+        // These batches were fetched to begin a view that never began.
         self.slots.values_mut().for_each(Slot::forget_spare_batches);
         self.slots.retain(|_, slot| !slot.is_empty());
-        // After a restart, slots below the stable checkpoint may wait to be executed again.
+        // After a restart, slots below the stable checkpoint may still have to be executed again.
         let above = self.slots.range(self.low().next()..);
         let prepared: Vec<PreparedCertificate> =
             above.filter_map(|(_, slot)| slot.prepared.clone()).collect();
@@ -72,7 +72,7 @@ impl Replica {
         self.check_view_changes();
     }
 
-    /// The verdict on a vote that may have been verified in the normal case already.
+    /// Returns a function that recognises signatures which were already verified in the normal case.
     fn knows(&self) -> impl Fn(ReplicaId, &Vote, &Signature) -> bool {
         |signer, vote, signature| {
             self.slots.get(&vote.sequence).is_some_and(|slot| slot.knows(signer, vote, signature))
@@ -88,7 +88,8 @@ impl Replica {
         if known || change.signer == self.voter.id {
             return self.refuse(Refusal::NotNeeded);
         }
-        // Timeouts let nobody call often, so a flood of ever later views is no honest member's.
+        // Timeouts prevent honest members from calling often, so a flood of calls for ever later views must
+        // be an attack.
         if !self.peers.calls.use_up(from, self.now.elapsed, self.config.status_interval) {
             return self.refuse(Refusal::Overflow);
         }
@@ -101,7 +102,7 @@ impl Replica {
         self.check_view_changes();
     }
 
-    /// Follows f + 1 members that are ahead: at least one of them is honest and has reason to be
+    /// Joins f + 1 members that are in later views. At least one of them is honest and has a reason to call
     /// (section 4.5.2).
     fn join(&mut self) {
         let mut views: Vec<View> = self.view_changes.values().map(Call::view).collect();
@@ -113,11 +114,11 @@ impl Replica {
         }
     }
 
-    /// With a quorum for the view it is called for, starts the timer; its primary begins it.
+    /// Once a quorum has called for this view, starts the timer; the view's primary then begins the view.
     pub(super) fn check_view_changes(&mut self) {
         let Mode::Changing { deadline } = self.mode else { return };
-        // Members that went on to later views count for the timer: their ViewChanges for this view may
-        // have been lost, and without the timer nobody would follow them.
+        // Members that called for later views also count for the timer. Their ViewChanges for this view may
+        // have been lost, and without the timer nobody would join them.
         let callers = self.view_changes.values().filter(|call| call.view() >= self.view).count();
         if callers < self.council.quorum() {
             return;
@@ -131,8 +132,7 @@ impl Replica {
         }
     }
 
-    /// Checks the calls for this view that came since the last time, and asks for the batches that
-    /// they name.
+    /// Verifies new calls for this view, and requests the batches named by their certificates.
     fn check_certificates(&mut self) {
         let is_new = |call: &&Call| call.view() == self.view && call.certificates == Certificates::Unchecked;
         let verdicts: BTreeMap<ReplicaId, bool> = self
@@ -157,15 +157,15 @@ impl Replica {
         }
     }
 
-    /// The calls from which this replica may begin the view as its primary.
+    /// Returns the calls with which this replica, as primary, may begin the view.
     fn valid_calls(&self) -> impl Iterator<Item = &Signed<ViewChange>> {
         let begins = self.is_changing_view() && self.primary() == self.voter.id;
         let is_valid = |call: &&Call| call.view() == self.view && call.certificates == Certificates::Valid;
         self.view_changes.values().filter(move |_| begins).filter(is_valid).map(|call| &call.change)
     }
 
-    /// Batches that a call names and this replica lacks. What it has executed it need not have: whoever
-    /// lacks that gets the decision.
+    /// Returns the batches that a call names and this replica lacks. Batches that it has already executed are
+    /// not needed: members that lack them receive the decisions.
     fn batches_lacked(&self, call: &ViewChange) -> impl Iterator<Item = (Sequence, BatchDigest)> {
         let null = Batch::null().digest();
         let is_here =
@@ -177,13 +177,13 @@ impl Replica {
         )
     }
 
-    /// Whether this batch is awaited to count a call.
+    /// Returns true if this batch is missing for a call to count.
     pub(super) fn is_called_for(&self, sequence: Sequence, batch: BatchDigest) -> bool {
         self.valid_calls()
             .any(|call| self.batches_lacked(&call.statement).any(|lacked| lacked == (sequence, batch)))
     }
 
-    /// Whoever names a batch holds it, if it is honest.
+    /// Requests the missing batches from the caller. An honest member has every batch that it names.
     fn ask_for_batches_of(&mut self, member: ReplicaId) {
         let call = self.valid_calls().find(|call| call.signer == member);
         let lacked: Vec<_> =
@@ -199,8 +199,8 @@ impl Replica {
         }
     }
 
-    /// Begins the view once a quorum calls for it with certificates that hold, and batches and bodies that
-    /// are here.
+    /// Begins the view if a quorum has called for it with valid certificates whose batches and bodies are
+    /// available.
     pub(super) fn begin_as_primary(&mut self) {
         let named: Vec<_> = self
             .valid_calls()
@@ -255,7 +255,7 @@ impl Replica {
         }
     }
 
-    /// Sets up the slots of a view that begins; shared with recovery, which emits nothing.
+    /// Sets up the slots of a new view. Recovery also uses this function, without output.
     pub(super) fn enter(&mut self, new_view: Signed<NewView>, start: StartingPoint) {
         let view = new_view.statement.view;
         self.view = view;
@@ -267,12 +267,12 @@ impl Replica {
         if let Some(certificate) = start.stable {
             self.adopt(certificate);
         }
-        // The proposals are for this epoch and no other.
+        // The proposals are valid only for this epoch.
         if self.ready.halt.is_some() || self.council.epoch() != epoch {
             return;
         }
         self.requests.begin_view(self.now.elapsed);
-        // Whoever lags behind the checkpoint that the view starts from has nothing to propose before that.
+        // A replica that is behind the view's first checkpoint has nothing to propose before it.
         self.next_proposal = self.delivered.max(self.low()).max(start.low).next();
         let mut proposals = BTreeMap::new();
         for vote in &new_view.statement.pre_prepares {
@@ -281,7 +281,7 @@ impl Replica {
             if sequence <= self.low() {
                 continue;
             }
-            // A proof of a later view may decide otherwise: then this view is history.
+            // The proof of a later view may show a different decision; this view is then outdated.
             let decided = self.slots.get(&sequence).and_then(|slot| slot.decided.as_ref());
             if decided.is_some_and(|proof| proof.batch != batch && proof.view < view) {
                 self.ready.halt = Some(Halt::Split(sequence));
@@ -300,7 +300,7 @@ impl Replica {
         self.new_view = Some(new_view);
     }
 
-    /// Keeps a message of a view that has not begun here. Each member has its own bounded share.
+    /// Stores a message for a view that has not begun here. Each member has a limited share of the buffer.
     pub(super) fn keep_for_later(&mut self, from: ReplicaId, message: Message) {
         let share = usize::try_from(self.config.max_early()).unwrap_or(usize::MAX);
         let kept = self.early.entry(from).or_default();
@@ -310,7 +310,7 @@ impl Replica {
         kept.push_back(message);
     }
 
-    /// Forgets early messages of views that were passed over.
+    /// Deletes stored messages for views that were skipped.
     fn drop_early(&mut self) {
         let view = self.view;
         for messages in self.early.values_mut() {

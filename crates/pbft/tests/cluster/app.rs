@@ -1,5 +1,5 @@
-//! An application that executes each request once, chains what it executed into its state, and takes
-//! some requests for changes of the council.
+//! An application that executes each request once and hashes the executed requests into its state. Some
+//! requests change the council.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,7 @@ pub(crate) struct App {
     pub(crate) sequence: Sequence,
     time: BatchTime,
     state: StateDigest,
-    /// What serves members that fall behind.
+    /// Stored decisions, to serve members that are behind.
     pub(crate) decisions: BTreeMap<Sequence, (Batch, CommitProof)>,
     pub(crate) chain: EpochChain,
 }
@@ -44,7 +44,7 @@ impl App {
         self.state
     }
 
-    /// Executes a batch. The first change in it that is possible is made, and ends the epoch.
+    /// Executes a batch. The first possible change in it is applied and ends the epoch.
     pub(crate) fn execute(
         &mut self,
         decision: &Decision,
@@ -72,7 +72,7 @@ impl App {
         (self.state, made)
     }
 
-    /// Keeps a link; those that it has may come again.
+    /// Stores a link. Links that are already stored may be repeated.
     pub(crate) fn learn(&mut self, link: EpochLink) {
         if link.sequence() > self.chain.last().base() {
             self.chain.push(link).unwrap();
@@ -80,7 +80,7 @@ impl App {
     }
 }
 
-/// Whether a change leads to a council, in which the newcomer has the key that tests give to its id.
+/// Returns true if a change leads to a valid council in which the new member has the test key of its id.
 fn is_possible(council: &Council, change: &Change, sequence: Sequence) -> bool {
     let Ok(next) = council.successor(change, sequence) else { return false };
     change.joins().is_none_or(|newcomer| {

@@ -1,4 +1,4 @@
-//! What members that lie do to the messages that they would send.
+//! Messages of lying members.
 
 use jurat_crypto::Digest;
 use jurat_pbft::{
@@ -10,7 +10,7 @@ use rand::{Rng, RngExt};
 use super::Cluster;
 use crate::forge::sign;
 
-/// How a member that lies does it.
+/// Behaviour of a lying member.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Lie {
     /// Sends nothing.
@@ -19,16 +19,17 @@ pub(crate) enum Lie {
     Equivocation,
     /// Sends votes for batches that nobody proposed, and old messages again.
     Noise,
-    /// Brings one decision of those that it is asked for, and says that it has many more.
+    /// Sends only one of the requested decisions, and claims to have many more.
     Drip,
-    /// Says only what the test makes it say, and remembers what it hears.
+    /// Sends only what the test tells it to, and records what it receives.
     Puppet,
-    /// Calls for later views all the time, hides what it prepared, and begins views on its own word.
+    /// Constantly calls for later views, hides the batches that it prepared, and begins views without a
+    /// quorum.
     Coup,
 }
 
 impl Cluster {
-    /// What a lying member sends instead.
+    /// Replaces a message by the one that a lying member sends instead.
     pub(super) fn twist(&mut self, from: usize, to: usize, lie: Lie, message: &Message) -> Option<Message> {
         match lie {
             Lie::Silence | Lie::Puppet => None,
@@ -96,7 +97,7 @@ impl Cluster {
                     self.deliver(from, to, &Message::NewView(sign(&council, from, new_view)));
                 }
                 match message {
-                    // What it prepared, it prepared no more.
+                    // The member denies having prepared anything.
                     Message::ViewChange(change) => {
                         let council = self.nodes[from].replica.as_ref()?.council().clone();
                         let hidden = ViewChange { prepared: Vec::new(), ..change.statement.clone() };
@@ -108,7 +109,7 @@ impl Cluster {
         }
     }
 
-    /// The test speaks for a member.
+    /// Sends a message in the name of a member.
     pub(crate) fn say(&mut self, from: usize, to: &[usize], message: &Message) {
         for to in to {
             self.deliver(from, *to, message);
@@ -140,14 +141,14 @@ impl Cluster {
     }
 }
 
-/// The batch that an equivocating primary shows to the other half.
+/// The batch that an equivocating primary sends to the other half of the members.
 fn other_batch(batch: &Batch) -> Batch {
     let mut other = batch.clone();
     other.requests.reverse();
     other
 }
 
-/// The batch that a replica accepted at the slot of a vote, read from what its journal would hold.
+/// Returns the batch that a replica accepted for a vote's slot, from the records of its journal.
 fn accepted(replica: &Replica, vote: Vote) -> Option<Batch> {
     replica.live_records().into_iter().find_map(|record| match record {
         Record::Accepted(known, batch) if known.statement.batch == vote.batch => Some(batch),

@@ -1,7 +1,7 @@
-//! A council in virtual time: replicas, journals that lose what was not synced, a network that
-//! drops, repeats, delays and cuts, and up to f members that lie. One seed gives one history.
+//! A council in virtual time: replicas, journals that lose unsynced records, a network that drops, repeats,
+//! delays and blocks messages, and up to f lying members. Each seed gives exactly one history.
 
-#![allow(dead_code, reason = "each test uses a part")]
+#![allow(dead_code, reason = "each test uses only a part")]
 
 mod app;
 mod lies;
@@ -19,7 +19,7 @@ use crate::forge::{self, EPOCH_MS, id, key};
 use app::App;
 pub(crate) use lies::Lie;
 
-/// How the network and the members behave, drawn from the seed by each test.
+/// Behaviour of the network and the members. Each test derives it from the seed.
 #[derive(Clone, Debug)]
 pub(crate) struct Weather {
     pub(crate) loss: f64,
@@ -37,18 +37,18 @@ impl Weather {
 
 pub(crate) struct Node {
     pub(crate) replica: Option<Replica>,
-    /// All records ever written; those past `synced` are lost in a crash.
+    /// All records ever written. A crash loses those after the first `synced`.
     journal: Vec<Record>,
     synced: usize,
     pub(crate) app: App,
-    /// The application's last durable state.
+    /// Last durable state of the application.
     stored: App,
-    /// States at checkpoints, the latest few: what members that fetch one get.
+    /// The latest states at checkpoints, for members that fetch one.
     snapshots: BTreeMap<Sequence, App>,
     bodies: BTreeSet<RequestDigest>,
-    /// How far its clock is off, in milliseconds.
+    /// Deviation of the member's clock, in milliseconds.
     pub(crate) skew: i64,
-    /// How long its disk takes, if that is not the weather's.
+    /// Time that the member's disk takes for a sync, if it differs from the weather's.
     pub(crate) sync: Option<u64>,
     pub(crate) lie: Option<Lie>,
     incarnation: u64,
@@ -64,7 +64,7 @@ enum Event {
     Fetched { node: usize, incarnation: u64, transfer: Box<OrderedTransfer> },
 }
 
-/// Events are ordered by time and number only; what they carry has no order of its own.
+/// Events are ordered only by time and number. Their content has no order.
 macro_rules! unordered {
     ($name:ident, $inner:ty) => {
         #[derive(Clone)]
@@ -93,32 +93,34 @@ unordered!(OrderedTransfer, Transfer);
 
 pub(crate) struct Cluster {
     pub(crate) nodes: Vec<Node>,
-    /// The first council.
+    /// Council of the first epoch.
     pub(crate) council: Council,
     /// Requests that change the council.
     changes: BTreeMap<RequestDigest, Change>,
-    /// How many decisions a member keeps for others.
+    /// Number of decisions that a member stores for others.
     pub(crate) keep: u64,
-    /// Whether who joins executes everything since the first council. All decisions must be kept.
+    /// True if new members execute everything since the first council. This requires that all decisions are
+    /// stored.
     pub(crate) newcomers_follow: bool,
-    /// How many links and decisions each of the first members sent to who asked.
+    /// Number of links and decisions that each of the first members sent on request.
     pub(crate) served: Vec<usize>,
-    /// How many times a state was fetched and installed.
+    /// Number of fetched and installed states.
     pub(crate) installed: u64,
     pub(crate) config: Config,
     pub(crate) weather: Weather,
-    /// Groups that can talk; a member in none is cut off.
+    /// Pairs of members that can't reach each other.
     cut: BTreeSet<(usize, usize)>,
     events: BinaryHeap<Reverse<(u64, u64, Event)>>,
     next_event: u64,
     pub(crate) now: u64,
     rng: StdRng,
-    /// What any honest member executed, by sequence: the agreement invariant.
+    /// Batches executed by any honest member, by sequence, to check the agreement invariant.
     decided: BTreeMap<Sequence, (Batch, BatchTime)>,
     pub(crate) evidence: Vec<Evidence>,
     pub(crate) halted: Vec<(usize, jurat_pbft::Halt)>,
     pub(crate) messages: u64,
-    /// Turns the first violation into a value instead of a panic, to show that checks can fail.
+    /// The first violation of agreement. It is recorded instead of causing a panic, so that tests can show
+    /// that the check may fail.
     pub(crate) violation: Option<String>,
 }
 
@@ -186,13 +188,13 @@ impl Cluster {
         (0..self.nodes.len()).filter(|i| self.nodes[*i].lie.is_none()).collect()
     }
 
-    /// Starts a member, from whatever its disk holds.
+    /// Starts a member from the content of its disk.
     pub(crate) fn start(&mut self, i: usize) {
         let node = &mut self.nodes[i];
         assert!(node.replica.is_none());
         node.app = node.stored.clone();
         let records = node.journal.clone();
-        // A member that was removed comes back to its last epoch.
+        // A removed member returns to its last epoch.
         let council = node.app.chain.councils().rev().find(|council| council.contains(id(i))).cloned();
         let position = node.app.position();
         let mut replica = match council {
@@ -216,8 +218,8 @@ impl Cluster {
         self.step(i, Input::Tick);
     }
 
-    /// SIGKILL: unsynced records, sealed messages and the application's unsaved state are gone. What it alone
-    /// knew to be decided, and told nobody, was never decided.
+    /// Kills a member like SIGKILL: unsynced records, sealed messages and the application's unsaved state are
+    /// lost. Decisions that only this member knew were never made.
     pub(crate) fn kill(&mut self, i: usize) {
         let node = &mut self.nodes[i];
         node.replica = None;
@@ -237,24 +239,25 @@ impl Cluster {
         }
     }
 
-    /// The furthest that any honest member knows of the councils.
+    /// The longest chain of councils known to an honest member.
     pub(crate) fn chain(&self) -> EpochChain {
         let honest = self.honest().into_iter().map(|i| &self.nodes[i].app.chain);
         honest.max_by_key(|chain| chain.last().epoch()).unwrap().clone()
     }
 
-    /// Gives the members a request that changes the council.
+    /// Submits a request that changes the council.
     pub(crate) fn submit_change(&mut self, to: usize, number: u64, change: Change) -> RequestDigest {
         self.changes.insert(forge::request(number), change);
         self.submit(to, number)
     }
 
-    /// Starts who was added to the council and is not here yet, one at a time: with the chain of
-    /// councils, a certified state, and an empty journal; or with nothing, if newcomers follow.
+    /// Starts the next member that was added to the council and is not running yet. It receives the chain of
+    /// councils, a certified state and an empty journal, or nothing if new members execute everything
+    /// themselves.
     pub(crate) fn welcome(&mut self) -> Option<usize> {
         let chain = self.chain();
         let new = self.nodes.len();
-        // Whoever came and went in the meantime has nothing to do.
+        // A member that has already been removed again is not started.
         let joined = chain.councils().find(|council| council.contains(id(new)))?.clone();
         if self.newcomers_follow {
             let app = App::new(self.council.clone());
@@ -279,7 +282,7 @@ impl Cluster {
         Some(new)
     }
 
-    /// Makes the application's state durable, and sometimes shortens the journal.
+    /// Makes the application's state durable, and sometimes compacts the journal.
     pub(crate) fn save(&mut self, i: usize) {
         let node = &mut self.nodes[i];
         let Some(replica) = &node.replica else { return };
@@ -289,7 +292,8 @@ impl Cluster {
         node.stored = node.app.clone();
         node.journal = replica.live_records();
         node.synced = node.journal.len();
-        // Syncs under way refer to the old journal; what they seal is durable by now.
+        // Unfinished syncs refer to the old journal. The records that their messages depend on are now
+        // durable.
         node.incarnation += 1;
         let incarnation = node.incarnation;
         let pending: Vec<_> = std::mem::take(&mut self.events).into_vec();
@@ -344,7 +348,7 @@ impl Cluster {
         }
     }
 
-    /// A client gives a request to one member, which spreads the body.
+    /// Submits a client's request to one member, which sends the body to the others.
     pub(crate) fn submit(&mut self, i: usize, number: u64) -> RequestDigest {
         let request = forge::request(number);
         self.on_body(i, request);
@@ -379,7 +383,7 @@ impl Cluster {
         self.now = end;
     }
 
-    /// What waits at one member may never have reached the others.
+    /// Sends waiting requests again, because they may never have reached the other members.
     fn spread_again(&mut self) {
         for i in 0..self.nodes.len() {
             let waiting: Vec<_> = self.nodes[i].bodies.difference(&self.nodes[i].app.done).copied().collect();
@@ -392,7 +396,8 @@ impl Cluster {
         }
     }
 
-    /// Runs until every honest running member executed all of `requests`; says how long it took.
+    /// Runs until every honest running member has executed all of `requests`. Returns the time that this
+    /// took.
     pub(crate) fn run_until_executed(
         &mut self,
         requests: &[RequestDigest],
@@ -464,8 +469,8 @@ impl Cluster {
         }
     }
 
-    /// Installs a fetched state, if someone within reach still has it; else tries again, as long as
-    /// it is the one that is wanted.
+    /// Installs a fetched state if a reachable member still has it. Otherwise tries again later, as long as
+    /// this state is still requested.
     fn install(&mut self, i: usize, transfer: Transfer) {
         let sequence = transfer.certificate.sequence();
         let target = self.nodes[i].replica.as_ref().and_then(Replica::transfer_target);
@@ -489,7 +494,7 @@ impl Cluster {
         app.decisions.clear();
         let executed = app.position();
         self.nodes[i].app = app.clone();
-        // Durable before the replica hears of it.
+        // The state must be durable before the replica continues from it.
         self.nodes[i].stored = app;
         self.step(i, Input::Installed(executed, transfer.certificate));
         let node = &self.nodes[i];
@@ -581,7 +586,7 @@ impl Cluster {
         }
         if !sealed.is_empty() || self.nodes[i].synced < self.nodes[i].journal.len() {
             let sync = self.weather.sync.clone();
-            // One journal, written in order: a later sync never finishes before an earlier one.
+            // The journal is written in order, so a later sync never finishes before an earlier one.
             let sync = self.nodes[i].sync.unwrap_or_else(|| self.rng.random_range(sync));
             let at = self.now + sync;
             let event = Event::Synced {
@@ -593,7 +598,7 @@ impl Cluster {
             self.push(at, event);
         }
         for proof in evidence {
-            // By its bytes alone, and the chain that anyone can check.
+            // The evidence must be verifiable from its bytes and the chain of councils alone.
             let decoded = Evidence::decode(&proof.encode()).unwrap();
             assert_eq!(decoded, proof);
             let chain = self.chain();
@@ -649,7 +654,7 @@ impl Cluster {
 
     fn deliver(&mut self, from: usize, to: usize, message: &Message) {
         self.messages += 1;
-        // A new member is not here yet.
+        // The new member is not running yet.
         if to >= self.nodes.len() || self.is_cut(from, to) || self.rng.random_bool(self.weather.loss) {
             return;
         }
@@ -672,8 +677,8 @@ impl Cluster {
     }
 }
 
-/// Whether a journal has the record that a message stands on, so that its member knows after a crash
-/// what it said.
+/// Returns true if the journal has the record on which a message depends, so that the member remembers the
+/// message after a crash.
 fn stands_on(journal: &[Record], message: &Message) -> bool {
     let slot = |vote: &Vote| (vote.view, vote.sequence, vote.batch);
     let is_behind = |record: &Record| match (message, record) {

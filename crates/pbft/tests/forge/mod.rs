@@ -1,9 +1,9 @@
-//! Keys, councils and signatures that tests make as members would, by the layouts of
-//! `docs/formats.md` rather than by the crate's own code.
+//! Keys, councils and signatures for tests. They are created from the layouts in `docs/formats.md` rather
+//! than with the crate's own code.
 
-#![allow(dead_code, reason = "each test uses a part")]
+#![allow(dead_code, reason = "each test uses only a part")]
 
-use std::sync::LazyLock;
+use std::{cell::RefCell, collections::BTreeMap, sync::LazyLock};
 
 use jurat_crypto::{Digest, NetworkId, Signature, SigningKey};
 use jurat_pbft::{
@@ -11,16 +11,16 @@ use jurat_pbft::{
     PreparedCertificate, ReplicaId, RequestDigest, Sequence, Signed, Statement, View, Vote,
 };
 
-/// The calendar at virtual time 0.
+/// Calendar time at virtual time 0.
 pub(crate) const EPOCH_MS: u64 = 1_700_000_000_000;
 
 pub(crate) fn id(i: usize) -> ReplicaId {
     ReplicaId(u16::try_from(i).unwrap())
 }
 
-/// The key of the member with this id.
+/// Returns the key of the member with this id.
 pub(crate) fn key(i: usize) -> SigningKey {
-    // Deriving a key takes as long as signing with it.
+    // The keys are cached, because deriving a key takes as long as signing with it.
     static KEYS: LazyLock<Vec<SigningKey>> =
         LazyLock::new(|| (1..=u8::MAX).map(|seed| SigningKey::from_seed(&[seed; 32])).collect());
     KEYS[i].clone()
@@ -39,18 +39,24 @@ pub(crate) fn at(elapsed: u64) -> Now {
     Now { elapsed, wall: BatchTime(EPOCH_MS + elapsed) }
 }
 
-/// A signature of whoever has `key`, as the member `signer`.
+/// Signs a statement with `key` in the name of the member `signer`.
 pub(crate) fn signature<S: Statement>(
     council: &Council,
     key: &SigningKey,
     signer: ReplicaId,
     statement: &S,
 ) -> Signature {
+    type Made = BTreeMap<([u8; 32], Vec<u8>), Signature>;
+    thread_local! {
+        /// The model's traitors sign the same statements in every world.
+        static MADE: RefCell<Made> = RefCell::default();
+    }
     let mut body = council.epoch().0.to_be_bytes().to_vec();
     body.extend_from_slice(council.digest().as_bytes());
     body.extend_from_slice(&signer.0.to_be_bytes());
     statement.layout(&mut body);
-    statement.domain().sign(key, council.network(), &body)
+    let signed = (*key.verifying_key().as_bytes(), statement.domain().message(council.network(), &body));
+    MADE.with_borrow_mut(|made| *made.entry(signed).or_insert_with_key(|(_, message)| key.sign(message)))
 }
 
 pub(crate) fn sign<S: Statement>(council: &Council, i: usize, statement: S) -> Signed<S> {
@@ -58,7 +64,7 @@ pub(crate) fn sign<S: Statement>(council: &Council, i: usize, statement: S) -> S
     Signed { signer: id(i), statement, signature }
 }
 
-/// Signatures of some members on one statement.
+/// Returns the signatures of several members on one statement.
 pub(crate) fn signatures<S: Statement>(
     council: &Council,
     signers: &[usize],

@@ -1,5 +1,5 @@
-//! A small council as a model for `stateright`: honest members are shipped replicas, traitors say whatever
-//! they can sign or have heard.
+//! A model of a small council for `stateright`. Honest members are the shipped replicas; traitors send
+//! everything that they can sign or have received.
 
 mod search;
 mod traitor;

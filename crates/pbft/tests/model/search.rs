@@ -1,14 +1,14 @@
-//! Looking for a future in which agreement breaks.
+//! Searches for a future in which agreement breaks.
 
 use stateright::{Checker, HasDiscoveries, Model, Property, UniformChooser};
 
 use super::world::{Step, World};
 
-/// All that can come of a world.
+/// All possible futures of a world.
 pub(crate) struct Futures {
     start: World,
-    /// Whether a delivery that changes nothing is a step. It makes no difference to what can come,
-    /// and many worlds more to search; a walk loses its way without.
+    /// True if a delivery without effect counts as a step. This does not change the possible outcomes. It
+    /// makes an exhaustive search much larger, but a random walk needs it.
     idle_steps: bool,
 }
 
@@ -41,26 +41,26 @@ impl Model for Futures {
     }
 }
 
-/// No two honest members decide differently, none stops, and none can be convicted.
+/// Name of the property that no two honest members decide differently, none halts and none can be convicted.
 const AGREEMENT: &str = "agreement";
 pub(crate) const TWO_SEQUENCES: &str = "two sequences decided";
 pub(crate) const DECIDED_IN: [&str; 2] = ["a decision in view 0", "a decision in view 1"];
 
-/// Looks at every world within so many steps, or until agreement breaks.
+/// Searches all worlds within `depth` steps, or until agreement breaks.
 pub(crate) fn explore(start: World, depth: usize) -> impl Checker<Futures> {
     let checker = Futures { start, idle_steps: false }.checker().finish_when(HasDiscoveries::AnyFailures);
-    // A checker's depth counts worlds, and it looks at none of the last.
+    // The checker's depth counts worlds, and it does not check the last one.
     checker.target_max_depth(depth + 2).spawn_bfs().join()
 }
 
-/// Takes steps at random until none is left, again and again, until so many worlds were seen or agreement
-/// breaks.
+/// Takes random steps until none is left, and repeats this until the given number of worlds was visited or
+/// agreement breaks.
 pub(crate) fn walk(start: World, worlds: usize) -> impl Checker<Futures> {
     let checker = Futures { start, idle_steps: true }.checker().finish_when(HasDiscoveries::AnyFailures);
     checker.target_state_count(worlds).spawn_simulation(0, UniformChooser).join()
 }
 
-/// The steps to the first world without agreement.
+/// Returns the steps to the first world without agreement.
 pub(crate) fn counterexample(report: &impl Checker<Futures>) -> Option<Vec<String>> {
     let steps = report.discovery(AGREEMENT)?.into_actions();
     Some(steps.iter().map(ToString::to_string).collect())

@@ -1,4 +1,5 @@
-//! What traitors can say: all votes and calls that they can sign, and certificates made of what they heard.
+//! Messages of traitors: all votes and calls that they can sign, and certificates from signatures that they
+//! have received.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +13,7 @@ use super::world::{World, fingerprint};
 use crate::forge::{id, sign, vote};
 
 impl World {
-    /// Puts everything into the mail that a traitor can say by now and could not before.
+    /// Adds all messages that a traitor can now send and could not send before.
     pub(super) fn arm(&mut self) {
         if self.heard.len() == self.armed {
             return;
@@ -86,12 +87,12 @@ impl World {
         }
     }
 
-    /// Whether an occasion comes for the first time.
+    /// Returns true the first time that an occasion is passed in.
     fn is_first(&mut self, occasion: &impl std::hash::Hash) -> bool {
         self.used.insert(fingerprint(occasion))
     }
 
-    /// Proof that an epoch ended, if the traitors' signatures are all that it lacks.
+    /// Returns proof of the end of an epoch, if only the traitors' signatures are missing.
     fn end(&self, council: &Council) -> Option<CheckpointCertificate> {
         let epoch = council.epoch();
         let traitors: Vec<usize> =
@@ -114,7 +115,7 @@ impl World {
         Some(CheckpointCertificate { checkpoint: *checkpoint, signatures: signatures.into_iter().collect() })
     }
 
-    /// For each sequence the certificate of the highest view that can be made.
+    /// Returns, for each sequence, the certificate of the highest view that can be created.
     fn prepared(&self, council: &Council) -> Vec<PreparedCertificate> {
         type Ballots = (Option<Signature>, BTreeMap<ReplicaId, Signature>);
         let mut ballots: BTreeMap<(Sequence, View, BatchDigest), Ballots> = BTreeMap::new();
@@ -137,7 +138,7 @@ impl World {
         let mut best = BTreeMap::new();
         for ((sequence, view, batch), (mut proposal, mut prepares)) in ballots {
             let primary = council.primary(view);
-            // Signing costs more than all the rest.
+            // Signing costs more than everything else, so hopeless cases are skipped first.
             if prepares.len() + self.case.traitors.len() + 1 < council.quorum() {
                 continue;
             }
@@ -158,7 +159,7 @@ impl World {
         best.into_values().collect()
     }
 
-    /// Begins a view that the traitor leads with each quorum of calls that has its own in it.
+    /// Begins a view led by the traitor, with each quorum of calls that includes its own.
     fn begin_view(
         &mut self,
         traitor: usize,
@@ -196,7 +197,7 @@ impl World {
         self.post(traitor, epoch, Recipient::All, &Message::NewView(new_view));
     }
 
-    /// Gives members the batches that they ask anyone for.
+    /// Sends members the batches that they request.
     fn answer(&mut self, traitor: usize) {
         let questions = self.heard.values().filter_map(|envelope| match envelope.message {
             Message::FetchBatch(sequence, digest) => Some((envelope.from, envelope.epoch, sequence, digest)),
@@ -213,7 +214,7 @@ impl World {
     }
 }
 
-/// What a view must propose that begins with these calls (section 4.4 of the TOCS paper).
+/// Returns the required proposals of a view that begins with these calls (section 4.4 of the TOCS paper).
 fn proposals(council: &Council, calls: &[Signed<ViewChange>]) -> BTreeMap<Sequence, BatchDigest> {
     let low = calls.iter().map(|call| call.statement.low(council)).max().unwrap_or_default();
     let mut best: BTreeMap<Sequence, (View, BatchDigest)> = BTreeMap::new();

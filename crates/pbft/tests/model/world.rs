@@ -1,7 +1,10 @@
-//! The state of a small council, and everything that can happen to it next.
+//! The state of a small council, with everything that can happen next.
+
+#![expect(clippy::disallowed_types, reason = "a cache of steps, whose order never shows")]
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    cell::RefCell,
+    collections::{BTreeMap, BTreeSet, HashMap},
     fmt,
     hash::{DefaultHasher, Hash, Hasher},
     sync::Arc,
@@ -9,31 +12,31 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_pbft::{
-    Batch, BatchDigest, Change, Checkpoint, Config, Council, Epoch, Input, Message, Phase, Recipient,
+    Batch, BatchDigest, Change, Checkpoint, Config, Council, Epoch, Input, Message, Phase, Ready, Recipient,
     Replica, ReplicaId, Sequence, StateDigest, View,
 };
 
 use crate::forge::{at, batch, council, id, key, request};
 
-/// What is to be looked at.
+/// A scenario to check.
 #[derive(Debug)]
 pub(crate) struct Case {
     pub(crate) size: usize,
     pub(crate) traitors: Vec<usize>,
-    /// Who leaves with the first batch, if anyone does.
+    /// Member removed by the first batch, if any.
     pub(crate) leaves: Option<usize>,
-    /// An honest member that nothing reaches.
+    /// An honest member that receives no messages.
     pub(crate) asleep: Option<usize>,
-    /// How many times each member may lose patience in an epoch.
+    /// Number of times that each member's timeout may end in an epoch.
     pub(crate) view_changes: u64,
 }
 
 impl Case {
-    /// Batches that a traitor may propose. The second for a sequence contradicts the first.
+    /// Batches that a traitor may propose. The second one for a sequence contradicts the first.
     pub(super) fn batches(&self) -> Vec<(u64, Batch)> {
         let batches = [(1, batch(1, 0)), (1, batch(2, 0)), (2, batch(3, 1)), (2, batch(2, 1))];
         let used = |(i, _): &(usize, _)| match self.leaves {
-            // At the end of an epoch the next sequence is what matters.
+            // With an end of the epoch, the next sequence is the interesting one.
             Some(_) => *i != 1,
             None => *i != 3,
         };
@@ -66,16 +69,17 @@ fn name(digest: BatchDigest) -> &'static str {
 pub(crate) struct Envelope {
     pub(super) from: usize,
     pub(super) to: usize,
-    /// For whose council it is signed.
+    /// Epoch of the council for which the message is signed.
     pub(super) epoch: Epoch,
     pub(super) message: Message,
 }
 
-/// Of what a member says one thing, and to whom: a vote for a slot, or a call for a view.
+/// Sender, recipient and slot of a vote, or view of a call. For each, a traitor chooses only one message.
 type Choice = (usize, usize, Epoch, View, Option<(Phase, Sequence)>);
 
 impl Envelope {
-    /// A traitor tells each member one thing on each occasion: a second is refused anyway.
+    /// Returns the choice that this message makes. A second message for the same choice would be refused
+    /// anyway.
     fn choice(&self) -> Option<Choice> {
         let (view, slot) = match &self.message {
             Message::PrePrepare(vote, _) | Message::Vote(vote) => {
@@ -88,7 +92,7 @@ impl Envelope {
         Some((self.from, self.to, self.epoch, view, slot))
     }
 
-    /// The view that its receiver must have begun to make anything of it.
+    /// View that the recipient must have begun to process the message.
     fn needs_view(&self) -> View {
         match &self.message {
             Message::PrePrepare(vote, _) | Message::Vote(vote) => vote.statement.view,
@@ -146,31 +150,49 @@ pub(super) fn fingerprint(value: &impl Hash) -> u64 {
     hasher.finish()
 }
 
-/// A replica and its hash.
+/// A replica with its hash.
 #[derive(Clone)]
 pub(super) struct Member {
     pub(super) replica: Arc<Replica>,
     pub(super) fingerprint: u64,
 }
 
-/// The honest replicas, what they decided, and the messages that may arrive.
+impl Member {
+    /// Returns the member after an input, with its output. Many worlds differ only in other members, so each
+    /// such step is computed once.
+    fn after(&self, elapsed: u64, input: Input) -> (Self, Ready) {
+        thread_local! {
+            static KNOWN: RefCell<HashMap<u64, (Member, Ready)>> = RefCell::default();
+        }
+        let step = fingerprint(&(self.fingerprint, elapsed, &input));
+        let compute = || {
+            let mut replica = Replica::clone(&self.replica);
+            replica.step(at(elapsed), input);
+            let ready = replica.take_ready();
+            (Self { fingerprint: fingerprint(&replica), replica: Arc::new(replica) }, ready)
+        };
+        KNOWN.with_borrow_mut(|known| known.entry(step).or_insert_with(compute).clone())
+    }
+}
+
+/// The honest replicas, their decisions, and the messages that may arrive.
 #[derive(Clone)]
 pub(crate) struct World {
     pub(super) case: Arc<Case>,
-    /// Of each epoch that can begin.
+    /// Councils of all epochs that can begin.
     pub(super) councils: Arc<[Council]>,
     pub(super) members: BTreeMap<usize, Member>,
     decided: BTreeMap<usize, BTreeMap<Sequence, (View, BatchDigest)>>,
     mail: BTreeMap<u64, Arc<Envelope>>,
-    /// What honest members said and traitors can use.
+    /// Messages of honest members that traitors can use.
     pub(super) heard: BTreeMap<u64, Arc<Envelope>>,
-    /// How much of that they have made use of.
+    /// Number of these messages that traitors have used.
     pub(super) armed: usize,
-    /// Occasions that traitors made use of.
+    /// Occasions that traitors have used.
     pub(super) used: BTreeSet<u64>,
-    /// Votes of honest members, to see that none has two.
+    /// Votes of honest members, to check that none votes twice.
     votes: BTreeMap<Choice, BatchDigest>,
-    /// An honest member stopped, or contradicted itself.
+    /// Set if an honest member halted or contradicted itself.
     pub(super) broken: Option<&'static str>,
 }
 
@@ -189,7 +211,7 @@ impl PartialEq for World {
     }
 }
 
-/// What can happen next.
+/// A possible next event.
 #[derive(Clone)]
 pub(crate) enum Step {
     Deliver(Arc<Envelope>),
@@ -216,7 +238,7 @@ impl World {
         let config = Config {
             max_in_flight: 2,
             max_batch_requests: 1,
-            // Nothing is said again: what is lost stays lost.
+            // Nothing is sent again: lost messages stay lost.
             status_interval: 1 << 40,
             ..Config::default()
         };
@@ -265,7 +287,7 @@ impl World {
         }
     }
 
-    /// An honest member has one vote for a slot, or it is convicted.
+    /// Checks that an honest member votes only once per slot. Otherwise it could be convicted.
     fn watch(&mut self, envelope: &Envelope) {
         let (Some(choice), Message::PrePrepare(vote, _) | Message::Vote(vote)) =
             (envelope.choice(), &envelope.message)
@@ -290,14 +312,12 @@ impl World {
     }
 
     fn step(&mut self, member: usize, elapsed: u64, input: Input) {
-        let Some(Member { replica, fingerprint: hash }) = self.members.get_mut(&member) else { return };
-        let replica = Arc::make_mut(replica);
-        // What an input makes a member say is signed for the council that it has before or after it.
-        let before = replica.council().epoch();
-        replica.step(at(elapsed), input);
-        let after = replica.council().epoch();
-        let ready = replica.take_ready();
-        *hash = fingerprint(replica);
+        let Some(state) = self.members.get_mut(&member) else { return };
+        // The resulting messages are signed for the council before or after the input.
+        let before = state.replica.council().epoch();
+        let (next, ready) = state.after(elapsed, input);
+        let after = next.replica.council().epoch();
+        *state = next;
         if ready.halt.is_some() {
             self.broken = Some("an honest member stopped");
         }
@@ -340,7 +360,7 @@ impl World {
         self.arm();
     }
 
-    /// Everything that can happen, whether it changes anything or not.
+    /// Returns all possible steps, including those without effect.
     pub(super) fn steps(&self) -> impl Iterator<Item = Step> + '_ {
         let is_ripe = |envelope: &&Arc<Envelope>| {
             let replica = &self.members[&envelope.to].replica;
@@ -370,7 +390,7 @@ impl World {
         world
     }
 
-    /// Takes, in this order, the first step that fits each description.
+    /// Takes the first matching step for each description, in this order.
     pub(crate) fn play(mut self, script: &[&str]) -> Self {
         for line in script {
             let step = self.steps().find(|step| step.to_string().starts_with(line));
@@ -379,7 +399,7 @@ impl World {
         self
     }
 
-    /// Takes all steps whose description has one of these lines in it, line by line, if there are any.
+    /// Takes all steps whose description contains one of these lines, line by line.
     pub(crate) fn play_all(mut self, lines: &[String]) -> Self {
         for line in lines {
             loop {
@@ -406,7 +426,7 @@ impl World {
         self.decided.values().flatten().any(|(_, (in_view, _))| *in_view == View(view))
     }
 
-    /// Checkpoints that honest members signed, with their signers.
+    /// Returns the Checkpoints signed by honest members, with their signers.
     pub(super) fn checkpoints(&self, epoch: Epoch) -> BTreeMap<Checkpoint, BTreeSet<ReplicaId>> {
         let mut found: BTreeMap<Checkpoint, BTreeSet<ReplicaId>> = BTreeMap::new();
         for envelope in self.heard.values().filter(|envelope| envelope.epoch == epoch) {

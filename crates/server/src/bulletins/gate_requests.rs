@@ -1,163 +1,222 @@
-//! What the node's owner asks of its gates, and what the thread that keeps them answers.
+//! Requests of the node's owner about gates, and the answers to them.
 
 use data_encoding::{BASE64, HEXLOWER};
 use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_gates::GateId;
-use jurat_member::{BulletinExchange, GateNote, GateState, GateView, NotDone, Outcome, Said};
+use jurat_member::{
+    BulletinExchange, GateNote, GateState, GateView, Incoming, NotDone, Outcome, Outgoing, Said,
+};
 use jurat_pbft::Now;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::Keeper;
 
-/// About how many bytes of what waits one answer has.
+/// Approximate size of the posts in one answer, in bytes.
 const READ_BYTES: usize = 256 << 10;
 
-/// What the owner asks. A gate is named by its name or the beginning of its id.
+/// A request about gates. A gate is identified by its name or the beginning of its id.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "snake_case", deny_unknown_fields)]
 pub enum GateRequest {
-    /// Make one.
+    /// Create a gate.
     Create {
-        /// Its name.
+        /// The gate's name.
         name: String,
     },
-    /// Show all, or one.
+    /// Show all gates, or a single one.
     List {
-        /// Which.
+        /// The gate to show; all if absent.
         #[serde(default)]
         gate: Option<String>,
     },
-    /// Add members of the council.
+    /// Add members of the council to a gate.
     Invite {
-        /// Which gate.
+        /// The gate.
         gate: String,
-        /// Their names.
+        /// Names of the new members.
         members: Vec<String>,
     },
-    /// Remove members.
+    /// Remove members from a gate.
     Remove {
-        /// Which gate.
+        /// The gate.
         gate: String,
-        /// Their names, or keys in hexadecimal.
+        /// Names of the members, or their keys in hexadecimal.
         members: Vec<String>,
     },
-    /// Renew this node's keys.
+    /// Renew this node's keys in a gate.
     Rotate {
-        /// Which gate.
+        /// The gate.
         gate: String,
     },
-    /// What became of a change that this node proposed.
+    /// Show the outcome of a change that this node proposed.
     Outcome {
-        /// Which gate.
+        /// The gate.
         gate: String,
-        /// The change, as the answer to the proposal named it.
+        /// The change's id, from the answer to the proposal.
         change: String,
     },
-    /// Say something.
+    /// Post to a gate.
     Post {
-        /// Which gate.
+        /// The gate.
         gate: String,
-        /// What, in base64.
+        /// The post's content, in base64.
         content: String,
+        /// The name, if it is a file.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        file: Option<String>,
+        /// The post that it answers: its id in hexadecimal, or the beginning of that.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        reply_to: Option<String>,
     },
-    /// Show what waits behind a number.
+    /// Show the posts and changes after a number.
     Read {
-        /// Which gate.
+        /// The gate.
         gate: String,
-        /// The last number that is known; 0 for none.
+        /// The last known number; 0 if there is none.
         after: u64,
     },
-    /// Erase what waits up to a number.
+    /// Mark posts as read, up to a number.
     HasRead {
-        /// Which gate.
+        /// The gate.
+        gate: String,
+        /// The number.
+        through: u64,
+    },
+    /// Erase posts, up to a number.
+    Erase {
+        /// The gate.
         gate: String,
         /// The number.
         through: u64,
     },
     /// Drop a gate.
     Forget {
-        /// Which gate.
+        /// The gate.
         gate: String,
     },
 }
 
-/// What the node answers.
+/// The answer to a request about gates.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum GateAnswer {
-    /// These gates, or the one that was made.
+    /// The requested gates, or the created one.
     Gates(Vec<GateJson>),
-    /// The change is proposed: the commitment that the log is to have.
+    /// The change was proposed. Contains the commitment that the log has to include.
     Proposed(String),
-    /// What became of it.
+    /// Outcome of the change.
     Outcome(OutcomeJson),
-    /// This waits.
+    /// The requested posts and changes.
     Notes(Vec<NoteJson>),
+    /// The post is on its way, and durable here.
+    Posted(PostedJson),
     /// It is done.
     Done,
 }
 
-/// What became of a change.
+/// A post of this node.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct PostedJson {
+    /// Names it, for all members alike, in hexadecimal.
+    pub id: String,
+}
+
+/// Outcome of a proposed change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum OutcomeJson {
-    /// It waits for the log.
+    /// The change waits for the log.
     Waits,
-    /// It counts.
+    /// The change is in effect.
     Counts,
-    /// Another one came first.
+    /// Another change was ordered first.
     Lost,
 }
 
 /// A gate.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct GateJson {
-    /// Its id, in hexadecimal.
+    /// The gate's id, in hexadecimal.
     pub id: String,
-    /// Its name.
+    /// The gate's name.
     pub name: String,
     /// `open`, `stopped` or `removed`.
     pub state: String,
-    /// Why it stopped.
+    /// Reason for which the gate stopped.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// The present epoch.
+    /// The current epoch.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub epoch: Option<u64>,
-    /// The names of its members, or their keys if they left the council.
+    /// Names of the members, or their keys if they left the council.
     pub members: Vec<String>,
-    /// How much waits for the reader.
+    /// Number of unread posts and changes.
     pub unread: usize,
-    /// Whether a change by this node waits for the log.
+    /// Number up to which the reader has read.
+    #[serde(default)]
+    pub read: u64,
+    /// True if a change by this node waits for the log.
     pub change_waits: bool,
-    /// Whether the log has a change that has not come to this node yet.
+    /// True if the log has a change that this node has not received yet.
     pub awaits_change: bool,
 }
 
-/// Something that waits.
+/// A post or a change in a gate.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct NoteJson {
-    /// Its number in this gate.
+    /// Number in this gate.
     pub number: u64,
-    /// When this node had it.
+    /// Names a post, for all members alike, in hexadecimal.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<String>,
+    /// Time at which this node received it.
     pub time: String,
-    /// In which epoch it was said, or which began.
+    /// Time at which a post was written, by its author's clock.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub written: Option<String>,
+    /// Epoch of a post, or the epoch that began with a change.
     pub epoch: u64,
     /// `post`, `change` or `joined`.
     pub kind: String,
-    /// Whose it is: a name, or a key if it left the council.
+    /// Name of the author, or the author's key if it left the council.
     pub from: String,
-    /// What a post says, in base64.
+    /// Content of a post, in base64.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub content: Option<String>,
-    /// Who was added.
+    /// The name, if a post is a file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file: Option<String>,
+    /// The id of the post that it answers, in hexadecimal.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reply_to: Option<String>,
+    /// Members that were added.
     #[serde(skip_serializing_if = "Vec::is_empty", default)]
     pub added: Vec<String>,
-    /// Who was removed.
+    /// Members that were removed.
     #[serde(skip_serializing_if = "Vec::is_empty", default)]
     pub removed: Vec<String>,
+}
+
+impl NoteJson {
+    /// Returns the time of arrival if it differs a lot from the time of writing, in either direction.
+    #[must_use]
+    pub fn arrived_late(&self) -> Option<&str> {
+        super::letters::are_far_apart(self.written.as_ref()?, &self.time).then_some(&self.time)
+    }
+}
+
+/// A post or a change, with its gate.
+#[derive(Debug, Serialize)]
+pub struct PlacedNoteJson<'a> {
+    /// The gate's id.
+    pub gate: &'a str,
+    /// The gate's name.
+    pub name: &'a str,
+    /// The post or change.
+    #[serde(flatten)]
+    pub note: &'a NoteJson,
 }
 
 impl Keeper {
@@ -180,7 +239,7 @@ impl Keeper {
             }
             GateRequest::Invite { gate, members } => {
                 let key = |name: &String| {
-                    self.key_of(name).ok_or_else(|| format!("{name} is no member of the council"))
+                    self.key_of(name).ok_or_else(|| format!("{name} is not a member of the council"))
                 };
                 let keys = members.iter().map(key).collect::<Result<Vec<_>, _>>()?;
                 proposed(exchange.invite(&find(exchange, &gate)?, &keys, now))?
@@ -193,7 +252,7 @@ impl Keeper {
                         self.name_of_member(key) == *name || HEXLOWER.encode(key.as_bytes()) == *name
                     };
                     let key = inside.iter().find(named_so).copied();
-                    key.ok_or_else(|| format!("{name} is no member of the gate"))
+                    key.ok_or_else(|| format!("{name} is not a member of the gate"))
                 };
                 let keys = members.iter().map(key).collect::<Result<Vec<_>, _>>()?;
                 proposed(exchange.remove(&gate, &keys, now))?
@@ -208,11 +267,15 @@ impl Keeper {
                     Outcome::Lost => OutcomeJson::Lost,
                 })
             }
-            GateRequest::Post { gate, content } => {
+            GateRequest::Post { gate, content, file, reply_to } => {
                 let content = BASE64.decode(content.as_bytes()).map(Zeroizing::new);
                 let content = content.map_err(|_| "the content is not base64".to_owned())?;
-                exchange.post_to_gate(&find(exchange, &gate)?, &content, now).map_err(text)?;
-                GateAnswer::Done
+                let gate = find(exchange, &gate)?;
+                let reply_to = reply_to.map(|post| exchange.gates().find_post(&gate, &post)).transpose();
+                let (file, reply_to) = (file.as_deref(), reply_to.map_err(text)?);
+                let message = Outgoing { content: &content, file, reply_to, ordered: false };
+                let id = exchange.post_message(&gate, &message, now).map_err(text)?.to_string();
+                GateAnswer::Posted(PostedJson { id })
             }
             GateRequest::Read { gate, after } => {
                 let notes = exchange.read_gate(&find(exchange, &gate)?, after, READ_BYTES).map_err(text)?;
@@ -220,6 +283,10 @@ impl Keeper {
             }
             GateRequest::HasRead { gate, through } => {
                 exchange.has_read(&find(exchange, &gate)?, through, now).map_err(text)?;
+                GateAnswer::Done
+            }
+            GateRequest::Erase { gate, through } => {
+                exchange.erase_posts(&find(exchange, &gate)?, through, now).map_err(text)?;
                 GateAnswer::Done
             }
             GateRequest::Forget { gate } => {
@@ -238,6 +305,7 @@ impl Keeper {
             epoch: None,
             members: Vec::new(),
             unread: view.unread,
+            read: view.read,
             change_waits: false,
             awaits_change: false,
         };
@@ -258,21 +326,34 @@ impl Keeper {
     }
 
     fn note(&self, number: u64, note: &GateNote) -> NoteJson {
-        let (kind, content, added, removed) = match &note.said {
-            Said::Post(content) => ("post", Some(BASE64.encode(content)), Vec::new(), Vec::new()),
-            Said::Change { added, removed } => ("change", None, self.names(added), self.names(removed)),
-            Said::Joined => ("joined", None, Vec::new(), Vec::new()),
-        };
-        NoteJson {
+        let mut json = NoteJson {
             number,
+            id: note.id.map(|id| id.to_string()),
             time: rfc3339_seconds(note.time.into()),
+            written: note.written.map(|written| rfc3339_seconds(written.second.into())),
             epoch: note.epoch,
-            kind: kind.into(),
+            kind: "post".into(),
             from: self.name_of_member(&note.by),
-            content,
-            added,
-            removed,
+            content: None,
+            file: None,
+            reply_to: None,
+            added: Vec::new(),
+            removed: Vec::new(),
+        };
+        match &note.said {
+            Said::Post(content) => {
+                let Incoming { content, file, reply_to } = Incoming::of(content);
+                json.content = Some(BASE64.encode(content));
+                json.file = file;
+                json.reply_to = reply_to.map(|id| id.to_string());
+            }
+            Said::Change { added, removed } => {
+                json.kind = "change".into();
+                (json.added, json.removed) = (self.names(added), self.names(removed));
+            }
+            Said::Joined => json.kind = "joined".into(),
         }
+        json
     }
 
     fn names(&self, keys: &[VerifyingKey]) -> Vec<String> {

@@ -1,16 +1,19 @@
-//! What only the node's owner may ask: a Unix socket in a directory that nobody else can enter.
+//! The interface for the node's owner: a Unix socket in a directory that nobody else can enter.
 //!
-//! A request is one line of JSON, and so is its answer. Letters cross this socket readable, and
-//! nothing else.
+//! A request is one line of JSON, and so is its answer. Scripts may speak HTTP instead
+//! ([`super::owner_http`]). This socket is the only one over which letters pass in plain text.
 
 use std::{
+    fs::Permissions,
     io,
-    os::unix::fs::DirBuilderExt as _,
+    os::unix::fs::{DirBuilderExt as _, PermissionsExt as _},
     path::{Path, PathBuf},
+    pin::pin,
     sync::Arc,
     time::Duration,
 };
 
+use jurat_member::MAX_MESSAGE_BYTES;
 use serde::{Deserialize, Serialize};
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
@@ -21,112 +24,164 @@ use tokio::{
 };
 use tracing::{debug, warn};
 
-use super::{Bulletins, GateAnswer, GateRequest};
+use super::{Bulletins, GateAnswer, GateRequest, LetterJson, SentJson, owner_http};
+use crate::http::private_metrics;
 
-/// Connections at one time.
-const AT_ONCE: usize = 8;
-/// How long one may last.
+/// Maximum number of open connections, including those of readers that wait for messages.
+pub(super) const AT_ONCE: usize = 32;
+/// Number of connections beyond the limit that are told why they are refused.
+const SPARE: usize = 32;
+/// The reason for refusing a connection.
+pub(super) const TOO_MANY: &str =
+    "too many commands and scripts are connected to this node: end some, or try again";
+/// The reason for refusing a request while the node stops.
+const STOPPING: &str = "the node stops";
+/// Interval at which a command is told that its request is still under way.
+const STILL_BUSY: Duration = Duration::from_secs(2);
+/// Maximum time for reading a request, and for writing its answer.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// The longest request: a letter of the largest size in base64, and what is around it.
-const MAX_REQUEST: u64 = 128 * 1024;
+/// Maximum size of a request in bytes: a message of the largest size in base64, and the JSON around it.
+const MAX_REQUEST: u64 = (MAX_MESSAGE_BYTES / 3 * 4 + 128 * 1024) as u64;
+/// Interval at which waiting readers are told to look again. A letter with a commitment is shown once the log
+/// has it, and nothing notifies this socket of that.
+const LOOK_AGAIN: Duration = Duration::from_secs(5);
 
-/// What the owner asks.
+/// A request of the node's owner.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "snake_case", deny_unknown_fields)]
 pub enum OwnerRequest {
-    /// Send a letter.
+    /// Send a message.
     Send {
-        /// The member's name.
+        /// Name of the recipient; empty for the sender of the message to which this one replies.
+        #[serde(default)]
         to: String,
-        /// What it says, in base64.
+        /// The content, in base64.
         content: String,
-        /// Whether the council orders it.
+        /// True if the council has to order a commitment to the message.
         #[serde(default)]
         ordered: bool,
+        /// Name of the file, if the content is one.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        file: Option<String>,
+        /// Id of the message to which this one replies, in hexadecimal. It may be abbreviated.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        reply_to: Option<String>,
     },
-    /// Show the letters that wait here.
+    /// Answer somebody who wrote from outside the network.
+    Answer {
+        /// The message's id, which may be abbreviated, or the key that signed it, in hexadecimal.
+        to: String,
+        /// Content of the answer, in base64.
+        content: String,
+        /// The name, if it is a file.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        file: Option<String>,
+    },
+    /// List the messages that this node sent, with their states.
+    Sent,
+    /// Report whenever there may be news, until the connection ends.
+    Watch,
+    /// Show the unread letters.
     Inbox,
-    /// Erase one of them.
-    Forget {
-        /// Its id, in hexadecimal.
+    /// List all letters, read or not, without their content.
+    Letters,
+    /// Show one letter.
+    Letter {
+        /// The letter's id in hexadecimal, which may be abbreviated.
         id: String,
     },
-    /// Something about gates.
+    /// Mark a letter as read.
+    HasRead {
+        /// The letter's id, in hexadecimal.
+        id: String,
+    },
+    /// Erase a letter.
+    Forget {
+        /// The letter's id, in hexadecimal.
+        id: String,
+    },
+    /// Erase letters, read or not.
+    Erase {
+        /// The letters' ids, in hexadecimal.
+        ids: Vec<String>,
+    },
+    /// Make a request about gates.
     Gate {
-        /// What.
+        /// The request.
         request: GateRequest,
     },
+    /// Show the metrics of messages and gates.
+    Metrics,
+    /// Show how long read messages and posts are kept.
+    ReadLife,
 }
 
-/// What the node answers.
+impl OwnerRequest {
+    /// Returns true if success means that something can't be recovered from the disk any more.
+    pub(super) const fn erases(&self, reading_erases: bool) -> bool {
+        if matches!(self, Self::HasRead { .. } | Self::Gate { request: GateRequest::HasRead { .. } }) {
+            return reading_erases;
+        }
+        matches!(
+            self,
+            Self::Forget { .. }
+                | Self::Erase { .. }
+                | Self::Gate { request: GateRequest::Erase { .. } | GateRequest::Forget { .. } }
+        )
+    }
+}
+
+impl OwnerAnswer {
+    /// Returns the reason if the node did not look at the request, so that it may succeed later.
+    #[must_use]
+    pub fn unavailable(&self) -> Option<&str> {
+        let Self::Refused(reason) = self else { return None };
+        [TOO_MANY, STOPPING].into_iter().find(|known| known == reason)
+    }
+}
+
+/// The answer to a request of the node's owner.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum OwnerAnswer {
-    /// The letter is on its way, and durable here.
+    /// The message is on its way, and is stored durably on this node.
     Sent(SentJson),
-    /// These letters wait.
+    /// The messages that this node sent, oldest first.
+    SentMessages(Vec<SentJson>),
+    /// There may be news.
+    Changed,
+    /// The requested letters, in the order of their times.
     Letters(Vec<LetterJson>),
-    /// It is erased; `false` if there was none.
+    /// The requested letter.
+    Letter(LetterJson),
+    /// The letter is marked as read; `false` if it already was, or does not exist.
+    Read(bool),
+    /// The letter was erased; `false` if it does not exist.
     Forgotten(bool),
-    /// What is answered about gates.
+    /// The request succeeded.
+    Done,
+    /// The answer to a request about gates.
     Gate(GateAnswer),
-    /// It is not done, for this reason.
+    /// The metrics, in the form of `GET /metrics`.
+    Metrics(String),
+    /// Time for which read messages and posts are kept, in seconds.
+    ReadLife(u32),
+    /// The request was refused, for this reason.
     Refused(String),
 }
 
-/// A letter on its way.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct SentJson {
-    /// Names it, in hexadecimal.
-    pub id: String,
-    /// The recipient's name.
-    pub to: String,
-    /// When it was sent.
-    pub time: String,
-    /// The leaf hash of its commitment, if the council orders it, in hexadecimal.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub commitment: Option<String>,
-}
-
-/// A letter that waits for its reader.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct LetterJson {
-    /// Names it, in hexadecimal.
-    pub id: String,
-    /// The sender's name, or its key if it is no member, or not any more.
-    pub from: String,
-    /// Whether it came from anybody, who need not be a member.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub from_anybody: bool,
-    /// When it was sent.
-    pub time: String,
-    /// What it says, in base64.
-    pub content: String,
-    /// Where the log has its commitment, if the council has ordered it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub ordered: Option<OrderedJson>,
-}
-
-/// An entry of the log.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct OrderedJson {
-    /// Where it is.
-    pub index: u64,
-    /// Its leaf hash, in hexadecimal.
-    pub leaf_hash: String,
-}
-
-/// Where the owner's socket is.
+/// Returns the path of the owner's socket.
 pub fn socket(data: &Path) -> PathBuf {
     private_dir(data).join("socket")
 }
 
-/// The directory that only the node's owner can enter.
+/// Returns the directory that only the node's owner can enter.
 pub(super) fn private_dir(data: &Path) -> PathBuf {
     data.join("owner")
 }
 
-/// Listens for the owner. The data directory is locked, so what is there was left by a crash.
+/// Listens for the owner. An existing socket was left by a crash and can be removed, since the data directory
+/// is locked.
 pub(crate) fn listen(data: &Path) -> io::Result<UnixListener> {
     make_private_dir(&private_dir(data))?;
     let path = socket(data);
@@ -136,12 +191,22 @@ pub(crate) fn listen(data: &Path) -> io::Result<UnixListener> {
     }
 }
 
-/// Makes a directory that nobody else can enter.
+/// Creates a directory that nobody else can enter, or closes an existing one: a copy may have lost its mode.
 pub(super) fn make_private_dir(path: &Path) -> io::Result<()> {
-    std::fs::DirBuilder::new().recursive(true).mode(0o700).create(path)
+    std::fs::DirBuilder::new().recursive(true).mode(0o700).create(path)?;
+    let mode = std::fs::metadata(path)?.permissions().mode();
+    if mode & 0o077 != 0 {
+        std::fs::set_permissions(path, Permissions::from_mode(mode & 0o700))?;
+    }
+    Ok(())
 }
 
-/// Answers the owner until `stop` changes; then the socket goes.
+/// Restricts access to a file to its owner, whoever could read it before.
+pub(super) fn make_private_file(path: &Path) -> io::Result<()> {
+    std::fs::set_permissions(path, Permissions::from_mode(0o600))
+}
+
+/// Answers the owner until `stop` changes, and then removes the socket.
 pub(crate) async fn serve(
     listener: UnixListener,
     bulletins: Arc<Bulletins>,
@@ -155,27 +220,26 @@ pub(crate) async fn serve(
             _ = stop.changed() => break,
             Some(_) = tasks.join_next() => continue,
         };
-        match (accepted, permits.clone().try_acquire_owned()) {
-            (Ok((stream, _)), Ok(permit)) => {
-                let bulletins = bulletins.clone();
+        match accepted {
+            Ok(_) if tasks.len() >= AT_ONCE + SPARE && permits.available_permits() == 0 => {}
+            Ok((stream, _)) => {
+                let permit = permits.clone().try_acquire_owned().ok();
+                let bulletins = permit.is_some().then(|| bulletins.clone());
                 tasks.spawn(async move {
                     let _permit = permit;
-                    match timeout(PATIENCE, answer(stream, &bulletins)).await {
-                        Ok(Err(error)) => debug!(%error, "the owner's connection"),
-                        Err(_) => debug!("the owner's connection was too slow"),
-                        Ok(Ok(())) => {}
+                    if let Err(error) = answer(stream, bulletins).await {
+                        debug!(%error, "the owner's connection");
                     }
                 });
             }
-            (Ok(_), Err(_)) => {}
-            (Err(error), _) => {
+            Err(error) => {
                 warn!(%error, "can't accept the owner's connections");
                 sleep(Duration::from_millis(100)).await;
             }
         }
     }
     tasks.shutdown().await;
-    // Nobody answers there any more.
+    // The socket is no longer served.
     if let Some(path) = listener.local_addr().ok().as_ref().and_then(|address| address.as_pathname())
         && let Err(error) = std::fs::remove_file(path)
     {
@@ -183,15 +247,80 @@ pub(crate) async fn serve(
     }
 }
 
-async fn answer(mut stream: UnixStream, bulletins: &Bulletins) -> io::Result<()> {
-    let (read, mut write) = stream.split();
+/// Serves one connection. Without `bulletins` it is beyond the limit, and its request is refused.
+async fn answer(stream: UnixStream, bulletins: Option<Arc<Bulletins>>) -> io::Result<()> {
+    let mut stream = BufReader::new(stream);
+    let first = timeout(PATIENCE, stream.fill_buf()).await??.first().copied();
+    // HTTP methods begin with a capital letter, and JSON never does.
+    if first.is_some_and(|first| first.is_ascii_uppercase()) {
+        return owner_http::serve(stream, bulletins).await;
+    }
     let mut line = String::new();
-    BufReader::new(read.take(MAX_REQUEST)).read_line(&mut line).await?;
-    let answer = match serde_json::from_str(&line) {
-        Ok(request) => bulletins.owner_asks(request).await,
-        Err(error) => OwnerAnswer::Refused(format!("not a request: {error}")),
+    timeout(PATIENCE, (&mut stream).take(MAX_REQUEST).read_line(&mut line)).await??;
+    let Some(bulletins) = bulletins else {
+        return write(&mut stream, &OwnerAnswer::Refused(TOO_MANY.into())).await;
     };
-    let mut answer = serde_json::to_vec(&answer)?;
+    match serde_json::from_str(&line) {
+        Ok(OwnerRequest::Watch) => {
+            let mut changes = bulletins.changes();
+            loop {
+                timeout(PATIENCE, write(&mut stream, &OwnerAnswer::Changed)).await??;
+                let _ = timeout(LOOK_AGAIN, changes.changed()).await;
+            }
+        }
+        Ok(request) => {
+            let answer = keep_alive(&mut stream, STILL_BUSY, bulletins.owner_asks(request)).await?;
+            let answer = answer.unwrap_or_else(|| OwnerAnswer::Refused(STOPPING.into()));
+            timeout(PATIENCE, write(&mut stream, &answer)).await?
+        }
+        Err(error) => write(&mut stream, &OwnerAnswer::Refused(format!("not a request: {error}"))).await,
+    }
+}
+
+/// Waits for the result of a request, however long that takes, since a queued request can't be withdrawn. Meanwhile
+/// blanks, which JSON ignores, tell the command that the node is alive.
+async fn keep_alive<T>(
+    stream: &mut BufReader<UnixStream>,
+    interval: Duration,
+    work: impl Future<Output = T>,
+) -> io::Result<T> {
+    let mut work = pin!(work);
+    loop {
+        match timeout(interval, &mut work).await {
+            Ok(result) => return Ok(result),
+            Err(_) => stream.write_all(b" ").await?,
+        }
+    }
+}
+
+async fn write(stream: &mut BufReader<UnixStream>, answer: &OwnerAnswer) -> io::Result<()> {
+    let mut answer = serde_json::to_vec(answer)?;
     answer.push(b'\n');
-    write.write_all(&answer).await
+    stream.write_all(&answer).await
+}
+
+/// Returns the metrics. Waits while bulletins are stored, so this doesn't run on a thread that serves
+/// sockets.
+pub(super) async fn metrics(bulletins: Arc<Bulletins>) -> OwnerAnswer {
+    let read = tokio::task::spawn_blocking(move || private_metrics(bulletins));
+    match read.await {
+        Ok(Ok(text)) => OwnerAnswer::Metrics(text),
+        Ok(Err(error)) => OwnerAnswer::Refused(error.to_string()),
+        Err(error) => OwnerAnswer::Refused(error.to_string()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_command_hears_from_the_node_until_its_request_is_done() {
+        let (node, mut command) = UnixStream::pair().unwrap();
+        let mut heard = [0; 3];
+        // The work ends only after three signs of life.
+        let work = command.read_exact(&mut heard);
+        keep_alive(&mut BufReader::new(node), Duration::from_millis(1), work).await.unwrap().unwrap();
+        assert_eq!(&heard, b"   ");
+    }
 }

@@ -1,18 +1,17 @@
-//! What the thread that keeps the bulletins does for the node's owner.
+//! Handling of the owner's requests on the thread that keeps the bulletins.
 
-use data_encoding::{BASE64, HEXLOWER};
-use jurat_client::time::rfc3339_seconds;
-use jurat_crypto::{Digest, SealingKey, VerifyingKey};
-use jurat_log::{Entry, PrivateCommitment};
-use jurat_member::{BulletinExchange, StorageKey, Writer};
+use data_encoding::HEXLOWER;
+use jurat_client::key_file;
+use jurat_crypto::{Digest, ParseDigestError, SealingKey, VerifyingKey};
+use jurat_member::{BulletinExchange, INBOX_LIFE};
 use jurat_pbft::Now;
 use tracing::warn;
 use zeroize::Zeroizing;
 
-use super::{
-    Keeper, LetterJson, OwnerAnswer, OwnerRequest, SentJson, owner::OrderedJson, seconds,
-    secret_files::SecretFiles,
-};
+use super::{Keeper, OwnerAnswer, OwnerRequest, answers::answer_writer, letters::ToSend, seconds};
+
+/// Delay before trying again to erase a secret, in seconds.
+const ERASE_AGAIN: u32 = 60;
 
 impl Keeper {
     pub(super) fn answer_owner(
@@ -21,86 +20,78 @@ impl Keeper {
         exchange: &mut BulletinExchange,
         now: Now,
     ) -> OwnerAnswer {
-        let refused = |reason: &dyn std::fmt::Display| OwnerAnswer::Refused(reason.to_string());
-        match request {
-            OwnerRequest::Send { to, content, ordered } => {
-                let Ok(content) = BASE64.decode(content.as_bytes()).map(Zeroizing::new) else {
-                    return refused(&"the content is not base64");
-                };
-                let Some(key) = self.key_of(&to) else {
-                    return refused(&format!("{to} is no member of the council"));
-                };
-                match exchange.send_letter(&key, &content, ordered, now) {
-                    Ok(sent) => OwnerAnswer::Sent(SentJson {
-                        id: sent.id.to_string(),
-                        to,
-                        time: rfc3339_seconds(seconds(now).into()),
-                        commitment: sent.order.as_ref().map(leaf_hash),
-                    }),
-                    Err(error) => refused(&error),
-                }
+        let answered = match request {
+            OwnerRequest::Send { to, content, ordered, file, reply_to } => {
+                let message = ToSend { to, content, ordered, file, reply_to };
+                self.send_message(exchange, message, now).map(OwnerAnswer::Sent)
             }
-            OwnerRequest::Inbox => {
-                let letters = match exchange.mail().inbox(|private| self.commitments.place_of(private)) {
-                    Ok(letters) => letters,
-                    Err(error) => return refused(&error),
-                };
-                let letters = letters.into_iter().filter_map(|letter| {
-                    let opened = letter.opened.ok()?;
-                    Some(LetterJson {
-                        id: letter.id.to_string(),
-                        from: match letter.writer {
-                            Writer::Member => self.name_of_member(&letter.from),
-                            Writer::Anybody => HEXLOWER.encode(letter.from.as_bytes()),
-                        },
-                        from_anybody: letter.writer == Writer::Anybody,
-                        time: rfc3339_seconds(letter.time.into()),
-                        content: BASE64.encode(&opened.letter.content),
-                        ordered: letter.ordered.map(|(order, index)| OrderedJson {
-                            index: index.value(),
-                            leaf_hash: leaf_hash(&order),
-                        }),
-                    })
-                });
-                OwnerAnswer::Letters(letters.collect())
+            OwnerRequest::Answer { to, content, file } => {
+                answer_writer(&to, (&content, file.as_deref()), exchange, now).map(OwnerAnswer::Sent)
             }
-            OwnerRequest::Forget { id } => match id.parse::<Digest>() {
-                Ok(id) => OwnerAnswer::Forgotten(exchange.forget_letter(&id)),
-                Err(error) => refused(&error),
-            },
-            OwnerRequest::Gate { request } => self
-                .answer_about_gates(request, exchange, now)
-                .map_or_else(OwnerAnswer::Refused, OwnerAnswer::Gate),
-        }
+            // Metrics are read on the thread that requests them.
+            OwnerRequest::Metrics => Err("metrics are not this thread's".into()),
+            OwnerRequest::ReadLife => Ok(OwnerAnswer::ReadLife(exchange.mail().read_life())),
+            OwnerRequest::Sent => Ok(OwnerAnswer::SentMessages(self.sent_messages(exchange, now))),
+            // The connection subscribes to changes itself.
+            OwnerRequest::Watch => Ok(OwnerAnswer::Changed),
+            OwnerRequest::Inbox => self.unread_letters(exchange).map(OwnerAnswer::Letters),
+            OwnerRequest::Letters => self.letters(exchange).map(OwnerAnswer::Letters),
+            OwnerRequest::Letter { id } => self.letter(exchange, &id).map(OwnerAnswer::Letter),
+            OwnerRequest::HasRead { id } => {
+                digest(&id).map(|id| OwnerAnswer::Read(exchange.has_read_letter(&id, now)))
+            }
+            OwnerRequest::Forget { id } => {
+                digest(&id).map(|id| OwnerAnswer::Forgotten(exchange.forget_letter(&id)))
+            }
+            OwnerRequest::Erase { ids } => {
+                let ids: Result<Vec<Digest>, String> = ids.iter().map(|id| digest(id)).collect();
+                ids.map(|ids| {
+                    for id in &ids {
+                        exchange.forget_letter(id);
+                    }
+                    OwnerAnswer::Done
+                })
+            }
+            OwnerRequest::Gate { request } => {
+                self.answer_about_gates(request, exchange, now).map(OwnerAnswer::Gate)
+            }
+        };
+        answered.unwrap_or_else(OwnerAnswer::Refused)
     }
 
-    /// Publishes a new prekey if it is time. Its secret is stored first: whoever seals to it can count on
-    /// it.
+    /// Publishes a new prekey if it is time. Its secret is stored first, so that letters sealed to it can be
+    /// opened even after a crash.
     pub(super) fn publish_prekey(&self, exchange: &mut BulletinExchange, now: Now) {
         let Some(until) = exchange.wants_prekey(now) else { return };
         let mut bytes = Zeroizing::new([0; 32]);
-        rand::fill(&mut bytes[..]);
+        if let Err(error) = key_file::fill(&mut *bytes) {
+            warn!(%error, "there is no entropy for a new prekey; this is tried again");
+            return;
+        }
         let secret = SealingKey::from_bytes(&bytes);
         match self.prekeys.keep(until, &bytes) {
             Ok(()) => exchange.publish_prekey(secret, now),
-            // Members go on with the last one; the next wake tries again.
+            // Members continue to use the last prekey. The next wake-up tries again.
             Err(error) => warn!(%error, "a prekey can't be stored"),
         }
     }
 
-    /// Seals what is stored of gates with a new key if it is time; gives its number. The key is stored
-    /// first. Once all is durable that it seals, the former ones are to be erased.
-    pub(super) fn renew_storage_key(&self, exchange: &mut BulletinExchange, now: Now) -> Option<u32> {
-        let number = exchange.wants_storage_key(now)?;
-        match new_storage_key(&self.storage_keys, number) {
-            Ok(key) => exchange.use_storage_key(key),
-            // The last one goes on; the next wake tries again.
-            Err(error) => {
-                warn!(%error, "a storage key can't be stored");
-                return None;
-            }
+    /// Erases the secrets of prekeys to which nothing can arrive any more, as soon as they are due.
+    pub(super) fn erase_prekeys(&mut self, now: Now) {
+        let now = seconds(now);
+        if now < self.prekey_due {
+            return;
         }
-        Some(number)
+        // Members may hand in letters for this long after they sealed them, even in the prekey's last moment.
+        let end = |until: u32| until.saturating_add(INBOX_LIFE);
+        self.prekey_due = match self.prekeys.erase_unneeded(|until| end(until) >= now) {
+            // A prekey that is published later is due later.
+            Ok(first) => first.map_or(now, end).saturating_add(1),
+            Err(error) => {
+                warn!(%error, "the secret of a former prekey can't be erased; this is tried again");
+                now.saturating_add(ERASE_AGAIN)
+            }
+        };
     }
 
     pub(super) fn key_of(&self, name: &str) -> Option<VerifyingKey> {
@@ -121,15 +112,14 @@ impl Keeper {
     }
 }
 
-/// A new key for what is stored of gates, itself stored.
-pub(super) fn new_storage_key(files: &SecretFiles, number: u32) -> std::io::Result<StorageKey> {
-    let mut key = Zeroizing::new([0; 32]);
-    rand::fill(&mut key[..]);
-    files.keep(number, &key)?;
-    Ok(StorageKey { number, key })
+/// Returns the answer to a request to erase, if the key of the erased items is still on the disk.
+pub(super) fn not_erased(error: &std::io::Error) -> OwnerAnswer {
+    OwnerAnswer::Refused(format!(
+        "removed, but still recoverable from the disk: can't replace the key in data/owner/storage-keys: {error}; \
+         the node keeps trying"
+    ))
 }
 
-/// The leaf hash of a commitment's entry, in hexadecimal: the name of its receipt.
-fn leaf_hash(order: &PrivateCommitment) -> String {
-    Entry::PrivateCommitment(*order).leaf_hash().to_string()
+fn digest(id: &str) -> Result<Digest, String> {
+    id.parse().map_err(|error: ParseDigestError| error.to_string())
 }

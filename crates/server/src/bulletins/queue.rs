@@ -1,8 +1,8 @@
-//! What waits for the thread that keeps the bulletins.
+//! Jobs for the thread that keeps the bulletins.
 //!
-//! Each member has a queue of its own, and so have those who post: a flood of one keeps none of the
-//! others waiting. What a full queue does not take is counted; spreading and reconciliation bring it
-//! again.
+//! Each member has a queue of its own, and so do posters, so that a flood from one does not delay the others.
+//! A full queue drops new jobs and counts them. Dropped bulletins arrive again by spreading and
+//! reconciliation.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -22,29 +22,30 @@ use super::{
     streams::{LastSeen, StreamQueue},
 };
 
-/// Messages of one member, and their bytes, that may wait.
+/// Maximum number of a member's waiting messages, and their total size in bytes.
 const MEMBER_MESSAGES: usize = 2_048;
 const MEMBER_BYTES: usize = 8 << 20;
-/// Postings and messages that may wait.
+/// Maximum number of waiting postings and messages from strangers.
 const POSTS: usize = 1_024;
-/// How many of each queue are taken at once, to share one sync of the disk.
+/// Maximum number of jobs taken from each queue at once. They share one sync of the disk.
 const AT_ONCE: usize = 64;
 
-/// Something that waits.
+/// A waiting job.
 pub(super) enum Job {
-    /// Somebody posts, in whom this node has so much trust, 0 to 10 000.
+    /// Check and store a posting. The number is this node's trust in the sender, 0 to 10 000.
     Post(Vec<u8>, u16, oneshot::Sender<Result<BulletinKey, Refusal>>),
-    /// Somebody writes to this node.
+    /// Accept a message from a stranger.
     Message(Vec<u8>, oneshot::Sender<Result<Digest, NotReceived>>),
-    /// A member said something, in so many bytes.
+    /// Handle a member's message of this many bytes.
     Heard(ReplicaId, BulletinMessage, usize),
-    /// There is a link to a member now, or none any more.
+    /// Note that the link to a member was established (true) or lost (false).
     Linked(ReplicaId, bool),
-    /// Somebody at an address wants to hear of topics, and may have seen some before. None if too many do.
+    /// Open a stream of topics for a reader at an address, after the bulletin seen last. The answer is `None`
+    /// if there are too many streams.
     Subscribe(Vec<TopicId>, IpAddr, Option<LastSeen>, oneshot::Sender<Option<Arc<StreamQueue>>>),
-    /// And no more.
+    /// Close a stream.
     Unsubscribe(u64),
-    /// The node's owner asks.
+    /// Answer the node's owner.
     Owner(OwnerRequest, oneshot::Sender<OwnerAnswer>),
 }
 
@@ -58,7 +59,7 @@ pub(super) struct Queue {
 struct State {
     posts: VecDeque<Job>,
     members: BTreeMap<ReplicaId, Waiting>,
-    /// Subscriptions and what the owner asks, of which there are a bounded number.
+    /// Subscriptions and requests of the owner. Their number is limited elsewhere.
     others: VecDeque<Job>,
     stopped: bool,
     dropped: u64,
@@ -71,7 +72,7 @@ struct Waiting {
 }
 
 impl Queue {
-    /// Adds a job; `false` if there is no room, or nothing is taken any more.
+    /// Adds a job. Returns false if the queue is full or stopped.
     pub(super) fn push(&self, job: Job) -> bool {
         let mut state = self.state();
         if state.stopped {
@@ -97,7 +98,7 @@ impl Queue {
         true
     }
 
-    /// The next jobs, as soon as there are any; none at the deadline. `None` after the stop.
+    /// Waits for the next jobs. Returns no jobs at the deadline, and `None` after the stop.
     pub(super) fn take(&self, deadline: Instant) -> Option<Vec<Job>> {
         let mut state = self.state();
         loop {
@@ -113,7 +114,7 @@ impl Queue {
         }
     }
 
-    /// Nothing is taken any more; what waits is dropped, and who waits for it is told.
+    /// Stops the queue. Waiting jobs are dropped, which notifies their senders.
     pub(super) fn stop(&self) {
         let mut state = self.state();
         *state = State { stopped: true, dropped: state.dropped, ..State::default() };
@@ -121,7 +122,7 @@ impl Queue {
         self.changed.notify_all();
     }
 
-    /// Messages of members that found no room.
+    /// Returns the number of members' messages that were dropped because the queue was full.
     pub(super) fn dropped(&self) -> u64 {
         self.state().dropped
     }
@@ -173,7 +174,7 @@ mod tests {
         let posts: Vec<_> =
             (0..=POSTS).map(|_| queue.push(Job::Post(vec![], 0, oneshot::channel().0))).collect();
         assert_eq!(posts.iter().filter(|taken| !**taken).count(), 1);
-        // Each has its share of what is taken at once.
+        // Each queue has its share of the jobs taken at once.
         assert_eq!(queue.take(Instant::now()).unwrap().len(), AT_ONCE + 1 + AT_ONCE);
         assert!(queue.push(heard(2, 1)));
     }

@@ -1,4 +1,4 @@
-//! What the exchange stores, as rows of the store.
+//! Conversion of the exchange's records to rows of the store.
 
 use jurat_bulletin::BulletinKey;
 use jurat_crypto::Digest;
@@ -6,7 +6,7 @@ use jurat_gates::GateId;
 use jurat_member::{BulletinEffects, GateRow, MailRow};
 use jurat_store::{BulletinChanges, MailName, PostingName};
 
-/// All that is to be stored and removed.
+/// Returns all rows to store and remove.
 pub(super) fn changes(effects: &BulletinEffects) -> BulletinChanges<'_> {
     let mail = effects.mail.iter().map(|(row, value)| (mail_name_of(row), value.as_deref()));
     let gates = effects.gates.iter().map(|(row, value)| (gate_name_of(row), value.as_deref()));
@@ -24,6 +24,10 @@ fn mail_name_of(row: &MailRow) -> MailName {
         MailRow::Prekey(owner) => (3, owner),
         MailRow::Message(id) => (9, id.as_bytes()),
         MailRow::Received(id) => (10, id.as_bytes()),
+        MailRow::Kept(id) => (11, id.as_bytes()),
+        MailRow::Read(id) => (12, id.as_bytes()),
+        MailRow::Sent(id) => (13, id.as_bytes()),
+        MailRow::Understands(member) => (14, member),
     };
     let mut name = [kind; 33];
     name[1..].copy_from_slice(bytes);
@@ -37,19 +41,20 @@ fn gate_name_of(row: &GateRow) -> MailName {
         GateRow::Note(id) => (6, id.as_bytes()),
         GateRow::OwnPackages => (7, &[0; 32]),
         GateRow::MemberPackages(owner) => (8, owner),
+        GateRow::Read(id) => (15, id.0.as_bytes()),
     };
     let mut name = [kind; 33];
     name[1..].copy_from_slice(bytes);
     name
 }
 
-/// What a row of the store is of.
+/// The kind of a stored row.
 pub(super) enum Row {
     Mail(MailRow),
     Gate(GateRow),
 }
 
-/// What a name in the store is of; nothing that is known here, if a later version made it.
+/// Parses a row's name. Returns `None` for names of unknown kinds, which a later version may have written.
 pub(super) fn row_of(name: &MailName) -> Option<Row> {
     let (kind, bytes) = (name[0], name.last_chunk::<32>()?);
     let digest = Digest::from_bytes(*bytes);
@@ -64,11 +69,16 @@ pub(super) fn row_of(name: &MailName) -> Option<Row> {
         8 => Row::Gate(GateRow::MemberPackages(*bytes)),
         9 => Row::Mail(MailRow::Message(digest)),
         10 => Row::Mail(MailRow::Received(digest)),
+        11 => Row::Mail(MailRow::Kept(digest)),
+        12 => Row::Mail(MailRow::Read(digest)),
+        13 => Row::Mail(MailRow::Sent(digest)),
+        14 => Row::Mail(MailRow::Understands(*bytes)),
+        15 => Row::Gate(GateRow::Read(GateId(digest))),
         _ => return None,
     })
 }
 
-/// The name of a posting.
+/// Returns the name of a posting's row.
 pub(super) fn name_of(key: &BulletinKey) -> PostingName {
     let mut name = [0; 68];
     name[..32].copy_from_slice(key.topic.0.as_bytes());

@@ -1,7 +1,8 @@
-//! Secrets of 32 bytes on disk: a file for each, named by a number, erased when its time is over.
+//! Secrets of 32 bytes on disk. Each is in a file of its own, named by a number, and erased when it is no
+//! longer needed.
 //!
-//! A file system may keep older copies of a block; what was overwritten here is out of reach of
-//! whoever reads files, not of whoever reads the disk.
+//! A file system may keep older copies of a block. An overwritten secret is out of reach for somebody who
+//! reads files, but not for somebody who reads the disk itself.
 
 use std::{
     fs::{self, File, OpenOptions},
@@ -14,19 +15,19 @@ use zeroize::Zeroizing;
 
 use super::owner::make_private_dir;
 
-/// A directory of secrets, which says nothing but their numbers.
+/// A directory of secrets. The names of its files reveal nothing but their numbers.
 #[derive(Debug)]
 pub(super) struct SecretFiles(PathBuf);
 
 impl SecretFiles {
-    /// The secrets in a directory that only the owner can enter.
+    /// Opens a directory of secrets, which only the owner can enter, and creates it if necessary.
     pub(super) fn open(private: &Path, name: &str) -> io::Result<Self> {
         let dir = private.join(name);
         make_private_dir(&dir)?;
         Ok(Self(dir))
     }
 
-    /// The secrets that are still needed, by number. The others are erased.
+    /// Reads the secrets that are still needed, by number. Erases the others.
     pub(super) fn read(
         &self,
         is_needed: impl Fn(u32) -> bool,
@@ -38,7 +39,7 @@ impl SecretFiles {
             let bytes = Zeroizing::new(fs::read(&path)?);
             match (number, <[u8; 32]>::try_from(&**bytes)) {
                 (Some(number), Ok(secret)) if is_needed(number) => secrets.push((number, secret.into())),
-                // Over, or cut short by a crash before it was ever used.
+                // The secret is no longer needed, or a crash interrupted its writing before it was used.
                 _ => erase(&path)?,
             }
         }
@@ -46,17 +47,30 @@ impl SecretFiles {
         Ok(secrets)
     }
 
-    /// Keeps a secret, durably.
+    /// Erases the secrets that are no longer needed. Returns the lowest number of those left.
+    pub(super) fn erase_unneeded(&self, is_needed: impl Fn(u32) -> bool) -> io::Result<Option<u32>> {
+        Ok(self.read(is_needed)?.first().map(|(number, _)| *number))
+    }
+
+    /// Stores a secret durably.
     pub(super) fn keep(&self, number: u32, secret: &[u8; 32]) -> io::Result<()> {
-        let path = self.0.join(number.to_string());
-        let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
-        file.write_all(secret)?;
-        file.sync_all()?;
-        File::open(&self.0)?.sync_all()
+        write_new(&self.0.join(number.to_string()), secret)
     }
 }
 
-/// Whether the secrets in a directory can be read, if there is one.
+/// Writes a secret to a new file, durably, for the node's user alone.
+pub(super) fn write_new(path: &Path, secret: &[u8]) -> io::Result<()> {
+    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
+    let written = file.write_all(secret).and_then(|()| file.sync_all());
+    let written = written.and_then(|()| path.parent().map_or(Ok(()), |dir| File::open(dir)?.sync_all()));
+    if written.is_err() {
+        // On a full disk, each attempt would leave an empty file.
+        let _ = fs::remove_file(path);
+    }
+    written
+}
+
+/// Checks that the secrets in a directory can be read, if it exists.
 pub(super) fn check(dir: &Path) -> io::Result<()> {
     match fs::read_dir(dir) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -64,7 +78,7 @@ pub(super) fn check(dir: &Path) -> io::Result<()> {
     }
 }
 
-/// Overwrites a file before it goes.
+/// Overwrites a file and removes it.
 fn erase(path: &Path) -> io::Result<()> {
     let length = usize::try_from(fs::metadata(path)?.len()).unwrap_or(0);
     let mut file = OpenOptions::new().write(true).open(path)?;

@@ -1,4 +1,4 @@
-//! Streams of new bulletins to those who subscribed, each with a bounded queue.
+//! Streams of new bulletins for subscribers, each with a bounded queue.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -10,41 +10,42 @@ use std::{
 use jurat_bulletin::{Board, ContentId, Subscriber, TopicId, UnixSeconds};
 use jurat_member::PersistedPosting;
 
-/// Streams that may be open at one time.
+/// Maximum number of open streams.
 pub(crate) const MAX_STREAMS: usize = 256;
-/// Of these, how many one address may hold: a quarter. One that is this machine's own may hold all, since
-/// a proxy is there, or the owner.
+/// Maximum number of streams for one address: a quarter of all. A local address may have all of them, since a
+/// proxy or the owner is behind it.
 pub(crate) const MAX_STREAMS_OF_ONE: usize = 64;
-/// Bulletins, and their bytes, that wait for a slow reader; beyond them it is told how many it missed.
+/// Maximum number of bulletins that wait for a slow reader, and their total size in bytes. Beyond that, the
+/// reader is told how many it missed.
 const WAITING: usize = 64;
 const WAITING_BYTES: usize = 1 << 20;
 
-/// Bulletins, and their bytes, that are kept for readers who come back after a break.
+/// Maximum number of bulletins kept for readers that reconnect, and their total size in bytes.
 const RECENT: usize = 4096;
 const RECENT_BYTES: usize = 16 << 20;
 
-/// Which bulletin a reader saw last: its time and content, as the id of its event has them.
+/// The bulletin that a reader saw last, identified by its time and content like the id of its event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct LastSeen {
     pub(crate) time: UnixSeconds,
     pub(crate) content: ContentId,
 }
 
-/// What a subscriber reads next.
+/// The next item of a stream.
 #[derive(Debug, Clone)]
 pub(crate) enum StreamItem {
     /// A bulletin.
     Bulletin(PersistedPosting),
-    /// So many bulletins were left out here, because this reader was too slow.
+    /// Number of bulletins left out at this point, because the reader was too slow.
     Missed(u64),
 }
 
-/// What waits for one subscriber.
+/// The queue of one subscriber.
 #[derive(Debug)]
 pub(crate) struct StreamQueue {
     pub(crate) id: u64,
     topics: Vec<TopicId>,
-    /// Whose it is, as far as addresses tell: [`holder`].
+    /// The holder of the stream, as far as its address tells: see [`holder`].
     holder: IpAddr,
     state: Mutex<State>,
 }
@@ -58,7 +59,7 @@ struct State {
 }
 
 impl StreamQueue {
-    /// Adds a bulletin; `false` if the reader misses it.
+    /// Adds a bulletin. Returns false if the reader misses it.
     fn push(&self, posting: PersistedPosting) -> bool {
         let mut state = self.state();
         let full = state.items.len() >= WAITING || state.bytes + posting.bytes.len() > WAITING_BYTES;
@@ -79,8 +80,8 @@ impl StreamQueue {
         fits
     }
 
-    /// Begins with what came during a break. Its bytes are shared, so no bound is needed but that of what is
-    /// kept.
+    /// Begins the stream with bulletins that came while the reader was disconnected. Their bytes are shared
+    /// with the kept ones, so they need no limit of their own.
     fn resume<'a>(&self, missed: impl Iterator<Item = &'a PersistedPosting>) {
         let mut state = self.state();
         for posting in missed {
@@ -89,7 +90,7 @@ impl StreamQueue {
         }
     }
 
-    /// What comes next; `None` when nothing ever will.
+    /// Returns the next item, or `None` at the end of the stream.
     pub(crate) fn poll_next(&self, context: &Context<'_>) -> Poll<Option<StreamItem>> {
         let mut state = self.state();
         if let Some(item) = state.items.pop_front() {
@@ -120,7 +121,7 @@ impl StreamQueue {
     }
 }
 
-/// What came last, in the order in which it came.
+/// The latest bulletins, in the order of their arrival.
 #[derive(Debug, Default)]
 struct Recent {
     postings: VecDeque<PersistedPosting>,
@@ -136,8 +137,8 @@ impl Recent {
         }
     }
 
-    /// What came after the bulletin that was seen last. If that is not known any more, what is as new as it:
-    /// a reader may get something twice, and misses nothing that is here.
+    /// Returns the bulletins that came after `last`. If that one is no longer known, returns those that are
+    /// not older: a reader may get a bulletin twice, but misses none that is here.
     fn after(&self, last: LastSeen) -> impl Iterator<Item = &PersistedPosting> {
         let is_last =
             |posting: &PersistedPosting| (posting.key.time, posting.key.content) == (last.time, last.content);
@@ -147,7 +148,7 @@ impl Recent {
     }
 }
 
-/// All streams; used by the thread that keeps the bulletins only.
+/// All streams. Used only by the thread that keeps the bulletins.
 #[derive(Debug, Default)]
 pub(super) struct Streams {
     open: BTreeMap<u64, Arc<StreamQueue>>,
@@ -156,13 +157,13 @@ pub(super) struct Streams {
 }
 
 impl Streams {
-    /// Keeps a bulletin for readers who come back.
+    /// Keeps a bulletin for readers that reconnect.
     pub(super) fn remember(&mut self, posting: PersistedPosting) {
         self.recent.push(posting);
     }
 
-    /// Opens a stream of some topics to an address, and begins it after what was seen last; none if there are
-    /// too many already.
+    /// Opens a stream of some topics for an address, beginning after `last`. Returns `None` if there are too
+    /// many streams.
     pub(super) fn open(
         &mut self,
         board: &mut Board,
@@ -195,24 +196,25 @@ impl Streams {
         }
     }
 
-    /// Gives a bulletin to subscribers; how many were too slow for it.
+    /// Delivers a bulletin to subscribers. Returns the number of those that were too slow for it.
     pub(super) fn deliver(&self, posting: &PersistedPosting, subscribers: &[Subscriber]) -> u64 {
         let hearing = subscribers.iter().filter_map(|Subscriber(id)| self.open.get(id));
         hearing.map(|stream| u64::from(!stream.push(posting.clone()))).sum()
     }
 
-    /// How many are open.
+    /// Returns the number of open streams.
     pub(super) fn len(&self) -> usize {
         self.open.len()
     }
 
-    /// Ends all of them.
+    /// Ends all streams.
     pub(super) fn end(&self) {
         self.open.values().for_each(|stream| stream.end());
     }
 }
 
-/// What addresses are counted by: of IPv6 the first 64 bits, since who has one such address has them all.
+/// Returns the address by which a reader's streams are counted. For IPv6 it covers the first 64 bits, since
+/// the holder of one such address has them all.
 fn holder(reader: IpAddr) -> IpAddr {
     match reader.to_canonical() {
         IpAddr::V6(address) if !address.is_loopback() => {
@@ -266,7 +268,7 @@ mod tests {
         let mut expected = vec![None; WAITING - 1];
         expected.push(Some(4));
         assert_eq!(read(&stream), expected);
-        // By bytes as well, but one always fits.
+        // The queue is limited by bytes as well, but a single bulletin always fits.
         streams.deliver(&posting(WAITING_BYTES + 1), &hearing);
         streams.deliver(&posting(1), &hearing);
         assert_eq!(read(&stream), [None, Some(1)]);
@@ -287,7 +289,7 @@ mod tests {
             };
             PersistedPosting { key, bytes: vec![number].into() }
         };
-        // A bulletin may come later than one that was made after it.
+        // A bulletin may arrive after one that was made later.
         let came = [posting(1, 5), posting(2, 7), posting(3, 6), posting(9, 8), posting(4, 8)];
         for posting in came {
             streams.remember(posting);
@@ -305,7 +307,7 @@ mod tests {
         };
         assert_eq!(after(2, 7), [3, 4]);
         assert!(after(4, 8).is_empty());
-        // One that nobody knows here: nothing as new as it is left out.
+        // If the last bulletin is unknown here, nothing as new as it is left out.
         assert_eq!(after(77, 6), [2, 3, 4]);
     }
 
@@ -318,7 +320,7 @@ mod tests {
         let all: Vec<_> = (0..MAX_STREAMS).map_while(|_| open("192.0.2.1")).collect();
         assert_eq!(all.len(), MAX_STREAMS_OF_ONE);
         assert!(open("::ffff:192.0.2.1").is_none() && open("192.0.2.2").is_some());
-        // The same network again and again.
+        // Many addresses of one network count as one holder.
         let many = (0..MAX_STREAMS).map_while(|i| open(&format!("2001:db8::{i:x}"))).count();
         assert_eq!(many, MAX_STREAMS_OF_ONE);
         assert!(open("2001:db8:0:1::").is_some());

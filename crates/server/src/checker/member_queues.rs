@@ -1,5 +1,5 @@
-//! Entries of members that wait to be checked: a queue for each, served in turn, so that a flood of one
-//! keeps nobody else's waiting.
+//! Members' entries that wait to be checked. Each member has a queue, and they are served in turn, so that a
+//! flood from one does not delay the others.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -13,9 +13,9 @@ use tokio::sync::Notify;
 
 use super::BATCH;
 
-/// Bytes of entries of one member that may wait; what comes beyond is dropped and counted.
+/// Maximum size of a member's waiting entries in bytes. Further entries are dropped and counted.
 const MEMBER_BYTES: usize = 16 << 20;
-/// What it takes to hold an entry, besides its bytes.
+/// Memory used by a waiting entry, besides its bytes.
 const ENTRY_BYTES: usize = 64;
 
 /// The queues of all members.
@@ -27,15 +27,15 @@ pub(super) struct MemberQueues {
 
 #[derive(Debug, Default)]
 struct State {
-    /// None is empty.
+    /// Queues of the members with waiting entries. None is empty.
     queues: BTreeMap<ReplicaId, Queue>,
-    /// Whose turn it was last.
+    /// The member that was served last.
     last: ReplicaId,
 }
 
 #[derive(Debug, Default)]
 struct Queue {
-    /// Of at most [`BATCH`] each.
+    /// Waiting entries, in batches of at most [`BATCH`].
     batches: VecDeque<Vec<EntryBytes>>,
     bytes: usize,
 }
@@ -49,7 +49,7 @@ impl MemberQueues {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Adds entries; false if too many of this member wait.
+    /// Adds entries. Returns false if there are none, or if too many of this member's are waiting.
     pub(super) fn push(&self, member: ReplicaId, entries: &[EntryBytes]) -> bool {
         let bytes = bytes_of(entries);
         let mut state = self.state();
@@ -65,7 +65,7 @@ impl MemberQueues {
         true
     }
 
-    /// The next entries of the member whose turn it is.
+    /// Returns the next entries of the member whose turn it is.
     pub(super) fn pop(&self) -> Option<(ReplicaId, Vec<EntryBytes>)> {
         let mut state = self.state();
         let after = state.queues.range((Excluded(state.last), Unbounded)).next();
@@ -80,7 +80,7 @@ impl MemberQueues {
         Some((member, entries))
     }
 
-    /// Waits until something was added.
+    /// Waits until entries are added.
     pub(super) async fn changed(&self) {
         self.changed.notified().await;
     }
@@ -97,7 +97,7 @@ mod tests {
     #[test]
     fn a_flood_of_one_member_keeps_no_other_waiting() {
         let (queues, [flooding, honest, other]) = (MemberQueues::default(), [1, 2, 3].map(ReplicaId));
-        // However small the frames are, and even if nothing is in the entries.
+        // The limit holds however small the frames are, and even for empty entries.
         let taken = (0..1_000_000).take_while(|_| queues.push(flooding, &entries(1, 0))).count();
         assert_eq!(taken, MEMBER_BYTES / ENTRY_BYTES);
         assert!(queues.push(honest, &entries(BATCH + 1, 1_000)));

@@ -1,14 +1,13 @@
-//! The followed log with an index: what the mirror has verified is read from its copy, and appended to
-//! the store that answers look-ups and proofs.
+//! The indexed copy of the followed log. Verified entries are read from the mirror's copy and appended to the
+//! store that answers searches and proofs.
 //!
-//! All of the store follows from the mirror's copy, so a crash anywhere leaves one that goes on.
+//! The whole store is derived from the mirror's copy, so it can continue after a crash at any point.
 
 use std::sync::Arc;
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    BatchStamp, Checkpoint, LeafIndex, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize, UnixMillis,
-    split_bundle,
+    Checkpoint, LeafIndex, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize, UnixMillis, split_bundle,
 };
 use jurat_store::{Batch, LogEntry, LogError, LogStore};
 use tokio::sync::watch;
@@ -17,34 +16,34 @@ use tracing::{error, info};
 use super::Following;
 use crate::{clock::unix_millis, witness::WitnessError};
 
-/// Bytes that wait in memory before they are flushed.
+/// Number of bytes in memory at which the store is flushed.
 const FLUSH_AT: usize = 64 << 20;
 
-/// Why the copy can't be taken up. The node stops: it must not answer from a disk that it can't trust.
+/// An error updating the copy. The node stops, since it must not answer from a disk that it can't trust.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CopyError {
     #[error(transparent)]
     Log(#[from] LogError),
     #[error("the copy of the log: {0}")]
     Disk(#[from] jurat_store::DiskError),
-    #[error("the copy of the log is damaged: {0}; remove the log's directory in mirrors to mirror it anew")]
+    #[error("the copy of the log is damaged: {0}; remove the log's directory in mirrors to mirror it again")]
     Damaged(String),
     #[error(
-        "the index has another root of {0} entries than the copy of the log: remove the node's data directory, which is made anew from the copy"
+        "the index has another root of {0} entries than the copy of the log: remove the node's data directory, which is rebuilt from the copy"
     )]
     OtherRoot(TreeSize),
 }
 
-/// Takes up what the mirror verified.
+/// Appends the mirror's verified entries to the store.
 pub(super) struct Copy {
     following: Arc<Following>,
     origin: Digest,
     store: LogStore,
-    /// When the last batch was ordered, at most; times never go back.
+    /// Upper bound for the time of the last batch. Times never go back.
     last_time: UnixMillis,
 }
 
-/// What the mirror has published.
+/// The latest state published by the mirror.
 struct Published {
     note: Note,
     checkpoint: Checkpoint,
@@ -60,7 +59,7 @@ impl Copy {
         Ok(Self { following, origin, store, last_time })
     }
 
-    /// Takes up all that is published.
+    /// Appends everything that the mirror has published.
     fn catch_up(&mut self) -> Result<(), CopyError> {
         if let Err(reason) = self.following.rules.learn(&self.following.mirrors) {
             error!(reason, "the council's history can't be taken up");
@@ -69,7 +68,7 @@ impl Copy {
         let mut missed = None;
         while let Some(published) = self.published()? {
             let (size, head) = (published.checkpoint.size(), self.store.reader().head());
-            // A copy that was removed is mirrored anew, and gets here again.
+            // The copy was removed and is being mirrored again. It will reach this size again.
             if size < head.size {
                 return Ok(());
             }
@@ -83,9 +82,9 @@ impl Copy {
             }
             match self.take_entries(&published)? {
                 None if self.certify(&published)? => {}
-                // It shows the last checkpoint that is true, until there is a new one.
+                // Keep serving the last true checkpoint until there is a new one.
                 None => return Ok(()),
-                // The mirror went on meanwhile, and took partial tiles away.
+                // Meanwhile, the mirror has grown and removed partial tiles.
                 Some(_) if missed != Some(size) => missed = Some(size),
                 Some(missing) => return Err(CopyError::Damaged(format!("there is no {}", missing.path()))),
             }
@@ -93,7 +92,7 @@ impl Copy {
         Ok(())
     }
 
-    /// Submissions go where the operator says by now.
+    /// Updates the nodes to which submissions are passed on, since the operator may have changed them.
     fn learn_of_nodes(&self) {
         let following = &self.following;
         let Ok(Some(log)) = following.mirrors.added(&following.origin) else { return };
@@ -109,11 +108,12 @@ impl Copy {
         Ok(Some(Published { note, checkpoint }))
     }
 
-    /// Appends the entries up to a checkpoint; or says which bundle is not there.
+    /// Appends the entries up to a checkpoint. Returns the first missing bundle, if there is one.
     fn take_entries(&mut self, published: &Published) -> Result<Option<TileCoord>, CopyError> {
-        let size = published.checkpoint.size();
-        let stamp = BatchStamp::of(&published.checkpoint).ok().flatten();
-        let time = stamp.map_or(UnixMillis(unix_millis()), |stamp| stamp.time).max(self.last_time);
+        let Published { note, checkpoint } = published;
+        let size = checkpoint.size();
+        let ordered = self.following.rules.cosigners().batch_time(note, checkpoint);
+        let time = ordered.unwrap_or(UnixMillis(unix_millis())).max(self.last_time);
         loop {
             let head = self.store.reader().head();
             let from = head.size.value();
@@ -143,8 +143,8 @@ impl Copy {
         }
     }
 
-    /// Cosigns the checkpoint of all that is appended, and then shows it; or neither, if it lies about
-    /// which files were attested.
+    /// Cosigns and then serves the checkpoint of all appended entries. Returns false and does neither if the
+    /// checkpoint misstates which files were attested.
     fn certify(&mut self, published: &Published) -> Result<bool, CopyError> {
         let Published { note, checkpoint } = published;
         let (reader, size) = (self.store.reader(), checkpoint.size());
@@ -175,7 +175,7 @@ impl Copy {
     }
 }
 
-/// Takes up whatever the mirror publishes, until `stop` changes. What fails is told in words.
+/// Appends everything that the mirror publishes, until `stop` changes. Fails with a message.
 pub(super) async fn keep_copying(
     mut copy: Copy,
     mut news: watch::Receiver<u64>,

@@ -1,5 +1,5 @@
-//! The nodes that submissions are passed on to: one after the other, each left in peace for as long as
-//! it asks, or for longer with each failure.
+//! The council's nodes to which submissions are passed on. They are tried one after the other. A node that
+//! fails is not asked again for as long as it requests, or for longer with each failure.
 
 use std::{
     sync::{
@@ -22,35 +22,36 @@ use tracing::warn;
 
 use crate::{Outgoing, Source, clock::unix_millis, http::Problem, root_cause};
 
-/// Requests that are passed on at one time; further ones are asked to come back.
+/// Maximum number of requests passed on at a time. Clients of further ones are asked to retry.
 const AT_ONCE: usize = 64;
-/// A node that fails rests for so many milliseconds, and twice as long each time.
+/// Number of milliseconds for which a node is left alone after its first failure. Each further failure
+/// doubles it.
 const FIRST_REST: u64 = 1_000;
 const LONGEST_REST: u64 = 60_000;
-/// The least that a node gets to answer, however many are left to be asked.
+/// Minimum time for a node's answer, however many nodes remain to be tried.
 const LEAST_PATIENCE: Duration = Duration::from_secs(1);
-/// Characters of a node's error that are told, and nodes whose errors are.
+/// Maximum length of a node's error in characters, and maximum number of nodes whose errors are reported.
 const ERROR_CHARS: usize = 200;
 const ERRORS_TOLD: usize = 4;
 
-/// What became of requests that were passed on.
+/// Counters of requests that were passed on.
 #[derive(Debug, Default)]
 pub(crate) struct PassedOn {
-    /// A node answered.
+    /// Number of requests answered by a node.
     pub(crate) answered: AtomicU64,
-    /// A node refused the request itself.
+    /// Number of requests that a node refused.
     pub(crate) refused: AtomicU64,
-    /// Too many were under way.
+    /// Number of requests that were turned away because too many were under way.
     pub(crate) crowded: AtomicU64,
-    /// No node answered.
+    /// Number of requests that no node answered.
     pub(crate) unanswered: AtomicU64,
-    /// Times that a node failed, or asked to be left in peace.
+    /// Number of times that a node failed or asked for a pause.
     pub(crate) failures: AtomicU64,
-    /// Answers that did not hold.
+    /// Number of answers that failed verification.
     pub(crate) unverified: AtomicU64,
 }
 
-/// The nodes, in the order in which they were named.
+/// The council's nodes, in the configured order.
 #[derive(Debug)]
 pub(crate) struct CouncilNodes {
     nodes: RwLock<Vec<Arc<Node>>>,
@@ -73,7 +74,7 @@ struct Standing {
     error: String,
 }
 
-/// How one attempt ended.
+/// The result of an attempt to pass a request on.
 enum Attempt {
     Answered(Bytes),
     Refused(Problem),
@@ -81,7 +82,8 @@ enum Attempt {
 }
 
 impl CouncilNodes {
-    /// Those of a log's sources that are reached over HTTP. All together may take `patience` to answer.
+    /// Creates the list of those sources of a log that are reached over HTTP. Together they may take
+    /// `patience` to answer.
     pub(super) fn new(sources: &[String], outgoing: Outgoing, patience: Duration) -> Self {
         let nodes = Self {
             nodes: RwLock::default(),
@@ -94,7 +96,7 @@ impl CouncilNodes {
         nodes
     }
 
-    /// Passes on to these from now on; who is known keeps its rest.
+    /// Replaces the nodes. Known ones keep their state.
     pub(super) fn replace(&self, sources: &[String]) {
         let mut nodes = self.nodes.write().unwrap_or_else(PoisonError::into_inner);
         let known = |url: &str| nodes.iter().find(|node| node.url == url).cloned();
@@ -118,12 +120,12 @@ impl CouncilNodes {
         self.nodes.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// What has happened.
+    /// Returns the counters.
     pub(crate) const fn counts(&self) -> &PassedOn {
         &self.counts
     }
 
-    /// The answer of the first node that takes a request; of at most `limit` bytes.
+    /// Sends a request to one node after the other, and returns the first answer of at most `limit` bytes.
     pub(super) async fn post(
         &self,
         path: &str,
@@ -140,7 +142,7 @@ impl CouncilNodes {
         let (body, end) = (Bytes::from(body), Instant::now() + self.patience);
         let candidates = self.awake();
         for (place, node) in candidates.iter().enumerate() {
-            // What is left is shared out among those who are left.
+            // The remaining time is divided among the remaining nodes.
             let left = u32::try_from(candidates.len() - place).unwrap_or(u32::MAX);
             let share = (end.saturating_duration_since(Instant::now()) / left).max(LEAST_PATIENCE);
             let asked = self.ask(node, path, content_type, body.clone(), limit);
@@ -170,7 +172,7 @@ impl CouncilNodes {
         Err(self.unreachable())
     }
 
-    /// The nodes that may be asked now, those first that failed least.
+    /// Returns the nodes that may be asked now, those with the fewest failures first.
     fn awake(&self) -> Vec<Arc<Node>> {
         let now = Instant::now();
         let mut nodes = self.nodes();
@@ -222,7 +224,7 @@ impl CouncilNodes {
         }
     }
 
-    /// Why nothing can be passed on, and when to come back.
+    /// Describes why nothing can be passed on, and when to retry.
     fn unreachable(&self) -> Problem {
         let (now, nodes) = (Instant::now(), self.nodes());
         let rests = nodes.iter().filter_map(|node| node.lock().rests_until);
@@ -232,7 +234,7 @@ impl CouncilNodes {
         let detail = match told.as_slice() {
             [] => "this node follows a copy of the log, and knows no node of the council to pass submissions on to: submit to a member".into(),
             told => format!(
-                "none of the {} nodes that submissions are passed on to takes them ({}); reading goes on",
+                "none of the {} nodes to which submissions are passed on accepts them ({}); reading still works",
                 nodes.len(),
                 told.join("; ")
             ),

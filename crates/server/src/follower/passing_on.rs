@@ -1,5 +1,5 @@
-//! Passing submissions on: what this node can see is wrong, or has in its copy, it answers itself; the
-//! rest goes to the council, whose answers are checked.
+//! Passing submissions on to the council. This node itself answers invalid submissions and those that are in
+//! its copy of the log. It checks the council's answers to the others.
 
 use std::sync::{Arc, atomic::Ordering};
 
@@ -15,39 +15,39 @@ use crate::{
     receipts::{ReceiptAnswer, verified},
 };
 
-/// Bytes of one request to the council at most, so that it takes any number of entries.
+/// Maximum size of one request to the council in bytes. A request may have any number of entries.
 const REQUEST_BYTES: usize = 8 << 20;
-/// An answer about an entry has so many bytes besides several times the entry's.
+/// Maximum size of an answer about an entry in bytes, in addition to several times the entry's size.
 const ANSWER_BYTES: usize = 64 << 10;
-/// When a client is to come back that got no receipt yet, in seconds.
+/// Number of seconds after which a client without a receipt may retry.
 const NOT_YET: u32 = 2;
 
-/// An entry on its way, and the place of its answer.
+/// An entry that was passed on, with the place of its answer.
 struct Sent {
     place: usize,
     bytes: EntryBytes,
     leaf: Digest,
 }
 
-/// A submission, sorted.
+/// The entries of a submission, sorted by how they are answered.
 struct Sorted {
-    /// What could be answered at once, by places.
+    /// Answers that are known already, by place.
     answers: Vec<Option<Answer>>,
-    /// Envelopes that go on.
+    /// Attestations to pass on, as envelopes.
     attestations: Vec<(String, Sent)>,
-    /// Signed operations that go on.
+    /// Signed operations to pass on.
     operations: Vec<(Vec<u8>, Sent)>,
 }
 
 impl Following {
-    /// What becomes of each entry. An error here is about the council, not an entry.
+    /// Returns an answer for each entry. An outer error is about the council, not an entry.
     pub(crate) async fn pass_on(
         self: &Arc<Self>,
         parsed: Vec<Result<EntryBytes, Problem>>,
         wait: Option<Wait>,
     ) -> Result<Vec<Answer>, Problem> {
         let following = self.clone();
-        // Checks signatures and reads the disk.
+        // This verifies signatures and reads the disk.
         let sorted = tokio::task::spawn_blocking(move || following.sort_out(parsed, wait)).await;
         let Sorted { mut answers, attestations, operations } =
             sorted.map_err(|error| Problem::internal(&error))??;
@@ -75,7 +75,7 @@ impl Following {
         Ok(answers.into_iter().flatten().collect())
     }
 
-    /// What can be answered here, and what is to be passed on.
+    /// Separates the entries that can be answered here from those to pass on.
     fn sort_out(
         &self,
         parsed: Vec<Result<EntryBytes, Problem>>,
@@ -126,7 +126,7 @@ impl Following {
         Answer::Refused { error }
     }
 
-    /// The council's answer about an entry, as far as it holds.
+    /// Checks the council's answer about an entry, and replaces it if it can't be verified.
     fn checked(&self, answer: Option<Answer>, sent: &Sent) -> Answer {
         let held = match answer {
             None => Err("it makes no sense".into()),
@@ -152,7 +152,8 @@ impl Following {
         })
     }
 
-    /// A refusal in order is in the log, and proven; any other is the node's word.
+    /// Verifies a logged refusal, for which the log has a proof. For any other refusal there is only the
+    /// node's word.
     fn checked_refusal(&self, mut error: Problem, sent: &Sent) -> Problem {
         error.logged = error
             .logged
@@ -176,7 +177,7 @@ impl Following {
     }
 }
 
-/// Attestations in requests that the council takes, one a line.
+/// Groups attestations into requests of limited size, one attestation per line.
 fn requests_of(attestations: Vec<(String, Sent)>) -> Vec<(Vec<u8>, Vec<Sent>)> {
     let mut requests: Vec<(Vec<u8>, Vec<Sent>)> = Vec::new();
     for (envelope, sent) in attestations {

@@ -1,4 +1,5 @@
-//! Whose checkpoints of the followed log count: a policy's, or those of the council as it changes.
+//! The rules for accepting checkpoints of the followed log: a fixed policy, or the council's history as it
+//! grows.
 
 use std::sync::Arc;
 
@@ -14,7 +15,7 @@ use crate::{
     receipts::Cosigners,
 };
 
-/// The rules of one log.
+/// The rules for one log.
 #[derive(Debug)]
 pub(crate) struct Rules {
     origin: Origin,
@@ -24,7 +25,7 @@ pub(crate) struct Rules {
 }
 
 impl Rules {
-    /// Those of a mirrored log, as far as they are known.
+    /// Creates the rules for a mirrored log, as far as they are known.
     pub(super) fn new(log: &MirroredLog, mirrors: &Mirrors) -> Result<Self, String> {
         let (origin, policy) = (log.origin().clone(), log.policy().clone());
         if !log.follows_council() {
@@ -36,17 +37,17 @@ impl Rules {
         Ok(Self { origin, policy, history: Some(history), cosigners: Cosigners::Council(known) })
     }
 
-    /// Whose cosignatures are named.
+    /// Returns the keys whose cosignatures are named in answers.
     pub(super) const fn cosigners(&self) -> &Cosigners {
         &self.cosigners
     }
 
-    /// The council's history, if that is followed.
+    /// Returns the council's history, if the log has one.
     pub(crate) fn history(&self) -> Option<Arc<CouncilHistory>> {
         self.history.as_ref().map(|history| history.borrow().clone())
     }
 
-    /// The checkpoint in a note, if it counts.
+    /// Returns the checkpoint in a note if it satisfies the rules.
     pub(super) fn judge(&self, note: &Note) -> Result<Checkpoint, String> {
         let checkpoint = match self.history() {
             Some(history) => judge(&history, note),
@@ -59,7 +60,7 @@ impl Rules {
         }
     }
 
-    /// The log's keys when a checkpoint was made.
+    /// Returns the log's keys at the time of a checkpoint.
     pub(super) fn keys(&self, checkpoint: &Checkpoint) -> Vec<Vkey> {
         let of_epoch = self.history().and_then(|history| {
             let epoch = history.epoch_of(checkpoint).ok()?;
@@ -68,12 +69,12 @@ impl Rules {
         keys_of(of_epoch.as_ref().unwrap_or(&self.policy))
     }
 
-    /// The log's keys as they were when the log was added.
+    /// Returns the log's keys at the time when the log was added.
     pub(super) fn first_keys(&self) -> Vec<Vkey> {
         keys_of(&self.policy)
     }
 
-    /// Takes up what the mirror has learnt of the council since.
+    /// Updates the council's history to what the mirror has learnt.
     pub(super) fn learn(&self, mirrors: &Mirrors) -> Result<(), String> {
         let Some(history) = &self.history else { return Ok(()) };
         let known = history.borrow().epoch().0;

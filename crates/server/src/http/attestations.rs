@@ -1,4 +1,4 @@
-//! Submitting attestations, and asking for their receipts.
+//! Submission of attestations, and requests for their receipts.
 
 use std::{
     sync::{Arc, atomic::Ordering},
@@ -29,27 +29,27 @@ use super::{
     state::Shared,
 };
 use crate::{
+    attestors,
     clock::unix_millis,
     driver,
     receipts::{ReceiptAnswer, Receipts},
 };
 
-/// Attestations in one request at most.
+/// Maximum number of attestations in one request.
 const MAX_LINES: usize = 4096;
 
-/// Bytes of a body at most: some thousand attestations.
+/// Maximum size of a body in bytes: some thousand attestations.
 const MAX_BODY_BYTES: usize = 16 << 20;
-/// How long a body may take to arrive.
+/// Maximum time for a body to arrive.
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
-/// How often a waiting request looks whether the council still has its quorum.
+/// Interval at which a waiting request checks whether the council still has its quorum.
 const LOOK_AGAIN: Duration = Duration::from_millis(250);
 
 /// Options of a submission.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct SubmitOptions {
-    /// `receipt` to be answered with receipts; otherwise the answer comes once the entries are
-    /// durable on this node.
+    /// `receipt` to get receipts. Otherwise the answer comes as soon as the entries are durable on this node.
     wait: Option<Wait>,
 }
 
@@ -59,13 +59,13 @@ pub(crate) enum Wait {
     Receipt,
 }
 
-/// The answer about one attestation.
+/// The answer about an attestation.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(untagged)]
 pub(crate) enum Answer {
     Receipt(ReceiptAnswer),
     Accepted {
-        /// Where to ask for the receipt: `/api/v1/receipts/<leaf hash>`.
+        /// Leaf hash of the entry. Its receipt is at `/api/v1/receipts/<leaf hash>`.
         leaf_hash: String,
     },
     Refused {
@@ -73,7 +73,7 @@ pub(crate) enum Answer {
     },
 }
 
-/// `POST /api/v1/attestations`: one DSSE envelope as JSON, or many as NDJSON, one a line.
+/// `POST /api/v1/attestations`: a DSSE envelope as JSON, or several as NDJSON, one per line.
 pub(crate) async fn submit(
     State(intake): State<Intake>,
     options: Result<Query<SubmitOptions>, axum::extract::rejection::QueryRejection>,
@@ -98,14 +98,14 @@ pub(crate) async fn submit(
         let detail = format!("{} lines; a request has 1 to {MAX_LINES}", lines.len());
         return Problem::new(StatusCode::BAD_REQUEST, "wrong number of attestations", detail).into_response();
     }
-    let answers = match intake.take_in(parse_all(lines).await, wait).await {
+    let answers = match intake.submit(parse_all(lines).await, wait).await {
         Ok(answers) => answers,
         Err(problem) => return problem.into_response(),
     };
     if ndjson { ndjson_response(answers) } else { single_response(answers) }
 }
 
-/// Takes the one entry that a body makes, once it was read whole.
+/// Submits the single entry that `entry_of` creates from the whole body.
 pub(super) async fn submit_one(
     intake: &Intake,
     options: Result<Query<SubmitOptions>, axum::extract::rejection::QueryRejection>,
@@ -117,7 +117,7 @@ pub(super) async fn submit_one(
         let (parts, body) = request.into_parts();
         let (body, _room) = take_body(intake.bodies(), &parts.headers, body).await?;
         let entry = entry_of(&parts.headers, body).await?;
-        intake.take_in(vec![Ok(EntryBytes(entry.encode().into()))], wait).await
+        intake.submit(vec![Ok(EntryBytes(entry.encode().into()))], wait).await
     };
     match taken.await {
         Ok(answers) => single_response(answers),
@@ -125,7 +125,7 @@ pub(super) async fn submit_one(
     }
 }
 
-/// For what a submission waits.
+/// Returns the event for which a submission waits.
 fn wait_of(
     options: Result<Query<SubmitOptions>, axum::extract::rejection::QueryRejection>,
 ) -> Result<Option<Wait>, Problem> {
@@ -135,7 +135,7 @@ fn wait_of(
     options.map(|Query(options)| options.wait).map_err(unknown)
 }
 
-/// Reads a body, if there is room for what it says it has. The room is given back with the guard.
+/// Reads a body if there is room for its stated size. Dropping the permit releases the room.
 pub(super) async fn take_body(
     bodies: &Bodies,
     headers: &HeaderMap,
@@ -189,24 +189,24 @@ fn ndjson_response(answers: Vec<Answer>) -> Response {
     const NDJSON: HeaderValue = HeaderValue::from_static("application/x-ndjson");
     let mut body = Vec::new();
     for answer in answers {
-        // Answers are strings and numbers; serde has nothing to refuse.
+        // This can't fail: answers consist of strings and numbers.
         let _ = serde_json::to_writer(&mut body, &answer);
         body.push(b'\n');
     }
     ([(header::CONTENT_TYPE, NDJSON)], Body::from(body)).into_response()
 }
 
-/// One line on its way through.
+/// The state of one submitted entry.
 enum Taken {
     Refused(Problem),
-    /// In the log already.
+    /// The entry is already in the log.
     Logged(Digest, LeafIndex),
-    /// New, or waiting already.
+    /// The entry is new, or waits to be ordered.
     Waiting(Digest, oneshot::Receiver<()>),
 }
 
-/// Checks, submits and, if asked to, waits. An error here is about the node, not a line.
-pub(super) async fn take_in(
+/// Checks and submits entries, and waits if requested. An outer error is about the node, not an entry.
+pub(super) async fn submit_to_council(
     shared: &Arc<Shared>,
     parsed: Vec<Result<EntryBytes, Problem>>,
     wait: Option<Wait>,
@@ -222,7 +222,7 @@ pub(super) async fn take_in(
             }
         };
         let leaf = jurat_log::leaf_hash(&entry.0);
-        // First wait, then look: it may be executed in between.
+        // Register before looking, since the entry may be executed in between.
         let executed = shared.waiters.wait_for(leaf);
         match shared.reader.index_of(&leaf).map_err(|error| Problem::internal(&error))? {
             Some(index) => taken.push(Taken::Logged(leaf, index)),
@@ -276,7 +276,7 @@ fn answer(outcome: Result<ReceiptAnswer, Problem>) -> Answer {
     }
 }
 
-/// Checks signatures and gives what holds to the core; what does not becomes a refusal.
+/// Checks signatures and passes valid entries to the core. The others become refusals.
 async fn submit_checked(
     shared: &Arc<Shared>,
     unchecked: Vec<EntryBytes>,
@@ -305,33 +305,32 @@ async fn submit_checked(
     durable.await.map_err(|_| stopping())
 }
 
-/// Whether an entry would be refused if it were ordered now.
+/// Checks whether an entry would be refused if it were ordered now.
 async fn foresee(shared: &Arc<Shared>, entry: &CheckedEntry) -> Result<(), OrderRefusal> {
     let history = shared.history.borrow().clone();
     let judge = move |entry: &CheckedEntry, registry: &jurat_trust::Registry| {
         entry.judge(registry, &history, registry.time().max(OrderedTime(unix_millis())))
     };
     if !entry.is_operation() {
-        // Keys that went out of use never come back, so what was known lately will do.
+        // Retired keys never come back, so a slightly older state of the registry suffices.
         return shared.registry.glance().map_or(Ok(()), |seen| judge(entry, &seen.registry));
     }
     let (entry, shared) = (entry.clone(), shared.clone());
     let judged = tokio::task::spawn_blocking(move || {
         let judged = judge(&entry, &shared.registry.read().registry);
-        // Another copy of it may have taken effect meanwhile.
+        // Meanwhile, another copy of the entry may have taken effect.
         let is_logged = shared.reader.index_of(entry.leaf()).is_ok_and(|index| index.is_some());
         if is_logged { Ok(()) } else { judged }
     });
     judged.await.unwrap_or(Ok(()))
 }
 
-/// What became of an entry, once that is certified: its receipt, or that it was refused. The outer
-/// error is about the node.
+/// Returns the receipt or the refusal of an entry, once it is certified. An outer error is about the node.
 fn certified(shared: &Shared, leaf: &Digest) -> Result<Option<Result<ReceiptAnswer, Problem>>, Problem> {
     certified_by(&shared.receipts, leaf, || shared.waiters.why_refused(leaf))
 }
 
-/// The same; `why` says why an entry was refused, if that is known.
+/// Like [`certified`], with the reason for a refusal taken from `why`, if it is known.
 pub(crate) fn certified_by(
     receipts: &Receipts,
     leaf: &Digest,
@@ -343,7 +342,7 @@ pub(crate) fn certified_by(
     }))
 }
 
-/// Waits for `done`, then makes the receipt. The inner error is about this entry.
+/// Waits for `done` and creates the receipt. The inner error is about this entry.
 async fn receipt_when(
     shared: &Arc<Shared>,
     leaf: Digest,
@@ -368,7 +367,7 @@ async fn receipt_when(
         if now >= deadline {
             return Ok(Err(not_yet(shared, leaf, &shared.detail().why_late())));
         }
-        // Looks again at times, to notice that the quorum went or came.
+        // Wake up at intervals to notice that the quorum was lost or regained.
         let next_look = (now + LOOK_AGAIN).min(deadline);
         match &mut done {
             None => sleep_until(next_look).await,
@@ -389,12 +388,12 @@ fn not_yet(shared: &Shared, leaf: Digest, reason: &str) -> Problem {
     Problem::new(StatusCode::SERVICE_UNAVAILABLE, "no receipt yet", detail).retry_after(2)
 }
 
-/// `GET /api/v1/receipts/<leaf hash>`.
+/// `GET /api/v1/receipts/<leaf hash>`: the receipt of an entry.
 pub(crate) async fn receipt(State(shared): State<Arc<Shared>>, Path(leaf_hash): Path<String>) -> Response {
     receipt_response(&leaf_hash, |leaf| certified(&shared, leaf))
 }
 
-/// What `certified` says of the entry with this leaf hash.
+/// Answers with the result of `certified` for the entry with this leaf hash.
 pub(super) fn receipt_response(
     leaf_hash: &str,
     certified: impl FnOnce(&Digest) -> Result<Option<Result<ReceiptAnswer, Problem>>, Problem>,
@@ -420,12 +419,13 @@ async fn parse_all(lines: Vec<Bytes>) -> Vec<Result<EntryBytes, Problem>> {
     if lines.len() < 16 {
         return parse(lines);
     }
-    // Some milliseconds of work: not on the threads that serve sockets.
+    // Parsing takes some milliseconds, so it doesn't run on the threads that serve sockets.
     tokio::task::spawn_blocking(move || parse(lines)).await.unwrap_or_default()
 }
 
 fn parse(envelope: &[u8]) -> Result<EntryBytes, Problem> {
-    let attestation = Attestation::from_envelope(envelope).map_err(|error| envelope_problem(&error))?;
+    let attestation = attestors::with_keys(|keys| Attestation::from_envelope_with(envelope, keys))
+        .map_err(|error| envelope_problem(&error))?;
     Ok(EntryBytes(Entry::Attestation(attestation).encode().into()))
 }
 

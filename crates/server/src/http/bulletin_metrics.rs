@@ -1,9 +1,17 @@
-//! What `GET /metrics` tells of bulletins.
+//! Metrics about bulletins, in `GET /metrics` for everyone, and about messages and gates, for the node's
+//! owner only.
+//!
+//! Counters of messages and gates would tell strangers when a source wrote and who talks in a gate. They are
+//! available only over the owner's socket.
 
 use std::{fmt, sync::Arc};
 
 use jurat_member::GateState;
-use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
+use prometheus_client::{
+    collector::Collector,
+    encoding::{DescriptorEncoder, text::encode},
+    registry::Registry,
+};
 
 use super::metrics::{labelled, plain_counters, plain_gauges};
 use crate::bulletins::Bulletins;
@@ -19,37 +27,21 @@ impl fmt::Debug for BulletinMetrics {
 impl Collector for BulletinMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), fmt::Error> {
         let own = self.0.gauges();
-        let (kept, counts, spread, refused, mail, gates) = {
+        let (kept, counts, spread, refused) = {
             let exchange = self.0.read();
-            let gates = exchange.gates();
-            let stopped = gates.views().filter(|gate| matches!(gate.state, GateState::Stopped(_))).count();
-            let gates = (gates.kept() as u64, stopped as u64, gates.counts().clone());
             let board = exchange.board();
-            let mail = exchange.mail();
-            let messages_refused: Vec<_> = mail.messages_refused().collect();
-            let mail = (mail.unread() as u64, mail.spooled() as u64, mail.counts().clone(), messages_refused);
-            (board.len(), exchange.counts(), exchange.spread_counts(), board.refused().clone(), mail, gates)
+            (board.len() as u64, exchange.counts(), exchange.spread_counts(), board.refused().clone())
         };
-        let kept = u64::try_from(kept).unwrap_or(u64::MAX);
         let gauges = [
             ("bulletins", "Bulletins that are kept", kept),
-            ("mail_unread", "Letters that wait for this node's reader", mail.0),
-            ("mail_spooled", "Letters that wait for other members", mail.1),
-            ("gate_items", "Messages and invitations of gates that are kept for all members", gates.0),
-            ("gates_stopped", "Gates of this node that can't go on", gates.1),
             ("bulletin_streams", "Streams of bulletins that are open", own.streams),
         ];
         plain_gauges(&mut encoder, gauges)?;
         let counters = [
             ("bulletins_accepted", "Bulletins taken", counts.accepted),
             ("bulletins_from_members", "Bulletins taken from other members", counts.from_members),
-            ("gate_items_taken", "Messages and invitations of gates taken", gates.2.kept),
-            ("messages_received", "Messages of anybody that were taken", mail.2.messages),
-            ("gate_posts", "Posts to this node's gates", gates.2.posts),
-            ("gate_epochs", "Changes of this node's gates", gates.2.epochs),
-            ("gates_joined", "Invitations that let this node into a gate", gates.2.joined),
             ("bulletins_missed", "Bulletins that slow readers of streams missed", own.missed),
-            ("bulletin_syncs", "Syncs of the stored bulletins", own.syncs),
+            ("bulletin_syncs", "Syncs of the disk that stored or removed bulletins", own.syncs),
             (
                 "bulletin_reconciliations",
                 "Times that all another member had was compared and fetched",
@@ -57,13 +49,7 @@ impl Collector for BulletinMetrics {
             ),
         ];
         plain_counters(&mut encoder, counters)?;
-        let help = "Letters and prekeys not taken";
-        labelled(&mut encoder, "mail_refused", help, "reason", mail.2.refused)?;
-        labelled(&mut encoder, "messages_refused", "Messages of anybody not taken", "reason", mail.3)?;
-        let help = "Messages, invitations and key packages of gates not taken";
-        labelled(&mut encoder, "gate_refused", help, "reason", gates.2.refused)?;
-        let help = "Bulletins refused";
-        labelled(&mut encoder, "bulletins_refused", help, "reason", refused)?;
+        labelled(&mut encoder, "bulletins_refused", "Bulletins refused", "reason", refused)?;
         let dropped = [
             ("queue_full", own.dropped),
             ("over_quota", counts.over_quota),
@@ -82,5 +68,56 @@ impl Collector for BulletinMetrics {
         ];
         let help = "What members said about bulletins and nothing came of";
         labelled(&mut encoder, "bulletin_messages_dropped", help, "reason", dropped)
+    }
+}
+
+/// Returns the metrics of messages and gates in the format of `GET /metrics`. May wait for the disk.
+pub(crate) fn private_metrics(bulletins: Arc<Bulletins>) -> Result<String, fmt::Error> {
+    let mut registry = Registry::with_prefix("jurat");
+    registry.register_collector(Box::new(PrivateMetrics(bulletins)));
+    let mut text = String::new();
+    encode(&mut text, &registry).map(|()| text)
+}
+
+struct PrivateMetrics(Arc<Bulletins>);
+
+impl fmt::Debug for PrivateMetrics {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("PrivateMetrics")
+    }
+}
+
+impl Collector for PrivateMetrics {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), fmt::Error> {
+        let private_syncs = self.0.gauges().private_syncs;
+        let exchange = self.0.read();
+        let (mail, gates) = (exchange.mail(), exchange.gates());
+        let stopped = gates.views().filter(|gate| matches!(gate.state, GateState::Stopped(_))).count();
+        let gauges = [
+            ("mail_unread", "Letters that wait for this node's reader", mail.unread()),
+            ("mail_spooled", "Letters that wait for other members", mail.spooled()),
+            (
+                "gate_items",
+                "Posts, invitations and answers that are kept for whoever needs them",
+                gates.kept(),
+            ),
+            ("gates_stopped", "Gates of this node that can't go on", stopped),
+        ];
+        plain_gauges(&mut encoder, gauges.map(|(name, help, value)| (name, help, value as u64)))?;
+        let counters = [
+            ("messages_received", "Messages of anybody that were taken", mail.counts().messages),
+            ("gate_items_taken", "Posts, invitations and answers taken", gates.counts().kept),
+            ("gate_posts", "Posts to this node's gates", gates.counts().posts),
+            ("gate_epochs", "Changes of this node's gates", gates.counts().epochs),
+            ("gates_joined", "Invitations that let this node into a gate", gates.counts().joined),
+            ("private_syncs", "Syncs of the disk that stored or removed letters or gates", private_syncs),
+        ];
+        plain_counters(&mut encoder, counters)?;
+        let refused = mail.counts().refused.clone();
+        labelled(&mut encoder, "mail_refused", "Letters and prekeys not taken", "reason", refused)?;
+        let help = "Messages of anybody not taken";
+        labelled(&mut encoder, "messages_refused", help, "reason", mail.messages_refused())?;
+        let help = "Items and key packages of gates not taken";
+        labelled(&mut encoder, "gate_refused", help, "reason", gates.counts().refused.clone())
     }
 }

@@ -1,4 +1,4 @@
-//! Posting bulletins.
+//! Submission of bulletins.
 
 use std::sync::Arc;
 
@@ -20,14 +20,14 @@ use serde::Deserialize;
 use super::{attestations, problem::Problem, state::Shared};
 use crate::bulletins::NotTaken;
 
-/// `?sender=&key=&signature=`: who says who they are, and so may pay less.
+/// `?sender=&key=&signature=`: the sender's proof of identity, which may lower the price.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct SenderQuery {
     sender: Option<FederationId>,
-    /// In hexadecimal.
+    /// The signing key, in hexadecimal.
     key: Option<String>,
-    /// In hexadecimal.
+    /// The signature, in hexadecimal.
     signature: Option<String>,
 }
 
@@ -95,7 +95,7 @@ async fn take(
     })
 }
 
-/// How much this node trusts who posts, if that is who they say.
+/// Returns this node's trust in the sender. Fails if the proof of identity is invalid.
 async fn trust_in(shared: Arc<Shared>, sender: BulletinSender, posting: Bytes) -> Result<u16, Problem> {
     let judged = tokio::task::spawn_blocking(move || {
         let seen = shared.registry.read();
@@ -117,7 +117,7 @@ pub(super) fn not_taken<R>(error: &NotTaken<R>, refused: impl FnOnce(&R) -> Prob
     match error {
         NotTaken::Refused(refusal) => refused(refusal),
         NotTaken::Busy => {
-            let detail = "too many bulletins and messages wait to be checked; nothing was taken";
+            let detail = "too many bulletins and messages wait to be checked, and this one was not accepted: try again";
             Problem::new(StatusCode::SERVICE_UNAVAILABLE, "overloaded", detail).retry_after(1)
         }
         NotTaken::Stopping => {
@@ -146,7 +146,7 @@ fn refused(refusal: &Refusal) -> Problem {
         }
         Refusal::Duplicate => problem(StatusCode::CONFLICT, "known already").field("content"),
         Refusal::Cheap { asked, retry_after, .. } => {
-            // Where it is crowded, waiting helps; elsewhere only work does.
+            // While the topic is crowded, waiting lowers the price. Otherwise only more work helps.
             let crowded = *retry_after > 0;
             let status =
                 if crowded { StatusCode::TOO_MANY_REQUESTS } else { StatusCode::UNPROCESSABLE_ENTITY };

@@ -1,4 +1,4 @@
-//! A client's connection: who waits for whom, and for how long.
+//! Connections of clients. The node tracks which side waits for the other, and closes stalled connections.
 
 use std::{
     io::{self, IoSlice},
@@ -17,14 +17,14 @@ use tokio::{
 
 use crate::places::Place;
 
-/// How long a client may take nothing of what it asked for.
+/// Maximum time for which a client may not accept any data of an answer.
 const STALL: Duration = Duration::from_secs(20);
 
-/// A stream that fails once the other end has taken nothing for too long.
+/// A stream that fails if the other end does not accept any data for too long.
 #[derive(Debug)]
 pub(super) struct Written<S> {
     stream: S,
-    /// Ends the wait for the other end, if there is one.
+    /// Time limit for the other end; absent while the stream does not wait for it.
     deadline: Option<Pin<Box<Sleep>>>,
 }
 
@@ -91,7 +91,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Written<S> {
     }
 }
 
-/// The body of a request. The node waits for the client until it has all of that, or needs no more.
+/// The body of a request. Until it is complete or no longer needed, the node waits for the client.
 #[derive(Debug)]
 pub(super) struct RequestBody {
     body: Incoming,
@@ -137,7 +137,7 @@ impl Drop for RequestBody {
     }
 }
 
-/// The body of an answer. The node waits for the client to read it, except while there is nothing to read.
+/// The body of an answer. The node waits for the client to read it, except while there is no data to send.
 #[derive(Debug)]
 pub(super) struct AnswerBody {
     body: Body,

@@ -1,4 +1,4 @@
-//! The council's history, and changing the council.
+//! The council's history, and submission of changes to the council.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use super::{
     state::Shared,
 };
 
-/// The body of a submission, also that which `jurat council submit` sends.
+/// The body of a submission, as sent by `jurat council submit`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct SubmittedChange {
@@ -28,7 +28,7 @@ pub(crate) struct SubmittedChange {
     pub(crate) change: String,
 }
 
-/// `GET /api/v1/council`: the council from its genesis on, each step proven.
+/// `GET /api/v1/council`: the council's history since its genesis, with proofs of each step.
 pub(crate) async fn history(State(shared): State<Arc<Shared>>) -> Response {
     shown(&shared.history.borrow().clone())
 }
@@ -37,8 +37,8 @@ pub(super) fn shown(history: &CouncilHistory) -> Response {
     ([(header::CONTENT_TYPE, JSON), (header::CACHE_CONTROL, BRIEF)], history.to_json()).into_response()
 }
 
-/// `POST /api/v1/council/changes`: a change that a quorum of the members signed, or a proposal was
-/// approved for.
+/// `POST /api/v1/council/changes`: submits a change that a quorum of the members signed, or that an approved
+/// proposal authorises.
 pub(crate) async fn change(
     State(shared): State<Arc<Shared>>,
     options: Result<Query<SubmitOptions>, QueryRejection>,
@@ -53,7 +53,8 @@ pub(crate) async fn change(
         let change = CouncilChange::decode(&bytes).map_err(|error| malformed(&error))?;
         let entry = change.to_entry().map_err(|error| malformed(&error))?;
         let (history, registry) = (shared.history.borrow().clone(), shared.registry.clone());
-        // What is logged without effect helps nobody. Reading the registry may wait for others who do.
+        // Refuse changes that would be logged without effect. Reading the registry may wait for other
+        // readers.
         let authorised =
             tokio::task::spawn_blocking(move || change.authorise(&history, &registry.read().registry));
         authorised.await.map_err(|error| Problem::internal(&error))?.map_err(|refusal| {

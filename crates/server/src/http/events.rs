@@ -23,18 +23,18 @@ use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
 use super::{problem::Problem, server::ClientAddress, state::Shared, topics::topic_of};
 use crate::bulletins::{Bulletins, LastSeen, MAX_STREAMS, MAX_STREAMS_OF_ONE, StreamItem, StreamQueue};
 
-/// The most topics of one stream.
+/// Maximum number of topics of a stream.
 const MAX_TOPICS: usize = 16;
-/// How often something is sent when nothing happens, so that a broken connection is noticed.
+/// Interval at which something is sent while nothing happens, so that a broken connection is noticed.
 const QUIET: Duration = Duration::from_secs(15);
 
-/// Where a reader who comes back says what it saw last (HTML, "Server-sent events").
+/// Header in which a reconnecting reader names the last event that it saw (HTML, "Server-sent events").
 const LAST_EVENT_ID: &str = "last-event-id";
 
 const EVENTS: HeaderValue = HeaderValue::from_static("text/event-stream");
 const NO_STORE: HeaderValue = HeaderValue::from_static("no-store");
 
-/// `GET /api/v1/events?topic=&topic=`.
+/// `GET /api/v1/events?topic=&topic=`: a stream of new bulletins on these topics.
 pub(crate) async fn events(
     State(shared): State<Arc<Shared>>,
     Extension(ClientAddress(reader)): Extension<ClientAddress>,
@@ -58,8 +58,8 @@ pub(crate) async fn events(
     ([(header::CONTENT_TYPE, EVENTS), (header::CACHE_CONTROL, NO_STORE)], Body::new(stream)).into_response()
 }
 
-/// What a reader has seen last, by the id of that event. Browsers send the id of whatever they saw, so one of
-/// another form counts as none.
+/// Parses the id of the last event that a reader saw. Browsers send the id of any event, so an id in another
+/// format is ignored.
 fn last_seen(id: &str) -> Option<LastSeen> {
     let (time, content) = id.split_once('-')?;
     Some(LastSeen { time: UnixSeconds(time.parse().ok()?), content: ContentId(content.parse().ok()?) })
@@ -69,7 +69,7 @@ fn topics(query: Result<Query<Vec<(String, String)>>, QueryRejection>) -> Result
     let wrong = |detail: String| Problem::new(StatusCode::BAD_REQUEST, "not a query", detail);
     let Query(fields) = query.map_err(|error| wrong(error.body_text()))?;
     if let Some((name, _)) = fields.iter().find(|(name, _)| name != "topic") {
-        return Err(wrong("known is topic".into()).field(name.as_str()));
+        return Err(wrong("the only field of this query is topic".into()).field(name.as_str()));
     }
     if fields.is_empty() || fields.len() > MAX_TOPICS {
         let detail = format!("a stream has 1 to {MAX_TOPICS} topics, not {}", fields.len());
@@ -78,7 +78,7 @@ fn topics(query: Result<Query<Vec<(String, String)>>, QueryRejection>) -> Result
     fields.iter().map(|(_, topic)| topic_of(topic)).collect()
 }
 
-/// A body that goes on until the reader leaves or the node stops.
+/// A response body that continues until the reader leaves or the node stops.
 struct Stream {
     queue: Arc<StreamQueue>,
     bulletins: Arc<Bulletins>,
@@ -100,7 +100,7 @@ impl hyper::body::Body for Stream {
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, Self::Error>>> {
-        // At once, so that the reader knows from when on it hears.
+        // Send something at once, so that the reader knows when the stream begins.
         if !self.greeted {
             self.greeted = true;
             return Poll::Ready(Some(Ok(Frame::data(Bytes::from_static(b": listening\n\n")))));

@@ -1,5 +1,5 @@
-//! What a node serves that follows a log: all of a member that its copy can answer, and submissions,
-//! which it passes on.
+//! The HTTP interface of a follower. It has those routes of a member that the copy of the log can answer, and
+//! passes submissions on.
 
 use std::sync::{Arc, atomic::Ordering::Relaxed};
 
@@ -37,7 +37,7 @@ impl FromRef<Arc<Following>> for NodeWitness {
     }
 }
 
-/// The routes of a follower; `openapi.json` describes them, as those of a node.
+/// Creates the router of a follower. `openapi.json` describes its routes together with those of a member.
 pub(crate) fn router(following: Arc<Following>) -> Router {
     Router::new()
         .route("/", get(front_page))
@@ -86,7 +86,7 @@ async fn status(State(following): State<Arc<Following>>) -> Response {
     Json(following.status()).into_response()
 }
 
-/// Whether reading makes sense: something is verified. The council's state is no matter here.
+/// `GET /readyz`: whether there is a verified checkpoint to read. The council's state does not matter here.
 async fn readyz(State(following): State<Arc<Following>>) -> Response {
     match following.log.reader.latest_checkpoint() {
         Ok(Some(_)) => "ready\n".into_response(),
@@ -117,7 +117,7 @@ async fn front_page(State(following): State<Arc<Following>>, headers: HeaderMap)
 }
 
 async fn not_found() -> Problem {
-    let detail = "this node follows a log, and answers what its copy can: ask a member of the council for the registry and for bulletins, and hand changes of the council in there";
+    let detail = "this node only serves its copy of a log: ask a member of the council for the registry and bulletins, and submit changes of the council there";
     Problem::new(StatusCode::NOT_FOUND, "no such path", detail)
 }
 

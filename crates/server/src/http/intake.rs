@@ -1,4 +1,4 @@
-//! Who takes what is submitted: the council that this node is in, or the one that it follows.
+//! The destination of submissions: the council to which this node belongs, or the one that it follows.
 
 use std::sync::{
     Arc,
@@ -16,15 +16,15 @@ use super::{
 };
 use crate::follower::Following;
 
-/// KiB of bodies that are read or parsed at one time.
+/// Total size in KiB of the bodies that are read or parsed at a time.
 const BODY_ROOM_KIB: usize = 256 << 10;
 
-/// The room for bodies of all requests together.
+/// Memory for the bodies of all requests.
 #[derive(Debug)]
 pub(crate) struct Bodies {
-    /// KiB that may still be read.
+    /// Remaining memory in KiB.
     pub(crate) room: Arc<Semaphore>,
-    /// Requests that found none.
+    /// Number of requests that were refused for lack of memory.
     pub(crate) refused: AtomicU64,
 }
 
@@ -34,12 +34,12 @@ impl Default for Bodies {
     }
 }
 
-/// Takes submissions.
+/// The destination of submissions.
 #[derive(Clone)]
 pub(crate) enum Intake {
-    /// Orders them with the other members.
+    /// The council to which this node belongs.
     Council(Arc<Shared>),
-    /// Passes them on to the council that is followed.
+    /// The council that this node follows.
     Follower(Arc<Following>),
 }
 
@@ -63,21 +63,22 @@ impl Intake {
         }
     }
 
-    /// What becomes of each entry. An error here is about the node or the council, not an entry.
-    pub(super) async fn take_in(
+    /// Submits entries and returns an answer for each. An outer error is about the node or the council, not
+    /// an entry.
+    pub(super) async fn submit(
         &self,
         parsed: Vec<Result<EntryBytes, Problem>>,
         wait: Option<Wait>,
     ) -> Result<Vec<Answer>, Problem> {
         match self {
-            Self::Council(shared) => attestations::take_in(shared, parsed, wait).await,
+            Self::Council(shared) => attestations::submit_to_council(shared, parsed, wait).await,
             Self::Follower(following) => following.pass_on(parsed, wait).await,
         }
     }
 }
 
 impl Bodies {
-    /// Requests that were turned away for want of room.
+    /// Returns the number of requests that were refused for lack of memory.
     pub(crate) fn refused(&self) -> u64 {
         self.refused.load(Ordering::Relaxed)
     }

@@ -1,4 +1,4 @@
-//! Writing to this node, for anybody.
+//! Messages from strangers to this node.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use jurat_member::NotReceived;
 
 use super::{attestations, bulletins::not_taken, problem::Problem, state::Shared};
 
-/// `GET /api/v1/messages`: the prekey to seal to, and what a message costs now.
+/// `GET /api/v1/messages`: the prekey for sealing a message, and the current price.
 pub(crate) async fn terms(State(shared): State<Arc<Shared>>) -> Response {
     let Ok(turn) = shared.bulletin_turns.clone().acquire_owned().await else {
         return StatusCode::INTERNAL_SERVER_ERROR.into_response();
@@ -32,7 +32,7 @@ pub(crate) async fn terms(State(shared): State<Arc<Shared>>) -> Response {
     }
 }
 
-/// `POST /api/v1/messages`: a message in the layout of `docs/formats.md`.
+/// `POST /api/v1/messages`: submits a message in the layout of `docs/formats.md`.
 pub(crate) async fn receive(State(shared): State<Arc<Shared>>, request: Request<Body>) -> Response {
     match take(&shared, request).await {
         Ok(received) => (StatusCode::CREATED, Json(received)).into_response(),
@@ -52,7 +52,7 @@ fn refused(refusal: &NotReceived) -> Problem {
     let unprocessable = StatusCode::UNPROCESSABLE_ENTITY;
     match refusal {
         NotReceived::Closed => problem(StatusCode::NOT_FOUND, "no messages"),
-        // For how long is up to its reader.
+        // It stays full until its reader makes room, so the delay is a guess.
         NotReceived::InboxFull => problem(StatusCode::TOO_MANY_REQUESTS, "full").retry_after(600),
         NotReceived::Refused(refusal) => match *refusal {
             MessageRefusal::Truncated(_) => problem(StatusCode::BAD_REQUEST, "not a message"),
@@ -74,7 +74,7 @@ fn refused(refusal: &NotReceived) -> Problem {
             }
             MessageRefusal::Solution(_) => problem(unprocessable, "no work").field("solution"),
             MessageRefusal::NoWork => problem(unprocessable, "no work").field("nonce"),
-            // Which of them is nobody's business.
+            // The sender learns no more than that one of them failed.
             MessageRefusal::Signature | MessageRefusal::Sealed | MessageRefusal::Author => {
                 problem(unprocessable, "not accepted")
             }

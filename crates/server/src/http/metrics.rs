@@ -1,4 +1,4 @@
-//! `GET /metrics`, for Prometheus.
+//! Metrics for Prometheus at `GET /metrics`.
 
 use std::sync::{Arc, atomic::Ordering::Relaxed};
 
@@ -7,6 +7,7 @@ use axum::{
     http::{HeaderValue, header},
     response::{IntoResponse, Response},
 };
+use jurat_member::ProtocolVersion;
 use prometheus_client::{
     collector::Collector,
     encoding::{DescriptorEncoder, EncodeMetric, text::encode},
@@ -18,11 +19,12 @@ use super::{
     bulletin_metrics::BulletinMetrics, mirror_metrics::MirrorMetrics, problem::Problem,
     publish_metrics::PublishMetrics, state::Shared,
 };
+use crate::{MemberStatus, version};
 
 const OPENMETRICS: HeaderValue =
     HeaderValue::from_static("application/openmetrics-text; version=1.0.0; charset=utf-8");
 
-/// `GET /metrics`.
+/// `GET /metrics`: the metrics of a member.
 pub(crate) async fn metrics(State(shared): State<Arc<Shared>>) -> Response {
     let mut registry = registry();
     registry.register_collector(Box::new(MirrorMetrics(shared.mirrors.clone())));
@@ -31,20 +33,20 @@ pub(crate) async fn metrics(State(shared): State<Arc<Shared>>) -> Response {
         registry.register_collector(Box::new(PublishMetrics(publishing.clone())));
     }
     registry.register_collector(Box::new(NodeMetrics(shared)));
-    // Bulletins are read while none is stored, which may take a moment.
+    // Reading bulletins may wait for the disk.
     tokio::task::spawn_blocking(move || answer(&registry))
         .await
         .unwrap_or_else(|error| Problem::internal(&error).into_response())
 }
 
-/// Metrics, of which the first is the version that runs.
+/// Creates a registry of metrics with the version of this program.
 pub(super) fn registry() -> Registry {
     let mut registry = Registry::with_prefix("jurat");
-    registry.register("build", "The program that runs", Info::new([("version", env!("CARGO_PKG_VERSION"))]));
+    registry.register("build", "The program that runs", Info::new([("version", version())]));
     registry
 }
 
-/// The text of all metrics.
+/// Encodes all metrics as the answer to a request.
 pub(super) fn answer(registry: &Registry) -> Response {
     let mut text = String::new();
     match encode(&mut text, registry) {
@@ -91,6 +93,11 @@ impl Collector for NodeMetrics {
                 "evidence_files",
                 "Pieces of evidence against members that are kept",
                 shared.evidence_stats.files.load(Relaxed),
+            ),
+            (
+                "protocol",
+                "Newest version of the protocol between members that this program speaks",
+                ProtocolVersion::NEWEST.number().into(),
             ),
             ("uptime_seconds", "Seconds since the start", status.uptime),
         ];
@@ -157,6 +164,11 @@ impl Collector for NodeMetrics {
                 "Entries of members dropped before a check",
                 shared.checker_stats.dropped.load(Relaxed),
             ),
+            (
+                "received_bytes",
+                "Bytes of frames that came from members, without bulletins, messages and gates",
+                shared.link_counters.received_bytes.value(),
+            ),
             ("journal_syncs", "Syncs of the journal", shared.journal_stats.syncs.load(Relaxed)),
             ("journal_records", "Records written to the journal", shared.journal_stats.records.load(Relaxed)),
             (
@@ -204,11 +216,29 @@ impl Collector for NodeMetrics {
         labelled_gauge(&mut encoder, "member_lag", "Batches that a member is behind", lag)?;
         let silence = status.members.iter().filter_map(|member| Some((member.name.clone(), member.silence?)));
         let help = "Milliseconds since a member was heard";
-        labelled_gauge(&mut encoder, "member_silence_milliseconds", help, silence)
+        labelled_gauge(&mut encoder, "member_silence_milliseconds", help, silence)?;
+        let protocol =
+            status.members.iter().filter_map(|member| Some((member.name.clone(), member.protocol?.into())));
+        let help = "Version of the protocol that the link to a member speaks";
+        labelled_gauge(&mut encoder, "member_protocol", help, protocol)?;
+        member_programs(&mut encoder, &status.members)
     }
 }
 
-/// Gauges without labels, each with its name, its help and its value.
+/// Encodes the versions of the members' programs, in the form of `jurat_build_info`.
+fn member_programs(encoder: &mut DescriptorEncoder<'_>, members: &[MemberStatus]) -> std::fmt::Result {
+    let present = ConstGauge::new(1_i64);
+    let help = "The program that a member runs";
+    let mut family = encoder.encode_descriptor("member_build", help, None, present.metric_type())?;
+    for member in members {
+        let Some(version) = &member.version else { continue };
+        let labels: Label = vec![("member", member.name.clone()), ("version", version.clone())];
+        present.encode(family.encode_family(&labels)?)?;
+    }
+    Ok(())
+}
+
+/// Encodes gauges without labels, each given by its name, help text and value.
 pub(super) fn plain_gauges(
     encoder: &mut DescriptorEncoder<'_>,
     values: impl IntoIterator<Item = (&'static str, &'static str, u64)>,
@@ -220,7 +250,7 @@ pub(super) fn plain_gauges(
     Ok(())
 }
 
-/// Counters without labels, likewise.
+/// Encodes counters without labels, each given by its name, help text and value.
 pub(super) fn plain_counters(
     encoder: &mut DescriptorEncoder<'_>,
     values: impl IntoIterator<Item = (&'static str, &'static str, u64)>,

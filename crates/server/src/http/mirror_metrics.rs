@@ -1,4 +1,4 @@
-//! What `GET /metrics` tells of mirrored logs.
+//! Metrics of mirrored logs in `GET /metrics`.
 
 use axum::{extract::State, response::Response};
 use jurat_gossip::SourceFailure;
@@ -11,7 +11,7 @@ use prometheus_client::{
 use super::metrics::{answer, registry};
 use crate::mirror::{LogShown, Mirrors};
 
-/// `GET /metrics` of a server that only mirrors.
+/// `GET /metrics`: the metrics of a server that only mirrors.
 pub(crate) async fn metrics(State(mirrors): State<Mirrors>) -> Response {
     let mut registry = registry();
     registry.register_collector(Box::new(MirrorMetrics(mirrors)));

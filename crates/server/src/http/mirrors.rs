@@ -1,9 +1,9 @@
-//! Mirrored logs over HTTP: read as the own one is.
+//! Mirrored logs over HTTP, with the same routes as the node's own log.
 
 use std::sync::Arc;
 
 use axum::{
-    Json,
+    Extension, Json,
     extract::{FromRef, Path, State},
     http::{HeaderMap, StatusCode, header},
     response::{IntoResponse, Response},
@@ -12,7 +12,7 @@ use jurat_crypto::Digest;
 use jurat_log::{TileCoord, TileKind};
 use jurat_store::DiskError;
 
-use super::{problem::Problem, read, state::Shared};
+use super::{problem::Problem, read, server::TileTurn, state::Shared};
 use crate::mirror::Mirrors;
 
 impl FromRef<Arc<Shared>> for Mirrors {
@@ -21,12 +21,12 @@ impl FromRef<Arc<Shared>> for Mirrors {
     }
 }
 
-/// `GET /logs`: which logs are mirrored, and how that goes.
+/// `GET /logs`: the mirrored logs with their state.
 pub(crate) async fn list(State(mirrors): State<Mirrors>) -> Response {
     Json(mirrors.shown()).into_response()
 }
 
-/// `GET /logs/<hex SHA-256 of the origin>/checkpoint`.
+/// `GET /logs/<hex SHA-256 of the origin>/checkpoint`: the latest verified checkpoint.
 pub(crate) async fn checkpoint(State(mirrors): State<Mirrors>, Path(origin): Path<String>) -> Response {
     let missing = || {
         let detail =
@@ -43,7 +43,7 @@ pub(crate) async fn checkpoint(State(mirrors): State<Mirrors>, Path(origin): Pat
     }
 }
 
-/// `GET /logs/<hex SHA-256 of the origin>/api/v1/council`: where a node shows its own.
+/// `GET /logs/<hex SHA-256 of the origin>/api/v1/council`: the history of the log's council.
 pub(crate) async fn council(State(mirrors): State<Mirrors>, Path(origin): Path<String>) -> Response {
     let missing = || {
         let detail = "no log whose origin has this SHA-256 digest is mirrored here together with its council";
@@ -60,10 +60,11 @@ pub(crate) async fn council(State(mirrors): State<Mirrors>, Path(origin): Path<S
     }
 }
 
-/// `GET /logs/<hex SHA-256 of the origin>/tile/<level>/<index>` and `.../tile/entries/<index>`.
+/// `GET /logs/<hex SHA-256 of the origin>/tile/<level>/<index>` and `.../tile/entries/<index>`: a tile.
 pub(crate) async fn tile(
     State(mirrors): State<Mirrors>,
     Path((origin, path)): Path<(String, String)>,
+    Extension(turn): Extension<TileTurn>,
     headers: HeaderMap,
 ) -> Response {
     let missing =
@@ -73,21 +74,25 @@ pub(crate) async fn tile(
         Ok(coord) => coord,
         Err(error) => return missing(format!("{error}")),
     };
-    match from_disk(move || mirrors.tile(&origin, coord)).await {
-        Ok(Some(bytes)) => read::immutable(bytes, coord.kind() == TileKind::Entries, &headers),
+    let answer = move |bytes| {
+        let _turn = turn;
+        read::immutable(bytes, coord.kind() == TileKind::Entries, &headers)
+    };
+    match from_disk(move || mirrors.tile(&origin, coord).map(|tile| tile.map(answer))).await {
+        Ok(Some(answer)) => answer,
         Ok(None) => missing("the copy of the log has no tile of this path".into()),
         Err(problem) => problem.into_response(),
     }
 }
 
-/// What a server that only mirrors answers to other paths.
+/// The answer of a server that only mirrors to requests for other paths.
 pub(crate) async fn not_found() -> Problem {
     Problem::new(StatusCode::NOT_FOUND, "no such path", "this server only mirrors: see /logs")
 }
 
-async fn from_disk(
-    read: impl FnOnce() -> Result<Option<Vec<u8>>, DiskError> + Send + 'static,
-) -> Result<Option<Vec<u8>>, Problem> {
+async fn from_disk<T: Send + 'static>(
+    read: impl FnOnce() -> Result<T, DiskError> + Send + 'static,
+) -> Result<T, Problem> {
     match tokio::task::spawn_blocking(read).await {
         Ok(read) => read.map_err(|error| Problem::internal(&error)),
         Err(error) => Err(Problem::internal(&error)),

@@ -1,4 +1,4 @@
-//! Submitting registry operations.
+//! Submission of registry operations.
 
 use axum::{
     body::{Body, Bytes},
@@ -25,7 +25,7 @@ struct SubmittedOperation {
     operation: String,
 }
 
-/// `POST /api/v1/operations`: a signed operation, as its bytes or in JSON.
+/// `POST /api/v1/operations`: submits a signed operation, as bytes or in JSON.
 pub(crate) async fn submit(
     State(intake): State<Intake>,
     options: Result<Query<SubmitOptions>, QueryRejection>,
@@ -49,11 +49,11 @@ fn entry_of(headers: &HeaderMap, body: &[u8]) -> Result<Entry, Problem> {
         SignedOperation::decode(body)
     };
     let operation = operation.map_err(|error| unreadable(&error))?;
-    // It may be larger than the log takes: the registry's own limit lies above that.
+    // The registry's limit on the size of an operation is above that of the log.
     let operation = OpaqueOperation::new(operation.encode()).map_err(|error| {
         let detail = format!(
-            "{error}. The log takes no longer entries: put what is long elsewhere, and its digest into \
-             the payload; {MAX_OPERATION_ENTRY_BYTES} bytes hold the operation and all its signatures"
+            "{error}. The limit for an operation with all its signatures is {MAX_OPERATION_ENTRY_BYTES} bytes: store long \
+             content elsewhere, and put its digest into the payload"
         );
         malformed(StatusCode::PAYLOAD_TOO_LARGE, detail)
     })?;

@@ -1,4 +1,4 @@
-//! The node's page, for browsers; programs that ask for `/` get text.
+//! The node's page for browsers. Programs that request `/` get text instead.
 
 use axum::{
     http::{HeaderMap, HeaderName, HeaderValue, header},
@@ -11,22 +11,25 @@ use super::read::BRIEF;
 use crate::pages::policies_of;
 
 pub(crate) const HTML: HeaderValue = HeaderValue::from_static("text/html; charset=utf-8");
-/// Beside the policy in the page itself: no other site may show it in a frame, and have its readers click there.
+/// Headers in addition to the policy in the page itself. They stop other sites from showing the page in a
+/// frame and having its readers click there.
 const SAFETY: [(HeaderName, HeaderValue); 3] = [
     (header::CONTENT_SECURITY_POLICY, HeaderValue::from_static("frame-ancestors 'none'")),
     (header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff")),
     (header::REFERRER_POLICY, HeaderValue::from_static("no-referrer")),
 ];
 
-/// Whether a browser asks: they name HTML, which `curl` and the like don't.
+/// Returns true if the client is a browser: browsers accept HTML explicitly, unlike `curl` and similar
+/// programs.
 pub(super) fn is_browser(headers: &HeaderMap) -> bool {
     let accepted = headers.get_all(header::ACCEPT).iter().filter_map(|value| value.to_str().ok());
     accepted.flat_map(|value| value.split(',')).any(|kind| kind.trim_start().starts_with("text/html"))
 }
 
-/// The page, with the policies by which it checks what this node answers.
+/// Returns the page with the policies by which it checks this node's answers.
 pub(super) fn page(history: Option<&CouncilHistory>) -> Response {
-    // A genesis was checked when the node started; without its policy the page would believe no receipt.
+    // The genesis was checked at the start of the node, so this doesn't fail. Without a policy the page would
+    // accept no receipt.
     let policies: Vec<EpochPolicy> =
         history.and_then(|history| policies_of(history).ok()).unwrap_or_default();
     let kind = [

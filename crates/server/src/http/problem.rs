@@ -1,4 +1,4 @@
-//! Errors as problem JSON (RFC 9457).
+//! Error responses as problem JSON (RFC 9457).
 
 use std::borrow::Cow;
 
@@ -11,28 +11,28 @@ use serde::{Deserialize, Serialize};
 
 use crate::receipts::ReceiptAnswer;
 
-/// What went wrong with a request, for the caller to act on.
+/// An error response, with advice for the caller.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Problem {
-    /// The kind as a URI, for programs. It follows from the title, which therefore never changes.
+    /// URI of the kind of problem, for programs. It is derived from the title, which therefore never changes.
     #[serde(rename = "type", default = "unknown_kind")]
     pub(crate) kind: Box<str>,
-    /// What kind, in short.
+    /// Short description of the kind of problem.
     pub(crate) title: Cow<'static, str>,
     /// The HTTP status.
     pub(crate) status: u16,
-    /// What exactly, and what to do.
+    /// Description of this occurrence, with advice.
     pub(crate) detail: String,
-    /// Which field of the request is wrong.
+    /// The invalid field of the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) field: Option<Box<str>>,
-    /// Where the log has it, if it is logged as refused.
+    /// Receipt of the entry, if it is in the log as refused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) logged: Option<Box<ReceiptAnswer>>,
-    /// The effort that a bulletin must promise now.
+    /// The effort that a bulletin has to promise now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) price: Option<u32>,
-    /// After how many seconds to try again.
+    /// Number of seconds after which to retry.
     #[serde(skip)]
     pub(crate) retry_after: Option<u32>,
 }
@@ -66,20 +66,22 @@ impl Problem {
         self
     }
 
-    /// The log can't be read: nothing that the caller can mend.
+    /// Creates the answer to an internal error, such as an unreadable log. The caller can't do anything about
+    /// it.
     pub(crate) fn internal(error: &dyn std::fmt::Display) -> Self {
         tracing::error!(%error, "a request failed");
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, "the node can't read its log", error.to_string())
     }
 }
 
-/// `urn:jurat:problem:not-an-attestation` for "not an attestation".
+/// Returns the URI of a kind of problem, such as `urn:jurat:problem:not-an-attestation` for "not an
+/// attestation".
 fn kind_of(title: &str) -> String {
     let words = title.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
     format!("urn:jurat:problem:{}", words.collect::<Vec<_>>().join("-"))
 }
 
-/// What RFC 9457 takes a problem without a type to have.
+/// Returns the default type of a problem in RFC 9457.
 fn unknown_kind() -> Box<str> {
     "about:blank".into()
 }

@@ -1,11 +1,11 @@
-//! What `GET /metrics` tells of publishing.
+//! Metrics of publishing in `GET /metrics`.
 
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 
 use super::metrics::{plain_counters, plain_gauges};
 use crate::publisher::Progress;
 
-/// Of a node that publishes its log.
+/// Metrics of a node that publishes its log.
 #[derive(Debug)]
 pub(super) struct PublishMetrics(pub(super) Progress);
 

@@ -1,4 +1,4 @@
-//! Reading: the log as C2SP has it, and how the node does.
+//! Read access to the log in the formats of C2SP, and to the state of the node.
 
 use std::{
     io::Write,
@@ -6,7 +6,7 @@ use std::{
 };
 
 use axum::{
-    Json,
+    Extension, Json,
     extract::{Path, State},
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
@@ -20,6 +20,7 @@ use jurat_store::LogError;
 use super::{
     pages,
     problem::Problem,
+    server::TileTurn,
     state::{LogView, Shared},
 };
 use crate::{mirror::Mirrors, witness::NodeWitness};
@@ -29,18 +30,19 @@ pub(crate) const OCTETS: HeaderValue = HeaderValue::from_static("application/oct
 const GZIP: HeaderValue = HeaderValue::from_static("gzip");
 const ENCODING: HeaderValue = HeaderValue::from_static("accept-encoding");
 pub(crate) const JSON: HeaderValue = HeaderValue::from_static("application/json");
-/// Long enough for a crowd, short enough to be fresh.
+/// Cache control for answers that change: long enough to serve a crowd, short enough to be fresh.
 pub(crate) const BRIEF: HeaderValue = HeaderValue::from_static("public, max-age=1");
 pub(crate) const FOR_EVER: HeaderValue = HeaderValue::from_static("public, max-age=31536000, immutable");
 
-/// The checkpoint of an empty log, under a member's log key. No quorum is needed to say that there is nothing.
+/// Creates the checkpoint of an empty log, signed with a member's log key. It needs no quorum.
 pub(crate) fn empty_checkpoint(origin: &Origin, name: &KeyName, seed: &Seed) -> Arc<str> {
     let text = Checkpoint::new(origin.clone(), TreeSize::EMPTY, EMPTY_ROOT).to_text();
     let signature = text.sign(name.clone(), &seed.signing_key(KeyUse::Log));
     Note::new(text, signature).to_string().into()
 }
 
-/// `GET /checkpoint`: the last one that a quorum cosigned, and outside witnesses where the operator asks for them.
+/// `GET /checkpoint`: the latest checkpoint that a quorum cosigned, and outside witnesses too if the operator
+/// requires them.
 pub(crate) async fn checkpoint(State(log): State<LogView>) -> Response {
     let is_empty = log.reader.head().size == TreeSize::EMPTY;
     let empty = log.empty_checkpoint.filter(|_| is_empty);
@@ -59,11 +61,12 @@ pub(crate) async fn checkpoint(State(log): State<LogView>) -> Response {
     }
 }
 
-/// `GET /tile/<level>/<index>` and `GET /tile/entries/<index>`, partial or full. Entries are
-/// compressed for who can read that; hashes would only grow.
+/// `GET /tile/<level>/<index>` and `GET /tile/entries/<index>`: a partial or full tile. Entries are
+/// compressed for clients that accept it. Hashes can't be compressed.
 pub(crate) async fn tile(
     State(log): State<LogView>,
     Path(path): Path<String>,
+    Extension(turn): Extension<TileTurn>,
     headers: HeaderMap,
 ) -> Response {
     let missing = || Problem::new(StatusCode::NOT_FOUND, "no such tile", "the log has no tile of this path");
@@ -77,14 +80,19 @@ pub(crate) async fn tile(
         let detail = format!("this node publishes entries from {} on", log.minimum_index);
         return Problem::new(StatusCode::NOT_FOUND, "pruned", detail).into_response();
     }
-    match log.reader.served(coord) {
-        Ok(bytes) => immutable(bytes, coord.kind() == TileKind::Entries, &headers),
-        Err(LogError::NoSuchTile { .. }) => missing().into_response(),
-        Err(error) => Problem::internal(&error).into_response(),
-    }
+    // Reading, verifying and compressing a bundle takes too long for a thread that serves sockets.
+    let read = tokio::task::spawn_blocking(move || {
+        let _turn = turn;
+        match log.reader.served(coord) {
+            Ok(bytes) => immutable(bytes, coord.kind() == TileKind::Entries, &headers),
+            Err(LogError::NoSuchTile { .. }) => missing().into_response(),
+            Err(error) => Problem::internal(&error).into_response(),
+        }
+    });
+    read.await.unwrap_or_else(|error| Problem::internal(&error).into_response())
 }
 
-/// A tile, which never changes.
+/// Answers with a tile, which never changes.
 pub(super) fn immutable(bytes: Vec<u8>, is_entries: bool, headers: &HeaderMap) -> Response {
     let kind = [(header::CONTENT_TYPE, OCTETS), (header::CACHE_CONTROL, FOR_EVER)];
     if !is_entries {
@@ -98,7 +106,7 @@ pub(super) fn immutable(bytes: Vec<u8>, is_entries: bool, headers: &HeaderMap) -
     }
 }
 
-/// Whether a client takes gzip (RFC 9110, section 12.5.3).
+/// Returns true if a client accepts gzip (RFC 9110, section 12.5.3).
 fn accepts_gzip(headers: &HeaderMap) -> bool {
     let values = headers.get_all(header::ACCEPT_ENCODING).iter().filter_map(|value| value.to_str().ok());
     values.flat_map(|value| value.split(',')).any(|coding| {
@@ -114,10 +122,11 @@ fn gzip(bytes: &[u8]) -> std::io::Result<Vec<u8>> {
     encoder.finish()
 }
 
-/// `GET /status`.
+/// `GET /status`: the state of the node.
 pub(crate) async fn status(State(shared): State<Arc<Shared>>) -> Response {
     let mut status = shared.detail().status.clone();
-    // What the rest was gathered from may be older; who has a receipt finds its entry counted.
+    // The rest of the status may be older. Update the size, so that whoever has a receipt finds the entry
+    // counted.
     let head = shared.reader.head();
     (status.log_size, status.root) = (head.size.value(), head.root.to_string());
     status.alarms = alarms(&shared);
@@ -125,7 +134,7 @@ pub(crate) async fn status(State(shared): State<Arc<Shared>>) -> Response {
     Json(status).into_response()
 }
 
-/// Evidence that is kept here. It stays an alarm for as long as the files are there.
+/// Returns alarms about evidence that is stored here. They persist as long as the files exist.
 fn alarms(shared: &Shared) -> Vec<String> {
     let mut alarms = Vec::new();
     let against = shared.evidence_stats.files.load(Ordering::Relaxed);
@@ -136,7 +145,7 @@ fn alarms(shared: &Shared) -> Vec<String> {
     alarms
 }
 
-/// Evidence that logs have forked which are mirrored or witnessed here.
+/// Returns alarms about forks of logs that are mirrored or witnessed here.
 pub(crate) fn fork_alarms(mirrors: &Mirrors, witness: &NodeWitness) -> Vec<String> {
     let mut alarms = Vec::new();
     for log in mirrors.shown().logs {
@@ -161,7 +170,7 @@ pub(crate) fn fork_alarms(mirrors: &Mirrors, witness: &NodeWitness) -> Vec<Strin
     alarms
 }
 
-/// `GET /healthz`: whether the process answers.
+/// `GET /healthz`: answers as long as the process runs.
 pub(crate) async fn healthz() -> &'static str {
     "ok\n"
 }
@@ -192,10 +201,10 @@ pub(crate) async fn readyz(State(shared): State<Arc<Shared>>) -> Response {
     }
 }
 
-/// Batches that a node may be behind and still be as good as any.
+/// Maximum number of batches by which a ready node may be behind the others.
 const READY_LAG: u64 = 16;
 
-/// `GET /`: a page for browsers, and for programs a few lines of text.
+/// `GET /`: a page for browsers, or a few lines of text for programs.
 pub(crate) async fn front_page(State(shared): State<Arc<Shared>>, headers: HeaderMap) -> Response {
     if pages::is_browser(&headers) {
         return pages::page(Some(&shared.history.borrow().clone()));
@@ -210,10 +219,10 @@ pub(crate) async fn front_page(State(shared): State<Arc<Shared>>, headers: Heade
     ([(header::CONTENT_TYPE, TEXT)], text).into_response()
 }
 
-/// What `GET /openapi.json` answers.
+/// The OpenAPI description of the HTTP interface.
 pub(super) const OPENAPI: &str = include_str!("openapi.json");
 
-/// `GET /openapi.json`.
+/// `GET /openapi.json`: the OpenAPI description.
 pub(crate) async fn openapi() -> Response {
     ([(header::CONTENT_TYPE, JSON)], OPENAPI).into_response()
 }
@@ -223,7 +232,7 @@ pub(crate) async fn not_found() -> Problem {
 }
 
 pub(crate) async fn wrong_method() -> Problem {
-    let detail = "the path takes the methods in the Allow header; see /openapi.json";
+    let detail = "the path accepts the methods in the Allow header; see /openapi.json";
     Problem::new(StatusCode::METHOD_NOT_ALLOWED, "no such method here", detail)
 }
 

@@ -1,8 +1,8 @@
-//! The log for simple peers: what it takes to keep up with a log and to hand in records, as plain
-//! JSON, in any language. `docs/simple-peers.md` describes it.
+//! The log for simple peers: an interface in plain JSON for following a log and submitting records, in any
+//! programming language. `docs/simple-peers.md` describes it.
 //!
-//! A record is an entry of the log, byte for byte, in base64. What is answered is proven by itself:
-//! the root of the size that it names. That a council stands behind that root, only a checkpoint says.
+//! A record is an entry of the log, byte for byte, in base64. Answers can be verified against the root of the
+//! size that they name. Only a checkpoint shows that a council stands behind that root.
 
 use std::sync::Arc;
 
@@ -28,12 +28,12 @@ use super::{
     state::LogView,
 };
 
-/// Records in one answer at most, and in one request.
+/// Maximum number of records in an answer and in a request.
 const MAX_RECORDS: u64 = 1024;
-/// Simple peers that the log is read for at one time; further ones are asked to come back.
+/// Maximum number of simple peers that read the log at a time. Further ones are asked to retry.
 pub(super) const AT_ONCE: usize = 16;
 
-/// `?start=&count=`
+/// `?start=&count=`: a range of records.
 #[derive(Debug, Clone, Copy, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Span {
@@ -41,30 +41,30 @@ pub(crate) struct Span {
     count: u64,
 }
 
-/// `?old_size=&size=`
+/// `?old_size=&size=`: two sizes of the log.
 #[derive(Debug, Clone, Copy, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Sizes {
     old_size: u64,
-    /// The log's size now, if it is left out.
+    /// The larger size; the current size if absent.
     size: Option<u64>,
 }
 
-/// Records that follow each other.
+/// Consecutive records.
 #[derive(Debug, Serialize)]
 struct Stretch {
-    /// Where the log stands.
+    /// Current size of the log.
     log_size: u64,
-    /// The index of the first.
+    /// Index of the first record.
     start: u64,
     records: Vec<String>,
 }
 
-/// Proof that the log only grew.
+/// A proof that the log only grew between two sizes.
 #[derive(Debug, Serialize)]
 struct Growth {
     old_size: u64,
-    /// The larger size, and its root in hex.
+    /// The larger size. Its root is in hex.
     log_size: u64,
     root: String,
     /// The hashes of an RFC 6962 consistency proof, in hex.
@@ -78,16 +78,16 @@ struct Submitted {
     records: Vec<String>,
 }
 
-/// What became of it.
+/// The answer to a submission.
 #[derive(Debug, Serialize)]
 struct Taken {
-    /// How many records are in the log or will be.
+    /// Number of records that are in the log or will be.
     accepted: usize,
-    /// The same for each, in their order.
+    /// An answer for each record, in the same order.
     records: Vec<Answer>,
 }
 
-/// `GET /records?start=&count=`
+/// `GET /records?start=&count=`: a range of records.
 pub(crate) async fn records(
     State(log): State<LogView>,
     span: Result<Query<Span>, QueryRejection>,
@@ -100,7 +100,7 @@ pub(crate) async fn records(
     answer.map_or_else(IntoResponse::into_response, brief)
 }
 
-/// `GET /consistency-proof?old_size=&size=`
+/// `GET /consistency-proof?old_size=&size=`: a proof that the log only grew.
 pub(crate) async fn consistency(
     State(log): State<LogView>,
     sizes: Result<Query<Sizes>, QueryRejection>,
@@ -112,7 +112,7 @@ pub(crate) async fn consistency(
     answer.map_or_else(IntoResponse::into_response, brief)
 }
 
-/// `POST /records`
+/// `POST /records`: submits records.
 pub(crate) async fn submit(State(intake): State<Intake>, request: Request<Body>) -> Response {
     match take(&intake, request).await {
         Ok(taken) => Json(taken).into_response(),
@@ -132,12 +132,12 @@ async fn take(intake: &Intake, request: Request<Body>) -> Result<Taken, Problem>
     let parsed =
         tokio::task::spawn_blocking(move || submitted.records.iter().map(|text| parse(text)).collect());
     let parsed = parsed.await.map_err(|error| Problem::internal(&error))?;
-    let records = intake.take_in(parsed, None).await?;
+    let records = intake.submit(parsed, None).await?;
     let accepted = records.iter().filter(|answer| !matches!(answer, Answer::Refused { .. })).count();
     Ok(Taken { accepted, records })
 }
 
-/// An entry that anybody may hand in, if its signatures hold.
+/// Decodes a record. Only entries of kinds that anybody may submit are accepted.
 fn parse(text: &str) -> Result<EntryBytes, Problem> {
     let bad = |detail: String| Problem::new(StatusCode::BAD_REQUEST, "not a record", detail);
     let bytes = BASE64.decode(text.as_bytes()).map_err(|error| bad(format!("not base64: {error}")))?;
@@ -145,15 +145,15 @@ fn parse(text: &str) -> Result<EntryBytes, Problem> {
         Entry::Attestation(_) | Entry::RegistryOperation(_) => Ok(EntryBytes(bytes.into())),
         Entry::CouncilChange(_) => Err(bad("council changes go to /api/v1/council/changes".into())),
         Entry::PrivateCommitment(_) => {
-            Err(bad("private commitments are for members, who hand them in at their own nodes".into()))
+            Err(bad("only members can submit private commitments, each at its own node".into()))
         }
-        Entry::OrderedTime(_) | Entry::Refused(_) => {
-            Err(bad("only those who order say when they did, and what they refused".into()))
-        }
+        Entry::OrderedTime(_) | Entry::Refused(_) => Err(bad(
+            "ordered times and refused entries are written by the council and can't be submitted".into(),
+        )),
     }
 }
 
-/// Reads the log, in turn with a few others.
+/// Reads the log on another thread, with a limit on the number of concurrent readers.
 async fn read<T: Send + 'static>(
     log: &LogView,
     read: impl FnOnce(&LogReader) -> Result<T, Problem> + Send + 'static,
@@ -169,7 +169,7 @@ async fn read<T: Send + 'static>(
 
 fn turn(turns: &Arc<Semaphore>) -> Result<tokio::sync::OwnedSemaphorePermit, Problem> {
     turns.clone().try_acquire_owned().map_err(|_| {
-        let detail = format!("{AT_ONCE} others read the log right now");
+        let detail = format!("{AT_ONCE} other requests are reading the log: try again in a second");
         Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many requests", detail).retry_after(1)
     })
 }
@@ -185,7 +185,7 @@ fn wrong_query(error: &QueryRejection) -> Problem {
 fn read_records(reader: &LogReader, Span { start, count }: Span, first: u64) -> Result<Stretch, Problem> {
     let log_size = reader.head().size.value();
     if !(1..=MAX_RECORDS).contains(&count) {
-        let detail = format!("count is {count}, and 1 to {MAX_RECORDS} records can be asked for");
+        let detail = format!("count is 1 to {MAX_RECORDS}, not {count}");
         return Err(Problem::new(StatusCode::BAD_REQUEST, "wrong query", detail).field("count"));
     }
     if start < first {
@@ -196,7 +196,7 @@ fn read_records(reader: &LogReader, Span { start, count }: Span, first: u64) -> 
         let detail = format!("the log has {log_size} entries");
         return Err(Problem::new(StatusCode::NOT_FOUND, "no such records", detail).field("start"));
     }
-    // Fewer than were asked for, where they are long.
+    // The answer may have fewer records than requested if they are long.
     let entries =
         reader.entries(start..start.saturating_add(count)).map_err(|error| Problem::internal(&error))?;
     let records = entries.iter().map(|entry| BASE64.encode(entry)).collect();
@@ -212,7 +212,7 @@ fn prove(reader: &LogReader, Sizes { old_size, size }: Sizes) -> Result<Growth, 
     if old_size == 0 {
         return Err(wrong(
             "old_size",
-            "every log begins with the empty one: there is nothing to prove".into(),
+            "every log begins empty, so there is nothing to prove: use an old size of 1 or more".into(),
         ));
     }
     let (Ok(old), Ok(new)) = (TreeSize::new(old_size), TreeSize::new(log_size)) else {

@@ -1,4 +1,4 @@
-//! What a client is told of an entry that is not taken.
+//! Error responses for refused entries.
 
 use axum::http::StatusCode;
 use jurat_log::{Attestation, EntryError, StatementError, validate_attestation};
@@ -7,7 +7,7 @@ use jurat_member::{EntryRefusal, OrderRefusal};
 use super::problem::Problem;
 use crate::receipts::ReceiptAnswer;
 
-/// An entry that fails a check.
+/// Describes an entry that failed a check.
 pub(super) fn of_entry(refusal: &EntryRefusal) -> Problem {
     let unprocessable = |title, field: String| {
         Problem::new(StatusCode::UNPROCESSABLE_ENTITY, title, refusal.to_string()).field(field)
@@ -46,7 +46,8 @@ pub(super) fn of_entry(refusal: &EntryRefusal) -> Problem {
     }
 }
 
-/// Why an attestation is refused whoever orders it: its signature does not hold, or it is no statement.
+/// Checks whether an attestation would be refused by everyone, because its signature or its statement is
+/// invalid.
 pub(crate) fn bad_signature(attestation: &Attestation) -> Option<Problem> {
     if attestation.verify_signature().is_err() {
         return Some(of_entry(&EntryRefusal::Signature));
@@ -54,7 +55,7 @@ pub(crate) fn bad_signature(attestation: &Attestation) -> Option<Problem> {
     validate_attestation(attestation).err().map(|error| of_entry(&EntryRefusal::Statement(error)))
 }
 
-/// An entry that would be refused if it were ordered now.
+/// Describes an entry that would be refused if it were ordered now.
 pub(super) fn of_order(refusal: &OrderRefusal) -> Problem {
     let (title, field) = match refusal {
         OrderRefusal::Operation(_) => ("refused by the registry", "operation"),
@@ -64,16 +65,17 @@ pub(super) fn of_order(refusal: &OrderRefusal) -> Problem {
     Problem::new(StatusCode::UNPROCESSABLE_ENTITY, title, refusal.to_string()).field(field)
 }
 
-/// An entry that the log has as refused. The reason is not in the log: it follows from replaying it.
+/// Describes an entry that is in the log as refused. The log doesn't contain the reason, which follows from a
+/// replay.
 pub(super) fn of_logged(reason: Option<&OrderRefusal>, logged: ReceiptAnswer) -> Problem {
     let mut problem = reason.map_or_else(
         || {
-            let detail = "it was refused when it was its turn; 'jurat registry replay' tells why";
+            let detail = "it was refused when its turn came; 'jurat registry replay' shows the reason";
             Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "refused in order", detail)
         },
         of_order,
     );
-    problem.detail += &format!(" (entry {} of the log says so, for good)", logged.index);
+    problem.detail += &format!(" (entry {} of the log records this permanently)", logged.index);
     problem.logged = Some(logged.into());
     problem
 }

@@ -1,4 +1,4 @@
-//! What the registry answers.
+//! Queries to the registry.
 
 use std::sync::Arc;
 
@@ -17,10 +17,10 @@ use super::{
     state::Shared,
 };
 
-/// Questions that are answered at one time; each takes a thread while it lasts.
+/// Maximum number of concurrent queries. Each occupies a thread.
 pub(crate) const AT_ONCE: usize = 4;
 
-/// `GET /api/v1/registry` and all that is asked of it: see [`Query`].
+/// `GET /api/v1/registry` and the other queries to the registry: see [`Query`].
 pub(crate) async fn answer(State(shared): State<Arc<Shared>>, uri: Uri) -> Response {
     match ask(&shared, &uri).await {
         Ok(answer) => {

@@ -1,4 +1,4 @@
-//! Looking attestations up.
+//! Search for attestations.
 
 use std::{fmt::Display, str::FromStr};
 
@@ -16,7 +16,7 @@ use crate::search::{MAX_SEARCH_RESULTS, Search, search};
 
 const DEFAULT_LIMIT: usize = 100;
 
-/// `GET /api/v1/attestations?subject=&attestor=&since=&until=&after=&limit=`.
+/// `GET /api/v1/attestations?subject=&attestor=&since=&until=&after=&limit=`: the matching attestations.
 pub(crate) async fn find(
     State(log): State<LogView>,
     query: Result<Query<Vec<(String, String)>>, QueryRejection>,
@@ -28,7 +28,7 @@ pub(crate) async fn find(
         Ok(asked) => asked,
         Err(problem) => return problem.into_response(),
     };
-    // Reads the disk.
+    // This reads the disk.
     match tokio::task::spawn_blocking(move || search(&log.reader, &asked)).await {
         Ok(Ok(found)) => Json(found).into_response(),
         Ok(Err(error)) => Problem::internal(&error).into_response(),
@@ -40,11 +40,11 @@ fn parse(fields: &[(String, String)]) -> Result<Search, Problem> {
     let mut asked = Search { limit: DEFAULT_LIMIT, ..Search::default() };
     for (place, (name, value)) in fields.iter().enumerate() {
         if fields[..place].iter().any(|(earlier, _)| earlier == name) {
-            return Err(wrong(name, &"it is given twice"));
+            return Err(wrong(name, &"it can be given only once"));
         }
         match name.as_str() {
             "subject" => asked.subject = Some(read(name, value)?),
-            // A plus sign that was not escaped comes as a space, which no vkey has.
+            // An unescaped plus sign arrives as a space, which a vkey can't contain.
             "attestor" => asked.attestor = Some(read(name, &value.replace(' ', "+"))?),
             "since" => asked.since = Some(time(name, value)?),
             "until" => asked.until = Some(time(name, value)?),
@@ -56,7 +56,10 @@ fn parse(fields: &[(String, String)]) -> Result<Search, Problem> {
                 }
             }
             _ => {
-                return Err(wrong(name, &"known are subject, attestor, since, until, after and limit"));
+                return Err(wrong(
+                    name,
+                    &"not a field of this query, which has subject, attestor, since, until, after and limit",
+                ));
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Accepting connections, in bounded number, until the node stops.
+//! The HTTP server, which accepts a limited number of connections until the node stops.
 
 use std::{convert::Infallible, net::IpAddr, sync::Arc, time::Duration};
 
@@ -20,7 +20,7 @@ use hyper_util::{
 };
 use tokio::{
     net::TcpListener,
-    sync::watch,
+    sync::{OwnedSemaphorePermit, Semaphore, watch},
     time::{sleep, timeout},
 };
 use tracing::{debug, warn};
@@ -34,21 +34,24 @@ use crate::{
     places::{Place, Places},
 };
 
-/// How long a client may take for the head of a request.
+/// Maximum time for the header of a request.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
-/// Connections beyond the limit that may still ask how the node is.
+/// Number of connections beyond the limit that may still request the state of the node.
 const SPARE_CONNECTIONS: usize = 32;
-/// What they may ask for.
+/// Paths that such connections may request.
 const ALWAYS_SERVED: [&str; 4] = ["/healthz", "/readyz", "/status", "/metrics"];
-/// How long requests under way may take when the node stops.
+/// Time for requests under way to complete when the node stops.
 const DRAIN: Duration = Duration::from_secs(2);
 
-/// Where a request comes from: the client, or a proxy before this node.
+/// Address from which a request comes: that of the client, or of a proxy in front of this node.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ClientAddress(pub(crate) IpAddr);
 
-/// Serves HTTP on so many connections at one time, until `stop` changes; `refused` is called for each
-/// connection that had to go, or found all others busy.
+/// A request's turn to read a tile. The thread that reads must own it, since it goes on if the client hangs up.
+pub(crate) type TileTurn = Option<Arc<OwnedSemaphorePermit>>;
+
+/// Serves HTTP on at most `max_connections` connections until `stop` changes. Calls `refused` for each new
+/// connection that displaces another, or finds all others busy.
 pub(crate) async fn serve(
     listener: TcpListener,
     service: Router,
@@ -58,8 +61,10 @@ pub(crate) async fn serve(
 ) {
     let places = Places::new(room_for_connections(max_connections));
     let spare = Places::new(SPARE_CONNECTIONS);
+    let tile_turns =
+        Arc::new(Semaphore::new(std::thread::available_parallelism().map_or(1, std::num::NonZero::get)));
     let graceful = GracefulShutdown::new();
-    // Not the builder that finds out the version: it waits for the first bytes without a deadline.
+    // The builder that detects the HTTP version waits for the first bytes without a time limit.
     let mut builder = http1::Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT);
     loop {
@@ -82,8 +87,13 @@ pub(crate) async fn serve(
         let is_spare = place.is_none();
         let Some(place) = place.or_else(|| spare.take(address.ip())).map(Arc::new) else { continue };
         let _ = stream.set_nodelay(true);
-        let client =
-            Client { service: service.clone(), address: address.ip(), is_spare, place: place.clone() };
+        let client = Client {
+            service: service.clone(),
+            address: address.ip(),
+            is_spare,
+            place: place.clone(),
+            tile_turns: tile_turns.clone(),
+        };
         let hyper_service = service_fn(move |request| client.clone().answer(request));
         let stream = TokioIo::new(Written::new(stream));
         let connection = graceful.watch(builder.serve_connection(stream, hyper_service));
@@ -94,7 +104,7 @@ pub(crate) async fn serve(
                         debug!(%error, "HTTP connection ended");
                     }
                 }
-                () = place.displaced() => debug!("an HTTP connection had to go for another"),
+                () = place.displaced() => debug!("closed an HTTP connection to make room for another"),
             }
         });
     }
@@ -104,20 +114,26 @@ pub(crate) async fn serve(
     }
 }
 
-/// Whoever is at the other end of a connection.
+/// The service for one client's connection.
 #[derive(Clone)]
 struct Client {
     service: Router,
     address: IpAddr,
     is_spare: bool,
     place: Arc<Place>,
+    /// Limits the number of tiles that are read at a time, so that readers can't crowd out submissions and votes.
+    tile_turns: Arc<Semaphore>,
 }
 
 impl Client {
     async fn answer(self, request: Request<Incoming>) -> Result<Response<AnswerBody>, Infallible> {
-        let Self { service, address, is_spare, place } = self;
+        let Self { service, address, is_spare, place, tile_turns } = self;
+        // Until its turn, a reader does not count as served, and gives way to new connections.
+        let is_tile = !is_spare && request.method().is_safe() && request.uri().path().contains("/tile/");
+        let turn: TileTurn = if is_tile { tile_turns.acquire_owned().await.ok().map(Arc::new) } else { None };
         let mut request = request.map(|body| RequestBody::new(body, place.clone()));
         request.extensions_mut().insert(ClientAddress(address));
+        request.extensions_mut().insert(turn);
         let answer = if is_spare && !ALWAYS_SERVED.contains(&request.uri().path()) {
             drop(request);
             too_many_connections()
@@ -129,7 +145,7 @@ impl Client {
 }
 
 fn too_many_connections() -> Response {
-    let detail = "all connections are busy; nothing of this request was taken";
+    let detail = "all connections are busy, and this request was not processed: try again";
     let problem = Problem::new(StatusCode::SERVICE_UNAVAILABLE, "too many connections", detail);
     let mut answer = problem.retry_after(1).into_response();
     answer.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));

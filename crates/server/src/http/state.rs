@@ -1,4 +1,4 @@
-//! What request handlers share.
+//! State shared by request handlers.
 
 use std::{sync::Arc, time::Duration};
 
@@ -26,13 +26,13 @@ use crate::{
     witness::NodeWitness,
 };
 
-/// Handles to the node.
+/// Access to the parts of a member's node.
 pub(crate) struct Shared {
     pub(crate) reader: LogReader,
     pub(crate) receipts: Receipts,
     pub(crate) witness: NodeWitness,
     pub(crate) mirrors: Mirrors,
-    /// How publishing goes, if the node publishes its log.
+    /// Progress of publishing, if the node publishes its log.
     pub(crate) publishing: Option<Progress>,
     pub(crate) requests: mpsc::Sender<Request>,
     pub(crate) checker: Checker,
@@ -47,29 +47,30 @@ pub(crate) struct Shared {
     pub(crate) history: watch::Receiver<Arc<CouncilHistory>>,
     pub(crate) http: HttpLimits,
     pub(crate) registry_turns: Arc<Semaphore>,
-    /// Turns of simple peers that read the log.
+    /// Limits the number of simple peers that read the log at a time.
     pub(crate) simple_turns: Arc<Semaphore>,
     pub(crate) bulletins: Arc<Bulletins>,
     pub(crate) bulletin_turns: Arc<Semaphore>,
     pub(crate) bodies: Bodies,
     pub(crate) http_stats: HttpStats,
-    /// The checkpoint of the log while that is empty, signed by this member's log key.
+    /// The checkpoint of the empty log, signed with this member's log key.
     pub(crate) empty_checkpoint: Arc<str>,
-    /// The last one that witnesses outside the council have cosigned.
+    /// The latest checkpoint cosigned by witnesses outside the council.
     pub(crate) witnessed: Witnessed,
 }
 
-/// A log as it is read over HTTP, whether the node keeps it or follows it.
+/// Access to the node's log for HTTP, on members and followers alike.
 #[derive(Clone, Debug)]
 pub(crate) struct LogView {
     pub(crate) reader: LogReader,
-    /// What is served while the log is empty: C2SP has every log have a checkpoint. A follower has none.
+    /// The checkpoint served while the log is empty, since C2SP requires each log to have one. A follower has
+    /// none.
     pub(crate) empty_checkpoint: Option<Arc<str>>,
-    /// The last one that witnesses outside the council have cosigned.
+    /// The latest checkpoint cosigned by witnesses outside the council.
     pub(crate) witnessed: Witnessed,
-    /// Where what is published begins.
+    /// Index of the first published entry.
     pub(crate) minimum_index: TreeSize,
-    /// Turns of simple peers that read the log.
+    /// Limits the number of simple peers that read the log at a time.
     pub(crate) simple_turns: Arc<Semaphore>,
 }
 
@@ -91,18 +92,18 @@ impl FromRef<Arc<Shared>> for NodeWitness {
     }
 }
 
-/// Bounds of the HTTP interface.
+/// Time limits of the HTTP interface.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct HttpLimits {
-    /// How long a receipt is waited for.
+    /// Maximum time for which a submission waits for its receipt.
     pub(crate) receipt_timeout: Duration,
-    /// How long it is waited for while the council has no quorum.
+    /// Maximum time for which it waits while the council has no quorum.
     pub(crate) no_quorum_timeout: Duration,
-    /// Where what is published begins.
+    /// Index of the first published entry.
     pub(crate) minimum_index: TreeSize,
 }
 
-/// What the HTTP interface did.
+/// Counters of the HTTP interface.
 #[derive(Debug, Default)]
 pub(crate) struct HttpStats {
     pub(crate) accepted: std::sync::atomic::AtomicU64,
@@ -113,7 +114,7 @@ pub(crate) struct HttpStats {
 }
 
 impl Shared {
-    /// The latest snapshot.
+    /// Returns the latest snapshot of the node's state.
     pub(crate) fn detail(&self) -> Arc<Detail> {
         self.detail.borrow().clone()
     }

@@ -1,4 +1,4 @@
-//! Proving what the log has about a file.
+//! Proofs of all attestations of a file in the log.
 
 use axum::{
     Json,
@@ -12,7 +12,7 @@ use jurat_log::TreeSize;
 use super::{problem::Problem, state::LogView};
 use crate::subjects::{NoProof, prove};
 
-/// `GET /api/v1/subjects/<SHA-256>/proof?size=`.
+/// `GET /api/v1/subjects/<SHA-256>/proof?size=`: a proof of what the log has about a file.
 pub(crate) async fn proof(
     State(log): State<LogView>,
     Path(sha256): Path<String>,
@@ -22,7 +22,7 @@ pub(crate) async fn proof(
         Ok(asked) => asked,
         Err(problem) => return problem.into_response(),
     };
-    // Reads the disk.
+    // This reads the disk.
     match tokio::task::spawn_blocking(move || prove(&log.reader, &sha256, size)).await {
         Ok(Ok(proven)) => Json(proven).into_response(),
         Ok(Err(error @ (NoProof::Log(_) | NoProof::Damaged(_)))) => Problem::internal(&error).into_response(),
@@ -51,7 +51,9 @@ fn parse(
             let size = value.parse().map_err(|error| wrong(name, format!("the size of a log: {error}")))?;
             Some(size)
         }
-        [(name, _), ..] => return Err(wrong(name, "known is size, once".into())),
+        [(name, _), ..] => {
+            return Err(wrong(name, "the only field of this query is size, given once".into()));
+        }
     };
     Ok((digest, size))
 }

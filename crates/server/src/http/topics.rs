@@ -1,4 +1,4 @@
-//! Reading topics: which there are, what is on one, and what a bulletin costs.
+//! Read access to topics, their bulletins and prices.
 
 use std::{fmt::Display, str::FromStr, sync::Arc};
 
@@ -8,7 +8,7 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse, Response},
 };
-use jurat_bulletin::{Board, ContentId, Posting, Rules, TopicId, UnixSeconds};
+use jurat_bulletin::{Board, ContentId, Posting, Rules, TopicId, UnixSeconds, WorkRules};
 use jurat_client::bulletin_json::{BulletinJson, PriceJson, TopicBulletinsJson, TopicJson, TopicsJson};
 use jurat_crypto::Digest;
 use jurat_member::trust_of_node;
@@ -17,18 +17,18 @@ use serde::{Deserialize, Serialize};
 
 use super::{problem::Problem, state::Shared};
 
-/// Questions that are answered at one time; each takes a thread while it lasts.
+/// Maximum number of concurrent queries. Each occupies a thread.
 pub(crate) const AT_ONCE: usize = 4;
 
-/// The most topics or bulletins of one answer.
+/// Maximum number of topics or bulletins in one answer.
 const MAX_LIMIT: usize = 1_000;
 const DEFAULT_LIMIT: usize = 100;
-/// About how many bytes of content one answer has; a single bulletin may have more.
+/// Approximate maximum of content in one answer, in bytes. A single bulletin may be larger.
 const ANSWER_BYTES: usize = 1 << 20;
 
 type Fields = Result<Query<Vec<(String, String)>>, QueryRejection>;
 
-/// `GET /api/v1/topics?after=&limit=`.
+/// `GET /api/v1/topics?after=&limit=`: the topics that have bulletins.
 pub(crate) async fn list(State(shared): State<Arc<Shared>>, query: Fields) -> Response {
     let asked = fields(query).and_then(|fields| ListQuery::parse(&fields));
     answer(&shared, asked, |asked, board, _| {
@@ -44,7 +44,8 @@ pub(crate) async fn list(State(shared): State<Arc<Shared>>, query: Fields) -> Re
     .await
 }
 
-/// `GET /api/v1/topics/{topic}?equals=&starts_with=&ends_with=&content_id=&after=&limit=`.
+/// `GET /api/v1/topics/{topic}?equals=&starts_with=&ends_with=&content_id=&after=&limit=`: the matching
+/// bulletins of a topic.
 pub(crate) async fn bulletins(
     State(shared): State<Arc<Shared>>,
     Path(topic): Path<String>,
@@ -55,7 +56,7 @@ pub(crate) async fn bulletins(
     answer(&shared, asked, |asked, board, rules| asked.answer(board, rules)).await
 }
 
-/// `?sender=`
+/// `?sender=`: the sender for whom to calculate the price.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PriceQuery {
@@ -63,7 +64,7 @@ pub(crate) struct PriceQuery {
     sender: Option<FederationId>,
 }
 
-/// `GET /api/v1/topics/{topic}/price?sender=`.
+/// `GET /api/v1/topics/{topic}/price?sender=`: the current price of a bulletin on a topic.
 pub(crate) async fn price(
     State(shared): State<Arc<Shared>>,
     Path(topic): Path<String>,
@@ -76,7 +77,9 @@ pub(crate) async fn price(
     answer(&shared, asked, move |(topic, sender), board, rules| {
         let trust = |sender| trust_of_node(&node.registry.read().registry, node.peers.own_key(), sender);
         let trust = sender.as_ref().map(trust);
-        PriceJson { trust, ..PriceJson::new(&topic, board.price(&topic, trust.unwrap_or(0)), rules) }
+        let work = WorkRules { bulletins: board.least(), ..rules.work };
+        let rules = Rules { work, ..*rules };
+        PriceJson { trust, ..PriceJson::new(&topic, board.price(&topic, trust.unwrap_or(0)), &rules) }
     })
     .await
 }
@@ -110,7 +113,7 @@ fn fields(query: Fields) -> Result<Vec<(String, String)>, Problem> {
         .map_err(|error| Problem::new(StatusCode::BAD_REQUEST, "not a query", error.body_text()))
 }
 
-/// A topic's id in a path or query.
+/// Parses a topic's id from a path or query.
 pub(super) fn topic_of(text: &str) -> Result<TopicId, Problem> {
     read("topic", text).map(TopicId)
 }
@@ -128,7 +131,7 @@ impl ListQuery {
             match name {
                 "after" => asked.after = Some(TopicId(read(name, value)?)),
                 "limit" => asked.limit = limit(value)?,
-                _ => return Err(wrong(name, &"known are after and limit")),
+                _ => return Err(wrong(name, &"not a field of this query, which has after and limit")),
             }
         }
         Ok(asked)
@@ -167,7 +170,7 @@ impl TopicQuery {
                 "after" => asked.after = Some(place(value)?),
                 "limit" => asked.limit = limit(value)?,
                 _ => {
-                    let known = "known are equals, starts_with, ends_with, content_id, after and limit";
+                    let known = "not a field of this query, which has equals, starts_with, ends_with, content_id, after and limit";
                     return Err(wrong(name, &known));
                 }
             }
@@ -202,17 +205,18 @@ impl TopicQuery {
     }
 }
 
-/// Fields, none of which is given twice.
+/// Returns the fields of a query. Fails if one is given twice.
 fn once(fields: &[(String, String)]) -> Result<impl Iterator<Item = (&str, &str)>, Problem> {
     for (place, (name, _)) in fields.iter().enumerate() {
         if fields[..place].iter().any(|(earlier, _)| earlier == name) {
-            return Err(wrong(name, &"it is given twice"));
+            return Err(wrong(name, &"it can be given only once"));
         }
     }
     Ok(fields.iter().map(|(name, value)| (name.as_str(), value.as_str())))
 }
 
-/// Behind which bulletin the next page begins: its time in seconds, a dash, its content id.
+/// Parses the place after which the next page begins: a bulletin's time in seconds, a dash, and its content
+/// id.
 fn place(text: &str) -> Result<(UnixSeconds, ContentId), Problem> {
     let parse = || {
         let (time, content) = text.split_once('-')?;

@@ -12,13 +12,13 @@ use jurat_log::MAX_ADD_CHECKPOINT_BYTES;
 use super::{problem::Problem, read};
 use crate::witness::{NodeWitness, WitnessError};
 
-/// `POST /add-checkpoint`.
+/// `POST /add-checkpoint`: cosigns a checkpoint of another log.
 pub(crate) async fn add_checkpoint(State(witness): State<NodeWitness>, body: Body) -> Response {
     let Ok(body) = axum::body::to_bytes(body, MAX_ADD_CHECKPOINT_BYTES).await else {
         let detail = format!("a request has at most {MAX_ADD_CHECKPOINT_BYTES} bytes");
         return plain(StatusCode::BAD_REQUEST, detail);
     };
-    // Checks signatures and waits for the disk.
+    // This verifies signatures and waits for the disk.
     let outcome = tokio::task::spawn_blocking(move || witness.add_checkpoint(&body)).await;
     match outcome {
         Ok(Ok(cosignatures)) => plain(StatusCode::OK, cosignatures.to_string()),
@@ -36,7 +36,7 @@ pub(crate) async fn add_checkpoint(State(witness): State<NodeWitness>, body: Bod
         Ok(Err(error @ WitnessError::TooFewSigners { .. })) => {
             plain(StatusCode::FORBIDDEN, format!("{error}\n"))
         }
-        Ok(Err(error @ WitnessError::NotCopied { .. })) => {
+        Ok(Err(error @ (WitnessError::NotCopied { .. } | WitnessError::Stopping))) => {
             plain(StatusCode::SERVICE_UNAVAILABLE, format!("{error}\n"))
         }
         Ok(Err(error)) => Problem::internal(&error).into_response(),
@@ -44,7 +44,8 @@ pub(crate) async fn add_checkpoint(State(witness): State<NodeWitness>, body: Bod
     }
 }
 
-/// `GET /witness/<hex SHA-256 of the origin>/checkpoint`.
+/// `GET /witness/<hex SHA-256 of the origin>/checkpoint`: the latest checkpoint of a log that this witness
+/// cosigned.
 pub(crate) async fn checkpoint(State(witness): State<NodeWitness>, Path(origin): Path<String>) -> Response {
     let not_cosigned = || {
         let detail = "this witness has cosigned no checkpoint of a log whose origin has this SHA-256 digest";

@@ -1,24 +1,24 @@
-//! Connections that shake hands, a few at one time.
+//! Limits the number of connections that are shaking hands.
 //!
-//! Members take a moment for it, and who says nothing as long as it may. So when there are too many, one makes
-//! room: the first of the address that has most of them.
+//! Members need only a moment for a handshake, while a silent connection uses all the time that it is given.
+//! So if there are too many, one is closed: the oldest from the address with the most connections.
 
 use std::{cmp::Reverse, collections::VecDeque, convert::Infallible, net::IpAddr};
 
 use tokio::sync::oneshot;
 
-/// Connections that shake hands at one time. Strangers can't take more than this.
+/// Maximum number of connections that are shaking hands. Strangers can't occupy more than this.
 const MAX_HANDSHAKES: usize = 32;
 
-/// Those who shake hands, the first first.
+/// Connections that are shaking hands, oldest first.
 #[derive(Debug, Default)]
 pub(super) struct Admission(VecDeque<(IpAddr, oneshot::Sender<Infallible>)>);
 
-/// Held as long as the handshake lasts, and ready once that has to make room.
+/// Held during a handshake. It resolves when the handshake has to make room.
 pub(super) type Displaced = oneshot::Receiver<Infallible>;
 
 impl Admission {
-    /// Lets a connection from this address begin; says whether another makes room for it.
+    /// Admits a connection from this address. Returns true if another one has to make room for it.
     pub(super) fn begin(&mut self, address: IpAddr) -> (Displaced, bool) {
         self.0.retain(|(_, handshake)| !handshake.is_closed());
         let displaces = self.0.len() >= MAX_HANDSHAKES;
@@ -51,7 +51,7 @@ mod tests {
         let open = strangers.iter_mut().map(is_open).filter(|is_open| *is_open).count();
         assert_eq!((open, is_open(&mut member)), (MAX_HANDSHAKES - 1, true));
         assert!(is_open(&mut strangers[999]), "the last ones stay");
-        // A member that comes now gets in, and who is done takes no room.
+        // A member that connects now is admitted, and completed handshakes take no room.
         let (mut late, displaces) = admission.begin(address(3));
         assert!(is_open(&mut late) && is_open(&mut member) && displaces);
         drop((late, strangers));

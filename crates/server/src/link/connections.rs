@@ -1,7 +1,6 @@
-//! Dialling, listening, and the life of a link.
+//! Incoming connections, and the life of a link.
 
 use std::{
-    collections::BTreeMap,
     sync::{
         Arc, Mutex, PoisonError,
         atomic::{AtomicU64, Ordering},
@@ -9,72 +8,97 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_codec as codec;
-use jurat_crypto::{NetworkId, Seed};
-use jurat_gossip::{Backoff, Budget, Verdict};
-use jurat_member::{Event, Frame};
+use jurat_codec::{self as codec, MAX_ENCODED};
+use jurat_crypto::{KeyUse, NetworkId, Seed, VerifyingKey};
+use jurat_gossip::{Budget, Verdict};
+use jurat_link::{ChannelError, HandshakeError, Role, Session, exchange_networks, shake_hands};
+use jurat_member::{EntryBytes, Event, Frame, Incompatible, ProtocolVersion};
 use jurat_pbft::ReplicaId;
 use tokio::{
     net::{TcpListener, TcpStream},
     sync::{mpsc, watch},
-    task::{AbortHandle, JoinSet},
+    task::JoinSet,
     time::{sleep, timeout},
 };
 use tracing::{debug, info, warn};
 
 use super::{
-    Inflow, LinkCounters, Outbox, Peers,
+    Addresses, Inflow, LinkCounters, Outbox, Parcel, Peers, Receiver, Sender,
     admission::{Admission, Displaced},
-    channel::{ChannelError, Receiver, Sender},
-    handshake::{HandshakeError, Role, shake_hands},
+    dialling::Dialled,
+    greeting::{Greeting, greet, own_hello},
+    peers::Peer,
 };
 use crate::{bulletins::Bulletins, driver::QueuedEvent};
 use jurat_client::outgoing::Dialer;
 
-/// First and longest wait before dialling again, in milliseconds.
-const REDIAL: (u64, u64) = (50, 2_000);
-/// Bytes that go out in one write, about.
+/// Name of the protocol in the handshake.
+const LABEL: &str = "jurat/v1/link";
+
+/// Approximate number of bytes in one write.
 const WRITE_BYTES: usize = 256 * 1024;
 
-/// Lines about connections in the node's own log: a second, and at once. Whoever connects again and again must
-/// not fill the disk with them; the counters miss nothing.
+/// Lines about connections in the node's own log: per second, and at once. Repeated connections must not fill
+/// the disk with them. The counters include all events.
 const LINES: (u64, u64) = (1, 200);
 
-/// How long the parts of a link's life may take.
+/// Time limits for the parts of a link's life.
 #[derive(Clone, Copy, Debug)]
-struct Patience {
-    /// Until there is a connection.
-    connection: Duration,
+pub(super) struct Patience {
+    /// Maximum time for establishing a connection.
+    pub(super) connection: Duration,
+    /// Time without a link after which the member with the higher id connects, too.
+    pub(super) out_of_turn: Duration,
     handshake: Duration,
-    /// Without a word of a member; all of them send their clocks twice a second.
+    /// Maximum time without a frame from a member. Each member sends its clock twice a second.
     silence: Duration,
-    /// For one write.
+    /// Maximum time for one write.
     stall: Duration,
 }
 
 impl Patience {
     const DIRECT: Self = Self {
         connection: Duration::from_secs(3),
+        out_of_turn: Duration::from_secs(5),
         handshake: Duration::from_secs(5),
         silence: Duration::from_secs(5),
         stall: Duration::from_secs(10),
     };
-    /// Tor builds a circuit to an onion service in up to a minute, and may replace parts of it later.
+    /// Time limits for Tor, which takes up to a minute to build a circuit to an onion service, and may
+    /// replace parts of it later.
     const PROXIED: Self = Self {
         connection: Duration::from_mins(1),
+        out_of_turn: Duration::from_mins(2),
         handshake: Duration::from_secs(20),
         silence: Duration::from_secs(20),
         stall: Duration::from_secs(30),
     };
 }
 
-/// The links of a node. Runs until the stop signal.
+/// The identity with which a node shakes hands.
+#[derive(Clone)]
+pub(crate) struct Identity {
+    pub(crate) network: NetworkId,
+    pub(crate) seed: Seed,
+}
+
+impl Identity {
+    /// Derives the identity for links. Its static key comes from the same seed, and is vouched for by the
+    /// link key.
+    pub(super) fn of_link(&self) -> jurat_link::Identity {
+        let (key, secret) = (self.seed.signing_key(KeyUse::Link), self.seed.link_static_secret());
+        jurat_link::Identity::with_static_secret(LABEL, self.network, &key, secret)
+    }
+}
+
+/// The links of a node.
 pub(crate) struct Links {
-    network: NetworkId,
-    seed: Seed,
-    peers: Arc<Peers>,
-    dialer: Dialer,
-    patience: Patience,
+    own: Identity,
+    identity: jurat_link::Identity,
+    pub(super) peers: Arc<Peers>,
+    pub(super) addresses: Arc<Addresses>,
+    pub(super) dialer: Dialer,
+    pub(super) patience: Patience,
     counters: Arc<LinkCounters>,
     events: mpsc::Sender<QueuedEvent>,
     bulletins: Arc<Bulletins>,
@@ -86,9 +110,9 @@ pub(crate) struct Links {
 impl Links {
     pub(crate) fn new(
         dialer: Dialer,
-        network: NetworkId,
-        seed: Seed,
+        identity: &Identity,
         peers: Arc<Peers>,
+        addresses: Arc<Addresses>,
         counters: Arc<LinkCounters>,
         events: mpsc::Sender<QueuedEvent>,
         bulletins: Arc<Bulletins>,
@@ -97,9 +121,10 @@ impl Links {
         let lines = Mutex::new(Budget::new(LINES.0, LINES.1, 0));
         let patience = if dialer.is_proxied() { Patience::PROXIED } else { Patience::DIRECT };
         Arc::new(Self {
-            network,
-            seed,
+            own: identity.clone(),
+            identity: identity.of_link(),
             peers,
+            addresses,
             dialer,
             patience,
             counters,
@@ -111,11 +136,11 @@ impl Links {
         })
     }
 
-    /// Listens, and dials those with higher ids, until `stop` changes.
+    /// Accepts connections, and connects to members with higher ids, until `stop` changes.
     pub(crate) async fn run(self: Arc<Self>, listener: TcpListener, mut stop: watch::Receiver<bool>) {
         let mut tasks = JoinSet::new();
         let mut peers = self.peers.changes();
-        let mut dialled = BTreeMap::new();
+        let mut dialled = Dialled::new();
         self.dial(&mut dialled, &mut tasks);
         let mut admission = Admission::default();
         loop {
@@ -138,7 +163,7 @@ impl Links {
                     let links = self.clone();
                     tasks.spawn(async move { links.accept(stream, displaced).await });
                 }
-                // Out of file descriptors, most likely: let some close.
+                // The process probably ran out of file descriptors: let some close.
                 Err(error) => {
                     warn!(%error, "can't accept connections");
                     sleep(Duration::from_millis(100)).await;
@@ -148,86 +173,47 @@ impl Links {
         tasks.shutdown().await;
     }
 
-    /// Dials who is to be dialled and is not yet, and no one else any more.
-    fn dial(
-        self: &Arc<Self>,
-        dialled: &mut BTreeMap<ReplicaId, (String, AbortHandle)>,
-        tasks: &mut JoinSet<()>,
-    ) {
-        let peers = self.peers.all();
-        dialled.retain(|id, (dialling, task)| {
-            let stays = peers.address_to_dial(*id) == Some(dialling);
-            if !stays {
-                task.abort();
-            }
-            stays
-        });
-        for (id, _) in peers.iter() {
-            if let Some(address) = peers.address_to_dial(id)
-                && !dialled.contains_key(&id)
-            {
-                let task = tasks.spawn(self.clone().keep_dialling(id, address.clone()));
-                dialled.insert(id, (address.clone(), task));
-            }
-        }
-    }
-
     async fn accept(&self, mut stream: TcpStream, displaced: Displaced) {
         let secured = tokio::select! {
             secured = self.secure(&mut stream, Role::Responder, None) => secured,
             _ = displaced => None,
         };
         if let Some((session, member)) = secured {
-            self.serve(stream, session, member).await;
+            self.serve(stream, session, member, Role::Responder).await;
         }
     }
 
-    async fn keep_dialling(self: Arc<Self>, member: ReplicaId, address: String) {
-        let mut backoff = Backoff::new(REDIAL.0, REDIAL.1);
-        loop {
-            match timeout(self.patience.connection, self.dialer.connect(&address)).await {
-                Ok(Ok(mut stream)) => {
-                    let connected = Instant::now();
-                    if let Some((session, member)) =
-                        self.secure(&mut stream, Role::Initiator, Some(member)).await
-                    {
-                        self.serve(stream, session, member).await;
-                        // A link that breaks at once is no success.
-                        if connected.elapsed() > Duration::from_millis(REDIAL.1) {
-                            backoff.succeeded();
-                        }
-                    }
-                }
-                Ok(Err(error)) => debug!(%address, %error, "can't connect"),
-                Err(_) => debug!(%address, "no connection in time"),
-            }
-            let jitter: f64 = rand::random();
-            sleep(Duration::from_millis(backoff.failed(jitter))).await;
-        }
-    }
-
-    /// Whether there is room for another line about connections.
+    /// Returns true if another line about connections may be logged.
     fn may_tell(&self) -> bool {
         let now = u64::try_from(self.start.elapsed().as_millis()).unwrap_or(u64::MAX);
         self.lines.lock().unwrap_or_else(PoisonError::into_inner).spend(1, now) == Verdict::Take
     }
 
-    /// The handshake; None if the other end is no member, or not the one that was dialled.
-    async fn secure(
+    /// Performs the handshake. Returns `None` if the other end is not a member, or not the expected one.
+    pub(super) async fn secure(
         &self,
         stream: &mut TcpStream,
         role: Role,
         expected: Option<ReplicaId>,
-    ) -> Option<(snow::StatelessTransportState, ReplicaId)> {
-        // Votes are small and wait for nothing.
+    ) -> Option<(Session, ReplicaId)> {
+        // Votes are small and must not be delayed.
         let _ = stream.set_nodelay(true);
-        let secured = timeout(self.patience.handshake, shake_hands(stream, role, self.network, &self.seed));
-        let (session, key) = match secured.await.unwrap_or(Err(HandshakeError::Timeout)) {
-            Ok(secured) => secured,
-            Err(error) => {
-                match error {
-                    HandshakeError::Io(_) => debug!(%error, "handshake failed"),
-                    _ if self.may_tell() => info!(%error, "handshake failed"),
+        let handshake = async {
+            let secured = shake_hands(stream, role, &self.identity).await;
+            let is_elsewhere = matches!(secured, Err(HandshakeError::Elsewhere));
+            let is_told = is_elsewhere && self.learn_network(stream, role, expected).await;
+            secured.map_err(|error| (error, is_told))
+        };
+        let secured = timeout(self.patience.handshake, handshake).await;
+        let (session, key) = match secured {
+            Ok(Ok(secured)) => secured,
+            failed => {
+                match failed {
+                    Ok(Err((error @ HandshakeError::Io(_), _) | (error, true))) => {
+                        debug!(%error, "handshake failed");
+                    }
+                    Ok(Err((error, false))) if self.may_tell() => info!(%error, "handshake failed"),
+                    Err(_) if self.may_tell() => info!(error = "no handshake in time", "handshake failed"),
                     _ => {}
                 }
                 self.counters.bad_handshakes.add();
@@ -246,39 +232,125 @@ impl Links {
         }
     }
 
-    /// Sends and receives until the link ends or is replaced.
-    async fn serve(&self, stream: TcpStream, session: snow::StatelessTransportState, member: ReplicaId) {
+    /// Asks the other end for its network, and reports a member with another genesis once in the log, and in the
+    /// status. Returns true if it did.
+    async fn learn_network(&self, stream: &mut TcpStream, role: Role, expected: Option<ReplicaId>) -> bool {
+        let member = |key: &VerifyingKey| {
+            self.peers.with_link_key(key).filter(|member| expected.is_none_or(|expected| expected == *member))
+        };
+        let (ours, key) = (self.own.network, self.own.seed.signing_key(KeyUse::Link));
+        let told = exchange_networks(stream, role, &key, ours, &|key| member(key).is_some()).await;
+        let Ok((key, theirs)) = told else { return false };
+        let Some(peer) = member(&key).and_then(|member| self.peers.peer(member)) else { return false };
+        self.counters.other_network.add();
+        let reason = Incompatible::OtherNetwork { ours, theirs };
+        if peer.greeting.set(Greeting::refused(reason)) {
+            warn!(member = %peer.name, "no link: {reason}");
+        }
+        true
+    }
+
+    /// Agrees on a version with a peer. Returns `None` if they have none in common, or if the link ended.
+    async fn agree(
+        &self,
+        sender: &mut Sender,
+        receiver: &mut Receiver,
+        role: Role,
+        peer: &Peer,
+    ) -> Option<ProtocolVersion> {
+        let greeting = match timeout(self.patience.silence, greet(sender, receiver, role, &own_hello())).await
+        {
+            Ok(Ok(greeting)) => greeting,
+            Ok(Err(error)) => {
+                debug!(member = %peer.name, reason = self.count(&error), "no greeting");
+                return None;
+            }
+            Err(_) => {
+                self.counters.silent.add();
+                return None;
+            }
+        };
+        let agreed = greeting.agreed;
+        let is_news = peer.greeting.set(greeting);
+        agreed
+            .inspect_err(|reason| {
+                self.counters.incompatible.add();
+                // Connections are retried, but the problem is logged once.
+                if is_news {
+                    warn!(member = %peer.name, "no link: {reason}");
+                }
+            })
+            .ok()
+    }
+
+    /// Sends and receives frames until the link ends or is replaced.
+    pub(super) async fn serve(&self, stream: TcpStream, session: Session, member: ReplicaId, role: Role) {
         let Some(peer) = self.peers.peer(member) else { return };
         let (name, outbox) = (&peer.name, &peer.outbox);
-        let link = self.next_link.fetch_add(1, Ordering::Relaxed);
         let (read, write) = stream.into_split();
-        let session = Arc::new(session);
-        let (receiver, sender) = (Receiver::new(read, session.clone()), Sender::new(write, session));
-        outbox.open(link);
+        let (mut receiver, mut sender) = (session.receiver(read, MAX_ENCODED), session.sender(write));
+        let Some(version) = self.agree(&mut sender, &mut receiver, role, &peer).await else { return };
+        let link = self.next_link.fetch_add(1, Ordering::Relaxed);
+        outbox.open(link, version);
         self.counters.established.add();
         if self.may_tell() {
-            info!(member = %name, "link up");
+            info!(member = %name, protocol = %version, "link up");
         }
-        if self.events.send((Event::Up(member), None)).await.is_err() {
-            return;
+        for event in [Event::Speaks(member, version), Event::Up(member)] {
+            if self.events.send((event, None)).await.is_err() {
+                return;
+            }
         }
         self.bulletins.linked(member, true);
+        if let Some(frame) = self.addresses.frame() {
+            outbox.push(Parcel::new(&frame));
+        }
         let ended = tokio::select! {
-            ended = self.receive(receiver, member, &peer.inflow) => ended,
+            ended = self.receive(receiver, member, version, &peer.inflow) => ended,
             ended = send(sender, outbox, link, self.patience.stall) => ended,
             () = self.peers.gone(member, &peer.link_key) => "it left the council some time ago",
         };
         if self.may_tell() {
             info!(member = %name, reason = ended, "link down");
         }
-        // If a newer link took over, the member is not gone.
+        // If a newer link has replaced this one, the member is still connected.
         if outbox.close(link) {
             self.bulletins.linked(member, false);
             let _ = self.events.send((Event::Down(member), None)).await;
         }
     }
 
-    async fn receive(&self, mut receiver: Receiver, member: ReplicaId, inflow: &Inflow) -> &'static str {
+    /// Handles addresses announced by members, and passes them on if they are new.
+    async fn hear_addresses(&self, from: ReplicaId, told: Vec<EntryBytes>) {
+        let addresses = self.addresses.clone();
+        // This verifies signatures and writes to the disk.
+        let heard = tokio::task::spawn_blocking(move || addresses.hear(from, &told)).await;
+        if heard.unwrap_or(false)
+            && let Some(frame) = self.addresses.frame()
+        {
+            let parcel = Parcel::new(&frame);
+            self.peers.all().iter().for_each(|(_, peer)| peer.outbox.push(parcel.clone()));
+        }
+    }
+
+    /// Counts the reason for which a channel ended, and returns its description.
+    fn count(&self, error: &ChannelError) -> &'static str {
+        let (counter, reason) = match error {
+            ChannelError::Io(_) => (&self.counters.broken, "the connection ended"),
+            ChannelError::Forged => (&self.counters.forged, "a message did not decrypt"),
+            ChannelError::Oversized { .. } => (&self.counters.oversized, "a frame beyond the limit"),
+        };
+        counter.add();
+        reason
+    }
+
+    async fn receive(
+        &self,
+        mut receiver: Receiver,
+        member: ReplicaId,
+        version: ProtocolVersion,
+        inflow: &Inflow,
+    ) -> &'static str {
         loop {
             let bytes = match timeout(self.patience.silence, receiver.receive()).await {
                 Ok(Ok(bytes)) => bytes,
@@ -286,30 +358,31 @@ impl Links {
                     self.counters.silent.add();
                     return "nothing came for too long";
                 }
-                Ok(Err(ChannelError::Io(_))) => {
-                    self.counters.broken.add();
-                    return "the connection ended";
-                }
-                Ok(Err(ChannelError::Forged)) => {
-                    self.counters.forged.add();
-                    return "a message did not decrypt";
-                }
-                Ok(Err(ChannelError::Oversized(_))) => {
-                    self.counters.oversized.add();
-                    return "a frame beyond the limit";
-                }
+                Ok(Err(error)) => return self.count(&error),
             };
-            let Ok(frame) = codec::decode::<Frame>(&bytes) else {
+            let decoded = codec::decode::<Frame>(&bytes).ok();
+            let Some(frame) = decoded.filter(|frame| frame.since() <= version) else {
                 self.counters.undecodable.add();
                 return "a frame that can't be decoded";
             };
+            // Anyone may read this counter. With messages, it would show when one arrived, and its size.
+            if !matches!(frame, Frame::Bulletins(_)) {
+                self.counters.received_bytes.add_all(bytes.len());
+            }
             if inflow.pay_for(bytes.len()).await {
                 self.counters.throttled.add();
             }
-            if let Frame::Bulletins(message) = frame {
-                self.bulletins.heard(member, message, bytes.len());
-                continue;
-            }
+            let frame = match frame {
+                Frame::Bulletins(message) => {
+                    self.bulletins.heard(member, message, bytes.len());
+                    continue;
+                }
+                Frame::Addresses(told) => {
+                    self.hear_addresses(member, told).await;
+                    continue;
+                }
+                frame => frame,
+            };
             let room = inflow.room_for(bytes.len()).await;
             if self.events.send((Event::Frame(member, frame), room)).await.is_err() {
                 return "the node stops";

@@ -1,17 +1,21 @@
-//! What happened on links, counted by reason.
+//! Counters of events on links.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Counters that any task may raise.
+/// Counters of events on links. Any task may increase them.
 #[derive(Debug, Default)]
 pub(crate) struct LinkCounters {
-    /// Links that came up.
+    /// Established links.
     pub(crate) established: Count,
-    /// Connections that did not speak the protocol, or belong to another network.
+    /// Connections that did not speak the protocol, or belonged to another network.
     pub(crate) bad_handshakes: Count,
-    /// Connections of keys that are no member's.
+    /// Connections whose key does not belong to a member.
     pub(crate) strangers: Count,
-    /// Connections turned away because too many were shaking hands.
+    /// Links closed because the two programs have no version of the protocol in common.
+    pub(crate) incompatible: Count,
+    /// Connections with a member that has another genesis.
+    pub(crate) other_network: Count,
+    /// Connections closed because too many were shaking hands.
     pub(crate) refused: Count,
     /// Links closed for bytes that did not decrypt.
     pub(crate) forged: Count,
@@ -19,15 +23,17 @@ pub(crate) struct LinkCounters {
     pub(crate) oversized: Count,
     /// Links closed for a frame that could not be decoded.
     pub(crate) undecodable: Count,
-    /// Links closed because nothing came for too long.
+    /// Links closed because nothing arrived for too long.
     pub(crate) silent: Count,
     /// Links closed by the other end or the network.
     pub(crate) broken: Count,
-    /// Times that a link was not read for a while because the member sent too much.
+    /// Number of times that a link was not read for a while, because the member sent too much.
     pub(crate) throttled: Count,
+    /// Bytes of received frames, without those for bulletins, messages and gates.
+    pub(crate) received_bytes: Count,
 }
 
-/// One counter.
+/// A single counter.
 #[derive(Debug, Default)]
 pub(crate) struct Count(AtomicU64);
 
@@ -36,18 +42,24 @@ impl Count {
         self.0.fetch_add(1, Ordering::Relaxed);
     }
 
+    pub(crate) fn add_all(&self, count: usize) {
+        self.0.fetch_add(count as u64, Ordering::Relaxed);
+    }
+
     pub(crate) fn value(&self) -> u64 {
         self.0.load(Ordering::Relaxed)
     }
 }
 
 impl LinkCounters {
-    /// All counters by name, for metrics.
-    pub(crate) fn all(&self) -> [(&'static str, u64); 10] {
+    /// Returns all counters of events with their names, for metrics.
+    pub(crate) fn all(&self) -> [(&'static str, u64); 12] {
         [
             ("established", self.established.value()),
             ("bad_handshake", self.bad_handshakes.value()),
             ("stranger", self.strangers.value()),
+            ("incompatible", self.incompatible.value()),
+            ("other_network", self.other_network.value()),
             ("refused", self.refused.value()),
             ("forged", self.forged.value()),
             ("oversized", self.oversized.value()),

@@ -1,4 +1,4 @@
-//! What one member may send, however often its link is new.
+//! Limits on the data that a member may send. They persist when its link is replaced.
 
 use std::{
     sync::{Arc, Mutex, PoisonError},
@@ -12,13 +12,13 @@ use tokio::{
     time::sleep,
 };
 
-/// Bytes a second, and at once.
+/// Maximum number of bytes per second, and at once.
 const BYTES_PER_SECOND: u64 = 128 << 20;
 const BYTES_AT_ONCE: u64 = 256 << 20;
-/// Bytes of frames that may wait for the driver. Beyond, the link is not read.
+/// Maximum size of the frames that wait for the driver, in bytes. Beyond that, the link is not read.
 const WAITING_BYTES: usize = 2 * MAX_ENCODED;
 
-/// The frames of one member on their way in.
+/// The limits on frames from one member.
 #[derive(Debug)]
 pub(crate) struct Inflow {
     start: Instant,
@@ -40,7 +40,7 @@ impl Default for Inflow {
 }
 
 impl Inflow {
-    /// Waits until so many bytes may be taken; says whether it had to.
+    /// Waits until this many bytes may be received. Returns true if it had to wait.
     pub(super) async fn pay_for(&self, bytes: usize) -> bool {
         let mut has_waited = false;
         loop {
@@ -52,7 +52,7 @@ impl Inflow {
         }
     }
 
-    /// Waits until there is room for a frame of so many bytes, at most [`MAX_ENCODED`].
+    /// Waits until there is room for a frame of this many bytes, at most [`MAX_ENCODED`].
     pub(super) async fn room_for(&self, bytes: usize) -> Option<Room> {
         self.room.clone().acquire_many_owned(u32::try_from(bytes).ok()?).await.ok()
     }

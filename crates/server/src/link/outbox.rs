@@ -1,30 +1,53 @@
-//! What waits to be sent to one member.
+//! The queue of frames for one member.
 
 use std::{
     collections::VecDeque,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
+use jurat_codec as codec;
+use jurat_member::{Frame, ProtocolVersion};
+use jurat_pbft::Message;
 use tokio::sync::Notify;
 
-/// Which queue a frame takes. Votes overtake entries, or a flood of entries would starve consensus.
+/// The queue for a frame. Votes overtake entries, or a flood of entries would starve consensus.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Lane {
-    /// Votes, signatures, clocks.
+    /// Votes, signatures and clocks.
     Urgent,
     /// Entries, and decisions for members that fall behind.
     Bulk,
-    /// Bulletins: after all that the council needs.
+    /// Bulletins, which are sent after everything that the council needs.
     Bulletins,
 }
 
-/// Bytes that each lane holds at most. What does not fit is dropped and counted; consensus and
-/// housekeeping send it again.
+/// An encoded frame that can be sent to any number of members.
+#[derive(Clone, Debug)]
+pub(crate) struct Parcel {
+    lane: Lane,
+    /// The first version of the protocol that has this kind of frame.
+    since: ProtocolVersion,
+    bytes: Arc<[u8]>,
+}
+
+impl Parcel {
+    pub(crate) fn new(frame: &Frame) -> Self {
+        let lane = match frame {
+            Frame::Entries(_) | Frame::Batches(_) | Frame::Consensus(Message::Decided(..)) => Lane::Bulk,
+            Frame::Bulletins(_) | Frame::Addresses(_) => Lane::Bulletins,
+            _ => Lane::Urgent,
+        };
+        Self { lane, since: frame.since(), bytes: codec::encode(frame).into() }
+    }
+}
+
+/// Maximum size of each lane in bytes. Frames that don't fit are dropped and counted. Consensus and
+/// housekeeping send them again.
 const URGENT_BYTES: usize = 20 << 20;
 const BULK_BYTES: usize = 24 << 20;
 const BULLETINS_BYTES: usize = 8 << 20;
 
-/// A bounded queue to one member, open only while there is a link.
+/// A bounded queue for one member. It is open only while there is a link.
 #[derive(Debug, Default)]
 pub(crate) struct Outbox {
     state: Mutex<State>,
@@ -33,12 +56,18 @@ pub(crate) struct Outbox {
 
 #[derive(Debug, Default)]
 struct State {
-    /// Which link drains the queue; a new link takes over from the one before.
-    link: Option<u64>,
+    /// The link that drains the queue, and its version of the protocol. A new link replaces the previous one.
+    link: Option<(u64, ProtocolVersion)>,
     urgent: Queue,
     bulk: Queue,
     bulletins: Queue,
     dropped: u64,
+}
+
+impl State {
+    fn is_of(&self, link: u64) -> bool {
+        self.link.is_some_and(|(current, _)| current == link)
+    }
 }
 
 #[derive(Debug, Default)]
@@ -69,16 +98,16 @@ impl Outbox {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Queues a frame if there is a link and room.
-    pub(crate) fn push(&self, lane: Lane, frame: Arc<[u8]>) {
+    /// Queues a frame if there is room, and if the link's version of the protocol has this kind of frame.
+    pub(crate) fn push(&self, Parcel { lane, since, bytes }: Parcel) {
         let mut state = self.state();
-        if state.link.is_none() {
+        if state.link.is_none_or(|(_, version)| version < since) {
             return;
         }
         let fits = match lane {
-            Lane::Urgent => state.urgent.push(frame, URGENT_BYTES),
-            Lane::Bulk => state.bulk.push(frame, BULK_BYTES),
-            Lane::Bulletins => state.bulletins.push(frame, BULLETINS_BYTES),
+            Lane::Urgent => state.urgent.push(bytes, URGENT_BYTES),
+            Lane::Bulk => state.bulk.push(bytes, BULK_BYTES),
+            Lane::Bulletins => state.bulletins.push(bytes, BULLETINS_BYTES),
         };
         if !fits {
             state.dropped += 1;
@@ -87,19 +116,24 @@ impl Outbox {
         self.changed.notify_one();
     }
 
-    /// Begins anew for a link; an older link finds itself replaced.
-    pub(super) fn open(&self, link: u64) {
+    /// Returns true if there is a link.
+    pub(super) fn is_open(&self) -> bool {
+        self.state().link.is_some()
+    }
+
+    /// Empties the queue and opens it for a link. An older link ends when it notices that it was replaced.
+    pub(super) fn open(&self, link: u64, version: ProtocolVersion) {
         let mut state = self.state();
         let dropped = state.dropped;
-        *state = State { link: Some(link), dropped, ..State::default() };
+        *state = State { link: Some((link, version)), dropped, ..State::default() };
         drop(state);
         self.changed.notify_waiters();
     }
 
-    /// Ends the queue of a link; says whether it was the current one.
+    /// Closes the queue for a link. Returns true if it was the current one.
     pub(super) fn close(&self, link: u64) -> bool {
         let mut state = self.state();
-        let current = state.link == Some(link);
+        let current = state.is_of(link);
         if current {
             let dropped = state.dropped;
             *state = State { dropped, ..State::default() };
@@ -107,7 +141,8 @@ impl Outbox {
         current
     }
 
-    /// The next frames for a link, up to about `bytes`; empty once another link took over.
+    /// Waits for the next frames for a link, up to about `bytes`. Returns none if another link has replaced
+    /// it.
     pub(super) async fn take(&self, link: u64, bytes: usize) -> Vec<Arc<[u8]>> {
         loop {
             let changed = self.changed.notified();
@@ -115,7 +150,7 @@ impl Outbox {
             changed.as_mut().enable();
             {
                 let mut state = self.state();
-                if state.link != Some(link) {
+                if !state.is_of(link) {
                     return Vec::new();
                 }
                 let (mut frames, mut taken) = (Vec::new(), 0);
@@ -134,7 +169,7 @@ impl Outbox {
         }
     }
 
-    /// Frames that were dropped for lack of room.
+    /// Returns the number of frames that were dropped because the queue was full.
     pub(crate) fn dropped(&self) -> u64 {
         self.state().dropped
     }
@@ -144,10 +179,12 @@ impl Outbox {
 mod tests {
     use super::*;
 
-    fn frame(size: usize, first: u8) -> Arc<[u8]> {
+    const OLD: ProtocolVersion = ProtocolVersion::OLDEST;
+
+    fn parcel(lane: Lane, size: usize, first: u8) -> Parcel {
         let mut bytes = vec![0; size];
         bytes[0] = first;
-        bytes.into()
+        Parcel { lane, since: OLD, bytes: bytes.into() }
     }
 
     fn firsts(frames: &[Arc<[u8]>]) -> Vec<u8> {
@@ -157,11 +194,11 @@ mod tests {
     #[tokio::test]
     async fn votes_overtake_entries_and_those_overtake_bulletins() {
         let outbox = Outbox::default();
-        outbox.open(1);
-        outbox.push(Lane::Bulletins, frame(10, 4));
-        outbox.push(Lane::Bulk, frame(10, 1));
-        outbox.push(Lane::Urgent, frame(10, 2));
-        outbox.push(Lane::Bulk, frame(10, 3));
+        outbox.open(1, OLD);
+        outbox.push(parcel(Lane::Bulletins, 10, 4));
+        outbox.push(parcel(Lane::Bulk, 10, 1));
+        outbox.push(parcel(Lane::Urgent, 10, 2));
+        outbox.push(parcel(Lane::Bulk, 10, 3));
         assert_eq!(firsts(&outbox.take(1, 15).await), [2, 1]);
         assert_eq!(firsts(&outbox.take(1, 15).await), [3, 4]);
     }
@@ -169,31 +206,31 @@ mod tests {
     #[tokio::test]
     async fn what_does_not_fit_is_dropped_and_counted() {
         let outbox = Outbox::default();
-        outbox.push(Lane::Urgent, frame(10, 1));
+        outbox.push(parcel(Lane::Urgent, 10, 1));
         assert_eq!(outbox.dropped(), 0, "without a link nothing is kept, and nothing is lost");
-        outbox.open(1);
-        outbox.push(Lane::Urgent, frame(URGENT_BYTES, 2));
-        outbox.push(Lane::Urgent, frame(1, 3));
-        outbox.push(Lane::Bulk, frame(1, 4));
+        outbox.open(1, OLD);
+        outbox.push(parcel(Lane::Urgent, URGENT_BYTES, 2));
+        outbox.push(parcel(Lane::Urgent, 1, 3));
+        outbox.push(parcel(Lane::Bulk, 1, 4));
         assert_eq!(outbox.dropped(), 1);
         assert_eq!(firsts(&outbox.take(1, usize::MAX).await), [2, 4]);
-        outbox.push(Lane::Urgent, frame(URGENT_BYTES, 5));
+        outbox.push(parcel(Lane::Urgent, URGENT_BYTES, 5));
         assert_eq!(firsts(&outbox.take(1, 1).await), [5]);
     }
 
     #[tokio::test]
     async fn a_new_link_takes_over() {
         let outbox = Arc::new(Outbox::default());
-        outbox.open(1);
+        outbox.open(1, OLD);
         let old = tokio::spawn({
             let outbox = outbox.clone();
             async move { outbox.take(1, 100).await }
         });
         tokio::task::yield_now().await;
-        outbox.open(2);
+        outbox.open(2, OLD);
         assert!(old.await.unwrap().is_empty());
         assert!(!outbox.close(1), "the old link's end is not the new one's");
-        outbox.push(Lane::Bulk, frame(1, 6));
+        outbox.push(parcel(Lane::Bulk, 1, 6));
         assert_eq!(firsts(&outbox.take(2, 100).await), [6]);
         assert!(outbox.close(2));
     }

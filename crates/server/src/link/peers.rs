@@ -1,4 +1,4 @@
-//! Who may be at the other end of a link: the other members, and the last few who left.
+//! The nodes that may be at the other end of a link: the other members, and those that left recently.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -10,33 +10,38 @@ use jurat_member::{CouncilHistory, Learner, Neighbour, former_members};
 use jurat_pbft::ReplicaId;
 use tokio::sync::watch;
 
-use super::{Inflow, Outbox};
+use super::{
+    Inflow, Outbox,
+    greeting::{Greeting, LastGreeting},
+};
 
 /// A node at the other end of a link.
 #[derive(Debug)]
 pub(crate) struct Peer {
-    /// Its name.
+    /// The node's name.
     pub(crate) name: String,
-    /// By what it is known.
+    /// The link key, which identifies the node.
     pub(crate) link_key: VerifyingKey,
-    /// Where to dial it, as `host:port`, if that is known.
+    /// The node's address, as `host:port`, if it is known.
     pub(crate) address: Option<String>,
-    /// What it is to the council.
+    /// The node's relation to the council.
     pub(crate) kind: Neighbour,
-    /// What waits to be sent to it.
+    /// Frames that wait to be sent to the node.
     pub(crate) outbox: Arc<Outbox>,
-    /// What it may send.
+    /// Limits on the data that the node may send.
     pub(crate) inflow: Arc<Inflow>,
+    /// Last greeting of the node, with the version of its program.
+    pub(crate) greeting: Arc<LastGreeting>,
 }
 
 impl Peer {
-    /// Whether it is a member of the present council.
+    /// Returns true if the node is a member of the present council.
     pub(crate) fn is_member(&self) -> bool {
         self.kind == Neighbour::Member
     }
 }
 
-/// The peers at one time.
+/// The peers at a certain time.
 #[derive(Debug)]
 pub(crate) struct Known {
     own_id: ReplicaId,
@@ -44,39 +49,39 @@ pub(crate) struct Known {
 }
 
 impl Known {
-    /// All of them.
+    /// Returns all peers.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (ReplicaId, &Arc<Peer>)> {
         self.peers.iter().map(|(id, peer)| (*id, peer))
     }
 
-    /// This node's own id, if it has one.
+    /// Returns this node's own id, if it has one.
     pub(crate) fn own_id(&self) -> Option<ReplicaId> {
         (self.own_id != NO_ID).then_some(self.own_id)
     }
 
-    /// Where to dial somebody, if it is this end that dials: the one with the lower id does.
-    pub(super) fn address_to_dial(&self, id: ReplicaId) -> Option<&String> {
-        self.peers.get(&id).filter(|_| id > self.own_id)?.address.as_ref()
+    /// Returns the last greeting of a peer.
+    pub(crate) fn greeting(&self, id: ReplicaId) -> Option<Greeting> {
+        self.peers.get(&id)?.greeting.get()
     }
 }
 
-/// The id of who has none yet: nobody has a higher one, so it dials nobody.
+/// The id of a node without one. It is the highest possible id, so the node connects to nobody.
 const NO_ID: ReplicaId = ReplicaId(u16::MAX);
 
-/// The peers of the council's present epoch, which follow from its history.
+/// The peers in the present epoch of the council. They are derived from its history.
 #[derive(Debug)]
 pub(crate) struct Peers {
     own_key: VerifyingKey,
-    /// What the configuration says of addresses, by name. It overrides the history.
+    /// Configured addresses, by name. They override those in the history.
     addresses: BTreeMap<String, String>,
-    /// The history that a newcomer was given. Until it has executed as much, this says who the
-    /// members are.
+    /// The history that a newcomer was given. It determines the members until the newcomer has executed as
+    /// much of the log.
     given: Option<CouncilHistory>,
     known: watch::Sender<Arc<Known>>,
 }
 
 impl Peers {
-    /// The peers of who has this link key.
+    /// Creates the peers of the node with this link key.
     pub(crate) fn new(
         own_key: VerifyingKey,
         addresses: BTreeMap<String, String>,
@@ -89,13 +94,13 @@ impl Peers {
         peers
     }
 
-    /// This node's link key.
+    /// Returns this node's link key.
     pub(crate) const fn own_key(&self) -> &VerifyingKey {
         &self.own_key
     }
 
-    /// Goes along with the council, and with the node that catches up before it joins. Queues to who stays
-    /// go on.
+    /// Updates the peers to the council's history, and to the node that catches up before it joins. Queues of
+    /// nodes that stay are kept.
     pub(crate) fn update(&self, history: &CouncilHistory, learner: Option<Learner>) {
         let history = self.furthest(history);
         let before = self.all();
@@ -107,7 +112,8 @@ impl Peers {
                     known.own_id = id;
                     return;
                 }
-                // Who joins instead of a learner gets its id, and none of what was meant for it.
+                // A node that joins instead of a learner gets the learner's id, but none of the frames meant
+                // for it.
                 let earlier = before.peers.get(&id).filter(|earlier| earlier.link_key == *link_key);
                 let peer = Peer {
                     name: name.to_owned(),
@@ -116,6 +122,7 @@ impl Peers {
                     kind,
                     outbox: earlier.map_or_else(Arc::default, |earlier| earlier.outbox.clone()),
                     inflow: earlier.map_or_else(Arc::default, |earlier| earlier.inflow.clone()),
+                    greeting: earlier.map_or_else(Arc::default, |earlier| earlier.greeting.clone()),
                 };
                 known.peers.insert(id, Arc::new(peer));
             };
@@ -132,35 +139,35 @@ impl Peers {
         self.known.send_replace(Arc::new(known));
     }
 
-    /// The longer of the given history and the executed one; both follow from one genesis.
+    /// Returns the longer of the given history and the executed one. Both begin with the same genesis.
     fn furthest<'h>(&'h self, history: &'h CouncilHistory) -> &'h CouncilHistory {
         let longer = |given: &&CouncilHistory| given.steps().len() > history.steps().len();
         self.given.as_ref().filter(longer).unwrap_or(history)
     }
 
-    /// Everyone known at this time.
+    /// Returns the peers at this time.
     pub(crate) fn all(&self) -> Arc<Known> {
         self.known.borrow().clone()
     }
 
-    /// One of them.
+    /// Returns the peer with this id.
     pub(crate) fn peer(&self, id: ReplicaId) -> Option<Arc<Peer>> {
         self.known.borrow().peers.get(&id).cloned()
     }
 
-    /// Who authenticates with this link key.
+    /// Returns the id of the peer with this link key.
     pub(super) fn with_link_key(&self, key: &VerifyingKey) -> Option<ReplicaId> {
         self.known.borrow().iter().find(|(_, peer)| peer.link_key == *key).map(|(id, _)| id)
     }
 
-    /// Waits until a node is not known any more, or its id is another's.
+    /// Waits until a node is no longer a peer, or its id belongs to another node.
     pub(super) async fn gone(&self, id: ReplicaId, key: &VerifyingKey) {
         let is_gone = |known: &Arc<Known>| known.peers.get(&id).is_none_or(|peer| peer.link_key != *key);
-        // The sender lives as long as this.
+        // The sender lives as long as `self`, so this doesn't fail.
         let _ = self.known.subscribe().wait_for(is_gone).await;
     }
 
-    /// Tells when the council changed.
+    /// Returns a receiver that is notified when the council changes.
     pub(super) fn changes(&self) -> watch::Receiver<Arc<Known>> {
         self.known.subscribe()
     }

@@ -1,7 +1,7 @@
-//! The council whose log is mirrored: which members sign, epoch after epoch.
+//! The council of a mirrored log, whose members sign different epochs.
 //!
-//! A checkpoint of an epoch that is not known yet is a reason to ask its source for the council's
-//! history. Each step of that is proven by the council before it, so any source will do.
+//! When a checkpoint belongs to an unknown epoch, its source is asked for the council's history. Each step of
+//! the history is proven by the previous council, so any source will do.
 
 use std::sync::{Arc, PoisonError, RwLock};
 
@@ -12,14 +12,14 @@ use tokio::time::timeout;
 
 use super::fetch::{Getter, Source};
 
-/// Where a node and a copy show the history, below the log's prefix.
+/// Path of the history below the log's prefix, on nodes and copies alike.
 const PATH: &str = "api/v1/council";
 
-/// The history of a council, as far as it is known. Copies share it.
+/// The known history of a council. Clones share it.
 #[derive(Clone, Debug)]
 pub(super) struct FollowedCouncil {
     known: Arc<RwLock<Arc<CouncilHistory>>>,
-    /// Held while a history is verified, so that it is one at a time.
+    /// Held while a history is verified, so that only one is verified at a time.
     verifying: Arc<tokio::sync::Mutex<()>>,
 }
 
@@ -32,8 +32,8 @@ impl FollowedCouncil {
         self.known.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// A longer history of the same council, if this checkpoint is of an epoch that needs one and the
-    /// source has it; else why the checkpoint can't be judged.
+    /// Asks the source for a longer history of the same council, if this checkpoint belongs to an unknown
+    /// epoch. An error is the reason for which the checkpoint can't be judged.
     pub(super) async fn ask(
         &self,
         getter: &Getter,
@@ -48,7 +48,7 @@ impl FollowedCouncil {
         if is_newer().is_none() {
             return Ok(None);
         }
-        // The checkpoint is not judged yet: a source that lies holds up this round, and not for long.
+        // The checkpoint has not been judged yet. A lying source can delay this round, but not for long.
         let patience = getter.patience();
         let told = timeout(patience, getter.get(source, PATH, MAX_HISTORY_BYTES)).await;
         let told = told.map_err(|_| {
@@ -57,7 +57,7 @@ impl FollowedCouncil {
         let json = told.map_err(|failure| failure.error)?;
         let json = json.ok_or("the council has changed, and the source has no history of it")?;
         let _turn = self.verifying.lock().await;
-        // Another source may have told meanwhile.
+        // Meanwhile, another source may have sent a history.
         if is_newer().is_none() {
             return Ok(None);
         }
@@ -65,23 +65,23 @@ impl FollowedCouncil {
         let told = verified.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
         let known = self.known();
         if told.genesis() != known.genesis() {
-            return Err("the history that the source tells begins with another genesis".into());
+            return Err("the source's history of the council begins with another genesis".into());
         }
         if told.epoch() > known.epoch() && !told.continues(&known) {
             return Err(
-                "the history that the source tells has other members than the one that is known here".into(),
+                "the source's history of the council has other members than the one known here".into()
             );
         }
         Ok((told.epoch() > known.epoch()).then_some(told))
     }
 
-    /// Whether a history is longer than the known one, and goes on from it.
+    /// Returns true if a history is longer than the known one and continues it.
     pub(super) fn is_news(&self, history: &CouncilHistory) -> bool {
         let known = self.known();
         history.epoch() > known.epoch() && history.continues(&known)
     }
 
-    /// Takes a history that is [news](Self::is_news).
+    /// Replaces the known history by one that is [news](Self::is_news).
     pub(super) fn take(&self, history: CouncilHistory) {
         *self.known.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(history);
     }
@@ -98,7 +98,7 @@ impl Judge for FollowedCouncil {
     }
 }
 
-/// The checkpoint in a note, if those members of a council signed it whose turn it was.
+/// Returns the checkpoint in a note if the members of its epoch signed it.
 pub(crate) fn judge(history: &CouncilHistory, note: &Note) -> Result<Checkpoint, String> {
     let checkpoint = Checkpoint::parse(note.text()).map_err(|error| error.to_string())?;
     let epoch = history.epoch_of(&checkpoint).map_err(|error| error.to_string())?;

@@ -1,5 +1,5 @@
-//! Getting resources of mirrored logs, over HTTP or from a directory: with a deadline, a least speed
-//! and a most of bytes.
+//! Downloads of mirrored logs' resources, over HTTP or from a directory, with a time limit, a minimum speed
+//! and a maximum size.
 
 use std::{
     fmt,
@@ -27,19 +27,19 @@ use tokio::{
 
 use crate::clock::unix_millis;
 
-/// A source that has not sent all must send so many bytes in each second of the timeout.
+/// Minimum speed of a source. It has to send this many bytes for each second of the timeout.
 const LEAST_BYTES_PER_SECOND: u64 = 16 * 1024;
 
-/// Resources of all mirrored logs that are got at the same time; with bundles of the largest entries
-/// they take 256 MiB.
+/// Maximum number of concurrent downloads for all mirrored logs. With bundles of the largest entries, they
+/// take 256 MiB.
 const MAX_AT_ONCE: usize = 16;
 
-/// Where a log is read.
+/// A source of a log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Source {
     /// The log's URL prefix, without a final slash.
     Http(String),
-    /// A directory with what a server would serve.
+    /// A directory with the files that a server would serve.
     Directory(PathBuf),
 }
 
@@ -52,18 +52,18 @@ impl fmt::Display for Source {
     }
 }
 
-/// Why a text is not a source.
+/// An error parsing a source.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SourceError {
-    /// The URL has another scheme.
+    /// The URL has a scheme other than `http` or `https`.
     #[error("{0:?}: logs are read over http:// or https://")]
     Scheme(String),
-    /// It has the form of a URL and is not one.
+    /// The text looks like a URL but is not a valid one.
     #[error("{0:?} is not a URL")]
     Url(String),
 }
 
-/// Gets resources.
+/// Downloads resources from sources.
 #[derive(Clone, Debug)]
 pub struct Getter {
     outgoing: Outgoing,
@@ -72,7 +72,7 @@ pub struct Getter {
 }
 
 impl Source {
-    /// Reads a URL, or else a path.
+    /// Parses a URL or a path.
     pub fn new(text: &str) -> Result<Self, SourceError> {
         if !text.contains("://") {
             return Ok(Self::Directory(text.into()));
@@ -90,17 +90,18 @@ impl Source {
 }
 
 impl Getter {
-    /// `timeout` is how long a source may take to answer, and for each part of an answer.
+    /// Creates a getter. `timeout` limits the time until a source answers, and the time for each part of the
+    /// answer.
     pub fn new(outgoing: Outgoing, timeout: Duration) -> Self {
         Self { outgoing, timeout, room: Arc::new(Semaphore::new(MAX_AT_ONCE)) }
     }
 
-    /// How long something that is short as a rule may take to come.
+    /// Returns the time limit for downloads that are usually short.
     pub(super) const fn patience(&self) -> Duration {
         self.timeout.saturating_mul(3)
     }
 
-    /// The resource at a path below the log's prefix, or nothing if the source does not have it.
+    /// Downloads the resource at a path below the log's prefix. Returns `None` if the source doesn't have it.
     pub async fn get(
         &self,
         source: &Source,
@@ -136,7 +137,8 @@ impl Getter {
         match answer.status() {
             StatusCode::OK => {}
             StatusCode::NOT_FOUND | StatusCode::GONE => return Ok(None),
-            // A store that speaks S3 says so of what is not there to readers who may not list its bucket.
+            // An S3-compatible store gives this answer for missing objects if readers may not list the
+            // bucket.
             StatusCode::FORBIDDEN if answer.headers().contains_key("x-amz-request-id") => return Ok(None),
             status => {
                 let retry_after = asked_for(answer.headers());
@@ -147,7 +149,7 @@ impl Getter {
         match coding.as_deref() {
             None | Some(b"identity") => self.read_body(url, answer.into_body(), limit).await.map(Some),
             Some(b"gzip") => {
-                // What does not compress grows a little.
+                // Data that can't be compressed gets slightly larger.
                 let body = self.read_body(url, answer.into_body(), limit + limit / 512 + 1024).await?;
                 let mut content = Vec::new();
                 let decoder = GzDecoder::new(&body[..]);
@@ -161,7 +163,7 @@ impl Getter {
         }
     }
 
-    /// Reads a body that keeps a least speed.
+    /// Reads a body, which has to keep up a minimum speed.
     async fn read_body(&self, url: &str, mut body: Incoming, limit: usize) -> Result<Vec<u8>, GetFailure> {
         let least = LEAST_BYTES_PER_SECOND.saturating_mul(self.timeout.as_secs()).max(1);
         let mut content = Vec::new();

@@ -1,5 +1,6 @@
-//! The peers of a mirrored log: where it is read, where a follower passes submissions on to, and how
-//! each has fared. One file beside the log's copy, which the node and the commands change in turn.
+//! The peers of a mirrored log: its sources, the nodes to which a follower passes submissions on, and the
+//! record of each. They are in a file next to the log's copy, which the node and the commands take turns to
+//! change.
 
 use std::{path::PathBuf, thread::sleep, time::Duration};
 
@@ -12,33 +13,33 @@ use jurat_store::{DiskError, MirrorDir, MirroredLog};
 
 use crate::clock::unix_millis;
 
-/// How often a process that finds the file in use looks again, and after what time.
+/// Number of attempts to lock a file that is in use, and the delay between them.
 const LOOKS: u32 = 50;
 const LOOK: Duration = Duration::from_millis(20);
-/// A success is written down when so many milliseconds have passed since the last one was.
+/// A success is recorded only if this many milliseconds have passed since the last recorded one.
 const SUCCESS_WORTH_WRITING: u64 = 60_000;
 
-/// Why the peers of a log can't be read or changed.
+/// An error reading or changing the peers of a log.
 #[derive(Debug, thiserror::Error)]
 pub enum PeersError {
     /// The disk failed.
     #[error(transparent)]
     Disk(#[from] DiskError),
-    /// The file was damaged and is set aside.
+    /// The file was damaged and was moved aside.
     #[error(
         "the peer file was damaged and is set aside as {path}: {error}; the log is read from its sources meanwhile, and what they lack is to be added again with 'jurat peer add'",
         path = path.display()
     )]
     Damaged {
-        /// Where the file is now.
+        /// The new path of the file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The fault in the file.
         error: PeerFileError,
     },
     /// Another process holds the lock.
     #[error("another process changes the peers; try again")]
     Busy,
-    /// There is no room for another peer.
+    /// There are too many peers.
     #[error(transparent)]
     Full(#[from] PeersFull),
 }
@@ -53,7 +54,7 @@ pub struct Peers<'a> {
 }
 
 impl Peers<'_> {
-    /// All that are known.
+    /// Reads all known peers.
     pub fn read(self) -> Result<PeerStore, PeersError> {
         match self.dir.peers(self.log.origin())? {
             Some(bytes) if PeerStore::from_file(&bytes).is_err() => {
@@ -63,7 +64,7 @@ impl Peers<'_> {
         }
     }
 
-    /// Changes them, durably and as a whole or not at all.
+    /// Changes the peers durably and atomically.
     pub fn change<T>(
         self,
         change: impl FnOnce(&mut PeerStore) -> Result<T, PeersFull>,
@@ -95,26 +96,26 @@ impl Peers<'_> {
         Ok(outcome)
     }
 
-    /// Where submissions go, if peers are named for that.
+    /// Returns the peers to which submissions are passed on. May be empty.
     pub fn takers(self) -> Vec<String> {
         let peers = self.read().unwrap_or_default();
         let takers = peers.iter().filter(|(key, peer)| key.bucket == Bucket::Push && peer.enabled);
         takers.map(|(key, _)| key.address.to_string()).collect()
     }
 
-    /// What the file says, and whatever the log's sources are besides, which the operator named.
+    /// Returns the peers in the file, and adds the log's sources, which the operator named.
     fn known(self, file: Option<&[u8]>) -> Result<PeerStore, PeerFileError> {
         let mut peers = match file {
             Some(file) => PeerStore::from_file(file)?,
             None => PeerStore::new(),
         };
-        // As they are by now: who has read them earlier must not bring back what was removed since.
+        // Read the sources again: a process that read them earlier must not restore those removed since.
         let log = self.dir.log(self.log.origin()).ok().flatten();
         let sources = log.iter().flat_map(MirroredLog::sources);
         for address in sources.filter_map(|source| source.parse().ok()) {
             let key = PeerKey { bucket: Bucket::Sync, address };
             if peers.peer(&key).is_none() {
-                // There are few sources, and the store takes whatever the operator names.
+                // There are few sources, and the store accepts any peer that the operator names.
                 let _ = peers.add(key, Source::Operator, Role::Participant, UnixMillis(unix_millis()));
             }
         }
@@ -122,12 +123,12 @@ impl Peers<'_> {
     }
 }
 
-/// What was last written down of each source of a log.
+/// The last recorded state of each source of a log.
 #[derive(Debug)]
 pub(super) struct Written(Vec<Option<(Option<UnixMillis>, u32, bool)>>);
 
 impl Written {
-    /// What sources remember from before is written down already.
+    /// Treats the states that the sources had before the start as recorded.
     pub(super) fn before<'s>(sources: impl Iterator<Item = &'s SourceState>) -> Self {
         let known = |state: &SourceState| {
             let is_known = state.last_success.is_some() || state.failures > 0;
@@ -136,7 +137,7 @@ impl Written {
         Self(sources.map(known).collect())
     }
 
-    /// Writes down how the sources have fared, if that is news.
+    /// Records the states of the sources if they have changed.
     pub(super) fn update<'s>(
         &mut self,
         peers: Peers<'_>,
@@ -210,7 +211,7 @@ mod tests {
         dir.put_sources(&after).unwrap();
         let key = PeerKey { bucket: Bucket::Sync, address: first.parse().unwrap() };
         Peers { dir: &dir, log: &after }.change(|peers| Ok(peers.remove(&key))).unwrap().unwrap();
-        // The worker has not noticed yet, and writes down how the old sources fare.
+        // The worker has not noticed the change yet, and records the states of the old sources.
         worker.change(|_| Ok(())).unwrap();
         assert_eq!(worker.read().unwrap().iter().count(), 1);
     }

@@ -1,4 +1,4 @@
-//! What a node tells about the logs that it mirrors.
+//! The states of mirrored logs, as shown by the node.
 
 use jurat_client::time::rfc3339;
 use jurat_crypto::Digest;
@@ -16,29 +16,29 @@ pub(crate) struct MirrorsShown {
 /// A mirrored log.
 #[derive(Debug, Clone, Serialize)]
 pub struct LogShown {
-    /// Its origin.
+    /// The log's origin.
     pub origin: String,
-    /// Where its copy is served.
+    /// Path at which this node serves the copy.
     pub path: String,
-    /// Size of the last checkpoint that was verified.
+    /// Size of the last verified checkpoint.
     pub log_size: Option<u64>,
-    /// Its root, in hex.
+    /// Root of the last verified checkpoint, in hex.
     pub root: Option<String>,
-    /// The epoch of the council that is followed, if one is.
+    /// The latest known epoch of the log's council, if the mirror follows it.
     pub epoch: Option<u64>,
-    /// Evidence of forks that is kept.
+    /// Number of stored proofs of forks.
     pub forks: usize,
-    /// What keeps the copy from being written, if anything does.
+    /// The error that keeps the copy from being written, if there is one.
     pub error: Option<String>,
-    /// Where it is read.
+    /// The log's sources.
     pub sources: Vec<SourceShown>,
-    /// Files of its peers that could not be read.
+    /// Number of its peer files that could not be read.
     #[serde(skip)]
     pub damaged_peers: usize,
-    /// What its follower counted.
+    /// Counters of the log's mirroring.
     #[serde(skip)]
     pub counts: FollowCounts,
-    /// When any source was last in step, in milliseconds.
+    /// Last time at which any source was in step with the copy, in milliseconds.
     #[serde(skip)]
     pub last_success: Option<u64>,
 }
@@ -48,23 +48,23 @@ pub struct LogShown {
 pub struct SourceShown {
     /// The URL or path.
     pub source: String,
-    /// How large the log was there.
+    /// Size of the log at this source.
     pub log_size: Option<u64>,
-    /// When the checkpoint that it showed was made, as far as its signers say.
+    /// Time of the source's checkpoint, as stated by its signers.
     #[serde(default)]
     pub as_of: Option<String>,
-    /// When it was last in step with the copy.
+    /// Last time at which the source was in step with the copy.
     pub last_success: Option<String>,
-    /// What went wrong since.
+    /// The last error since then.
     pub last_error: Option<String>,
-    /// Rounds in a row that failed.
+    /// Number of consecutive failed rounds.
     pub failures: u32,
-    /// It has shown another history, and is not asked any more.
+    /// True if the source has shown another history. It is not asked any more.
     pub forked: bool,
 }
 
 impl LogShown {
-    /// A log that nothing is known of yet.
+    /// Creates the state of a log of which nothing is known yet.
     pub fn new(log: &MirroredLog) -> Self {
         let origin = log.origin().to_string();
         Self {
@@ -82,7 +82,7 @@ impl LogShown {
         }
     }
 
-    /// What a follower knows.
+    /// Updates the state from the log's follower.
     pub fn take(&mut self, log: &MirroredLog, follower: &Follower) {
         self.log_size = follower.head().map(|head| head.size().value());
         self.root = follower.head().map(|head| head.root().to_string());

@@ -1,4 +1,5 @@
-//! The thread that keeps one mirrored log: carries out what its follower says, in order, and waits.
+//! The thread that mirrors one log. It carries out the requests of the log's follower, in order, and waits
+//! for events.
 
 use std::{
     collections::VecDeque,
@@ -25,13 +26,13 @@ use super::{
 };
 use crate::clock::{Clock, unix_millis};
 
-/// The longest that a worker waits for an event at one time.
+/// Maximum time for which a worker waits for an event.
 const LONGEST_SLEEP: Duration = Duration::from_mins(1);
 
-/// Where a source shows its checkpoint.
+/// Path of a source's checkpoint.
 const CHECKPOINT: &str = "checkpoint";
 
-/// What wakes a worker.
+/// An event that wakes a worker.
 #[derive(Debug)]
 pub(super) enum Event {
     /// A verified history of the council that is longer than the known one.
@@ -40,16 +41,16 @@ pub(super) enum Event {
     Stop,
 }
 
-/// Why a log is not mirrored at the moment.
+/// An error that stops the mirroring of a log for the moment.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum WorkerError {
     #[error(transparent)]
     Dir(#[from] MirrorDirError),
-    #[error("{0}; remove the log's directory to mirror it anew")]
+    #[error("{0}; remove the log's directory to mirror it again")]
     Checkpoint(#[from] StoredCheckpointError),
     #[error(transparent)]
     Source(#[from] SourceError),
-    #[error("the stored history of the council does not hold: {0}; add the log again with --council")]
+    #[error("the stored history of the council is not valid: {0}; add the log again with --council")]
     Council(#[from] HistoryError),
     #[error("the history of the council is gone; add the log again with --council")]
     NoCouncil,
@@ -61,15 +62,15 @@ impl From<DiskError> for WorkerError {
     }
 }
 
-/// How long a worker goes on.
+/// The condition under which a worker stops.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Until {
     Stopped,
-    /// The end of the first round.
+    /// At the end of the first round.
     Once,
 }
 
-/// The answer to a request for what is stored here.
+/// The answer to a request for a stored resource.
 type Stored = (RequestId, Option<Vec<u8>>);
 
 pub(super) struct Worker<'a> {
@@ -81,14 +82,15 @@ pub(super) struct Worker<'a> {
     pub(super) send: mpsc::Sender<Event>,
     pub(super) events: mpsc::Receiver<Event>,
     pub(super) show: &'a dyn Fn(LogShown),
-    /// A copy without the log's beginning is of no use here.
+    /// True if the copy needs the log's beginning.
     pub(super) needs_whole: bool,
-    /// Tells somebody who waits for the end of the first round what keeps it.
+    /// Called with the reason for any waiting, for somebody who waits for the end of the first round.
     pub(super) say: &'a dyn Fn(String),
 }
 
 impl Worker<'_> {
-    /// Mirrors the log. An error is the own disk's; everything that sources do is told of and goes on.
+    /// Mirrors the log. Only errors of this machine's disk are returned. Errors of sources are reported, and
+    /// the work continues.
     pub(super) fn run(&self, until: Until) -> Result<(), WorkerError> {
         let sources = self.log.sources().iter().map(|source| Source::new(source));
         let sources: Arc<[Source]> = sources.collect::<Result<_, _>>()?;
@@ -132,7 +134,7 @@ impl Worker<'_> {
                         follower.answered(request, content, clock.steady(), rand::random())
                     }
                     Ok(Event::Council(history)) => {
-                        // Another source may have told more meanwhile.
+                        // Meanwhile, another source may have sent a longer history.
                         let Some(council) = council.as_ref().filter(|known| known.is_news(&history)) else {
                             continue;
                         };
@@ -160,9 +162,9 @@ impl Worker<'_> {
             }
             if is_news {
                 self.show(&follower, council.as_ref())?;
-                // What can't be written now is written with the next news.
+                // Changes that can't be recorded now are recorded with the next ones.
                 if let Err(failure) = written.update(peers, follower.sources()) {
-                    warn!(log = %self.log.origin(), error = %failure, "how the sources fare can't be written");
+                    warn!(log = %self.log.origin(), error = %failure, "the state of the sources can't be stored");
                 }
             }
             if until == Until::Once && !follower.is_busy() {
@@ -171,7 +173,7 @@ impl Worker<'_> {
         }
     }
 
-    /// All sources may have failed lately, and rest before they are asked again.
+    /// Reports that all sources failed lately and are left alone for a while.
     fn say_who_rests(&self, follower: &Follower) {
         let (now, due) = (unix_millis(), follower.next_wakeup().map_or(0, |due| due.0));
         if due > now {
@@ -213,12 +215,12 @@ impl Worker<'_> {
                     {
                         match council.ask(&getter, source, checkpoint).await {
                             Ok(None) => {}
-                            // Before the checkpoint that needs it.
+                            // Send the history before the checkpoint that needs it.
                             Ok(Some(history)) => drop(send.send(Event::Council(Box::new(history)))),
                             Err(error) => content = Err(GetFailure { error, retry_after: 0 }),
                         }
                     }
-                    // A worker that has stopped does not need it.
+                    // This fails only if the worker has stopped.
                     let _ = send.send(Event::Answer(request, content));
                 });
             }
@@ -242,8 +244,8 @@ impl Worker<'_> {
         Ok(None)
     }
 
-    /// How the sources fared before the start: who rests goes on resting, and who was turned off is not
-    /// asked.
+    /// Restores the states that the sources had before the start. Sources that were resting still rest, and
+    /// disabled ones are not asked.
     fn remember(&self, known: &PeerStore, follower: &mut Follower) {
         for (place, source) in self.log.sources().iter().enumerate() {
             let key = source.parse().ok().map(|address| PeerKey { bucket: Bucket::Sync, address });
@@ -253,7 +255,7 @@ impl Worker<'_> {
         }
     }
 
-    /// The council that is followed, if one is.
+    /// Returns the log's council, if the mirror follows it.
     fn council(&self, writer: &MirrorWriter) -> Result<Option<FollowedCouncil>, WorkerError> {
         if !self.log.follows_council() {
             return Ok(None);

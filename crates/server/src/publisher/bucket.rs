@@ -30,19 +30,19 @@ use crate::{
     http::{BRIEF, FOR_EVER, HTML, JSON, OCTETS, TEXT},
 };
 
-/// Requests at one time.
+/// Maximum number of concurrent requests.
 const AT_ONCE: usize = 16;
-/// How often a request is made in all, if what keeps it from succeeding may pass.
+/// Maximum number of attempts for a request, if the error may be temporary.
 const ATTEMPTS: u32 = 4;
-/// The rest before the second attempt; before each later one it is three times as long.
+/// Delay before the second attempt. Each further delay is three times as long.
 const FIRST_REST: Duration = Duration::from_millis(200);
-/// A large file may take a second more for so many bytes.
+/// Minimum speed in bytes per second. A large file gets additional time at this speed.
 const LEAST_BYTES_PER_SECOND: usize = 16 * 1024;
-/// As much of a store's explanation as is told.
+/// Maximum length of a store's error message in characters.
 const MAX_REASON: usize = 200;
 
 pub(crate) struct Bucket {
-    /// Without a final slash.
+    /// The folder's URL, without a final slash.
     url: String,
     host: String,
     region: String,
@@ -52,27 +52,27 @@ pub(crate) struct Bucket {
     partial: PartialTiles,
 }
 
-/// Partial tiles that are stored, to be removed when the full ones are there.
+/// Partial tiles in the bucket. They are removed once the full tiles are stored.
 #[derive(Default)]
 struct PartialTiles {
     tiles: BTreeSet<TileCoord>,
-    /// Whether those of earlier runs of the node are among them.
+    /// True if partial tiles from earlier runs of the node are included.
     has_earlier: bool,
 }
 
-/// Why a request failed.
+/// An error from a request to the store.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum BucketError {
     #[error("{name}: {reason}")]
     NoAnswer { name: String, reason: String },
     #[error("{name}: the store answers {status}{reason}")]
     Refused { name: String, status: StatusCode, reason: String, retry_after: u64 },
-    #[error("{name}: what the store needs can't be sent: {reason}")]
+    #[error("{name}: can't create the request to the store: {reason}")]
     Unsendable { name: String, reason: String },
 }
 
 impl BucketError {
-    /// How long the store asks to be left alone.
+    /// Returns the delay that the store requests before the next attempt.
     pub(super) fn retry_after(&self) -> Duration {
         match self {
             Self::Refused { retry_after, .. } => Duration::from_secs(*retry_after),
@@ -80,7 +80,7 @@ impl BucketError {
         }
     }
 
-    /// Whether the same request may succeed in a moment.
+    /// Returns true if the same request may succeed in a moment.
     fn may_pass(&self) -> bool {
         match self {
             Self::NoAnswer { .. } => true,
@@ -105,7 +105,7 @@ impl Bucket {
         Self { url, host, region, keys, outgoing, patience, partial: PartialTiles::default() }
     }
 
-    /// Takes the bucket up for a round, with the keys that count now.
+    /// Opens the bucket for a round, with the present keys.
     pub(super) fn open(
         &mut self,
         progress: &Progress,
@@ -132,7 +132,7 @@ impl fmt::Display for Bucket {
     }
 }
 
-/// A round's requests.
+/// The requests of one round.
 pub(super) struct Session<'a> {
     client: Arc<Client>,
     partial: &'a mut PartialTiles,
@@ -141,7 +141,7 @@ pub(super) struct Session<'a> {
 }
 
 impl Session<'_> {
-    /// Waits for requests, unless the node stops.
+    /// Waits for requests. Fails if the node stops.
     fn wait<T>(&self, requests: impl Future<Output = Result<T, PublishError>>) -> Result<T, PublishError> {
         let mut stop = self.stop.clone();
         self.tasks.block_on(async {
@@ -152,7 +152,7 @@ impl Session<'_> {
         })
     }
 
-    /// Makes requests, several at one time, until all have succeeded or one has failed.
+    /// Makes requests, several at a time, until all have succeeded or one has failed.
     fn all(&self, method: &Method, files: Vec<File>) -> Result<(), PublishError> {
         self.wait(async {
             let (mut files, mut running) = (files.into_iter(), JoinSet::new());
@@ -164,7 +164,7 @@ impl Session<'_> {
                 match running.join_next().await {
                     None => return Ok(()),
                     Some(Ok(done)) => drop(done?),
-                    // A task ends without an answer only with the node.
+                    // A task ends without an answer only if the node stops.
                     Some(Err(_)) => return Err(PublishError::Stopped),
                 }
             }
@@ -201,14 +201,15 @@ impl Writer for Session<'_> {
         match self.all(&Method::DELETE, gone.map(|tile| (tile.path(), Vec::new())).collect()) {
             Ok(()) => self.partial.tiles.retain(|tile| !superfluous(tile)),
             Err(PublishError::Stopped) => return Err(PublishError::Stopped),
-            // Readers lack nothing. It is tried again after the next checkpoint.
+            // Readers don't miss anything. Removal is tried again after the next checkpoint.
             Err(error) => warn!(%error, "partial tiles that are full by now can't be removed"),
         }
         Ok(())
     }
 }
 
-/// The partial tiles that a log may have left on its way to a size: of each that is not full, all widths.
+/// Returns the partial tiles that a log may have left while it grew to a size: all widths of each tile that
+/// is not full yet.
 fn partial_tiles(size: TreeSize) -> impl Iterator<Item = TileCoord> {
     let kinds = (0..64).map(TileKind::Hashes).chain([TileKind::Entries]);
     let widest = kinds.filter_map(move |kind| TileCoord::partial(kind, size));
@@ -228,7 +229,8 @@ struct Client {
 }
 
 impl Client {
-    /// Makes a request, again if need be. Gives a file's content, or nothing if there is no such file.
+    /// Makes a request, with several attempts if necessary. Returns the file's content, or `None` if the file
+    /// doesn't exist.
     async fn request(
         &self,
         method: &Method,
@@ -290,7 +292,7 @@ impl Client {
         let unsendable = |reason: String| BucketError::Unsendable { name: name.into(), reason };
         let url: Uri = format!("{}/{name}", self.url).parse().map_err(|_| unsendable("the URL".into()))?;
         let hash = digest(&content);
-        // 2026-01-31T23:59:59.000Z without what separates, and in whole seconds.
+        // The format is 2026-01-31T23:59:59.000Z without separators and milliseconds.
         let mut time: String =
             rfc3339(unix_millis()).chars().filter(|char| !"-:".contains(*char)).take(15).collect();
         time.push('Z');
@@ -315,14 +317,14 @@ impl Client {
         let request =
             Request::builder().method(method).uri(&url).header(header::AUTHORIZATION, authorization);
         let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
-        // The reason would quote a key.
+        // The error is not included, since it would quote a key.
         request
             .body(Full::new(content))
             .map_err(|_| unsendable("a key or the region has strange characters".into()))
     }
 }
 
-/// Whether a file never changes.
+/// Returns true if a file never changes.
 fn is_final(name: &str) -> bool {
     name.starts_with("tile/") || name.starts_with("find/")
 }
@@ -336,7 +338,7 @@ fn kind_of(name: &str) -> header::HeaderValue {
     }
 }
 
-/// What a store says is wrong, in the XML of its answer.
+/// Extracts the error message from the XML of a store's answer.
 fn explanation(xml: &str) -> String {
     let part = |name: &str| Some(xml.split_once(&format!("<{name}>"))?.1.split_once("</")?.0);
     let parts = [part("Code"), part("Message")].into_iter().flatten();

@@ -1,4 +1,4 @@
-//! The keys of a store: from a file as AWS's own tools have it, or from the environment.
+//! The keys of a store, from a file in the format of AWS's own tools or from the environment.
 
 use std::{
     env, fmt, io,
@@ -8,20 +8,20 @@ use std::{
 use jurat_client::key_file::{KeyFileIoError, read_text};
 use zeroize::Zeroizing;
 
-/// A file with keys is a few lines; more is something else.
+/// Maximum size of a file with keys in bytes. It has a few lines, so a longer file is something else.
 const MAX_BYTES: u64 = 64 * 1024;
-/// The one profile that is read where a file has several.
+/// The profile that is read if a file has several.
 const PROFILE: &str = "default";
 
-/// What requests to a store are signed with.
+/// The keys for signing requests to a store.
 pub(super) struct Keys {
     pub(super) id: String,
     pub(super) secret: Zeroizing<String>,
-    /// Comes with keys that expire.
+    /// Session token of temporary keys.
     pub(super) token: Option<Zeroizing<String>>,
 }
 
-/// Why there are no keys.
+/// An error reading the keys.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum KeysError {
     #[error("can't read publish.keys, {path}: {error}", path = path.display())]
@@ -30,7 +30,7 @@ pub(crate) enum KeysError {
     File(KeyFileIoError),
     #[error("{path} has no {name} in its profile '{PROFILE}'", path = path.display())]
     NotInFile { path: PathBuf, name: &'static str },
-    #[error("publishing to a store takes keys: set {name}, or name a file in publish.keys", name = name.to_ascii_uppercase())]
+    #[error("publishing to a store needs keys: set {name}, or name a file in publish.keys", name = name.to_ascii_uppercase())]
     NotInEnvironment { name: &'static str },
 }
 
@@ -41,8 +41,8 @@ impl fmt::Debug for Keys {
 }
 
 impl Keys {
-    /// Reads the file, or without one the environment. Keys that expire are replaced there, so this is done
-    /// for each round.
+    /// Reads the keys from the file, or from the environment if there is none. This is repeated for each
+    /// round, since temporary keys are replaced there.
     pub(super) fn read(file: Option<&Path>) -> Result<Self, KeysError> {
         let Some(path) = file else {
             let set = |name: &str| env::var(name.to_ascii_uppercase()).ok().filter(|value| !value.is_empty());
@@ -68,7 +68,7 @@ impl Keys {
     }
 }
 
-/// The value of a name in the default profile, or before any profile.
+/// Returns the value of a name in the default profile, or before the first profile.
 fn value(text: &str, name: &str) -> Option<String> {
     let mut is_ours = true;
     for line in text.lines().map(str::trim) {

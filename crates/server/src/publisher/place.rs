@@ -1,4 +1,4 @@
-//! Where a log is published: a directory, or a store that speaks S3.
+//! The place where a log is published: a directory or an S3-compatible store.
 
 use std::{fmt, path::PathBuf, sync::Arc, time::Duration};
 
@@ -16,25 +16,26 @@ use super::{
 };
 use crate::Config;
 
-/// A file with its path below the place.
+/// A file, with its path below the place.
 pub(super) type File = (String, Vec<u8>);
 
-/// Takes a log's files in the order in which readers may see them.
+/// Stores a log's files in the order in which readers may see them.
 pub(super) trait Writer {
-    /// A file of at most [`MAX_NOTE_BYTES`], if it is there.
+    /// Reads a file of at most [`MAX_NOTE_BYTES`]. Returns `None` if it doesn't exist.
     fn page(&mut self, name: &str) -> Result<Option<Vec<u8>>, PublishError>;
 
     /// Stores files that never change, in any order.
     fn put(&mut self, files: Vec<File>) -> Result<(), PublishError>;
 
-    /// Replaces a file, once all that came before is stored.
+    /// Replaces a file after everything before it is stored.
     fn put_page(&mut self, name: &str, content: Vec<u8>) -> Result<(), PublishError>;
 
-    /// Replaces the checkpoint, then takes away partial tiles of the `old` size that are full at the `new` one.
+    /// Replaces the checkpoint, and then removes partial tiles of the `old` size that are full at the `new`
+    /// one.
     fn publish(&mut self, note: &Note, old: TreeSize, new: TreeSize) -> Result<(), PublishError>;
 }
 
-/// Why nothing can be published at the moment.
+/// An error publishing the log.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum PublishError {
     #[error(transparent)]
@@ -56,7 +57,7 @@ pub(super) enum PublishError {
          place in publish.to"
     )]
     OtherHistory(TreeSize),
-    #[error("the file 'checkpoint' there is not a log's: name another place in publish.to")]
+    #[error("the file 'checkpoint' there does not belong to a log: name another place in publish.to")]
     NotALog,
     #[error("the node stops")]
     Stopped,
@@ -69,7 +70,7 @@ impl From<DiskError> for PublishError {
 }
 
 impl PublishError {
-    /// How long the place asks to be left alone.
+    /// Returns the delay that the place requests before the next attempt.
     pub(super) fn retry_after(&self) -> Duration {
         match self {
             Self::Bucket(error) => error.retry_after(),
@@ -78,10 +79,10 @@ impl PublishError {
     }
 }
 
-/// Why nothing can be published as the configuration says.
+/// An error in the configuration of publishing.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum PlaceError {
-    /// The text is not quoted: it may hold a password.
+    /// The URL is invalid. It is not quoted, since it may contain a password.
     #[error(
         "publish.to is neither a directory nor a URL such as https://s3.example/BUCKET/FOLDER: letters, digits and \
          -._~/ behind the host, and no keys, which go into publish.keys or the environment"
@@ -91,7 +92,7 @@ pub(crate) enum PlaceError {
     Keys(#[from] KeysError),
 }
 
-/// Where a node publishes its log.
+/// The place where a node publishes its log.
 #[expect(clippy::large_enum_variant, reason = "a node has one")]
 pub(crate) enum Place {
     Directory(PathBuf),
@@ -99,7 +100,7 @@ pub(crate) enum Place {
 }
 
 impl Place {
-    /// Reads where the configuration has the log published, and the keys if any are needed.
+    /// Reads the configured place, and checks that the keys can be read if they are needed.
     pub(crate) fn of(config: &Config, outgoing: &Outgoing) -> Result<Option<Self>, PlaceError> {
         let Some(publish) = &config.publish else { return Ok(None) };
         let url = publish.to.to_str().filter(|to| to.contains("://"));
@@ -109,7 +110,7 @@ impl Place {
         Ok(Some(Self::Bucket(Bucket::new(publish, url, host, outgoing.clone(), config.mirror.timeout()))))
     }
 
-    /// Takes the place up for a round.
+    /// Opens the place for a round.
     pub(super) fn open(
         &mut self,
         progress: &Progress,
@@ -134,7 +135,7 @@ impl fmt::Display for Place {
     }
 }
 
-/// A URL without its last slashes, and the host as the `Host` header names it.
+/// Parses a URL. Returns it without final slashes, and the host as in the `Host` header.
 fn read_url(text: &str) -> Option<(String, String)> {
     let text = text.trim_end_matches('/');
     let url: Uri = text.parse().ok()?;
@@ -152,7 +153,7 @@ fn read_url(text: &str) -> Option<(String, String)> {
     Some((text.into(), port.map_or_else(|| host.into(), |port| format!("{host}:{port}"))))
 }
 
-/// A directory that a web server shows.
+/// A directory that is served by a web server.
 struct Directory(MirrorWriter, Progress);
 
 impl Writer for Directory {

@@ -1,4 +1,4 @@
-//! How publishing goes, for the node's status and metrics.
+//! Progress of publishing, for the node's status and metrics.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -7,15 +7,15 @@ use jurat_log::TreeSize;
 
 use crate::{clock::unix_millis, status::PublishingStatus};
 
-/// Told by the publisher, read by whoever answers requests.
+/// A handle to the progress. The publisher updates it, and request handlers read it.
 #[derive(Clone, Debug)]
 pub(crate) struct Progress(Arc<Mutex<Report>>);
 
-/// How far publishing is, and what it took since the node started.
+/// Progress and counters of publishing since the start of the node.
 #[derive(Clone, Debug)]
 pub(crate) struct Report {
     pub(crate) status: PublishingStatus,
-    /// The time of the last success, in seconds; 0 before the first.
+    /// Time of the last success, in seconds since the Unix epoch; 0 before the first.
     pub(crate) last_success: u64,
     pub(crate) files: u64,
     pub(crate) bytes: u64,
@@ -31,24 +31,24 @@ impl Progress {
         Self(Arc::new(Mutex::new(report)))
     }
 
-    /// How it goes now.
+    /// Returns the current progress.
     pub(crate) fn report(&self) -> Report {
         self.lock().clone()
     }
 
-    /// A file is stored.
+    /// Records a stored file.
     pub(super) fn stored(&self, bytes: usize) {
         let mut report = self.lock();
         report.files += 1;
         report.bytes += bytes as u64;
     }
 
-    /// A request is made once more.
+    /// Records a repeated request.
     pub(super) fn retried(&self) {
         self.lock().retries += 1;
     }
 
-    /// Readers find this much of the log.
+    /// Records that readers now find a log of this size.
     pub(super) fn reached(&self, size: TreeSize) {
         let (now, mut report) = (unix_millis(), self.lock());
         report.last_success = now / 1_000;
@@ -58,7 +58,7 @@ impl Progress {
         report.status.failures = 0;
     }
 
-    /// A round was given up.
+    /// Records a failed round.
     pub(super) fn failed(&self, error: String) {
         let mut report = self.lock();
         report.failures += 1;

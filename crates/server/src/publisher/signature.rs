@@ -1,4 +1,4 @@
-//! Signing requests to stores that speak S3: AWS Signature Version 4
+//! Signatures for requests to S3-compatible stores: AWS Signature Version 4
 //! (<https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html>).
 
 use data_encoding::HEXLOWER;
@@ -10,26 +10,26 @@ use super::keys::Keys;
 
 const ALGORITHM: &str = "AWS4-HMAC-SHA256";
 
-/// SHA-256 in hex.
+/// Returns the SHA-256 digest in hex.
 pub(super) fn digest(bytes: &[u8]) -> String {
     HEXLOWER.encode(&Sha256::digest(bytes))
 }
 
-/// A request before it is signed.
+/// A request to be signed.
 pub(super) struct Unsigned<'a> {
     pub(super) method: &'a str,
-    /// As it stands in the URL.
+    /// Path as it appears in the URL.
     pub(super) path: &'a str,
-    /// All that are sent, sorted by their names, which are in lower case.
+    /// All headers of the request, with names in lower case, sorted by name.
     pub(super) headers: &'a [(&'a str, &'a str)],
-    /// The body's [`digest`].
+    /// The [`digest`] of the body.
     pub(super) content: &'a str,
-    /// The header `x-amz-date`, such as `20260131T235959Z`.
+    /// Value of the header `x-amz-date`, such as `20260131T235959Z`.
     pub(super) time: &'a str,
 }
 
 impl Unsigned<'_> {
-    /// The header `Authorization`.
+    /// Returns the value of the header `Authorization`.
     pub(super) fn sign(&self, keys: &Keys, region: &str) -> String {
         let Self { method, path, headers, content, time } = self;
         let names = headers.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(";");
@@ -57,7 +57,7 @@ fn mac(key: &[u8], text: &str) -> Zeroizing<Vec<u8>> {
 mod tests {
     use super::*;
 
-    /// The examples "GET Object" and "PUT Object" of the page that this module follows.
+    /// The examples "GET Object" and "PUT Object" of the specification.
     #[test]
     fn requests_are_signed_as_in_the_specification() {
         let keys = Keys {

@@ -1,4 +1,4 @@
-//! What is published of a log: its tiles, look-up files, the council's history and a page for readers.
+//! The published files of a log: its tiles, look-up files, the council's history and a page for readers.
 
 use jurat_log::{Checkpoint, LOOKUP_RUN, LookupRun, Note, NoteText, Origin, SearchTerm, TileCoord, TreeSize};
 use jurat_pages::EpochPolicy;
@@ -11,31 +11,32 @@ use super::{
 };
 use crate::{pages::policies_of, receipts::Cosigners};
 
-/// A file's path and content.
+/// Path and content of a file.
 type Page = (&'static str, Vec<u8>);
 
-/// Files that are handed over together, unless they are large.
+/// Maximum number of files that are stored together.
 const FILES_AT_ONCE: usize = 64;
-/// Bytes after which no further file is added to them.
+/// Size in bytes from which on no further file is added to them.
 const BYTES_AT_ONCE: usize = 16 << 20;
 
 pub(super) struct Source {
     pub(super) log: LogReader,
-    /// Where what is published begins.
+    /// Index of the first published entry.
     pub(super) minimum: TreeSize,
     pub(super) cosigners: Cosigners,
 }
 
-/// How much of the log a place has.
+/// The state of a published log.
 pub(super) struct There {
-    /// The size of the checkpoint that it shows.
+    /// Size of the published checkpoint.
     pub(super) shown: TreeSize,
-    /// The size of which all tiles are stored.
+    /// Size up to which all tiles are stored.
     pub(super) stored: TreeSize,
 }
 
 impl Source {
-    /// Looks how much of the log a place has. Another log there is left alone.
+    /// Reads the state of the log at a place. Fails if another log is published there, which is left
+    /// unchanged.
     pub(super) fn there(&self, writer: &mut dyn Writer, origin: &Origin) -> Result<There, PublishError> {
         let shown = match writer.page("checkpoint")? {
             None => TreeSize::EMPTY,
@@ -59,13 +60,13 @@ impl Source {
         Ok(There { shown, stored: stored.unwrap_or_default().max(shown) })
     }
 
-    /// Whether a checkpoint is one of this log, as far as that is known here.
+    /// Returns false if a checkpoint is known not to belong to this log.
     fn has(&self, checkpoint: &Checkpoint) -> Result<bool, LogError> {
         let is_newer = checkpoint.size() > self.log.head().size;
         Ok(is_newer || self.log.root_at(checkpoint.size())? == *checkpoint.root())
     }
 
-    /// Copies what the log of size `new` has more than that of size `old`, within one run.
+    /// Copies the files that the log has at size `new` but not at size `old`. Both are in the same run.
     pub(super) fn copy(
         &self,
         writer: &mut dyn Writer,
@@ -93,7 +94,7 @@ impl Source {
         writer.put(files)
     }
 
-    /// The look-up files of a run, all of whose entries the log has.
+    /// Creates the look-up files of a run. The log has all of its entries.
     fn lookup_files(&self, run: u64) -> Result<Vec<File>, LogError> {
         let (mut next, end) = (run * LOOKUP_RUN, (run + 1) * LOOKUP_RUN);
         let mut lookup = LookupRun::default();
@@ -107,8 +108,8 @@ impl Source {
         Ok(lookup.into_files(run))
     }
 
-    /// What readers need besides the log: whom to trust, and a page that checks receipts. With the number of
-    /// epochs that both know.
+    /// Creates the files that readers need besides the log: the log's policy or the council's history, and a
+    /// page that checks receipts. Also returns the number of epochs that they cover.
     pub(super) fn pages(&self) -> Result<(usize, Vec<Page>), PublishError> {
         let (epochs, policies, history) = match &self.cosigners {
             Cosigners::Council(history) => {

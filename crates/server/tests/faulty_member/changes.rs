@@ -1,4 +1,4 @@
-//! Changes of the council that the council does not want.
+//! Changes of the council that it does not want, submitted by a faulty member.
 
 use jurat_crypto::{Digest, KeyUse};
 use jurat_log::{Entry, OpaqueChange, Origin};
@@ -33,7 +33,7 @@ fn a_newcomer_has_a_name_that_a_policy_can_have() {
         net.tell_all(3, &Frame::Entries(vec![entry_of(&change)]));
         net.run(2_000);
         assert_eq!((net.epoch(0), net.size(0)), (0, 0), "{name}");
-        // Nor does a council begin with one.
+        // A council can't begin with such a name, either.
         let origin = Origin::new(ORIGIN).unwrap();
         let mut members = genesis(4).members().to_vec();
         members[1] = Member::of_seed(MemberName::new(name).unwrap(), &origin, &seed(2)).unwrap();
@@ -45,7 +45,8 @@ fn a_newcomer_has_a_name_that_a_policy_can_have() {
     assert_eq!(net.epoch(1), 1);
 }
 
-/// A change by whoever signs: not by enough, of another epoch, or with signatures that are none.
+/// Creates an unwanted change, depending on `number`: with too few signatures, of another epoch, or with
+/// invalid signatures.
 fn unwanted(history: &CouncilHistory, number: u64) -> EntryBytes {
     let peer = PeerAddress::new("h:1").unwrap();
     let http = HttpUrl::new(format!("http://h:{number}")).unwrap();
@@ -58,7 +59,7 @@ fn unwanted(history: &CouncilHistory, number: u64) -> EntryBytes {
         0 => entry_of(&change),
         1 => entry_of(&change.by_proposal(ProposalId(Digest::of(b"none such")))),
         _ => {
-            // Removes member 1, with the signatures of nobody.
+            // This removes member 1 with invalid signatures.
             let mut bytes = CouncilChange::new(epoch, MembershipChange::Remove(ReplicaId(1))).encode();
             *bytes.last_mut().unwrap() = 4;
             for id in 0_u8..4 {
@@ -93,13 +94,13 @@ fn a_former_member_changes_nothing_and_hands_over_no_changes() {
     net.run(1_000);
     assert_eq!(net.epoch(0), 1);
     let (history, size) = (net.cores[0].history().clone(), net.size(0));
-    // Even one that the council would make.
+    // The former member even submits a change that the council would accept.
     let wanted = signed(&history, join(&history, 6), 4);
     let old = signed(&genesis_history(5), join(&genesis_history(5), 6), 5);
     net.tell_all(4, &Frame::Entries(vec![entry_of(&wanted), entry_of(&old), unwanted(&history, 0)]));
     net.run(2_000);
     assert_eq!((net.size(0), net.epoch(0)), (size, 1));
-    // What it took from clients before it left is still ordered.
+    // Entries that the former member accepted from clients before it left are still ordered.
     net.tell_all(4, &Frame::Entries(vec![commitment(1).bytes().clone()]));
     net.run(1_000);
     assert_eq!(net.size(0), size + 1);
@@ -109,8 +110,8 @@ fn genesis_history(members: u8) -> CouncilHistory {
     CouncilHistory::new(genesis(members)).unwrap()
 }
 
-/// Its epoch ends while one member alone holds a change. Nobody else takes it any more, and that member must
-/// not call for views in vain.
+/// The epoch of a change ends while only one member has it. The other members no longer accept it, and that
+/// member must not start view changes because of it.
 #[test]
 fn a_change_that_another_overtook_is_dropped() {
     let mut net = Net::new(5);
@@ -129,14 +130,15 @@ fn a_change_that_another_overtook_is_dropped() {
     }
 }
 
-/// A member that joined shows its own key's other signature: another name, link, log and cosigning key.
+/// A member that joined presents a second signature of its own key, with another name, link, log and
+/// cosigning key.
 #[test]
 fn a_member_has_one_identity() {
     let before = genesis_history(4);
     let real = step(&before, signed(&before, join(&before, 5), 3), 10, 5);
     let mut honest = before.clone();
     honest.push(real.clone()).unwrap();
-    // The layout of docs/formats.md, with keys of which only the voting key is the member's.
+    // The encoding of `docs/formats.md`, with keys of which only the voting key belongs to the member.
     let Newcomer { peer, http, .. } = newcomer(&before, 5);
     let forged = newcomer_with_vote_of(&before, "bank-of-example", &peer, &http);
     let change = CouncilChange::new(Epoch(0), MembershipChange::Add(forged));

@@ -1,4 +1,4 @@
-//! Checkpoints of the log, and who signed them.
+//! Checkpoints with additional or wrong signatures of a faulty member.
 
 use jurat_crypto::{KeyName, KeyUse, Signature, SignatureType, Vkey};
 use jurat_log::{LeafIndex, NoteSignature, TreeSize};
@@ -15,7 +15,8 @@ fn vkey(name: &str, kind: SignatureType) -> Vkey {
     Vkey::new(KeyName::new(name).unwrap(), kind, seed(99).signing_key(KeyUse::Cosign).verifying_key())
 }
 
-/// Lets the others wait for the last member's signatures, and gives the checkpoint that it certified first.
+/// Delays the last member's signatures, and returns the checkpoint that this member certifies before the
+/// others.
 fn certified_by_last(net: &mut Net, number: u64) -> (TreeSize, String) {
     let last = net.cores.len() - 1;
     let liar = if net.cores[last].history().council().contains(id(last)) { last } else { last - 1 };
@@ -33,7 +34,7 @@ fn what_a_member_adds_to_a_checkpoint_is_not_kept() {
     let mut net = Net::new(4);
     let (size, honest) = certified_by_last(&mut net, 1);
     let mut note = honest.clone();
-    // In the name of a witness outside, of a member, and of nobody.
+    // Signatures in the name of an outside witness, of a member, and of unknown keys.
     let witness = vkey("witness.example/w", SignatureType::CosignatureV1);
     let member = net.cores[0].history().genesis().members()[3].cosign.clone();
     for key in [&witness, &member] {
@@ -85,10 +86,9 @@ fn one_bad_signature_of_a_member_is_checked_and_no_more() {
         let bad = MemberSignatures { size: 1, log: nonsense, time, cosignature: nonsense };
         net.send(3, Recipient::One(id(0)), &Frame::Signatures(bad));
     }
-    net.run(1);
-    assert_eq!(net.cores[0].counters().bad_signatures, 1);
-    // The others' are enough.
+    // The other members' signatures suffice. The bad one is checked with them.
     net.run(1_000);
+    assert_eq!(net.cores[0].counters().bad_signatures, 1);
     assert_eq!(net.cores[0].ledger().certified().value(), 1);
     let note = net.cores[0].ledger().certified_from(TreeSize::new(1).unwrap()).unwrap().unwrap();
     assert!(note.lines().filter(|line| line.contains("/node-")).count() >= quorum, "{note}");

@@ -1,12 +1,12 @@
-//! Decisions that a member asks for.
+//! Decisions that a member requests.
 
 use jurat_member::{Event, Frame, Sealed};
 use jurat_pbft::{BatchTime, Message, Now, Sequence};
 
 use crate::net::{Net, START, commitment, id};
 
-/// The proof may bear a vote that its member would forget if the power failed now. Who has it could then
-/// show it to some, while the others decide otherwise.
+/// The proof of a decision may contain a vote that its member would forget if the power failed now. Whoever
+/// has the proof could then show it to some members, while the others decide otherwise.
 #[test]
 fn a_decision_leaves_when_the_votes_for_it_are_durable() {
     let mut net = Net::new(4);

@@ -1,4 +1,4 @@
-//! Entries, questions and clocks of one faulty member.
+//! Entries, requests and clocks of a faulty member.
 
 use std::{cell::Cell, rc::Rc};
 
@@ -14,13 +14,18 @@ use crate::{
     support::{genesis, leave, signed},
 };
 
-/// Bytes of frames that one member sends another while that one asks.
+/// Returns the size of the frames that one member sends another while that one repeats a request.
 fn answers(net: &mut Net, question: &Frame, per_millisecond: usize) -> usize {
     let bytes: Rc<Cell<usize>> = Rc::default();
     let counted = bytes.clone();
+    // Most answers are equal, and comparing them is much cheaper than encoding them.
+    let mut last = (None, 0);
     net.filter = Box::new(move |from, to, frame| {
         if (from, to) == (1, 3) {
-            counted.set(counted.get() + codec::encode(frame).len());
+            if last.0.as_ref() != Some(frame) {
+                last = (Some(frame.clone()), codec::encode(frame).len());
+            }
+            counted.set(counted.get() + last.1);
         }
         (from, to) != (1, 3)
     });
@@ -48,7 +53,7 @@ fn answers_to_one_member_are_bounded() {
     assert!(net.cores[1].counters().refused_fetches > 10_000);
 }
 
-/// A full batch is a thousand times as long as the question for it.
+/// A full batch is a thousand times as long as a request for it.
 #[test]
 fn decisions_for_one_member_are_bounded() {
     let mut net = Net::new(4);
@@ -67,18 +72,19 @@ fn a_former_member_does_not_count_among_clocks() {
     let lies = wrong.clone();
     net.filter =
         Box::new(move |from, _, frame| from < 3 || !matches!(frame, Frame::Clock(_)) || *frame == lies);
-    // One says so, and leaves; then another does. Together they would be more than can be faulty.
+    // One member sends a wrong clock and leaves, and then another does. Together they would exceed the number
+    // of members that may be faulty.
     net.send(4, Recipient::One(id(0)), &wrong);
     let history = net.cores[0].history().clone();
     net.submit_change(0, &signed(&history, leave(&history, 4), 4));
     net.run(1_000);
     assert_eq!(net.epoch(0), 1);
     net.send(3, Recipient::One(id(0)), &wrong);
-    // The net fails if a node stops.
+    // The net panics if a node stops.
     net.run(1_000);
 }
 
-/// What a paused machine reads first was sent while it was paused.
+/// A machine that was paused first reads clocks that were sent during the pause.
 #[test]
 fn clocks_of_before_a_pause_stop_nobody() {
     let mut net = Net::new(4);
@@ -88,11 +94,11 @@ fn clocks_of_before_a_pause_stop_nobody() {
             net.send(member, Recipient::One(id(0)), &Frame::Clock(net.wall() - ago));
         }
     }
-    // The net fails if a node stops.
+    // The net panics if a node stops.
     net.run(5_000);
 }
 
-/// A link that comes and goes does not draw everything that waits each time.
+/// A member that reconnects repeatedly does not get all waiting entries each time.
 #[test]
 fn members_that_come_and_go_are_not_sent_everything_each_time() {
     let mut net = Net::new(4);
@@ -100,7 +106,7 @@ fn members_that_come_and_go_are_not_sent_everything_each_time() {
     let counted = frames.clone();
     net.filter = Box::new(move |_, to, frame| {
         counted.set(counted.get() + usize::from(to == 3 && matches!(frame, Frame::Entries(_))));
-        // Nothing is ordered, so everything waits.
+        // Nothing is ordered, so all entries wait.
         !matches!(frame, Frame::Consensus(_))
     });
     net.submit(0, (0..1_000).map(commitment).collect());
@@ -113,7 +119,7 @@ fn members_that_come_and_go_are_not_sent_everything_each_time() {
     assert!(frames.get() - before < 40, "{} frames", frames.get() - before);
 }
 
-/// Each entry is hashed and looked up where batches are executed and votes are cast.
+/// Each entry is hashed and looked up on the thread that executes batches and casts votes.
 #[test]
 fn entries_that_are_known_are_looked_up_so_many_times_a_second() {
     let mut net = Net::new(4);
@@ -127,7 +133,7 @@ fn entries_that_are_known_are_looked_up_so_many_times_a_second() {
     let counters = *net.cores[0].counters();
     assert!(counters.repeated_entries < 300_000, "{counters:?}");
     assert_eq!(counters.repeated_entries + counters.overflowed_entries, 2_000_000);
-    // Others are heard meanwhile, and it is heard again after a while.
+    // Meanwhile, others are served, and after a while so is this member.
     net.send(2, Recipient::One(id(0)), &Frame::Entries(vec![commitment(2).bytes().clone()]));
     net.run(1_000);
     net.send(3, Recipient::One(id(0)), &Frame::Entries(vec![commitment(3).bytes().clone()]));
@@ -135,7 +141,7 @@ fn entries_that_are_known_are_looked_up_so_many_times_a_second() {
     assert_eq!(net.size(0), 3);
 }
 
-/// A node that left may hand over what waited there, which was not more than fits.
+/// A node that left may hand over its waiting entries, which can't exceed the limit.
 #[test]
 fn a_former_member_hands_over_no_more_than_could_wait() {
     let limits = Limits { max_waiting_bytes: 1_000, ..Limits::default() };
@@ -165,8 +171,9 @@ fn a_flood_of_one_member_leaves_room_for_others() {
     assert_eq!((view.waiting_entries, view.accepts_entries), (200, true));
 }
 
-/// No index and no proof of absence knows a file by another digest than SHA-256. Nodes take no such statement
-/// from clients; one that does can't have it count.
+/// Indexes and proofs of absence identify files only by their SHA-256 digests. Nodes refuse statements
+/// without one from clients. If a faulty member submits such a statement, it does not count under the second
+/// rules.
 #[test]
 fn an_attestation_that_nobody_would_find_counts_under_the_first_rules_only() {
     let statement = r#"{"_type":"https://in-toto.io/Statement/v1","subject":[{"digest":{"sha512":"00"}}],"predicateType":"x"}"#;
@@ -186,4 +193,38 @@ fn an_attestation_that_nobody_would_find_counts_under_the_first_rules_only() {
             assert_eq!(Entry::decode(&bytes).unwrap(), logged, "{rules:?}");
         }
     }
+}
+
+/// The entry is lost on its way to the others, and the primary ignores it. Its member leaves the view alone.
+#[test]
+fn a_member_that_calls_for_a_view_alone_gets_its_entries_ordered() {
+    let mut net = Net::new(4);
+    net.filter = Box::new(|_, _, frame| !matches!(frame, Frame::Entries(_)));
+    net.submit(1, vec![commitment(1)]);
+    net.run(1);
+    net.filter = Box::new(|_, to, frame| to != 0 || !matches!(frame, Frame::Entries(_)));
+    net.run(6_000);
+    assert_eq!(net.size(1), 1);
+}
+
+/// A member that floods only the backups could otherwise keep their oldest entry from an honest primary.
+#[test]
+fn the_oldest_entries_are_sent_to_the_primary_first() {
+    let mut net = Net::new(4);
+    let entries = |numbers: std::ops::Range<u64>| -> Vec<EntryBytes> {
+        numbers.map(|number| commitment(number).bytes().clone()).collect()
+    };
+    let forwarded: Rc<Cell<usize>> = Rc::default();
+    let (counted, oldest) = (forwarded.clone(), entries(0..50));
+    net.filter = Box::new(move |from, _, frame| {
+        let (1, Frame::Entries(sent)) = (from, frame) else { return true };
+        counted.set(counted.get() + sent.iter().filter(|entry| oldest.contains(entry)).count());
+        false
+    });
+    for (from, numbers) in [(3, 0..50), (3, 50..2_000), (2, 2_000..4_000)] {
+        net.send(from, Recipient::One(id(1)), &Frame::Entries(entries(numbers)));
+        net.run(1);
+    }
+    net.run(900);
+    assert_eq!(forwarded.get(), 50);
 }

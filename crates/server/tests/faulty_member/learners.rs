@@ -1,4 +1,4 @@
-//! Nodes that join a council which has just enough members up.
+//! Nodes that join a council which has just enough working members.
 
 use jurat_member::{CouncilChange, CouncilHistory, MembershipChange, Newcomer, PeerAddress, Standing};
 
@@ -7,7 +7,7 @@ use crate::{
     support::{join, newcomer, replace, seed, signed},
 };
 
-/// Has an entry ordered within a second, through this member.
+/// Checks that an entry submitted to this member is ordered within a second.
 fn assert_orders(net: &mut Net, member: usize, number: u64) {
     let size = net.size(member);
     net.submit(member, vec![commitment(number)]);
@@ -24,7 +24,8 @@ fn a_node_that_joins_counts_once_it_has_caught_up() {
     net.kill(3);
     let history = net.cores[0].history().clone();
     net.submit_change(1, &signed(&history, join(&history, 5), 3));
-    // It is not there yet. Four of five could not decide without it.
+    // The new node is not running yet. In a council of five, the three working members could not decide
+    // without it.
     for number in 100..110 {
         assert_orders(&mut net, 0, number);
         net.run(500);
@@ -40,7 +41,7 @@ fn a_node_that_joins_counts_once_it_has_caught_up() {
     assert_orders(&mut net, 4, 300);
 }
 
-/// A request of the fifth node to join, by which it is called at a port.
+/// Creates the fifth node's request to join, with its address at this port.
 fn join_at(history: &CouncilHistory, port: u16) -> CouncilChange {
     let Newcomer { name, http, .. } = newcomer(history, 5);
     let peer = PeerAddress::new(format!("127.0.0.1:{port}")).unwrap();
@@ -63,7 +64,8 @@ fn a_node_that_never_comes_keeps_nobody_from_replacing_a_dead_member() {
     assert_eq!(net.cores[0].view().waiting_entries, 0, "the others are void");
 }
 
-/// Its first request names an address at which nobody answers. It can't be taken back, so the second must do.
+/// The first request names an address at which nobody answers. It can't be withdrawn, so the next one has to
+/// replace it.
 #[test]
 fn a_node_that_joins_may_correct_its_address() {
     let mut net = Net::new(4);
@@ -81,7 +83,7 @@ fn a_node_that_joins_may_correct_its_address() {
         let waited = net.run_until(120_000, |net| called(net).as_ref() == Some(&address));
         assert!(waited < 120_000, "all call {address} at the same time");
     }
-    // Once it answers, nobody calls another, and that address is the one that counts.
+    // Once the node answers, the members keep its address, which becomes the one in the history.
     let address = called(&net);
     net.add();
     (0..3).for_each(|member| net.link(member));
@@ -95,7 +97,7 @@ fn a_dead_member_is_replaced_in_one_step() {
         let mut net = Net::new(members);
         let new = usize::from(members);
         assert_orders(&mut net, 0, 0);
-        // As many as may fail.
+        // Stop as many members as may fail.
         let dead = if members == 4 { vec![3] } else { vec![5, 6] };
         for member in &dead {
             net.kill(*member);
@@ -105,13 +107,13 @@ fn a_dead_member_is_replaced_in_one_step() {
         let change = signed(&history, replace(&history, leaves, members + 1), new - dead.len());
         net.submit_change(0, &change);
         assert!(net.run_until(1_000, |net| net.epoch(0) == 1) < 1_000);
-        // The new one is not there yet, and is not needed.
+        // The new node is not running yet, and is not needed.
         assert_orders(&mut net, 1, 1);
         net.add();
         (0..new - dead.len()).for_each(|member| net.link(member));
         assert!(net.run_until(10_000, |net| net.size(new) == net.size(0)) < 10_000);
         assert_eq!(net.cores[new].standing(), Standing::Member);
-        // Now another may fail.
+        // Now another member may fail.
         net.run(1_000);
         net.kill(1);
         net.run(5_000);

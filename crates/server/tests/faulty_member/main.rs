@@ -1,4 +1,4 @@
-//! What one faulty member tells the others costs them little, and changes nothing that it should not.
+//! Tests with one faulty member. Whatever it sends costs the others little, and has no unwanted effects.
 
 #![expect(clippy::expect_used, clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -10,3 +10,4 @@ mod learners;
 mod net;
 #[path = "../../../member/tests/support/mod.rs"]
 mod support;
+mod views;

@@ -1,4 +1,4 @@
-//! Members without disks and delays, some of which lie.
+//! A simulated council without disks and network delays, in which some members lie.
 
 use std::{collections::VecDeque, path::Path, sync::Arc};
 
@@ -17,16 +17,16 @@ use crate::support::{genesis, seed};
 
 pub(crate) const START: u64 = 1_700_000_000_000;
 
-/// Decides whether a frame of one member gets to another.
+/// Decides whether a frame from one member reaches another.
 type Filter = Box<dyn FnMut(usize, usize, &Frame) -> bool>;
 
-/// The nodes, by the ids that they have or will have.
+/// The nodes, indexed by their present or future ids.
 pub(crate) struct Net {
     pub(crate) cores: Vec<Core<StoredLedger>>,
     pub(crate) filter: Filter,
     genesis: Genesis,
     limits: Limits,
-    /// Nodes that do nothing.
+    /// Nodes that have stopped.
     down: Vec<usize>,
     now: u64,
     queue: VecDeque<(usize, Event)>,
@@ -36,7 +36,7 @@ pub(crate) fn id(member: usize) -> ReplicaId {
     ReplicaId(u16::try_from(member).expect("few members"))
 }
 
-/// An entry that needs no signature.
+/// Creates an entry that needs no signature.
 pub(crate) fn commitment(number: u64) -> CheckedEntry {
     let commitment = Digest::of(&number.to_be_bytes());
     CheckedEntry::commitment(PrivateCommitment { commitment, tag: commitment })
@@ -47,7 +47,7 @@ pub(crate) fn entry_of(change: &CouncilChange) -> EntryBytes {
 }
 
 impl Net {
-    /// A council of so many, all connected.
+    /// Creates a council with this many members, all connected.
     pub(crate) fn new(members: u8) -> Self {
         Self::with_limits(members, Limits::default())
     }
@@ -76,7 +76,7 @@ impl Net {
         net
     }
 
-    /// One more node, with the next seed and an empty disk.
+    /// Adds a node with the next seed and an empty disk.
     pub(crate) fn add(&mut self) {
         let dir = DataDir::open(Arc::new(MemFs::new()), Path::new("/jurat"), self.genesis.network());
         let OnDisk { ledger, .. } = OnDisk::read(&dir.expect("a directory")).expect("an empty log");
@@ -90,7 +90,7 @@ impl Net {
         self.queue.extend([(one, Event::Up(id(other))), (other, Event::Up(id(one)))]);
     }
 
-    /// Links a node with all that it knows and has no link to.
+    /// Links a node with all nodes that it knows and is not connected to.
     pub(crate) fn link(&mut self, node: usize) {
         for other in 0..self.cores.len() {
             let is_up = other != node && !self.down.contains(&other);
@@ -101,7 +101,7 @@ impl Net {
         }
     }
 
-    /// Stops a node for good.
+    /// Stops a node permanently.
     pub(crate) fn kill(&mut self, node: usize) {
         self.down.push(node);
         let others = (0..self.cores.len()).filter(|other| *other != node);
@@ -112,12 +112,12 @@ impl Net {
         Now { elapsed: self.now, wall: BatchTime(START + self.now) }
     }
 
-    /// The calendar of all of them.
+    /// Returns the calendar time of all nodes.
     pub(crate) const fn wall(&self) -> u64 {
         START + self.now
     }
 
-    /// What a node is to another, as that one sees it.
+    /// Returns the relation of `other` to the council, as seen by `sender`.
     fn neighbour(&self, sender: usize, other: usize) -> Option<Neighbour> {
         let (core, other) = (&self.cores[sender], id(other));
         let history = core.history();
@@ -146,7 +146,7 @@ impl Net {
         }
     }
 
-    /// Sends a frame to all others, whatever they are.
+    /// Sends a frame to all other nodes, whatever their relation to the council.
     pub(crate) fn tell_all(&mut self, from: usize, frame: &Frame) {
         for to in (0..self.cores.len()).filter(|to| *to != from) {
             self.send(from, Recipient::One(id(to)), frame);
@@ -181,7 +181,7 @@ impl Net {
         }
     }
 
-    /// Lets so many milliseconds pass.
+    /// Lets this many milliseconds pass.
     pub(crate) fn run(&mut self, milliseconds: u64) {
         let until = self.now + milliseconds;
         loop {
@@ -197,7 +197,7 @@ impl Net {
         }
     }
 
-    /// Runs until something holds; how many milliseconds that took, at most `most`.
+    /// Runs until a condition holds, for at most `most` milliseconds. Returns the number of milliseconds.
     pub(crate) fn run_until(&mut self, most: u64, holds: impl Fn(&Self) -> bool) -> u64 {
         let taken = (0..most).find(|_| {
             holds(self) || {
@@ -208,7 +208,7 @@ impl Net {
         taken.unwrap_or(most)
     }
 
-    /// Gives entries to a member as its clients do.
+    /// Submits entries to a member as clients do.
     pub(crate) fn submit(&mut self, member: usize, entries: Vec<CheckedEntry>) {
         self.queue.push_back((member, Event::Submitted(entries)));
     }
@@ -217,7 +217,7 @@ impl Net {
         self.submit_bytes(member, entry_of(change));
     }
 
-    /// Gives an entry to a member that asks no more of it than members ask of each other.
+    /// Submits an entry to a member with only those checks that members make of each other's entries.
     pub(crate) fn submit_bytes(&mut self, member: usize, entry: EntryBytes) {
         let checked = check(&self.genesis, vec![entry]);
         self.submit(member, checked.into_iter().flatten().collect());

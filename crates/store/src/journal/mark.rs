@@ -1,36 +1,38 @@
-//! How far the journal was synced, in a file outside of it. So a journal that lost its end is told from one
-//! whose last write was cut short.
+//! A mark outside the journal that records how far the journal was synced. It distinguishes a journal that
+//! lost its end from one whose last write was interrupted.
 //!
 //! ```text
-//! synced = CRC-32C u32, segment's id u64, length of what was synced of it u64
+//! synced = CRC-32C u32, segment's id u64, length of its synced part u64
 //! ```
 //!
-//! Integers are big-endian. The mark is written after each sync and never synced itself. So a power cut may
-//! leave an earlier one, which only says less, but none that is ahead of the journal. One that is missing or
-//! torn says nothing.
+//! Integers are big-endian. The mark is written after each sync, but is never synced itself. A power cut may
+//! therefore leave an earlier mark, which is weaker but correct, and never one that is ahead of the journal.
+//! A missing or incomplete mark doesn't keep the journal from opening.
 
-use crate::{DataDir, DiskError, VfsFile};
+use std::path::Path;
 
-const FILE: &str = "synced";
+use crate::{DataDir, DiskError, Vfs, VfsFile};
+
+pub(super) const FILE: &str = "synced";
 const BYTES: usize = 20;
 
-/// What was synced.
+/// The synced part of the journal.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Mark {
-    /// The segment in force.
+    /// Id of the current segment.
     pub(super) segment: u64,
-    /// Where in it the last group ended, in bytes.
+    /// Offset at which the last synced group ends, in bytes.
     pub(super) end: u64,
 }
 
 impl Mark {
-    /// The mark in a data directory, if it says anything.
-    pub(super) fn read(dir: &DataDir) -> Result<Option<Self>, DiskError> {
+    /// Reads the mark of a data directory; returns `None` if it is missing or incomplete.
+    pub(super) fn read(vfs: &dyn Vfs, dir: &Path) -> Result<Option<Self>, DiskError> {
         let path = dir.join(FILE);
-        if dir.vfs().file_len(&path)? != Some(BYTES as u64) {
+        if vfs.file_len(&path)? != Some(BYTES as u64) {
             return Ok(None);
         }
-        let bytes = dir.vfs().read(&path, BYTES as u64)?;
+        let bytes = vfs.read(&path, BYTES as u64)?;
         let number = |at: usize| Some(u64::from_be_bytes(*bytes.get(at..)?.first_chunk()?));
         let mark = number(4).zip(number(12)).map(|(segment, end)| Self { segment, end });
         Ok(mark.filter(|mark| mark.to_bytes() == *bytes))
@@ -46,16 +48,21 @@ impl Mark {
     }
 }
 
-/// The file, open for writing.
+/// The file with the mark, open for writing.
 #[derive(Debug)]
 pub(super) struct MarkFile(Box<dyn VfsFile>);
 
 impl MarkFile {
-    /// Opens the file, or makes one.
+    /// Opens the file, or creates one.
     pub(super) fn open(dir: &DataDir) -> Result<Self, DiskError> {
         let path = dir.join(FILE);
-        let is_there = dir.vfs().file_len(&path)?.is_some();
-        Ok(Self(if is_there { dir.vfs().open(&path)? } else { dir.vfs().create(&path)? }))
+        let Some(len) = dir.vfs().file_len(&path)? else { return Ok(Self(dir.vfs().create(&path)?)) };
+        let file = dir.vfs().open(&path)?;
+        if len > BYTES as u64 {
+            // Otherwise no later mark could be read.
+            file.set_len(0)?;
+        }
+        Ok(Self(file))
     }
 
     pub(super) fn write(&self, mark: Mark) -> Result<(), DiskError> {

@@ -1,7 +1,7 @@
-//! The layout of a journal segment.
+//! Layout of a journal segment.
 //!
-//! A segment is a sequence of *groups*, each the records of one sync. A group fills whole blocks
-//! of 4096 bytes, so that writing one never touches a block that was synced before:
+//! A segment is a sequence of *groups*, each with the records of one sync. A group fills whole blocks of 4096
+//! bytes, so that writing one never changes a block that was already synced:
 //!
 //! ```text
 //! block  = tag u8 (1 first block of a group, 2 one of its later blocks), 4095 bytes of the group
@@ -9,20 +9,19 @@
 //! record = length u32, bytes
 //! ```
 //!
-//! Integers are big-endian. The payload is a sequence of records; the checksum covers the
-//! segment's id, the group's number, the length and the payload, so that a block left over from
-//! elsewhere can't pass. Group 0 is the header: one record with a magic text and the length of the
-//! sealed part, the groups that were there when the segment came into force. What follows the last
-//! group is zeros.
+//! Integers are big-endian. The payload is a sequence of records. The checksum covers the segment's id, the
+//! group's number, the length and the payload, so that blocks left over from elsewhere are detected. Group 0
+//! is the header: one record with a magic text and the length of the sealed part, which are the groups that
+//! were written together with the header. The last group is followed by zeros.
 //!
-//! A group is written only after the one before it was synced. So a broken group with a good one
-//! behind it was acknowledged and damaged later, while a broken one with nothing good behind it
-//! was being written when the power failed (or is damaged; at the very end nobody can tell). The
-//! tags make looking for the next group safe: no byte of a record ever lies where a tag does.
+//! A group is written only after the previous one was synced. So if a valid group follows an invalid one, the
+//! latter was acknowledged and damaged later. If no valid group follows, the invalid one was being written
+//! when the power failed, or is damaged; at the very end the two can't be distinguished. The tags make it
+//! safe to search for the next group, because no byte of a record is ever at the position of a tag.
 
 use crate::journal::JournalError;
 
-/// Bytes of a block: what disks and page caches write as a whole.
+/// Size of a block in bytes. Disks and page caches write it as a whole.
 pub(super) const BLOCK: usize = 4096;
 
 const FIRST: u8 = 1;
@@ -39,7 +38,7 @@ pub(super) fn push_record(payload: &mut Vec<u8>, record: &[u8]) -> Result<(), Jo
     Ok(())
 }
 
-/// Appends one group to a segment's bytes. The payload is shorter than 4 GiB.
+/// Appends one group to a segment's bytes. The payload must be shorter than 4 GiB.
 pub(super) fn push_group(segment: &mut Vec<u8>, id: u64, number: u64, payload: &[u8]) {
     let len = u32::try_from(payload.len()).unwrap_or(u32::MAX);
     let mut header = [0; GROUP_HEADER];
@@ -57,40 +56,36 @@ pub(super) fn push_group(segment: &mut Vec<u8>, id: u64, number: u64, payload: &
     segment.resize(segment.len().next_multiple_of(BLOCK), 0);
 }
 
-/// Appends the header. `sealed` is the length of the header and the groups written with it.
+/// Appends the header. `sealed` is the total length of the header and the groups written with it.
 pub(super) fn push_header(segment: &mut Vec<u8>, id: u64, sealed: u64) {
     push_group(segment, id, 0, &[&[0, 0, 0, 24], &MAGIC[..], &sealed.to_be_bytes()].concat());
 }
 
-/// Bytes that a group with this much payload takes in a segment.
+/// Size in bytes of a group with a payload of this length.
 pub(super) fn group_len(payload: usize) -> usize {
     (GROUP_HEADER + payload).div_ceil(BLOCK - 1) * BLOCK
 }
 
-/// What a segment holds.
+/// The content of a segment.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Content {
     pub(super) records: Vec<Vec<u8>>,
-    /// Where the last good group ends.
+    /// Offset at which the last valid group ends.
     pub(super) end: u64,
-    /// Whether anything but zeros follows.
+    /// True if anything but zeros follows.
     pub(super) is_torn: bool,
 }
 
-/// Why a segment can't be used: something in it that was acknowledged is damaged.
+/// Acknowledged data in a segment is damaged, so the segment can't be used.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Damage {
     pub(super) offset: u64,
 }
 
-/// Reads a segment.
+/// Decodes a segment.
 pub(super) fn decode(id: u64, segment: &[u8]) -> Result<Content, Damage> {
     let header = read_group(id, 0, segment).ok_or(Damage { offset: 0 })?;
-    let sealed = match header.records().as_deref() {
-        Some([record]) => record.strip_prefix(MAGIC).and_then(|sealed| sealed.try_into().ok()),
-        _ => None,
-    };
-    let sealed = u64::from_be_bytes(sealed.ok_or(Damage { offset: 0 })?);
+    let sealed = header.sealed().ok_or(Damage { offset: 0 })?;
 
     let mut records = Vec::new();
     let (mut at, mut number) = (header.len, 1);
@@ -102,7 +97,7 @@ pub(super) fn decode(id: u64, segment: &[u8]) -> Result<Content, Damage> {
     let rest = segment.get(at..).unwrap_or_default();
     let acknowledged = (at as u64) < sealed
         || (BLOCK..rest.len()).step_by(BLOCK).any(|later| {
-            // The blocks that were skipped hold at least one group each.
+            // Each skipped group takes at least one block, which limits the possible group numbers.
             let numbers = number + 1..=number + (later / BLOCK) as u64;
             read_any_group(id, &rest[later..]).is_some_and(|group| numbers.contains(&group.number))
         });
@@ -112,14 +107,35 @@ pub(super) fn decode(id: u64, segment: &[u8]) -> Result<Content, Damage> {
     Ok(Content { records, end: at as u64, is_torn: rest.iter().any(|byte| *byte != 0) })
 }
 
+/// Returns a length that the file is known to have been synced with, if it grows by `step` zeros whenever a group
+/// passes its end. A group was synced if another one follows it.
+pub(super) fn least_len(id: u64, segment: &[u8], step: usize) -> u64 {
+    let mut len = read_group(id, 0, segment).and_then(|header| header.sealed()).unwrap_or(0);
+    let (mut at, mut number) = (0, 0);
+    while let Some(group) = read_group(id, number, segment.get(at..).unwrap_or_default()) {
+        if at as u64 > len {
+            len = (at + step) as u64;
+        }
+        at += group.len;
+        number += 1;
+    }
+    len
+}
+
 struct Group {
     number: u64,
     payload: Vec<u8>,
-    /// Bytes it takes in the segment.
+    /// Size of the group in the segment, in bytes.
     len: usize,
 }
 
 impl Group {
+    /// Returns the length of the sealed part, if this group is a header.
+    fn sealed(&self) -> Option<u64> {
+        let [record] = <[Vec<u8>; 1]>::try_from(self.records()?).ok()?;
+        Some(u64::from_be_bytes(record.strip_prefix(MAGIC)?.try_into().ok()?))
+    }
+
     fn records(&self) -> Option<Vec<Vec<u8>>> {
         let mut records = Vec::new();
         let mut rest = &self.payload[..];
@@ -136,8 +152,8 @@ fn read_group(id: u64, number: u64, bytes: &[u8]) -> Option<Group> {
     read_any_group(id, bytes).filter(|group| group.number == number)
 }
 
-/// The group that begins at the start of `bytes`, if there is a good one. Takes no more work than
-/// there are blocks up to the next group.
+/// Returns the valid group at the start of `bytes`, if there is one. The work is limited by the number of
+/// blocks before the next group.
 fn read_any_group(id: u64, bytes: &[u8]) -> Option<Group> {
     let (tag, block) = bytes.get(..BLOCK)?.split_first()?;
     let (header, first) = block.split_first_chunk::<GROUP_HEADER>()?;
@@ -171,7 +187,7 @@ mod tests {
 
     const ID: u64 = 7;
 
-    /// A segment with one record in each group, the first `sealed` of them sealed.
+    /// A segment with one record per group. The first `sealed` groups are sealed.
     fn segment(records: &[Vec<u8>], sealed: usize) -> Vec<u8> {
         let sealed_len: usize = records[..sealed].iter().map(|r| group_len(r.len() + 4)).sum();
         let mut segment = Vec::new();
@@ -208,7 +224,7 @@ mod tests {
             *at += group_len(r.len() + 4);
             Some(*at)
         }));
-        // A byte of padding isn't covered by anything, and nothing depends on it.
+        // Padding is not covered by the checksum, and nothing depends on it.
         for (group, start) in starts[..starts.len() - 1].iter().enumerate() {
             for at in [0, 1, 5, 9, 17] {
                 let mut bytes = whole.clone();
@@ -241,7 +257,7 @@ mod tests {
 
     #[test]
     fn a_record_that_looks_like_a_group_is_not_taken_for_one() {
-        // An entry that someone chose, in the group being written when the power failed.
+        // The record imitates a group. It is in the group that was being written when the power failed.
         let mut forged = Vec::new();
         push_group(&mut forged, ID, 2, b"\0\0\0\x04evil");
         let record: Vec<u8> = forged[..100].repeat(1000);

@@ -1,4 +1,4 @@
-//! What can go wrong with the log on disk.
+//! Errors of the log on disk.
 
 use std::{error::Error, fmt, path::PathBuf};
 
@@ -8,110 +8,110 @@ use jurat_log::{LeafIndex, ProofError, ProveError, ResumeError, TileCoord, Tiled
 use super::MAX_UNFLUSHED_BYTES;
 use crate::{DiskError, error::LOST};
 
-/// Why the log on disk couldn't be opened, read or written.
+/// An error opening, reading or writing the log on disk.
 ///
-/// Nothing is changed by an error, except that one from a flush leaves unknown how much of it is
-/// on the disk; the log can be read on, but not flushed any more.
+/// The log is unchanged after an error, with one exception: after a failed flush, it is unknown how much was
+/// written. The log can then still be read, but no longer flushed.
 #[derive(Debug, thiserror::Error)]
 pub enum LogError {
-    /// The caller's mistake: a batch out of order. Every sequence has one, also when it's empty.
+    /// The caller appended a batch out of order. Every sequence has a batch, which may be empty.
     #[error("batch {got} can't follow batch {last}: append every batch, in order")]
     Sequence {
-        /// The last batch appended.
+        /// Last appended batch.
         last: u64,
-        /// The batch that was to follow.
+        /// Batch that was to be appended.
         got: u64,
     },
-    /// The caller's mistake: something exceeds its limit.
+    /// The caller passed something that exceeds its limit.
     #[error("{what} has {len} bytes, at most {max} are allowed")]
     TooLong {
-        /// What it is.
+        /// Description of the value.
         what: &'static str,
-        /// Its length in bytes.
+        /// Length of the value, in bytes.
         len: usize,
-        /// The limit in bytes.
+        /// The limit, in bytes.
         max: usize,
     },
-    /// Too much waits to be flushed: the disk doesn't keep up, or nobody flushes.
+    /// Too many bytes are waiting for a flush. The disk is too slow, or flushes are missing.
     #[error("more than {MAX_UNFLUSHED_BYTES} bytes of the log wait to be flushed: flush first")]
     NotFlushed,
-    /// The caller asked for what the log doesn't have yet.
+    /// The caller asked for a leaf that the log does not have yet.
     #[error("asked for leaf {index}, the log has {size} leaves")]
     NoSuchLeaf {
-        /// The leaf asked for.
+        /// Index of the requested leaf.
         index: LeafIndex,
         /// The size of the log.
         size: TreeSize,
     },
-    /// The caller asked for a size that the log doesn't have yet.
+    /// The caller asked for a size that the log has not reached yet.
     #[error("asked for the tree of {asked} leaves, the log has {size}")]
     NoSuchSize {
-        /// The size asked for.
+        /// The requested size.
         asked: TreeSize,
         /// The size of the log.
         size: TreeSize,
     },
-    /// The caller asked for a tile that the log doesn't have, or not as wide yet.
+    /// The caller asked for a tile that the log does not have, or not at this width yet.
     #[error("the log of {size} leaves has no {asked}")]
     NoSuchTile {
-        /// The tile asked for.
+        /// The requested tile.
         asked: TileCoord,
         /// The size of the log.
         size: TreeSize,
     },
-    /// The caller asked for the subject map within a batch, where there is none.
+    /// The caller asked for the subject map at a size within a batch. A map exists only after each batch.
     #[error("asked for the subject map of {asked} leaves, which is within a batch: there is one after each")]
     NoSubjectMap {
-        /// The size asked for.
+        /// The requested size.
         asked: TreeSize,
     },
     /// The caller asked for a proof that can't exist.
     #[error("no such proof: {0}")]
     NoSuchProof(ProofError),
 
-    /// The log is open already, in this process.
+    /// The log is already open in this process.
     #[error("the log is open already: close it first, a data directory has one log")]
     InUse,
-    /// A file that must be there is missing.
-    #[error("{path:?} is missing: {RESTORE}")]
+    /// A required file is missing.
+    #[error("{path:?} is missing: {REPAIR_ADVICE}")]
     Missing {
         /// The file.
         path: PathBuf,
     },
     /// A file is damaged.
-    #[error("{path:?} is damaged, {damage}: {RESTORE}")]
+    #[error("{path:?} is damaged, {damage}: {}", damage.advice())]
     Damaged {
         /// The file.
         path: PathBuf,
-        /// In which way.
+        /// Kind of the damage.
         damage: Damage,
     },
-    /// The tiles at the right edge and the index contradict each other.
+    /// The tiles at the right edge contradict the index.
     #[error(
-        "the tiles under {path:?} make the root {computed}, {stated} is recorded for {size} leaves: {RESTORE}"
+        "the tiles under {path:?} make the root {computed}, {stated} is recorded for {size} leaves: {REPAIR_ADVICE}"
     )]
     WrongRoot {
         /// The log's directory.
         path: PathBuf,
         /// The size of the log.
         size: TreeSize,
-        /// The root in the index.
+        /// Root recorded in the index.
         stated: Digest,
-        /// The root that the tiles make.
+        /// Root computed from the tiles.
         computed: Digest,
     },
     /// The index is missing.
     #[error("the index {path:?} is missing: {LOST}")]
     NoIndex {
-        /// The index's file.
+        /// Path of the index.
         path: PathBuf,
     },
-    /// The index couldn't be read or written.
+    /// The index can't be read or written.
     #[error("the index {path:?} can't be used: {source}; if the disk is well, {LOST}")]
     Index {
-        /// The index's file.
+        /// Path of the index.
         path: PathBuf,
-        /// The database's reason.
+        /// Reason given by the database.
         source: Box<dyn Error + Send + Sync>,
     },
     /// The disk failed.
@@ -121,38 +121,45 @@ pub enum LogError {
     #[error("an earlier flush of the log failed: stop the node, and start it again once the disk is well")]
     Stopped,
 
-    /// A proof made of checked tiles didn't lead to the root, which is a mistake in this program.
+    /// A proof from verified tiles does not lead to the root, which is a bug in this program.
     #[error("a proof for the tree of {size} leaves came out wrong, and was not handed out: {reason}")]
     WrongProof {
         /// The size of the tree.
         size: TreeSize,
-        /// What is wrong with it.
+        /// The reason.
         reason: String,
     },
 }
 
-/// What to do about files that are the same wherever the log is.
-const RESTORE: &str = "take the file from another member, a mirror or a backup: it is the same there; `jurat log fsck` shows all \
-                       that is wrong";
+/// Advice for errors about files that are the same at every copy of the log.
+pub const REPAIR_ADVICE: &str = "take the file from another member, a mirror or a backup: stop the node, and run \
+    `jurat log fsck DIR --repair --from URL`; `jurat log fsck` alone shows all that is wrong";
 
-/// In which way a file of the log is damaged.
+/// Kinds of damage to a file of the log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Damage {
-    /// Its length is wrong.
+    /// The file has the wrong length.
     Length {
-        /// Bytes that it should have.
+        /// Required length in bytes.
         needed: u64,
-        /// Bytes that it has.
+        /// Actual length in bytes.
         found: u64,
     },
-    /// The hashes of a tile don't lead to the hash that the tile above has for it.
+    /// The hashes of a tile don't lead to its hash in the tile above.
     NotInTile(TileCoord),
-    /// An entry doesn't have the hash that the tile of leaf hashes has for it.
+    /// An entry's hash differs from that in the tile of leaf hashes.
     Entry(LeafIndex),
-    /// A node of the subject map is missing or isn't the one that was stored.
+    /// A page of the subject map is missing or was altered.
     SubjectMap,
-    /// A bundle isn't a sequence of so many entries.
+    /// A bundle does not consist of the required number of entries.
     Bundle(String),
+}
+
+impl Damage {
+    const fn advice(&self) -> &'static str {
+        // The subject map is in the index, which a repair doesn't replace.
+        if matches!(self, Self::SubjectMap) { LOST } else { REPAIR_ADVICE }
+    }
 }
 
 impl fmt::Display for Damage {
@@ -161,13 +168,13 @@ impl fmt::Display for Damage {
             Self::Length { needed, found } => write!(f, "it has {found} bytes instead of {needed}"),
             Self::NotInTile(parent) => write!(f, "it doesn't make the hash that {parent} has for it"),
             Self::Entry(index) => write!(f, "entry {index} doesn't have the hash in its tile"),
-            Self::SubjectMap => f.write_str("a node of the subject map is missing or isn't the one stored"),
+            Self::SubjectMap => f.write_str("a part of the subject map is missing or isn't the one stored"),
             Self::Bundle(reason) => f.write_str(reason),
         }
     }
 }
 
-/// Errors of the tree's algorithms, whose reads are this crate's.
+/// Converts errors of the tree algorithms, whose reads are made by this crate.
 pub(super) fn from_nodes(size: TreeSize, error: TiledNodesError<LogError>) -> LogError {
     match error {
         TiledNodesError::Read(_, error) => error,

@@ -1,4 +1,4 @@
-//! The log's files, as any web server may serve them (C2SP tlog-tiles).
+//! The log's files, in the layout that any web server may serve (C2SP tlog-tiles).
 
 use std::{
     collections::BTreeSet,
@@ -6,18 +6,19 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use jurat_crypto::Digest;
 use jurat_log::{
-    BundleError, EntryTooLong, MAX_ENTRY_BYTES, TILE_WIDTH, Tile, TileCoord, TileDataError, TileKind,
-    TreeSize, push_entry,
+    BundleError, EntryTooLong, LeafIndex, MAX_ENTRY_BYTES, TILE_WIDTH, Tile, TileCoord, TileDataError,
+    TileKind, TreeSize, push_entry,
 };
 
 use super::{Damage, LogError, MAX_CHECKPOINT_BYTES};
 use crate::{DataDir, DiskError, VfsFile, vfs::replace_file};
 
-/// The longest bundle: 256 of the longest entries, each after two bytes of length.
-const MAX_BUNDLE_BYTES: u64 = (TILE_WIDTH * (MAX_ENTRY_BYTES + 2)) as u64;
+/// Maximum size of a bundle, in bytes: 256 of the longest entries, each preceded by its length in two bytes.
+pub(super) const MAX_BUNDLE_BYTES: u64 = (TILE_WIDTH * (MAX_ENTRY_BYTES + 2)) as u64;
 
-/// The directory `log` of a data directory.
+/// The directory `log` in a data directory.
 #[derive(Clone, Debug)]
 pub(super) struct LogFiles {
     dir: DataDir,
@@ -36,7 +37,7 @@ impl LogFiles {
         self.root().join(coord.path())
     }
 
-    /// Whether there is any tile.
+    /// Returns true if there is any tile.
     pub(super) fn has_tiles(&self) -> Result<bool, DiskError> {
         match self.dir.vfs().list(&self.root().join("tile")) {
             Err(error) if error.is_not_found() => Ok(false),
@@ -44,7 +45,7 @@ impl LogFiles {
         }
     }
 
-    /// Reads the tile or bundle at exactly this place.
+    /// Reads the tile or bundle with exactly these coordinates.
     pub(super) fn read(&self, coord: TileCoord) -> Result<Vec<u8>, LogError> {
         let path = self.path(coord);
         match self.dir.vfs().read(&path, MAX_BUNDLE_BYTES) {
@@ -66,6 +67,36 @@ impl LogFiles {
         })
     }
 
+    /// Reads a single leaf hash, without verifying it. Returns `None` if its tile is not full, or can't be read.
+    pub(super) fn leaf_hash(&self, index: LeafIndex) -> Option<Digest> {
+        let (tile, within) = (index.value() / TILE_WIDTH as u64, index.value() % TILE_WIDTH as u64);
+        let path = self.path(TileCoord::new(TileKind::Hashes(0), tile, TILE_WIDTH).ok()?);
+        let mut hash = [0; 32];
+        self.dir.vfs().open(&path).ok()?.read_at(32 * within, &mut hash).ok()?;
+        Some(Digest::from_bytes(hash))
+    }
+
+    pub(super) fn exists(&self, coord: TileCoord) -> Result<bool, DiskError> {
+        Ok(self.dir.vfs().file_len(&self.path(coord))?.is_some())
+    }
+
+    /// Moves a file, if it exists, to a new name in `damaged/`, where no web server shows it.
+    pub(super) fn set_aside(&self, coord: TileCoord) -> Result<(), DiskError> {
+        if !self.exists(coord)? {
+            return Ok(());
+        }
+        let (vfs, aside) = (self.dir.vfs(), self.dir.join("damaged"));
+        vfs.create_dir_all(&aside)?;
+        vfs.sync_dir(self.dir.path())?;
+        let path = |number: u64| aside.join(format!("{}.{number}", coord.path().replace('/', "-")));
+        let mut number = 1;
+        while vfs.file_len(&path(number))?.is_some() {
+            number += 1;
+        }
+        vfs.rename(&self.path(coord), &path(number))?;
+        vfs.sync_dir(&aside)
+    }
+
     pub(super) fn damaged(&self, coord: TileCoord, damage: Damage) -> LogError {
         LogError::Damaged { path: self.path(coord), damage }
     }
@@ -74,8 +105,8 @@ impl LogFiles {
         self.damaged(coord, Damage::Bundle(error.to_string()))
     }
 
-    /// Checks that every full tile and bundle of the tree of this size is there, without reading
-    /// them. Tiles must have their length; of bundles only the least length is known.
+    /// Checks that every full tile and bundle of the tree of this size exists, without reading them. Tiles
+    /// must have the right length; for bundles, only a minimum and a maximum are known.
     pub(super) fn check_present(&self, size: TreeSize) -> Result<(), LogError> {
         let full = TileCoord::tree_tiles(size).chain(TileCoord::entry_tiles(size)).filter(|c| c.is_full());
         for coord in full {
@@ -94,13 +125,13 @@ impl LogFiles {
         Ok(())
     }
 
-    /// Begins to write tiles and bundles. They are durable once [`FileWriter::finish`] returns.
+    /// Starts to write tiles and bundles. They are durable once [`FileWriter::finish`] has returned.
     pub(super) fn writer(&self) -> FileWriter<'_> {
         FileWriter { files: self, staged: Staged::default(), dirs: BTreeSet::new() }
     }
 
-    /// Removes the partial versions of the tiles and bundles that became full between two sizes,
-    /// once those are durable.
+    /// Removes the partial versions of the tiles and bundles that became full between two sizes. The full
+    /// versions must already be durable.
     pub(super) fn remove_partials(&self, old: TreeSize, new: TreeSize) -> Result<(), DiskError> {
         let tiles = TileCoord::new_tree_tiles(old, new).chain(TileCoord::new_entry_tiles(old, new));
         for coord in tiles.filter(|coord| coord.is_full()) {
@@ -119,7 +150,7 @@ impl LogFiles {
         Ok(())
     }
 
-    /// Puts the checkpoint where web servers find it, unless it's there.
+    /// Publishes the checkpoint for web servers, unless it is already published.
     pub(super) fn publish_checkpoint(&self, note: &str) -> Result<(), DiskError> {
         let path = self.root().join("checkpoint");
         let published = self.dir.vfs().read(&path, MAX_CHECKPOINT_BYTES as u64);
@@ -131,23 +162,23 @@ impl LogFiles {
     }
 }
 
-/// Writes tiles and bundles. A crash leaves some of them, each whole.
+/// Writer of tiles and bundles. A crash leaves some of the files, each of them complete.
 pub(super) struct FileWriter<'a> {
     files: &'a LogFiles,
-    /// Those that were written and not put in their places yet, at most [`STAGED`].
+    /// Written files that are not in their final place yet, at most [`STAGED`].
     staged: Staged,
-    /// Those whose names must be made durable.
+    /// Directories whose names must be made durable.
     dirs: BTreeSet<PathBuf>,
 }
 
-/// Files in staging, and where each is and belongs.
+/// Files in the staging directory, with their current and final paths.
 #[derive(Default)]
 struct Staged {
     files: Vec<Box<dyn VfsFile>>,
     places: Vec<(PathBuf, PathBuf)>,
 }
 
-/// How many files are synced together; as many are open at once.
+/// Number of files that are synced together. The same number is open at once.
 const STAGED: usize = 64;
 
 impl FileWriter<'_> {
@@ -167,15 +198,15 @@ impl FileWriter<'_> {
         self.files.dir.vfs().sync_dirs(&dirs)
     }
 
-    /// Makes what's in staging durable, all together, and only then gives any of it its name: a
-    /// crash between two of these leaves files in staging, which the next start removes.
+    /// Makes all staged files durable, and only then moves them to their final paths. A crash in between
+    /// leaves files in the staging directory, which the next start removes.
     fn put_in_place(&mut self) -> Result<(), DiskError> {
         let dir = &self.files.dir;
         let Staged { files, places } = mem::take(&mut self.staged);
         dir.vfs().sync_files(&files)?;
         for (staging, path) in places {
-            // Which of these directories are new, and durable already, an earlier process may have
-            // known; so all of them are synced.
+            // All of these directories are synced, because an earlier process may have created some of them
+            // without making them durable.
             let above = path.ancestors().skip(1).take_while(|above| above.starts_with(dir.path()));
             self.dirs.extend(above.map(PathBuf::from));
             if let Some(parent) = path.parent() {
@@ -187,7 +218,7 @@ impl FileWriter<'_> {
     }
 }
 
-/// The bundle of these entries.
+/// Encodes the bundle of these entries.
 pub(super) fn encode_bundle<'a>(entries: impl Iterator<Item = &'a [u8]>) -> Result<Vec<u8>, LogError> {
     let mut bundle = Vec::new();
     for entry in entries {

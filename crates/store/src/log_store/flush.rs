@@ -1,4 +1,4 @@
-//! Flushing: what was appended becomes durable, in an order that no crash can harm.
+//! Flushing: makes appended batches durable, in an order that is safe in any crash.
 
 use std::{fmt, sync::Arc};
 
@@ -11,10 +11,10 @@ use super::{
     shared::Shared,
 };
 
-/// A flush that was decided on: everything appended up to a moment, to be written by any thread
-/// while the log goes on. From [`LogStore::plan_flush`](super::LogStore::plan_flush).
+/// A planned flush of everything appended up to a certain moment, created by
+/// [`LogStore::plan_flush`](super::LogStore::plan_flush). Any thread can write it while the log continues.
 ///
-/// Dropping it unwritten puts the flush off; the next plan is this one again.
+/// Dropping the plan postpones the flush; the next plan will be the same one.
 #[must_use = "nothing is durable before it's written"]
 pub struct FlushPlan {
     shared: Arc<Shared>,
@@ -27,15 +27,15 @@ impl FlushPlan {
         Self { shared, frozen, written: false }
     }
 
-    /// Where the log stands on the disk once this is written.
+    /// State of the log on disk after this flush.
     pub fn head(&self) -> LogHead {
         self.frozen.generation.end
     }
 
-    /// Writes it, and returns once all of it is durable.
+    /// Writes the flush, and returns once all of it is durable.
     ///
-    /// On an error it's unknown how much is; the log can't be flushed any more, and the node must
-    /// stop. Opening it again finds this flush or the one before.
+    /// After an error, it is unknown how much was written. The log can't be flushed any more, and the node
+    /// must stop. When the log is opened again, either this flush or the previous one is valid.
     pub fn write(mut self) -> Result<LogHead, LogError> {
         let result = self.write_all();
         self.written = true;
@@ -51,14 +51,14 @@ impl FlushPlan {
     }
 
     fn write_all(&self) -> Result<(), LogError> {
-        // Tiles and bundles first. A crash from here on leaves files of which the index knows
-        // nothing; the next flush puts the same in their places.
+        // Tiles and bundles come first. A crash from here on leaves files that the index does not list, and
+        // the next flush replaces them with the same content.
         let mut writer = self.shared.files.writer();
         self.write_tiles(&mut writer)?;
         self.write_bundles(&mut writer)?;
         writer.finish()?;
-        // This makes the flush valid. A crash behind it leaves an old checkpoint and superfluous
-        // partial tiles, which opening the log puts right.
+        // This commit makes the flush valid. A crash after it leaves an old checkpoint and superfluous
+        // partial tiles, which are cleaned up when the log is opened.
         self.shared.index.commit(&self.frozen)?;
         let generation = &self.frozen.generation;
         self.shared.tidy_up(generation.start.size, generation.end.size)
@@ -93,8 +93,8 @@ impl FlushPlan {
         Ok(())
     }
 
-    /// In which widths a tile is to be written: the one it has now, unless it's on the disk, and
-    /// the one that clients ask for who see the checkpoint which this flush publishes.
+    /// Returns the widths at which a partial tile must be written: its current one, unless that is already on
+    /// disk, and the one that clients of the checkpoint published by this flush will request.
     fn partial_versions(&self, now: TileCoord) -> impl Iterator<Item = TileCoord> {
         let generation = &self.frozen.generation;
         let is_new = !now.is_within(generation.start.size);
@@ -107,7 +107,7 @@ impl FlushPlan {
 
 impl Drop for FlushPlan {
     fn drop(&mut self) {
-        // After writing, the next flush may be under way already.
+        // If the plan was written, the next flush may already be in progress.
         if !self.written {
             self.shared.memory_mut().flush = Flush::Idle;
         }

@@ -1,53 +1,55 @@
-//! Checking a log on disk against itself, from the entries up.
+//! Verification of a log on disk, which compares everything with the entries.
 
-use std::path::PathBuf;
+use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    LeafIndex, RightEdge, SearchTerm, SubjectMap, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize, leaf_hash,
-    split_bundle, submitted_form,
+    LeafIndex, PagedSubjects, RightEdge, SearchTerm, SubjectPages, SubjectRegion, TILE_WIDTH, Tile,
+    TileCoord, TileKind, TreeSize, leaf_hash, split_bundle, submitted_form,
 };
 
 use super::{
     LogError, LogHead,
     files::LogFiles,
-    index::Index,
-    subjects::{Subjects, subject},
+    index::{Index, Named},
+    subjects::{find, subject},
 };
 use crate::DataDir;
 
-/// The most findings that are described; the others are counted.
+/// Maximum number of findings that are described. Further ones are only counted.
 pub const MAX_FINDINGS: usize = 1000;
 
-/// What [`fsck`] found.
+/// Result of [`fsck`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FsckReport {
-    /// Where the log stands, according to its index.
+    /// State of the log according to its index.
     pub head: LogHead,
-    /// What is wrong, in the order of the log. Nothing, if the log is sound.
+    /// Problems, in the order of the log; empty if the log is sound.
     pub findings: Vec<Finding>,
-    /// How many findings more there were.
+    /// Number of further findings.
     pub more: u64,
 }
 
-/// Something wrong with the log on disk.
+/// A problem with the log on disk.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{path:?}: {problem}")]
 pub struct Finding {
     /// The file.
     pub path: PathBuf,
-    /// What is wrong with it.
+    /// The reason.
     pub problem: String,
 }
 
-/// Rebuilds everything from the entry bundles of a data directory's log: the hashes, all tiles,
-/// the index, the subject map after each batch, and the root, and reports each difference. Repairs
-/// nothing. The log must not be open.
+/// Recomputes everything from the entry bundles of a data directory's log (the hashes, all tiles, the index,
+/// the subject map after each batch and the root) and reports each difference. It repairs nothing. The log
+/// must not be open.
 ///
-/// One damaged entry shows in its tile, in the tiles above and in the root. Where a bundle can't
-/// be read, its tile of leaf hashes stands in for it.
+/// A damaged entry also causes findings for its tile, the tiles above and the root. If a bundle can't be
+/// read, its tile of leaf hashes is used instead.
 ///
-/// An error means that the index or the disk failed and nothing more can be said.
+/// The subject map is rebuilt in memory, which takes about 60 bytes per entry.
+///
+/// An error means that the index or the disk failed, so that the check could not be completed.
 pub fn fsck(dir: &DataDir) -> Result<FsckReport, LogError> {
     let files = LogFiles::new(dir);
     let index = Index::open_existing(dir)?;
@@ -56,8 +58,8 @@ pub fn fsck(dir: &DataDir) -> Result<FsckReport, LogError> {
         files,
         index,
         edge: RightEdge::new(),
-        terms: Some(0),
-        subjects: Some(Subjects::new(SubjectMap::EMPTY, 0)),
+        attested: Some(0),
+        subjects: Some(Subjects::default()),
         batch: Vec::new(),
         maps: 0,
         report: FsckReport { head, findings: Vec::new(), more: 0 },
@@ -66,24 +68,50 @@ pub fn fsck(dir: &DataDir) -> Result<FsckReport, LogError> {
     Ok(check.report)
 }
 
-/// The indices of a bundle's entries.
+/// Returns the indices of a bundle's entries.
 fn indices(bundle: TileCoord) -> impl Iterator<Item = LeafIndex> {
     let first = bundle.index() * TILE_WIDTH as u64;
     (first..).map_while(|index| LeafIndex::new(index).ok())
 }
 
+/// The subject map of the batches read so far.
+#[derive(Default)]
+struct Subjects {
+    map: Option<PagedSubjects>,
+    pages: BTreeMap<SubjectRegion, Arc<[u8]>>,
+    repeats: u64,
+}
+
+impl SubjectPages for Subjects {
+    type Error = LogError;
+
+    fn page(&mut self, region: SubjectRegion) -> Result<Option<Arc<[u8]>>, LogError> {
+        Ok(self.pages.get(&region).cloned())
+    }
+
+    fn repeats(&mut self, _: &Digest, _: TreeSize) -> Result<Vec<LeafIndex>, LogError> {
+        // Only proofs need the repeated entries.
+        Ok(Vec::new())
+    }
+
+    fn damaged(&self) -> LogError {
+        // Pages in memory can't be damaged.
+        LogError::Stopped
+    }
+}
+
 struct Check {
     files: LogFiles,
     index: Index,
-    /// Of what was read so far.
+    /// Right edge of the entries read so far.
     edge: RightEdge,
-    /// How many search terms the entries read so far have, if all of them could be read.
-    terms: Option<u64>,
-    /// The subject map of the batches read so far, until it can't be made any more.
+    /// Number of entries with an attestor among those read so far; `None` if some could not be read.
+    attested: Option<u64>,
+    /// Subject map of the batches read so far; `None` once it can't be computed any more.
     subjects: Option<Subjects>,
-    /// What the batch being read adds to it.
+    /// Subjects of the batch that is being read.
     batch: Vec<(Digest, LeafIndex)>,
-    /// How many batches changed it.
+    /// Number of batches that changed the subject map.
     maps: u64,
     report: FsckReport,
 }
@@ -104,7 +132,7 @@ impl Check {
             self.check_tile(&tile)?;
         }
         self.end_batch(head.size)?;
-        self.check_subject_count()?;
+        self.check_subject_pages()?;
         let root = self.edge.root();
         if root != head.root {
             let problem = format!("the root is recorded as {}, the entries make {root}", head.root);
@@ -113,7 +141,8 @@ impl Check {
         self.check_sequences()
     }
 
-    /// The hashes of a bundle's entries, or if it's damaged those in its tile, or nothing.
+    /// Returns the hashes of a bundle's entries. If the bundle is damaged, returns those in its tile, or
+    /// `None` if that is damaged too.
     fn leaf_hashes(&mut self, bundle: TileCoord) -> Result<Option<Vec<Digest>>, LogError> {
         if let Some(bytes) = self.or_find(self.files.read(bundle))? {
             let entries = split_bundle(bundle, &bytes).map_err(|e| self.files.bad_bundle(bundle, e));
@@ -122,17 +151,17 @@ impl Check {
                 return Ok(Some(entries.into_iter().map(leaf_hash).collect()));
             }
         }
-        // By what its entries are found nobody knows.
-        (self.subjects, self.terms) = (None, None);
+        // Without the entries, their search terms are unknown.
+        (self.subjects, self.attested) = (None, None);
         let Ok(tile) = TileCoord::new(TileKind::Hashes(0), bundle.index(), bundle.width()) else {
             return Ok(None);
         };
-        // If it's damaged as well, it's reported here or when it's compared.
+        // A damaged tile is reported here or when it is compared.
         let Ok(tile) = self.files.read_tile(tile) else { return Ok(None) };
         let hashes = tile.hashes().to_vec();
         for (index, hash) in indices(bundle).zip(&hashes) {
-            // One that was refused is found by another hash than its leaf's.
-            if self.index.index_of(hash)?.is_some() {
+            // Refused entries are found by a hash that differs from their leaf hash.
+            if self.index.named(hash)?.is_some() {
                 self.check_index(index, hash)?;
             }
         }
@@ -148,7 +177,7 @@ impl Check {
     }
 
     fn check_index(&mut self, expected: LeafIndex, hash: &Digest) -> Result<(), LogError> {
-        match self.index.index_of(hash)? {
+        match self.index.named(hash)?.map(|(Named::Certain(index) | Named::Likely(index))| index) {
             Some(found) if found == expected => {}
             Some(found) => {
                 let problem = format!("entry {expected}, with hash {hash}, is recorded as entry {found}");
@@ -164,7 +193,7 @@ impl Check {
         Ok(())
     }
 
-    /// Looks for each entry by its name and its terms.
+    /// Looks up each entry by its hash as submitted and by its search terms.
     fn check_entries(&mut self, bundle: TileCoord, entries: &[&[u8]]) -> Result<(), LogError> {
         for (index, entry) in indices(bundle).zip(entries) {
             self.check_index(index, &leaf_hash(&submitted_form(entry)))?;
@@ -174,9 +203,13 @@ impl Check {
                 self.end_batch(size)?;
             }
             for term in SearchTerm::of_entry(entry) {
-                self.terms = self.terms.map(|terms| terms + 1);
-                self.batch.extend(subject(term).map(|subject| (subject, index)));
-                if self.index.find(term, index, 1)?.first() != Some(&index) {
+                match subject(term) {
+                    Some(subject) => self.batch.push((subject, index)),
+                    None => self.attested = self.attested.map(|attested| attested + 1),
+                }
+                if find(&self.index, term, index, |list| self.index.list(list, index, 1))?.first()
+                    != Some(&index)
+                {
                     let problem = format!("entry {index} is not found by {term:?}");
                     self.find(self.index.path().into(), problem);
                 }
@@ -185,42 +218,43 @@ impl Check {
         Ok(())
     }
 
-    /// Makes the subject map of a batch that ends at a size from the one before, and compares.
+    /// Computes the subject map after the batch that ends at this size, and compares it with the stored one.
     fn end_batch(&mut self, size: TreeSize) -> Result<(), LogError> {
         let batch = std::mem::take(&mut self.batch);
-        let Some(mut subjects) = self.subjects.take() else { return Ok(()) };
-        let index = &self.index;
-        let load = |place| index.subject_node(place);
-        let grown = subjects.grow(&batch, load, || index.damaged_subjects());
-        let Some(grown) = self.or_find(grown)? else { return Ok(()) };
+        let Some(subjects) = &mut self.subjects else { return Ok(()) };
+        let before = subjects.map.unwrap_or(PagedSubjects::EMPTY);
+        let changes = before.extend(subjects, &batch)?;
         self.maps += u64::from(!batch.is_empty());
-        let found = self.index.subject_map(size)?;
-        let mut same = found == grown.map;
-        for (number, page) in (grown.first..).zip(&grown.pages) {
-            same &= self.index.subject_page(number)?.as_ref() == Some(page);
-        }
-        if !same {
+        subjects.pages.extend(changes.pages);
+        subjects.repeats += changes.repeats.len() as u64;
+        subjects.map = Some(changes.map);
+        let (found, expected) = (self.index.subject_map(size)?, changes.map);
+        if found.root() != expected.root() {
             let problem = format!(
-                "the subject map after {size} entries has the root {}, the entries make {}, or other nodes",
+                "the subject map after {size} entries has the root {}, the entries make {}",
                 found.root().digest(),
-                grown.map.root().digest()
+                expected.root().digest()
             );
             self.find(self.index.path().into(), problem);
-            return Ok(());
+            self.subjects = None;
         }
-        subjects.take(grown);
-        self.subjects = Some(subjects);
         Ok(())
     }
 
-    fn check_subject_count(&mut self) -> Result<(), LogError> {
-        let Some(subjects) = &self.subjects else { return Ok(()) };
-        let (pages, maps) = (self.index.subject_page_end()?, self.index.subject_map_count()?);
-        if (pages, maps) != (subjects.end(), self.maps) {
+    /// Compares the pages of the subject map with those computed from the entries.
+    fn check_subject_pages(&mut self) -> Result<(), LogError> {
+        let Some(subjects) = self.subjects.take() else { return Ok(()) };
+        let mut expected = subjects.pages.iter();
+        let mut is_next = |region: &[u8], page: &[u8]| {
+            expected.next().is_some_and(|(own, made)| *own.to_bytes() == *region && **made == *page)
+        };
+        let is_same = self.index.all_subject_pages(&mut is_next)? && expected.next().is_none();
+        let (maps, (_, repeats)) = (self.index.subject_map_count()?, self.index.term_counts()?);
+        if !is_same || (maps, repeats) != (self.maps, subjects.repeats) {
             let problem = format!(
-                "{maps} subject maps are recorded on {pages} pages, the entries make {} on {}",
-                self.maps,
-                subjects.end()
+                "the subject map has other parts than the entries make, or {maps} versions and {repeats} repeated \
+                 subjects instead of {} and {}",
+                self.maps, subjects.repeats
             );
             self.find(self.index.path().into(), problem);
         }
@@ -245,9 +279,9 @@ impl Check {
         if found != batches {
             problems.push(format!("the times of {found} batches are recorded, {batches} have entries"));
         }
-        let found = self.index.term_count()?;
-        if let Some(terms) = self.terms.filter(|terms| *terms != found) {
-            problems.push(format!("{found} search terms are recorded, the entries have {terms}"));
+        let (found, _) = self.index.term_counts()?;
+        if let Some(attested) = self.attested.filter(|attested| *attested != found) {
+            problems.push(format!("{found} entries are recorded by their attestors, {attested} have one"));
         }
         let leaves = self.index.leaf_count()?;
         if leaves != head.size.value() {
@@ -259,7 +293,7 @@ impl Check {
         Ok(())
     }
 
-    /// Turns damage into a finding; other errors end the check.
+    /// Converts damage to a finding. Other errors end the check.
     fn or_find<T>(&mut self, result: Result<T, LogError>) -> Result<Option<T>, LogError> {
         match result {
             Ok(value) => Ok(Some(value)),

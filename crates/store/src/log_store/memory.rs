@@ -1,73 +1,73 @@
-//! What the log store holds in memory: the right edge, and what no flush has written yet.
+//! The part of the log store in memory: the right edge, and everything that is not flushed yet.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::{collections::BTreeMap, sync::Arc};
 
+use jurat_crypto::Digest;
 use jurat_log::{
-    LeafIndex, RightEdge, SearchTerm, SubjectMap, TILE_WIDTH, Tile, TileCoord, TreeSize, UnixMillis,
+    LeafIndex, PagedSubjects, RightEdge, SearchTerm, SubjectChanges, SubjectRegion, TILE_WIDTH, Tile,
+    TileCoord, TreeSize, UnixMillis,
 };
 
-use super::{
-    Batch, LogEntry, LogError, LogHead, MAX_UNFLUSHED_BYTES, SequenceRecord,
-    new_leaves::NewLeaves,
-    subjects::{Grown, Page},
-};
+use super::{Batch, LogEntry, LogError, LogHead, MAX_UNFLUSHED_BYTES, SequenceRecord, rows::Rows};
 
-/// Locked for moments only, never while the disk is used.
+/// The state in memory. It is locked only for short moments, never while the disk is accessed.
 pub(super) struct Memory {
     pub(super) edge: RightEdge,
-    /// Where the log stands on the disk.
+    /// State of the log on disk.
     pub(super) flushed: LogHead,
-    /// The entries on the disk of the last bundle, if that isn't full: it will be written again.
+    /// Entries of the last bundle that are already on disk, if the bundle is partial. They will be written
+    /// again.
     pub(super) open_bundle: Vec<LogEntry>,
-    /// What is being flushed, between `flushed` and `growing`.
+    /// The generation that is being flushed, between `flushed` and `growing`.
     pub(super) frozen: Option<Arc<Frozen>>,
-    /// What was appended since.
+    /// Everything appended since the last planned flush.
     pub(super) growing: Generation,
     pub(super) flush: Flush,
 }
 
-/// What was appended between two flushes.
+/// Ascending indices of the entries by each attestor, and of those about each subject except for the first. A subject
+/// is listed under its key in the subject map.
+pub(super) type Lists = BTreeMap<SearchTerm, Vec<LeafIndex>>;
+
+/// Everything appended between two flushes.
 pub(super) struct Generation {
     pub(super) start: LogHead,
     pub(super) end: LogHead,
     pub(super) entries: Vec<LogEntry>,
-    pub(super) leaves: NewLeaves,
-    pub(super) terms: BTreeSet<(SearchTerm, LeafIndex)>,
-    /// By their numbers.
-    pub(super) subject_pages: BTreeMap<u64, Page>,
-    /// The maps of the batches that changed it, by the size of the log behind them.
-    pub(super) subject_maps: BTreeMap<TreeSize, SubjectMap>,
+    pub(super) leaves: Rows<Digest, LeafIndex>,
+    pub(super) lists: Lists,
+    /// Latest version of each changed page of the subject map.
+    pub(super) subject_pages: Rows<SubjectRegion, Arc<[u8]>>,
+    /// Subject maps after the batches that changed them, by the log's size.
+    pub(super) subject_maps: BTreeMap<TreeSize, PagedSubjects>,
     pub(super) full_tiles: BTreeMap<TileCoord, Arc<Tile>>,
     pub(super) sequences: BTreeMap<u64, SequenceRecord>,
-    /// First leaf to sequence and time, of the batches that have leaves.
+    /// Sequence and time of the batches that have leaves, by their first leaf.
     pub(super) batches: BTreeMap<LeafIndex, (u64, UnixMillis)>,
-    /// Those put meanwhile, whatever their size.
+    /// Checkpoints added since the last planned flush, of any size.
     pub(super) checkpoints: BTreeMap<TreeSize, Arc<str>>,
-    /// Of entries, their terms, pages of the subject map, records and checkpoints.
+    /// Total size of entries, search terms, pages of the subject map, records and checkpoints, in bytes.
     bytes: usize,
 }
 
-/// A generation that doesn't grow any more, and what else its flush needs.
+/// A generation that no longer grows, with everything else needed to flush it.
 pub(super) struct Frozen {
     pub(super) generation: Generation,
-    /// `open_bundle` at the time.
+    /// Copy of `open_bundle` from the time of the plan.
     pub(super) open_bundle: Vec<LogEntry>,
     pub(super) partial_tiles: Vec<Tile>,
-    /// The caller's.
+    /// The caller's state.
     pub(super) state: Arc<[u8]>,
-    /// The caller's, if it is to be another.
+    /// The caller's snapshot, if it has changed.
     pub(super) snapshot: Option<Arc<[u8]>>,
 }
 
-/// Whether the log can be flushed.
+/// State of the flush.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Flush {
     Idle,
     UnderWay,
-    /// One failed, and nobody knows what the disk holds.
+    /// A flush failed, so the content of the disk is unknown.
     Failed,
 }
 
@@ -77,9 +77,9 @@ impl Generation {
             start,
             end: start,
             entries: Vec::new(),
-            leaves: NewLeaves::default(),
-            terms: BTreeSet::new(),
-            subject_pages: BTreeMap::new(),
+            leaves: Rows::new(),
+            lists: Lists::new(),
+            subject_pages: Rows::new(),
             subject_maps: BTreeMap::new(),
             full_tiles: BTreeMap::new(),
             sequences: BTreeMap::new(),
@@ -91,7 +91,7 @@ impl Generation {
 }
 
 impl Memory {
-    /// After opening: everything is on the disk.
+    /// Creates the state after opening a log, when everything is on disk.
     pub(super) fn new(flushed: LogHead, edge: RightEdge, open_bundle: Vec<LogEntry>) -> Self {
         let growing = Generation::new(flushed);
         Self { edge, flushed, open_bundle, frozen: None, growing, flush: Flush::Idle }
@@ -101,12 +101,12 @@ impl Memory {
         self.growing.end
     }
 
-    /// Appends a batch, whose sequence is the next one, and what it adds to the subject map.
-    pub(super) fn append(&mut self, batch: Batch, grown: &Grown) -> Result<(), LogError> {
+    /// Appends a batch, which must have the next sequence, with its changes to the subject map.
+    pub(super) fn append(&mut self, batch: Batch, grown: SubjectChanges) -> Result<(), LogError> {
         let Batch { sequence, time, record, entries } = batch;
         let terms = |entry: &LogEntry| size_of_val(entry.terms());
         let bytes = entries.iter().map(|entry| entry.bytes().len() + terms(entry)).sum::<usize>();
-        let pages = grown.pages.iter().map(|page| page.len()).sum::<usize>();
+        let pages = grown.pages.iter().map(|(_, page)| page.len()).sum::<usize>();
         self.reserve(record.len() + bytes + pages)?;
         let growing = &mut self.growing;
         let first = growing.end.size;
@@ -115,7 +115,9 @@ impl Memory {
         }
         for (index, entry) in (first.value()..).map_while(|index| LeafIndex::new(index).ok()).zip(&entries) {
             growing.leaves.insert(entry.name(), index);
-            growing.terms.extend(entry.terms().iter().map(|term| (*term, index)));
+            for attestor in entry.terms().iter().filter(|term| matches!(term, SearchTerm::Attestor(_))) {
+                growing.lists.entry(*attestor).or_default().push(index);
+            }
         }
         let full = self.edge.extend(entries.iter().map(LogEntry::leaf_hash));
         growing.full_tiles.extend(full.into_iter().map(|tile| (tile.coord(), Arc::new(tile))));
@@ -123,7 +125,13 @@ impl Memory {
         growing.entries.extend(entries);
         let (size, subjects) = (self.edge.size(), grown.map.root());
         if subjects != growing.end.subjects {
-            growing.subject_pages.extend((grown.first..).zip(grown.pages.iter().cloned()));
+            for (region, page) in grown.pages {
+                growing.bytes -=
+                    growing.subject_pages.insert(region, page).map_or(0, |replaced| replaced.len());
+            }
+            for (key, index) in grown.repeats {
+                growing.lists.entry(SearchTerm::Subject(key)).or_default().push(index);
+            }
             growing.subject_maps.insert(size, grown.map);
         }
         growing.end = LogHead { size, root: self.edge.root(), subjects, sequence: Some(sequence) };
@@ -136,12 +144,12 @@ impl Memory {
         Ok(())
     }
 
-    /// How many bytes wait for a flush.
+    /// Number of bytes that wait for a flush.
     pub(super) fn unflushed_bytes(&self) -> usize {
         self.generations().map(|generation| generation.bytes).sum()
     }
 
-    /// Counts bytes that wait for a flush, if there may be so many.
+    /// Counts bytes that wait for a flush; returns an error if the limit would be exceeded.
     fn reserve(&mut self, bytes: usize) -> Result<(), LogError> {
         if self.unflushed_bytes() + bytes > MAX_UNFLUSHED_BYTES {
             return Err(LogError::NotFlushed);
@@ -150,8 +158,8 @@ impl Memory {
         Ok(())
     }
 
-    /// Begins a new generation and returns the one before for flushing, or the one whose flush was
-    /// given up. `None` if there is nothing to flush.
+    /// Starts a new generation and returns the previous one for flushing. If an earlier flush was abandoned,
+    /// returns its generation instead. Returns `None` if there is nothing to flush.
     pub(super) fn freeze(&mut self, state: Arc<[u8]>, snapshot: Option<Arc<[u8]>>) -> Option<Arc<Frozen>> {
         if self.frozen.is_none() {
             if self.growing.sequences.is_empty() && self.growing.checkpoints.is_empty() {
@@ -169,8 +177,8 @@ impl Memory {
         self.frozen.clone()
     }
 
-    /// Drops the frozen generation, which is on the disk now. Readers look into memory first and
-    /// at the disk then, so they never miss it.
+    /// Removes the frozen generation, which is now on disk. Readers look in memory first and on the disk
+    /// second, so they never miss it.
     pub(super) fn thaw(&mut self) {
         if let Some(frozen) = self.frozen.take() {
             self.flushed = frozen.generation.end;
@@ -180,12 +188,12 @@ impl Memory {
         }
     }
 
-    /// The generations in memory, the newer one first.
+    /// The generations in memory, newest first.
     pub(super) fn generations(&self) -> impl Iterator<Item = &Generation> {
         [&self.growing].into_iter().chain(self.frozen.iter().map(|frozen| &frozen.generation))
     }
 
-    /// An entry, unless it's only on the disk.
+    /// Returns an entry, or `None` if it is only on disk.
     pub(super) fn entry(&self, index: u64) -> Option<&LogEntry> {
         let generations = self.generations().map(|g| (g.start.size.value(), &g.entries));
         let open_start = self.flushed.size.value() - self.open_bundle.len() as u64;
@@ -194,13 +202,14 @@ impl Memory {
             .find_map(|(start, entries)| entries.get(usize::try_from(index.checked_sub(start)?).ok()?))
     }
 
-    /// The entries of a bundle, as far as its place is wide, unless some are only on the disk.
+    /// Returns the entries of a bundle up to the width of its coordinates, or `None` if some are only on
+    /// disk.
     pub(super) fn bundle(&self, coord: TileCoord) -> Option<Vec<LogEntry>> {
         let start = coord.index().checked_mul(TILE_WIDTH as u64)?;
         (start..).take(coord.width()).map(|index| self.entry(index).cloned()).collect()
     }
 
-    /// A tile of hashes at its present width, unless it's only on the disk.
+    /// Returns a tile of hashes at its current width, or `None` if it is only on disk.
     pub(super) fn tile(&self, coord: TileCoord) -> Option<Arc<Tile>> {
         if coord.is_full() {
             return self.generations().find_map(|generation| generation.full_tiles.get(&coord).cloned());

@@ -1,10 +1,10 @@
-//! Reading the log: entries, tiles, proofs, look-ups.
+//! Read access to the log: entries, tiles, proofs and look-ups.
 
 use std::{cell::RefCell, collections::BTreeMap, fmt, ops::Range, sync::Arc};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    ConsistencyProof, ExpandedTile, InclusionProof, LeafIndex, Nodes as _, SearchTerm, SubjectMap,
+    ConsistencyProof, ExpandedTile, InclusionProof, LeafIndex, Nodes as _, PagedSubjects, SearchTerm,
     SubjectProof, TILE_WIDTH, Tile, TileCoord, TileKind, TiledNodes, TreeSize, UnixMillis, leaf_hash,
     split_bundle, tree_root,
 };
@@ -13,69 +13,69 @@ use super::{
     BatchOrigin, Damage, LogError, LogHead, MAX_CHECKPOINT_BYTES, SequenceRecord,
     error::{from_nodes, from_prover},
     files::encode_bundle,
+    index::Named,
     shared::Shared,
-    subjects::StoredNodes,
+    subjects,
 };
 
-/// The most entries that [`LogReader::entries`] returns at once.
+/// Maximum number of entries returned by one call of [`LogReader::entries`].
 pub const MAX_ENTRIES_READ: usize = 4096;
 
-/// The most bytes that [`LogReader::entries`] returns at once, if there is more than one entry.
+/// Maximum total size of the entries returned by one call of [`LogReader::entries`], in bytes. A single entry
+/// may exceed it.
 pub const MAX_ENTRY_BYTES_READ: usize = 16 << 20;
 
-/// The most entries that [`LogReader::find`] returns at once.
+/// Maximum number of entries returned by one call of [`LogReader::find`].
 pub const MAX_FOUND: usize = 1000;
 
-/// A handle for reading the log from any thread, while it's appended to and flushed. Cheap to
-/// clone.
+/// A handle for reading the log from any thread while entries are appended and flushed. It is cheap to clone.
 ///
-/// It sees every batch from the moment it's appended. What it returns was checked: hashes and
-/// proofs against the root, entries against their hashes. Damage on the disk comes out as an error
-/// that names the file.
+/// Readers see every batch as soon as it is appended. All results are verified: hashes and proofs against the
+/// root, and entries against their hashes. Damage on the disk causes an error that names the file.
 #[derive(Clone)]
 pub struct LogReader(pub(super) Arc<Shared>);
 
 impl LogReader {
-    /// Where the log stands: size, root and last sequence.
+    /// Returns the current state of the log: size, roots and last sequence.
     pub fn head(&self) -> LogHead {
         self.0.memory().head()
     }
 
-    /// Where the log stands on the disk: what a crash can't take back.
+    /// Returns the state of the log on disk, which survives a crash.
     pub fn flushed(&self) -> LogHead {
         self.0.memory().flushed
     }
 
-    /// The index of the entry that had this leaf hash when it was submitted, if the log has it, be it
-    /// as one that was refused.
+    /// Returns the index of the entry with this leaf hash as submitted, if the log has it. Refused entries
+    /// are found too.
     pub fn index_of(&self, name: &Digest) -> Result<Option<LeafIndex>, LogError> {
-        let in_memory = self.0.memory().generations().find_map(|g| g.leaves.find(name));
-        match in_memory {
-            Some(index) => Ok(Some(index)),
-            None => self.0.index.index_of(name),
+        let in_memory = self.0.memory().generations().find_map(|g| g.leaves.get(name).copied());
+        if in_memory.is_some() {
+            return Ok(in_memory);
         }
+        Ok(match self.0.index.named(name)? {
+            Some(Named::Likely(index)) => self.has_leaf(index, name)?.then_some(index),
+            Some(Named::Certain(index)) => Some(index),
+            None => None,
+        })
     }
 
-    /// The first entries at or behind an index that have a search term, in order: as many as
-    /// there are, at most `limit` and [`MAX_FOUND`].
+    /// Returns true if a flushed leaf has this hash.
+    fn has_leaf(&self, index: LeafIndex, hash: &Digest) -> Result<bool, LogError> {
+        // Damage can't produce the wanted hash, so the tile needs to be verified only if it has another.
+        Ok(self.0.files.leaf_hash(index).as_ref() == Some(hash) || self.leaf_hash(index)? == *hash)
+    }
+
+    /// Returns the first entries with a search term from index `from` on, in order. At most `limit` and at
+    /// most [`MAX_FOUND`] entries are returned.
     pub fn find(&self, term: SearchTerm, from: LeafIndex, limit: usize) -> Result<Vec<LeafIndex>, LogError> {
         let limit = limit.min(MAX_FOUND);
-        let last = (term, LeafIndex::MAX);
-        // Memory first: what a flush moves to the disk meanwhile is found twice, but never missed.
-        let mut found: Vec<LeafIndex> = self
-            .0
-            .memory()
-            .generations()
-            .flat_map(|g| g.terms.range((term, from)..=last).take(limit).map(|(_, index)| *index))
-            .collect();
-        found.extend(self.0.index.find(term, from, limit)?);
-        found.sort_unstable();
-        found.dedup();
+        let mut found = subjects::find(&*self.0, term, from, |list| self.0.list(list, from, limit))?;
         found.truncate(limit);
         Ok(found)
     }
 
-    /// The batch that appended a leaf of the log.
+    /// Returns the batch that appended a leaf.
     pub fn batch_of(&self, leaf: LeafIndex) -> Result<BatchOrigin, LogError> {
         let size = self.head().size;
         if !size.contains(leaf) {
@@ -92,9 +92,9 @@ impl LogReader {
         found.ok_or(LogError::NoSuchLeaf { index: leaf, size })
     }
 
-    /// How many leaves were appended before a time: those of batches ordered earlier.
+    /// Returns the number of leaves in batches that were ordered before `time`.
     pub fn size_before(&self, time: UnixMillis) -> Result<TreeSize, LogError> {
-        // Times never go back, so the leaves can be halved.
+        // Times never decrease, so a binary search works.
         let (mut before, mut size) = (0, self.head().size.value());
         while before < size {
             let leaf = before.midpoint(size - 1);
@@ -110,7 +110,7 @@ impl LogReader {
             .map_err(|_| LogError::NoSuchSize { asked: TreeSize::MAX, size: self.head().size })
     }
 
-    /// The hash of a leaf.
+    /// Returns the hash of a leaf.
     pub fn leaf_hash(&self, index: LeafIndex) -> Result<Digest, LogError> {
         let size = self.head().size;
         if !size.contains(index) {
@@ -119,16 +119,16 @@ impl LogReader {
         self.nodes(size).node(0, index.value()).map_err(|error| from_nodes(size, error))
     }
 
-    /// One entry.
+    /// Returns one entry.
     pub fn entry(&self, index: LeafIndex) -> Result<Arc<[u8]>, LogError> {
         let entries = self.entries(index.value()..index.value() + 1)?;
         let size = self.head().size;
         entries.into_iter().next().ok_or(LogError::NoSuchLeaf { index, size })
     }
 
-    /// The entries from the start of a range on: as many as the log has, not beyond the range's
-    /// end, and no more than [`MAX_ENTRIES_READ`] or, from the second entry on,
-    /// [`MAX_ENTRY_BYTES_READ`].
+    /// Returns entries from the start of a range, as far as the log has them. There may be fewer than in the
+    /// range: at most [`MAX_ENTRIES_READ`], and at most [`MAX_ENTRY_BYTES_READ`] bytes if there is more than
+    /// one.
     pub fn entries(&self, range: Range<u64>) -> Result<Vec<Arc<[u8]>>, LogError> {
         let end =
             range.end.min(self.head().size.value()).min(range.start.saturating_add(MAX_ENTRIES_READ as u64));
@@ -156,28 +156,29 @@ impl LogReader {
         Ok(entries)
     }
 
-    /// The entries of a range that are in the bundle of the first one, which is on the disk and
-    /// therefore full.
+    /// Returns those entries of a range that are in the bundle of the first one. The bundle must be on disk,
+    /// and is therefore full.
     fn entries_on_disk(&self, range: Range<u64>) -> Result<Vec<Arc<[u8]>>, LogError> {
         let size = self.head().size;
         let Some(coord) = TileCoord::in_tree(TileKind::Entries, range.start / TILE_WIDTH as u64, size) else {
             return Ok(Vec::new());
         };
-        let bundle = self.0.files.read(coord)?;
-        let all = split_bundle(coord, &bundle).map_err(|error| self.0.files.bad_bundle(coord, error))?;
-        let first = coord.index() * TILE_WIDTH as u64;
-        let indices = (first..).map_while(|index| LeafIndex::new(index).ok());
-        let mut entries = Vec::new();
-        for (index, entry) in indices.zip(all).filter(|(index, _)| range.contains(&index.value())) {
-            if leaf_hash(entry) != self.leaf_hash(index)? {
-                return Err(self.0.files.damaged(coord, Damage::Entry(index)));
+        self.0.with_bundle(coord, |bundle| {
+            let all = split_bundle(coord, bundle).map_err(|error| self.0.files.bad_bundle(coord, error))?;
+            let first = coord.index() * TILE_WIDTH as u64;
+            let indices = (first..).map_while(|index| LeafIndex::new(index).ok());
+            let mut entries = Vec::new();
+            for (index, entry) in indices.zip(all).filter(|(index, _)| range.contains(&index.value())) {
+                if leaf_hash(entry) != self.leaf_hash(index)? {
+                    return Err(self.0.files.damaged(coord, Damage::Entry(index)));
+                }
+                entries.push(Arc::from(entry));
             }
-            entries.push(Arc::from(entry));
-        }
-        Ok(entries)
+            Ok(entries)
+        })
     }
 
-    /// A tile of hashes, full or of any width up to what the log has.
+    /// Returns a tile of hashes, full or partial, up to the width that the log has.
     pub fn tile(&self, coord: TileCoord) -> Result<Tile, LogError> {
         let no_such_tile = || LogError::NoSuchTile { asked: coord, size: self.head().size };
         let TileKind::Hashes(level) = coord.kind() else { return Err(no_such_tile()) };
@@ -186,7 +187,7 @@ impl LogReader {
         Tile::new(level, coord.index(), hashes.ok_or_else(no_such_tile)?).map_err(|_| no_such_tile())
     }
 
-    /// A bundle of entries, full or of any width up to what the log has, as it's served.
+    /// Returns a bundle of entries as it is served, full or partial, up to the width that the log has.
     pub fn bundle(&self, coord: TileCoord) -> Result<Vec<u8>, LogError> {
         let memory = self.0.memory();
         let size = memory.head().size;
@@ -203,7 +204,7 @@ impl LogReader {
         encode_bundle(entries.iter().map(|entry| &**entry))
     }
 
-    /// A tile of hashes or a bundle of entries, as it's served.
+    /// Returns a tile of hashes or a bundle of entries as it is served.
     pub fn served(&self, coord: TileCoord) -> Result<Vec<u8>, LogError> {
         match coord.kind() {
             TileKind::Entries => self.bundle(coord),
@@ -211,7 +212,7 @@ impl LogReader {
         }
     }
 
-    /// The root of the tree of the log's first `size` leaves.
+    /// Returns the root of the tree of the log's first `size` leaves.
     pub fn root_at(&self, size: TreeSize) -> Result<Digest, LogError> {
         let head = self.head();
         if size == head.size {
@@ -221,7 +222,7 @@ impl LogReader {
         tree_root(&self.nodes(size), size).map_err(|error| from_nodes(size, error))
     }
 
-    /// The proof that leaf `index` is in the tree of `size` leaves.
+    /// Returns the proof that leaf `index` is in the tree of `size` leaves.
     pub fn inclusion_proof(&self, index: LeafIndex, size: TreeSize) -> Result<InclusionProof, LogError> {
         self.check_size(size)?;
         let proof = InclusionProof::generate(&self.nodes(size), index, size)
@@ -232,7 +233,7 @@ impl LogReader {
         Ok(proof)
     }
 
-    /// The proof that the tree of `old` leaves is a prefix of the one of `new`.
+    /// Returns the proof that the tree of `old` leaves is a prefix of the tree of `new` leaves.
     pub fn consistency_proof(&self, old: TreeSize, new: TreeSize) -> Result<ConsistencyProof, LogError> {
         self.check_size(new)?;
         let proof = ConsistencyProof::generate(&self.nodes(new), old, new)
@@ -243,11 +244,11 @@ impl LogReader {
         Ok(proof)
     }
 
-    /// The proof of what the log has about a subject, or that it has nothing, from the subject map
-    /// after the batch that made the log's size `size`.
+    /// Returns the proof of the entries about a subject, or of their absence, from the subject map at this
+    /// size of the log. `size` must be the end of a batch.
     pub fn subject_proof(&self, subject: &Digest, size: TreeSize) -> Result<SubjectProof, LogError> {
         self.check_size(size)?;
-        // The next leaf begins another batch, unless there is none yet.
+        // The next leaf must begin a new batch, unless there is no next leaf.
         if let Ok(next) = LeafIndex::new(size.value())
             && size != self.head().size
             && self.batch_of(next)?.first != next
@@ -255,37 +256,45 @@ impl LogReader {
             return Err(LogError::NoSubjectMap { asked: size });
         }
         let last =
-            |maps: &BTreeMap<TreeSize, SubjectMap>| maps.range(..=size).next_back().map(|(_, map)| *map);
+            |maps: &BTreeMap<TreeSize, PagedSubjects>| maps.range(..=size).next_back().map(|(_, map)| *map);
         let in_memory = self.0.memory().generations().find_map(|g| last(&g.subject_maps));
         let map = match in_memory {
             Some(map) => map,
             None => self.0.index.subject_map(size)?,
         };
-        let load = |place| self.0.subject_node(place);
-        let mut nodes = StoredNodes { load, damaged: || self.0.index.damaged_subjects() };
-        let proof = map.prove(&mut nodes, subject)?;
-        proof
-            .verify(&map.root())
-            .map_err(|error| LogError::WrongProof { size, reason: error.to_string() })?;
+        let proof = SubjectProof::of_pages(&mut &*self.0, subject, size)?;
+        // Pages are read in their current version, and the root shows whether they are correct.
+        proof.verify(&map.root()).map_err(|_| self.0.index.damaged_subjects())?;
         Ok(proof)
     }
 
-    /// How many bytes wait to be flushed, at most [`MAX_UNFLUSHED_BYTES`](crate::MAX_UNFLUSHED_BYTES).
+    /// Number of bytes that wait for a flush, at most [`MAX_UNFLUSHED_BYTES`](crate::MAX_UNFLUSHED_BYTES).
     pub fn unflushed_bytes(&self) -> usize {
         self.0.memory().unflushed_bytes()
     }
 
-    /// The record of a sequence, and which leaves it appended.
+    /// Returns the record of a sequence, with the leaves that it appended.
     pub fn sequence_record(&self, sequence: u64) -> Result<Option<SequenceRecord>, LogError> {
         let in_memory = self.0.memory().generations().find_map(|g| g.sequences.get(&sequence).cloned());
-        match in_memory {
-            Some(record) => Ok(Some(record)),
-            None => self.0.index.sequence(sequence),
+        if in_memory.is_some() {
+            return Ok(in_memory);
         }
+        let Some((stored, gap)) = self.0.index.sequence(sequence)? else { return Ok(None) };
+        let Some((before, after)) = gap.map(|offset| stored.record.split_at(offset)) else {
+            return Ok(Some(stored));
+        };
+        let (size, first, mut record) = (self.head().size, stored.first.value(), before.to_vec());
+        let nodes = self.nodes(size);
+        for index in first..first.saturating_add(stored.count) {
+            record
+                .extend_from_slice(nodes.node(0, index).map_err(|error| from_nodes(size, error))?.as_bytes());
+        }
+        record.extend_from_slice(after);
+        Ok(Some(SequenceRecord { record: record.into(), ..stored }))
     }
 
-    /// Keeps a certified checkpoint of the log. The next flush makes it durable and puts the
-    /// latest one where web servers find it. Another one of the same size takes its place.
+    /// Stores a certified checkpoint of the log. It replaces any other of the same size. The next flush makes
+    /// it durable, and publishes the latest one for web servers.
     pub fn put_checkpoint(&self, size: TreeSize, note: &str) -> Result<(), LogError> {
         if note.len() > MAX_CHECKPOINT_BYTES {
             return Err(LogError::TooLong {
@@ -298,7 +307,7 @@ impl LogReader {
         self.0.memory_mut().put_checkpoint(size, note)
     }
 
-    /// The certified checkpoint of the smallest size that has leaf `index`.
+    /// Returns the certified checkpoint with the smallest size that includes leaf `index`.
     pub fn checkpoint_covering(&self, index: LeafIndex) -> Result<Option<(TreeSize, Arc<str>)>, LogError> {
         let from = index.size_through();
         let first = |(size, note): (&TreeSize, &Arc<str>)| (*size, Arc::clone(note));
@@ -309,17 +318,17 @@ impl LogReader {
             .filter_map(|g| g.checkpoints.range(from..).next().map(first))
             .collect();
         let on_disk = self.0.index.checkpoint_from(from)?;
-        // Of the same size the newer one, which comes first.
+        // If the sizes are equal, the newer checkpoint wins, because it comes first.
         Ok(in_memory.into_iter().chain(on_disk).min_by_key(|(size, _)| *size))
     }
 
-    /// The certified checkpoint of the largest size.
+    /// Returns the certified checkpoint with the largest size.
     pub fn latest_checkpoint(&self) -> Result<Option<(TreeSize, Arc<str>)>, LogError> {
         let last = |(size, note): (&TreeSize, &Arc<str>)| (*size, Arc::clone(note));
         let in_memory: Vec<_> =
             self.0.memory().generations().filter_map(|g| g.checkpoints.last_key_value().map(last)).collect();
         let on_disk = self.0.index.latest_checkpoint()?;
-        // Of the same size the newer one: of equal ones `max_by_key` takes the last.
+        // If the sizes are equal, the newer checkpoint wins, because `max_by_key` returns the last one.
         Ok(on_disk.into_iter().chain(in_memory.into_iter().rev()).max_by_key(|(size, _)| *size))
     }
 
@@ -328,8 +337,8 @@ impl LogReader {
         if asked > size { Err(LogError::NoSuchSize { asked, size }) } else { Ok(()) }
     }
 
-    /// The nodes of the tree of `size` leaves, for one walk: on its way up it needs up to eight nodes
-    /// of a tile, which is looked up once.
+    /// Returns the nodes of the tree of `size` leaves for a single walk. On its way up, a walk needs up to
+    /// eight nodes of the same tile, which is therefore kept.
     fn nodes(&self, size: TreeSize) -> TiledNodes<impl Fn(TileCoord) -> Result<Arc<ExpandedTile>, LogError>> {
         let last: RefCell<Option<Arc<ExpandedTile>>> = RefCell::default();
         TiledNodes::new(size, move |asked: TileCoord| {

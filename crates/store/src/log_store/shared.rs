@@ -1,19 +1,12 @@
-//! What the store, its readers and its flushes share: the disk, the memory and the cache.
+//! State shared by the store, its readers and its flushes: the disk, the memory and the cache.
 
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-use jurat_log::{ExpandedTile, SubjectNode, TILE_WIDTH, TileCoord, TileKind, TreeSize};
+use jurat_log::{ExpandedTile, LeafIndex, SearchTerm, TILE_WIDTH, TileCoord, TileKind, TreeSize};
 
-use super::{
-    Damage, LogError,
-    files::LogFiles,
-    index::Index,
-    memory::Memory,
-    subjects::{node_at, split},
-    tile_cache::TileCache,
-};
+use super::{Damage, LogError, files::LogFiles, index::Index, memory::Memory, tile_cache::TileCache};
 
-/// The height of a tile's root over its hashes.
+/// Height of a tile's root above its hashes.
 const TILE_HEIGHT: u8 = 8;
 
 pub(super) struct Shared {
@@ -21,11 +14,19 @@ pub(super) struct Shared {
     pub(super) index: Index,
     memory: RwLock<Memory>,
     cache: Mutex<TileCache>,
+    /// The last bundle from which entries were read and verified. Neighbouring entries are usually read together.
+    last_bundle: Mutex<Option<(TileCoord, Arc<Vec<u8>>)>>,
 }
 
 impl Shared {
     pub(super) fn new(files: LogFiles, index: Index, memory: Memory) -> Self {
-        Self { files, index, memory: RwLock::new(memory), cache: Mutex::default() }
+        Self {
+            files,
+            index,
+            memory: RwLock::new(memory),
+            cache: Mutex::default(),
+            last_bundle: Mutex::default(),
+        }
     }
 
     pub(super) fn memory(&self) -> RwLockReadGuard<'_, Memory> {
@@ -36,8 +37,42 @@ impl Shared {
         self.memory.write().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// What is left to do after a flush from one size to another became valid; opening the log
-    /// does it again, in case of a crash in between.
+    /// Returns the first entries of a [list](super::memory::Lists), from index `from` on.
+    pub(super) fn list(
+        &self,
+        term: SearchTerm,
+        from: LeafIndex,
+        limit: usize,
+    ) -> Result<Vec<LeafIndex>, LogError> {
+        // Memory comes first: an entry that is flushed meanwhile may be found twice, but is never missed.
+        let mut recent = Vec::new();
+        for list in self.memory().generations().filter_map(|generation| generation.lists.get(&term)) {
+            let later = &list[list.partition_point(|index| *index < from)..];
+            recent = [&later[..later.len().min(limit)], &recent].concat();
+        }
+        let mut found = self.index.list(term, from, limit)?;
+        let last = found.last().copied();
+        found.extend(recent.into_iter().filter(|index| Some(*index) > last));
+        found.truncate(limit);
+        Ok(found)
+    }
+
+    /// Passes a bundle from the disk to `read`. If that succeeds, the bundle is kept for the next call.
+    pub(super) fn with_bundle<T>(
+        &self,
+        coord: TileCoord,
+        read: impl FnOnce(&[u8]) -> Result<T, LogError>,
+    ) -> Result<T, LogError> {
+        let last = || self.last_bundle.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = last().clone().filter(|(known, _)| *known == coord);
+        let bundle = known.map_or_else(|| self.files.read(coord).map(Arc::new), |(_, bundle)| Ok(bundle))?;
+        let result = read(&bundle);
+        *last() = result.is_ok().then_some((coord, bundle));
+        result
+    }
+
+    /// Completes a valid flush from one size to another. This is repeated when the log is opened, in case a
+    /// crash prevented it.
     pub(super) fn tidy_up(&self, old: TreeSize, new: TreeSize) -> Result<(), LogError> {
         if let Some((_, note)) = self.index.latest_checkpoint()? {
             self.files.publish_checkpoint(&note)?;
@@ -45,21 +80,10 @@ impl Shared {
         Ok(self.files.remove_partials(old, new)?)
     }
 
-    /// The node of the subject map at a place.
-    pub(super) fn subject_node(&self, place: u64) -> Result<Option<SubjectNode>, LogError> {
-        let (number, at) = split(place);
-        let in_memory = self.memory().generations().find_map(|g| g.subject_pages.get(&number).cloned());
-        match in_memory {
-            Some(page) => Ok(node_at(&page, at)),
-            None => self.index.subject_node(place),
-        }
-    }
-
-    /// A tile of hashes, as wide as it is by now, with the nodes that follow from it.
+    /// Returns a tile of hashes at its current width, with all nodes computed from it.
     ///
-    /// A tile from the disk is believed only if it makes the hash that the tile above has for it.
-    /// So each one is checked, by way of those above, against the right edge in memory, whose root
-    /// was checked when the log was opened.
+    /// A tile from the disk is accepted only if its root is the hash in the tile above. In this way each tile
+    /// is verified against the right edge in memory, whose root was checked when the log was opened.
     pub(super) fn expanded(&self, asked: TileCoord) -> Result<Arc<ExpandedTile>, LogError> {
         let (coord, in_memory) = {
             let memory = self.memory();

@@ -1,17 +1,17 @@
-//! The tiles that were read last, with the nodes that follow from them.
+//! Cache of recently read tiles, with all nodes computed from them.
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use jurat_log::{ExpandedTile, TileCoord};
 
-/// How many tiles are kept, at some 17 KB each.
+/// Maximum number of cached tiles, about 17 KB each.
 const CAPACITY: usize = 1024;
 
-/// Tiles, of which the least recently used gives way to a new one.
+/// Cached tiles. A new one replaces the least recently used.
 #[derive(Default)]
 pub(super) struct TileCache {
     tiles: BTreeMap<TileCoord, (u64, Arc<ExpandedTile>)>,
-    /// When each was used last.
+    /// Tiles by the time of their last use.
     used: BTreeMap<u64, TileCoord>,
     clock: u64,
 }

@@ -1,4 +1,4 @@
-//! A file system in memory that remembers what was synced, and can lose the rest.
+//! A file system in memory that records which data was synced, and can lose the rest.
 
 mod inode;
 mod names;
@@ -27,46 +27,46 @@ use crate::DiskError;
 
 /// A file system in memory, for simulators and tests.
 ///
-/// Like a real one it shows processes every write at once, but keeps for certain only what was
-/// synced; [`after_power_cut`](Self::after_power_cut) shows what a machine could find afterwards.
-/// Operations that change something are *steps*, and a caller's function may make any of them
-/// fail. Clones are the same file system.
+/// Like a real file system, it shows every write to processes immediately, but only synced data is certain to
+/// survive; [`after_power_cut`](Self::after_power_cut) returns a state that a machine could find afterwards.
+/// Operations that change something are *steps*, and a function of the caller can make any of them fail. All
+/// clones refer to the same file system.
 ///
-/// A sync that fails without effect loses the writes it should have made durable: processes go on
-/// seeing them, but no later sync saves them. That is how Linux behaves.
+/// If a sync fails without effect, it loses the writes that it should have made durable: processes still see
+/// them, but no later sync saves them. Linux behaves in this way.
 #[derive(Clone, Debug, Default)]
 pub struct MemFs {
     state: Arc<Mutex<State>>,
 }
 
 impl MemFs {
-    /// An empty file system.
+    /// Creates an empty file system.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// How many steps were tried so far.
+    /// Number of attempted steps so far.
     #[must_use]
     pub fn steps(&self) -> u64 {
         lock(&self.state).steps.count
     }
 
-    /// Asks `decide` before each step from now on whether to disturb it. It must not use this
-    /// file system itself.
+    /// Sets a function that is called before each further step and decides whether to inject a fault. It must
+    /// not use this file system itself.
     pub fn set_faults(&self, decide: impl FnMut(&Step) -> Option<Fault> + Send + 'static) {
         lock(&self.state).steps.faults = Some(Box::new(decide));
     }
 
-    /// The file system as the next process sees it when this one dies and the machine runs on:
-    /// all writes are there, those not synced still may be lost, all locks are free.
+    /// Returns the file system as the next process sees it if this process is killed and the machine
+    /// continues: all writes are visible, unsynced ones can still be lost, and all locks are free.
     #[must_use]
     pub fn after_kill(&self) -> Self {
         self.fork(|_| {})
     }
 
-    /// The file system as it is found after a power cut at this moment. This one isn't changed,
-    /// so that several outcomes can be looked at.
+    /// Returns the file system as found after a power cut at this moment. The original is unchanged, so that
+    /// several outcomes can be examined.
     #[must_use]
     pub fn after_power_cut(&self, survivors: Survivors) -> Self {
         self.fork(|state| {
@@ -78,8 +78,8 @@ impl MemFs {
         })
     }
 
-    /// Overwrites part of a file, durably and unnoticed, as a failing disk would. `false` when the
-    /// file doesn't reach that far.
+    /// Overwrites part of a file durably and silently, like a failing disk. Returns false if the file is too
+    /// short.
     #[must_use]
     pub fn damage(&self, path: &Path, offset: u64, data: &[u8]) -> bool {
         let mut state = lock(&self.state);
@@ -318,8 +318,8 @@ struct State {
 }
 
 impl State {
-    /// Counts a step and carries it out as far as its fault allows. A step that would have failed
-    /// anyway fails for its own reason.
+    /// Counts a step and executes it as far as its fault allows. A step that would fail anyway returns its
+    /// own error.
     fn step(
         &mut self,
         operation: Operation,
@@ -339,7 +339,7 @@ impl State {
         Ok(&inode.visible)
     }
 
-    /// Forgets the files that neither a name nor a handle leads to.
+    /// Deletes files without any name or open handle.
     fn sweep(&mut self) {
         let live: BTreeSet<InodeId> = self.names.files().collect();
         self.inodes.retain(|id, inode| inode.handles > 0 || live.contains(id));

@@ -1,4 +1,4 @@
-//! The real file system for those who only look: what is written stays in memory.
+//! A read-only view of the real file system. All writes stay in memory.
 
 use std::{
     collections::BTreeMap,
@@ -12,17 +12,17 @@ use std::{
 use super::{Lock, StdFs, Vfs, VfsFile};
 use crate::DiskError;
 
-/// Bytes that are copied before a few of them change.
+/// Size of the unit in which changed parts of a file are copied, in bytes.
 const PAGE: usize = 4096;
 
-/// Shows the real files and changes none of them. So a program can do all that it does at a start, to find
-/// out how that would go. Clones see what the others have written.
+/// Shows the real files without changing them. With it, a program can go through its whole start to find out
+/// whether it would succeed. Clones see each other's writes.
 ///
-/// Memory: what was written.
+/// Memory use: everything that was written.
 #[derive(Clone, Debug, Default)]
 pub struct ScratchFs(Arc<Mutex<BTreeMap<PathBuf, Changed>>>);
 
-/// What has become of a name.
+/// New state of a name.
 #[derive(Clone, Debug)]
 enum Changed {
     File(Arc<Scratch>),
@@ -39,14 +39,14 @@ impl ScratchFs {
         self.names().get(path).cloned()
     }
 
-    /// The file under this name, from now on with what is written to it.
+    /// Returns the file at this path; later writes to it are kept in memory.
     fn file(&self, path: &Path, action: &'static str) -> Result<Arc<Scratch>, DiskError> {
         let failed = |error| DiskError::new(action, path, error);
         match self.changed(path) {
             Some(Changed::File(file)) => Ok(file),
             Some(_) => Err(failed(io::ErrorKind::NotFound.into())),
             None => {
-                // Whoever could not write to it could not start.
+                // Opened for writing too, because without that permission the program could not start.
                 let below = OpenOptions::new().read(true).write(true).open(path).map_err(failed)?;
                 let len = below.metadata().map_err(failed)?.len();
                 let content = Content { below: Some((below, len)), pages: BTreeMap::new(), len };
@@ -140,8 +140,8 @@ impl Vfs for ScratchFs {
         Ok(())
     }
 
-    /// Held while it lasts, so that nobody writes what is being looked at; a file that is not there is not
-    /// made for it.
+    /// Locks the real file, so that nobody changes the data that is being examined. A missing file is not
+    /// created.
     fn try_lock(&self, path: &Path) -> Result<Option<Lock>, DiskError> {
         let file = match File::open(path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Some(Lock(Box::new(())))),
@@ -155,7 +155,7 @@ impl Vfs for ScratchFs {
     }
 }
 
-/// A file and what was written to it.
+/// A file with the data written to it.
 #[derive(Debug)]
 struct Scratch {
     path: PathBuf,
@@ -164,15 +164,15 @@ struct Scratch {
 
 #[derive(Debug, Default)]
 struct Content {
-    /// The real file, and how many bytes of it still count.
+    /// The real file, with the number of its bytes that are still valid.
     below: Option<(File, u64)>,
-    /// By number.
+    /// Changed pages, by number.
     pages: BTreeMap<u64, Box<[u8; PAGE]>>,
     len: u64,
 }
 
 impl Content {
-    /// Reads a page, with zeros for what was never written.
+    /// Returns a page. Parts that were never written are zeros.
     fn page(&self, number: u64) -> io::Result<Box<[u8; PAGE]>> {
         if let Some(page) = self.pages.get(&number) {
             return Ok(page.clone());
@@ -185,7 +185,8 @@ impl Content {
         Ok(page)
     }
 
-    /// Shows the pages that a range of bytes touches, with the parts of both that belong together.
+    /// Passes the number of each page that a byte range touches to `show`, with the matching parts of the
+    /// page and of the range.
     fn for_each_page(
         offset: u64,
         len: usize,

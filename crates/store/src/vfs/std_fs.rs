@@ -13,7 +13,7 @@ use std::{
 use super::{Lock, Vfs, VfsFile};
 use crate::DiskError;
 
-/// The operating system's files. Unix only: elsewhere `std` can't sync a directory.
+/// The operating system's file system. It works only on Unix, because `std` can't sync directories elsewhere.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct StdFs;
 
@@ -31,7 +31,8 @@ impl Vfs for StdFs {
     fn read(&self, path: &Path, max: u64) -> Result<Vec<u8>, DiskError> {
         let read = || {
             let mut content = Vec::new();
-            // One byte more than allowed tells a long file from one that just fits.
+            // Reading one byte more than allowed distinguishes a file that is too long from one that just
+            // fits.
             File::open(path)?.take(max.saturating_add(1)).read_to_end(&mut content)?;
             if content.len() as u64 > max { Err(too_long(max)) } else { Ok(content) }
         };
@@ -76,7 +77,7 @@ impl Vfs for StdFs {
     }
 
     fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
-        // The parent of a relative path of one component.
+        // The parent of a relative path with only one component is empty.
         let dir = if path.as_os_str().is_empty() { Path::new(".") } else { path };
         File::open(dir).and_then(|dir| dir.sync_all()).map_err(about("sync directory", path))
     }
@@ -128,12 +129,12 @@ impl VfsFile for StdFile {
     }
 }
 
-/// Syncs that wait for the disk at the same time, in as many threads. The system and the disk answer
-/// several together; one after the other they take ten times as long.
+/// Maximum number of parallel syncs, each in its own thread. The system and the disk complete several at
+/// once; one after the other, they take ten times as long.
 const SYNCS_AT_ONCE: usize = 16;
 
-/// Syncs all things, and returns once each was tried or one failed. The threads end before that;
-/// where none can be started, the caller's does it all.
+/// Syncs all items in parallel. Returns once all were attempted or one failed, and after all threads have
+/// ended. If no thread can be started, the calling thread syncs everything.
 fn for_each_at_once<T: Sync>(
     things: &[T],
     sync: impl Fn(&T) -> Result<(), DiskError> + Sync,

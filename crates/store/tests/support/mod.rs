@@ -1,6 +1,6 @@
-//! What the log should be, kept in plain memory, and the comparison of a log with it.
+//! A model of the log in plain memory, and the comparison of a log with it.
 
-// Each test file uses a part of this.
+// Each test file uses only a part of this module.
 #![allow(dead_code, unreachable_pub, clippy::unwrap_used, clippy::panic)]
 
 use std::{
@@ -36,7 +36,7 @@ pub fn data_dir(vfs: impl Vfs + 'static, root: &Path) -> Result<DataDir, DataDir
     DataDir::open(Arc::new(vfs), root, NetworkId(Digest::of(b"test")))
 }
 
-/// A log store and the state kept with its last flush, or why there is none.
+/// A log store with the state stored in its last flush, or the error.
 pub type Opened = Result<(LogStore, Arc<[u8]>), Box<dyn Error>>;
 
 pub fn open(fs: &MemFs) -> Opened {
@@ -47,7 +47,7 @@ pub fn flush(store: &mut LogStore, state: &[u8]) -> Result<Option<LogHead>, LogE
     store.plan_flush(state, None)?.map(FlushPlan::write).transpose()
 }
 
-/// What entry `i` is an attestation of, if it is one.
+/// Subject of entry `i`, if it is an attestation.
 pub fn subject(i: u64) -> Option<Digest> {
     (i % 16 == 5).then(|| Digest::of(&[u8::try_from(i / 32 % 256).unwrap()]))
 }
@@ -60,7 +60,7 @@ fn attestation(i: u64, subject: &Digest) -> Vec<u8> {
     Entry::Attestation(Attestation::sign(&key, name, STATEMENT_PAYLOAD_TYPE, payload).unwrap()).encode()
 }
 
-/// Entry `i` of every log in these tests: of different lengths, a few of them attestations.
+/// Entry `i` of every log in these tests. The entries have different lengths, and a few are attestations.
 pub fn entry(i: u64) -> Vec<u8> {
     static ATTESTATIONS: Mutex<BTreeMap<u64, Vec<u8>>> = Mutex::new(BTreeMap::new());
     if let Some(subject) = subject(i) {
@@ -70,7 +70,7 @@ pub fn entry(i: u64) -> Vec<u8> {
     format!("entry {i}").into_bytes().repeat(1 + usize::try_from(i % 7).unwrap())
 }
 
-/// The batch that follows in a log of `first` leaves.
+/// Returns the next batch of a log with `first` leaves.
 pub fn batch(sequence: u64, first: u64, count: u64) -> Batch {
     let entries = (first..first + count).map(|i| LogEntry::new(entry(i)).unwrap()).collect();
     Batch { sequence, time: UnixMillis(sequence), record: record(sequence), entries }
@@ -84,7 +84,7 @@ pub fn note(leaves: u64) -> String {
     format!("checkpoint of {leaves}")
 }
 
-/// A log with full and partial tiles of two levels, flushed twice and closed.
+/// A log with full and partial tiles at two levels, flushed twice and closed.
 pub fn flushed() -> (MemFs, Model) {
     let fs = MemFs::new();
     let (mut store, _) = open(&fs).unwrap();
@@ -100,10 +100,10 @@ pub fn flushed() -> (MemFs, Model) {
 #[derive(Clone, Default)]
 pub struct Model {
     pub tree: Tree,
-    /// First leaf and number of leaves of the sequences, from 1 on.
+    /// First leaf and number of leaves of each sequence, beginning with sequence 1.
     pub sequences: Vec<(u64, u64)>,
     pub checkpoints: BTreeMap<u64, String>,
-    /// The subject map's nodes, and the map after each sequence.
+    /// Nodes of the subject map, and the map after each sequence.
     nodes: Nodes,
     maps: Vec<SubjectMap>,
 }
@@ -155,7 +155,7 @@ impl Model {
         LogHead { size: self.tree.size(), root: self.tree.root(), subjects, sequence }
     }
 
-    /// The model as it was after some of its sequences.
+    /// Returns the model as it was after the first `sequences` sequences.
     pub fn back_to(&self, sequences: usize) -> Self {
         let mut model = Self::default();
         for (_, count) in &self.sequences[..sequences] {
@@ -167,7 +167,7 @@ impl Model {
         model
     }
 
-    /// Some leaves: all that are next to the edge of a tile, and a few others.
+    /// Returns some of the leaves: all next to the edge of a tile, and a few others.
     pub fn sample(&self) -> Vec<u64> {
         let around =
             (0..=self.size()).step_by(256).chain([self.size()]).flat_map(|i| [i.wrapping_sub(1), i, i + 1]);
@@ -178,7 +178,7 @@ impl Model {
         sample
     }
 
-    /// Compares everything a reader can ask for.
+    /// Compares all results that a reader can return.
     pub fn check(&self, reader: &LogReader) -> Result<(), LogError> {
         assert_eq!(reader.head(), self.head());
         let head = reader.head().size;
@@ -248,7 +248,8 @@ pub fn bundle(coord: TileCoord) -> Vec<u8> {
     bundle
 }
 
-/// Every way the machine may go on after a fault: the process was killed, or the power failed.
+/// Returns every way in which the machine can continue after a fault: the process was killed, or the power
+/// failed.
 pub fn outcomes(fs: &MemFs, seed: u64) -> Vec<(String, MemFs)> {
     let mut outcomes = vec![("a kill".to_owned(), fs.after_kill())];
     let mut cut =

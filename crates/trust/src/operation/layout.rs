@@ -1,10 +1,10 @@
-//! The bytes of an operation, one spelling for each.
+//! The binary encoding of operations. Each operation has exactly one.
 //!
 //! ```text
 //! operation = version(1) = 1 || kind(1) || federation || sequence (u64) || fields of the kind
 //! ```
 //!
-//! Ids and names come after their length (1 byte), lists after their count (1 byte).
+//! Ids and names are preceded by their length (1 byte), lists by their count (1 byte).
 
 use alloc::vec::Vec;
 
@@ -16,10 +16,10 @@ use super::{
 };
 use crate::{
     ActionType, DecodeError, Description, MAX_PAYLOAD_BYTES, Name, ProposalId, Relationship,
-    wire::{Reader, Write, ascending},
+    wire::{Read, Reader, Write, ascending},
 };
 
-/// More bytes than an operation can have, without its signatures.
+/// Upper bound for the size of an encoded operation in bytes, without its signatures.
 pub const MAX_OPERATION_BYTES: usize = 160 * 1024;
 
 const VERSION: u8 = 1;
@@ -46,7 +46,7 @@ const NOTE_INTERACTION: u8 = 19;
 const PROPOSE_WITNESSED: u8 = 20;
 
 impl Operation {
-    /// The operation's bytes, at most [`MAX_OPERATION_BYTES`].
+    /// Encodes the operation in at most [`MAX_OPERATION_BYTES`] bytes.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut out = alloc::vec![VERSION, self.act.kind()];
@@ -56,11 +56,11 @@ impl Operation {
         out
     }
 
-    /// Reads an operation; nothing may follow it.
+    /// Decodes an operation. Trailing bytes are an error.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let mut reader = Reader::new(bytes);
         let operation = Self::read(&mut reader)?;
-        reader.finish()?;
+        reader.end()?;
         Ok(operation)
     }
 
@@ -199,11 +199,13 @@ impl Act {
                 Self::AddAttestors { keys }
             }
             ROTATE_KEY => {
-                let (old, new) = (reader.key()?, reader.key()?);
+                let (old, new) = (reader.key("key")?, reader.key("key")?);
                 let grace_until = reader.time("end of grace")?;
                 Self::RotateKey(Rotation { old, new, grace_until }.into())
             }
-            REVOKE_KEY => Self::RevokeKey { key: reader.key()?, grace_until: reader.time("end of grace")? },
+            REVOKE_KEY => {
+                Self::RevokeKey { key: reader.key("key")?, grace_until: reader.time("end of grace")? }
+            }
             ESTABLISH_TRUST => Self::EstablishTrust {
                 target: reader.federation()?,
                 relationship: Relationship::read(reader)?,
@@ -257,7 +259,7 @@ impl Act {
 }
 
 fn read_keys(reader: &mut Reader<'_>) -> Result<Vec<VerifyingKey>, DecodeError> {
-    let keys = reader.list("keys", MAX_KEYS, Reader::key)?;
+    let keys = reader.list("keys", MAX_KEYS, |reader| reader.key("key"))?;
     ascending(&keys, "keys")?;
     Ok(keys)
 }

@@ -1,4 +1,4 @@
-//! Operations with their signatures: collecting them, checking them apart from the registry.
+//! Operations with their signatures, which are collected and verified without the registry.
 
 use alloc::vec::Vec;
 
@@ -7,13 +7,13 @@ use jurat_crypto::{Digest, Domain, NetworkId, Signature, SigningKey, VerifyError
 use super::{MAX_OPERATION_BYTES, Operation};
 use crate::{
     DecodeError, KeyBytes,
-    wire::{Reader, Write, ascending},
+    wire::{Read, Reader, Write, ascending},
 };
 
-/// What signatures over operations are for.
+/// Domain of signatures over operations.
 pub const OPERATION: Domain = Domain::new("jurat/v1/registry/operation");
 
-/// The most signatures on one operation.
+/// Maximum number of signatures of an operation.
 pub const MAX_SIGNATURES: usize = 255;
 
 const MAX_BYTES: usize = 4 + MAX_OPERATION_BYTES + 1 + MAX_SIGNATURES * 96;
@@ -21,39 +21,39 @@ const MAX_BYTES: usize = 4 + MAX_OPERATION_BYTES + 1 + MAX_SIGNATURES * 96;
 /// A signature with the key that made it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct OperationSignature {
-    /// Who signed.
+    /// The signing key.
     pub key: VerifyingKey,
-    /// The signature, not checked yet.
+    /// The signature, not verified yet.
     pub signature: Signature,
 }
 
-/// An operation with the signatures that were made so far, none of them checked.
+/// An operation with the signatures collected so far, none of them verified.
 ///
 /// ```text
 /// length of the operation (u32) || operation
 /// || number of signatures(1) || for each, keys strictly ascending: key(32) || signature(64)
 /// ```
 ///
-/// It can be passed around: each signer adds a signature and hands it on, or several sign copies
-/// that are [merged](Self::merge).
+/// It can be passed from signer to signer, each adding a signature. Or several people sign copies, which are
+/// then [merged](Self::merge).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SignedOperation {
     operation: Operation,
     signatures: Vec<OperationSignature>,
 }
 
-/// What there is to check about a signed operation: all signatures are over the one message.
+/// The signatures of an operation to verify, all over the same message.
 #[derive(Debug)]
 pub struct Checks<'a> {
-    /// The signed bytes.
+    /// The signed message.
     pub message: Vec<u8>,
-    /// Who signed them.
+    /// The signatures with their keys.
     pub signatures: &'a [OperationSignature],
 }
 
 impl SignedOperation {
-    /// An operation that nobody has signed yet; refused if it has no bytes of its own, as one
-    /// whose lists are too long or not in order.
+    /// Wraps an operation without signatures. Fails if the operation has no valid encoding, for example
+    /// because a list is too long or not in order.
     pub fn new(operation: Operation) -> Result<Self, DecodeError> {
         let decoded = Operation::decode(&operation.encode())?;
         if decoded != operation {
@@ -74,13 +74,13 @@ impl SignedOperation {
         &self.signatures
     }
 
-    /// Signs.
+    /// Signs the operation and adds the signature.
     pub fn sign(&mut self, key: &SigningKey, network: NetworkId) -> Result<(), DecodeError> {
         let signature = key.sign(&self.operation.message(network));
         self.add(OperationSignature { key: key.verifying_key(), signature })
     }
 
-    /// Adds a signature in the place of any by the same key.
+    /// Adds a signature. It replaces any other signature of the same key.
     pub fn add(&mut self, signature: OperationSignature) -> Result<(), DecodeError> {
         match self.signatures.binary_search_by_key(&signature.key, |signature| signature.key) {
             Ok(at) => self.signatures[at] = signature,
@@ -93,7 +93,8 @@ impl SignedOperation {
         Ok(())
     }
 
-    /// Adds the signatures of another copy. False, and nothing added, if it is of another operation.
+    /// Adds the signatures of another copy. Returns false and adds nothing if the other operation is
+    /// different.
     pub fn merge(&mut self, other: &Self) -> Result<bool, DecodeError> {
         if other.operation != self.operation {
             return Ok(false);
@@ -102,7 +103,7 @@ impl SignedOperation {
         Ok(true)
     }
 
-    /// The bytes that are ordered.
+    /// Encodes the operation with its signatures, as it is ordered.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let operation = self.operation.encode();
@@ -116,7 +117,7 @@ impl SignedOperation {
         out
     }
 
-    /// Reads them; nothing may follow.
+    /// Decodes an operation with its signatures. Trailing bytes are an error.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         if bytes.len() > MAX_BYTES {
             return Err(DecodeError::TooLong { length: bytes.len(), max: MAX_BYTES });
@@ -125,31 +126,31 @@ impl SignedOperation {
         let length = usize::try_from(reader.u32("length")?).unwrap_or(usize::MAX);
         let operation = Operation::decode(reader.bytes(length, "operation")?)?;
         let signatures = reader.list("signatures", MAX_SIGNATURES, |reader| {
-            Ok(OperationSignature { key: reader.key()?, signature: reader.signature()? })
+            Ok(OperationSignature { key: reader.key("key")?, signature: reader.signature("signature")? })
         })?;
-        reader.finish()?;
+        reader.end()?;
         let keys: Vec<_> = signatures.iter().map(|signature| signature.key).collect();
         ascending(&keys, "signers")?;
         Ok(Self { operation, signatures })
     }
 
-    /// What there is to check, for whoever checks many at once on other threads. Needs no registry:
-    /// whether the signers may do this is judged when the operation is applied.
+    /// Returns the signatures to verify, for callers that verify many at once on several threads. This needs
+    /// no registry: whether the signers are authorized is checked when the operation is applied.
     #[must_use]
     pub fn checks(&self, network: NetworkId) -> Checks<'_> {
         Checks { message: self.operation.message(network), signatures: &self.signatures }
     }
 
-    /// Checks the signatures one by one.
+    /// Verifies the signatures one by one.
     pub fn verify(self, network: NetworkId) -> Result<CheckedOperation, VerifyError> {
         let Checks { message, signatures } = self.checks(network);
         signatures.iter().try_for_each(|signed| signed.key.verify(&message, &signed.signature))?;
         Ok(self.assume_checked(network))
     }
 
-    /// Takes it that all of [`checks`](Self::checks) hold for this network.
+    /// Treats all [`checks`](Self::checks) as verified for this network.
     ///
-    /// Whoever calls this without having checked lets anyone act for everyone.
+    /// A caller that has not verified them lets anyone act for everyone.
     #[must_use]
     pub fn assume_checked(self, network: NetworkId) -> CheckedOperation {
         let body = self.operation.encode();
@@ -159,16 +160,16 @@ impl SignedOperation {
     }
 }
 
-/// An operation whose signatures hold.
+/// An operation with verified signatures.
 #[derive(Clone, Debug)]
 pub struct CheckedOperation {
     pub(crate) network: NetworkId,
     pub(crate) id: Digest,
     pub(crate) body: Vec<u8>,
     pub(crate) operation: Operation,
-    /// Ascending.
+    /// The signing keys, ascending.
     pub(crate) signers: Vec<[u8; 32]>,
-    /// Whom the evidence of an accusation convicts.
+    /// Link key of the member that is convicted by the evidence of an accusation.
     pub(crate) accused: Option<KeyBytes>,
 }
 
@@ -179,15 +180,15 @@ impl CheckedOperation {
         &self.operation
     }
 
-    /// The same operation, an [accusation](crate::Act::Accuse), with the link key of the member whom its
-    /// evidence convicts. Whoever says so has verified the evidence, as anyone can with the council's
-    /// history; without this an accusation is refused.
+    /// Adds the link key of the member that is convicted by the evidence of this
+    /// [accusation](crate::Act::Accuse). The caller has verified the evidence, as anyone can with the
+    /// council's history. An accusation without this key is refused.
     #[must_use]
     pub fn accusing(self, member: &VerifyingKey) -> Self {
         Self { accused: Some(KeyBytes::from(member)), ..self }
     }
 
-    /// Its [id](Operation::id).
+    /// Returns the [id](Operation::id) of the operation.
     #[must_use]
     pub const fn id(&self) -> Digest {
         self.id

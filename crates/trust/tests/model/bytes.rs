@@ -1,4 +1,4 @@
-//! Bytes from outside: never a panic, never two spellings.
+//! Untrusted bytes never cause a panic, and have only one encoding.
 
 use jurat_crypto::Digest;
 use jurat_trust::{Action, ActionType, Operation, Registry, RegistryRules, SignedOperation};
@@ -42,7 +42,7 @@ proptest! {
             }
             prop_assert!(Registry::restore(bytes, &Digest::of(b"")).is_err());
         }
-        // Nonsense in the place of the end of a good snapshot.
+        // A valid snapshot whose end is replaced by random bytes.
         let snapshot = moves::beginning(RegistryRules::Second).0.registry.snapshot();
         let damaged = [&snapshot[..end.index(snapshot.len())], &bytes[..]].concat();
         if damaged != snapshot {

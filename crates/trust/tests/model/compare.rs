@@ -1,4 +1,4 @@
-//! Holds the registry against the model, record by record and answer by answer.
+//! Compares the registry with the model, record by record and query by query.
 
 use jurat_trust::{
     Health, Outcome, Parameter, ProposalStatus, Registry, RegistryRules, Relationship, Risk,
@@ -21,7 +21,8 @@ pub(crate) fn everything(registry: &Registry, model: &Model) -> Same {
 pub(crate) fn records(registry: &Registry, model: &Model) -> Same {
     crate::moves::name_proposals(model);
     prop_assert_eq!(registry.time().0, model.time);
-    prop_assert_eq!(registry.rules() == RegistryRules::Second, model.second);
+    prop_assert_eq!(registry.rules() >= RegistryRules::Second, model.second);
+    prop_assert_eq!(registry.rules() >= RegistryRules::Third, model.third);
     prop_assert_eq!(registry.policy().value(Parameter::REFUSE), u32::from(model.refuse));
     for (name, expected) in &model.federations {
         let view = registry.federation(&fed(name)).unwrap();
@@ -36,6 +37,7 @@ pub(crate) fn records(registry: &Registry, model: &Model) -> Same {
         prop_assert_eq!(view.operational, model.is_operational(name));
         prop_assert_eq!(usize::from(view.threshold), expected.threshold);
         prop_assert_eq!(view.settings.requires_external_witness, expected.witness);
+        prop_assert_eq!(view.settings.is_recoverable(), expected.recoverable);
         let active: Vec<_> = view.teams.iter().map(|team| team.active).collect();
         prop_assert_eq!(&active, &expected.teams);
         let mut keys: Vec<_> = view.admin_keys.iter().map(|key| key.0).collect();

@@ -1,4 +1,5 @@
-//! Random histories against a model written from the rules alone: same verdicts, same state.
+//! Compares the registry with a model written from the rules alone. Random histories must give the same
+//! verdicts and the same state.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -57,7 +58,7 @@ proptest! {
 
 const HISTORIES: usize = 100;
 
-/// The same history without pauses: nothing settled, restored or asked in between.
+/// Replays a history without settling, restoring or querying the registry in between.
 fn replay(moves: &[Move], rules: RegistryRules) -> Registry {
     let (World { mut registry, .. }, mut model) = moves::beginning(rules);
     for wanted in moves {
@@ -68,7 +69,7 @@ fn replay(moves: &[Move], rules: RegistryRules) -> Registry {
     registry
 }
 
-/// A model that is wrong in one number is found out, so the comparison can fail.
+/// A model with one wrong number is noticed, which shows that the comparison can fail.
 #[test]
 fn a_wrong_model_is_noticed() {
     let wanted = [Move::success(0), Move::success(0), Move::success(0), Move::success(0)];
@@ -84,13 +85,13 @@ fn a_wrong_model_is_noticed() {
     }
 }
 
-/// The histories get somewhere: each kind of operation is accepted at times and refused at times,
+/// Checks the coverage of the histories: each kind of operation is accepted at times and refused at times,
 /// and proposals end in every way.
 #[test]
 fn histories_reach_every_verdict_and_every_end() {
     let mut runner = proptest::test_runner::TestRunner::deterministic();
     let mut verdicts = BTreeMap::new();
-    let (mut ends, mut adopted) = (BTreeMap::new(), 0);
+    let (mut ends, mut adopted) = (BTreeMap::new(), BTreeSet::new());
     for rules in RegistryRules::ALL.into_iter().cycle().take(HISTORIES) {
         let histories = prop::collection::vec(any_move(), 120);
         let moves = histories.new_tree(&mut runner).unwrap().current();
@@ -105,7 +106,7 @@ fn histories_reach_every_verdict_and_every_end() {
             let _ = world.registry.apply(&ask.operation(), jurat_trust::OrderedTime(ask.at));
             moves::name_proposals(&model);
         }
-        adopted += usize::from(model.second && rules == RegistryRules::First);
+        adopted.insert((rules.number(), model.second, model.third));
         for proposal in &model.proposals {
             let obeyed = proposal.action != Do::Nothing;
             *ends.entry((proposal.stand, obeyed, proposal.void)).or_insert(0) += 1;
@@ -128,13 +129,17 @@ fn histories_reach_every_verdict_and_every_end() {
         "decided",
         "witness",
         "accused",
+        "no sooner",
+        "too late",
     ] {
         assert!(
             verdicts.keys().any(|(_, verdict)| *verdict == Some(why)),
             "{why} never came up: {verdicts:?}"
         );
     }
-    assert!(adopted > 0, "no history adopted the second rules");
+    for change in [(1, true, true), (2, true, true)] {
+        assert!(adopted.contains(&change), "{change:?} is not in {adopted:?}");
+    }
     for stand in [Stand::Pending, Stand::Approved, Stand::Rejected, Stand::Expired, Stand::Withdrawn] {
         for obeyed in [false, true] {
             assert!(ends.contains_key(&(stand, obeyed, false)), "{stand:?}, {obeyed}: {ends:?}");

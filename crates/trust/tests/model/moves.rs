@@ -1,6 +1,6 @@
-//! Random histories: mostly sensible, now and then wrong in one thing.
+//! Random histories: most operations are sensible, and some have a single fault.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::KeyName;
 use jurat_trust::{
@@ -15,13 +15,13 @@ use crate::{
     world::{START, World, admin_key, fed, network, public, score, signed, team, team_key},
 };
 
-/// Some are prefixes of others. The first four found the network.
+/// Names of federations. Some are prefixes of others. The first four found the network.
 const NAMES: [&str; 6] = ["a", "ab", "abc", "b", "c", "d"];
 
-/// The one whose admin keys the council can replace.
+/// The federation whose admin keys the council can replace.
 const RECOVERABLE: &str = "d";
 
-/// Numbers that [`interpret`](Move::interpret) makes sense of.
+/// Random numbers, from which [`interpret`](Move::interpret) builds an operation.
 #[derive(Clone, Debug)]
 pub(crate) struct Move {
     kind: u8,
@@ -54,7 +54,7 @@ impl Move {
         Self { kind: 14, by, other: 1, third: 0, number: 0, flag: true, wait: 0, fault: 0 }
     }
 
-    /// What it asks for, given where the model stands.
+    /// Builds an operation that fits the current state of the model.
     pub(crate) fn interpret(&self, model: &Model) -> Ask {
         let name = |number: u8| NAMES[usize::from(number) % NAMES.len()].to_owned();
         let (by, other, third) = (name(self.by), name(self.other), name(self.third));
@@ -72,7 +72,7 @@ impl Move {
             5 => Do::Remove(third.clone()),
             6 | 7 => Do::Refuse(self.flag),
             8 => Do::Recover(third.clone(), self.fresh_key(&third)),
-            9 => Do::Adopt,
+            9 => Do::Adopt(2 + u8::from(self.flag)),
             _ => Do::Nothing,
         };
         let affected = match &action {
@@ -81,7 +81,7 @@ impl Move {
             Do::Nothing => vec![other.clone(), third.clone(), other.clone()],
             _ => NAMES[..4].iter().copied().filter(|name| *name != third).map(str::to_owned).collect(),
         };
-        // Now and then at once, or in the past.
+        // Sometimes the grace period ends at once, or in the past.
         let until = if self.third < 64 {
             at - u64::from(self.third % 2)
         } else {
@@ -89,7 +89,11 @@ impl Move {
         };
         let what = match self.kind % 40 {
             0 => What::Teams { team: usize::from(self.number % 4), active: self.flag || self.third < 160 },
-            1 => What::Configure { least: self.third % 4 + 1, witness: self.flag },
+            1 => What::Configure {
+                least: self.third % 4 + 1,
+                witness: self.flag,
+                recovery: self.number.is_multiple_of(4),
+            },
             2 if self.number < 6_000 => What::Dissolve,
             2 | 3 => What::AddAdmin { key: self.fresh_key(&by), threshold: usize::from(self.third % 3) },
             4 => What::Rotate { old: self.admin(model, &by), new: self.fresh_key(&by), until },
@@ -126,7 +130,8 @@ impl Move {
         ask
     }
 
-    /// Mostly one of the latest that are pending; else one of the latest, or one yet to come.
+    /// Selects a proposal: mostly one of the latest pending ones, otherwise any of the latest or one that
+    /// does not exist yet.
     fn proposal(&self, model: &Model) -> usize {
         let pending = |index: &usize| model.proposals[*index].stand == Stand::Pending;
         let pending: Vec<_> = (0..model.proposals.len()).filter(pending).collect();
@@ -137,7 +142,8 @@ impl Move {
         }
     }
 
-    /// Who decides, witnesses or withdraws is mostly one that can.
+    /// Returns a federation that can approve, witness or withdraw the proposal. Often returns `None`, so that
+    /// others try as well.
     fn able(&self, model: &Model, what: &What) -> Option<String> {
         let proposal = match what {
             What::Approve(index, _) | What::Witness(index, _) if self.by < 230 => {
@@ -204,7 +210,7 @@ impl Move {
 }
 
 impl Ask {
-    /// The same for the registry.
+    /// Converts the request into an operation for the registry.
     pub(crate) fn operation(&self) -> CheckedOperation {
         let (federation, sequence) = (fed(&self.by), self.sequence);
         let labels: Vec<_> = self.signers.iter().cloned().collect();
@@ -216,11 +222,11 @@ impl Ask {
         let points = |points: u64| score(u16::try_from(points).unwrap());
         match &self.what {
             What::Teams { team: number, active } => Act::SetTeam { team: team(number + 1), active: *active },
-            What::Configure { least, witness } => {
+            What::Configure { least, witness, recovery } => {
                 let mut settings =
                     Settings::new(Name::new(&self.by).unwrap()).with_min_team_count(*least).unwrap();
                 settings.requires_external_witness = *witness;
-                Act::Configure(settings)
+                Act::Configure(settings.with_recovery(*recovery))
             }
             What::Dissolve => Act::Dissolve,
             What::AddAdmin { key, threshold } => Act::ChangeKeys {
@@ -252,7 +258,7 @@ impl Ask {
                 let why = Description::new("why").unwrap();
                 let draft =
                     Draft::new(team(number + 1), affected, kind, why, payload, time(*expires)).unwrap();
-                let is_later = matches!(action, Do::Recover(..) | Do::Adopt);
+                let is_later = matches!(action, Do::Recover(..) | Do::Adopt(_));
                 Act::Propose(match witness {
                     Wish::One => draft.with_witness(WitnessRule::Required),
                     Wish::None => draft.with_witness(WitnessRule::Waived),
@@ -272,7 +278,7 @@ impl Ask {
 }
 
 thread_local! {
-    /// What the registry calls the model's proposals, which are numbered.
+    /// Ids of the model's proposals in the registry, in the order of their numbers in the model.
     static IDS: std::cell::RefCell<Vec<ProposalId>> = const { std::cell::RefCell::new(Vec::new()) };
 }
 
@@ -281,7 +287,7 @@ fn id(index: usize) -> ProposalId {
     IDS.with_borrow(|ids| ids.get(index).copied().unwrap_or(unknown))
 }
 
-/// Tells the names of the model's proposals.
+/// Stores the registry's ids of the model's proposals.
 pub(crate) fn name_proposals(model: &Model) {
     IDS.with_borrow_mut(|ids| {
         ids.clear();
@@ -302,7 +308,7 @@ fn of_action(action: &Do) -> (ActionType, Vec<u8>) {
             let admin = KeySet::new([public(key)], 1).unwrap();
             Action::Recover(Recovery { federation: fed(name), admin }.into())
         }
-        Do::Adopt => Action::AdoptRules(RegistryRules::Second),
+        Do::Adopt(version) => Action::AdoptRules(RegistryRules::numbered(*version).unwrap()),
         Do::Add(name) => {
             let (federation, name) = (fed(name), KeyName::new(name.as_str()).unwrap());
             let [link, vote, log, cosign] = ["1", "2", "3", "4"].map(public);
@@ -312,7 +318,7 @@ fn of_action(action: &Do) -> (ActionType, Vec<u8>) {
     (action.action_type().unwrap(), action.payload())
 }
 
-/// Founders and others with three teams each, and some trust, in both.
+/// Creates a registry and a model with founders and other federations, each with three teams, and some trust.
 pub(crate) fn beginning(rules: RegistryRules) -> (World, Model) {
     let (founders, others) = NAMES.split_at(4);
     let registry = jurat_trust::Registry::founded_under(
@@ -333,7 +339,10 @@ pub(crate) fn beginning(rules: RegistryRules) -> (World, Model) {
     }
     let mut model = Model {
         time: START,
-        second: rules == RegistryRules::Second,
+        second: rules >= RegistryRules::Second,
+        third: rules >= RegistryRules::Third,
+        rotated_at: BTreeMap::new(),
+        predecessors: BTreeMap::new(),
         success_step: 500,
         refuse: true,
         federations: NAMES.iter().map(|name| ((*name).to_owned(), federation(name, rules))).collect(),
@@ -350,8 +359,13 @@ pub(crate) fn beginning(rules: RegistryRules) -> (World, Model) {
     (world, model)
 }
 
+/// Returns true if the federation was there from the beginning.
+pub(crate) fn is_founder(name: &str) -> bool {
+    NAMES[..4].contains(&name)
+}
+
 fn federation(name: &str, rules: RegistryRules) -> Federation {
-    let founder = NAMES[..4].contains(&name);
+    let founder = is_founder(name);
     Federation {
         created: if founder && rules == RegistryRules::First { 0 } else { START },
         status: Status::Active,

@@ -1,12 +1,15 @@
-//! The rules, written down once more: slow, by scanning, without an index or a cache.
+//! A second implementation of the rules, as a reference. It is slow: it scans all records, without an index
+//! or a cache.
 
 use std::collections::{BTreeMap, BTreeSet};
+
+use crate::moves::is_founder;
 
 const DAY: u64 = 86_400_000;
 const CAPS: [(u64, u64, u64); 6] =
     [(5_000, 0, 0), (6_000, 7, 3), (7_000, 30, 10), (8_000, 90, 25), (9_000, 180, 50), (10_000, 365, 100)];
 
-/// Somebody asks for something, with these signatures.
+/// A federation's request, with its signers.
 #[derive(Clone, Debug)]
 pub(crate) struct Ask {
     pub(crate) by: String,
@@ -19,7 +22,7 @@ pub(crate) struct Ask {
 #[derive(Clone, Debug)]
 pub(crate) enum What {
     Teams { team: usize, active: bool },
-    Configure { least: u8, witness: bool },
+    Configure { least: u8, witness: bool, recovery: bool },
     Dissolve,
     AddAdmin { key: String, threshold: usize },
     Rotate { old: String, new: String, until: u64 },
@@ -34,7 +37,7 @@ pub(crate) enum What {
     Witness(usize, usize),
 }
 
-/// What a proposal says about a witness.
+/// A proposal's requirement of a witness.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Wish {
     Nothing,
@@ -42,7 +45,7 @@ pub(crate) enum Wish {
     None,
 }
 
-/// What a proposal is for.
+/// The action of a proposal.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Do {
     Nothing,
@@ -51,9 +54,10 @@ pub(crate) enum Do {
     Add(String),
     Remove(String),
     Refuse(bool),
-    /// Gives a federation this admin key alone.
+    /// Makes this the only admin key of a federation.
     Recover(String, String),
-    Adopt,
+    /// The second or the third rules.
+    Adopt(u8),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -79,7 +83,7 @@ pub(crate) struct Federation {
 #[derive(Clone, Debug)]
 pub(crate) struct Key {
     pub(crate) federation: String,
-    /// `None` for admins.
+    /// The team of the key; `None` for admin keys.
     pub(crate) team: Option<usize>,
     pub(crate) person: String,
     pub(crate) until: Option<u64>,
@@ -94,9 +98,9 @@ pub(crate) struct Trust {
     pub(crate) last: Option<u64>,
     pub(crate) good: u64,
     pub(crate) bad: u64,
-    /// Successes that earn nothing.
+    /// Number of successful interactions that earned nothing.
     pub(crate) idle: u64,
-    /// The last success that earned something, under the second rules.
+    /// Time of the last successful interaction that earned trust, under the second rules.
     pub(crate) counted: Option<u64>,
 }
 
@@ -121,18 +125,24 @@ pub(crate) struct Proposal {
     pub(crate) void: bool,
     pub(crate) approvals: Vec<(String, u64)>,
     pub(crate) witnesses: Vec<(String, usize)>,
-    /// What the registry calls it.
+    /// The proposal's id in the registry.
     pub(crate) id: jurat_trust::ProposalId,
 }
 
 pub(crate) struct Model {
     pub(crate) time: u64,
-    /// Whether the second rules hold.
+    /// True if the second rules are in force.
     pub(crate) second: bool,
+    /// Whether the third rules hold.
+    pub(crate) third: bool,
     pub(crate) success_step: u64,
     pub(crate) refuse: bool,
     pub(crate) federations: BTreeMap<String, Federation>,
     pub(crate) keys: BTreeMap<String, Key>,
+    /// Time at which each key replaced another one.
+    pub(crate) rotated_at: BTreeMap<String, u64>,
+    /// The key that each key replaced.
+    pub(crate) predecessors: BTreeMap<String, String>,
     pub(crate) trust: BTreeMap<(String, String), Trust>,
     pub(crate) proposals: Vec<Proposal>,
 }
@@ -153,7 +163,7 @@ impl Model {
         unless(by.status != Status::Active && !looks_after_itself, "not active")?;
         unless(ask.sequence <= by.sequences.get(domain).copied().unwrap_or(0), "stale")?;
         self.check(ask, &by)?;
-        // Only now anything changes.
+        // All checks have passed: change the state.
         self.time = ask.at;
         for proposal in &mut self.proposals {
             if proposal.stand == Stand::Pending && ask.at > proposal.expires {
@@ -186,7 +196,11 @@ impl Model {
                 unless(*team >= by.teams.len(), "no such team")?;
                 self.signed(ask, &none, None)
             }
-            What::Configure { .. } | What::Dissolve => self.signed(ask, &none, None),
+            What::Configure { recovery, .. } => {
+                self.signed(ask, &none, None)?;
+                unless(*recovery && !by.recoverable && !(self.third && is_founder(&ask.by)), "too late")
+            }
+            What::Dissolve => self.signed(ask, &none, None),
             What::AddAdmin { key, threshold } => {
                 unless(self.keys.contains_key(key) || !ask.signers.contains(key), "key")?;
                 unless(*threshold == 0 || *threshold > self.admins(&ask.by) + 1, "threshold")?;
@@ -195,10 +209,18 @@ impl Model {
             What::Rotate { old, new, until } => {
                 self.may_retire(ask, old, *until)?;
                 unless(self.keys.contains_key(new), "key")?;
+                let is_new = self.rotated_at.get(old).is_some_and(|since| ask.at < since + DAY);
+                unless(self.third && is_new, "too soon")?;
                 unless(ask.signers != BTreeSet::from([old.clone(), new.clone()]), "signers")
             }
             What::Revoke { key, until } => {
                 self.signed(ask, &none, None)?;
+                let known = self.keys.get(key).filter(|key| key.federation == ask.by);
+                if let Some(ends) =
+                    known.and_then(|key| key.until).filter(|ends| self.third && ask.at <= *ends)
+                {
+                    return unless(self.grace(*until, ask.at) >= ends, "no sooner");
+                }
                 self.may_retire(ask, key, *until)?;
                 match self.keys[key].team {
                     None => unless(self.admins(&ask.by) - 1 < by.threshold, "threshold"),
@@ -278,7 +300,8 @@ impl Model {
         }
     }
 
-    /// Whether exactly those signed who may, and enough different people of each group.
+    /// Checks that nobody signed without being allowed to, and that enough different people of each group
+    /// did.
     fn signed(&self, ask: &Ask, teams: &BTreeSet<usize>, newcomer: Option<&String>) -> Verdict {
         let mut persons: BTreeMap<Option<usize>, BTreeSet<&String>> = BTreeMap::new();
         let mut everyone = BTreeSet::new();
@@ -308,7 +331,8 @@ impl Model {
         unless((until < ask.at && !self.second) || until > ask.at + 365 * DAY, "grace")
     }
 
-    /// Who is stopped can only lose, under the second rules.
+    /// Checks the target of a change of trust. Under the second rules, trust in a stopped federation can only
+    /// be lowered.
     fn trustee(&self, ask: &Ask, target: &str, loses: impl Fn(&Trust) -> bool) -> Verdict {
         let trust = self.trust.get(&(ask.by.clone(), target.to_owned()));
         let loses = self.second && trust.is_some_and(loses);
@@ -359,7 +383,7 @@ impl Model {
                 unless(federation.status == Status::Dissolved || !federation.recoverable, "recover")?;
                 unless(self.keys.contains_key(key), "key")
             }
-            Do::Adopt => unless(self.second, "adopt"),
+            Do::Adopt(version) => unless(self.third || (self.second && *version == 2), "adopt"),
             Do::Suspend(name) => unless(find(name)?.status != Status::Active, "status"),
             Do::Reinstate(name) => unless(find(name)?.status != Status::Suspended, "status"),
             Do::Add(name) => {
@@ -374,7 +398,8 @@ impl Model {
         let by = ask.by.clone();
         match ask.what.clone() {
             What::Teams { team, active } => self.federation(&by).teams[team] = active,
-            What::Configure { least, witness } => {
+            What::Configure { least, witness, recovery } => {
+                self.federation(&by).recoverable |= recovery;
                 self.federation(&by).least = least;
                 self.federation(&by).witness = witness;
             }
@@ -383,17 +408,8 @@ impl Model {
                 self.federation(&by).threshold = threshold;
                 self.keys.insert(key.clone(), Key { federation: by, team: None, person: key, until: None });
             }
-            What::Rotate { old, new, until } => {
-                let until = self.grace(until, ask.at);
-                let key = self.keys.get_mut(&old).unwrap();
-                let successor = Key { until: None, ..key.clone() };
-                key.until = Some(until);
-                self.keys.insert(new, successor);
-            }
-            What::Revoke { key, until } => {
-                let until = self.grace(until, ask.at);
-                self.keys.get_mut(&key).unwrap().until = Some(until);
-            }
+            What::Rotate { old, new, until } => self.rotate(old, new, until),
+            What::Revoke { key, until } => self.revoke(&key, self.grace(until, ask.at)),
             What::Trust { target, relationship, witness, score } => {
                 let (established, last, good, bad) = (ask.at, None, 0, 0);
                 let (idle, counted) = (0, None);
@@ -466,6 +482,24 @@ impl Model {
         }
     }
 
+    fn rotate(&mut self, old: String, new: String, until: u64) {
+        let until = self.grace(until, self.time);
+        let key = self.keys.get_mut(&old).unwrap();
+        let successor = Key { until: None, ..key.clone() };
+        key.until = Some(until);
+        self.keys.insert(new.clone(), successor);
+        self.rotated_at.insert(new.clone(), self.time);
+        self.predecessors.insert(new, old);
+    }
+
+    fn revoke(&mut self, key: &str, until: u64) {
+        let known = &mut self.keys.get_mut(key).unwrap().until;
+        *known = Some(known.unwrap_or(until).min(until));
+        if let Some(earlier) = self.predecessors.get(key).filter(|_| self.third).cloned() {
+            self.revoke(&earlier, until);
+        }
+    }
+
     fn complete(&mut self, index: usize) {
         let proposal = &self.proposals[index];
         let approved = proposal.approvals.len() == proposal.affected.len();
@@ -473,8 +507,11 @@ impl Model {
             return;
         }
         let action = proposal.action.clone();
+        let mut approvers = proposal.affected.clone();
+        approvers.retain(|name| self.federations[name].status != Status::Dissolved);
+        let too_few = self.third && action != Do::Nothing && self.behind(&action, &approvers) < self.quorum();
         self.proposals[index].stand = Stand::Approved;
-        if self.possible(&action).is_err() {
+        if too_few || self.possible(&action).is_err() {
             self.proposals[index].void = true;
             return;
         }
@@ -486,52 +523,55 @@ impl Model {
             Do::Remove(name) => self.federation(&name).council = false,
             Do::Refuse(refuse) => self.refuse = refuse,
             Do::Recover(name, key) => {
-                let gone = self.time - 1;
+                let (gone, third) = (self.time - 1, self.third);
                 let admins =
                     self.keys.values_mut().filter(|key| key.federation == name && key.team.is_none());
-                admins.filter(|key| key.until.is_none()).for_each(|key| key.until = Some(gone));
+                let works = |key: &&mut Key| key.until.is_none_or(|until| third && until > gone);
+                admins.filter(works).for_each(|key| key.until = Some(gone));
                 self.federation(&name).threshold = 1;
                 let new = Key { federation: name, team: None, person: key.clone(), until: None };
                 self.keys.insert(key, new);
             }
-            Do::Adopt => {
+            Do::Adopt(version) => {
                 self.second = true;
-                // Everything began when the first federations registered.
+                self.third = version == 3;
+                // Founders become as old as the first registered federations.
                 let founders = self.federations.values_mut().filter(|federation| federation.created == 0);
                 founders.for_each(|founder| founder.created = crate::world::START);
             }
         }
     }
 
-    /// Until when a key works that is asked to work until then.
+    /// Returns the actual end of a requested grace period.
     fn grace(&self, until: u64, at: u64) -> u64 {
         if self.second && until <= at { at - 1 } else { until }
     }
 
-    /// Whether a proposal counts for collusion.
+    /// Returns true if a proposal counts for collusion.
     fn counts(&self, proposal: &Proposal) -> bool {
         let stands = matches!(proposal.stand, Stand::Pending | Stand::Approved);
         !self.second || (stands && proposal.action == Do::Nothing)
     }
 
-    /// Whether an approval of this proposal would count, under the second rules.
+    /// Returns true if an approval of this proposal would count, under the second rules.
     pub(crate) fn would_count(&self, approver: &str, proposal: &Proposal) -> bool {
         self.counts(proposal) && proposal.affected.len() == 2 && proposal.affected.contains(approver)
     }
 
-    /// Whether one of them did anything that concerned the other in the last 30 days.
+    /// Returns true if one federation did anything in the last 30 days that concerned the other.
     pub(crate) fn met(&self, a: &str, b: &str) -> bool {
         let (there, back, _) = self.counted_between(a, b, self.time);
         there + back + self.approvals_by(a, b, self.time) + self.approvals_by(b, a, self.time) > 0
     }
 
-    /// Mutual and all proposals of a pair in the last 30 days.
+    /// Returns the numbers of mutual proposals and of all proposals of a pair in the last 30 days.
     pub(crate) fn proposals_between(&self, a: &str, b: &str, at: u64) -> (u64, u64) {
         let (there, back, all) = self.counted_between(a, b, at);
         (if self.second { 2 * there.min(back) } else { there + back }, all)
     }
 
-    /// Proposals of the one that serve the other, the same the other way round, and all of both.
+    /// Returns the number of proposals of `a` that serve `b`, the number of those in the other direction, and
+    /// the number of all proposals of both.
     fn counted_between(&self, a: &str, b: &str, at: u64) -> (u64, u64, u64) {
         let recent = self.proposals.iter().filter(|proposal| proposal.created + 30 * DAY >= at);
         let (mut there, mut back, mut all) = (0, 0, 0);
@@ -550,13 +590,13 @@ impl Model {
         if self.second { mutual >= 3 && most } else { mutual >= 3 || most }
     }
 
-    /// Whether the pair does little but serve each other.
+    /// Returns true if the pair does little but serve each other.
     pub(crate) fn little_else(&self, a: &str, b: &str) -> bool {
         let (mutual, all) = self.proposals_between(a, b, self.time);
         all >= 2 && 100 * mutual >= 70 * all
     }
 
-    /// Approvals by `a` of proposals of `b` in the last 30 days.
+    /// Returns the number of `b`'s proposals of the last 30 days that `a` approved.
     pub(crate) fn approvals_by(&self, a: &str, b: &str, at: u64) -> u64 {
         let counts =
             |proposal: &&Proposal| self.counts(proposal) && (!self.second || proposal.affected.len() == 2);
@@ -586,13 +626,13 @@ impl Model {
     }
 }
 
-/// Whom an action is about.
+/// Returns the federation that an action is about.
 fn subject(action: &Do) -> Option<&String> {
     match action {
         Do::Suspend(name) | Do::Reinstate(name) | Do::Add(name) | Do::Remove(name) | Do::Recover(name, _) => {
             Some(name)
         }
-        Do::Nothing | Do::Refuse(_) | Do::Adopt => None,
+        Do::Nothing | Do::Refuse(_) | Do::Adopt(_) => None,
     }
 }
 

@@ -1,4 +1,4 @@
-//! Actions that the network obeys, and who must be behind them.
+//! Actions that the network carries out, and the approvals that they need.
 
 use jurat_crypto::{Digest, KeyName};
 use jurat_trust::{
@@ -31,7 +31,7 @@ fn a_quorum_of_the_council_must_be_affected_the_subject_not_counted() {
     let mut world = World::new();
     let quorum = |action, present| Rejection::CouncilQuorum { action, present, needed: 3 };
     let suspend = Action::Suspend(fed("b"));
-    // `e` and `f` are not on the council, `b` is the one it is about.
+    // `e` and `f` are not on the council, and `b` is the action's subject.
     for affected in [&["c"][..], &["c", "b"], &["c", "e", "f"], &["c", "c"]] {
         assert_eq!(refused(&mut world, affected, &suspend), quorum("federation.suspend", 2));
     }
@@ -39,7 +39,7 @@ fn a_quorum_of_the_council_must_be_affected_the_subject_not_counted() {
     assert_eq!(refused(&mut world, &["c"], &add("e")), quorum("council.add", 2));
     let policy = Action::SetPolicy(PolicyChange::new([(Parameter::REFUSE, 0)]).unwrap());
     assert_eq!(refused(&mut world, &[], &policy), quorum("policy.set", 1));
-    // Recorded only: nobody else need agree.
+    // A proposal that is only recorded needs nobody else's approval.
     world.propose("a", &[]).unwrap();
 }
 
@@ -90,7 +90,7 @@ fn the_council_grows_and_shrinks_but_not_below_four() {
         Rejection::Action(ActionError::LinkTaken(KeyBytes::from(&link)))
     );
     world.pass_days(40);
-    // Five members need four.
+    // A council of five needs the approval of four.
     assert!(matches!(
         refused(&mut world, &["b", "c"], &remove),
         Rejection::CouncilQuorum { present: 3, needed: 4, .. }
@@ -171,7 +171,7 @@ fn an_accusation_takes_evidence_that_was_verified_against_a_known_member() {
     let stranger = public("nobody");
     let operation = world.ready("e", accuse.clone()).accusing(&stranger);
     assert_eq!(world.apply(&operation), Err(Rejection::UnknownMember(KeyBytes::from(&stranger))));
-    // Who has no right to speak for a federation can't accuse in its name.
+    // An accusation needs the signatures of the federation in whose name it is made.
     let unsigned = world.run_signed("e", accuse.clone(), &[]);
     assert!(matches!(unsigned, Err(Rejection::TooFewSignatures { .. })), "{unsigned:?}");
 

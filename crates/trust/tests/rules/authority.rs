@@ -1,4 +1,4 @@
-//! Nothing is taken on the caller's word.
+//! Every operation needs the right signatures.
 
 use jurat_crypto::{Digest, NetworkId};
 use jurat_trust::{
@@ -50,7 +50,8 @@ fn every_operation_needs_its_signatures() {
                 "{act:?} with {stray}: {refused}"
             );
         }
-        // With all of them it passes, so it was the signatures.
+        // With exactly the required signatures the operation passes, so they were the reason for each
+        // refusal.
         let operation = signed(world.operation(name, act), &needed);
         assert_eq!(world.registry.check(&operation, world.now), Ok(()));
     }
@@ -96,7 +97,7 @@ fn thresholds_count_different_keys() {
             present: 1
         })
     );
-    // The same key again is the same signature; two spellings of it can't be encoded.
+    // A repeated signature of the same key counts once. Duplicates can't be encoded.
     let error = world.run_signed("a", trust("b", 5_000), &["a/admin", "a/admin"]).unwrap_err();
     assert!(matches!(error, Rejection::TooFewSignatures { present: 1, .. }));
     world.run_signed("a", trust("b", 5_000), &["a/admin", "a/second"]).unwrap();
@@ -119,7 +120,8 @@ fn a_signer_listed_twice_does_not_decode() {
 fn one_key_can_not_be_two_people() {
     let mut world = World::new();
     let in_use = |label: &str| Err(Rejection::KeyInUse(KeyBytes::from(&public(label))));
-    // Not admin of two federations, not in two teams, not admin and team.
+    // A key can't be an admin key of two federations, belong to two teams, or be both an admin key and a
+    // team's key.
     for (name, label) in [("b", "a/admin"), ("a", "a/team-1"), ("a", "a/admin")] {
         let act = Act::ChangeKeys { group: KeyGroup::Admin, add: vec![public(label)], threshold: 1 };
         let admin = admin_key(name);

@@ -1,10 +1,10 @@
-//! Collusion: counted over 30 days, by exact ids.
+//! Detection of collusion, which covers 30 days and compares ids exactly.
 
 use jurat_trust::{Act, Action, Event, Health, Parameter, PolicyChange, ProposalId, Rejection, Risk};
 
 use crate::world::{World, fed, registration, score};
 
-/// Without the proposal check, so that histories can be built freely.
+/// Creates a world that does not refuse reciprocal proposals, so that any history can be built.
 fn lenient() -> World {
     let mut world = World::new();
     let change = PolicyChange::new([(Parameter::REFUSE, 0)]).unwrap();
@@ -13,7 +13,7 @@ fn lenient() -> World {
     world
 }
 
-/// So many proposals of the first that the second approves.
+/// Makes `count` proposals of one federation and lets another approve them.
 fn approvals(world: &mut World, proposer: &str, approver: &str, count: usize) {
     for _ in 0..count {
         let id = world.propose(proposer, &[approver]).unwrap();
@@ -35,7 +35,7 @@ fn three_mutual_proposals_in_30_days_are_enough() {
     assert_eq!(world.propose("e", &["a", "f"]), Err(refused.clone()));
     assert!(world.propose("f", &["e"]).is_err(), "from either side");
     world.propose("e", &["a"]).unwrap();
-    // To the last millisecond of the window.
+    // Proposals count up to the last millisecond of the window.
     world.pass_days(30);
     assert!(world.propose("e", &["f"]).is_err());
     world.now.0 += 1;
@@ -48,7 +48,7 @@ fn a_mutual_share_of_70_percent_from_two_proposals_on() {
     world.propose("e", &["f"]).unwrap();
     world.propose("e", &["f"]).unwrap();
     assert!(matches!(world.propose("e", &["f"]), Err(Rejection::Reciprocity { mutual: 2, all: 2, .. })));
-    // 2 of 3 is below 70 %.
+    // A share of 2 in 3 is below 70 %.
     world.propose("e", &[]).unwrap();
     world.propose("e", &["f"]).unwrap();
 }
@@ -139,7 +139,7 @@ fn the_risk_of_an_approval() {
     let risk = |world: &World, name| world.registry.approval_risk(&fed(name), &pending).unwrap();
     assert_eq!(risk(&world, "e"), Risk::None);
     assert_eq!(risk(&world, "f"), Risk::LowNotEnoughHistory);
-    // 4 received, 0 given.
+    // `e` has given 4 approvals and received none.
     approvals(&mut world, "f", "e", 4);
     assert_eq!(risk(&world, "f"), Risk::LowNotEnoughHistory);
     approvals(&mut world, "f", "e", 1);

@@ -1,4 +1,4 @@
-//! Federations: who there is, and who may do something.
+//! Registration of federations, and the operations that their status allows.
 
 use jurat_crypto::Digest;
 use jurat_trust::{
@@ -16,7 +16,7 @@ fn an_id_is_taken_once_and_compared_exactly() {
     let mut world = World::new();
     let again = world.run("e", Act::Register(registration("e")));
     assert_eq!(again, Err(Rejection::FederationExists(fed("e"))));
-    // `fed:a` exists; `fed:ab` is somebody else.
+    // `fed:a` exists, but `fed:ab` is a different federation.
     assert_eq!(world.run("b", trust("ab", 5_000)), Err(Rejection::UnknownFederation(fed("ab"))));
     world.run("ab", Act::Register(registration("ab"))).unwrap();
     world.run("b", trust("ab", 5_000)).unwrap();
@@ -90,10 +90,10 @@ fn too_few_active_teams_is_not_operational() {
     assert_eq!(world.witness("e", id), Err(idle("e")));
     assert!(!world.registry.federation(&fed("e")).unwrap().operational);
     assert_eq!(world.registry.eligible_witnesses(&fed("a"), &[], None), Ok(vec![]));
-    // It can be trusted and looked up, and can trust and reject.
+    // It can still be trusted and looked up, and can trust others and reject proposals.
     world.run("c", trust("b", 5_000)).unwrap();
     world.run("b", trust("c", 5_000)).unwrap();
-    // Its own number is what counts.
+    // The federation's own minimum number of teams counts.
     let settings = Settings::new(Name::new("b").unwrap()).with_min_team_count(2).unwrap();
     world.run("b", Act::Configure(settings)).unwrap();
     world.approve("b", id).unwrap();

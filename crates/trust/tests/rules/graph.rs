@@ -1,4 +1,4 @@
-//! The picture shows what there is, and nothing in an id can break it.
+//! The graph of trust shows the current state, and no character in an id can break its output.
 
 use jurat_trust::{Act, FederationId, Operation, Relationship, Status};
 

@@ -1,4 +1,4 @@
-//! Keys: rotation, revocation with grace, thresholds.
+//! Rotation of keys, revocation with a grace period, and thresholds.
 
 use jurat_trust::{
     Act, DecodeError, Event, KeyBytes, KeyGroup, KeySet, KeyStanding, MAX_GRACE_DAYS, OrderedTime, Rejection,
@@ -26,7 +26,7 @@ fn a_rotation_is_signed_by_the_old_key_and_the_new_and_nobody_else() {
         world.run_signed("a", act.clone(), &["a/admin", "a/new", "b/admin"]),
         Err(Rejection::StraySigner(bytes("b/admin")))
     );
-    // Not of another federation's key, nor of nobody's.
+    // Keys of other federations and unregistered keys can't be rotated.
     for label in ["b/admin", "nobody"] {
         let act = rotate(label, "a/new", world.now);
         let unknown = Rejection::UnknownKey { federation: fed("a"), key: bytes(label) };
@@ -61,7 +61,7 @@ fn within_its_grace_an_old_key_works_and_says_so_and_after_it_no_more() {
     assert_eq!(world.registry.key_standing(&public("a/admin")), KeyStanding::Revoked(revocation));
     assert_eq!(world.registry.key_standing(&public("a/new")), KeyStanding::InUse);
     assert_eq!(world.registry.key_standing(&public("nobody")), KeyStanding::Unknown);
-    // It does not come back.
+    // A revoked key can't be registered again.
     let act = Act::ChangeKeys { group: KeyGroup::Admin, add: vec![public("a/admin")], threshold: 1 };
     assert_eq!(world.run_signed("a", act, &["a/admin", "a/new"]), Err(Rejection::KeyInUse(bytes("a/admin"))));
 }
@@ -125,7 +125,7 @@ fn a_group_keeps_enough_keys_for_its_threshold() {
     world.run_signed("a", act, &["a/2"]).unwrap();
     let act = revoke("a/2", world.now);
     assert_eq!(world.run_signed("a", act, &["a/2"]), Err(admin(0, 1)));
-    // A team's keys are the federation's to change.
+    // The federation's admins can change a team's keys.
     let act = Act::ChangeKeys { group, add: vec![public("a/team-1b")], threshold: 2 };
     world.run_signed("a", act, &["a/2", "a/team-1b"]).unwrap();
     let draft = world.draft(&["b"], "share.data", vec![]);

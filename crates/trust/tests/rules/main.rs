@@ -1,4 +1,5 @@
-//! Each rule of the registry with what breaks it: a typed rejection, and not a byte changed.
+//! Tests of each rule of the registry with operations that break it. Each gives a typed rejection and changes
+//! no byte of the state.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -7,6 +8,7 @@ mod world;
 
 mod actions;
 mod authority;
+mod certified;
 mod collusion;
 mod federations;
 mod graph;
@@ -18,6 +20,7 @@ mod reputation;
 mod second_rules;
 mod sequences;
 mod snapshots;
+mod third_rules;
 mod time;
 mod trust;
 mod witnesses;

@@ -1,11 +1,11 @@
-//! What an approved proposal did, shown to somebody who has only the registry's digest.
+//! Proofs of the actions of approved proposals, for a verifier who has only the registry's digest.
 
 use jurat_crypto::{Digest, NetworkId};
 use jurat_trust::{Action, ActionProof, ActionProofError, Event, Parameter, PolicyChange, ProposalId};
 
 use crate::world::{World, fed, network};
 
-/// A world in which several proposals were made, with the id of each that was carried out.
+/// Creates a world with several proposals, and returns the id and action of each that was carried out.
 fn world() -> (World, Vec<(ProposalId, Action)>) {
     let (mut world, mut done) = (World::new(), Vec::new());
     for value in 1..=5 {
@@ -64,7 +64,7 @@ fn nothing_is_proven_that_was_not_carried_out() {
     world.registry.settle();
     assert_eq!(world.registry.prove_action(&pending), None);
     assert_eq!(world.registry.prove_action(&ProposalId(Digest::of(b"unknown"))), None);
-    // The hashes are those of the last time that they were settled.
+    // A proof uses the hashes stored by the last `settle`.
     world.propose("b", &["c"]).unwrap();
     assert_eq!(world.registry.prove_action(&done[0].0), None);
     world.registry.settle();

@@ -1,4 +1,4 @@
-//! Proposals: approved exactly when everyone affected approved and a witness stands.
+//! Proposals are approved as soon as all affected federations approved and a witness testified.
 
 use jurat_trust::{
     Act, ActionError, ActionType, DecodeError, Description, Draft, Event, Name, Outcome, ProposalId,
@@ -25,7 +25,7 @@ fn the_proposer_is_affected_and_duplicates_collapse() {
 #[test]
 fn nothing_less_than_everyone_and_a_witness_approves() {
     let parts = ["a", "b", "c", "witness"];
-    // Every order of the four parts: approved after the last, whichever it is.
+    // In every order of the four parts, the proposal is approved after the last one.
     for order in 0..24 {
         let mut world = World::new();
         world.run("a", trust("e", 5_000)).unwrap();
@@ -136,12 +136,12 @@ fn an_approval_names_active_teams_and_carries_their_signatures() {
         world.run_signed("b", approve(vec![1, 3]), &["b/admin", "b/team-1"]),
         Err(Rejection::TooFewSignatures { .. })
     ));
-    // Another federation's team is no team of this one.
+    // Another federation's team can't approve for this one.
     assert!(world.run_signed("b", approve(vec![1]), &["b/admin", "a/team-1"]).is_err());
     world.run("b", approve(vec![1, 3, 4])).unwrap();
     let approval = &world.registry.proposal(&id).unwrap().approvals[0];
     assert_eq!(approval.teams, [team(1), team(3), team(4)]);
-    // None, or not in order, has no bytes.
+    // An empty or unordered list of teams can't be encoded.
     for teams in [vec![], vec![2, 1], vec![1, 1]] {
         assert!(SignedOperation::new(world.operation("a", approve(teams))).is_err());
     }

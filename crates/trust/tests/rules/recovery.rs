@@ -1,4 +1,4 @@
-//! Federations that lost their admin keys, or had them stolen.
+//! Recovery of federations that lost their admin keys, or had them stolen.
 
 use jurat_trust::{
     Act, Action, ActionError, KeyBytes, KeyGroup, KeySet, OrderedTime, Recovery, RegistryRules, Rejection,
@@ -7,7 +7,7 @@ use jurat_trust::{
 
 use crate::world::{World, admin_key, fed, public, registration, signed, team, team_key, trust};
 
-/// A world with `g`, which opted in, or did not.
+/// Creates a world with the federation `g`, which opted in to recovery or did not.
 fn world(opted_in: bool) -> World {
     let mut world = World::under(RegistryRules::Second);
     let mut registration = registration("g");
@@ -17,7 +17,7 @@ fn world(opted_in: bool) -> World {
     world
 }
 
-/// `a` proposes new admin keys for `g`, which sign, and the council approves.
+/// Lets `a` propose new admin keys for `g`, which sign too, and the council approve.
 fn recover(world: &mut World, keys: &[&str]) -> Result<(), Rejection> {
     let admin = KeySet::new(keys.iter().map(|key| public(key)), 1).unwrap();
     let action = Action::Recover(Recovery { federation: fed("g"), admin }.into());
@@ -59,7 +59,7 @@ fn nobody_else_gets_other_keys() {
     let settings = Settings::new(registration("g").settings.name);
     let late = Act::Configure(settings.clone().with_recovery(true));
     assert_eq!(world.run("g", late), Err(Rejection::RecoveryTooLate(fed("g"))));
-    // Whoever opted in can't be talked out of it by a thief.
+    // Whoever opted in stays opted in, even if a thief changes the settings.
     let mut world = self::world(true);
     world.run("g", Act::Configure(settings)).unwrap();
     recover(&mut world, &["g/new"]).unwrap();
@@ -76,8 +76,10 @@ fn new_keys_are_new_and_prove_themselves() {
     let missing = Rejection::MissingSignature(KeyBytes::from(&public("g/new")));
     let act = Act::Propose(draft.clone().with_witness(WitnessRule::BySettings));
     assert_eq!(world.run("a", act), Err(missing));
-    // Without the rule about a witness this type is recorded only, as in logs from before there was one.
+    // In a draft that doesn't set a rule for witnesses, this type is only recorded, as in older logs.
     let id = world.run_draft("a", draft).unwrap();
-    assert_eq!(world.registry.proposal_action(&id), None);
+    #[expect(deprecated, reason = "it has to work for as long as it is offered")]
+    let action = world.registry.proposal_action(&id);
+    assert_eq!(action, None);
     assert_eq!(world.registry.proposal(&id).unwrap().team, team(1));
 }

@@ -1,4 +1,4 @@
-//! Reputation: a weighted mean of what active and unsuspicious federations think.
+//! Reputation, the weighted mean of the scores given by active federations that are not flagged.
 
 use jurat_crypto::Digest;
 use jurat_trust::{Act, Rejection, Relationship};

@@ -1,4 +1,4 @@
-//! What differs under the second rules, each beside the first.
+//! Differences between the first and the second version of the rules.
 
 use jurat_trust::{
     Act, Action, Event, FederationId, KeyBytes, KeyGroup, KeyStanding, OrderedTime, Parameter, PolicyChange,
@@ -8,7 +8,7 @@ use jurat_trust::{
 use crate::world::{START, World, fed, public, registration, score, team, trust};
 
 fn worlds() -> [World; 2] {
-    RegistryRules::ALL.map(World::under)
+    [RegistryRules::First, RegistryRules::Second].map(World::under)
 }
 
 fn second() -> World {
@@ -21,7 +21,7 @@ fn policy(value: u32) -> Action {
     Action::SetPolicy(PolicyChange::new([(Parameter::SUCCESS_STEP, value)]).unwrap())
 }
 
-/// Ordinary months of a council, of which the first rules make a conspiracy.
+/// Ordinary months of a council, which the first rules mistake for a conspiracy.
 #[test]
 fn the_collusion_check_lets_a_council_work() {
     let withdrawn = |world: &mut World| {
@@ -64,7 +64,7 @@ fn a_pair_that_only_serves_each_other_is_found() {
     let refused = Rejection::Reciprocity { partner: fed("f"), mutual: 4, all: 4, share: score(10_000) };
     assert_eq!(world.propose("e", &["f"]), Err(refused));
     assert_eq!(world.registry.collusion_report().rings, [(fed("e"), fed("f"))]);
-    // They still take part in what concerns others, and that makes up for it.
+    // Proposals that concern others make up for it.
     world.propose("e", &["f", "a"]).unwrap();
     world.propose("e", &["a"]).unwrap();
     world.propose("e", &["f"]).unwrap();
@@ -92,7 +92,7 @@ fn a_key_is_revoked_at_once() {
     }
     assert!(matches!(first.run("a", revoke(OrderedTime(0))), Err(Rejection::GraceBeforeRevocation { .. })));
     second.run("a", revoke(OrderedTime(0))).unwrap();
-    // Even in the same batch.
+    // The revocation already applies to operations of the same batch.
     let stolen = second.run_signed("a", add("a/thief"), &["a/second", "a/thief"]);
     assert!(matches!(stolen, Err(Rejection::RevokedKey { .. })));
     assert!(matches!(second.registry.key_standing(&public("a/second")), KeyStanding::Revoked(_)));
@@ -234,7 +234,8 @@ fn trust_in_a_suspended_federation_can_fall_but_not_rise() {
     }
 }
 
-/// `e` trusts nobody but the accused, who so decides about its own suspension under the first rules.
+/// `a` trusts nobody but the accused, `d`, which therefore decides about its own suspension under the first
+/// rules.
 #[test]
 fn the_accused_is_never_the_only_possible_witness() {
     let [first, second] = worlds().map(|mut world| {
@@ -286,13 +287,13 @@ fn who_proposes_something_approves_it() {
     assert_eq!(approvals(&first, &id), []);
     let id = second.propose("e", &["f"]).unwrap();
     assert_eq!(approvals(&second, &id), [(fed("e"), vec![team(1)])]);
-    // Saying it again does no harm, and brings in another team.
+    // Approving again does no harm, and adds another team.
     second.run("e", Act::Approve { proposal: id, teams: vec![team(2)] }).unwrap();
     assert_eq!(approvals(&second, &id), [(fed("e"), vec![team(1), team(2)])]);
     second.approve("f", id).unwrap();
     assert!(matches!(second.approve("f", id), Err(Rejection::DecidedAlready { .. })));
 
-    // Where nobody else has a say, it is decided.
+    // A proposal that affects nobody else is decided at once.
     let mut settings = registration("e").settings;
     settings.requires_external_witness = false;
     second.run("e", Act::Configure(settings)).unwrap();
@@ -313,7 +314,7 @@ fn answers_are_as_of_now() {
     assert_eq!(page, []);
 }
 
-/// From the entry on that adopts them, and nothing before changes.
+/// The new rules apply from the entry that adopts them, and nothing before it changes.
 #[test]
 fn a_network_adopts_newer_rules() {
     let adopt = |world: &mut World| {
@@ -338,4 +339,26 @@ fn a_network_adopts_newer_rules() {
     let restored = Registry::restore(&world.registry.snapshot(), &world.registry.settle());
     assert_eq!(restored.unwrap(), world.registry);
     assert!(adopt(&mut world).is_err(), "once");
+}
+
+/// Members with different programs agree on a proposal for rules that only some of them know. Once it is approved,
+/// those that don't know the rules can tell.
+#[test]
+fn unknown_rules_are_recorded_and_told_of_once_adopted() {
+    let mut world = World::new();
+    world.run("a", trust("e", 5_000)).unwrap();
+    world.pass_days(100);
+    let draft = world.draft(&["b", "c"], "registry.rules", vec![u8::MAX]);
+    let id = world.run_draft("a", draft.with_witness(WitnessRule::BySettings)).unwrap();
+    world.witness("e", id).unwrap();
+    for name in ["a", "b", "c"] {
+        assert_eq!(world.registry.later_rules(), None);
+        world.approve(name, id).unwrap();
+    }
+    assert_eq!(world.registry.later_rules(), Some(u8::MAX));
+    let draft = world.draft(&["b", "c"], "registry.rules", vec![0]);
+    assert!(
+        world.run_draft("a", draft.with_witness(WitnessRule::BySettings)).is_err(),
+        "there is no version 0"
+    );
 }

@@ -1,4 +1,4 @@
-//! Sequences: nothing counts twice, and no domain blocks another.
+//! Sequence numbers: no operation counts twice, and no domain blocks another.
 
 use jurat_trust::{MAX_SEQUENCE_STEP, Operation, Rejection, SequenceDomain};
 

@@ -1,11 +1,11 @@
-//! Digest and snapshot: all of the state and nothing else, strictly.
+//! The digest and the snapshot cover the whole state and nothing else, and are decoded strictly.
 
 use jurat_crypto::Digest;
 use jurat_trust::{Act, DecodeError, KeyGroup, Registry, Rotation, SnapshotError};
 
 use crate::world::{World, fed, public, registration, team, trust};
 
-/// A world with one of everything.
+/// Creates a world with a record of each kind.
 fn full() -> World {
     let mut world = World::new();
     world.run("a", trust("e", 5_000)).unwrap();
@@ -73,7 +73,7 @@ fn a_snapshot_of_another_state_is_not_what_was_certified() {
 
 type Change = Box<dyn Fn(&mut World)>;
 
-/// One change of each kind of record, and what it does to the digest.
+/// Makes one change of each kind and checks that all resulting digests differ.
 #[test]
 fn the_digest_tells_every_part_of_the_state_apart() {
     let change =

@@ -1,4 +1,4 @@
-//! Time only goes forward, and passing it ends proposals.
+//! Ordered time only moves forward, and proposals end as it passes.
 
 use jurat_trust::{Event, MILLIS_PER_DAY, OrderedTime, ProposalStatus, Rejection};
 use proptest::prelude::*;
@@ -46,7 +46,7 @@ fn a_proposal_must_leave_time_to_decide() {
 }
 
 proptest! {
-    // Members advance with every batch, whoever replays a log only where it says so.
+    // Members advance time with every batch, but a replay of the log only at the entries that need it.
     #[test]
     fn many_small_steps_are_one_large_one(
         lives in proptest::collection::vec(1..20_u64, 1..6),
@@ -57,7 +57,7 @@ proptest! {
         for days in lives {
             let mut draft = world.draft(&["b"], "share.data", vec![]);
             draft.expires_at = world.now.plus_days(days);
-            // Those that reciprocity refuses are no proposals.
+            // Proposals that are refused for reciprocity are left out.
             let _ = world.run_draft("a", draft);
         }
         let mut stepwise = world.registry.clone();

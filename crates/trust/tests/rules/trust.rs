@@ -1,4 +1,4 @@
-//! Trust is earned: caps, steps, and what establishing it again does not do.
+//! Trust is earned: caps, steps, and the limits of establishing it again.
 
 use jurat_trust::{Act, Event, NextLevel, Rejection, Relationship};
 
@@ -40,11 +40,11 @@ fn only_established_trust_changes() {
     assert_eq!(world.registry.bootstrap_status(&fed("a"), &fed("b")), Err(none));
 }
 
-/// The tables of both caps, walked step by step.
+/// Walks through the tables of both caps step by step.
 #[test]
 fn scores_rise_with_age_and_successes_and_no_faster() {
     let mut world = World::new();
-    // `a` was there before time began: only successes cap it.
+    // `a` is older than any level requires, so only its successful interactions cap the score.
     world.run("e", trust("a", 5_000)).unwrap();
     for count in 1..=110 {
         let before = current(&world, "e", "a");
@@ -59,7 +59,7 @@ fn scores_rise_with_age_and_successes_and_no_faster() {
         };
         assert_eq!(current(&world, "e", "a"), (before + 500).min(cap), "after {count}");
     }
-    // `e` is new: with all the successes its age caps it.
+    // `e` is new, so its age caps the score despite all successful interactions.
     world.run("a", trust("e", 5_000)).unwrap();
     let mut age = 0;
     for (days, cap) in
@@ -84,7 +84,7 @@ fn failures_cost_more_than_successes_give_down_to_the_floor() {
     }
     world.run("e", interact("a", true)).unwrap();
     assert_eq!(current(&world, "e", "a"), 1_500);
-    // Who started below the floor is not lifted to it by a failure.
+    // A failed interaction does not lift a score that began below the floor.
     world.run("e", trust("b", 300)).unwrap();
     world.run("e", interact("b", false)).unwrap();
     assert_eq!(current(&world, "e", "b"), 300);

@@ -1,4 +1,4 @@
-//! Witnesses come from outside and are trusted by the proposer.
+//! Witnesses come from outside and need the proposer's trust.
 
 use jurat_crypto::Digest;
 use jurat_trust::{Act, ProposalStatus, Rejection, Relationship};

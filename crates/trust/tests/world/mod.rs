@@ -1,4 +1,4 @@
-//! A small world to try operations in: federations with one admin key and three teams of one key.
+//! A small world for trying out operations: federations with one admin key and three teams of one key.
 
 #![allow(dead_code, reason = "each suite uses a part")]
 
@@ -61,7 +61,7 @@ pub(crate) fn trust(target: &str, points: u16) -> Act {
     }
 }
 
-/// Signed by those keys, which were all checked.
+/// Signs an operation with these keys and treats the signatures as verified.
 pub(crate) fn signed(operation: Operation, keys: &[String]) -> CheckedOperation {
     let mut signed = SignedOperation::new(operation).unwrap();
     for label in keys {
@@ -78,12 +78,13 @@ pub(crate) struct World {
 }
 
 impl World {
-    /// Founded by four that are on the council, `a` to `d`, with teams; `e` and `f` came after.
+    /// Creates a world with the founders `a` to `d`, which are on the council and have teams, and the later
+    /// federations `e` and `f`.
     pub(crate) fn new() -> Self {
         Self::under(RegistryRules::First)
     }
 
-    /// The same under other rules.
+    /// Like [`new`](Self::new), but under the given rules.
     pub(crate) fn under(rules: RegistryRules) -> Self {
         let founders = ["a", "b", "c", "d"].map(|name| (fed(name), public(&admin_key(name))));
         let registry = Registry::founded_under(rules, network(), founders).unwrap();
@@ -112,7 +113,7 @@ impl World {
         Operation { federation: fed(name), sequence: self.next(name, act.domain()), act }
     }
 
-    /// Who has to sign in a world where nobody's keys changed.
+    /// Returns the signers that an operation needs in a world whose keys have not changed.
     pub(crate) fn signers(name: &str, act: &Act) -> Vec<String> {
         let mut keys = vec![admin_key(name)];
         let number = |team: &TeamId| team.as_str().trim_start_matches("team-").parse().unwrap();
@@ -139,7 +140,7 @@ impl World {
         self.apply(&operation)
     }
 
-    /// Applies; when it is refused, shows that nothing changed and that a check would have said so.
+    /// Applies an operation. If it is refused, checks that nothing changed and that `check` refuses it too.
     pub(crate) fn apply(&mut self, operation: &CheckedOperation) -> Result<Vec<Event>, Rejection> {
         let checked = self.registry.check(operation, self.now);
         let before = (self.registry.snapshot(), self.registry.digest());
@@ -150,7 +151,7 @@ impl World {
         result
     }
 
-    /// With these signatures instead of the ones it needs.
+    /// Runs an operation with these signatures instead of those that it needs.
     pub(crate) fn run_signed(
         &mut self,
         name: &str,
@@ -197,7 +198,7 @@ impl World {
         self.run(name, Act::Witness { proposal, team: team(1) })
     }
 
-    /// Proposed by `a`, approved by all of the council that are named, witnessed by `e`.
+    /// Passes an action: `a` proposes it, the named members of the council approve, and `e` witnesses.
     pub(crate) fn pass(&mut self, action: &Action, affected: &[&str]) -> Vec<Event> {
         self.try_to_pass(action, affected).unwrap()
     }

@@ -1,8 +1,31 @@
 // Asking the node.
 
+/** A node that says nothing for so many milliseconds is taken for one that doesn't answer. */
+const PATIENCE = 20000;
+
+/** The response to a GET, as text or whatever `read` makes of it. */
+export async function get(path, read) {
+  const given = new AbortController();
+  const timer = setTimeout(() => given.abort(), PATIENCE);
+  try {
+    return await read(await fetch(path, { signal: given.signal }));
+  } catch (error) {
+    throw given.signal.aborted ? new Error("the node doesn't answer") : error;
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
 /** An answer's JSON. An error has the node's own explanation. */
-export async function ask(path, options) {
-  const response = await fetch(path, options);
+export const ask = (path) => get(path, readJson);
+
+/** Sends JSON, and waits for the answer as long as the node takes. */
+export async function send(path, value) {
+  const headers = { "content-type": "application/json" };
+  return readJson(await fetch(path, { method: "POST", headers, body: JSON.stringify(value) }));
+}
+
+async function readJson(response) {
   const answer = await response.json().catch(() => ({}));
   if (!response.ok) throw new Error(answer.detail ?? `the node answers ${response.status}`);
   return answer;

@@ -1,11 +1,10 @@
 // Attesting a file: what becomes public is shown before anything is sent.
 
-import { digest } from "jurat";
 import { concat, utf8 } from "../../../js/src/bytes.js";
-import { byId, definitions, element, onChoice } from "../dom.js";
+import { byId, definitions, element, onChoice, readDigest } from "../dom.js";
 import { showVerdict } from "../explain.js";
 import { builtIn, check } from "../policies.js";
-import { ask } from "./api.js";
+import { send } from "./api.js";
 import { receiptLink } from "./entries.js";
 import { makeKey, readKey } from "./key.js";
 
@@ -15,10 +14,19 @@ const PAYLOAD_TYPE = "application/vnd.in-toto+json";
 let key = null;
 /** The file with its digest, once it is hashed. */
 let chosen = null;
+let reading = new AbortController();
+
+/** Changes what this browser keeps of the key, and returns it. Where it blocks cookies, it keeps nothing. */
+function kept(change = () => {}) {
+  try {
+    change(localStorage);
+    return localStorage.getItem(STORED);
+  } catch {
+    return null;
+  }
+}
 
 export function showAttesting() {
-  const stored = localStorage.getItem(STORED);
-  useKey(stored && readKey(stored));
   const guard = (action) => async (event) => {
     event.preventDefault();
     byId("attested-result").replaceChildren();
@@ -28,31 +36,58 @@ export function showAttesting() {
       byId("attested-result").replaceChildren(element("p", { className: "verdict unsure" }, error.message));
     }
   };
-  byId("make-key").addEventListener("click", guard(() => useKey(makeKey(byId("key-name").value.trim()))));
-  onChoice(byId("key-file"), guard(async () => useKey(readKey(await byId("key-file").files[0].text()))));
-  byId("forget-key").addEventListener("click", guard(() => useKey(null)));
+  // The focus goes on to what takes the place of the button that was pressed.
+  const change = (taken) => {
+    useKey(taken);
+    byId(taken ? "save-key" : "key-name").focus();
+  };
+  const make = () => change(makeKey(byId("key-name").value.trim()));
+  byId("make-key").addEventListener("click", guard(make));
+  onChoice(byId("key-file"), guard(async () => change(readKey(await byId("key-file").files[0].text()))));
+  byId("forget-key").addEventListener("click", guard(() => change(null)));
   onChoice(byId("attested"), guard(choose));
   byId("with-name").addEventListener("change", preview);
-  byId("attest-form").addEventListener("submit", guard(attest));
+  // The Enter key in the field for the name submits the form, too.
+  byId("attest-form").addEventListener("submit", guard(() => (key ? attest() : make())));
+  showKey();
+  const stored = kept();
+  if (stored) guard(() => useKey(readKey(stored)))(new Event("load"));
 }
 
 /** Takes a key, and keeps it in this browser until it is forgotten. */
 function useKey(taken) {
   key = taken;
-  if (key) localStorage.setItem(STORED, key.line);
-  else localStorage.removeItem(STORED);
+  // Else a reload would take the file once more.
+  byId("key-file").value = "";
+  const isKept = kept((storage) => (key ? storage.setItem(STORED, key.line) : storage.removeItem(STORED))) !== null;
+  showKey(isKept);
+}
+
+function showKey(isKept = false) {
   byId("no-key").hidden = key !== null;
   byId("has-key").hidden = key === null;
   byId("own-key").replaceChildren(
     key ? element("code", {}, key.vkey) : "You sign with a key of your own. This browser keeps it; save its file, too.",
+    key && !isKept ? " This browser doesn't keep the key: save its file before you leave this page." : "",
   );
   if (key) byId("save-key").href = URL.createObjectURL(new Blob([key.line]));
   preview();
 }
 
+/** Reads the chosen file. Nothing can be attested until it is read, least of all the file that was chosen before. */
 async function choose() {
+  reading.abort();
+  reading = new AbortController();
+  const { signal } = reading;
+  chosen = null;
+  preview();
   const [file] = byId("attested").files;
-  chosen = file ? { file, sha256: await digest(file) } : null;
+  try {
+    const sha256 = file && (await readDigest(file, byId("attested-busy"), signal));
+    if (file && !signal.aborted) chosen = { file, sha256 };
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  }
   preview();
 }
 
@@ -84,17 +119,18 @@ function envelope() {
 }
 
 async function attest() {
+  if (!chosen) throw new Error("Choose the file first.");
   const { file, sha256 } = chosen;
   byId("submit").disabled = true;
   try {
-    const headers = { "content-type": "application/json" };
-    const request = { method: "POST", headers, body: JSON.stringify(envelope()) };
-    const { receipt } = await ask("api/v1/attestations?wait=receipt", request);
+    const { receipt } = await send("api/v1/attestations?wait=receipt", envelope());
     const place = element("div");
     showVerdict(place, await check({ sha256 }, receipt, builtIn), file.name);
     const advice = element("p", {}, "Keep the receipt beside the file. Whoever gets both can check them without this node.");
     byId("attested-result").replaceChildren(place, receiptLink(receipt, file.name), advice);
   } finally {
     byId("submit").disabled = false;
+    // A button that is disabled loses the focus.
+    if (document.activeElement === document.body) byId("submit").focus();
   }
 }

@@ -5,13 +5,21 @@ import { ask } from "./api.js";
 
 const SHOWN = 20;
 
-/** Shows the last entries of a log of this size that are attestations. */
+/** Shows the last entries of a log of this size that are attestations. Those that are there stay, as somebody may read them. */
 export async function showEntries(size) {
   const after = size > SHOWN ? `&after=${size - SHOWN - 1}` : "";
-  const answer = await ask(`api/v1/attestations?limit=${SHOWN}${after}`).catch(() => null);
-  const entries = answer?.attestations ?? [];
-  byId("latest").replaceChildren(...entries.reverse().map(entry));
-  if (entries.length === 0) byId("latest").append(element("li", {}, "No attestations among the latest entries."));
+  const place = byId("latest");
+  const say = (text) => place.childElementCount === 0 && place.append(element("li", { className: "none" }, text));
+  const answer = await ask(`api/v1/attestations?limit=${SHOWN}${after}`).catch((error) => error);
+  if (answer instanceof Error) {
+    say(`The entries can't be shown: ${answer.message}`);
+    throw answer;
+  }
+  const added = answer.attestations.filter(({ index }) => !byId(`entry-${index}`));
+  place.querySelector(".none")?.remove();
+  place.prepend(...added.reverse().map((attestation) => Object.assign(entry(attestation), { id: `entry-${attestation.index}` })));
+  while (place.childElementCount > SHOWN) place.lastElementChild.remove();
+  say("No attestations among the latest entries.");
 }
 
 /** One attestation: who, what and when, with its receipt to save. */
@@ -22,7 +30,7 @@ export function entry(attestation) {
   );
   return element(
     "li",
-    { id: `entry-${index}` },
+    {},
     element("strong", {}, attestor.split("+")[0]),
     " \u2013 ",
     localTime(time),

@@ -1,22 +1,24 @@
 // Federations, who trusts whom, and what waits for whom.
 
-import { byId, element, localTime } from "../dom.js";
+import { byId, element, fill, localTime, printable } from "../dom.js";
 import { ask } from "./api.js";
 
 const MOST_DRAWN = 24;
 const MOST_PROPOSALS = 10;
 const SIZE = 640;
+const LONGEST_LABEL = 16;
 
 const percent = (points) => `${Math.round(points / 100)} %`;
 
 export async function showRegistry() {
   const graph = await ask("api/v1/trust/graph").catch((error) => error);
   if (graph instanceof Error) {
-    byId("trust").textContent = `This node can't show the registry: ${graph.message}`;
+    const text = `This node can't show the registry: ${graph.message}`;
+    fill(byId("trust"), text, () => [element("p", {}, text)]);
     return;
   }
-  const picture = graph.federations.length <= MOST_DRAWN && graph.trust.length > 0 ? [draw(graph)] : [];
-  byId("trust").replaceChildren(...picture, table(graph));
+  const isDrawn = graph.federations.length <= MOST_DRAWN && graph.trust.length > 0;
+  fill(byId("trust"), graph, () => (isDrawn ? [draw(graph), table(graph)] : [table(graph)]));
   await showProposals();
 }
 
@@ -43,6 +45,12 @@ function svg(name, attributes, ...children) {
   return made;
 }
 
+/** A name as far as the picture has room for it. */
+function label(name) {
+  const characters = [...printable(name)];
+  return characters.length > LONGEST_LABEL ? `${characters.slice(0, LONGEST_LABEL - 1).join("")}\u2026` : characters.join("");
+}
+
 /** The federations on a circle, with an arrow from each to those that it trusts. */
 function draw({ federations, trust }) {
   const [centre, radius] = [SIZE / 2, SIZE / 2 - 90];
@@ -62,8 +70,8 @@ function draw({ federations, trust }) {
   });
   const dots = federations.flatMap(({ id, name, on_council: onCouncil }) => {
     const [x, y] = places.get(id);
-    const label = svg("text", { x, y: y < centre ? y - 18 : y + 30, "text-anchor": "middle" }, name);
-    return [svg("circle", { cx: x, cy: y, r: 10, class: onCouncil ? "council" : "" }), label];
+    const text = svg("text", { x, y: y < centre ? y - 18 : y + 30, "text-anchor": "middle" }, label(name));
+    return [svg("circle", { cx: x, cy: y, r: 10, class: onCouncil ? "council" : "" }), text];
   });
   const tip = svg("marker", { id: "arrow", viewBox: "0 0 10 10", refX: 9, refY: 5, markerWidth: 12, markerHeight: 12, markerUnits: "userSpaceOnUse", orient: "auto" }, svg("path", { d: "M0 0 10 5 0 10z" }));
   const description = `Who trusts whom among ${federations.length} federations; the table below says the same`;

@@ -1,7 +1,6 @@
 // Who attested a file. The file is hashed here, and each receipt is checked here.
 
-import { digest } from "jurat";
-import { byId, element, onChoice, onDrop } from "../dom.js";
+import { byId, element, onChoice, onDrop, readDigest } from "../dom.js";
 import { showVerdict } from "../explain.js";
 import { builtIn, check } from "../policies.js";
 import { ask } from "./api.js";
@@ -27,22 +26,12 @@ async function search(file) {
   const { signal } = running;
   byId("found").replaceChildren();
   try {
-    const sha256 = await hashed(file, signal);
+    const sha256 = await readDigest(file, byId("busy"), signal);
     const { attestations } = await ask(`api/v1/attestations?subject=${sha256}`);
     const shown = await Promise.all(attestations.map((attestation, at) => found(file, sha256, attestation, at)));
     if (!signal.aborted) byId("found").replaceChildren(...(shown.length > 0 ? shown : [nobody(file, sha256)]));
   } catch (error) {
     if (!signal.aborted) byId("found").replaceChildren(element("p", { className: "verdict unsure" }, error.message));
-  }
-}
-
-async function hashed(file, signal) {
-  byId("busy").hidden = false;
-  const progress = (bytes) => (byId("progress").value = file.size === 0 ? 1 : bytes / file.size);
-  try {
-    return await digest(file, { signal, progress });
-  } finally {
-    if (!signal.aborted) byId("busy").hidden = true;
   }
 }
 
@@ -54,11 +43,12 @@ const nobody = (file, sha256) =>
     element("p", {}, "SHA-256: ", element("code", {}, sha256)),
   );
 
-/** The verdict on an attestation's receipt, or what the node says of one among too many. */
+/** The verdict on an attestation's receipt, or what the node says of one without a receipt or among too many. */
 async function found(file, sha256, attestation, at) {
-  if (at >= MOST_CHECKED) return element("ul", { className: "entries" }, entry(attestation));
+  const answer = at < MOST_CHECKED ? await ask(`api/v1/receipts/${attestation.leaf_hash}`).catch(() => null) : null;
+  if (!answer) return element("ul", { className: "entries" }, entry(attestation));
   const place = element("div");
-  const { receipt } = await ask(`api/v1/receipts/${attestation.leaf_hash}`);
+  const { receipt } = answer;
   showVerdict(place, await check({ sha256 }, receipt, builtIn), file.name);
   place.append(receiptLink(receipt, file.name));
   return place;

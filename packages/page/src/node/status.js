@@ -1,18 +1,18 @@
 // How the node and its council do.
 
-import { byId, element, localTime } from "../dom.js";
-import { ask } from "./api.js";
+import { byId, element, fill, localTime, printable } from "../dom.js";
+import { ask, get } from "./api.js";
 
 /** Shows the status and returns it; nothing if the node doesn't answer. */
 export async function showStatus() {
   const [status, note] = await Promise.all([
     ask("status").catch(() => null),
-    fetch("checkpoint").then((response) => (response.ok ? response.text() : ""), () => ""),
+    get("checkpoint", (response) => (response.ok ? response.text() : "")).catch(() => ""),
   ]);
   byId("lost").hidden = status !== null;
   if (!status) return null;
   document.title = `${status.name} \u2013 ${status.origin}`;
-  byId("log").textContent = status.origin;
+  byId("log").textContent = printable(status.origin);
   showAlarms(status.alarms);
   const [, , , time] = /^jurat\.batch (\d+) (\d+) (\d+)$/m.exec(note) ?? [];
   const facts = [
@@ -24,7 +24,7 @@ export async function showStatus() {
   byId("status").replaceChildren(
     ...facts.filter(([, value]) => value).map(([term, value]) => element("div", {}, element("dt", {}, term), element("dd", {}, value))),
   );
-  byId("members").replaceChildren(...status.members.map(member));
+  fill(byId("members"), status.members, (members) => members.map(member));
   return status;
 }
 
@@ -38,15 +38,7 @@ function member({ name, connected }) {
   return element("li", { className: connected ? "up" : "down" }, `${name} `, element("span", {}, connected ? "up" : "down"));
 }
 
-/** Writes alarms again only if they changed, so that a screen reader says each once. */
-function showAlarms(alarms) {
-  const place = byId("alarms");
-  if (place.childElementCount === alarms.length && alarms.every((alarm, at) => place.children[at].dataset.alarm === alarm)) return;
-  place.replaceChildren(
-    ...alarms.map((alarm) => {
-      const shown = element("p", { className: "verdict bad" }, element("strong", {}, "Alarm: "), alarm);
-      shown.dataset.alarm = alarm;
-      return shown;
-    }),
+const showAlarms = (alarms) =>
+  fill(byId("alarms"), alarms, () =>
+    alarms.map((alarm) => element("p", { className: "verdict bad" }, element("strong", {}, "Alarm: "), alarm)),
   );
-}

@@ -1,7 +1,7 @@
 // Bulletins of a topic, the newest first, and new ones as they come.
 
 import { digest } from "jurat";
-import { byId, element, localTime } from "../dom.js";
+import { byId, element, fill, localTime } from "../dom.js";
 import { ask } from "./api.js";
 
 const SHOWN = 100;
@@ -22,19 +22,16 @@ export function showTopics() {
   });
 }
 
-/** Lists the topics that have bulletins; if nothing has changed, a button that has the focus keeps it. */
+/** Lists the topics that have bulletins. */
 export async function listTopics() {
   const { topics } = await ask("api/v1/topics?limit=100").catch(() => ({ topics: [] }));
-  const place = byId("known-topics");
   const known = topics.map(({ topic, bulletins }) => [topic, `${names.get(topic) ?? `${topic.slice(0, 12)}\u2026`} (${bulletins})`]);
-  if (place.dataset.known === JSON.stringify(known)) return;
-  place.dataset.known = JSON.stringify(known);
   const button = ([topic, text]) => {
     const made = element("button", { type: "button", title: topic }, text);
     made.addEventListener("click", () => show(topic));
     return element("li", {}, made);
   };
-  place.replaceChildren(...known.map(button));
+  fill(byId("known-topics"), known, () => known.map(button));
 }
 
 function show(topic) {
@@ -49,14 +46,20 @@ async function read(topic) {
   const add = (bulletin) => {
     if (seen.has(bulletin.content_id)) return;
     seen.add(bulletin.content_id);
-    place.prepend(element("li", {}, localTime(bulletin.time), element("p", {}, text(bulletin.content))));
+    place.prepend(element("li", {}, localTime(bulletin.time), element("p", { textContent: text(bulletin.content) })));
     if (place.childElementCount > SHOWN) place.lastElementChild.remove();
   };
   place.replaceChildren();
-  stream = new EventSource(`api/v1/events?topic=${topic}`);
-  stream.addEventListener("bulletin", ({ data }) => add(JSON.parse(data)));
+  const own = new EventSource(`api/v1/events?topic=${topic}`);
+  stream = own;
+  // Those that come before the list are newer than what is in it.
+  let early = [];
+  own.addEventListener("bulletin", ({ data }) => (early ? early.push(JSON.parse(data)) : add(JSON.parse(data))));
   const { bulletins } = await ask(`api/v1/topics/${topic}?limit=${SHOWN}`);
-  bulletins.forEach(add);
+  // Somebody may have chosen another topic meanwhile.
+  if (stream !== own) return;
+  bulletins.concat(early).forEach(add);
+  early = null;
 }
 
 /** What a bulletin says, if it is text. */

@@ -63,15 +63,18 @@ class Policy:
         """Whether a quorum of the log's own members has signed a checkpoint's whole text.
 
         It counts whichever way most of them did: as the log or as cosigners, both with Ed25519. Only then do the extension
-        lines prove anything. One log key alone may be that of any member, so it takes a member's own name beside it,
-        `origin/member`, to say that the log has no others.
+        lines prove anything. One log key may be that of any member. So where the policy names a single member, the lines are
+        believed only if its cosignatures are all that the policy asks for.
         """
         is_member = re.compile(re.escape(origin) + "/[^/]+").fullmatch
         signed = sum(log.name == origin and log.type != ML_DSA_COSIGNER for log in logs)
-        cosigners = sum(witness.type == COSIGNER and bool(is_member(witness.name)) for witness in cosigned)
+        own = [witness for witness in cosigned if is_member(witness.name)]
+        cosigners = len({witness.name for witness in own if witness.type == COSIGNER})
         named = len({witness.name for witness in self.witnesses if is_member(witness.name)})
         members = max(self.log_members(origin), named)
-        return (members > 1 or named > 0) and max(cosigners, signed) >= council_quorum(members)
+        if members == 1:
+            return cosigners == 1 and self.missing(own) == 0
+        return max(cosigners, signed) >= council_quorum(members)
 
     def weakness(self) -> str | None:
         """Why a minority of a council could make a fork pass. Several keys of one origin are taken for its members."""

@@ -155,4 +155,4 @@ def _rfc3339(seconds: int) -> str:
 
 def _rfc3339_millis(millis: int) -> str:
     seconds, fraction = divmod(millis, 1000)
-    return f"{millis} ms" if seconds > LAST_DATE else f"{_rfc3339(seconds)[:-1]}.{fraction:03}Z"
+    return f"{millis} ms" if millis > LAST_DATE * 1000 else f"{_rfc3339(seconds)[:-1]}.{fraction:03}Z"

@@ -1,4 +1,5 @@
-//! What conspirators have overheard, and the certificates that it makes together with their own votes.
+//! Everything that conspirators have overheard, and the certificates that it gives together with their own
+//! votes.
 
 use std::collections::BTreeMap;
 
@@ -24,18 +25,18 @@ type Slot = BTreeMap<(View, BatchDigest), Ballots>;
 
 type Signers = BTreeMap<ReplicaId, Signature>;
 
-/// Everything that was ever said and may be of use.
+/// All overheard messages that may be of use.
 #[derive(Default)]
 pub(super) struct Archive {
     ballots: BTreeMap<(Epoch, Sequence), Slot>,
     batches: BTreeMap<BatchDigest, Batch>,
     checkpoints: BTreeMap<(Epoch, Sequence), BTreeMap<Checkpoint, Signers>>,
     calls: BTreeMap<(Epoch, View), BTreeMap<ReplicaId, Signed<ViewChange>>>,
-    /// Batches that honest members asked for, and have not been offered yet.
+    /// Batches that honest members have requested and were not offered yet.
     questions: Vec<(ReplicaId, Sequence, BatchDigest)>,
-    /// What honest members say that they believe in.
+    /// The digest of the council in each epoch, as honest members report it.
     pub(super) beliefs: BTreeMap<Epoch, Digest>,
-    /// Entries that waited when they were last looked at, by their names, in the order in which they came.
+    /// Names of the entries that were waiting at the last look, in the order of their arrival.
     waiting: Vec<Digest>,
 }
 
@@ -98,7 +99,7 @@ impl Archive {
         }
     }
 
-    /// What honest members asked for and conspirators know, each question once.
+    /// Returns the batches that honest members have requested and conspirators know, once for each request.
     pub(super) fn answers(&mut self) -> Vec<(ReplicaId, Sequence, Batch)> {
         let questions = std::mem::take(&mut self.questions).into_iter();
         questions
@@ -106,7 +107,7 @@ impl Archive {
             .collect()
     }
 
-    /// Entries that wait to be ordered at some honest member.
+    /// Returns the entries that are waiting to be ordered at some honest member.
     pub(super) fn waiting(&mut self, scene: &Scene<'_>) -> &[Digest] {
         let waits = |name: &Digest| {
             let request = RequestDigest(*name);
@@ -116,7 +117,7 @@ impl Archive {
         &self.waiting
     }
 
-    /// The batches proposed in a view, by sequence.
+    /// Returns the batches proposed in a view, by sequence.
     pub(super) fn proposals(&self, epoch: Epoch, view: View) -> Vec<(Sequence, BatchDigest)> {
         let slots = self.ballots.range((epoch, Sequence(0))..=(epoch, Sequence(u64::MAX)));
         slots
@@ -128,12 +129,12 @@ impl Archive {
             .collect()
     }
 
-    /// Calls for a view.
+    /// Returns the calls for a view.
     pub(super) fn calls(&self, epoch: Epoch, view: View) -> impl Iterator<Item = &Signed<ViewChange>> {
         self.calls.get(&(epoch, view)).into_iter().flat_map(BTreeMap::values)
     }
 
-    /// Certificates for the sequences between two, from views before `before`.
+    /// Returns certificates for the sequences between two, from views before `before`.
     pub(super) fn prepared(
         &self,
         scene: &Scene<'_>,
@@ -160,7 +161,7 @@ impl Archive {
         slots.filter_map(certificate).collect()
     }
 
-    /// The latest certificate of a checkpoint that fits a description.
+    /// Returns the latest certificate of a checkpoint for which `fits` is true.
     pub(super) fn stable(
         &self,
         scene: &Scene<'_>,
@@ -186,7 +187,7 @@ impl Archive {
 }
 
 impl Ballots {
-    /// The certificate that these votes make, with those that conspirators add.
+    /// Returns the certificate that these votes give, with those that conspirators add.
     fn certificate(
         &self,
         scene: &Scene<'_>,

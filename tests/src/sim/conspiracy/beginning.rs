@@ -1,4 +1,4 @@
-//! Views that conspirators lead, begun with calls of their choice.
+//! Views that conspirators lead and begin with calls of their choice.
 
 use std::collections::BTreeMap;
 
@@ -14,9 +14,9 @@ use crate::sim::dice::Dice;
 /// Begins a view once a quorum of calls can be made, with their own calls among them.
 #[derive(Clone, Debug)]
 pub(in crate::sim) struct Beginning {
-    /// Which certificates their own calls show.
+    /// The certificates in their own calls.
     pub(in crate::sim) prepared: Shown,
-    /// How long they wait, in milliseconds, for the end of the epoch to be provable, to show that too.
+    /// Time that they wait until the end of the epoch can be proved, to show that, too, in milliseconds.
     pub(in crate::sim) wait: u64,
     pub(in crate::sim) audience: Audience,
 }
@@ -29,9 +29,21 @@ impl Beginning {
         archive: &Archive,
         dice: &mut Dice,
     ) -> Vec<Whisper> {
-        let council = scene.council();
+        // The conspirators' nodes may be alone in the last epoch.
+        let councils = scene.history.chain().councils().rev().take(2);
+        councils.flat_map(|council| self.begin(memory, scene, archive, dice, council)).collect()
+    }
+
+    fn begin(
+        &self,
+        memory: &mut Memory,
+        scene: &Scene<'_>,
+        archive: &Archive,
+        dice: &mut Dice,
+        council: &Council,
+    ) -> Vec<Whisper> {
         let epoch = council.epoch();
-        let Some((view, true)) = scene.view() else { return Vec::new() };
+        let Some((view, true)) = scene.view_in(council) else { return Vec::new() };
         let primary = council.primary(view);
         let leader = scene.conspirators().find(|node| node.member == primary);
         let Some(leader) = leader.filter(|_| !memory.has_done((epoch, view))) else { return Vec::new() };
@@ -74,7 +86,7 @@ impl Beginning {
     }
 }
 
-/// What a view must propose that begins with these calls (section 4.4 of the TOCS paper).
+/// Returns the proposals that a view must make if it begins with these calls (section 4.4 of the TOCS paper).
 fn proposals(council: &Council, calls: &[Signed<ViewChange>]) -> BTreeMap<Sequence, BatchDigest> {
     let low = calls.iter().map(|call| call.statement.low(council)).max().unwrap_or_default();
     let mut best: BTreeMap<Sequence, (View, BatchDigest)> = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! Proposals that show progress where there is next to none.
+//! Proposals that show progress although there is next to none.
 
 use jurat::core::Frame;
 use jurat_pbft::{Batch, BatchTime, Message, Phase, RequestDigest, Vote};
@@ -6,24 +6,24 @@ use jurat_pbft::{Batch, BatchTime, Message, Phase, RequestDigest, Vote};
 use super::{Memory, Scene, Whisper, archive::Archive};
 use crate::sim::dice::Dice;
 
-/// What a busy primary proposes.
+/// The proposals of a busy primary.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::sim) enum Work {
     /// A request that was executed before.
     Done,
-    /// The request that waits longest, and no other.
+    /// Only the request that has been waiting longest.
     Oldest,
-    /// The request that came last, and no other.
+    /// Only the request that came last.
     Youngest,
 }
 
-/// As primary, proposes next to nothing, just often enough.
+/// As primary, proposes next to nothing, but just often enough.
 #[derive(Clone, Debug)]
 pub(in crate::sim) struct Busywork {
     pub(in crate::sim) work: Work,
-    /// From when on, in milliseconds from the start.
+    /// Time from which it does so, in milliseconds from the start.
     pub(in crate::sim) since: u64,
-    /// Thousandths of the view change timeout that lie between two proposals.
+    /// Time between two proposals, in thousandths of the view-change timeout.
     pub(in crate::sim) beat: u64,
 }
 

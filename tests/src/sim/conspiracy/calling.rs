@@ -1,25 +1,25 @@
-//! Calls for views, ahead of everybody, with certificates that nobody else has or that are old.
+//! Early calls for views, with certificates that are old or that nobody else has.
 
 use jurat::core::Frame;
 use jurat_pbft::{CheckpointCertificate, Message, Sequence, View, ViewChange};
 
 use super::{Memory, Scene, Whisper, archive::Archive};
 
-/// Which certificate of a batch is shown for a slot that has several.
+/// The choice among several certificates of a batch for one slot.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::sim) enum Shown {
     Nothing,
-    /// That of the highest view, as the rules want it.
+    /// The certificate of the highest view, as the rules require.
     Latest,
-    /// That of the lowest view.
+    /// The certificate of the lowest view.
     Oldest,
 }
 
-/// Calls for the next view as soon as there is something to show, or as somebody else calls.
+/// Calls for the next view as soon as there is something to show, or when somebody else calls.
 #[derive(Clone, Debug)]
 pub(in crate::sim) struct Calling {
     pub(in crate::sim) prepared: Shown,
-    /// Whether the last stable checkpoint is shown, or none.
+    /// True if the last stable checkpoint is shown, false if none is.
     pub(in crate::sim) stable: bool,
 }
 
@@ -41,8 +41,8 @@ impl Calling {
             let low = stable.as_ref().map_or(council.base(), CheckpointCertificate::sequence);
             let slots = (low, Sequence(low.0 + window));
             let prepared = archive.prepared(scene, council, slots, view, self.prepared);
-            // As soon as there is something to show that others have not executed. With nothing to show there
-            // is no hurry.
+            // Call as soon as there is something to show that others have not executed. Without that there is
+            // no hurry.
             let has_news = prepared.last().is_some_and(|last| last.sequence > executed);
             let has_nothing_to_wait_for = changing && self.prepared == Shown::Nothing;
             if !has_news && !has_nothing_to_wait_for {

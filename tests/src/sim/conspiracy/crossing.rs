@@ -1,7 +1,7 @@
-//! Certificates that end an epoch, carried into the next.
+//! Certificates that end an epoch, carried into the next one.
 //!
-//! Conspirators keep their Checkpoints back, so that they alone can prove the end of the epoch, and choose
-//! how each honest member learns of it.
+//! Conspirators withhold their Checkpoints. So only they can prove the end of the epoch, and they choose how
+//! each honest member learns of it.
 
 use jurat::core::Frame;
 use jurat_pbft::{Council, Message, Sequence, View, ViewChange};
@@ -9,14 +9,14 @@ use jurat_pbft::{Council, Message, Sequence, View, ViewChange};
 use super::{Memory, Scene, Shown, Whisper, archive::Archive};
 use crate::sim::dice::Dice;
 
-/// Ends epochs by calls for a view that show the end.
+/// Ends epochs with calls for a view that prove the end.
 #[derive(Clone, Debug)]
 pub(in crate::sim) struct Crossing {
-    /// Members in a thousand that get such a call. The others get the Checkpoint that they lack.
+    /// Share of the members that get such a call, in thousandths. The others get the Checkpoint that they lack.
     pub(in crate::sim) share: u64,
-    /// For the view after so many.
+    /// Number of views by which the call is ahead.
     pub(in crate::sim) ahead: u64,
-    /// Which certificates of batches after the epoch's last are shown.
+    /// The certificates that are shown for batches after the epoch's last.
     pub(in crate::sim) prepared: Shown,
 }
 

@@ -1,4 +1,4 @@
-//! Small messages without end.
+//! Floods of small messages.
 
 use jurat::core::{
     CouncilChange, EntryBytes, Frame, HttpUrl, MemberName, MembershipChange, Newcomer, PeerAddress,
@@ -9,28 +9,28 @@ use jurat_pbft::{
 
 use super::{Memory, Node, Scene, Shown, Whisper, archive::Archive};
 
-/// What a flood consists of.
+/// The content of a flood.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::sim) enum Stuff {
-    /// Statuses of this epoch and the one before in turns.
+    /// Statuses of this epoch and the previous one, in turns.
     Statuses,
-    /// Calls for ever higher views, with old certificates of all that can be shown.
+    /// Calls for ever higher views, with old certificates for everything that can be shown.
     Calls,
     /// Changes of the council that no member signed.
     Changes,
 }
 
-/// Sends much of the same to all honest members, also after leaving the council.
+/// Sends many similar messages to all honest members, even after leaving the council.
 #[derive(Clone, Debug)]
 pub(in crate::sim) struct Flood {
     pub(in crate::sim) stuff: Stuff,
-    /// Milliseconds between two waves.
+    /// Time between two waves, in milliseconds.
     pub(in crate::sim) every: u64,
-    /// Messages in a wave.
+    /// Number of messages in a wave.
     pub(in crate::sim) count: u64,
-    /// When it begins, in milliseconds from the start.
+    /// Beginning of the flood, in milliseconds from the start.
     pub(in crate::sim) from: u64,
-    /// When it ends.
+    /// End of the flood, in milliseconds from the start.
     pub(in crate::sim) until: u64,
 }
 

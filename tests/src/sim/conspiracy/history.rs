@@ -1,4 +1,4 @@
-//! Another account of how the conspirators became members.
+//! False histories of how the conspirators became members.
 
 use jurat::core::{
     CouncilChange, CouncilHistory, EpochStep, HttpUrl, MemberName, MembershipChange, Newcomer, PeerAddress,
@@ -11,12 +11,13 @@ use super::{Memory, Scene};
 /// Shows a history of the council in which a conspirator joined under another name.
 #[derive(Clone, Debug)]
 pub(in crate::sim) struct Rewriting {
-    /// Whose name it takes, or one that nobody has.
+    /// The name that it takes: that of another member, or an unused one.
     pub(in crate::sim) name: &'static str,
 }
 
 impl Rewriting {
-    /// The history that conspirators show to whoever asks, if it passes for one. Made once in an epoch.
+    /// Returns the history that conspirators show to others, if it passes the checks. It is made once in an
+    /// epoch.
     pub(super) fn account(&self, memory: &mut Memory, scene: &Scene<'_>) -> Option<CouncilHistory> {
         if !memory.is_first(scene.history.epoch()) {
             return None;
@@ -29,7 +30,7 @@ impl Rewriting {
         Some(history)
     }
 
-    /// The step in which a conspirator joined, as it tells it.
+    /// Returns the step in which a conspirator joined, in its own version.
     fn rewritten(&self, scene: &Scene<'_>, step: &EpochStep) -> Option<EpochStep> {
         let joined = step.change.change().joins()?;
         let seat = scene.history.seats().find(|seat| seat.member.name == joined.name)?;
@@ -50,7 +51,7 @@ impl Rewriting {
             None => MembershipChange::Add(newcomer),
         };
         let change = CouncilChange::new(epoch, change);
-        // Whether a proposal was approved is not to be seen from the history alone.
+        // The history alone does not show whether a proposal was approved.
         let change = change.by_proposal(ProposalId(Digest::of(b"no such proposal")));
         Some(EpochStep { change, ..step.clone() })
     }

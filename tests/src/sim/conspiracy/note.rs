@@ -1,4 +1,4 @@
-//! Certified checkpoints with lines that nobody asked for.
+//! Certified checkpoints with superfluous lines.
 
 use jurat::core::{Frame, Ledger as _};
 use jurat_crypto::{KeyName, KeyUse, SignatureType, Vkey};
@@ -6,11 +6,11 @@ use jurat_log::NoteSignature;
 
 use super::{Memory, Scene, Whisper};
 
-/// Sends each certified checkpoint with lines of strangers to members that do not have it yet.
+/// Adds lines of strangers to each certified checkpoint, and sends it to members that do not have it yet.
 #[derive(Clone, Debug)]
 pub(in crate::sim) struct Scribbling {
     pub(in crate::sim) lines: u64,
-    /// Bytes of each line's signature.
+    /// Size of each line's signature, in bytes.
     pub(in crate::sim) bytes: usize,
 }
 

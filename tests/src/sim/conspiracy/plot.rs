@@ -1,4 +1,4 @@
-//! The habits of which a conspiracy is made.
+//! The habits that make up a conspiracy.
 
 use std::{
     collections::BTreeSet,
@@ -17,47 +17,47 @@ use crate::sim::dice::Dice;
 /// A habit of all conspirators, with its parameters.
 #[derive(Clone, Debug)]
 pub(in crate::sim) enum Plot {
-    /// Who hears when of what their nodes say.
+    /// Chooses the recipients and times of their nodes' messages.
     Tell(Telling),
     /// Calls for views.
     Call(Calling),
-    /// Certificates that end an epoch, shown where they should not be.
+    /// Shows certificates that end an epoch where they should not be shown.
     Cross(Crossing),
-    /// The beginning of views that they lead.
+    /// Begins the views that they lead.
     Begin(Beginning),
-    /// Votes for whatever others propose.
+    /// Votes for any proposal of others.
     Vote(Voting),
-    /// Proposals that keep a primary in its place.
+    /// Makes proposals that keep a primary in its place.
     Keep(Busywork),
-    /// Much of the same.
+    /// Sends many similar messages.
     Flood(Flood),
-    /// Lines added to checkpoints.
+    /// Adds lines to checkpoints.
     Scribble(Scribbling),
-    /// Another account of how they joined.
+    /// Tells another history of how they joined.
     Rewrite(Rewriting),
 }
 
-/// A frame that a conspirator sends of its own accord.
+/// A frame that a conspirator sends on its own initiative.
 pub(in crate::sim) struct Whisper {
     /// The process that sends it.
     pub(super) from: usize,
     pub(super) to: ReplicaId,
-    /// In how many milliseconds.
+    /// Delay in milliseconds.
     pub(super) after: u64,
     pub(super) frame: Frame,
 }
 
-/// What was done already.
+/// The memory of earlier actions.
 #[derive(Default)]
 pub(in crate::sim) struct Memory {
     done: BTreeSet<u64>,
-    /// When to act again.
+    /// Time of the next action.
     pub(super) next: u64,
-    /// How often it acted.
+    /// Number of actions.
     pub(super) count: u64,
 }
 
-/// A number that stands for a value.
+/// Returns a number that identifies a value.
 pub(super) fn fingerprint(value: impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
     value.hash(&mut hasher);
@@ -65,17 +65,17 @@ pub(super) fn fingerprint(value: impl Hash) -> u64 {
 }
 
 impl Memory {
-    /// Whether this occasion comes for the first time.
+    /// Returns true if this occasion comes for the first time, and remembers it.
     pub(super) fn is_first(&mut self, occasion: impl Hash) -> bool {
         self.done.insert(fingerprint(occasion))
     }
 
-    /// Whether this occasion came before.
+    /// Returns true if this occasion came before.
     pub(super) fn has_done(&self, occasion: impl Hash) -> bool {
         self.done.contains(&fingerprint(occasion))
     }
 
-    /// Whether so many milliseconds went by since this last said yes.
+    /// Returns true if `every` milliseconds have passed since it last returned true.
     pub(super) fn is_due(&mut self, now: u64, every: u64) -> bool {
         let due = now >= self.next;
         if due {

@@ -1,4 +1,4 @@
-//! What conspirators see when they decide what to do: everything.
+//! The conspirators' view of the council, which includes everything.
 
 use jurat::core::{Core, CouncilHistory};
 use jurat_crypto::Digest;
@@ -11,16 +11,16 @@ use crate::sim::{
     world::World,
 };
 
-/// How far ahead conspirators look for the end of somebody's patience, in milliseconds.
+/// Maximum time for which conspirators predict the end of a member's patience, in milliseconds.
 const HORIZON: u64 = 20_000;
 
-/// A node that runs.
+/// A running node.
 pub(in crate::sim) struct Node<'a> {
     /// The number of its process.
     pub(in crate::sim) process: usize,
     pub(in crate::sim) member: ReplicaId,
     pub(in crate::sim) core: &'a Core<Tampered>,
-    /// Its clocks now.
+    /// The current time on its clocks.
     clocks: Now,
 }
 
@@ -29,7 +29,7 @@ impl Node<'_> {
         self.core.replica()
     }
 
-    /// In how many milliseconds it will call for another view if it hears nothing until then.
+    /// Returns the number of milliseconds until it calls for another view if it receives nothing.
     fn patience(&self) -> Option<u64> {
         let mut replica = self.replica().clone();
         let (calls, _) = replica.view_changes();
@@ -56,7 +56,7 @@ impl Node<'_> {
 pub(in crate::sim) struct Scene<'a> {
     pub(in crate::sim) setting: &'a Setting,
     pub(in crate::sim) now: u64,
-    /// As far as the first honest member knows it.
+    /// The history of the council, as known to the first honest member.
     pub(in crate::sim) history: &'a CouncilHistory,
     /// The names of all entries that were executed.
     pub(in crate::sim) executed: &'a [Digest],
@@ -84,22 +84,22 @@ impl<'a> Scene<'a> {
         self.history.council()
     }
 
-    /// The calendar of whoever has the right time.
+    /// The correct calendar time.
     pub(in crate::sim) const fn wall(&self) -> u64 {
         EPOCH + self.now
     }
 
-    /// The conspirators that run, also those who left or have yet to join.
+    /// The running conspirators, including those that have left or have yet to join.
     pub(in crate::sim) fn conspirators(&self) -> impl Iterator<Item = &Node<'a>> {
         self.nodes.iter().filter(|node| !self.setting.is_honest(node.member))
     }
 
-    /// The honest members of a council that run.
+    /// The running honest members of a council.
     pub(in crate::sim) fn honest(&self, council: &Council) -> impl Iterator<Item = &Node<'a>> {
         self.nodes.iter().filter(|node| self.setting.is_honest(node.member) && council.contains(node.member))
     }
 
-    /// The conspirators among a council's members, whether they run or not.
+    /// The conspirators among a council's members, whether they are running or not.
     pub(in crate::sim) fn accomplices(&self, council: &Council) -> impl Iterator<Item = ReplicaId> {
         council.members().filter(|member| !self.setting.is_honest(*member))
     }
@@ -116,20 +116,31 @@ impl<'a> Scene<'a> {
 
     /// The honest members that take part in the last epoch.
     pub(in crate::sim) fn arrived(&self) -> impl Iterator<Item = &Node<'a>> {
-        let epoch = self.council().epoch();
-        self.honest(self.council()).filter(move |node| {
+        self.taking_part(self.council())
+    }
+
+    fn taking_part(&self, council: &Council) -> impl Iterator<Item = &Node<'a>> {
+        let epoch = council.epoch();
+        self.honest(council).filter(move |node| {
             let replica = node.replica();
             replica.council().epoch() == epoch && !replica.is_following() && !replica.is_retired()
         })
     }
 
-    /// The highest view of an honest member in the last epoch, and whether it waits for that to begin.
+    /// Returns the highest view of an honest member in the last epoch, and true if the member is waiting for it
+    /// to begin.
     pub(in crate::sim) fn view(&self) -> Option<(View, bool)> {
-        let views = self.arrived().map(|node| (node.replica().view(), node.replica().is_changing_view()));
+        self.view_in(self.council())
+    }
+
+    /// Like [`view`](Self::view), for the honest members that are in this council's epoch.
+    pub(in crate::sim) fn view_in(&self, council: &Council) -> Option<(View, bool)> {
+        let views =
+            self.taking_part(council).map(|node| (node.replica().view(), node.replica().is_changing_view()));
         views.max_by_key(|(view, changing)| (*view, !changing))
     }
 
-    /// In how many milliseconds the first honest member will lose patience.
+    /// Returns the number of milliseconds until the first honest member calls for another view.
     pub(in crate::sim) fn patience(&self) -> Option<u64> {
         self.arrived().filter(|node| !node.replica().is_changing_view()).filter_map(Node::patience).min()
     }

@@ -1,11 +1,11 @@
-//! Choosing who hears of what a conspirator's node says, and when.
+//! The recipients and times of messages from a conspirator's node.
 
 use jurat::core::Frame;
 use jurat_pbft::{Council, Epoch, Message, Phase, ReplicaId, Sequence, View};
 
 use super::{Scene, plot::fingerprint};
 
-/// What a frame is about.
+/// The topic of a frame.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::sim) enum Topic {
     Proposals,
@@ -44,18 +44,18 @@ impl Topic {
     }
 }
 
-/// Which honest members hear of something. The smaller groups lie within the larger ones.
+/// A group of honest members that get a message. Smaller groups are parts of larger ones.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::sim) enum Audience {
     Nobody,
     One,
-    /// As many as make a quorum together with the conspirators.
+    /// As many members as make a quorum together with the conspirators.
     Quorum,
     All,
 }
 
 impl Audience {
-    /// Whether a member belongs to it on this occasion.
+    /// Returns true if a member belongs to the group on this occasion.
     pub(super) fn contains(
         self,
         scene: &Scene<'_>,
@@ -76,15 +76,17 @@ impl Audience {
     }
 }
 
-/// When something is said.
+/// The time at which a message is sent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::sim) enum Moment {
     AtOnce,
-    /// So many milliseconds before the first honest member would lose patience.
+    /// This number of milliseconds before the first honest member would call for another view.
     AtLast(u64),
+    /// This number of milliseconds late.
+    After(u64),
 }
 
-/// Says some of what their nodes have to say to some members only, or late.
+/// Sends some messages of their nodes only to some members, or late.
 #[derive(Clone, Debug)]
 pub(in crate::sim) struct Telling {
     pub(in crate::sim) topic: Topic,
@@ -92,7 +94,7 @@ pub(in crate::sim) struct Telling {
     pub(in crate::sim) moment: Moment,
     /// The first epoch in which they do so.
     pub(in crate::sim) epoch: Epoch,
-    /// From when on, in milliseconds from the start.
+    /// Time from which they do so, in milliseconds from the start.
     pub(in crate::sim) since: u64,
 }
 
@@ -102,7 +104,7 @@ impl Telling {
         is_topic && scene.now >= self.since && scene.council().epoch() >= self.epoch
     }
 
-    /// In how many milliseconds a member is to hear it, if ever.
+    /// Returns the delay of a message to a member in milliseconds, or `None` if the member never gets it.
     pub(super) fn delay(&self, scene: &Scene<'_>, to: ReplicaId, frame: &Frame) -> Option<u64> {
         let occasion = match frame {
             Frame::Consensus(Message::PrePrepare(vote, _) | Message::Vote(vote)) => {
@@ -118,6 +120,7 @@ impl Telling {
         }
         Some(match self.moment {
             Moment::AtOnce => 0,
+            Moment::After(delay) => delay,
             Moment::AtLast(margin) => scene.patience().map_or(0, |patience| patience.saturating_sub(margin)),
         })
     }

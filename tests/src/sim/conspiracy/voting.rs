@@ -1,11 +1,11 @@
-//! Votes for whatever others propose, so that it is decided although some honest members know better.
+//! Votes for any proposal of others, so that it is decided although some honest members know better.
 
 use jurat::core::Frame;
 use jurat_pbft::{Message, Phase, View, Vote};
 
 use super::{Memory, Scene, Whisper, archive::Archive};
 
-/// Votes for every proposal of a view, and hands out the batches that members ask anyone for.
+/// Votes for every proposal of a view, and sends the batches that members request.
 #[derive(Clone, Debug)]
 pub(in crate::sim) struct Voting {
     /// The first view in which they do so.

@@ -6,14 +6,26 @@
 use std::collections::BTreeMap;
 
 use jurat::core::Record;
-use jurat_pbft::{BatchDigest, CommitProof, Sequence};
+use jurat_pbft::{BatchDigest, CommitProof, Phase, Sequence, Signed, Vote};
 
 use super::{Facts, Invariant, Stepped, Verdict};
 
 #[derive(Default)]
 pub(super) struct Agreement {
-    /// What was decided first, and a proof of it that holds.
-    decided: BTreeMap<Sequence, (BatchDigest, CommitProof)>,
+    /// The first decision at each sequence.
+    decided: BTreeMap<Sequence, BatchDigest>,
+}
+
+/// Returns true if a quorum of distinct members has signed the Commits. The members' proofs share most of them.
+fn is_proven(facts: &Facts<'_>, proof: &CommitProof) -> bool {
+    let council = facts.history.chain().council_at(proof.sequence);
+    let statement =
+        Vote { phase: Phase::Commit, view: proof.view, sequence: proof.sequence, batch: proof.batch };
+    let mut commits =
+        proof.commits.iter().map(|&(signer, signature)| Signed { signer, statement, signature });
+    proof.commits.len() >= council.quorum()
+        && proof.commits.is_sorted_by(|a, b| a.0 < b.0)
+        && commits.all(|commit| facts.verified.is_signed(council, &commit))
 }
 
 impl Invariant for Agreement {
@@ -28,13 +40,10 @@ impl Invariant for Agreement {
             if digest != proof.batch {
                 return Err(format!("member {member} decides another batch than is proven at {sequence}"));
             }
-            let known = self.decided.get(&sequence);
-            if known.is_none_or(|(_, known)| known != proof)
-                && let Err(error) = proof.verify(facts.history.chain().council_at(sequence))
-            {
-                return Err(format!("member {member} decides sequence {sequence} without proof: {error}"));
+            if !is_proven(facts, proof) {
+                return Err(format!("member {member} decides sequence {sequence} without proof: {proof:?}"));
             }
-            let (first, _) = self.decided.entry(sequence).or_insert_with(|| (digest, proof.clone()));
+            let first = self.decided.entry(sequence).or_insert(digest);
             if *first != digest {
                 return Err(format!(
                     "member {member} decides {digest:?} at sequence {sequence}, another one {first:?}"

@@ -1,19 +1,13 @@
-//! What a member keeps as certified, a quorum of the council has cosigned, and it is the log's.
+//! Every checkpoint that a member keeps as certified was cosigned by a quorum of the council, and belongs to
+//! the log.
 //!
 //! `log.md`, "Checkpoints"; `consensus.md`, "What a certificate proves".
 
-use std::collections::BTreeSet;
-
 use jurat::core::Ledger as _;
-use jurat_log::Note;
 
 use super::{Facts, Invariant, Stepped, Verdict};
 
-#[derive(Default)]
-pub(super) struct Certified {
-    /// Notes that hold, so that one that all members keep is checked once.
-    checked: BTreeSet<String>,
-}
+pub(super) struct Certified;
 
 impl Invariant for Certified {
     fn name(&self) -> &'static str {
@@ -25,18 +19,13 @@ impl Invariant for Certified {
         let kept = stepped.core.ledger().certified_from(size).map_err(|error| error.to_string())?;
         let note =
             kept.ok_or_else(|| format!("member {member} does not keep what it certified at {size}"))?;
-        if self.checked.contains(&note) {
-            return Ok(());
-        }
-        let parsed = Note::parse(note.as_bytes()).map_err(|error| error.to_string())?;
-        let endorsement = facts.policy_of(&parsed)?.check(&parsed);
-        let endorsement = endorsement.map_err(|error| format!("member {member}, size {size}: {error}"))?;
-        let (size, root) = (endorsement.checkpoint.size(), *endorsement.checkpoint.root());
+        let checkpoint =
+            facts.certified(&note).map_err(|error| format!("member {member}, size {size}: {error}"))?;
+        let (size, root) = (checkpoint.size(), *checkpoint.root());
         let agreed = facts.log.tree.root_at(size).ok();
         if agreed != Some(root) {
             return Err(format!("a quorum certified root {root} at size {size}, the log has {agreed:?}"));
         }
-        self.checked.insert(note);
         Ok(())
     }
 }

@@ -1,10 +1,11 @@
 //! Nobody fills the log with changes of the council that no quorum wanted.
 //!
-//! `trust.md` bounds what a registry holds; a change that takes no effect is in the log for ever as well.
+//! `trust.md` bounds the size of a registry. A change without effect also stays in the log for ever.
 
 use super::{Facts, Invariant, Stepped, Verdict};
 
-/// Changes without effect that operators may cause in a history: they hand in few, some of them twice.
+/// Maximum number of changes without effect that operators may cause in a history: they submit few, some of
+/// them twice.
 const MOST: u64 = 60;
 
 pub(super) struct Clutter;

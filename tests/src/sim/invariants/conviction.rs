@@ -1,8 +1,8 @@
-//! Nobody can be convicted for what an honest member signed: no two of its statements contradict each
-//! other, whatever its disk lost since.
+//! Nobody can be convicted for statements that an honest member signed: no two of them contradict each other,
+//! whatever its disk has lost.
 //!
-//! `consensus.md`, rules 1 and 10. All that leaves a member is looked at, in all its lives, whether or not
-//! anybody makes evidence of it.
+//! `consensus.md`, rules 1 and 10. Every message that leaves a member is checked, in all its lives, whether or
+//! not anybody makes evidence of it.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ pub(super) struct Conviction {
     checkpoints: BTreeMap<(ReplicaId, Epoch, Sequence), Signed<Checkpoint>>,
 }
 
-/// An error if what was said before and now is evidence that holds.
+/// Returns an error if the earlier and the new statement make valid evidence.
 fn judge(facts: &Facts<'_>, epoch: Epoch, evidence: Result<Evidence, EvidenceError>) -> Verdict {
     let (Ok(evidence), Some(council)) = (evidence, facts.history.chain().council_of(epoch)) else {
         return Ok(());

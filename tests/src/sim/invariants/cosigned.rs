@@ -1,8 +1,7 @@
-//! An honest member never signs two roots for one size, nor one that is not the log's, in all its
-//! lives.
+//! An honest member never signs two roots for one size, nor one that is not the log's, in all its lives.
 //!
-//! `consensus.md`, "What a certificate proves"; C2SP tlog-cosignature: a cosigner must not sign
-//! inconsistent views. All that leaves a member is looked at.
+//! `consensus.md`, "What a certificate proves"; C2SP tlog-cosignature: a cosigner must not sign inconsistent
+//! views. Every message that leaves a member is checked.
 
 use std::collections::BTreeMap;
 
@@ -14,14 +13,14 @@ use jurat_pbft::ReplicaId;
 use super::{Facts, Invariant, Stepped, Verdict};
 use crate::sim::process::EPOCH;
 
-/// How far a cosignature's date may lie from the calendar, in seconds: clocks are set by an hour at
-/// most in a history.
+/// Maximum difference between a cosignature's date and the calendar, in seconds: in a history, clocks are set
+/// by an hour at most.
 const DATES: u64 = 2 * 3_600;
 
 #[derive(Default)]
 pub(super) struct Cosigned {
-    /// The log signature for each size that left a member. Signing is deterministic, so another
-    /// signature means another text.
+    /// The log signature for each size that left a member. Signing is deterministic, so another signature means
+    /// another text.
     sent: BTreeMap<(ReplicaId, u64), Signature>,
 }
 

@@ -1,11 +1,12 @@
-//! What a traitor sends costs an honest member no more work than it can spare.
+//! A traitor's messages cost an honest member no more work than it can spare.
 //!
-//! `consensus.md`, rule 17. Virtual time does not pass while a member works, so the work is counted: each
-//! signature that is checked takes a few allocations, and hardly anything else takes many.
+//! `consensus.md`, rule 17. Virtual time does not pass while a member works, so the work is counted in
+//! allocations: each signature check takes a few, and hardly anything else takes many.
 
 use super::{Facts, Invariant, PerSecond, Verdict, Worked};
 
-/// Allocations in a second for one traitor: about a fifth of a processor's time, spent on signatures.
+/// Maximum number of allocations per second for one traitor: about a fifth of a processor's time, spent on
+/// signatures.
 const MOST: u64 = 40_000;
 
 #[derive(Default)]

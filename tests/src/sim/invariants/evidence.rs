@@ -1,4 +1,4 @@
-//! Evidence holds for anyone who knows the council, and never accuses an honest member.
+//! Evidence is valid for anyone who knows the council, and never accuses an honest member.
 //!
 //! `consensus.md`, rule 10.
 

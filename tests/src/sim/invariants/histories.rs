@@ -1,6 +1,6 @@
-//! There is one history of the council: whatever passes for one names the same members.
+//! There is one history of the council: any history that passes the checks names the same members.
 //!
-//! Whoever asks any member for the history, and knows the genesis, learns whose signatures count.
+//! Anyone who knows the genesis can ask any member for the history, and so learns whose signatures count.
 
 use jurat::core::CouncilHistory;
 

@@ -1,8 +1,8 @@
-//! A checkpoint that a member keeps has lines of the members of its epoch and of nobody else, so that it
-//! never outgrows them.
+//! A checkpoint that a member keeps only has lines of the members of its epoch, so that it never outgrows its
+//! limit.
 //!
-//! C2SP tlog-checkpoint: a client ignores unknown lines, but it has to read them, and a note has room for
-//! so many.
+//! C2SP tlog-checkpoint: a client ignores unknown lines, but it has to read them, and a note has room for a
+//! limited number.
 
 use jurat::core::Ledger as _;
 use jurat_log::{Checkpoint, Note, NoteSignature};

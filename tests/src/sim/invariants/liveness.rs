@@ -1,4 +1,4 @@
-//! Once trouble is over, everything that was sent is executed within a bound of virtual time.
+//! Once trouble is over, every submission is executed within a bound of virtual time.
 //!
 //! Castro and Liskov, TOCS 2002, section 4.2.2; `testing.md`. Traitors stay traitors.
 
@@ -7,18 +7,18 @@ use jurat_crypto::Digest;
 
 use super::{Facts, Tampered, Violation, index_of};
 
-/// What is still to be done.
+/// The work that may still have to be done.
 pub(in crate::sim) struct Liveness<'a> {
-    /// Entries that an honest member took, or whose client asks on.
+    /// Entries that an honest member accepted, or whose client keeps asking.
     pub(in crate::sim) promised: &'a [Digest],
-    /// Clients that wait for a receipt.
+    /// Number of clients that are waiting for a receipt.
     pub(in crate::sim) waiting: usize,
-    /// How many honest members there are.
+    /// Number of honest members.
     pub(in crate::sim) honest: usize,
 }
 
 impl Liveness<'_> {
-    /// What is left to do, if anything is.
+    /// Describes the remaining work, if there is any.
     pub(in crate::sim) fn lacks(&self, facts: &Facts<'_>, cores: &[&Core<Tampered>]) -> Option<String> {
         if cores.len() < self.honest {
             return Some(format!("{} of {} honest members run", cores.len(), self.honest));

@@ -1,5 +1,5 @@
-//! A receipt that a client holds verifies for ever with the council's history alone, and its
-//! entry stays where the receipt says, on every node.
+//! A client's receipt can be verified for ever with the council's history alone, and its entry stays at the
+//! receipt's index, on every node.
 //!
 //! `log.md`, "Receipts"; C2SP tlog-proof.
 
@@ -40,19 +40,18 @@ impl Invariant for Receipts {
     fn issued(&mut self, facts: &Facts<'_>, issued: &Issued) -> Verdict {
         let Issued { member, leaf, logged, file, receipt } = issued;
         let parsed = Receipt::parse(receipt.as_bytes()).map_err(|error| error.to_string())?;
-        let note = Note::parse(parsed.checkpoint().as_bytes()).map_err(|error| error.to_string())?;
-        let policy = facts.policy_of(&note)?;
         let wrong = |error: &dyn fmt::Display| {
             format!("member {member} gives a receipt that does not verify: {error}")
         };
         let verified = match file {
             Some(file) => {
+                let note = Note::parse(parsed.checkpoint().as_bytes()).map_err(|error| error.to_string())?;
+                let policy = facts.policy_of(&note)?;
                 let verified = verify_receipt(receipt.as_bytes(), file, &policy);
                 verified.map(|verified| verified.index).map_err(|error| wrong(&error))?
             }
             None => {
-                let endorsement = policy.check(&note).map_err(|error| wrong(&error))?;
-                let checkpoint = &endorsement.checkpoint;
+                let checkpoint = facts.certified(parsed.checkpoint()).map_err(|error| wrong(&error))?;
                 let proven =
                     parsed.proof().verify(parsed.index(), checkpoint.size(), logged, checkpoint.root());
                 proven.map_err(|error| wrong(&error))?;

@@ -1,4 +1,5 @@
-//! Honest members that executed the same have the same registry, and it follows from the log alone.
+//! Honest members that have executed the same operations have the same registry, and it follows from the log
+//! alone.
 //!
 //! `trust.md`: the registry is a fold over the log; `architecture.md`, "One kind of truth".
 
@@ -15,7 +16,7 @@ use super::{Facts, Invariant, Stepped, Tampered, Verdict};
 #[derive(Default)]
 pub(super) struct Registry {
     digests: BTreeMap<Sequence, Digest>,
-    /// What each member was last seen to have executed, since digests take time.
+    /// The last sequence at which each member's registry was compared, since digests take time.
     seen: BTreeMap<ReplicaId, Sequence>,
 }
 
@@ -35,7 +36,7 @@ impl Registry {
     }
 }
 
-/// What the registry says to an operation; the outer error is about its bytes and signatures.
+/// Lets the registry judge an operation. The outer error concerns its bytes and signatures.
 fn apply(
     registry: &mut jurat_trust::Registry,
     operation: &OpaqueOperation,
@@ -46,7 +47,7 @@ fn apply(
     Ok(registry.apply(&operation, at).map(drop))
 }
 
-/// Replays a log's registry operations, as somebody would who has nothing else.
+/// Replays the registry operations of a log, with nothing but the log.
 fn follows_from_log(facts: &Facts<'_>, core: &Core<Tampered>) -> Verdict {
     let text = |error: &dyn std::fmt::Display| error.to_string();
     let mut registry = facts.setting.genesis.registry().map_err(|error| text(&error))?;

@@ -1,7 +1,7 @@
 //! A council whose members stop goes on once they are started again.
 //!
-//! One member that stops is a matter for its operator ([`sound`](super::sound)). If all of them stop and
-//! nothing is ordered in between, starting them leads to the same end, and the network is over.
+//! A single member that stops is a matter for its operator ([`sound`](super::sound)). If all of them stop and
+//! nothing is ordered in between, starting them has the same result again, and the network is over.
 
 use std::collections::BTreeMap;
 
@@ -9,22 +9,22 @@ use jurat_pbft::ReplicaId;
 
 use super::{Facts, Violation};
 
-/// How long members that stop for the same reason may take to do so, in milliseconds: each is started again
-/// after a second.
+/// Maximum time between members that stop for the same reason, in milliseconds: each is started again after a
+/// second.
 const TOGETHER: u64 = 4_000;
 
 #[derive(Default)]
 pub(in crate::sim) struct Revival {
-    /// Entries in the log when these stopped.
+    /// Number of entries in the log when the members stopped.
     size: usize,
-    /// Honest members that stopped since the log grew last.
+    /// Honest members that have stopped since the log last grew.
     stopped: BTreeMap<ReplicaId, String>,
-    /// The first that should not have, and when.
+    /// The first member that should not have stopped, with the time.
     first: Option<(u64, Violation)>,
 }
 
 impl Revival {
-    /// A member stopped without an excuse.
+    /// Records a member that stopped without an excuse.
     pub(in crate::sim) fn stopped(
         &mut self,
         facts: &Facts<'_>,
@@ -46,7 +46,7 @@ impl Revival {
         Ok(())
     }
 
-    /// The member that stopped alone, once no others follow it any more; at the end, at once.
+    /// Reports the member that stopped alone, once no others can follow it any more; at the end, at once.
     pub(in crate::sim) fn look(&self, now: u64, is_end: bool) -> Result<(), Violation> {
         match &self.first {
             Some((at, violation)) if is_end || now > at + TOGETHER => Err(violation.clone()),

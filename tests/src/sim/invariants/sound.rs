@@ -1,8 +1,6 @@
-//! An honest member stops only for what was done to its machine, and starts from whatever its disk
-//! holds.
+//! An honest member stops only because of damage to its machine, and starts with any content of its disk.
 //!
-//! `craft.md`, "Proof", 12; the store's promise that a power cut at any write leaves a directory
-//! that opens.
+//! `craft.md`, "Proof", 12; the store's promise that a power cut at any write leaves a directory that opens.
 
 use jurat::core::Halt;
 use jurat_pbft::ReplicaId;
@@ -10,11 +8,11 @@ use jurat_pbft::ReplicaId;
 use super::{Facts, Violation};
 use crate::sim::plan::Trouble;
 
-/// How long after a clock was set right members may still believe that theirs is wrong, in
+/// Time after the correction of a clock for which members may still believe that theirs is wrong, in
 /// milliseconds.
 const CLOCKS_COMPARED: u64 = 5_000;
 
-/// A clock beyond what members accept of each other.
+/// A clock difference that members do not accept from each other, in milliseconds.
 const BEYOND: u64 = 30_000;
 
 pub(in crate::sim) fn stopped(facts: &Facts<'_>, member: ReplicaId, halt: &Halt) -> Result<(), Violation> {

@@ -1,13 +1,13 @@
-//! Nobody can draw more out of an honest member than it may lack.
+//! Nobody can make an honest member send more than a member could lack.
 //!
-//! `consensus.md`, rule 7 (memory stays bounded under flood from any one member): what is answered waits
-//! in the outbox of a link.
+//! `consensus.md`, rule 7 (memory stays bounded under flood from any one member): answers wait in the outbox of
+//! a link.
 
 use jurat_pbft::ReplicaId;
 
 use super::{Facts, Invariant, PerSecond, Verdict};
 
-/// Bytes in a second for one traitor. A whole log of a history has a tenth of that.
+/// Maximum number of bytes per second for one traitor. The whole log of a history has a tenth of that.
 const MOST: u64 = 1_000_000;
 
 #[derive(Default)]

@@ -1,6 +1,6 @@
-//! An honest member votes in no view that it left, whatever its disk lost since.
+//! An honest member never votes in a view that it has left, whatever its disk has lost.
 //!
-//! `consensus.md`, rule 1 (journal before sending). All that leaves a member is looked at, in all its
+//! `consensus.md`, rule 1 (journal before sending). Every message that leaves a member is checked, in all its
 //! lives, whether or not anybody notices.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,7 +24,7 @@ impl Votes {
         }
         let (epoch, view) = (facts.epoch_of(vote)?, vote.statement.view);
         let is_new = self.cast.insert((from, epoch, vote.statement));
-        // A view that was left is over: what was prepared in it is on its way to the next one.
+        // A view is over for a member that has left it: its prepared batches are on their way to the next one.
         match self.left.get(&(from, epoch)) {
             Some(left) if *left > view && is_new => {
                 Err(format!("member {from} votes in view {view}, and called for view {left} before"))

@@ -1,7 +1,7 @@
 //! No request waits for long while a quorum of honest members is up and undisturbed.
 //!
 //! `consensus.md`, rule 5. Traitors that lead a view can cost its timeout each time, and no more. A newcomer
-//! that has not caught up is not needed: before it came there was a quorum without it.
+//! that has not caught up is not needed: the others already had a quorum before it came.
 
 use jurat::core::Standing;
 use jurat_crypto::Digest;
@@ -11,12 +11,12 @@ use super::{Facts, Violation};
 
 #[derive(Default)]
 pub(in crate::sim) struct Waiting {
-    /// Since when nothing disturbs a quorum.
+    /// Time since which nothing has disturbed a quorum.
     quiet_since: Option<u64>,
 }
 
 impl Waiting {
-    /// Looks at entries that honest members promised to order, with the times of their promises.
+    /// Checks the entries that honest members promised to order, with the times of their promises.
     pub(in crate::sim) fn look(
         &mut self,
         facts: &Facts<'_>,

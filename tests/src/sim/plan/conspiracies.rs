@@ -1,7 +1,7 @@
-//! Drawing a conspiracy: its members, its plots, and the changes and troubles that it makes use of.
+//! Drawing of a conspiracy: its members, its plots, and the changes and faults that it exploits.
 //!
-//! A scenario says which plots are likely to meet. Their parameters are drawn, and now and then one is left
-//! out or one more comes in.
+//! A scenario determines which plots are likely to meet. Their parameters are drawn, and now and then one plot
+//! is left out or added.
 
 use jurat_pbft::{Config, Epoch, View, max_faulty};
 
@@ -15,14 +15,14 @@ use crate::sim::{
     dice::Dice,
 };
 
-/// How many plots in a thousand are left out of a scenario that has them.
+/// Share of the plots that are left out of their scenario, in thousandths.
 const LEFT_OUT: u64 = 50;
 
-/// How much later than right a batch may be dated, in milliseconds, nearly.
+/// Approximately the latest date that a batch may have, in milliseconds after the correct time.
 const LATEST_DATE: i64 = 29_900;
 
 impl Plan {
-    /// Draws everything anew that the scenario of a conspiracy wants to be otherwise.
+    /// Replaces all parts of the plan that the scenario of a conspiracy needs to be different.
     pub(super) fn draw_conspiracy(&mut self, dice: &mut Dice) {
         self.members = match self.scenario {
             Scenario::EpochEnds => dice.pick(&[5, 5, 5, 6, 8]),
@@ -48,7 +48,8 @@ impl Plan {
         self.latency = dice.pick(&[0..=1, 1..=3, 1..=3, 1..=10]);
         self.sync = dice.pick(&[0..=1, 1..=4]);
         if self.scenario == Scenario::HiddenBatches {
-            // Votes take longer than requests, so that patience ends between a vote and its arrival.
+            // Votes travel longer than requests, so that members may lose patience between a vote and its
+            // arrival.
             (self.latency, self.sync) = (0..=1, dice.pick(&[5..=10, 5..=20, 5..=40]));
         }
         (self.loss, self.duplication) = (0, 0);
@@ -58,13 +59,17 @@ impl Plan {
         let work = if self.scenario == Scenario::Floods { 80 } else { dice.within(&(12..=40)) };
         self.draw_submissions(dice, work);
         let conspirators = self.draw_conspirators(dice);
-        self.draw_occasion(dice, conspirators[0]);
-        let plots = self.draw_plots(dice);
+        let plots = if self.scenario == Scenario::EpochEnds && conspirators[0] == 1 && dice.happens(600) {
+            self.draw_view_after_end(dice)
+        } else {
+            self.draw_occasion(dice, conspirators[0]);
+            self.draw_plots(dice)
+        };
         self.plots = plots.into_iter().filter(|_| !dice.happens(LEFT_OUT)).collect();
         self.troubles.sort_by_key(|planned| planned.at);
     }
 
-    /// As many as the council survives, mostly those that lead the first views.
+    /// Draws as many conspirators as the council survives, mostly those that lead the first views.
     fn draw_conspirators(&mut self, dice: &mut Dice) -> Vec<usize> {
         let first = match self.scenario {
             Scenario::HiddenBatches | Scenario::SlowPrimaries | Scenario::LateDates => 0,
@@ -77,7 +82,7 @@ impl Plan {
         conspirators
     }
 
-    /// What happens to the council meanwhile.
+    /// Draws the events that the conspirators exploit.
     fn draw_occasion(&mut self, dice: &mut Dice, conspirator: usize) {
         let at = dice.within(&(300..=2_000));
         match self.scenario {
@@ -86,7 +91,7 @@ impl Plan {
                 let honest: Vec<usize> = honest.collect();
                 let leaves = if dice.happens(500) { honest[0] } else { dice.pick(&honest) };
                 self.changes.push(Wanted::new(at, Membership::Leaves(leaves)));
-                // It is removed because something is wrong with it.
+                // The member is removed because there is something wrong with it.
                 let lasts = dice.within(&(500..=4_000));
                 let trouble = match dice.below(3) {
                     0 => Trouble::SlowDisk { member: leaves, sync: dice.pick(&[40, 200, 1_000]), lasts },
@@ -95,10 +100,10 @@ impl Plan {
                 self.troubles.push(Planned { at: at - 15 + dice.within(&(0..=30)), trouble });
             }
             Scenario::Replacements => {
-                // Honest as it was, it is the one fault that a small council survives.
+                // The member was honest until it died. That is the one fault that a small council survives.
                 self.traitors = [(conspirator, Treason::Death(at))].into();
                 let (leaves, joins) = (conspirator, self.members);
-                // Most operators replace it in one step, others add the newcomer first.
+                // Most operators replace the member in one step, others add the newcomer first.
                 self.changes = if dice.happens(700) {
                     vec![Wanted::new(at + 500, Membership::Replaces { leaves, joins })]
                 } else {
@@ -121,7 +126,7 @@ impl Plan {
                     self.traitors = [(newcomer, Treason::Conspiracy)].into();
                 }
             }
-            // Calls show most where the epoch is long.
+            // Calls have the most to show if the epoch is long.
             Scenario::Floods if dice.happens(400) => {}
             Scenario::Floods if self.members > 4 => {
                 let leaves = dice.pick(&[conspirator, (conspirator + 1) % self.members]);
@@ -152,6 +157,27 @@ impl Plan {
             }
             _ => {}
         }
+    }
+
+    /// Draws a removal that needs the votes of the next primary. It lets the others learn the decision only
+    /// after they have called for its view, which it can then begin with the proof that the epoch is over.
+    fn draw_view_after_end(&mut self, dice: &mut Dice) -> Vec<Plot> {
+        let (timeout, leaves) = (self.consensus.view_change_timeout, self.members - 1);
+        let at = dice.within(&(100..=600));
+        self.changes.push(Wanted::new(at, Membership::Leaves(leaves)));
+        let trouble = Trouble::Pause { member: leaves, lasts: timeout * dice.within(&(2..=5)) };
+        self.troubles.push(Planned { at, trouble });
+        let tell = |topic, audience, moment, epoch| {
+            Plot::Tell(Telling { topic, audience, moment, epoch: Epoch(epoch), since: at })
+        };
+        vec![
+            tell(Topic::Checkpoints, Audience::Nobody, Moment::AtOnce, 0),
+            tell(Topic::Commits, Audience::Nobody, Moment::AtOnce, 0),
+            tell(Topic::Answers, Audience::All, Moment::After(timeout), 0),
+            tell(Topic::NewViews, Audience::All, Moment::AtOnce, 1),
+            tell(Topic::NewViews, Audience::Nobody, Moment::AtOnce, 0),
+            Plot::Begin(Beginning { wait: 4 * timeout, ..draw_beginning(dice) }),
+        ]
     }
 
     fn draw_plots(&self, dice: &mut Dice) -> Vec<Plot> {
@@ -200,7 +226,7 @@ impl Plan {
         }
     }
 
-    /// Some plots of every kind.
+    /// Draws some plots of any kind.
     fn draw_any_plots(&self, dice: &mut Dice) -> Vec<Plot> {
         let topics = [
             Topic::Proposals,

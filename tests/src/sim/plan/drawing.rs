@@ -1,4 +1,4 @@
-//! Drawing a plan from a seed: the council, its weather and its troubles.
+//! Drawing of a plan from a seed: the council, the quality of its network, and its faults.
 
 use std::collections::{BTreeMap, btree_map::Entry};
 
@@ -8,12 +8,12 @@ use jurat_store::{Fault, Survivors};
 use super::{Crash, Membership, Plan, Planned, Submission, Treason, Trouble, Wanted};
 use crate::sim::{Scenario, dice::Dice};
 
-/// How far two honest members' calendars may be apart, in milliseconds, half of it each way: well
-/// within what members accept of each other.
+/// Maximum difference between two honest members' calendars, in milliseconds, half of it each way. This is well
+/// within the tolerance of members.
 const SKEW: u64 = 12_000;
 
 impl Plan {
-    /// The plan that follows from a seed.
+    /// Draws the plan of a seed.
     #[must_use]
     pub fn draw(seed: u64, scenario: Scenario) -> Self {
         let dice = &mut Dice::new(seed, scenario.name(), 0);
@@ -21,7 +21,7 @@ impl Plan {
             Scenario::Large => 8 + dice.below(24),
             _ => dice.pick(&[4, 4, 4, 4, 5, 6, 7]),
         };
-        // What a batch costs grows with the square of the council.
+        // The cost of a batch grows with the square of the council's size.
         let work = (6_000 / (members * members)).clamp(4, 90) as u64;
         let calm_from = dice.within(&(2_000..=4_000)) + work * dice.within(&(20..=150));
         let timeout = dice.pick(&[300, 1_000, 1_000, 2_000]);
@@ -53,11 +53,16 @@ impl Plan {
             plots: Vec::new(),
             submissions: Vec::new(),
             changes: Vec::new(),
+            letters: Vec::new(),
             troubles: Vec::new(),
             calm_from,
             plant: None,
         };
         plan.draw_submissions(dice, work);
+        if scenario == Scenario::Letters {
+            plan.draw_letters(dice);
+            return plan;
+        }
         if scenario.is_conspiracy() {
             plan.draw_conspiracy(dice);
             return plan;
@@ -97,7 +102,7 @@ impl Plan {
     pub(super) fn draw_submissions(&mut self, dice: &mut Dice, work: u64) {
         let mut at = 50;
         for entry in 0..work {
-            // In gushes rather than evenly, so that batches differ in size.
+            // Submissions come in bursts rather than evenly, so that batches differ in size.
             at += if dice.happens(600) { 0 } else { dice.within(&(0..=2 * self.calm_from / work)) };
             let at = at.min(self.calm_from);
             let (via, leaves) = (dice.below(self.members), dice.happens(300));
@@ -111,7 +116,7 @@ impl Plan {
 
     fn draw_traitors(&mut self, dice: &mut Dice) {
         for _ in 0..max_faulty(self.members) {
-            // The first primaries are worth most to a traitor. Others are let in later.
+            // The first primaries are the most useful traitors. Others may join later.
             let member = if dice.happens(500) { dice.below(2) } else { dice.below(self.all_members()) };
             let treason = match dice.pick(&Treason::ALL) {
                 Treason::Silence(_) => Treason::Silence(dice.within(&(0..=self.calm_from))),
@@ -166,7 +171,7 @@ impl Plan {
             Scenario::Crashes => 5 + dice.below(3),
             Scenario::Disks => 7 + dice.below(4),
             Scenario::Clocks => dice.pick(&[6, 11, 11, 11, 12]),
-            // A clock that is far off would stop who is needed for the quorum of a small council.
+            // A clock that is far off would stop a member that a small council needs for its quorum.
             Scenario::Membership => dice.pick(&[0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 13]),
             _ => dice.below(14),
         };
@@ -189,7 +194,7 @@ impl Plan {
                 Trouble::Flap { group, every: dice.pick(&[20, 150, 700, 1_500]), lasts }
             }
             _ => {
-                // One clock at a time: more than f of them that agree would be believed.
+                // Only one clock is wrong at a time: more than f that agree would be believed.
                 let member = usize::try_from(self.seed % self.members as u64).unwrap_or(0);
                 let by = dice.pick(&[40_000, 3_600_000]);
                 Trouble::Clock { member, by: if dice.happens(500) { by } else { -by }, lasts }

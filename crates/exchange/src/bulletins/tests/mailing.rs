@@ -1,11 +1,11 @@
-//! Mail between members, with what passes between them.
+//! Mail between members, and the messages that carry it.
 
 use jurat_crypto::SealingKey;
 
 use super::*;
 use crate::mail::WaitingLetter;
 
-/// Members whose prekeys are published before any of them hears of another.
+/// Creates members whose prekeys are published before any of them has a link.
 fn with_prekeys(count: u16) -> Council {
     let mut council = Council::new(count);
     (0..count).for_each(|id| council.set_up(id, false));
@@ -13,7 +13,7 @@ fn with_prekeys(count: u16) -> Council {
         member.publish_prekey(SealingKey::from_bytes(&[100 + i; 32]), council.now);
     }
     council.deliver();
-    // Who comes is told the prekeys that others know.
+    // A member whose link comes up is told the prekeys that others know.
     (0..count).for_each(|id| council.set_up(id, true));
     council.deliver();
     council
@@ -25,7 +25,7 @@ fn write(council: &mut Council, from: usize, to: u16, ordered: bool) -> crate::S
 }
 
 fn inbox(council: &Council, member: usize) -> Vec<WaitingLetter> {
-    council.members[member].mail().inbox(|_| Ok(None)).unwrap()
+    council.members[member].mail().letters(|_| Ok(None)).unwrap()
 }
 
 fn spooled(council: &Council) -> Vec<usize> {
@@ -45,7 +45,7 @@ fn a_letter_is_delivered_at_once_and_everybody_hears_that_it_is() {
 fn a_letter_that_got_lost_is_offered_again_and_one_to_who_was_away_when_they_come() {
     let mut council = with_prekeys(3);
     write(&mut council, 0, 2, false);
-    // Nothing of it leaves.
+    // The messages of this node are lost.
     council.members[0].take_effects();
     council.run(50_000);
     assert!(inbox(&council, 2).is_empty());
@@ -91,7 +91,7 @@ fn letters_and_prekeys_that_are_none_are_answered_by_nothing_and_bad_prekeys_cos
     };
     let effects = hear(&mut council, BulletinMessage::Mail(EntryBytes([7; 300].into())));
     assert!(effects.send.is_empty() && effects.mail.is_empty());
-    // No more of them are looked at than there can be members.
+    // No more prekeys are looked at than there can be members.
     let nobodys = EntryBytes([9; 136].into());
     hear(&mut council, BulletinMessage::Prekeys(vec![nobodys; 100]));
     assert_eq!(council.members[0].mail().counts().refused["prekey_of_nobody"], 64);

@@ -1,4 +1,4 @@
-//! Who is in a gate, who reads what, and that all agree about it.
+//! Membership of gates: who reads which posts, and that all members agree about it.
 
 use std::{collections::BTreeMap, convert::Infallible};
 
@@ -62,7 +62,7 @@ fn who_was_away_during_several_epochs_reads_all_of_it_once() {
         council.rotate(i % 2, &id).unwrap();
         council.run();
     }
-    // Those who are there never met the one who is away again.
+    // The members that are up have never met the one that is away again.
     council.nodes[2].is_up = true;
     council.restart(2);
     council.run();
@@ -110,7 +110,7 @@ fn who_is_invited_while_it_is_away_joins_when_it_is_back() {
     council.run();
     assert_eq!(council.posts(3, &id), ["for when you are back"]);
     assert_eq!(council.nodes[3].gates.counts().joined, 1);
-    // Each tries an invitation once, whoever passes it on and however often it starts.
+    // Each node tries an invitation once, whoever passes it on and however often the node restarts.
     let (tried, counts) = (council.nodes[3].disk.clone(), council.nodes[2].gates.counts().clone());
     council.restart(3);
     council.run();
@@ -124,7 +124,7 @@ fn invitations_to_epochs_that_are_over_lead_nowhere() {
     let mut council = Council::new(4);
     let id = council.create(0);
     council.nodes[3].is_up = false;
-    // Invited, removed and invited again, all while it is away: three invitations wait.
+    // The node is invited, removed and invited again, all while it is away: three invitations wait for it.
     for _ in 0..2 {
         council.invite(0, &id, &[3]).unwrap();
         council.run();
@@ -135,7 +135,7 @@ fn invitations_to_epochs_that_are_over_lead_nowhere() {
     council.run();
     council.post(0, &id, "at last").unwrap();
     council.run();
-    // The last one comes first.
+    // The last invitation comes first.
     let gates = &council.nodes[0].gates;
     let mut items: Vec<_> = gates.items().filter_map(|id| gates.item(&id)).collect();
     items.sort();
@@ -150,7 +150,7 @@ fn invitations_to_epochs_that_are_over_lead_nowhere() {
     assert_eq!(council.open(3, &id), council.open(0, &id));
     assert_eq!(council.posts(3, &id), ["at last"]);
     assert_eq!((joined(&council), council.nodes[3].gates.counts().refused["invitation_over"]), (1, 2));
-    // When it is removed, none of the older ones leads back, nor when it has forgotten all.
+    // After the removal none of the older invitations leads back, even if the node has forgotten everything.
     for node in &mut council.nodes {
         node.is_up = true;
     }
@@ -163,7 +163,7 @@ fn invitations_to_epochs_that_are_over_lead_nowhere() {
     assert_eq!(joined(&council), 1);
 }
 
-/// Draws what it was given first.
+/// Returns the given bytes first, and random ones after that.
 struct Chosen(Option<[u8; 32]>, StdRng);
 
 impl rand_core::TryRng for Chosen {
@@ -192,7 +192,7 @@ impl rand_core::TryCryptoRng for Chosen {}
 fn nobody_draws_a_member_into_another_gate_of_the_same_id() {
     let mut council = Council::new(4);
     let id = council.gate_of(&[0, 1]);
-    // Every member of the council sees the id in what it passes on.
+    // Every member of the council sees the id in the messages that it passes on.
     let mut entropy = Chosen(Some(*id.0.as_bytes()), StdRng::seed_from_u64(9));
     let fake = Gate::create(network(), GateName::new("snow").unwrap(), &key(3), &mut entropy).unwrap();
     assert_eq!(fake.id(), id);
@@ -224,7 +224,7 @@ fn nobody_draws_a_member_into_another_gate_of_the_same_id() {
 fn what_came_for_a_later_membership_while_the_former_still_stood_is_read_in_it() {
     let mut council = Council::new(4);
     let id = council.gate_of(&[0, 3]);
-    // It hears of all but the change that removes it.
+    // The node hears of every change but the one that removes it.
     council.nodes[3].is_up = false;
     council.remove(0, &id, &[3]).unwrap();
     council.run();
@@ -257,7 +257,7 @@ fn what_came_for_a_later_membership_while_the_former_still_stood_is_read_in_it()
 fn a_membership_that_ends_as_the_next_begins_leaves_what_waited() {
     let mut council = Council::new(4);
     let id = council.gate_of(&[0, 3]);
-    // Node 4 has all that is sent, and a log that has nothing of it yet.
+    // Node 4 has all messages, and a log that has none of their entries yet.
     let log = council.log.clone();
     council.nodes[3].is_up = false;
     council.remove(0, &id, &[3]).unwrap();
@@ -285,7 +285,7 @@ fn packages_are_used_once_and_taken_from_their_owners_only() {
     let mut council = Council::new(4);
     let id = council.create(0);
     let other = council.nodes[1].gates.create("other", 0, &mut council.entropy).unwrap();
-    // At the same time, with packages that are not the same.
+    // The two invitations are made at the same time, with different packages.
     council.invite(0, &id, &[2]).unwrap();
     council.invite(1, &other, &[2]).unwrap();
     council.run();
@@ -295,7 +295,7 @@ fn packages_are_used_once_and_taken_from_their_owners_only() {
     assert_eq!(taken, Err("bad_package"));
     let stranger = SigningKey::from_seed(&[99; 32]).verifying_key();
     assert_eq!(council.nodes[0].gates.learn_packages(&stranger, &own), Err("package_of_nobody"));
-    // Used up, and told again before its owner has joined: not used twice.
+    // A package is used, and sent again before its owner has joined: it is not used twice.
     council.nodes[2].is_up = false;
     let before = council.nodes[2].gates.published(council.now);
     council.remove(0, &id, &[2]).unwrap();
@@ -380,8 +380,8 @@ fn act() -> impl Strategy<Value = Act> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
-    /// Whatever is done at the same time, whoever is away and whoever begins again: in the end members
-    /// agree, each post is with each member of its epoch once, and with nobody else.
+    /// Whatever happens at the same time, whichever members are away or restart: in the end members agree, and
+    /// each post reaches each member of its epoch once, and nobody else.
     #[test]
     fn members_agree_and_read_what_is_theirs_once(acts in prop::collection::vec(act(), 1..40)) {
         let mut council = Council::new(4);
@@ -400,7 +400,7 @@ proptest! {
                 Act::Invite(i, j) if is_up(&council, i) => drop(council.invite(i, &id, &[j])),
                 Act::Remove(i, j) if is_up(&council, i) => drop(council.remove(i, &id, &[j])),
                 Act::Rotate(i) if is_up(&council, i) => drop(council.rotate(i, &id)),
-                // One may be away; what it was about to tell is lost with it until it is back.
+                // One member may be away. Anything that it was about to send waits until it is back.
                 Act::Down(i) if council.nodes.iter().all(|node| node.is_up) => {
                     council.wake(i);
                     council.nodes[i].is_up = false;

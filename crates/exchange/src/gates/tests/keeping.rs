@@ -1,10 +1,10 @@
-//! What is kept for all: how much, how long, and in what order it is used.
+//! Items kept for all members: how many, for how long, and in what order they are used.
 
 use jurat_gates::{MAX_MESSAGE_BYTES, Refusal};
 
 use super::*;
 
-/// An item that a member of a gate made.
+/// Returns an item made by a member of a gate.
 fn item(council: &mut Council, i: usize, id: &GateId, text: &str) -> Vec<u8> {
     council.post(i, id, text).unwrap();
     let node = &mut council.nodes[i];
@@ -52,7 +52,7 @@ fn who_passes_on_too_much_leaves_room_for_others() {
     let now = council.now;
     let gates = &mut council.nodes[3].gates;
     let mut flood = (0_u64..).map(|i| {
-        // The nonce of the message, which anybody can make up.
+        // Change the nonce of the message, which anybody can make up.
         let mut other = bytes.clone();
         other[5 + 32 + 8 + 1..][..8].copy_from_slice(&i.to_be_bytes());
         other
@@ -68,7 +68,7 @@ fn who_passes_on_too_much_leaves_room_for_others() {
     assert_eq!(gates.counts().refused["spool_full"], 2);
     assert_eq!(gates.kept(), before + taken);
     gates.arrive(&flood.next().unwrap(), &public(2), now).unwrap();
-    // What was kept for others before does not go for it, and it all goes with its time.
+    // Items kept for others earlier are not removed to make room, and all are removed at the end of their time.
     let node = &mut council.nodes[3];
     node.gates.wake(&node.mail, UnixSeconds(now.0 + ITEM_LIFE + 1), &mut council.entropy);
     assert_eq!(node.gates.kept(), 0);
@@ -93,7 +93,7 @@ fn what_finds_the_reader_full_waits_sealed_and_comes_after() {
     let mut council = Council::new(4);
     let id = council.gate_of(&[0, 1]);
     for i in 0..MAX_UNREAD + 20 {
-        // Within a second they come in any order, and a gate keeps the keys of so many only.
+        // Messages of the same second arrive in any order, and a gate keeps the keys of a limited number only.
         council.now.0 += u32::from(i % 200 == 0 || i >= MAX_UNREAD);
         council.post(0, &id, &format!("{i:05}")).unwrap();
     }
@@ -104,7 +104,7 @@ fn what_finds_the_reader_full_waits_sealed_and_comes_after() {
     assert_eq!(council.notes(1, &id).len(), MAX_UNREAD);
     let mut posts = council.posts(1, &id);
     let all = council.nodes[1].gates.read(&id, 0, usize::MAX).unwrap();
-    council.nodes[1].gates.has_read(&id, all.last().unwrap().0, council.now).unwrap();
+    council.nodes[1].gates.erase(&id, all.last().unwrap().0, council.now).unwrap();
     council.run();
     let rest = council.posts(1, &id);
     assert!(rest.is_sorted(), "{rest:?}");
@@ -112,11 +112,38 @@ fn what_finds_the_reader_full_waits_sealed_and_comes_after() {
     posts.sort();
     let said: Vec<_> = (0..MAX_UNREAD + 20).map(|i| format!("{i:05}")).collect();
     assert!(posts == said, "{} of {}", posts.len(), said.len());
-    // What nobody reads goes after a week.
-    let node = &mut council.nodes[1];
-    assert!(!node.gates.read(&id, 0, usize::MAX).unwrap().is_empty());
-    node.gates.wake(&node.mail, UnixSeconds(council.now.0 + ITEM_LIFE + 1), &mut council.entropy);
-    assert!(node.gates.read(&id, 0, usize::MAX).unwrap().is_empty());
+}
+
+#[test]
+fn what_was_read_makes_room_stays_for_a_week_and_is_known_after_a_restart() {
+    let mut council = Council::new(4);
+    let id = council.gate_of(&[0, 1]);
+    for i in 0..MAX_UNREAD + 20 {
+        council.now.0 += u32::from(i % 200 == 0 || i >= MAX_UNREAD);
+        council.post(0, &id, &format!("{i:05}")).unwrap();
+    }
+    council.run();
+    let unread = |council: &Council| council.nodes[1].gates.view(&id).unwrap().unread;
+    assert_eq!(unread(&council), MAX_UNREAD);
+    let last = council.nodes[1].gates.read(&id, 0, usize::MAX).unwrap().last().unwrap().0;
+    council.nodes[1].gates.has_read(&id, last, council.now).unwrap();
+    council.run();
+    // The numbers include the note that the node has joined.
+    assert_eq!((unread(&council), council.notes(1, &id).len()), (21, MAX_UNREAD + 21));
+    assert_eq!(council.nodes[1].gates.view(&id).unwrap().read, last);
+    council.restart(1);
+    assert_eq!((unread(&council), council.notes(1, &id).len()), (21, MAX_UNREAD + 21));
+    // Unread notes stay for as long as it takes.
+    council.now.0 += crate::READ_LIFE + 3_600;
+    council.wake(1);
+    assert_eq!((unread(&council), council.notes(1, &id).len()), (21, 21));
+    // The owner of this node wants nothing kept.
+    council.nodes[1].gates.keep_read(0);
+    let number = council.nodes[1].disk.keys[0].number;
+    council.nodes[1].gates.has_read(&id, u64::MAX, council.now).unwrap();
+    council.wake(1);
+    assert!(council.notes(1, &id).is_empty());
+    assert!(council.nodes[1].disk.keys[0].number > number, "no copy can be read");
 }
 
 #[test]
@@ -132,7 +159,7 @@ fn so_many_bytes_wait_for_a_reader_and_more_when_they_are_read() {
     let waits = council.notes(1, &id).len();
     assert!(waits < count && (waits + 1) * text.len() >= MAX_UNREAD_BYTES, "{waits} of {count}");
     let last = council.nodes[1].gates.read(&id, 0, usize::MAX).unwrap().last().unwrap().0;
-    council.nodes[1].gates.has_read(&id, last, council.now).unwrap();
+    council.nodes[1].gates.erase(&id, last, council.now).unwrap();
     council.run();
     assert_eq!(council.notes(1, &id).len() + waits, count + 1, "and that it joined");
 }

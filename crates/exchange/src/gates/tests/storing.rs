@@ -1,6 +1,7 @@
-//! What the disk has of gates, and what whoever reads the disk has of them.
+//! The rows of gates on disk, and how little they reveal to someone who reads the disk.
 
 use super::*;
+use crate::STORAGE_KEY_LIFE;
 
 const SECRET: &str = "the envelope is under the third stone";
 
@@ -20,7 +21,7 @@ fn nothing_secret_is_stored_as_it_is() {
             assert!(!holds(value, SECRET) && !holds(value, "snow"), "{row:?}");
         }
     }
-    // A row can't take the place of another, be changed, or be opened with another key.
+    // A row can't replace another one, be changed, or be opened with another key.
     let Disk { rows, keys } = council.nodes[1].disk.clone();
     let unreadable = |rows: BTreeMap<GateRow, Vec<u8>>, keys: &[StorageKey]| {
         let mut gates = GateExchange::new(network(), key(1));
@@ -33,7 +34,7 @@ fn nothing_secret_is_stored_as_it_is() {
     assert_eq!(unreadable(rows.clone(), &[]), secret.len());
     let notes = secret.iter().filter(|row| matches!(row, GateRow::Note(_))).count();
     for (row, other) in secret.iter().zip(secret.iter().cycle().skip(1)) {
-        // What waits in a gate is of no use without it.
+        // The notes of a gate are useless without the gate.
         let lost = if matches!(row, GateRow::Gate(_)) { 1 + notes } else { 1 };
         let mut changed = rows.clone();
         *changed.get_mut(row).unwrap().last_mut().unwrap() ^= 1;
@@ -63,11 +64,13 @@ fn a_new_storage_key_leaves_former_copies_of_rows_unreadable() {
     council.restart(1);
     assert_eq!(council.posts(1, &id), [SECRET]);
     assert_eq!(council.open(1, &id), council.open(0, &id));
-    // Nothing is sealed again while nothing is written.
+    // A restarted node can't know which rows were removed under its key, so the key lasts its hour and no longer.
     let key = council.nodes[1].disk.keys[0].number;
-    council.now.0 += STORAGE_KEY_LIFE;
     council.run();
     assert_eq!(council.nodes[1].disk.keys[0].number, key);
+    council.now.0 += STORAGE_KEY_LIFE;
+    council.run();
+    assert!(council.nodes[1].disk.keys[0].number > key);
 }
 
 #[test]
@@ -79,7 +82,7 @@ fn what_waits_in_a_gate_that_can_not_be_read_stays_on_the_disk() {
     let Disk { mut rows, keys } = council.nodes[1].disk.clone();
     rows.get_mut(&GateRow::Gate(id)).unwrap()[40] ^= 1;
     let mut gates = GateExchange::new(network(), key(1));
-    // The gate, that the node joined it, and the post.
+    // The three rows are the gate, the note that the node has joined, and the post.
     assert_eq!(gates.restore(keys, rows.into_iter().collect(), council.now), 3);
     let changes = gates.take_changes(&mut council.entropy);
     assert!(
@@ -110,7 +113,7 @@ fn an_own_change_that_waits_outlives_a_restart() {
     let mut council = Council::new(4);
     let id = council.gate_of(&[0, 1]);
     let change = council.rotate(0, &id).unwrap();
-    // Stored, but neither sent nor handed in.
+    // The change is stored, but neither sent nor submitted to the log.
     council.wake(0);
     council.nodes[0].gates.take_order();
     council.restart(0);

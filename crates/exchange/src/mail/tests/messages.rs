@@ -1,6 +1,7 @@
-//! Messages of anybody: taken once, kept, paid for, and apart from what members write.
+//! Messages from non-members: accepted once, kept, paid for, and separate from the letters of members.
 
 use jurat_bulletin::{Effort, MessageRefusal};
+use zeroize::Zeroizing;
 
 use super::{
     keeping::{Disk, restarted},
@@ -11,19 +12,25 @@ fn stranger() -> SigningKey {
     SigningKey::from_seed(&[77; 32])
 }
 
-/// A message to a member as anybody makes it of the member's terms.
+/// Writes a message to a member by the terms that the member offers to everybody.
 fn written(to: &Member, key: &SigningKey, text: &str, second: u32, effort: Effort) -> Vec<u8> {
+    letter(to, key, text.as_bytes().to_vec().into(), second, effort)
+}
+
+fn letter(
+    to: &Member,
+    key: &SigningKey,
+    content: Zeroizing<Vec<u8>>,
+    second: u32,
+    effort: Effort,
+) -> Vec<u8> {
     let (prekey, _) = to.mail.message_terms(UnixSeconds(second)).unwrap();
     let sealed_to = prekey.key_at(second).unwrap().clone();
-    let letter = Letter {
-        id: LetterId([1; 16]),
-        created: second,
-        expires: second + INBOX_LIFE,
-        content: text.as_bytes().to_vec().into(),
-    };
+    let length = content.len() as u64;
+    let letter = Letter { id: LetterId([1; 16]), created: second, expires: second + INBOX_LIFE, content };
     let rules = to.mail.rules;
     let context = Message::context(&rules, to.key.as_bytes());
-    let mut entropy = StdRng::seed_from_u64(u64::from(second) + text.len() as u64);
+    let mut entropy = StdRng::seed_from_u64(u64::from(second) + length);
     let body = seal(&letter, key, &[sealed_to], &context, &mut entropy).unwrap();
     let message = Message::sign(key, *to.key.as_bytes(), UnixSeconds(second), body, &rules);
     let search = message.subject(effort, &rules).search(&rules.work);
@@ -39,9 +46,12 @@ fn take(member: &mut Member, bytes: &[u8], second: u32) -> Result<Digest, NotRec
     member.mail.receive_message(bytes, UnixSeconds(second))
 }
 
-/// What the disk has of messages.
+/// Returns the rows of messages on a disk.
 fn rows(disk: &Disk) -> Vec<&MailRow> {
-    disk.0.keys().filter(|row| matches!(row, MailRow::Message(_) | MailRow::Received(_))).collect()
+    disk.0
+        .keys()
+        .filter(|row| matches!(row, MailRow::Message(_) | MailRow::Kept(_) | MailRow::Received(_)))
+        .collect()
 }
 
 const REPLAYED: NotReceived = NotReceived::Refused(MessageRefusal::Replayed);
@@ -50,7 +60,7 @@ const REPLAYED: NotReceived = NotReceived::Refused(MessageRefusal::Replayed);
 fn a_message_is_read_beside_letters_and_its_writer_is_no_member() {
     let [mut ann, mut ben] = members();
     let letter = send(&mut ann, &ben.key, "from ann", NOW).unwrap();
-    ben.mail.arrive(&letter, UnixSeconds(NOW));
+    ben.arrive(&letter, UnixSeconds(NOW));
     let message = written(&ben, &stranger(), "from outside", NOW + 1, price(&ben, NOW + 1));
     let id = take(&mut ben, &message, NOW + 1).unwrap();
     assert_eq!(read(&ben), ["from ann", "from outside"]);
@@ -59,7 +69,7 @@ fn a_message_is_read_beside_letters_and_its_writer_is_no_member() {
     assert_eq!((of_stranger.writer, of_stranger.from), (Writer::Anybody, stranger().verifying_key()));
     assert_eq!((of_stranger.id, of_stranger.time, &of_stranger.ordered), (id, NOW + 1, &None));
     assert_eq!((ben.mail.counts().messages, ben.mail.counts().filed), (1, 1));
-    // Nobody else hears of it: nothing of it waits for another member, and nothing is to be ordered.
+    // Nobody else hears of the message: nothing waits for another member, and nothing is to be ordered.
     assert_eq!((ben.mail.spooled(), ben.mail.orders().count()), (0, 0));
     assert!(ben.mail.forget(&id) && !ben.mail.forget(&id));
     assert_eq!(read(&ben), ["from ann"]);
@@ -75,7 +85,7 @@ fn a_message_is_taken_once_read_or_not_and_after_every_restart() {
     for second in [NOW, NOW + 299] {
         assert_eq!(take(&mut ben, &message, second), Err(REPLAYED));
     }
-    // In whatever order the rows come back.
+    // The rows may come back in any order.
     let mut disk = restarted(&mut ben, NOW + 10, disk.0.into_iter().rev().collect());
     assert_eq!(read(&ben), ["once"]);
     assert_eq!(take(&mut ben, &message, NOW + 10), Err(REPLAYED));
@@ -85,7 +95,7 @@ fn a_message_is_taken_once_read_or_not_and_after_every_restart() {
     let mut disk = restarted(&mut ben, NOW + 20, disk.0.into_iter().collect());
     assert_eq!(take(&mut ben, &message, NOW + 300), Err(REPLAYED));
     assert!(inbox(&ben).is_empty());
-    // Once its time is over nothing is remembered, and it is refused for that.
+    // Once its time is over nothing is remembered, and the message is refused as expired.
     ben.mail.wake(UnixSeconds(NOW + 300));
     disk.store(&mut ben);
     assert_eq!(rows(&disk).len(), 1);
@@ -100,21 +110,21 @@ fn a_message_is_taken_once_read_or_not_and_after_every_restart() {
 }
 
 #[test]
-fn nothing_readable_is_stored_and_a_week_later_nothing_at_all() {
+fn nothing_readable_is_stored_and_former_versions_messages_are_stored_anew() {
     let [_, mut ben] = members::<2>();
     let message = written(&ben, &stranger(), "a secret from outside", NOW, price(&ben, NOW));
     let mut disk = Disk::default();
     take(&mut ben, &message, NOW).unwrap();
     disk.store(&mut ben);
     assert!(disk.0.values().all(|value| !value.windows(6).any(|part| part == b"secret")));
-    ben.mail.wake(UnixSeconds(NOW + INBOX_LIFE));
-    assert_eq!(ben.mail.unread(), 1);
-    ben.mail.wake(UnixSeconds(NOW + INBOX_LIFE + 1));
-    disk.store(&mut ben);
-    assert_eq!((ben.mail.unread(), rows(&disk).len()), (0, 0));
-    // Nor does one come back that was stored too long, or of which the secret is erased.
     let stored = |id: Digest| vec![(MailRow::Message(id), message.clone())];
     let id = Digest::of(b"any");
+    let disk = restarted(&mut ben, NOW + INBOX_LIFE, stored(id));
+    assert_eq!(read(&ben), ["a secret from outside"]);
+    assert!(matches!(rows(&disk)[..], [MailRow::Kept(_)]));
+    ben.mail.wake(UnixSeconds(NOW + INBOX_LIFE));
+    assert_eq!(ben.mail.unread(), 1);
+    // A message does not come back if it was stored too long ago, or if its secret is erased.
     assert!(restarted(&mut ben, NOW + INBOX_LIFE + 1, stored(id)).0.is_empty());
     ben.mail.ring = PrekeyRing::default();
     assert!(restarted(&mut ben, NOW, stored(id)).0.is_empty());
@@ -134,8 +144,8 @@ fn the_price_rises_with_what_waits_and_a_full_inbox_takes_nothing_of_anybody_but
     let cheap = written(&ben, &stranger(), "one too many", NOW, first);
     assert_eq!(take(&mut ben, &cheap, NOW), Err(NotReceived::InboxFull));
     let letter = send(&mut ann, &ben.key, "from ann", NOW).unwrap();
-    assert!(matches!(ben.mail.arrive(&letter, UnixSeconds(NOW)), Arrival::Filed(_)));
-    // With one read there is room, for who pays what that costs.
+    assert!(matches!(ben.arrive(&letter, UnixSeconds(NOW)), Arrival::Filed(_)));
+    // With one message read there is room, for a sender who pays the price.
     ben.mail.forget(&taken[0]);
     let asked = price(&ben, NOW).amount();
     let refusal = MessageRefusal::Cheap { promised: first.amount(), asked };
@@ -153,12 +163,12 @@ fn the_price_rises_with_what_waits_and_a_full_inbox_takes_nothing_of_anybody_but
 #[test]
 fn messages_of_a_members_key_take_no_room_of_its_letters() {
     let [mut ann, mut ben] = members();
-    for i in 0..MAX_INBOX_OF_ONE {
+    for i in 0..20 {
         let message = written(&ben, &ann.mail.key, &"x".repeat(i), NOW, price(&ben, NOW));
         take(&mut ben, &message, NOW).unwrap();
     }
     let letter = send(&mut ann, &ben.key, "a letter", NOW).unwrap();
-    assert!(matches!(ben.mail.arrive(&letter, UnixSeconds(NOW)), Arrival::Filed(_)));
+    assert!(matches!(ben.arrive(&letter, UnixSeconds(NOW)), Arrival::Filed(_)));
 }
 
 #[test]
@@ -173,4 +183,72 @@ fn a_node_that_wants_none_or_is_no_member_takes_none() {
     assert!(ben.mail.message_terms(UnixSeconds(NOW + PREKEY_LIFE + 1)).is_none(), "its prekey is over");
     ben.mail.set_members(false, std::iter::empty());
     assert_eq!(take(&mut ben, &message, NOW), Err(NotReceived::Closed));
+}
+
+#[test]
+fn a_file_of_anybody_takes_the_room_of_its_letters_and_an_unfinished_one_keeps_nobody_out() {
+    let [_, mut ben] = members::<2>();
+    ben.mail.limit_messages(4);
+    let first_price = price(&ben, NOW);
+    let content: Vec<u8> = (0..40_000_u32).flat_map(u32::to_le_bytes).collect();
+    let file = Outgoing { content: &content, file: Some("photo.jpg"), ..Outgoing::default() };
+    assert!(content.len() <= ben.mail.longest_message());
+    assert_eq!(file.parts(), 3);
+    // The ends of files that never begin, and one that comes again with another beginning.
+    for i in 0..12_u8 {
+        let part = file.part(1 + usize::from(i % 2), Some(&Digest::of(&[i / 2])));
+        let part = letter(&ben, &stranger(), part, NOW + u32::from(i), first_price);
+        take(&mut ben, &part, NOW + u32::from(i)).unwrap();
+        assert!(ben.mail.inbox.len() <= 4);
+    }
+    assert_eq!(price(&ben, NOW + 12), first_price);
+    let mut first = None;
+    for index in 0..file.parts() {
+        let part = file.part(index, first.as_ref());
+        let part = letter(&ben, &stranger(), part, NOW + 20, price(&ben, NOW + 20));
+        first.get_or_insert(take(&mut ben, &part, NOW + 20).unwrap());
+    }
+    let [shown] = &inbox(&ben)[..] else { panic!("one file") };
+    assert_eq!((shown.id, shown.file.as_deref()), (first.unwrap(), Some("photo.jpg")));
+    assert_eq!(**ben.mail.content(&shown.id).unwrap(), content);
+    // Letters that repeat a part of it are not kept beside it for long.
+    for i in 0..8_u8 {
+        let again = letter(
+            &ben,
+            &stranger(),
+            file.part(1, first.as_ref()),
+            NOW + 30 + u32::from(i),
+            price(&ben, NOW + 30),
+        );
+        take(&mut ben, &again, NOW + 30 + u32::from(i)).unwrap();
+        assert!(ben.mail.inbox.len() <= 3 + 4);
+    }
+    assert!(price(&ben, NOW + 50) > first_price, "it takes the room of three");
+    let text = written(&ben, &stranger(), "one more", NOW + 50, price(&ben, NOW + 50));
+    take(&mut ben, &text, NOW + 50).unwrap();
+    let full = written(&ben, &stranger(), "one too many", NOW + 51, price(&ben, NOW + 51));
+    assert_eq!(take(&mut ben, &full, NOW + 51), Err(NotReceived::InboxFull));
+    assert!(ben.mail.has_read(&first.unwrap(), UnixSeconds(NOW + 52)));
+    assert_eq!(inbox(&ben).len(), 1);
+    assert_eq!(**ben.mail.content(&first.unwrap()).unwrap(), content);
+}
+
+#[test]
+fn messages_of_one_second_keep_their_order_and_no_erased_id_is_taken_for_a_key() {
+    let [mut ben] = members();
+    let texts = ["0", "1", "2", "3", "4", "5", "6", "7"];
+    let ids = texts.map(|text| {
+        let message = written(&ben, &stranger(), text, NOW, price(&ben, NOW));
+        take(&mut ben, &message, NOW).unwrap()
+    });
+    assert_eq!(read(&ben), texts);
+    let key = stranger().verifying_key();
+    let digits = data_encoding::HEXLOWER.encode(key.as_bytes());
+    assert_eq!(ben.mail.outside_writer(&digits), Ok(key));
+    assert!(ids.iter().any(|id| VerifyingKey::from_bytes(*id.as_bytes()).is_ok()));
+    for id in ids {
+        ben.mail.forget(&id);
+        assert_eq!(ben.mail.outside_writer(&id.to_string()), Err(NoWriter::NoMessage));
+    }
+    assert_eq!(ben.mail.outside_writer(&format!("key:{digits}")), Ok(key));
 }

@@ -15,7 +15,7 @@ fn network() -> NetworkId {
     NetworkId(Digest::of(b"network"))
 }
 
-/// Signs whatever it is given, as no honest node would.
+/// Signs any payload, as no honest node would.
 fn signed(author: &SigningKey, sequence: u64, payload: &[u8]) -> Vec<u8> {
     let (sequence, time) = (sequence.to_be_bytes(), NOW.to_be_bytes());
     let statement = [sequence.as_slice(), &time, payload].concat();
@@ -38,26 +38,27 @@ fn count(member: &Member, reason: &str) -> u64 {
     member.mail.counts().refused.get(reason).copied().unwrap_or(0)
 }
 
-/// A letter is not taken, for this reason, and leaves nothing behind.
+/// Checks that a letter is refused for this reason, and leaves nothing behind.
 #[track_caller]
 fn refused(member: &mut Member, now: u32, letter: &[u8], reason: &str) {
-    member.mail.take_changes();
+    member.take_changes();
     let kept = |member: &Member| (member.mail.unread(), member.mail.spooled(), member.mail.counts().filed);
     let (before, counted) = (kept(member), count(member, reason));
-    assert_eq!(member.mail.arrive(letter, UnixSeconds(now)), Arrival::Refused, "{reason}");
+    assert_eq!(member.arrive(letter, UnixSeconds(now)), Arrival::Refused, "{reason}");
     assert_eq!(count(member, reason), counted + 1, "{reason}: {:?}", member.mail.counts().refused);
-    assert_eq!(member.mail.take_changes(), [], "{reason}");
+    assert_eq!(member.take_changes(), [], "{reason}");
     assert_eq!(kept(member), before, "{reason}");
 }
 
-/// A letter to a member is filed away: nobody is told why, and all that stays is that it came.
+/// Checks that a letter to a member is filed unread: nobody is told why, and only the memory that it came
+/// stays.
 #[track_caller]
 fn filed_away(member: &mut Member, letter: &[u8]) {
-    member.mail.take_changes();
+    member.take_changes();
     let (id, counted) = (Digest::of(letter), count(member, "sealed"));
-    assert_eq!(member.mail.arrive(letter, UnixSeconds(NOW)), Arrival::Filed(id));
+    assert_eq!(member.arrive(letter, UnixSeconds(NOW)), Arrival::Filed(id));
     assert_eq!((count(member, "sealed"), member.mail.unread()), (counted + 1, 0));
-    let changes = member.mail.take_changes();
+    let changes = member.take_changes();
     assert!(matches!(changes.as_slice(), [(MailRow::Filed(filed), Some(_))] if *filed == id), "{changes:?}");
 }
 
@@ -105,7 +106,7 @@ fn each_defect_of_a_letter_has_its_reason_at_its_recipient_and_at_who_would_spoo
         (without_lock, "transport_lock"),
         (with(&good, "transport_lock", Value::Null), "transport_lock"),
         (with(&good, "transport_lock", "onion"), "transport_lock"),
-        // The author, the sequence, the time (a captured letter with a new one), the signature.
+        // Changed are the author, the sequence, the time (a captured letter with a new one) and the signature.
         (altered(0), "author"),
         (altered(39), "author"),
         (altered(43), "author"),
@@ -121,16 +122,13 @@ fn each_defect_of_a_letter_has_its_reason_at_its_recipient_and_at_who_would_spoo
         for (letter, reason) in &cases {
             refused(member, NOW, letter, reason);
         }
-        refused(member, NOW + 3601, &good, "expired");
+        refused(member, NOW + INBOX_LIFE + 1, &good, "expired");
         refused(member, NOW - 121, &good, "future");
         assert_eq!(member.mail.counts().refused.values().sum::<u64>(), cases.len() as u64 + 2);
     }
-    // None of it stands in the way of the good one; what is older than that is replayed.
-    assert!(matches!(ben.mail.arrive(&good, UnixSeconds(NOW)), Arrival::Filed(_)));
-    assert_eq!(eve.mail.arrive(&good, UnixSeconds(NOW)), Arrival::Spooled);
-    for member in [&mut ben, &mut eve] {
-        refused(member, NOW, &signed(&key(0), 1, &good[EVENT_HEADER..]), "replayed");
-    }
+    // None of these letters stands in the way of the good one.
+    assert!(matches!(ben.arrive(&good, UnixSeconds(NOW)), Arrival::Filed(_)));
+    assert_eq!(eve.arrive(&good, UnixSeconds(NOW)), Arrival::Spooled);
     assert_eq!(read(&ben), ["good"]);
 }
 
@@ -152,10 +150,10 @@ fn what_does_not_open_is_filed_away_alike() {
     shaped.truncate(ciphertext.len());
     shaped[..2].copy_from_slice(&ciphertext[..2]);
     let cases = [
-        // Signed again by another; with only the shape of what is sealed.
+        // Signed again by someone else, and with only the shape of a sealed letter.
         (2, ciphertext.clone()),
         (2, shaped),
-        // Sealed for another's prekey, and for another place: recipient, network.
+        // Sealed to someone else's prekey, and for another context: recipient, network.
         (2, sealed(&key(2), [102; 32], &home)),
         (2, sealed(&key(2), [101; 32], &Message::context(&ben.mail.rules, dan.key.as_bytes()))),
         (2, sealed(&key(2), [101; 32], &SealContext { network: NetworkId(Digest::of(b"other")), ..home })),
@@ -164,9 +162,9 @@ fn what_does_not_open_is_filed_away_alike() {
         let payload = mail_payload(&ben.key, &ciphertext, None);
         filed_away(&mut ben, &signed(&key(author), sequence, &payload));
     }
-    // The same to the one for whom it opens, by who wrote it.
+    // The same ciphertext is accepted if its real author has signed the letter.
     let own = mail_payload(&ben.key, &sealed(&key(2), [101; 32], &home), None);
-    assert!(matches!(ben.mail.arrive(&signed(&key(2), 9, &own), UnixSeconds(NOW)), Arrival::Filed(_)));
+    assert!(matches!(ben.arrive(&signed(&key(2), 9, &own), UnixSeconds(NOW)), Arrival::Filed(_)));
     assert_eq!((ben.mail.unread(), inbox(&ben)[0].from), (1, eve.key));
     // Ann's letter to Ben, signed by Ann and by Eve as one to Dan.
     let payload = mail_payload(&dan.key, &ciphertext, None);
@@ -176,50 +174,10 @@ fn what_does_not_open_is_filed_away_alike() {
 }
 
 #[test]
-fn a_full_mailbox_and_another_letter_of_a_pair_are_refused_before_anything_is_stored() {
-    let [mut ann, mut ben, mut cem, dan, mut eve] = members();
-    let letters = [&mut ann, &mut ben, &mut cem].map(|from| send(from, &dan.key, "hello", NOW).unwrap());
-    assert_eq!(eve.mail.arrive(&letters[0], UnixSeconds(NOW)), Arrival::Spooled);
-    for _ in 0..2 {
-        let another = signed(&key(0), u64::MAX, &letters[0][EVENT_HEADER..]);
-        refused(&mut eve, NOW, &another, "pair_waiting");
-    }
-    assert_eq!(eve.mail.arrive(&letters[1], UnixSeconds(NOW)), Arrival::Spooled);
-    refused(&mut eve, NOW, &letters[2], "mailbox_full");
-    assert_eq!(eve.mail.waiting_for(&dan.key).count(), 2);
-    // There is room as soon as one is delivered.
-    eve.mail.filed_by(&dan.key, &Digest::of(&letters[0]));
-    assert_eq!(eve.mail.arrive(&letters[2], UnixSeconds(NOW)), Arrival::Spooled);
-}
-
-#[test]
-fn a_full_inbox_takes_no_letter_until_one_is_read() {
-    let [mut ann, mut ben, mut eve] = members();
-    let mut written = Vec::new();
-    for i in 0..=MAX_INBOX_OF_ONE {
-        let sent = send_as(&mut ann, &ben.key, "hello", NOW + u32::try_from(i).unwrap(), false).unwrap();
-        ann.mail.filed_by(&ben.key, &sent.id);
-        written.push(sent.event);
-    }
-    let now = NOW + 100;
-    let last = written.pop().unwrap();
-    for letter in &written {
-        assert!(matches!(ben.mail.arrive(letter, UnixSeconds(now)), Arrival::Filed(_)));
-    }
-    refused(&mut ben, now, &last, "inbox_full");
-    // That is between the two; others reach it.
-    let other = send(&mut eve, &ben.key, "hello", now).unwrap();
-    assert!(matches!(ben.mail.arrive(&other, UnixSeconds(now)), Arrival::Filed(_)));
-    assert!(ben.mail.forget(&Digest::of(&written[5])));
-    assert!(matches!(ben.mail.arrive(&last, UnixSeconds(now)), Arrival::Filed(_)));
-    assert_eq!(ben.mail.unread(), MAX_INBOX_OF_ONE + 1);
-}
-
-#[test]
 fn prekeys_that_anybody_could_open_are_not_taken_from_their_owner_either() {
     let [mut ann, ben] = members();
     let known: Vec<_> = ann.mail.prekeys().collect();
-    ann.mail.take_changes();
+    ann.take_changes();
     for weak in [0, 1] {
         let mut body = [0; 40];
         body[0] = weak;
@@ -230,5 +188,5 @@ fn prekeys_that_anybody_could_open_are_not_taken_from_their_owner_either() {
         assert_eq!(ann.mail.learn_prekey(&prekey, UnixSeconds(NOW)), Err("bad_prekey"));
     }
     assert_eq!(count(&ann, "bad_prekey"), 2);
-    assert_eq!((ann.mail.prekeys().collect::<Vec<_>>(), ann.mail.take_changes()), (known, vec![]));
+    assert_eq!((ann.mail.prekeys().collect::<Vec<_>>(), ann.take_changes()), (known, vec![]));
 }

@@ -1,15 +1,15 @@
-//! The content of one file: what processes see, what survives, and the writes in between.
+//! The content of one file: the visible and the durable version, and the writes between them.
 
 use std::{io, ops::Range, sync::Arc};
 
 use super::survivors::{Chance, Survivors};
 
-/// What a disk keeps or loses as a whole of a write in [`Survivors::Scattered`].
+/// Unit in which a disk keeps or loses parts of a write with [`Survivors::Scattered`].
 const SECTOR: usize = 512;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Inode {
-    /// Shared with the file systems that were forked from this one, until either changes it.
+    /// Visible content. It is shared with forked file systems until one of them changes it.
     pub(super) visible: Arc<Vec<u8>>,
     durable: Arc<Vec<u8>>,
     unsynced: Vec<FileChange>,
@@ -31,13 +31,13 @@ impl Inode {
 
     pub(super) fn sync(&mut self) {
         for change in self.unsynced.drain(..) {
-            // It fitted into memory when it was made visible.
+            // This can't fail, because the content already fitted into memory when it became visible.
             let _ = change.apply(Arc::make_mut(&mut self.durable));
         }
     }
 
-    /// What a failed `fsync` does on Linux: the pages count as clean from then on, and only the
-    /// length, which is the file system's own business, is still written.
+    /// Simulates a failed `fsync` on Linux: the pages count as clean afterwards, and only the length is still
+    /// written, because the file system manages it separately.
     pub(super) fn fail_to_sync(&mut self) {
         self.unsynced.retain(|change| matches!(change, FileChange::SetLen(_)));
     }
@@ -55,7 +55,7 @@ impl Inode {
         }
     }
 
-    /// What a power cut leaves.
+    /// Applies the losses of a power cut.
     pub(super) fn lose(&mut self, survivors: Survivors, chance: &mut Chance) {
         let kept = match survivors {
             Survivors::Nothing => 0,
@@ -97,7 +97,7 @@ impl FileChange {
         Ok(())
     }
 
-    /// What is done when the disk fills up meanwhile.
+    /// Returns the part of the change that is made if the disk becomes full during it.
     pub(super) fn half(self) -> Option<Self> {
         match self {
             Self::Write { offset, mut data } => {

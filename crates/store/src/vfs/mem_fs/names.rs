@@ -1,4 +1,4 @@
-//! Names and directories: what processes see, what survives, and the changes in between.
+//! Names and directories: the visible and the durable version, and the changes between them.
 
 use std::{
     collections::BTreeMap,
@@ -21,7 +21,7 @@ pub(super) enum Node {
 pub(super) struct Names {
     visible: BTreeMap<PathBuf, Node>,
     durable: BTreeMap<PathBuf, Node>,
-    /// What leads from the second to the first, in the order it was done.
+    /// Changes that lead from the durable version to the visible one, in order.
     unsynced: Vec<NameChange>,
 }
 
@@ -50,13 +50,13 @@ impl Names {
         }
     }
 
-    /// Whether a name can be made: it's free, and its directory exists.
+    /// Checks that a name can be created: it must be unused, and its directory must exist.
     pub(super) fn is_free(&self, path: &Path) -> io::Result<()> {
         self.has_dir(path)?;
         if self.visible.contains_key(path) { Err(io::ErrorKind::AlreadyExists.into()) } else { Ok(()) }
     }
 
-    /// Whether a file can be renamed to this name.
+    /// Checks that a file can be renamed to this name.
     pub(super) fn is_replaceable(&self, path: &Path) -> io::Result<()> {
         self.has_dir(path)?;
         if self.dir(path).is_ok() { Err(io::ErrorKind::IsADirectory.into()) } else { Ok(()) }
@@ -66,7 +66,7 @@ impl Names {
         path.parent().map_or(Ok(()), |parent| self.dir(parent))
     }
 
-    /// The names in a directory, in order.
+    /// Returns the paths in a directory, sorted.
     pub(super) fn children<'a>(&'a self, dir: &'a Path) -> impl Iterator<Item = &'a Path> {
         let below = self.visible.range(dir.to_owned()..).map(|(path, _)| path.as_path());
         below.take_while(move |path| path.starts_with(dir)).filter(move |path| path.parent() == Some(dir))
@@ -89,7 +89,7 @@ impl Names {
         self.unsynced.push(change);
     }
 
-    /// Makes the changes in one directory durable. A rename belongs to the directory it leads to.
+    /// Makes the changes in one directory durable. A rename belongs to its target directory.
     pub(super) fn sync(&mut self, dir: &Path) {
         for change in std::mem::take(&mut self.unsynced) {
             if change.path().parent() != Some(dir) {
@@ -97,7 +97,7 @@ impl Names {
                 continue;
             }
             change.apply(&mut self.durable);
-            // A rename is one step: with the new name there, the old one doesn't come back.
+            // A rename is atomic: if the new name is durable, the old one must not reappear.
             if let NameChange::Rename(from, _, node) = &change {
                 self.unsynced.retain(
                     |earlier| !matches!(earlier, NameChange::Link(path, n) if path == from && n == node),
@@ -106,7 +106,7 @@ impl Names {
         }
     }
 
-    /// What a power cut leaves.
+    /// Applies the losses of a power cut.
     pub(super) fn lose(&mut self, survivors: Survivors, chance: &mut Chance) {
         let changes = std::mem::take(&mut self.unsynced);
         let kept = match survivors {
@@ -119,7 +119,7 @@ impl Names {
                 change.apply(&mut self.durable);
             }
         }
-        // What lies in a directory that is lost can't be reached.
+        // Files in a lost directory are unreachable.
         self.visible.clear();
         for (path, node) in &self.durable {
             if path.parent().is_none_or(|dir| is_root(dir) || self.visible.get(dir) == Some(&Node::Dir)) {
@@ -129,7 +129,7 @@ impl Names {
         self.durable.clone_from(&self.visible);
     }
 
-    /// The files that some name leads to, or may lead to after a power cut.
+    /// Returns the files that have a name now, or may have one after a power cut.
     pub(super) fn files(&self) -> impl Iterator<Item = InodeId> {
         let named = self.visible.values().chain(self.durable.values()).copied();
         named.chain(self.unsynced.iter().map(NameChange::node)).filter_map(|node| match node {
@@ -166,8 +166,8 @@ impl NameChange {
     }
 }
 
-/// Removes a name if it still means `node`: in another order than the one it was done in, it may
-/// have been taken again.
+/// Removes a name if it still refers to `node`. If changes are applied in a different order, the name may
+/// already refer to another file.
 fn remove(names: &mut BTreeMap<PathBuf, Node>, path: &Path, node: Node) {
     if names.get(path) == Some(&node) {
         names.remove(path);

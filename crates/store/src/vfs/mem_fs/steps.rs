@@ -1,11 +1,11 @@
-//! Counting the operations that change something, and disturbing some of them.
+//! Counts the operations that change something, and injects faults into some of them.
 
 use std::{
     fmt, io,
     path::{Path, PathBuf},
 };
 
-/// What changes something: see [`Step`].
+/// Kinds of operations that change something; see [`Step`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Operation {
     /// [`Vfs::create`](crate::Vfs::create)
@@ -20,7 +20,7 @@ pub enum Operation {
     Rename,
     /// [`Vfs::remove_file`](crate::Vfs::remove_file)
     RemoveFile,
-    /// [`Vfs::create_dir_all`](crate::Vfs::create_dir_all), one for each directory made
+    /// [`Vfs::create_dir_all`](crate::Vfs::create_dir_all); one step for each created directory.
     CreateDir,
     /// [`Vfs::remove_dir`](crate::Vfs::remove_dir)
     RemoveDir,
@@ -28,40 +28,40 @@ pub enum Operation {
     SyncDir,
 }
 
-/// One operation that changes something, about to happen.
+/// An operation that is about to change something.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Step {
-    /// How many steps came before this one.
+    /// Number of earlier steps.
     pub number: u64,
-    /// What is done.
+    /// Kind of the operation.
     pub operation: Operation,
-    /// To which file or directory.
+    /// Path of the affected file or directory.
     pub path: PathBuf,
 }
 
-/// What goes wrong with a step.
+/// Faults that can be injected into a step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Fault {
-    /// Nothing happens, and an error is returned.
+    /// The step has no effect and returns an error.
     NoEffect,
-    /// It happens, and an error is returned all the same.
+    /// The step takes effect, but returns an error.
     Unreported,
-    /// The disk is full: a write stops half-way, everything else has no effect.
+    /// The disk is full: a write stops half-way, and all other operations have no effect.
     DiskFull,
-    /// The power is cut during the step. Every later step fails as well.
+    /// The power is cut during the step. Every later step fails too.
     PowerCut,
-    /// A sync returns success and makes nothing durable; other operations aren't affected. Disks
-    /// that do this break every promise, and a test that doesn't notice proves nothing.
+    /// A sync reports success without making anything durable; other operations are not affected. Disks that
+    /// do this break every guarantee, and a test that does not notice it proves nothing.
     SyncLost,
 }
 
-/// How much of a step takes place.
+/// Part of a step that takes effect.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Effect {
     Whole,
     Half,
     None,
-    /// Visible, but the power fails before a sync can have helped.
+    /// The change becomes visible, but the power fails before a sync could make it durable.
     Cut,
 }
 
@@ -81,7 +81,7 @@ pub(super) struct Steps {
 }
 
 impl Steps {
-    /// Counts a step and decides how much of it takes place and what is reported.
+    /// Counts a step, and decides which part of it takes effect and which result is reported.
     pub(super) fn next(&mut self, operation: Operation, path: &Path) -> (Effect, io::Result<()>) {
         let step = Step { number: self.count, operation, path: path.to_owned() };
         self.count += 1;

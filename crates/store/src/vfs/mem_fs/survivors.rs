@@ -1,26 +1,26 @@
-//! What a power cut leaves of unsynced changes, and the chance that decides it.
+//! Losses of unsynced changes in a power cut, chosen by a random number generator.
 
-/// Which of the unsynced changes are on the disk after a power cut.
+/// Unsynced changes that are on the disk after a power cut.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Survivors {
-    /// None.
+    /// No unsynced change.
     Nothing,
-    /// All.
+    /// All unsynced changes.
     Everything,
-    /// Of each file's writes, and of all changes to directories, the first few; the last of the
-    /// surviving writes is cut at any byte.
+    /// The first few writes to each file, and the first few of all changes to directories. The last surviving
+    /// write is cut at any byte.
     Prefix {
-        /// Decides how many and where.
+        /// Determines the numbers and the position of the cut.
         seed: u64,
     },
-    /// Any of them, in sectors of 512 bytes: the disk reordered them and wrote only some.
+    /// Any subset, in sectors of 512 bytes: the disk reordered the changes and wrote only some.
     Scattered {
-        /// Decides which.
+        /// Determines the subset.
         seed: u64,
     },
 }
 
-/// A small generator of numbers (splitmix64): the same seed, the same losses.
+/// A small random number generator (splitmix64). The same seed causes the same losses.
 pub(super) struct Chance(u64);
 
 impl Chance {

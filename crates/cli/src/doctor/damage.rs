@@ -1,0 +1,29 @@
+//! Damage that a start doesn't look for, because finding it means reading all data.
+
+use std::sync::Arc;
+
+use jurat_server::{Config, NodeFiles};
+use jurat_store::{BulletinStore, DataDir, LogStore, REPAIR_ADVICE, ScratchFs};
+
+/// Reads a stopped node's databases, tiles and bundles without changing them, and describes the first damage.
+/// Faults that keep the directory or the log from opening are left to the checks of a start.
+pub(crate) fn hidden_damage(config: &Config, files: &NodeFiles) -> Option<String> {
+    let (scratch, network) = (Arc::new(ScratchFs::default()), files.genesis.network());
+    let dir = DataDir::open_for(scratch, &config.data, network, &files.member.link).ok()?;
+    if let Err(error) = LogStore::check_index(&config.data) {
+        return Some(error.to_string());
+    }
+    if let Err(error) = BulletinStore::check_file(&config.data) {
+        return Some(error.to_string());
+    }
+    drop(LogStore::open_existing(&dir).ok()?);
+    let report = match jurat_store::scrub(&dir) {
+        Ok(report) => report,
+        Err(error) => return Some(error.to_string()),
+    };
+    let (first, rest) = report.findings.split_first()?;
+    Some(match rest.len() as u64 + report.more {
+        0 => format!("{first}: {REPAIR_ADVICE}"),
+        more => format!("{first} (and {more} more): {REPAIR_ADVICE}"),
+    })
+}

@@ -1,0 +1,30 @@
+//! `jurat gate erase`
+
+use std::path::PathBuf;
+
+use clap::Args;
+use jurat_server::{GateAnswer, GateRequest};
+
+use super::{ask_gates, gates, other_answer};
+use crate::{Failure, output::Output};
+
+/// Erase the posts you have read from your node for good
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat gate erase council/node-2 'snow on the pass'\n\
+    Unread posts stay. Your node seals what is left with a new key, so that no copy in its data can be read\n\
+    any more.")]
+pub(crate) struct Arguments {
+    /// The directory of your node, which must be running
+    dir: PathBuf,
+    /// Only in this gate: its name, or the first digits of its id
+    gate: Option<String>,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    for gate in gates(&arguments.dir, arguments.gate.as_deref())? {
+        let request = GateRequest::Erase { gate: gate.id, through: gate.read };
+        let GateAnswer::Done = ask_gates(&arguments.dir, request)? else { return Err(other_answer()) };
+    }
+    output.say("erased");
+    Ok(())
+}

@@ -1,0 +1,165 @@
+//! Answers to people outside the council. They are sealed to the key that signed the message, and all members
+//! keep them for a week.
+//!
+//! ```text
+//! answer = a sealed letter to one key, of the context (network, H("jurat/v1/answer"), epoch 0),
+//!          whose content is length (u32) || text || zeros
+//! ```
+//!
+//! An answer travels and waits like an invitation to a gate, and only its length hints at its kind. Members give
+//! everything that is sealed to one key to anybody who asks. So a person who looks for an answer asks for
+//! everything, reveals nothing about themselves, and can neither add nor remove anything.
+
+use jurat_bulletin::UnixSeconds;
+use jurat_crypto::{
+    Digest, Letter, LetterId, MAX_LETTER_BYTES, NetworkId, OpenError, SealContext, SealError, SealingKey,
+    SealingPublicKey, SigningKey, VerifyingKey, open, seal,
+};
+use rand::{Rng as _, rngs::StdRng};
+use zeroize::Zeroizing;
+
+use super::{GateExchange, ITEM_LIFE, spool};
+
+/// The most bytes of an answer, with what [`Outgoing::shared`](crate::Outgoing::shared) puts around a file.
+pub const MAX_ANSWER_BYTES: usize = MAX_LETTER_BYTES - LENGTH_BYTES;
+/// Size of the length before the text, in bytes.
+const LENGTH_BYTES: usize = 4;
+/// Size of a letter's fields before its content, in bytes.
+const LETTER_HEADER_BYTES: usize = 28;
+/// Minimum size of an answer with its header, in bytes, which is also that of an invitation. Longer answers are
+/// padded to the next power of two.
+const LEAST_BYTES: usize = 1_024;
+
+/// An error sending an answer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum NotAnswered {
+    /// This node is not a member, and only members pass answers on.
+    #[error("this node is not a member of the council")]
+    NoMember,
+    /// The members already keep as much from this node as they accept.
+    #[error(
+        "the members already keep as much from this node as they accept; wait until some of it expires, a week after it was sent"
+    )]
+    Full,
+    /// The text is longer than an answer can be.
+    #[error("an answer has at most {MAX_ANSWER_BYTES} bytes, this one has {0}")]
+    TooLong(usize),
+    /// The answer can't be sealed to this key.
+    #[error("can't seal an answer to this key: {0}")]
+    Seal(#[from] SealError),
+}
+
+/// The content of an answer.
+#[derive(Clone, PartialEq, Eq)]
+pub struct AnswerLetter {
+    /// The id of the answer, which is the same if it is fetched twice.
+    pub id: LetterId,
+    /// The key of the node that wrote the answer.
+    pub author: VerifyingKey,
+    /// Time of writing, in seconds since the Unix epoch.
+    pub time: u32,
+    /// What it says, for [`Incoming::of`](crate::Incoming::of).
+    pub text: Zeroizing<Vec<u8>>,
+}
+
+impl std::fmt::Debug for AnswerLetter {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        // The text is secret.
+        f.debug_struct("AnswerLetter")
+            .field("author", &self.author)
+            .field("time", &self.time)
+            .finish_non_exhaustive()
+    }
+}
+
+impl AnswerLetter {
+    fn open(sealed: &[u8], key: &SealingKey, network: NetworkId) -> Result<Self, OpenError> {
+        let opened = open(sealed, key, &context(network))?;
+        let Letter { id, created, content, .. } = opened.letter;
+        let (length, rest) = content.split_first_chunk().ok_or(OpenError)?;
+        let length = usize::try_from(u32::from_be_bytes(*length)).map_err(|_| OpenError)?;
+        let text = Zeroizing::new(rest.get(..length).ok_or(OpenError)?.to_vec());
+        Ok(Self { id, author: opened.author, time: created, text })
+    }
+}
+
+/// Opens the answers for the owner of `reader` among the bytes returned by [`GateExchange::answers`], the
+/// oldest first. Returns `None` if the bytes are cut short.
+#[must_use]
+pub fn open_answers(bytes: &[u8], reader: &SigningKey) -> Option<Vec<AnswerLetter>> {
+    let (network, mut rest) = bytes.split_first_chunk()?;
+    let network = NetworkId(Digest::from_bytes(*network));
+    let key = SealingKey::of_signer(reader);
+    let mut answers = Vec::new();
+    while let Some((length, more)) = rest.split_first_chunk() {
+        let length = usize::try_from(u32::from_be_bytes(*length)).ok()?;
+        let (sealed, more) = more.split_at_checked(length)?;
+        answers.extend(AnswerLetter::open(sealed, &key, network));
+        rest = more;
+    }
+    answers.sort_by_key(|answer| (answer.time, answer.id));
+    rest.is_empty().then_some(answers)
+}
+
+impl GateExchange {
+    /// Answers the author of a message, who signed it with `to`. All members keep the answer for a week; nobody
+    /// learns whether it was fetched.
+    pub fn answer(
+        &mut self,
+        to: &VerifyingKey,
+        text: &[u8],
+        now: UnixSeconds,
+        entropy: &mut StdRng,
+    ) -> Result<Digest, NotAnswered> {
+        if !self.is_member {
+            return Err(NotAnswered::NoMember);
+        }
+        self.spool.has_room(self.key.verifying_key().as_bytes()).map_err(|_| NotAnswered::Full)?;
+        let to = SealingPublicKey::of_signer(to).map_err(|_| SealError::Recipient)?;
+        let mut id = LetterId([0; 16]);
+        entropy.fill_bytes(&mut id.0);
+        let (created, expires) = (now.0, now.0.saturating_add(ITEM_LIFE));
+        let letter = Letter { id, created, expires, content: padded(text)? };
+        let sealed = seal(&letter, &self.key, &[to], &context(self.network), entropy)?;
+        Ok(self.keep_own(spool::INVITATION, &sealed, now))
+    }
+
+    /// Returns the network's id (32), and all kept items that are sealed to a single key, each after its length
+    /// (u32): answers, and invitations that look the same. Their order reveals nothing about their times.
+    #[must_use]
+    pub fn answers(&self) -> Vec<u8> {
+        let mut answers = self.network.0.as_bytes().to_vec();
+        for item in self.spool.sealed_to_one() {
+            let sealed = spool::body(&item);
+            // No item is longer than a sealed letter.
+            answers.extend_from_slice(&u32::try_from(sealed.len()).unwrap_or_default().to_be_bytes());
+            answers.extend_from_slice(sealed);
+        }
+        answers
+    }
+
+    /// A number that changes whenever [`answers`](Self::answers) does.
+    #[must_use]
+    pub const fn answers_version(&self) -> u64 {
+        self.spool.version()
+    }
+}
+
+fn context(network: NetworkId) -> SealContext {
+    SealContext { network, topic: Digest::of(b"jurat/v1/answer"), epoch: 0 }
+}
+
+fn padded(text: &[u8]) -> Result<Zeroizing<Vec<u8>>, NotAnswered> {
+    let too_long = NotAnswered::TooLong(text.len());
+    if text.len() > MAX_ANSWER_BYTES {
+        return Err(too_long);
+    }
+    let length = u32::try_from(text.len()).map_err(|_| too_long)?;
+    let letter = (LETTER_HEADER_BYTES + LENGTH_BYTES + text.len()).next_power_of_two().max(LEAST_BYTES);
+    let whole = (letter - LETTER_HEADER_BYTES).min(MAX_LETTER_BYTES);
+    let mut content = Zeroizing::new(Vec::with_capacity(whole));
+    content.extend_from_slice(&length.to_be_bytes());
+    content.extend_from_slice(text);
+    content.resize(whole, 0);
+    Ok(content)
+}

@@ -1,0 +1,22 @@
+#![doc = include_str!("../README.md")]
+
+mod address;
+mod handle;
+mod host;
+mod link;
+mod records;
+mod runner;
+
+pub use handle::{Handle, Stopped};
+pub use host::{Host, StartError};
+pub use records::RecordError;
+
+pub use jurat_bulletin::{
+    BoardLimits, Bulletin, ContentId, DeliveryCode, EffortRule, NotSigned, Posting, Rules, SignedPost, Topic,
+    TopicId, UnixSeconds, WorkRules,
+};
+pub use jurat_crypto::{Digest, LetterId, NetworkId, SigningKey, VerifyingKey};
+pub use jurat_gossip::{
+    Action, ActionCode, Address, AddressError, Application, Carry, Company, Node, NodeCounts, PublishError,
+    SealedText, SendError,
+};

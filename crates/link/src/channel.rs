@@ -1,0 +1,234 @@
+//! Frames over an encrypted connection.
+//!
+//! The plaintext is a stream of frames, each preceded by its length in four bytes, big-endian. The stream is
+//! split into Noise messages of at most 65 535 bytes, each preceded by its length in two bytes, big-endian.
+//! Small frames share a message, large ones span several.
+
+use std::sync::Arc;
+
+use snow::StatelessTransportState;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+
+const MAX_MESSAGE: usize = 65_535;
+const TAG: usize = 16;
+const MAX_PLAINTEXT: usize = MAX_MESSAGE - TAG;
+
+/// Reasons for which a channel ends.
+#[derive(Debug, thiserror::Error)]
+pub enum ChannelError {
+    /// The connection broke or was closed.
+    #[error("the connection ended: {0}")]
+    Io(#[from] std::io::Error),
+    /// Received bytes were not encrypted by the other end, or were truncated, repeated or reordered.
+    #[error("a message does not decrypt")]
+    Forged,
+    /// The frame is larger than the receiver's limit.
+    #[error("a frame of {actual} bytes, the limit is {most}")]
+    Oversized {
+        /// The limit, in bytes.
+        most: usize,
+        /// The length that the frame claims, in bytes.
+        actual: usize,
+    },
+}
+
+/// The keys of a link, for creating its sender and receiver.
+#[derive(Clone, Debug)]
+pub struct Session(Arc<StatelessTransportState>);
+
+impl Session {
+    pub(crate) fn new(state: StatelessTransportState) -> Self {
+        Self(Arc::new(state))
+    }
+
+    /// Creates the sending half. Create only one, or its messages won't be accepted.
+    pub fn sender<W: AsyncWrite + Unpin>(&self, stream: W) -> Sender<W> {
+        Sender { stream, session: self.clone(), nonce: 0, plain: Vec::new(), wire: Vec::new() }
+    }
+
+    /// Creates the receiving half, for frames of at most `most` bytes.
+    pub fn receiver<R: AsyncRead + Unpin>(&self, stream: R, most: usize) -> Receiver<R> {
+        let stream = BufReader::with_capacity(MAX_MESSAGE + 2, stream);
+        let message = vec![0; MAX_MESSAGE];
+        Receiver { stream, session: self.clone(), most, nonce: 0, message, plain: Vec::new(), taken: 0 }
+    }
+}
+
+/// The receiving half of a link.
+#[derive(Debug)]
+pub struct Receiver<R> {
+    stream: BufReader<R>,
+    session: Session,
+    most: usize,
+    nonce: u64,
+    message: Vec<u8>,
+    /// Plaintext, of which the first `taken` bytes were already returned. It grows only with received bytes.
+    plain: Vec<u8>,
+    taken: usize,
+}
+
+impl<R: AsyncRead + Unpin> Receiver<R> {
+    /// Returns the next frame. The link can't be used any more after an error, or if the future is dropped
+    /// before it is ready.
+    pub async fn receive(&mut self) -> Result<Vec<u8>, ChannelError> {
+        loop {
+            let rest = &self.plain[self.taken..];
+            if let Some((length, body)) = rest.split_first_chunk() {
+                let actual = u32::from_be_bytes(*length) as usize;
+                if actual > self.most {
+                    return Err(ChannelError::Oversized { most: self.most, actual });
+                }
+                if let Some(frame) = body.get(..actual) {
+                    let frame = frame.to_vec();
+                    self.taken += 4 + actual;
+                    return Ok(frame);
+                }
+            }
+            self.read_message().await?;
+        }
+    }
+
+    async fn read_message(&mut self) -> Result<(), ChannelError> {
+        let length = usize::from(self.stream.read_u16().await?);
+        let message = &mut self.message[..length];
+        self.stream.read_exact(message).await?;
+        if self.taken > 0 {
+            self.plain.drain(..self.taken);
+            self.taken = 0;
+        }
+        let start = self.plain.len();
+        self.plain.resize(start + length, 0);
+        let read = self
+            .session
+            .0
+            .read_message(self.nonce, message, &mut self.plain[start..])
+            .map_err(|_| ChannelError::Forged)?;
+        self.plain.truncate(start + read);
+        self.nonce += 1;
+        Ok(())
+    }
+}
+
+/// The sending half of a link.
+#[derive(Debug)]
+pub struct Sender<W> {
+    stream: W,
+    session: Session,
+    nonce: u64,
+    plain: Vec<u8>,
+    wire: Vec<u8>,
+}
+
+impl<W: AsyncWrite + Unpin> Sender<W> {
+    /// Adds a frame to the next flush.
+    pub fn push(&mut self, frame: &[u8]) {
+        let length = u32::try_from(frame.len()).unwrap_or(u32::MAX);
+        self.plain.extend_from_slice(&length.to_be_bytes());
+        self.plain.extend_from_slice(frame);
+    }
+
+    /// Encrypts and sends the added frames.
+    pub async fn flush(&mut self) -> Result<(), ChannelError> {
+        self.wire.clear();
+        for chunk in self.plain.chunks(MAX_PLAINTEXT) {
+            let start = self.wire.len();
+            let length = chunk.len() + TAG;
+            self.wire.resize(start + 2 + length, 0);
+            let (prefix, body) = self.wire[start..].split_at_mut(2);
+            prefix.copy_from_slice(&u16::try_from(length).unwrap_or(u16::MAX).to_be_bytes());
+            self.session.0.write_message(self.nonce, chunk, body).map_err(|_| ChannelError::Forged)?;
+            self.nonce += 1;
+        }
+        self.plain.clear();
+        self.stream.write_all(&self.wire).await?;
+        self.stream.flush().await?;
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jurat_crypto::{Digest, NetworkId, SigningKey};
+    use tokio::io::{DuplexStream, duplex};
+
+    use super::*;
+    use crate::{HandshakeError, Identity, Role, shake_hands};
+
+    const LIMIT: usize = 2 << 20;
+
+    fn identity(seed: u8, label: &str, network: &[u8]) -> Identity {
+        Identity::new(label, NetworkId(Digest::of(network)), &SigningKey::from_seed(&[seed; 32])).unwrap()
+    }
+
+    async fn channel() -> (Sender<DuplexStream>, Receiver<DuplexStream>) {
+        let (mut here, mut there) = duplex(100_000);
+        let [ours, theirs] = [1, 2].map(|seed| identity(seed, "a", b"home"));
+        let (near, far) = tokio::join!(
+            shake_hands(&mut here, Role::Initiator, &ours),
+            shake_hands(&mut there, Role::Responder, &theirs),
+        );
+        let ((near, their_key), (far, our_key)) = (near.unwrap(), far.unwrap());
+        let keys = [1, 2].map(|seed| SigningKey::from_seed(&[seed; 32]).verifying_key());
+        assert_eq!([our_key, their_key], keys);
+        (near.sender(here), far.receiver(there, LIMIT))
+    }
+
+    #[tokio::test]
+    async fn frames_of_every_size_arrive_as_they_were_sent() {
+        let (mut sender, mut receiver) = channel().await;
+        let sizes = [0, 1, 3, MAX_PLAINTEXT - 4, MAX_PLAINTEXT - 3, MAX_PLAINTEXT, 1 << 20, 0, 5];
+        let frames = sizes.map(|size| (0..=250).cycle().take(size).collect::<Vec<u8>>());
+        let sent = frames.clone();
+        let sending = tokio::spawn(async move {
+            for pair in sent.chunks(2) {
+                for frame in pair {
+                    sender.push(frame);
+                }
+                sender.flush().await.unwrap();
+            }
+        });
+        for frame in &frames {
+            assert!(receiver.receive().await.unwrap() == *frame, "a frame of {} bytes", frame.len());
+        }
+        sending.await.unwrap();
+        assert!(matches!(receiver.receive().await, Err(ChannelError::Io(_))));
+    }
+
+    #[tokio::test]
+    async fn changed_and_repeated_messages_end_the_channel() {
+        for change in [true, false] {
+            let (mut sender, mut receiver) = channel().await;
+            sender.push(b"a frame");
+            sender.flush().await.unwrap();
+            assert_eq!(receiver.receive().await.unwrap(), b"a frame");
+            if change {
+                sender.wire[5] ^= 1;
+            }
+            sender.stream.write_all(&sender.wire).await.unwrap();
+            assert!(matches!(receiver.receive().await, Err(ChannelError::Forged)));
+        }
+    }
+
+    #[tokio::test]
+    async fn a_frame_that_claims_too_much_is_refused_before_it_comes() {
+        let (mut sender, mut receiver) = channel().await;
+        sender.plain.extend(u32::try_from(LIMIT + 1).unwrap().to_be_bytes());
+        sender.flush().await.unwrap();
+        assert!(matches!(receiver.receive().await, Err(ChannelError::Oversized { most: LIMIT, .. })));
+    }
+
+    #[tokio::test]
+    async fn ends_of_different_networks_or_protocols_do_not_meet() {
+        for theirs in [identity(2, "a", b"away"), identity(2, "b", b"home")] {
+            let (mut here, mut there) = duplex(1024);
+            let responder = tokio::spawn(async move {
+                shake_hands(&mut there, Role::Responder, &theirs).await.err().unwrap()
+            });
+            let ours = identity(1, "a", b"home");
+            let error = shake_hands(&mut here, Role::Initiator, &ours).await.err().unwrap();
+            drop(here);
+            assert!(matches!(error, HandshakeError::Elsewhere), "{error}");
+            assert!(matches!(responder.await.unwrap(), HandshakeError::Elsewhere));
+        }
+    }
+}

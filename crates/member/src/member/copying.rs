@@ -1,0 +1,107 @@
+//! Catching up from far behind: decided batches are copied together with their entries, from several members
+//! at once.
+//!
+//! The replica decides which ranges to request from which member, as it does for decisions without entries. A
+//! node that is only slightly behind requests only the decisions, because it already has most entries.
+
+use std::collections::BTreeSet;
+
+use jurat_crypto::Digest;
+use jurat_pbft::{Input, Message, Recipient, ReplicaId, RequestDigest, Sequence, Serve};
+
+use super::{Core, entries::FETCH_ANSWER_BYTES};
+use crate::{CheckedEntry, DecidedBatch, EntryBytes, Frame, Halt, Ledger, ProtocolVersion, Sealed};
+
+/// Number of sequences behind a member above which a node requests the entries too.
+const FAR: u64 = 32;
+/// Size of the entries in one answer, in bytes, above which no further batch is added.
+const ANSWER_BYTES: usize = 1 << 20;
+/// Maximum size of the entries sent with one batch, in bytes. Honest primaries propose smaller batches.
+const BATCH_BYTES: usize = 8 << 20;
+
+impl<L: Ledger> Core<L> {
+    /// Requests the entries together with the decisions if this node is far behind.
+    pub(super) fn with_entries(&self, (to, frame): (Recipient, Frame)) -> (Recipient, Frame) {
+        match (to, frame) {
+            (Recipient::One(member), Frame::Consensus(Message::FetchDecided(first, last)))
+                if self.is_far_behind(member) && self.version_of(member) >= ProtocolVersion::COPIES =>
+            {
+                (to, Frame::FetchBatches(first, last))
+            }
+            asked => asked,
+        }
+    }
+
+    fn is_far_behind(&self, member: ReplicaId) -> bool {
+        let executed = self.replica.status_of(member).map_or(0, |status| status.executed.0);
+        self.replica.is_following() || executed > self.replica.executed().0.saturating_add(FAR)
+    }
+
+    pub(super) fn on_fetch_batches(&mut self, from: ReplicaId, first: Sequence, last: Sequence) {
+        // The replica decides which members may ask, and how often.
+        self.replica.step(self.now, Input::Message(from, Message::FetchDecided(first, last)));
+        let mut ready = self.replica.take_ready();
+        let ranges = std::mem::take(&mut ready.serve);
+        self.carry_out(ready);
+        for range in ranges {
+            self.serve_links(&range);
+            match self.batches_of(&range) {
+                Ok(batches) => {
+                    let answer = Sealed::Send(Recipient::One(range.to), Frame::Batches(batches));
+                    // The proofs may contain votes of this member that are not durable yet.
+                    self.effects.sealed.push(answer);
+                }
+                Err(halt) => return self.halt(halt),
+            }
+        }
+    }
+
+    /// Returns the first batches of a range with their entries, within the member's allowance.
+    fn batches_of(&mut self, range: &Serve) -> Result<Vec<DecidedBatch>, Halt> {
+        let (now, mut batches, mut total) = (self.now.elapsed, Vec::new(), 0);
+        for sequence in range.from.0..=range.through.0 {
+            if total >= ANSWER_BYTES {
+                break;
+            }
+            let Some((batch, proof)) = self.executed_at(Sequence(sequence))? else { break };
+            let lookups = 1 + batch.requests.len() as u64;
+            if !self.allowance(range.to).may_look_up(lookups, FETCH_ANSWER_BYTES as u64, now) {
+                self.counters.refused_fetches += 1;
+                break;
+            }
+            let leaves: Vec<Digest> = batch.requests.iter().map(|request| request.0).collect();
+            let mut entries = self.ledger.entries_of(sequence, &leaves)?;
+            let mut bytes = leaves.len() * size_of::<Digest>();
+            entries.retain(|entry| {
+                let fits = bytes + entry.0.len() <= BATCH_BYTES;
+                bytes += if fits { entry.0.len() } else { 0 };
+                fits
+            });
+            self.allowance(range.to).answered(bytes as u64, now);
+            total += bytes;
+            batches.push(DecidedBatch { batch, proof, entries });
+        }
+        Ok(batches)
+    }
+
+    pub(super) fn on_batches(&mut self, from: ReplicaId, batches: Vec<DecidedBatch>) {
+        let network = self.genesis().network();
+        let first = batches.first().map(|decided| decided.proof.sequence);
+        for DecidedBatch { batch, proof, entries } in batches {
+            let Some(proven) = self.replica.prove(self.now, from, batch, proof) else { continue };
+            let mut named: BTreeSet<&RequestDigest> = proven.batch().requests.iter().collect();
+            // Parsing costs far more than hashing, so repeated entries are skipped first.
+            let is_needed = |entry: &EntryBytes| {
+                let leaf = jurat_log::leaf_hash(&entry.0);
+                named.remove(&RequestDigest(leaf)) && self.pool.get(&leaf).is_none()
+            };
+            // A quorum has committed the batch, and has therefore checked its entries.
+            let read = entries.into_iter().filter(is_needed);
+            let read = read.map(|entry| CheckedEntry::assume_checked(entry, network, &mut self.attestors));
+            let entries = read.filter_map(Result::ok).collect();
+            let requests = self.hold_new(from, entries).requests;
+            self.consensus(Input::Proven(proven, requests));
+        }
+        self.consensus(Input::Answered(from, first));
+    }
+}

@@ -1,0 +1,285 @@
+//! Requests of the node's owner about letters, and the answers to them.
+
+use data_encoding::{BASE64, HEXLOWER};
+use jurat_bulletin::UnixSeconds;
+use jurat_client::time::{parse_rfc3339, rfc3339_seconds};
+use jurat_crypto::{Digest, ParseDigestError};
+use jurat_log::{Entry, PrivateCommitment};
+use jurat_member::{BulletinExchange, Outgoing, SentState, SentView, WaitingLetter, Writer};
+use jurat_pbft::Now;
+use serde::{Deserialize, Serialize};
+use zeroize::Zeroizing;
+
+use super::{Keeper, seconds};
+
+/// Minimum number of digits with which an id can be abbreviated.
+const SHORTEST_ID: usize = 4;
+
+/// Delay after which a letter counts as late, in milliseconds. Clocks and networks cause shorter ones.
+const MUCH_LATER: u64 = 300_000;
+
+/// A message that the owner wants to send.
+pub(super) struct ToSend {
+    pub(super) to: String,
+    pub(super) content: String,
+    pub(super) ordered: bool,
+    pub(super) file: Option<String>,
+    pub(super) reply_to: Option<String>,
+}
+
+/// A message that this node sent.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct SentJson {
+    /// The message's id, in hexadecimal.
+    pub id: String,
+    /// The recipient's name.
+    pub to: String,
+    /// Time of sending.
+    pub time: String,
+    /// Leaf hash of the message's commitment in hexadecimal, if the council orders it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub commitment: Option<String>,
+    /// `waiting`, `delivered`, `read` or `expired`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub state: String,
+    /// Time at which the message was delivered or read, or until which it is kept for delivery.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub state_time: String,
+}
+
+/// A letter to this node's owner.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct LetterJson {
+    /// The letter's id, in hexadecimal.
+    pub id: String,
+    /// Name of the sender, or its key if it is not a member or no longer one.
+    pub from: String,
+    /// True if the letter came by the way that is open to strangers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub from_anybody: bool,
+    /// Time of sending, by the sender's clock.
+    pub time: String,
+    /// Time of its arrival at this node.
+    #[serde(default)]
+    pub arrived: String,
+    /// Time at which it was read, if it was.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub read: Option<String>,
+    /// Size of the content in bytes.
+    #[serde(default)]
+    pub length: usize,
+    /// Name of the file, if the content is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file: Option<String>,
+    /// Id of the message to which this one replies, in hexadecimal.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reply_to: Option<String>,
+    /// The content, in base64; absent in lists, and if the sender did not send what it announced.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub content: Option<String>,
+    /// Location of its commitment in the log, if the council has ordered it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ordered: Option<OrderedJson>,
+}
+
+impl LetterJson {
+    /// Returns the time of arrival if it differs a lot from the time of sending, in either direction.
+    #[must_use]
+    pub fn arrived_late(&self) -> Option<&str> {
+        are_far_apart(&self.time, &self.arrived).then_some(&self.arrived)
+    }
+
+    /// When the council ordered it, if its sender says that it was sent at quite another time.
+    #[must_use]
+    pub fn ordered_late(&self) -> Option<&str> {
+        let ordered = self.ordered.as_ref()?.time.as_deref()?;
+        are_far_apart(&self.time, ordered).then_some(ordered)
+    }
+}
+
+/// Returns true if two times in RFC 3339 differ by more than clocks and networks explain.
+pub(super) fn are_far_apart(one: &str, other: &str) -> bool {
+    let times = parse_rfc3339(one).zip(parse_rfc3339(other));
+    times.is_some_and(|(one, other)| one.abs_diff(other) > MUCH_LATER)
+}
+
+/// The location of an entry in the log.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct OrderedJson {
+    /// Index of the entry.
+    pub index: u64,
+    /// The entry's leaf hash, in hexadecimal.
+    pub leaf_hash: String,
+    /// When the council ordered it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time: Option<String>,
+}
+
+impl Keeper {
+    pub(super) fn send_message(
+        &self,
+        exchange: &mut BulletinExchange,
+        ToSend { to, content, ordered, file, reply_to }: ToSend,
+        now: Now,
+    ) -> Result<SentJson, String> {
+        let content = BASE64.decode(content.as_bytes()).map(Zeroizing::new);
+        let content = content.map_err(|_| "the content is not base64")?;
+        if to.is_empty() && reply_to.as_ref().is_some_and(|id| exchange.mail().outside_writer(id).is_ok()) {
+            return Err("this message came from outside the council: answer with `jurat dm answer`".into());
+        }
+        let answered = reply_to.map(|id| self.answered(exchange, &id, now)).transpose()?;
+        let (reply_to, other) = answered.unzip();
+        let to =
+            if to.is_empty() { other.ok_or("name the recipient, or the message to answer")? } else { to };
+        let key = self.key_of(&to).ok_or_else(|| format!("{to} is not a member of the council"))?;
+        let message = Outgoing { content: &content, file: file.as_deref(), reply_to, ordered };
+        let sent = exchange.send_message(&key, &message, now).map_err(|error| error.to_string())?;
+        let commitment = sent.order.as_ref().map(leaf_hash);
+        let view = exchange.mail().sent_message(&sent.id, UnixSeconds(seconds(now)));
+        let view = view.ok_or("the message was sent, and forgotten")?;
+        Ok(SentJson { commitment, ..self.sent_json(&view) })
+    }
+
+    /// Returns the id of a message to which the owner replies, and the name of the other party.
+    fn answered(&self, exchange: &BulletinExchange, id: &str, now: Now) -> Result<(Digest, String), String> {
+        let (id, other) = match self.letter(exchange, id) {
+            Ok(letter) => (letter.id, letter.from),
+            Err(reason) => {
+                let mut sent = self.sent_messages(exchange, now);
+                sent.retain(|sent| id.len() >= SHORTEST_ID && sent.id.starts_with(id));
+                if sent.len() != 1 {
+                    return Err(reason);
+                }
+                (sent[0].id.clone(), sent[0].to.clone())
+            }
+        };
+        Ok((id.parse().map_err(|error: ParseDigestError| error.to_string())?, other))
+    }
+
+    /// Returns the messages that this node sent, oldest first.
+    pub(super) fn sent_messages(&self, exchange: &BulletinExchange, now: Now) -> Vec<SentJson> {
+        let sent = exchange.mail().sent(UnixSeconds(seconds(now)));
+        sent.iter().map(|sent| self.sent_json(sent)).collect()
+    }
+
+    fn sent_json(&self, sent: &SentView) -> SentJson {
+        let time = |second: UnixSeconds| rfc3339_seconds(second.0.into());
+        let (state, since) = match sent.state {
+            SentState::Waiting => ("waiting", sent.until),
+            SentState::Delivered(since) => ("delivered", since),
+            SentState::Read(since) => ("read", since),
+            SentState::Expired => ("expired", sent.until),
+        };
+        SentJson {
+            id: sent.id.to_string(),
+            to: self.name_of_member(&sent.to),
+            time: time(sent.time),
+            commitment: None,
+            state: state.into(),
+            state_time: time(since),
+        }
+    }
+
+    /// Returns the letters that can be shown, without their content.
+    pub(super) fn letters(&self, exchange: &BulletinExchange) -> Result<Vec<LetterJson>, String> {
+        let letters = exchange.mail().letters(|private| self.commitments.place_of(private));
+        Ok(letters.map_err(|error| error.to_string())?.iter().map(|letter| self.head(letter)).collect())
+    }
+
+    /// Returns the unread letters with their content.
+    pub(super) fn unread_letters(&self, exchange: &BulletinExchange) -> Result<Vec<LetterJson>, String> {
+        let mut letters = self.letters(exchange)?;
+        letters.retain(|letter| letter.read.is_none());
+        for letter in &mut letters {
+            add_content(letter, exchange);
+        }
+        Ok(letters)
+    }
+
+    /// Returns the letter whose id begins with `id`.
+    pub(super) fn letter(&self, exchange: &BulletinExchange, id: &str) -> Result<LetterJson, String> {
+        let mut letters = match id.parse() {
+            // Readers ask for each letter of a long list by its whole id.
+            Ok(id) => {
+                let letter =
+                    exchange.mail().waiting_letter(&id, |private| self.commitments.place_of(private));
+                letter.map_err(|error| error.to_string())?.iter().map(|letter| self.head(letter)).collect()
+            }
+            Err(_) => self.letters(exchange)?,
+        };
+        letters.retain(|letter| id.len() >= SHORTEST_ID && letter.id.starts_with(id));
+        match letters.len() {
+            1 => {}
+            0 => return Err(format!("there is no message {id}; see `jurat dm inbox --all`")),
+            _ => return Err(format!("several messages begin with {id}; use more digits of the id")),
+        }
+        let mut letter = letters.swap_remove(0);
+        add_content(&mut letter, exchange);
+        Ok(letter)
+    }
+
+    fn head(&self, letter: &WaitingLetter) -> LetterJson {
+        let time = |second: u32| rfc3339_seconds(second.into());
+        LetterJson {
+            id: letter.id.to_string(),
+            from: match letter.writer {
+                Writer::Member => self.name_of_member(&letter.from),
+                Writer::Anybody => HEXLOWER.encode(letter.from.as_bytes()),
+            },
+            from_anybody: letter.writer == Writer::Anybody,
+            time: time(letter.time),
+            arrived: time(letter.arrived),
+            read: letter.read.map(time),
+            length: letter.length,
+            file: letter.file.clone(),
+            reply_to: letter.reply_to.map(|id| id.to_string()),
+            content: None,
+            ordered: letter.ordered.map(|(order, index)| OrderedJson {
+                index: index.value(),
+                leaf_hash: leaf_hash(&order),
+                time: self.commitments.time_of(index).map(|time| rfc3339_seconds(time.0 / 1_000)),
+            }),
+        }
+    }
+}
+
+fn add_content(letter: &mut LetterJson, exchange: &BulletinExchange) {
+    let content = letter.id.parse::<Digest>().ok().and_then(|id| exchange.mail().content(&id));
+    letter.content = content.map(|content| BASE64.encode(&content));
+}
+
+/// Returns the leaf hash of a commitment's entry in hexadecimal, which names its receipt.
+fn leaf_hash(order: &PrivateCommitment) -> String {
+    Entry::PrivateCommitment(*order).leaf_hash().to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn times_that_are_far_off_are_shown_beside_the_senders() {
+        let [sent, soon, later] = ["2026-01-01T00:00:00Z", "2026-01-01T00:05:00Z", "2026-01-01T00:05:01Z"];
+        let shown = |time: &str, other: &str| {
+            let ordered = OrderedJson { index: 0, leaf_hash: String::new(), time: Some(other.into()) };
+            let letter = LetterJson {
+                id: String::new(),
+                from: "node-1".into(),
+                from_anybody: false,
+                time: time.into(),
+                arrived: other.into(),
+                read: None,
+                length: 0,
+                file: None,
+                reply_to: None,
+                content: None,
+                ordered: Some(ordered),
+            };
+            assert_eq!(letter.arrived_late(), letter.ordered_late());
+            letter.ordered_late().map(str::to_owned)
+        };
+        assert_eq!(shown(sent, soon), None);
+        assert_eq!(shown(sent, later).as_deref(), Some(later));
+        assert_eq!(shown(later, sent).as_deref(), Some(sent), "also if the sender's clock was ahead");
+    }
+}

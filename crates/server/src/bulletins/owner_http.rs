@@ -1,0 +1,259 @@
+//! The owner's HTTP interface, with which scripts and bridges do all that the commands do.
+
+use std::{io, sync::Arc, time::Duration};
+
+use axum::{
+    Json, Router,
+    body::{Bytes, to_bytes},
+    extract::{DefaultBodyLimit, Path, Query, State},
+    http::{StatusCode, header},
+    middleware::map_response,
+    response::{IntoResponse, Response},
+    routing::{get, post},
+};
+use data_encoding::BASE64;
+use hyper::server::conn::http1;
+use hyper_util::{
+    rt::{TokioIo, TokioTimer},
+    service::TowerToHyperService,
+};
+use jurat_member::MAX_MESSAGE_BYTES;
+use serde::Deserialize;
+use tokio::io::{AsyncRead, AsyncWrite};
+
+use super::{
+    Bulletins, GateAnswer, GateRequest, LetterJson, NoteJson, OwnerAnswer, OwnerRequest, owner::TOO_MANY,
+    owner_events::events,
+};
+use crate::http::Problem;
+
+/// Maximum time for the header of a request.
+const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
+/// Maximum size of the text with which axum rejects a request, in bytes.
+const MAX_REJECTION: usize = 4_096;
+
+/// Serves one connection. Without `bulletins` it is beyond the limit, and its request is refused.
+pub(super) async fn serve(
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    bulletins: Option<Arc<Bulletins>>,
+) -> io::Result<()> {
+    let mut builder = http1::Builder::new();
+    builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT).keep_alive(bulletins.is_some());
+    let service =
+        TowerToHyperService::new(bulletins.map_or_else(|| Router::new().fallback(too_many), router));
+    builder.serve_connection(TokioIo::new(stream), service).await.map_err(io::Error::other)
+}
+
+pub(super) fn router(bulletins: Arc<Bulletins>) -> Router {
+    Router::new()
+        .route("/v1/request", post(request))
+        .route("/v1/messages", get(messages).post(send))
+        .route("/v1/messages/{id}", get(message).delete(erase))
+        .route("/v1/messages/{id}/content", get(content))
+        .route("/v1/messages/{id}/read", post(read))
+        .route("/v1/sent", get(sent))
+        .route("/v1/gates", get(gates))
+        .route("/v1/gates/{gate}/posts", get(posts).post(say))
+        .route("/v1/events", get(events))
+        .layer(DefaultBodyLimit::max(MAX_MESSAGE_BYTES * 4 / 3 + 128 * 1024))
+        .layer(map_response(as_problem))
+        .with_state(bulletins)
+}
+
+async fn too_many() -> Problem {
+    Problem::new(StatusCode::SERVICE_UNAVAILABLE, "too many connections", TOO_MANY).retry_after(1)
+}
+
+/// Turns the errors that axum makes itself into problem JSON.
+async fn as_problem(response: Response) -> Response {
+    let status = response.status();
+    let kind = response.headers().get(header::CONTENT_TYPE);
+    if status.is_success() || kind.is_some_and(|kind| kind == "application/problem+json") {
+        return response;
+    }
+    let (title, detail) = match status {
+        StatusCode::NOT_FOUND => ("no such path", "docs/messages.md lists the paths".into()),
+        StatusCode::METHOD_NOT_ALLOWED => {
+            ("no such method here", "the path accepts the methods in the Allow header".into())
+        }
+        StatusCode::PAYLOAD_TOO_LARGE => {
+            ("too long", format!("a message has at most {MAX_MESSAGE_BYTES} bytes; nothing was sent"))
+        }
+        _ => {
+            let text = to_bytes(response.into_body(), MAX_REJECTION).await.unwrap_or_default();
+            ("not a request", String::from_utf8_lossy(&text).into_owned())
+        }
+    };
+    Problem::new(status, title, detail).into_response()
+}
+
+fn stopping() -> Problem {
+    Problem::new(StatusCode::SERVICE_UNAVAILABLE, "the node stops", "try again once it runs")
+}
+
+type Owner = State<Arc<Bulletins>>;
+
+/// Makes a request to the node. A refusal becomes an error.
+async fn ask(bulletins: &Arc<Bulletins>, request: OwnerRequest) -> Result<OwnerAnswer, Problem> {
+    match bulletins.owner_asks(request).await.ok_or_else(stopping)? {
+        OwnerAnswer::Refused(reason) => {
+            Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "the node refuses this", reason))
+        }
+        answer => Ok(answer),
+    }
+}
+
+/// `POST /v1/request`: any request of the commands, as JSON.
+async fn request(State(bulletins): Owner, body: Bytes) -> Result<Json<OwnerAnswer>, Problem> {
+    let request = serde_json::from_slice(&body)
+        .map_err(|error| Problem::new(StatusCode::BAD_REQUEST, "not a request", error.to_string()))?;
+    ask(&bulletins, request).await.map(Json)
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Which {
+    /// Include messages that were read.
+    #[serde(default)]
+    all: bool,
+}
+
+/// `GET /v1/messages?all=`: the messages, without their content.
+async fn messages(
+    State(bulletins): Owner,
+    Query(Which { all }): Query<Which>,
+) -> Result<Json<Vec<LetterJson>>, Problem> {
+    let mut letters = letters(&bulletins).await?;
+    letters.retain(|letter| all || letter.read.is_none());
+    Ok(Json(letters))
+}
+
+pub(super) async fn letters(bulletins: &Arc<Bulletins>) -> Result<Vec<LetterJson>, Problem> {
+    match ask(bulletins, OwnerRequest::Letters).await? {
+        OwnerAnswer::Letters(letters) => Ok(letters),
+        _ => Ok(Vec::new()),
+    }
+}
+
+async fn find(bulletins: &Arc<Bulletins>, id: String) -> Result<LetterJson, Problem> {
+    let not_found = |reason| Problem::new(StatusCode::NOT_FOUND, "no such message", reason);
+    match bulletins.owner_asks(OwnerRequest::Letter { id }).await.ok_or_else(stopping)? {
+        OwnerAnswer::Letter(letter) => Ok(letter),
+        OwnerAnswer::Refused(reason) => Err(not_found(reason)),
+        _ => Err(not_found(String::new())),
+    }
+}
+
+/// `GET /v1/messages/{id}`: a message. This does not mark it as read.
+async fn message(State(bulletins): Owner, Path(id): Path<String>) -> Result<Json<LetterJson>, Problem> {
+    find(&bulletins, id).await.map(Json)
+}
+
+/// `GET /v1/messages/{id}/content`: the bytes of a message's content.
+async fn content(State(bulletins): Owner, Path(id): Path<String>) -> Result<Response, Problem> {
+    let letter = find(&bulletins, id).await?;
+    let content = letter.content.ok_or_else(|| {
+        let detail = "its sender did not send what it announced";
+        Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "damaged message", detail)
+    })?;
+    let content = BASE64.decode(content.as_bytes()).unwrap_or_default();
+    Ok(([(header::CONTENT_TYPE, "application/octet-stream")], content).into_response())
+}
+
+/// `POST /v1/messages/{id}/read`: marks a message as read.
+async fn read(State(bulletins): Owner, Path(id): Path<String>) -> Result<StatusCode, Problem> {
+    let id = find(&bulletins, id).await?.id;
+    ask(&bulletins, OwnerRequest::HasRead { id }).await.map(|_| StatusCode::NO_CONTENT)
+}
+
+/// `DELETE /v1/messages/{id}`: erases a message.
+async fn erase(State(bulletins): Owner, Path(id): Path<String>) -> Result<StatusCode, Problem> {
+    let id = find(&bulletins, id).await?.id;
+    ask(&bulletins, OwnerRequest::Forget { id }).await.map(|_| StatusCode::NO_CONTENT)
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Addressed {
+    #[serde(default)]
+    to: String,
+    file: Option<String>,
+    reply_to: Option<String>,
+    #[serde(default)]
+    ordered: bool,
+}
+
+/// `POST /v1/messages?to=&file=&reply_to=&ordered=`: sends the body as a message.
+async fn send(
+    State(bulletins): Owner,
+    Query(Addressed { to, file, reply_to, ordered }): Query<Addressed>,
+    body: Bytes,
+) -> Result<Response, Problem> {
+    let content = BASE64.encode(&body);
+    let answer = ask(&bulletins, OwnerRequest::Send { to, content, ordered, file, reply_to }).await?;
+    let OwnerAnswer::Sent(sent) = answer else { return Ok(StatusCode::NO_CONTENT.into_response()) };
+    Ok((StatusCode::CREATED, Json(sent)).into_response())
+}
+
+/// `GET /v1/sent`: the messages that this node sent, with their states.
+async fn sent(State(bulletins): Owner) -> Result<Response, Problem> {
+    match ask(&bulletins, OwnerRequest::Sent).await? {
+        OwnerAnswer::SentMessages(sent) => Ok(Json(sent).into_response()),
+        _ => Ok(StatusCode::NO_CONTENT.into_response()),
+    }
+}
+
+pub(super) async fn ask_gates(
+    bulletins: &Arc<Bulletins>,
+    request: GateRequest,
+) -> Result<GateAnswer, Problem> {
+    match ask(bulletins, OwnerRequest::Gate { request }).await? {
+        OwnerAnswer::Gate(answer) => Ok(answer),
+        _ => Ok(GateAnswer::Done),
+    }
+}
+
+/// `GET /v1/gates`: the gates.
+async fn gates(State(bulletins): Owner) -> Result<Json<GateAnswer>, Problem> {
+    ask_gates(&bulletins, GateRequest::List { gate: None }).await.map(Json)
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct After {
+    #[serde(default)]
+    after: u64,
+}
+
+/// `GET /v1/gates/{gate}/posts?after=`: posts and changes after a number.
+async fn posts(
+    State(bulletins): Owner,
+    Path(gate): Path<String>,
+    Query(After { after }): Query<After>,
+) -> Result<Json<Vec<NoteJson>>, Problem> {
+    match ask_gates(&bulletins, GateRequest::Read { gate, after }).await? {
+        GateAnswer::Notes(notes) => Ok(Json(notes)),
+        _ => Ok(Json(Vec::new())),
+    }
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Posted {
+    file: Option<String>,
+    reply_to: Option<String>,
+}
+
+/// `POST /v1/gates/{gate}/posts?file=&reply_to=`: posts the body.
+async fn say(
+    State(bulletins): Owner,
+    Path(gate): Path<String>,
+    Query(Posted { file, reply_to }): Query<Posted>,
+    body: Bytes,
+) -> Result<Response, Problem> {
+    let request = GateRequest::Post { gate, content: BASE64.encode(&body), file, reply_to };
+    match ask_gates(&bulletins, request).await? {
+        GateAnswer::Posted(posted) => Ok((StatusCode::CREATED, Json(posted)).into_response()),
+        _ => Ok(StatusCode::CREATED.into_response()),
+    }
+}

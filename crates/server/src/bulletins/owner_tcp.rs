@@ -1,0 +1,89 @@
+//! The owner's HTTP interface on loopback, for programs that can't open a Unix socket.
+//!
+//! Any user of the machine can connect there, and a browser too, so each request needs a token. It is in a file
+//! of the directory that only the node's user can enter.
+
+use std::{fs, io, path::Path, sync::Arc};
+
+use axum::{
+    Router,
+    extract::Request,
+    http::{HeaderValue, StatusCode, header},
+    middleware::{self, Next},
+    response::{IntoResponse as _, Response},
+};
+use data_encoding::HEXLOWER;
+use jurat_client::key_file;
+use jurat_crypto::Digest;
+use tokio::{net::TcpListener, sync::watch};
+use zeroize::Zeroizing;
+
+use super::{
+    Bulletins,
+    owner::{AT_ONCE, private_dir},
+    owner_http::router,
+    secret_files::write_new,
+};
+use crate::http::{Problem, serve};
+
+/// The header that a request needs, as `curl --header @FILE` takes it.
+const FILE: &str = "authorization";
+const HEADER: &str = "Authorization: Bearer ";
+
+/// What proves that a request is the owner's: the token's digest, so that comparing takes no time that tells.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Token(Digest);
+
+impl Token {
+    /// The token of a data directory; a new one if there is none. Whoever removes the file changes the token with
+    /// the next start.
+    pub(crate) fn open(data: &Path) -> io::Result<Self> {
+        let path = private_dir(data).join(FILE);
+        match fs::read_to_string(&path).map(Zeroizing::new) {
+            Ok(header) => {
+                let token = header.trim_end().strip_prefix(HEADER).filter(|token| !token.is_empty());
+                let damaged =
+                    || io::Error::new(io::ErrorKind::InvalidData, "remove it to have a new one made");
+                token.map(|token| Self(Digest::of(token.as_bytes()))).ok_or_else(damaged)
+            }
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                let mut random = Zeroizing::new([0; 32]);
+                key_file::fill(&mut *random)?;
+                let token = Zeroizing::new(HEXLOWER.encode(&*random));
+                write_new(&path, Zeroizing::new(format!("{HEADER}{}\n", *token)).as_bytes())?;
+                Ok(Self(Digest::of(token.as_bytes())))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    fn is_in(self, request: &Request) -> bool {
+        let header = request.headers().get(header::AUTHORIZATION).and_then(|header| header.to_str().ok());
+        let token = header.and_then(|header| header.split_once(' '));
+        let token = token.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
+        token.is_some_and(|(_, token)| Digest::of(token.trim().as_bytes()) == self.0)
+    }
+}
+
+/// Answers whoever has the token, until `stop` changes.
+pub(crate) async fn serve_tcp(
+    listener: TcpListener,
+    token: Token,
+    bulletins: Arc<Bulletins>,
+    stop: watch::Receiver<bool>,
+) {
+    serve(listener, guarded(router(bulletins), token), AT_ONCE, || {}, stop).await;
+}
+
+fn guarded(router: Router, token: Token) -> Router {
+    router.layer(middleware::from_fn(move |request: Request, next: Next| async move {
+        if token.is_in(&request) { next.run(request).await } else { unauthorized() }
+    }))
+}
+
+fn unauthorized() -> Response {
+    let detail = "send the header that is in data/owner/authorization";
+    let mut answer = Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", detail).into_response();
+    answer.headers_mut().insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+    answer
+}

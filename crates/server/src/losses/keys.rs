@@ -1,0 +1,106 @@
+//! Missing or damaged keys of messages and gates. A key file has no checksum, so it is tried on stored rows.
+
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    io::Read as _,
+    path::Path,
+};
+
+use jurat_crypto::{Digest, SealingKey, SignedPrekey, SigningKey};
+use jurat_gates::GateId;
+use jurat_member::{BulletinExchange, GateRow, INBOX_LIFE, MailRow, StorageKey};
+use jurat_store::{BulletinStore, DataDir, StdFs};
+use rand::{SeedableRng as _, rngs::StdRng};
+use zeroize::Zeroizing;
+
+use crate::{Config, clock::Clock, unix_millis};
+
+// First bytes of the names of rows.
+const PREKEY: u8 = 3;
+const GATE: u8 = 5;
+const OWN_PACKAGES: u8 = 7;
+const LETTER: u8 = 11;
+
+const STORAGE_KEY_ADVICE: &str = "put it back before the node starts. Without it, the messages and gates that it \
+    sealed are lost: have the node removed from its gates and invited again; the log is not affected";
+const PREKEY_ADVICE: &str = "put it back before the node starts, or remove the damaged file, so that the node \
+    publishes a new prekey. Messages and invitations on their way must then be sent again; the log is not affected";
+
+/// Describes the lost keys of a stopped node. Returns `None` if the rows are unreadable or another node's.
+pub(super) fn lost(config: &Config) -> Option<Vec<String>> {
+    let (genesis, node) = (config.read_genesis().ok()?, DataDir::owner(&StdFs, &config.data)?);
+    if node.name().as_str() != config.name.as_str() {
+        return None;
+    }
+    let (mut published, mut sealed) = (None, BTreeMap::new());
+    let read =
+        BulletinStore::peek_mail(&config.data, |&[kind, id @ ..], value| match (kind, value.first_chunk()) {
+            (PREKEY, _) if id == *node.key().as_bytes() => {
+                published = SignedPrekey::decode(value, genesis.network()).ok();
+            }
+            // A sealed row begins with the number of its key. One row for each key is enough.
+            (GATE | OWN_PACKAGES | LETTER, Some(number)) => {
+                sealed
+                    .entry(u32::from_be_bytes(*number))
+                    .or_insert_with(|| (kind, Digest::from_bytes(id), value.to_vec()));
+            }
+            _ => {}
+        });
+    read.ok()?;
+    let (mut lost, now) = (Vec::new(), Clock::start().now());
+    for (number, (kind, id, value)) in sealed {
+        let path = config.data.join(format!("owner/storage-keys/{number}"));
+        let opens = secret(&path).is_some_and(|key| {
+            // This exchange opens one row and is dropped. It signs and seals nothing that is kept.
+            let (signer, entropy) = (SigningKey::from_seed(&[0; 32]), StdRng::seed_from_u64(0));
+            let mut exchange =
+                BulletinExchange::new(genesis.rules(), config.bulletins.limits(), signer, entropy);
+            let keys = vec![StorageKey { number, key }];
+            exchange.restore_storage_keys(&keys);
+            let unreadable = match kind {
+                LETTER => exchange.restore_mail(now, vec![(MailRow::Kept(id), value)]),
+                GATE => exchange.restore_gates(now, keys, vec![(GateRow::Gate(GateId(id)), value)]),
+                _ => exchange.restore_gates(now, keys, vec![(GateRow::OwnPackages, value)]),
+            };
+            unreadable == 0
+        });
+        if !opens {
+            lost.extend(describe(&path, STORAGE_KEY_ADVICE));
+        }
+    }
+    lost.extend(lost_prekeys(&config.data.join("owner/prekeys"), published.as_ref()));
+    // A damaged row is not the fault of its key.
+    (lost.is_empty() || BulletinStore::check_file(&config.data).is_ok()).then_some(lost)
+}
+
+/// Compares the secrets with the published prekey. Of earlier ones only the length is known.
+fn lost_prekeys(dir: &Path, published: Option<&SignedPrekey>) -> Vec<String> {
+    let (mut lost, mut keys) = (Vec::new(), Vec::new());
+    for path in fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path()) {
+        match secret(&path) {
+            Some(secret) => keys.push(SealingKey::from_bytes(&secret).public()),
+            None => lost.push(describe(&path, PREKEY_ADVICE)),
+        }
+    }
+    let kept_from = u32::try_from(unix_millis() / 1000).unwrap_or(u32::MAX).saturating_sub(INBOX_LIFE);
+    let needed = published.and_then(|prekey| prekey.key_at(prekey.begins().max(kept_from)));
+    if lost.is_empty()
+        && needed.is_some_and(|needed| keys.iter().all(|key| key.as_bytes() != needed.as_bytes()))
+    {
+        return vec![format!("the newest key in {} is missing or damaged: {PREKEY_ADVICE}", dir.display())];
+    }
+    lost.into_iter().flatten().collect()
+}
+
+/// Describes a lost key. A file that can't be opened is not lost, and a start reports it.
+fn describe(path: &Path, advice: &str) -> Option<String> {
+    let state = if path.try_exists().ok()? { File::open(path).ok().map(|_| "damaged")? } else { "missing" };
+    Some(format!("{} is {state}: {advice}", path.display()))
+}
+
+fn secret(path: &Path) -> Option<Zeroizing<[u8; 32]>> {
+    let (mut file, mut secret) = (File::open(path).ok()?, Zeroizing::new([0; 32]));
+    file.read_exact(&mut *secret).ok()?;
+    (file.metadata().ok()?.len() == 32).then_some(secret)
+}

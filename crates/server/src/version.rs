@@ -1,0 +1,16 @@
+//! The name of the program that runs, which tells two builds of one version apart.
+
+use std::sync::OnceLock;
+
+static BUILD: OnceLock<String> = OnceLock::new();
+
+/// The program's version, such as `0.1.0`; with the commit that it was built from, if that is known: `0.1.0+184cb84a12d3`.
+#[must_use]
+pub fn version() -> &'static str {
+    BUILD.get().map_or(env!("CARGO_PKG_VERSION"), String::as_str)
+}
+
+/// Says which commit the program was built from. Call it once, before anything asks for the version.
+pub fn name_build(commit: &str) {
+    BUILD.get_or_init(|| format!("{}+{commit}", env!("CARGO_PKG_VERSION")));
+}

@@ -1,0 +1,32 @@
+//! Resolutions of the council that the registry only records, for code outside the registry that applies
+//! them.
+
+use alloc::vec::Vec;
+
+use crate::{ActionType, ProposalStatus, Registry, proposal::Proposal};
+
+/// Type of proposals that set the price of a bulletin while nothing is crowded. The payload is an effort
+/// (u32) in the network's unit.
+pub const BULLETIN_PRICE: &str = "bulletins.price";
+
+impl Registry {
+    /// Returns the payload of the latest approved proposal of a type, if a quorum of the present council's
+    /// federations approved it. The type is one that the registry only records.
+    ///
+    /// All nodes get the same result from the same registry. The registry's state is not affected, so
+    /// certified digests stay valid.
+    #[must_use]
+    pub fn resolution(&self, action: &ActionType) -> Option<Vec<u8>> {
+        let needed = self.council_quorum();
+        let approved = |proposal: &&Proposal| {
+            let name = action.as_str().as_bytes();
+            proposal.status == ProposalStatus::Approved
+                // Avoids decoding nearly all other proposals.
+                && proposal.body.windows(name.len()).any(|part| part == name)
+                && proposal.affected.iter().filter(|index| self.is_on_council(**index)).count() >= needed
+        };
+        let approved = self.proposals.newest_first().filter(approved);
+        let mut drafts = approved.filter_map(Proposal::draft);
+        drafts.find(|draft| draft.action == *action).map(|draft| draft.payload().to_vec())
+    }
+}

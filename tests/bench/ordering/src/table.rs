@@ -1,0 +1,34 @@
+//! The rows of the report.
+
+use crate::{report::Report, trial::Outcome};
+
+/// A figure by which the libraries are compared.
+pub struct Measure {
+    name: &'static str,
+    unit: &'static str,
+    of: fn(&Outcome) -> f64,
+    better: fn(f64, f64) -> f64,
+}
+
+pub const REQUESTS: Measure =
+    Measure { name: "requests", unit: "/s", of: |outcome| outcome.requests_per_second, better: f64::max };
+pub const DECISIONS: Measure =
+    Measure { name: "decisions", unit: "/s", of: |outcome| outcome.decisions_per_second, better: f64::max };
+pub const MEDIAN: Measure =
+    Measure { name: "median latency", unit: "ms", of: |outcome| outcome.median_ms, better: f64::min };
+pub const TAIL: Measure =
+    Measure { name: "99th percentile", unit: "ms", of: |outcome| outcome.p99_ms, better: f64::min };
+
+impl Measure {
+    /// Compares the first library with the best of the others, and each of those with the first.
+    pub fn report(&self, report: &mut Report, load: &str, outcomes: &[(&str, Outcome)]) {
+        let mut figures = outcomes.iter().map(|(library, outcome)| (*library, (self.of)(outcome)));
+        let Some((jurat, ours)) = figures.next() else { return };
+        let Some(best) = figures.clone().map(|(_, figure)| figure).reduce(self.better) else { return };
+        let what = |library| format!("{load}, {}: {library}", self.name);
+        report.ratio(what(jurat), ours, self.unit, "the best peer", best);
+        for (peer, theirs) in figures {
+            report.ratio(what(peer), theirs, self.unit, jurat, ours);
+        }
+    }
+}

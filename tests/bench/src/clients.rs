@@ -1,0 +1,110 @@
+//! Difficult clients: thousands that are slow, a thousand that are busy, and one with very many files.
+
+use std::{
+    fs, io,
+    time::{Duration, Instant},
+};
+
+use tokio::{io::AsyncWriteExt, net::TcpStream, runtime::Runtime, task::JoinSet, time::sleep};
+
+use crate::{
+    attest::{Envelopes, LINES, Outcome, PATH, check, saturate},
+    council::Council,
+    http::Connection,
+    report::Report,
+};
+
+/// Duration of each load.
+const SPAN: Duration = Duration::from_secs(4);
+/// Number of attestations that are signed for each load.
+const SUPPLY: usize = 80_000;
+
+pub fn run(report: &mut Report) -> Result<(), String> {
+    let runtime = Runtime::new().map_err(|error| error.to_string())?;
+    let (council, mut envelopes) = (Council::start()?, Envelopes::new());
+    let addresses = council.addresses();
+    let node = &addresses[1];
+    runtime.block_on(async {
+        let alone = connecting_anew(node, envelopes.make(500)).await?.percentile(50.0);
+        let crowd =
+            crowd(node).await.map_err(|error| format!("{error}; 'ulimit -n' must allow 5000 files"))?;
+        let crowded = connecting_anew(node, envelopes.make(500)).await?;
+        let what = "time to receipt beside 2000 idle, 1000 slow and 1000 non-reading clients";
+        report.ratio(format!("{what}: median"), crowded.percentile(50.0), "ms", "without them", alone);
+        report.figure(format!("{what}: 99th percentile"), crowded.percentile(99.0), "ms");
+        report.figure("memory of the node with this crowd", council.memory()[1], "MiB");
+        drop(crowd);
+
+        let usual = saturate(&addresses, 256, 1, SPAN, envelopes.make(SUPPLY)).await?.rate;
+        let many = saturate(&addresses, 1000, 1, SPAN, envelopes.make(SUPPLY)).await?.rate;
+        report.ratio("attestations of 1000 clients", many, "/s", "256 clients", usual);
+        let (others, _) = tokio::try_join!(
+            saturate(&addresses, 256, 1, SPAN, envelopes.make(SUPPLY)),
+            connecting_anew(node, envelopes.make(2000))
+        )?;
+        report.ratio(
+            "256 clients beside one that connects for each entry",
+            others.rate,
+            "/s",
+            "alone",
+            usual,
+        );
+        Ok::<_, String>(())
+    })?;
+
+    let files = if report.is_quick() { 10_000 } else { 100_000 };
+    let most = runtime.block_on(saturate(&addresses, 16, LINES, SPAN, envelopes.make(SUPPLY)))?.rate;
+    for number in 0..files {
+        let dir = council.path().join(format!("files/{}", number / 1000));
+        let written = fs::create_dir_all(&dir)
+            .and_then(|()| fs::write(dir.join(number.to_string()), number.to_string()));
+        written.map_err(|error| error.to_string())?;
+    }
+    council.command("keygen --name bench/files -o files.key")?;
+    let start = Instant::now();
+    council.command(&format!("attest -r files --key files.key --node http://{node}"))?;
+    let rate = f64::from(files) / start.elapsed().as_secs_f64();
+    report.ratio(
+        "`attest -r`: files with their receipts on disk",
+        rate,
+        "/s",
+        "the council's highest rate",
+        most,
+    );
+    Ok(())
+}
+
+/// Submits one attestation after the other for at most [`SPAN`], each on a new connection.
+async fn connecting_anew(address: &str, envelopes: Vec<String>) -> Result<Outcome, String> {
+    let (start, mut times) = (Instant::now(), Vec::new());
+    for envelope in envelopes.iter().take_while(|_| start.elapsed() < SPAN) {
+        let asked = Instant::now();
+        check(
+            Connection::open(address).await?.post(PATH, "application/json", envelope.as_bytes()).await?,
+            1,
+        )?;
+        times.push(asked.elapsed().as_secs_f64() * 1e3);
+    }
+    let done = times.len();
+    Ok(Outcome::of(times, done, start.elapsed()))
+}
+
+/// Connects clients that send nothing, that send a byte a second, and that ask for megabytes and read nothing.
+/// They stay until the result is dropped.
+async fn crowd(address: &str) -> io::Result<JoinSet<()>> {
+    let slow = format!("POST {PATH} HTTP/1.1\r\nHost: node\r\nContent-Length: 1000\r\n\r\n");
+    let greedy = "GET /tile/entries/000 HTTP/1.1\r\nHost: node\r\n\r\n".repeat(50);
+    let kinds = [("", ""), (slow.as_str(), " "), ("", ""), (greedy.as_str(), "")];
+    let mut clients = JoinSet::new();
+    for (first, drip) in kinds.into_iter().cycle().take(4000) {
+        let mut stream = TcpStream::connect(address).await?;
+        // The node may have closed the connection to make room.
+        let _ = stream.write_all(first.as_bytes()).await;
+        clients.spawn(async move {
+            while stream.write_all(drip.as_bytes()).await.is_ok() {
+                sleep(Duration::from_secs(1)).await;
+            }
+        });
+    }
+    Ok(clients)
+}

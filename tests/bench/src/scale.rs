@@ -1,0 +1,116 @@
+//! The cost of a growing log, measured at running nodes: processor time, disk, memory, start and catching up.
+
+use std::{
+    fs,
+    path::Path,
+    thread::sleep,
+    time::{Duration, Instant},
+};
+
+use tokio::runtime::Runtime;
+
+use crate::{
+    attest::{Envelopes, LINES, saturate_all},
+    council::Council,
+    plot::{Line, plot},
+    report::Report,
+};
+
+const SIZES: [usize; 4] = [10_000, 100_000, 300_000, 1_000_000];
+/// Number of attestations that are signed ahead of their submission.
+const CHUNK: usize = 100_000;
+const CONNECTIONS: usize = 16;
+/// Time after which a newcomer counts as stuck.
+const PATIENCE: Duration = Duration::from_mins(5);
+
+pub fn run(report: &mut Report) -> Result<(), String> {
+    let runtime = Runtime::new().map_err(|error| error.to_string())?;
+    let (mut council, mut envelopes) = (Council::start()?, Envelopes::new());
+    let mut lines = [
+        Line::new("processor time of a node", "µs an entry"),
+        Line::new("catching up", "µs an entry"),
+        Line::new("log and index", "bytes an entry"),
+        Line::new("memory under load", "MiB"),
+        Line::new("memory after a start", "MiB"),
+    ];
+    let mut logged = 0;
+    let is_small = report.is_quick() || std::env::var_os("JURAT_BENCH_SMALL").is_some();
+    for &size in if is_small { &SIZES[..2] } else { &SIZES[..] } {
+        let (added, cpu) = (size - logged, council.cpu_seconds());
+        while logged < size {
+            let chunk = envelopes.make(CHUNK.min(size - logged));
+            logged += chunk.len();
+            runtime.block_on(saturate_all(&council.addresses(), CONNECTIONS, LINES, chunk))?;
+        }
+        let memory = council.memory().into_iter().fold(0.0, f64::max);
+        wait_for_flushes(&council)?;
+        let cpu = (council.cpu_seconds() - cpu) / 4.0;
+        let start = council.restart(2)?;
+        let (restarted, data) = (council.memory()[2], council.members[2].dir().join("data"));
+        let disk = bytes_in(&data.join("log")) + bytes_in(&data.join("index.redb"));
+        council.wait_until_ready()?;
+        council.replace_last(&format!("new-{size}"))?;
+        let copying = catch_up(&council)?;
+        let entries = size as f64;
+        let values = [cpu * 1e6 / added as f64, copying * 1e6 / entries, disk / entries, memory, restarted];
+        for (line, value) in lines.iter_mut().zip(values) {
+            line.points.push((entries, report.figure(format!("{size}: {}", line.name), value, line.unit)));
+        }
+        report.figure(format!("{size}: whole data directory"), bytes_in(&data) / entries, "bytes an entry");
+        report.figure(format!("{size}: start"), start, "s");
+        let received = council.metric(3, "jurat_received_bytes_total").ok_or("no metrics")? / 1e6;
+        let bundles = bytes_in(&data.join("log/tile/entries")) / 1e6;
+        report.ratio(format!("{size}: received by the newcomer"), received, "MB", "the entries", bundles);
+        wait_for_flushes(&council)?;
+    }
+    let [cpu, copying, disk, memory, restarted] = &lines;
+    let panels =
+        [("µs an entry", &[cpu, copying][..]), ("bytes an entry", &[disk]), ("MiB", &[memory, restarted])];
+    report.attach("growth.svg", plot("entries in the log", &panels));
+
+    let load = envelopes.make(logged / 2);
+    council.replace_last("under-load")?;
+    let start = Instant::now();
+    let load = runtime.block_on(saturate_all(&council.addresses()[..3], CONNECTIONS, LINES, load))?;
+    let copied = council.metric(3, "jurat_log_size").ok_or("no metrics")? / start.elapsed().as_secs_f64();
+    report.ratio("a newcomer under full load: entries copied", copied, "/s", "the log's growth", load.rate);
+    catch_up(&council).map(drop)
+}
+
+/// Waits until the newcomer has the log of the others, and returns the seconds that this took.
+fn catch_up(council: &Council) -> Result<f64, String> {
+    let (start, size) = (Instant::now(), |member| council.metric(member, "jurat_log_size"));
+    wait("the newcomer", || size(3).is_some_and(|copied| Some(copied) >= size(0)))?;
+    let took = start.elapsed().as_secs_f64();
+    council.wait_until_ready()?;
+    Ok(took)
+}
+
+/// Waits until the founders that stay have stored their logs, so that this work counts for its own entries.
+fn wait_for_flushes(council: &Council) -> Result<(), String> {
+    let stored = |member: usize| {
+        let checkpoint =
+            fs::read_to_string(council.members[member].dir().join("data/log/checkpoint")).ok()?;
+        checkpoint.lines().nth(1)?.parse().ok()
+    };
+    wait("a flush", || (0..3).all(|member| stored(member) >= council.metric(member, "jurat_log_size")))
+}
+
+fn wait(what: &str, is_done: impl Fn() -> bool) -> Result<(), String> {
+    let start = Instant::now();
+    while !is_done() {
+        if start.elapsed() > PATIENCE {
+            return Err(format!("{what} takes too long"));
+        }
+        sleep(Duration::from_millis(100));
+    }
+    Ok(())
+}
+
+/// Returns the length of a file, or the sum of the lengths below a directory.
+fn bytes_in(path: &Path) -> f64 {
+    match fs::read_dir(path) {
+        Ok(entries) => entries.flatten().map(|entry| bytes_in(&entry.path())).sum(),
+        Err(_) => path.metadata().map_or(0.0, |metadata| metadata.len() as f64),
+    }
+}
