@@ -87,7 +87,7 @@ pub fn holds(bytes: &[u8], text: &str) -> bool {
         encoded.filter_map(|encoded| Some(encoded.get(4..encoded.len().checked_sub(4)?)?.to_owned()));
     let parts =
         inside.filter(|part| part.len() >= 8).chain([text.to_owned(), HEXLOWER.encode(text.as_bytes())]);
-    parts.into_iter().any(|part| bytes.windows(part.len()).any(|found| found == part.as_bytes()))
+    parts.into_iter().any(|part| memchr::memmem::find(bytes, part.as_bytes()).is_some())
 }
 
 /// Calls a function with every file below a directory.

@@ -5,6 +5,7 @@ use std::{
     fs::File,
     io::{self, Read, Write},
     path::{Path, PathBuf},
+    sync::{Mutex, MutexGuard, PoisonError},
 };
 
 use data_encoding::HEXLOWER;
@@ -262,6 +263,14 @@ pub(super) fn unwritable(path: &Path, error: &io::Error) -> Failure {
 pub(super) fn cause(error: &io::Error) -> String {
     let inner = error.get_ref().and_then(|error| error.source());
     inner.map_or_else(|| error.to_string(), ToString::to_string)
+}
+
+/// Keeps other threads and processes of `jurat` from replacing files beside this one, until the result is dropped.
+/// On a file system that can't lock directories, only threads are kept out.
+pub(super) fn lock_directory_of(path: &Path) -> (Option<File>, MutexGuard<'static, ()>) {
+    static THREADS: Mutex<()> = Mutex::new(());
+    let threads = THREADS.lock().unwrap_or_else(PoisonError::into_inner);
+    (File::open(directory_of(path)).ok().filter(|directory| directory.lock().is_ok()), threads)
 }
 
 /// Returns the directory of a file.

@@ -255,8 +255,17 @@ pub(super) fn start_logging(config: &LogConfig) -> Result<(), Failure> {
 
 /// Parses a log level, or levels by the module that writes a line.
 fn log_filter(level: &str) -> Result<Targets, Failure> {
-    // Filters that name the server by its path in the crate `jurat` keep their meaning.
-    let targets = level.replace("jurat::runtime", "jurat_server").parse();
+    // The module `jurat::runtime` consists of three crates.
+    let expand = |directive: &str| {
+        let Some(rest) =
+            directive.strip_prefix("jurat::runtime").or_else(|| directive.strip_prefix("jurat_server"))
+        else {
+            return directive.to_owned();
+        };
+        let http = rest.strip_prefix("::http").unwrap_or(rest);
+        format!("jurat_server{rest},jurat_engine{rest},jurat_http{http}")
+    };
+    let targets = level.split(',').map(expand).collect::<Vec<_>>().join(",").parse();
     targets.map_err(|error| Failure::Usage(format!("log level {level:?}: {error}")))
 }
 
@@ -309,7 +318,9 @@ mod tests {
         assert!(shows("debug", "jurat_server::http") && !shows("info", "jurat_server::http"));
         for filter in ["jurat=debug", "warn,jurat::runtime::http=debug", "jurat_server=debug"] {
             assert!(shows(filter, "jurat_server::http") && !shows(filter, "hyper"), "{filter}");
+            assert!(shows(filter, "jurat_http::server"), "{filter}");
         }
+        assert!(shows("jurat::runtime::link=debug", "jurat_engine::link::connections"));
         assert!(log_filter("loud").is_ok_and(|filter| !filter.would_enable("jurat_server", &Level::ERROR)));
         assert!(log_filter("jurat=loud").is_err());
     }

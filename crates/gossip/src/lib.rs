@@ -6,12 +6,14 @@ extern crate alloc;
 mod address;
 mod backoff;
 mod budget;
+#[cfg(feature = "node")]
 mod catch_up;
 mod follow;
 mod followed_source;
 mod follower;
 mod judge;
 mod manifest;
+#[cfg(feature = "node")]
 mod node;
 mod peer;
 mod peer_file;
@@ -20,6 +22,7 @@ mod quota;
 mod reading;
 mod reconcile;
 mod retry_after;
+#[cfg(feature = "simulator")]
 mod simulator;
 mod spread;
 mod sync_schedule;
@@ -36,6 +39,7 @@ pub use judge::Judge;
 pub use manifest::{
     BootstrapManifest, MANIFEST_CLOCK_SKEW_SECONDS, MAX_MANIFEST_PEERS, MAX_MANIFEST_SECONDS, ManifestError,
 };
+#[cfg(feature = "node")]
 pub use node::{
     Action, ActionCode, Application, Beacon, Carry, Company, Dial, Greeting, MAX_ACTION_BYTES, MAX_HOPS,
     MAX_KNOWN_NODES, MAX_OUTGOING, MAX_REMEMBERED_MESSAGES, MAX_TEXT_BYTES, MAX_UNSTAMPED,
@@ -53,6 +57,7 @@ pub use reconcile::{
     ReconcileMessage, ReconcileSalt, Responder, SYMBOL_BYTES, ShortId, SketchBytes, SymbolBytes,
 };
 pub use retry_after::{MAX_RETRY_AFTER_SECONDS, retry_after};
+#[cfg(feature = "simulator")]
 pub use simulator::{NotDelivered, Outcome, Simulation, SimulationSetup, Situation, Spread, Traffic, Ways};
 pub use spread::{
     BEAT_MILLIS, BodyTooLarge, HELD_MILLIS, MAX_ANNOUNCED, MAX_HELD, MAX_HELD_BYTES, MAX_MISSING,

@@ -60,6 +60,11 @@ impl Allowance {
         self.answered_bytes.left(now) >= answer && takes(&mut self.lookups, entries, now)
     }
 
+    /// Like [`may_look_up`](Self::may_look_up), without using up anything.
+    pub(super) fn covers(&mut self, entries: u64, answer: u64, now: u64) -> bool {
+        self.answered_bytes.left(now) >= answer && self.lookups.left(now) >= entries.min(LOOKUPS.1)
+    }
+
     pub(super) fn may_send_entry(&mut self, now: u64) -> bool {
         takes(&mut self.entries, 1, now)
     }

@@ -101,3 +101,26 @@ impl Pool {
             .collect()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use jurat_log::PrivateCommitment;
+
+    use super::*;
+
+    #[test]
+    fn overdue_entries_take_turns_within_both_limits() {
+        let entries = [0, 1, 2, 3].map(|number| {
+            let commitment = Digest::of(&[number]);
+            CheckedEntry::commitment(PrivateCommitment { commitment, tag: commitment })
+        });
+        let mut pool = Pool::default();
+        for (now, entry) in (0..).zip(&entries) {
+            pool.insert(entry, ReplicaId(0), now);
+        }
+        let bytes = entries.map(|entry| entry.bytes().clone());
+        assert_eq!(pool.overdue(10, 10, 9, 3 * bytes[0].0.len() - 1), bytes[..2]);
+        assert_eq!(pool.overdue(10, 10, 1, usize::MAX), bytes[2..3]);
+        assert_eq!(pool.overdue(10, 10, 9, usize::MAX), bytes[3..]);
+    }
+}

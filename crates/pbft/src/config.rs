@@ -2,6 +2,8 @@
 
 use jurat_crypto::Digest;
 
+use crate::{Council, view_change::longest_window};
+
 /// Configuration of a replica. Members may have different timeouts and batching limits, but
 /// `checkpoint_interval`, `window`, `max_batch_requests` and `max_clock_skew` must be equal in all of a
 /// council.
@@ -11,7 +13,7 @@ pub struct Config {
     pub checkpoint_interval: u64,
     /// Distance between the low and the high watermark (L in the paper), a multiple of the interval. A
     /// smaller value counts as the interval. No sequence above the window is ordered before the next
-    /// checkpoint moves it.
+    /// checkpoint moves it. Large councils use [a part of it](Self::window_of).
     pub window: u64,
     /// Maximum number of batches that a primary has in flight, at least 1.
     pub max_in_flight: u64,
@@ -39,6 +41,14 @@ pub struct Config {
 }
 
 impl Config {
+    /// Returns the distance between the watermarks in a council. The size of a NewView grows with the window and
+    /// with the square of the quorum, so large councils have a shorter window, though never one below the
+    /// checkpoint interval.
+    #[must_use]
+    pub fn window_of(&self, council: &Council) -> u64 {
+        self.window.min(longest_window(council)).max(self.checkpoint_interval)
+    }
+
     /// Returns the nearest configuration with which a council can work.
     pub(crate) fn workable(self) -> Self {
         let checkpoint_interval = self.checkpoint_interval.max(1);

@@ -43,11 +43,9 @@ number!(
     /// Position of a batch in the total order. The first batch has sequence 1; 0 stands for genesis.
     Sequence, u64, "s"
 );
-number!(
-    /// Time at which a batch was proposed, in milliseconds since the Unix epoch. It increases strictly along
-    /// the executed order; 0 stands for "none yet".
-    BatchTime, u64, "t"
-);
+
+/// Time at which a batch was proposed. It increases strictly along the executed order; 0 stands for "none yet".
+pub use jurat_crypto::UnixMillis as BatchTime;
 
 impl View {
     /// The view after this one.

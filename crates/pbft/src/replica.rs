@@ -495,7 +495,7 @@ impl Replica {
 
     /// The high watermark h + L, or the last sequence of the epoch if that is lower.
     fn high(&self) -> Sequence {
-        let high = self.low().plus(self.config.window);
+        let high = self.low().plus(self.config.window_of(&self.council));
         self.last_of_epoch().map_or(high, |last| last.min(high))
     }
 

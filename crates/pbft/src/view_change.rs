@@ -11,6 +11,34 @@ use crate::{
     statement::{Voter, verify},
 };
 
+/// Maximum number of signatures in the ViewChanges of a NewView that an honest primary sends. With their
+/// certificates they fit in 16 MiB.
+const MAX_SIGNATURES: usize = 240_000;
+
+/// Returns the number of signatures that each ViewChange of a quorum may have.
+fn share(council: &Council) -> usize {
+    MAX_SIGNATURES / council.quorum()
+}
+
+/// Returns the longest window with which every honest ViewChange stays within its share. Honest members put a
+/// quorum of signatures into a prepared certificate, but may have received a checkpoint with those of all members.
+pub(crate) fn longest_window(council: &Council) -> u64 {
+    ((share(council) - 1 - council.size()) / council.quorum()) as u64
+}
+
+/// Chooses a quorum of calls for a NewView, ordered by member. Returns `None` if there are too few, or if the
+/// NewView would be too large to send: faulty members can pad their calls, and the primary then waits for honest ones.
+pub(crate) fn choose_calls(
+    council: &Council,
+    mut calls: Vec<&Signed<ViewChange>>,
+) -> Option<Vec<Signed<ViewChange>>> {
+    calls.sort_by_key(|call| call.statement.signatures().max(share(council)));
+    let calls = calls.get_mut(..council.quorum())?;
+    calls.sort_by_key(|call| call.signer);
+    let signatures: usize = calls.iter().map(|call| call.statement.signatures()).sum();
+    (signatures <= MAX_SIGNATURES).then(|| calls.iter().copied().cloned().collect())
+}
+
 /// A replica's call for a new view, with proof of everything that it may have helped to decide.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct ViewChange {
@@ -386,5 +414,30 @@ mod tests {
             let expected = expected.map(|(sequence, batch)| (Sequence(sequence), batch));
             assert_eq!(start.proposals, BTreeMap::from(expected));
         }
+    }
+
+    #[test]
+    fn padded_calls_do_not_keep_a_large_council_from_its_next_view() {
+        let key = |seed| jurat_crypto::SigningKey::from_seed(&[seed; 32]).verifying_key();
+        let network = jurat_crypto::NetworkId(Digest::of(b"network"));
+        let council = Council::new(network, crate::Epoch(0), (0..100).map(key).collect()).unwrap();
+        let (config, signature) = (crate::Config::default(), Signature::from_bytes([0; 64]));
+        let call = |member| {
+            let (window, signers) =
+                if member < 33 { (config.window, 100) } else { (config.window_of(&council), 67) };
+            let prepared = (1..=window).map(|sequence| PreparedCertificate {
+                view: View(0),
+                sequence: Sequence(sequence),
+                batch: Batch::null().digest(),
+                pre_prepare: signature,
+                prepares: (1..signers).map(|signer| (ReplicaId(signer), signature)).collect(),
+            });
+            let statement = ViewChange { view: View(1), stable: None, prepared: prepared.collect() };
+            Signed { signer: ReplicaId(member), statement, signature }
+        };
+        let calls: Vec<_> = (0..100).map(call).collect();
+        assert!(choose_calls(&council, calls.iter().take(90).collect()).is_none());
+        let chosen = choose_calls(&council, calls.iter().collect()).unwrap();
+        assert!(chosen.iter().map(|call| call.signer.0).eq(33..100));
     }
 }

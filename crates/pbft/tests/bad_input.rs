@@ -807,3 +807,16 @@ fn a_member_whose_signatures_fail_is_heard_less() {
     assert_eq!(hear(1, &vote(1)).0, 1);
     assert_eq!(hear(1_000, &vote(3)).0, 1);
 }
+
+#[test]
+fn a_large_council_votes_within_a_shorter_window() {
+    let council = council(100);
+    let window = Config::default().window_of(&council);
+    let mut replica = Replica::new(Config::default(), council.clone(), key(ME)).unwrap();
+    for (sequence, refused) in [(window, None), (window + 1, Some(&1))] {
+        let proposal = sign(&council, 0, vote(Phase::PrePrepare, 0, sequence, &batch(1, 0)));
+        replica.step(at(0), Input::Message(id(0), Message::PrePrepare(proposal, batch(1, 0))));
+        assert_eq!(replica.refused().get(&Refusal::OutOfWindow), refused, "sequence {sequence}");
+    }
+    assert_eq!((window, Config::default().window_of(&forge::council(61))), (51, 128));
+}

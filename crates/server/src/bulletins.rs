@@ -34,26 +34,19 @@ use jurat_bulletin::{
 };
 use jurat_client::{key_file, message_json::MessageTermsJson};
 use jurat_crypto::{Digest, SealingKey, SigningKey, VerifyingKey};
+use jurat_engine::{BulletinSink, Clock, Commitments, Handle, Known, Peers};
 use jurat_member::{
     BulletinEffects, BulletinExchange, BulletinMessage, Frame, GateRow, INBOX_LIFE, MailRow, NotReceived,
     PersistedPosting, StorageKey,
 };
-use jurat_pbft::{Now, ReplicaId};
+use jurat_pbft::{Now, Recipient, ReplicaId};
 use jurat_store::{BulletinChanges, BulletinStore, BulletinStoreError, DataDir};
 use rand::{SeedableRng, rngs::StdRng};
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{oneshot, watch};
 use tracing::{error, info, warn};
 use zeroize::Zeroizing;
 
-use super::{
-    RunError,
-    clock::Clock,
-    commitments::Commitments,
-    config::MailConfig,
-    driver::Back,
-    link::{Known, Parcel, Peers},
-    registry_view::RegistryView,
-};
+use super::{RunError, config::MailConfig};
 use answers::AnswerCache;
 use council_price::CouncilPrice;
 pub use gate_requests::{
@@ -64,7 +57,8 @@ pub use owner::{OwnerAnswer, OwnerRequest, socket};
 pub(crate) use owner::{listen, serve};
 pub(crate) use owner_tcp::{Token, serve_tcp};
 use queue::{Job, Queue};
-use rows::{Row, changes, row_of};
+use rows::changes;
+pub(crate) use rows::{Row, row_of};
 use secret_files::SecretFiles;
 use storage_keys::StorageKeys;
 use streams::Streams;
@@ -121,11 +115,9 @@ impl Bulletins {
         dir: &DataDir,
         (rules, limits, mail): (Rules, BoardLimits, &MailConfig),
         (name, key): (String, SigningKey),
-        clock: Clock,
-        peers: Arc<Peers>,
-        (commitments, registry): (Commitments, Arc<RegistryView>),
-        back: mpsc::UnboundedSender<Back>,
+        member: Arc<Handle>,
     ) -> Result<(Arc<Self>, JoinHandle<()>), RunError> {
+        let (clock, peers) = (member.clock, member.peers.clone());
         let store = BulletinStore::open(dir)?;
         owner::make_private_file(&BulletinStore::path(dir))
             .map_err(|error| RunError::Owner { path: BulletinStore::path(dir), error })?;
@@ -179,14 +171,14 @@ impl Bulletins {
             store,
             clock,
             peers,
-            commitments,
-            council_price: CouncilPrice::new(registry),
+            commitments: member.commitments(),
+            council_price: CouncilPrice::new(member.registry.clone()),
             streams,
         };
         let thread = std::thread::Builder::new().name("bulletins".into()).spawn(move || {
             if let Err(error) = keeper.run() {
                 error!(%error, "bulletins can't be stored: this node stops");
-                let _ = back.send(Back::Failed(error.to_string()));
+                member.report_disk_failure(error.to_string());
             }
         })?;
         Ok((bulletins, thread))
@@ -267,16 +259,6 @@ impl Bulletins {
         self.changed.subscribe()
     }
 
-    /// Reports that the link to a member was established or lost.
-    pub(crate) fn linked(&self, member: ReplicaId, up: bool) {
-        self.queue.push(Job::Linked(member, up));
-    }
-
-    /// Queues a member's message of `bytes` bytes. Never blocks, since votes arrive over the same link.
-    pub(crate) fn heard(&self, member: ReplicaId, message: BulletinMessage, bytes: usize) {
-        self.queue.push(Job::Heard(member, message, bytes));
-    }
-
     /// Locks the bulletins for reading. All of them are durable. May wait for the disk, so don't call this on
     /// a thread that serves sockets.
     pub(crate) fn read(&self) -> RwLockReadGuard<'_, BulletinExchange> {
@@ -297,6 +279,16 @@ impl Bulletins {
     /// Stops the thread.
     pub(crate) fn stop(&self) {
         self.queue.stop();
+    }
+}
+
+impl BulletinSink for Bulletins {
+    fn linked(&self, member: ReplicaId, up: bool) {
+        self.queue.push(Job::Linked(member, up));
+    }
+
+    fn heard(&self, member: ReplicaId, message: BulletinMessage, bytes: usize) {
+        self.queue.push(Job::Heard(member, message, bytes));
     }
 }
 
@@ -526,9 +518,7 @@ impl Keeper {
         }
         self.bulletins.streams.store(self.streams.len() as u64, Relaxed);
         for (member, message) in send {
-            if let Some(peer) = self.peers.peer(member) {
-                peer.outbox.push(Parcel::new(&Frame::Bulletins(message)));
-            }
+            self.peers.send(Recipient::One(member), &Frame::Bulletins(message));
         }
     }
 }

@@ -10,11 +10,13 @@ mod passing_on;
 mod rules;
 
 use std::{
-    sync::{Arc, atomic::Ordering},
+    sync::{Arc, atomic::AtomicU64},
     time::{Duration, Instant},
 };
 
 use jurat_crypto::{Digest, NetworkId, Seed};
+use jurat_engine::{FollowingStatus, Receipts};
+use jurat_http::{Bodies, HttpStats};
 use jurat_log::{Origin, TreeSize};
 use jurat_member::Member;
 use jurat_store::{DataDir, LogError, LogStore, MirroredLog, StdFs};
@@ -26,16 +28,12 @@ pub(crate) use rules::Rules;
 
 use super::{
     Config, Listening, LogShown, MAX_MIRRORS, Outgoing, RunError, Status,
-    http::{self, Bodies, HttpStats, LogView},
-    listen, local_address,
+    http::{self, LogView},
     mirror::Mirrors,
     outside_witnesses::{OutsideWitnesses, Witnessed},
     publisher::{Place, Progress, Publisher},
-    reach_proxy,
-    receipts::Receipts,
-    startup,
-    status::FollowingStatus,
-    version,
+    sockets::{listen, local_address, reach_proxy},
+    startup, version,
     witness::{NodeWitness, WitnessedLog, follower_witness},
 };
 use copy::{Copy, keep_copying};
@@ -54,7 +52,9 @@ pub(crate) struct Following {
     pub(crate) publishing: Option<Progress>,
     pub(crate) council: CouncilNodes,
     pub(crate) bodies: Bodies,
-    pub(crate) http_stats: HttpStats,
+    pub(crate) http_stats: Arc<HttpStats>,
+    /// Number of entries that were passed on to the council.
+    pub(crate) passed_on: AtomicU64,
 }
 
 /// Runs a node that follows a log until `stop` changes. Calls `ready` once it listens.
@@ -130,7 +130,8 @@ async fn serve_follower(
         publishing: publisher.as_ref().map(Publisher::progress),
         council: CouncilNodes::new(log.sources(), outgoing, patience),
         bodies: Bodies::default(),
-        http_stats: HttpStats::default(),
+        http_stats: Arc::default(),
+        passed_on: AtomicU64::default(),
     });
     let listening = Listening { http: local_address(&http_listener)?, peer: None };
     let (stop_tasks, stopped) = watch::channel(false);
@@ -140,12 +141,9 @@ async fn serve_follower(
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
     let copying = keep_copying(Copy::new(following.clone(), store)?, news, stopped.clone());
     let mut copy_task = tokio::spawn(copying);
-    let (router, shared) = (http::follower_router(following.clone()), following.clone());
-    let refused = move || {
-        shared.http_stats.connections_refused.fetch_add(1, Ordering::Relaxed);
-    };
+    let (router, stats) = (http::follower_router(following.clone()), following.http_stats.clone());
     let max_connections = config.http.max_connections;
-    let http_task = tokio::spawn(http::serve(http_listener, router, max_connections, refused, stopped));
+    let http_task = tokio::spawn(jurat_http::serve(http_listener, router, max_connections, stats, stopped));
     info!(name = %following.name, log = %following.origin, http = %listening.http, "follower runs");
     // The receiver lives as long as the server.
     let _ = listens.send(listening);

@@ -4,7 +4,6 @@ mod answers;
 mod attestations;
 mod bulletin_metrics;
 mod bulletins;
-mod connection;
 mod council;
 mod events;
 mod follower;
@@ -15,29 +14,21 @@ mod mirror_metrics;
 mod mirrors;
 mod operations;
 mod pages;
-mod problem;
 mod publish_metrics;
 mod read;
 mod records;
-mod refusals;
 mod registry;
 mod search;
-mod server;
 mod state;
 mod subjects;
 mod topics;
 mod witness;
 
-pub(crate) use attestations::{Answer, Wait, certified_by};
 pub(crate) use bulletin_metrics::private_metrics;
 pub(crate) use follower::router as follower_router;
-pub(crate) use intake::Bodies;
 pub(crate) use pages::HTML;
-pub(crate) use problem::Problem;
 pub(crate) use read::{BRIEF, FOR_EVER, JSON, OCTETS, TEXT, empty_checkpoint, fork_alarms};
-pub(crate) use refusals::bad_signature;
-pub(crate) use server::serve;
-pub(crate) use state::{HttpLimits, HttpStats, LogView, Shared};
+pub(crate) use state::{LogView, Shared};
 
 use std::sync::Arc;
 

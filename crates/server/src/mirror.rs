@@ -26,8 +26,8 @@ use tracing::error;
 pub(crate) use council::judge;
 pub use fetch::{Getter, Source, SourceError};
 pub use peers::{Peers, PeersError};
+pub use state::LogShown;
 pub(crate) use state::MirrorsShown;
-pub use state::{LogShown, SourceShown};
 pub(crate) use worker::WorkerError;
 
 use super::config::MirrorConfig;

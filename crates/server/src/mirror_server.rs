@@ -3,6 +3,7 @@
 use std::{
     net::SocketAddr,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 use jurat_store::DiskError;
@@ -10,7 +11,10 @@ use tokio::{runtime::Handle, sync::watch};
 use tracing::info;
 
 use super::{
-    LogShown, MirrorConfig, Outgoing, RunError, http, listen, local_address, mirror::Mirrors, startup::Server,
+    LogShown, MirrorConfig, Outgoing, RunError, http,
+    mirror::Mirrors,
+    sockets::{listen, local_address},
+    startup::Server,
 };
 
 /// Mirrors the logs in a directory and serves them, until `stop` changes.
@@ -38,7 +42,8 @@ fn mirror_server(
         let (stop_tasks, stopped) = watch::channel(false);
         let mirror_task = tokio::spawn(mirrors.clone().run(stopped.clone()));
         let router = http::mirror_router(mirrors);
-        let http_task = tokio::spawn(http::serve(listener, router, max_connections, || {}, stopped));
+        let http_task =
+            tokio::spawn(jurat_http::serve(listener, router, max_connections, Arc::default(), stopped));
         info!(http = %address, "mirror runs");
         let _ = stop.changed().await;
         let _ = stop_tasks.send(true);

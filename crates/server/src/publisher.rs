@@ -20,6 +20,7 @@ use std::{
     time::Duration,
 };
 
+use jurat_engine::Cosigners;
 use jurat_gossip::Backoff;
 use jurat_log::{Checkpoint, LOOKUP_RUN, Note, TreeSize};
 use jurat_store::LogReader;
@@ -29,7 +30,7 @@ use tracing::{info, warn};
 pub(crate) use place::{Place, PlaceError};
 pub(crate) use progress::Progress;
 
-use crate::{Config, receipts::Cosigners};
+use crate::Config;
 use place::PublishError;
 use source::{Source, There};
 

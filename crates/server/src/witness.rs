@@ -9,6 +9,7 @@ use std::{
 };
 
 use jurat_crypto::{Digest, KeyName, KeyUse, Seed, Vkey};
+use jurat_engine::{Handle, unix_millis};
 use jurat_log::{
     AddCheckpoint, AddCheckpointError, Checkpoint, ConsistencyProof, Cosignatures, Cosigned, ForkEvidence,
     LeafIndex, Note, Origin, RecordError, Refusal, Stored, SubjectProofError, SubjectRoot, TreeSize,
@@ -16,13 +17,7 @@ use jurat_log::{
 };
 use jurat_member::MemberName;
 use jurat_store::{DiskError, Kept, LogError, LogReader, StdFs, WitnessDir, WitnessDirError};
-use tokio::sync::{mpsc, oneshot};
 use tracing::error;
-
-use super::{
-    clock::unix_millis,
-    driver::{DateRequest, Request},
-};
 
 /// The witness that is part of every node. It uses the node's cosigning key, and stores its last cosigned
 /// checkpoint of each log in a directory.
@@ -45,7 +40,7 @@ pub(crate) enum WitnessedLog {
     /// The log that the node keeps with its council. The witness cosigns only checkpoints that the council
     /// certified, exactly as they are stored. It adds signatures of type 0x06, which the council doesn't
     /// make. The driver chooses the dates.
-    Own(Origin, LogReader, mpsc::Sender<Request>),
+    Own(Origin, LogReader, Arc<Handle>),
     /// The log that the node follows, with its present keys and the node's copy.
     Followed(Origin, RwLock<Vec<Vkey>>, LogReader),
 }
@@ -266,7 +261,7 @@ impl NodeWitness {
     fn cosign_own(
         &self,
         log: &LogReader,
-        driver: &mpsc::Sender<Request>,
+        driver: &Handle,
         request: &AddCheckpoint,
     ) -> Result<Cosignatures, WitnessError> {
         let (witness, checkpoint) = (&self.0.witness, request.checkpoint());
@@ -278,14 +273,11 @@ impl NodeWitness {
             return Err(WitnessError::NotCertified { size });
         };
         let now = witness.date_after(&certified, UnixSeconds::from(jurat_log::UnixMillis(unix_millis())));
-        let ((date, dated), (durable, stored)) = (oneshot::channel(), oneshot::channel());
-        let asked = DateRequest { size, root: *checkpoint.root(), now: now.value(), date, durable };
-        driver.blocking_send(Request::Date(asked)).map_err(|_| WitnessError::Stopping)?;
-        let date = dated.blocking_recv().map_err(|_| WitnessError::Stopping)?;
+        let date =
+            driver.date_again(size, *checkpoint.root(), now.value()).map_err(|_| WitnessError::Stopping)?;
         let Some(date) = date.and_then(|date| UnixSeconds::new(date).ok()) else {
             return Ok(witness.cosign_own_past(checkpoint)?);
         };
-        stored.blocking_recv().map_err(|_| WitnessError::Stopping)?;
         Ok(witness.cosign_own(checkpoint, date)?)
     }
 

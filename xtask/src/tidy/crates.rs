@@ -14,6 +14,8 @@ const LAYERS: &[&[&str]] = &[
     &["exchange", "gossip-net"],
     &["member"],
     &["client"],
+    &["engine"],
+    &["http"],
     &["server"],
     &["cli"],
     &["node"],

@@ -57,6 +57,8 @@ pub(super) struct Kept {
 /// The file that is already at a place.
 enum Occupant {
     Nothing,
+    /// An empty file, which holds nothing that could be lost.
+    Empty,
     /// A receipt of the same entry.
     Same(String),
     /// A receipt by the same attestor in the same log, of content that the file no longer has.
@@ -131,14 +133,8 @@ impl Place {
         let origin = origin_of(receipt);
         for path in self.candidates(attestation, origin.as_ref()) {
             let unwritable = |error: io::Error| cant_write(&path, &error);
-            let mut occupant = occupant(&path, attestation, origin.as_ref()).map_err(unwritable)?;
-            if matches!(occupant, Occupant::Nothing) {
+            if !path.exists() {
                 let whole = with_earlier(&path, attestation, receipt, policy).map_err(unwritable)?;
-                // An empty file holds nothing that could be lost.
-                if path.exists() {
-                    files::write_whole(&path, whole.as_bytes())?;
-                    return Ok(Kept { path, earlier: None });
-                }
                 let is_new = match draft.take().filter(|_| *whole == *receipt) {
                     Some(draft) => files::put_new(draft, &path)?,
                     None => files::write_new(&path, whole.as_bytes())?,
@@ -146,11 +142,16 @@ impl Place {
                 if is_new {
                     return Ok(Kept { path, earlier: None });
                 }
-                // In a shared folder, somebody else was faster.
-                occupant = self::occupant(&path, attestation, origin.as_ref()).map_err(unwritable)?;
             }
-            match occupant {
+            // Another thread or process may want the same place, so the file is read and replaced under a lock.
+            let _lock = files::lock_directory_of(&path);
+            match occupant(&path, attestation, origin.as_ref()).map_err(unwritable)? {
                 Occupant::Nothing | Occupant::Other => {}
+                Occupant::Empty => {
+                    let whole = with_earlier(&path, attestation, receipt, policy).map_err(unwritable)?;
+                    files::write_whole(&path, whole.as_bytes())?;
+                    return Ok(Kept { path, earlier: None });
+                }
                 Occupant::Same(known) => {
                     let merged = merged(&known, receipt, policy);
                     if merged != known {
@@ -162,7 +163,9 @@ impl Place {
                     let receipt = with_earlier(&path, attestation, receipt, policy).map_err(unwritable)?;
                     let new = files::temporary(&path, receipt.as_bytes()).map_err(unwritable)?;
                     match read(&aside).map_err(unwritable)? {
-                        None => fs::rename(&path, &aside).map_err(unwritable)?,
+                        // The place must not be free in between: taking a free place needs no lock.
+                        None if fs::hard_link(&path, &aside).is_ok() => {}
+                        None => files::write_whole(&aside, &fs::read(&path).map_err(unwritable)?)?,
                         // The file had this content once before.
                         Some(older) => {
                             let known = read(&path).map_err(unwritable)?.unwrap_or_default();
@@ -191,7 +194,7 @@ impl Place {
                 Occupant::Other => {}
                 Occupant::Same(_) => return Ok(()),
                 Occupant::Earlier(free) => return check_free(&free),
-                Occupant::Nothing => return check_free(&path),
+                Occupant::Nothing | Occupant::Empty => return check_free(&path),
             }
         }
         Ok(())
@@ -279,7 +282,10 @@ fn read(path: &Path) -> io::Result<Option<String>> {
 }
 
 fn occupant(path: &Path, attestation: &Attestation, origin: Option<&Origin>) -> io::Result<Occupant> {
-    let Some(text) = read(path)?.filter(|text| !text.is_empty()) else { return Ok(Occupant::Nothing) };
+    let Some(text) = read(path)? else { return Ok(Occupant::Nothing) };
+    if text.is_empty() {
+        return Ok(Occupant::Empty);
+    }
     let Ok(receipt) = Receipt::parse(text.as_bytes()) else { return Ok(Occupant::Other) };
     let Ok(known) = Attestation::from_envelope(receipt.extra()) else { return Ok(Occupant::Other) };
     let same_log = origin.is_none() || origin_of(&text).as_ref() == origin;
@@ -544,6 +550,33 @@ mod tests {
         let mut sorted = expected.to_vec();
         sorted.sort();
         assert_eq!(names(dir.path()), sorted);
+    }
+
+    #[test]
+    fn writers_that_want_the_same_place_lose_no_receipt() {
+        let earlier = receipt(&attestation(1, "earlier text", "t"), "log", &[10]);
+        let said = ["t", "u", "v", "w"].map(|kind| attestation(1, "text", kind));
+        let receipts = said.each_ref().map(|said| receipt(said, "log", &[10]));
+        for there in [None, Some(""), Some(earlier.as_str())].repeat(30) {
+            let dir = tempfile::tempdir().unwrap();
+            let (place, start) =
+                (Place::beside(&dir.path().join("file")), std::sync::Barrier::new(said.len()));
+            if let Some(there) = there {
+                fs::write(&place.first, there).unwrap();
+            }
+            std::thread::scope(|scope| {
+                for (said, receipt) in said.iter().zip(&receipts) {
+                    scope.spawn(|| {
+                        start.wait();
+                        place.keep(said, receipt, place.draft(receipt).unwrap(), None).unwrap()
+                    });
+                }
+            });
+            let read = |name: &String| fs::read_to_string(dir.path().join(name)).unwrap();
+            let kept: Vec<String> = names(dir.path()).iter().map(read).collect();
+            assert!(receipts.iter().all(|receipt| kept.contains(receipt)), "{:?}", names(dir.path()));
+            assert_eq!(kept.contains(&earlier), there == Some(&earlier));
+        }
     }
 
     #[test]

@@ -44,7 +44,9 @@ impl<L: Ledger> Core<L> {
         let ranges = std::mem::take(&mut ready.serve);
         self.carry_out(ready);
         for range in ranges {
-            self.serve_links(&range);
+            if !self.serve_links(&range) {
+                continue;
+            }
             match self.batches_of(&range) {
                 Ok(batches) => {
                     let answer = Sealed::Send(Recipient::One(range.to), Frame::Batches(batches));
@@ -63,12 +65,14 @@ impl<L: Ledger> Core<L> {
             if total >= ANSWER_BYTES {
                 break;
             }
-            let Some((batch, proof)) = self.executed_at(Sequence(sequence))? else { break };
-            let lookups = 1 + batch.requests.len() as u64;
-            if !self.allowance(range.to).may_look_up(lookups, FETCH_ANSWER_BYTES as u64, now) {
+            // Reading a batch takes work too, so the allowance must cover the largest one first.
+            let largest = 1 + self.limits.consensus.max_batch_requests as u64;
+            if !self.allowance(range.to).covers(largest, FETCH_ANSWER_BYTES as u64, now) {
                 self.counters.refused_fetches += 1;
                 break;
             }
+            let Some((batch, proof)) = self.executed_at(Sequence(sequence))? else { break };
+            self.allowance(range.to).may_look_up(1 + batch.requests.len() as u64, 0, now);
             let leaves: Vec<Digest> = batch.requests.iter().map(|request| request.0).collect();
             let mut entries = self.ledger.entries_of(sequence, &leaves)?;
             let mut bytes = leaves.len() * size_of::<Digest>();

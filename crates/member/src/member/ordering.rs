@@ -1,7 +1,7 @@
 //! Consensus output: requests of the replica, and execution of its decisions.
 
-use jurat_crypto::Digest;
-use jurat_log::{BatchStamp, UnixMillis};
+use jurat_crypto::{Digest, Signature};
+use jurat_log::BatchStamp;
 use jurat_pbft::{
     Batch, Change, CommitProof, Decision, Input, MAX_LINKS_AHEAD, Message, Outbound, Ready, Recipient,
     Sequence, Serve, StateDigest,
@@ -42,15 +42,20 @@ impl<L: Ledger> Core<L> {
         for range in serve {
             // The proofs may contain votes of this member that are not durable yet.
             let answer = |message| Sealed::Send(Recipient::One(range.to), Frame::Consensus(message));
-            self.serve_links(&range);
+            if !self.serve_links(&range) {
+                continue;
+            }
             for sequence in range.from.0..=range.through.0 {
+                // Reading a decision is most of the work, so the allowance is checked first.
+                let (now, largest) =
+                    (self.now.elapsed, size_of::<Digest>() * self.limits.consensus.max_batch_requests);
+                if !self.allowance(range.to).may_look_up(1, largest as u64, now) {
+                    self.counters.refused_fetches += 1;
+                    break;
+                }
                 match self.executed_at(Sequence(sequence)) {
                     Ok(Some((batch, proof))) => {
-                        let (now, bytes) = (self.now.elapsed, size_of::<Digest>() * batch.requests.len());
-                        if !self.allowance(range.to).may_look_up(1, bytes as u64, now) {
-                            self.counters.refused_fetches += 1;
-                            break;
-                        }
+                        let bytes = size_of::<Digest>() * batch.requests.len();
                         self.allowance(range.to).answered(bytes as u64, now);
                         self.effects.sealed.push(answer(Message::Decided(batch, proof)));
                     }
@@ -65,12 +70,23 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// Sends the links to the councils that made the decisions of a range.
-    pub(super) fn serve_links(&mut self, range: &Serve) {
+    /// Sends the links to the councils that made the decisions of a range. Returns false if they exceed the
+    /// member's allowance; the decisions must not be sent without them.
+    pub(super) fn serve_links(&mut self, range: &Serve) -> bool {
         let from = Sequence(range.from.0.saturating_sub(1));
+        let links = || self.links_from(from).take(MAX_LINKS_AHEAD);
+        let signatures: u64 = links().map(|link| link.certificate.signatures.len() as u64).sum();
+        let (count, now) = (links().count() as u64, self.now.elapsed);
+        let bytes = signatures * size_of::<Signature>() as u64;
+        if count > 0 && !self.allowance(range.to).may_look_up(count, bytes, now) {
+            self.counters.refused_fetches += 1;
+            return false;
+        }
+        self.allowance(range.to).answered(bytes, now);
         let links: Vec<_> = self.links_from(from).take(MAX_LINKS_AHEAD).cloned().collect();
         let answer = |link| Sealed::Send(Recipient::One(range.to), Frame::Consensus(Message::Epoch(link)));
         self.effects.sealed.extend(links.into_iter().map(answer));
+        true
     }
 
     /// Executes decided batches while the log has room. The replica's window limits the number of the others.
@@ -102,7 +118,6 @@ impl<L: Ledger> Core<L> {
         let Decision { sequence, time, batch, proof } = decision;
         let entries = self.take_bodies(&batch)?;
         let bodies = entries.iter().map(|entry| entry.bytes().clone()).collect();
-        let time = UnixMillis(time.0);
         let Folded { logged, refused, operations } =
             if batch.is_null() { Folded::default() } else { self.fold(sequence, time, entries) };
         if let Some(rules) = self.registry.later_rules() {

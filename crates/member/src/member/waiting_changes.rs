@@ -196,9 +196,14 @@ impl<L: Ledger> Core<L> {
             let is_void = self.changes.get(&leaf).is_some_and(|waiting| waiting.possible.is_none());
             let request = RequestDigest(leaf);
             let is_decided = self.decisions.iter().any(|decision| decision.batch.requests.contains(&request));
-            // A change named by a proposal may still be decided, and is then needed.
-            if is_void && !is_decided && !self.replica.is_named(&request) {
-                self.consensus(Input::Withdrawn(request));
+            if !is_void || is_decided {
+                continue;
+            }
+            let is_named = self.replica.is_named(&request);
+            // The primary is not judged by a change that other members refuse.
+            self.consensus(Input::Withdrawn(request));
+            // A change named by a proposal may still be decided, and its body is then needed.
+            if !is_named {
                 self.pool.remove(&leaf);
                 self.changes.remove(&leaf);
             }

@@ -17,7 +17,7 @@ use crate::{
     Batch, BatchDigest, Message, NewView, PreparedCertificate, Recipient, Record, ReplicaId, Sequence,
     Signed, View, ViewChange, Vote,
     slot::{Proposal, ProposalState, Slot},
-    view_change::StartingPoint,
+    view_change::{StartingPoint, choose_calls},
 };
 
 /// The latest ViewChange of a member, with a verified signature.
@@ -210,14 +210,12 @@ impl Replica {
             .collect();
         let incomplete: BTreeSet<_> =
             named.into_iter().filter(|(sequence, batch)| self.lacks_bodies(*sequence, *batch)).collect();
-        let quorum = self.council.quorum();
         let is_complete = |call: &&Signed<ViewChange>| {
             let is_lacked = |of: &PreparedCertificate| incomplete.contains(&(of.sequence, of.batch));
             self.batches_lacked(&call.statement).next().is_none()
                 && !call.statement.prepared.iter().any(is_lacked)
         };
-        let calls: Vec<_> = self.valid_calls().filter(is_complete).take(quorum).cloned().collect();
-        if calls.len() == quorum {
+        if let Some(calls) = choose_calls(&self.council, self.valid_calls().filter(is_complete).collect()) {
             let new_view = NewView::build(&self.council, &self.voter, self.view, calls);
             let start = StartingPoint::compute(&self.council, &new_view.statement.view_changes);
             self.send_sealed(Recipient::All, Message::NewView(new_view.clone()));

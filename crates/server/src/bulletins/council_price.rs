@@ -3,11 +3,10 @@
 use std::sync::Arc;
 
 use jurat_bulletin::{Effort, WorkRules};
+use jurat_engine::RegistryView;
 use jurat_log::TreeSize;
 use jurat_member::WorkJson;
 use jurat_trust::{ActionType, BULLETIN_PRICE};
-
-use crate::registry_view::RegistryView;
 
 /// Interval between two checks of the registry, in milliseconds.
 const LOOK_MILLIS: u64 = 5_000;

@@ -17,6 +17,7 @@ use hyper_util::{
     rt::{TokioIo, TokioTimer},
     service::TowerToHyperService,
 };
+use jurat_http::Problem;
 use jurat_member::MAX_MESSAGE_BYTES;
 use serde::Deserialize;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -25,7 +26,6 @@ use super::{
     Bulletins, GateAnswer, GateRequest, LetterJson, NoteJson, OwnerAnswer, OwnerRequest, owner::TOO_MANY,
     owner_events::events,
 };
-use crate::http::Problem;
 
 /// Maximum time for the header of a request.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);

@@ -15,6 +15,7 @@ use axum::{
 use data_encoding::HEXLOWER;
 use jurat_client::key_file;
 use jurat_crypto::Digest;
+use jurat_http::{Problem, serve};
 use tokio::{net::TcpListener, sync::watch};
 use zeroize::Zeroizing;
 
@@ -24,7 +25,6 @@ use super::{
     owner_http::router,
     secret_files::write_new,
 };
-use crate::http::{Problem, serve};
 
 /// The header that a request needs, as `curl --header @FILE` takes it.
 const FILE: &str = "authorization";
@@ -72,7 +72,7 @@ pub(crate) async fn serve_tcp(
     bulletins: Arc<Bulletins>,
     stop: watch::Receiver<bool>,
 ) {
-    serve(listener, guarded(router(bulletins), token), AT_ONCE, || {}, stop).await;
+    serve(listener, guarded(router(bulletins), token), AT_ONCE, Arc::default(), stop).await;
 }
 
 fn guarded(router: Router, token: Token) -> Router {

@@ -49,13 +49,13 @@ fn gate_name_of(row: &GateRow) -> MailName {
 }
 
 /// The kind of a stored row.
-pub(super) enum Row {
+pub(crate) enum Row {
     Mail(MailRow),
     Gate(GateRow),
 }
 
 /// Parses a row's name. Returns `None` for names of unknown kinds, which a later version may have written.
-pub(super) fn row_of(name: &MailName) -> Option<Row> {
+pub(crate) fn row_of(name: &MailName) -> Option<Row> {
     let (kind, bytes) = (name[0], name.last_chunk::<32>()?);
     let digest = Digest::from_bytes(*bytes);
     Some(match kind {

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use jurat_crypto::Digest;
+use jurat_engine::unix_millis;
 use jurat_log::{
     Checkpoint, LeafIndex, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize, UnixMillis, split_bundle,
 };
@@ -14,7 +15,7 @@ use tokio::sync::watch;
 use tracing::{error, info};
 
 use super::Following;
-use crate::{clock::unix_millis, witness::WitnessError};
+use crate::witness::WitnessError;
 
 /// Number of bytes in memory at which the store is flushed.
 const FLUSH_AT: usize = 64 << 20;

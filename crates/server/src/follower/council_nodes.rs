@@ -12,7 +12,9 @@ use std::{
 use axum::http::StatusCode;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::{Request, body::Bytes, header};
+use jurat_engine::unix_millis;
 use jurat_gossip::{Backoff, retry_after};
+use jurat_http::Problem;
 use jurat_log::UnixMillis;
 use tokio::{
     sync::Semaphore,
@@ -20,7 +22,7 @@ use tokio::{
 };
 use tracing::warn;
 
-use crate::{Outgoing, Source, clock::unix_millis, http::Problem, root_cause};
+use crate::{Outgoing, Source, root_cause};
 
 /// Maximum number of requests passed on at a time. Clients of further ones are asked to retry.
 const AT_ONCE: usize = 64;

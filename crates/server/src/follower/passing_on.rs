@@ -5,15 +5,13 @@ use std::sync::{Arc, atomic::Ordering};
 
 use axum::http::StatusCode;
 use jurat_crypto::Digest;
+use jurat_engine::{ReceiptAnswer, verified};
+use jurat_http::{Answer, Bodies, BoxFuture, Destination, Problem, Wait, bad_signature, certified_by};
 use jurat_log::{Checkpoint, Entry, Note, leaf_hash, refused_form};
 use jurat_member::EntryBytes;
 use tracing::error;
 
 use super::Following;
-use crate::{
-    http::{Answer, Problem, Wait, bad_signature, certified_by},
-    receipts::{ReceiptAnswer, verified},
-};
 
 /// Maximum size of one request to the council in bytes. A request may have any number of entries.
 const REQUEST_BYTES: usize = 8 << 20;
@@ -39,10 +37,24 @@ struct Sorted {
     operations: Vec<(Vec<u8>, Sent)>,
 }
 
+impl Destination for Following {
+    fn bodies(&self) -> &Bodies {
+        &self.bodies
+    }
+
+    fn submit(
+        self: Arc<Self>,
+        parsed: Vec<Result<EntryBytes, Problem>>,
+        wait: Option<Wait>,
+    ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
+        Box::pin(self.pass_on(parsed, wait))
+    }
+}
+
 impl Following {
     /// Returns an answer for each entry. An outer error is about the council, not an entry.
-    pub(crate) async fn pass_on(
-        self: &Arc<Self>,
+    async fn pass_on(
+        self: Arc<Self>,
         parsed: Vec<Result<EntryBytes, Problem>>,
         wait: Option<Wait>,
     ) -> Result<Vec<Answer>, Problem> {
@@ -51,7 +63,7 @@ impl Following {
         let sorted = tokio::task::spawn_blocking(move || following.sort_out(parsed, wait)).await;
         let Sorted { mut answers, attestations, operations } =
             sorted.map_err(|error| Problem::internal(&error))??;
-        self.http_stats.accepted.fetch_add((attestations.len() + operations.len()) as u64, Ordering::Relaxed);
+        self.passed_on.fetch_add((attestations.len() + operations.len()) as u64, Ordering::Relaxed);
         let query = if wait == Some(Wait::Receipt) { "?wait=receipt" } else { "" };
         for (body, sent) in requests_of(attestations) {
             let limit = 4 * body.len() + sent.len() * ANSWER_BYTES;

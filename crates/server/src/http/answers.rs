@@ -7,9 +7,9 @@ use axum::{
     http::{StatusCode, header},
     response::{IntoResponse, Response},
 };
+use jurat_http::Problem;
 
 use super::{
-    problem::Problem,
     read::{BRIEF, OCTETS},
     state::Shared,
 };

@@ -13,11 +13,12 @@ use data_encoding::HEXLOWER;
 use jurat_bulletin::{BulletinError, Refusal};
 use jurat_client::{bulletin_json::PostedJson, time::rfc3339_seconds};
 use jurat_crypto::{Signature, VerifyingKey};
+use jurat_http::Problem;
 use jurat_member::{BulletinSender, SenderRefusal, trust_of_node};
 use jurat_trust::FederationId;
 use serde::Deserialize;
 
-use super::{attestations, problem::Problem, state::Shared};
+use super::state::Shared;
 use crate::bulletins::NotTaken;
 
 /// `?sender=&key=&signature=`: the sender's proof of identity, which may lower the price.
@@ -80,7 +81,7 @@ async fn take(
     request: Request<Body>,
 ) -> Result<PostedJson, Problem> {
     let (parts, body) = request.into_parts();
-    let (body, _room) = attestations::take_body(&shared.bodies, &parts.headers, body).await?;
+    let (body, _room) = shared.council.bodies().read(&parts.headers, body).await?;
     let trust = match sender {
         Some(sender) => trust_in(shared.clone(), sender, body.clone()).await?,
         None => 0,
@@ -98,9 +99,9 @@ async fn take(
 /// Returns this node's trust in the sender. Fails if the proof of identity is invalid.
 async fn trust_in(shared: Arc<Shared>, sender: BulletinSender, posting: Bytes) -> Result<u16, Problem> {
     let judged = tokio::task::spawn_blocking(move || {
-        let seen = shared.registry.read();
+        let seen = shared.member.registry.read();
         sender.check(&seen.registry, shared.bulletins.rules.network, &posting)?;
-        Ok(trust_of_node(&seen.registry, shared.peers.own_key(), &sender.federation))
+        Ok(trust_of_node(&seen.registry, shared.member.peers.own_key(), &sender.federation))
     });
     let judged = judged.await.map_err(|error| Problem::internal(&error))?;
     judged.map_err(|refusal: SenderRefusal| {

@@ -4,18 +4,16 @@ use std::sync::Arc;
 
 use axum::{
     body::{Body, Bytes},
-    extract::{Query, State, rejection::QueryRejection},
+    extract::State,
     http::{HeaderMap, Request, StatusCode, header},
     response::{IntoResponse, Response},
 };
 use data_encoding::BASE64;
+use jurat_http::Problem;
 use jurat_member::{CouncilChange, CouncilHistory};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    attestations::{self, SubmitOptions},
-    intake::Intake,
-    problem::Problem,
     read::{BRIEF, JSON},
     state::Shared,
 };
@@ -30,7 +28,7 @@ pub(crate) struct SubmittedChange {
 
 /// `GET /api/v1/council`: the council's history since its genesis, with proofs of each step.
 pub(crate) async fn history(State(shared): State<Arc<Shared>>) -> Response {
-    shown(&shared.history.borrow().clone())
+    shown(&shared.member.history.borrow().clone())
 }
 
 pub(super) fn shown(history: &CouncilHistory) -> Response {
@@ -39,11 +37,7 @@ pub(super) fn shown(history: &CouncilHistory) -> Response {
 
 /// `POST /api/v1/council/changes`: submits a change that a quorum of the members signed, or that an approved
 /// proposal authorises.
-pub(crate) async fn change(
-    State(shared): State<Arc<Shared>>,
-    options: Result<Query<SubmitOptions>, QueryRejection>,
-    request: Request<Body>,
-) -> Response {
+pub(crate) async fn change(State(shared): State<Arc<Shared>>, request: Request<Body>) -> Response {
     let change_of = async |_: &HeaderMap, body: Bytes| {
         let malformed = |error: &dyn std::fmt::Display| {
             Problem::new(StatusCode::BAD_REQUEST, "not a council change", error.to_string()).field("change")
@@ -52,7 +46,7 @@ pub(crate) async fn change(
         let bytes = BASE64.decode(submitted.change.as_bytes()).map_err(|error| malformed(&error))?;
         let change = CouncilChange::decode(&bytes).map_err(|error| malformed(&error))?;
         let entry = change.to_entry().map_err(|error| malformed(&error))?;
-        let (history, registry) = (shared.history.borrow().clone(), shared.registry.clone());
+        let (history, registry) = (shared.member.history.borrow().clone(), shared.member.registry.clone());
         // Refuse changes that would be logged without effect. Reading the registry may wait for other
         // readers.
         let authorised =
@@ -63,5 +57,5 @@ pub(crate) async fn change(
         })?;
         Ok(entry)
     };
-    attestations::submit_one(&Intake::Council(shared.clone()), options, request, change_of).await
+    jurat_http::submit_one(shared.council.clone(), request, change_of).await
 }

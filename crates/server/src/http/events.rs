@@ -17,10 +17,11 @@ use axum::{
 use hyper::body::{Bytes, Frame};
 use jurat_bulletin::{ContentId, Posting, TopicId, UnixSeconds};
 use jurat_client::bulletin_json::BulletinJson;
+use jurat_http::{ClientAddress, Problem};
 use jurat_member::PersistedPosting;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
 
-use super::{problem::Problem, server::ClientAddress, state::Shared, topics::topic_of};
+use super::{state::Shared, topics::topic_of};
 use crate::bulletins::{Bulletins, LastSeen, MAX_STREAMS, MAX_STREAMS_OF_ONE, StreamItem, StreamQueue};
 
 /// Maximum number of topics of a stream.

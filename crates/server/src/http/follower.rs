@@ -10,18 +10,24 @@ use axum::{
     response::{IntoResponse, Response},
     routing::{get, post},
 };
+use jurat_http::Problem;
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 
 use super::{
-    attestations, council, metrics, mirror_metrics::MirrorMetrics, mirrors, operations, pages,
-    problem::Problem, publish_metrics::PublishMetrics, read, records, search, state::LogView, subjects,
-    witness,
+    attestations, council, intake::Intake, metrics, mirror_metrics::MirrorMetrics, mirrors, operations,
+    pages, publish_metrics::PublishMetrics, read, records, search, state::LogView, subjects, witness,
 };
 use crate::{follower::Following, mirror::Mirrors, witness::NodeWitness};
 
 impl FromRef<Arc<Following>> for LogView {
     fn from_ref(following: &Arc<Following>) -> Self {
         following.log.clone()
+    }
+}
+
+impl FromRef<Arc<Following>> for Intake {
+    fn from_ref(following: &Arc<Following>) -> Self {
+        Self(following.clone())
     }
 }
 
@@ -67,8 +73,8 @@ pub(crate) fn router(following: Arc<Following>) -> Router {
 }
 
 async fn receipt(State(following): State<Arc<Following>>, Path(leaf_hash): Path<String>) -> Response {
-    attestations::receipt_response(&leaf_hash, |leaf| {
-        attestations::certified_by(&following.receipts, leaf, || None)
+    jurat_http::receipt_response(&leaf_hash, |leaf| {
+        jurat_http::certified_by(&following.receipts, leaf, || None)
     })
 }
 
@@ -153,7 +159,7 @@ impl Collector for FollowerMetrics {
         metrics::plain_gauges(&mut encoder, own)?;
         let stats = &following.http_stats;
         let own = [
-            ("accepted_attestations", "Attestations taken over HTTP", stats.accepted.load(Relaxed)),
+            ("accepted_attestations", "Attestations taken over HTTP", self.0.passed_on.load(Relaxed)),
             ("refused_attestations", "Attestations refused over HTTP", stats.refused.load(Relaxed)),
             ("witness_forks", "Requests that proved a fork of another log", following.witness.forks()),
         ];

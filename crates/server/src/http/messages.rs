@@ -11,9 +11,10 @@ use axum::{
 };
 use jurat_bulletin::MessageRefusal;
 use jurat_client::message_json::{MessageTermsJson, ReceivedJson};
+use jurat_http::Problem;
 use jurat_member::NotReceived;
 
-use super::{attestations, bulletins::not_taken, problem::Problem, state::Shared};
+use super::{bulletins::not_taken, state::Shared};
 
 /// `GET /api/v1/messages`: the prekey for sealing a message, and the current price.
 pub(crate) async fn terms(State(shared): State<Arc<Shared>>) -> Response {
@@ -42,7 +43,7 @@ pub(crate) async fn receive(State(shared): State<Arc<Shared>>, request: Request<
 
 async fn take(shared: &Shared, request: Request<Body>) -> Result<ReceivedJson, Problem> {
     let (parts, body) = request.into_parts();
-    let (body, _room) = attestations::take_body(&shared.bodies, &parts.headers, body).await?;
+    let (body, _room) = shared.council.bodies().read(&parts.headers, body).await?;
     let id = shared.bulletins.receive(body.into()).await.map_err(|error| not_taken(&error, refused))?;
     Ok(ReceivedJson { id: id.to_string() })
 }

@@ -7,6 +7,7 @@ use axum::{
     http::{HeaderValue, header},
     response::{IntoResponse, Response},
 };
+use jurat_http::Problem;
 use jurat_member::ProtocolVersion;
 use prometheus_client::{
     collector::Collector,
@@ -16,8 +17,8 @@ use prometheus_client::{
 };
 
 use super::{
-    bulletin_metrics::BulletinMetrics, mirror_metrics::MirrorMetrics, problem::Problem,
-    publish_metrics::PublishMetrics, state::Shared,
+    bulletin_metrics::BulletinMetrics, mirror_metrics::MirrorMetrics, publish_metrics::PublishMetrics,
+    state::Shared,
 };
 use crate::{MemberStatus, version};
 
@@ -68,7 +69,7 @@ type Label = Vec<(&'static str, String)>;
 impl Collector for NodeMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
         let shared = &self.0;
-        let detail = shared.detail();
+        let detail = shared.member.detail();
         let (status, counters) = (&detail.status, &detail.counters);
         let own = [
             ("log_size", "Entries in the log", status.log_size),
@@ -83,16 +84,20 @@ impl Collector for NodeMetrics {
             ("has_quorum", "Whether enough members are connected", status.has_quorum.into()),
             ("waiting_entries", "Entries that wait to be ordered", status.waiting_entries as u64),
             ("waiting_bytes", "Bytes of entries that wait to be ordered", detail.waiting_bytes as u64),
-            ("waiting_clients", "Entries whose receipt a client waits for", shared.waiters.len() as u64),
+            (
+                "waiting_clients",
+                "Entries whose receipt a client waits for",
+                shared.member.awaited_entries() as u64,
+            ),
             (
                 "journal_bytes",
                 "Bytes in the journal since it was shortened",
-                shared.journal_stats.bytes.load(Relaxed),
+                shared.member.journal_stats.bytes.load(Relaxed),
             ),
             (
                 "evidence_files",
                 "Pieces of evidence against members that are kept",
-                shared.evidence_stats.files.load(Relaxed),
+                shared.member.evidence_stats.files.load(Relaxed),
             ),
             (
                 "protocol",
@@ -142,40 +147,40 @@ impl Collector for NodeMetrics {
             (
                 "evidence_kept",
                 "Pieces of evidence against members written since the start",
-                shared.evidence_stats.kept.load(Relaxed),
+                shared.member.evidence_stats.kept.load(Relaxed),
             ),
             (
                 "evidence_dropped",
                 "Pieces of evidence against members not kept: enough is, or the disk failed",
-                shared.evidence_stats.dropped.load(Relaxed),
+                shared.member.evidence_stats.dropped.load(Relaxed),
             ),
             (
                 "checked_entries",
                 "Entries whose signature was checked",
-                shared.checker_stats.checked.load(Relaxed),
+                shared.member.checker_stats.checked.load(Relaxed),
             ),
             (
                 "check_batches",
                 "Batches in which they were checked",
-                shared.checker_stats.batches.load(Relaxed),
+                shared.member.checker_stats.batches.load(Relaxed),
             ),
             (
                 "dropped_checks",
                 "Entries of members dropped before a check",
-                shared.checker_stats.dropped.load(Relaxed),
+                shared.member.checker_stats.dropped.load(Relaxed),
             ),
             (
                 "received_bytes",
                 "Bytes of frames that came from members, without bulletins, messages and gates",
-                shared.link_counters.received_bytes.value(),
+                shared.member.link_counters.received_bytes(),
             ),
-            ("journal_syncs", "Syncs of the journal", shared.journal_stats.syncs.load(Relaxed)),
-            ("journal_records", "Records written to the journal", shared.journal_stats.records.load(Relaxed)),
+            ("journal_syncs", "Syncs of the journal", shared.member.journal_stats.syncs.load(Relaxed)),
             (
-                "accepted_attestations",
-                "Attestations taken over HTTP",
-                shared.http_stats.accepted.load(Relaxed),
+                "journal_records",
+                "Records written to the journal",
+                shared.member.journal_stats.records.load(Relaxed),
             ),
+            ("accepted_attestations", "Attestations taken over HTTP", shared.member.accepted.load(Relaxed)),
             (
                 "refused_attestations",
                 "Attestations refused over HTTP",
@@ -189,7 +194,7 @@ impl Collector for NodeMetrics {
         ];
         plain_counters(&mut encoder, own)?;
         let http = [
-            ("overloaded", shared.http_stats.overloaded.load(Relaxed) + shared.bodies.refused()),
+            ("overloaded", shared.http_stats.overloaded.load(Relaxed) + shared.council.bodies().refused()),
             ("connection", shared.http_stats.connections_refused.load(Relaxed)),
         ];
         labelled(&mut encoder, "http_refused", "Requests and connections turned away", "reason", http)?;
@@ -197,11 +202,17 @@ impl Collector for NodeMetrics {
             [("operation", counters.refused_operations), ("revoked key", counters.refused_attestations)];
         let help = "Ordered entries that were logged as refused";
         labelled(&mut encoder, "refused_in_order", help, "reason", refused_in_order)?;
-        labelled(&mut encoder, "links", "What happened on links", "event", shared.link_counters.all())?;
+        labelled(
+            &mut encoder,
+            "links",
+            "What happened on links",
+            "event",
+            shared.member.link_counters.all(),
+        )?;
         let refused = detail.refused.iter().map(|(refusal, count)| (format!("{refusal:?}"), *count));
         labelled(&mut encoder, "consensus_refused", "Consensus messages not acted on", "reason", refused)?;
-        let peers = shared.peers.all();
-        let dropped = peers.iter().map(|(_, peer)| (peer.name.clone(), peer.outbox.dropped()));
+        let peers = shared.member.peers.all();
+        let dropped = peers.iter().map(|(_, peer)| (peer.name.clone(), peer.dropped_frames()));
         labelled(
             &mut encoder,
             "frames_dropped",

@@ -9,10 +9,11 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use jurat_crypto::Digest;
+use jurat_http::{Problem, TileTurn};
 use jurat_log::{TileCoord, TileKind};
 use jurat_store::DiskError;
 
-use super::{problem::Problem, read, server::TileTurn, state::Shared};
+use super::{read, state::Shared};
 use crate::mirror::Mirrors;
 
 impl FromRef<Arc<Shared>> for Mirrors {

@@ -2,20 +2,17 @@
 
 use axum::{
     body::{Body, Bytes},
-    extract::{Query, State, rejection::QueryRejection},
+    extract::State,
     http::{HeaderMap, Request, StatusCode, header},
     response::Response,
 };
 use data_encoding::BASE64;
+use jurat_http::Problem;
 use jurat_log::{Entry, MAX_OPERATION_ENTRY_BYTES, OpaqueOperation};
 use jurat_trust::SignedOperation;
 use serde::Deserialize;
 
-use super::{
-    attestations::{self, SubmitOptions},
-    intake::Intake,
-    problem::Problem,
-};
+use super::intake::Intake;
 
 /// The body of a submission as JSON.
 #[derive(Debug, Deserialize)]
@@ -26,13 +23,9 @@ struct SubmittedOperation {
 }
 
 /// `POST /api/v1/operations`: submits a signed operation, as bytes or in JSON.
-pub(crate) async fn submit(
-    State(intake): State<Intake>,
-    options: Result<Query<SubmitOptions>, QueryRejection>,
-    request: Request<Body>,
-) -> Response {
+pub(crate) async fn submit(State(intake): State<Intake>, request: Request<Body>) -> Response {
     let entry_of = async |headers: &HeaderMap, body: Bytes| entry_of(headers, &body);
-    attestations::submit_one(&intake, options, request, entry_of).await
+    jurat_http::submit_one(intake.0, request, entry_of).await
 }
 
 fn entry_of(headers: &HeaderMap, body: &[u8]) -> Result<Entry, Problem> {

@@ -13,14 +13,13 @@ use axum::{
 };
 use flate2::{Compression, write::GzEncoder};
 use jurat_crypto::{KeyName, KeyUse, Seed};
+use jurat_http::{Problem, TileTurn};
 use jurat_log::{Checkpoint, EMPTY_ROOT, Note, Origin, TileCoord, TileKind, TreeSize};
 use jurat_member::ClockTrouble;
 use jurat_store::LogError;
 
 use super::{
     pages,
-    problem::Problem,
-    server::TileTurn,
     state::{LogView, Shared},
 };
 use crate::{mirror::Mirrors, witness::NodeWitness};
@@ -124,10 +123,10 @@ fn gzip(bytes: &[u8]) -> std::io::Result<Vec<u8>> {
 
 /// `GET /status`: the state of the node.
 pub(crate) async fn status(State(shared): State<Arc<Shared>>) -> Response {
-    let mut status = shared.detail().status.clone();
+    let mut status = shared.member.detail().status.clone();
     // The rest of the status may be older. Update the size, so that whoever has a receipt finds the entry
     // counted.
-    let head = shared.reader.head();
+    let head = shared.member.reader.head();
     (status.log_size, status.root) = (head.size.value(), head.root.to_string());
     status.alarms = alarms(&shared);
     status.publishing = shared.publishing.as_ref().map(|publishing| publishing.report().status);
@@ -137,7 +136,7 @@ pub(crate) async fn status(State(shared): State<Arc<Shared>>) -> Response {
 /// Returns alarms about evidence that is stored here. They persist as long as the files exist.
 fn alarms(shared: &Shared) -> Vec<String> {
     let mut alarms = Vec::new();
-    let against = shared.evidence_stats.files.load(Ordering::Relaxed);
+    let against = shared.member.evidence_stats.files.load(Ordering::Relaxed);
     if against > 0 {
         alarms.push(format!("{against} files prove that a member of the council contradicted itself"));
     }
@@ -177,7 +176,7 @@ pub(crate) async fn healthz() -> &'static str {
 
 /// `GET /readyz`: whether a submission would be ordered soon.
 pub(crate) async fn readyz(State(shared): State<Arc<Shared>>) -> Response {
-    let detail = shared.detail();
+    let detail = shared.member.detail();
     let lag = detail.status.members.iter().find(|member| member.name == detail.status.name);
     let not_ready = |reason: String| {
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not ready", reason).retry_after(1).into_response()
@@ -207,9 +206,9 @@ const READY_LAG: u64 = 16;
 /// `GET /`: a page for browsers, or a few lines of text for programs.
 pub(crate) async fn front_page(State(shared): State<Arc<Shared>>, headers: HeaderMap) -> Response {
     if pages::is_browser(&headers) {
-        return pages::page(Some(&shared.history.borrow().clone()));
+        return pages::page(Some(&shared.member.history.borrow().clone()));
     }
-    let status = &shared.detail().status;
+    let status = &shared.member.detail().status;
     let alarms: String = alarms(&shared).iter().map(|alarm| format!("ALARM: {alarm}\n\n")).collect();
     let text = format!(
         "{alarms}Jurat node {}, {} of the log {}\n\nentries    {}\ncertified  {}\nroot       {}\n\n\

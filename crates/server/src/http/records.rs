@@ -14,19 +14,14 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use data_encoding::BASE64;
+use jurat_http::{Answer, Problem};
 use jurat_log::{Entry, TreeSize};
 use jurat_member::EntryBytes;
 use jurat_store::{LogError, LogReader};
 use serde::{Deserialize, Serialize};
 use tokio::sync::Semaphore;
 
-use super::{
-    attestations::{self, Answer},
-    intake::Intake,
-    problem::Problem,
-    read::BRIEF,
-    state::LogView,
-};
+use super::{intake::Intake, read::BRIEF, state::LogView};
 
 /// Maximum number of records in an answer and in a request.
 const MAX_RECORDS: u64 = 1024;
@@ -114,15 +109,15 @@ pub(crate) async fn consistency(
 
 /// `POST /records`: submits records.
 pub(crate) async fn submit(State(intake): State<Intake>, request: Request<Body>) -> Response {
-    match take(&intake, request).await {
+    match take(intake, request).await {
         Ok(taken) => Json(taken).into_response(),
         Err(problem) => problem.into_response(),
     }
 }
 
-async fn take(intake: &Intake, request: Request<Body>) -> Result<Taken, Problem> {
+async fn take(intake: Intake, request: Request<Body>) -> Result<Taken, Problem> {
     let (parts, body) = request.into_parts();
-    let (body, _room) = attestations::take_body(intake.bodies(), &parts.headers, body).await?;
+    let (body, _room) = intake.0.bodies().read(&parts.headers, body).await?;
     let bad = |detail: String| Problem::new(StatusCode::BAD_REQUEST, "not records", detail).field("records");
     let submitted: Submitted = serde_json::from_slice(&body).map_err(|error| bad(error.to_string()))?;
     let count = submitted.records.len() as u64;
@@ -132,7 +127,7 @@ async fn take(intake: &Intake, request: Request<Body>) -> Result<Taken, Problem>
     let parsed =
         tokio::task::spawn_blocking(move || submitted.records.iter().map(|text| parse(text)).collect());
     let parsed = parsed.await.map_err(|error| Problem::internal(&error))?;
-    let records = intake.submit(parsed, None).await?;
+    let records = intake.0.submit(parsed, None).await?;
     let accepted = records.iter().filter(|answer| !matches!(answer, Answer::Refused { .. })).count();
     Ok(Taken { accepted, records })
 }

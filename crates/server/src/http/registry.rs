@@ -8,11 +8,11 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use jurat_client::registry_json::{AsOf, Query, QueryError};
+use jurat_http::Problem;
 use jurat_trust::Rejection;
 use serde_json::Value;
 
 use super::{
-    problem::Problem,
     read::{BRIEF, JSON},
     state::Shared,
 };
@@ -35,7 +35,7 @@ async fn ask(shared: &Arc<Shared>, uri: &Uri) -> Result<String, Problem> {
     let query = Query::parse(asked).map_err(|error| problem(&error))?;
     let failed = |error: &dyn std::fmt::Display| Problem::internal(error);
     let turn = shared.registry_turns.clone().acquire_owned().await.map_err(|error| failed(&error))?;
-    let view = shared.registry.clone();
+    let view = shared.member.registry.clone();
     let answered = tokio::task::spawn_blocking(move || {
         let _turn = turn;
         let seen = view.read();

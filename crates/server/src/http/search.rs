@@ -9,9 +9,10 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use jurat_client::time::parse_rfc3339;
+use jurat_http::Problem;
 use jurat_log::UnixMillis;
 
-use super::{problem::Problem, state::LogView};
+use super::state::LogView;
 use crate::search::{MAX_SEARCH_RESULTS, Search, search};
 
 const DEFAULT_LIMIT: usize = 100;

@@ -7,9 +7,10 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use jurat_crypto::Digest;
+use jurat_http::Problem;
 use jurat_log::TreeSize;
 
-use super::{problem::Problem, state::LogView};
+use super::state::LogView;
 use crate::subjects::{NoProof, prove};
 
 /// `GET /api/v1/subjects/<SHA-256>/proof?size=`: a proof of what the log has about a file.

@@ -11,11 +11,12 @@ use axum::{
 use jurat_bulletin::{Board, ContentId, Posting, Rules, TopicId, UnixSeconds, WorkRules};
 use jurat_client::bulletin_json::{BulletinJson, PriceJson, TopicBulletinsJson, TopicJson, TopicsJson};
 use jurat_crypto::Digest;
+use jurat_http::Problem;
 use jurat_member::trust_of_node;
 use jurat_trust::FederationId;
 use serde::{Deserialize, Serialize};
 
-use super::{problem::Problem, state::Shared};
+use super::state::Shared;
 
 /// Maximum number of concurrent queries. Each occupies a thread.
 pub(crate) const AT_ONCE: usize = 4;
@@ -75,7 +76,9 @@ pub(crate) async fn price(
     let asked = topic_of(&topic).and_then(|topic| sender.map(|sender| (topic, sender)));
     let node = shared.clone();
     answer(&shared, asked, move |(topic, sender), board, rules| {
-        let trust = |sender| trust_of_node(&node.registry.read().registry, node.peers.own_key(), sender);
+        let trust = |sender| {
+            trust_of_node(&node.member.registry.read().registry, node.member.peers.own_key(), sender)
+        };
         let trust = sender.as_ref().map(trust);
         let work = WorkRules { bulletins: board.least(), ..rules.work };
         let rules = Rules { work, ..*rules };

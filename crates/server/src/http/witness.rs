@@ -7,9 +7,10 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use jurat_crypto::Digest;
+use jurat_http::Problem;
 use jurat_log::MAX_ADD_CHECKPOINT_BYTES;
 
-use super::{problem::Problem, read};
+use super::read;
 use crate::witness::{NodeWitness, WitnessError};
 
 /// `POST /add-checkpoint`: cosigns a checkpoint of another log.

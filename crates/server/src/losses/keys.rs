@@ -7,20 +7,18 @@ use std::{
     path::Path,
 };
 
-use jurat_crypto::{Digest, SealingKey, SignedPrekey, SigningKey};
-use jurat_gates::GateId;
+use jurat_crypto::{SealingKey, SignedPrekey, SigningKey};
+use jurat_engine::Clock;
 use jurat_member::{BulletinExchange, GateRow, INBOX_LIFE, MailRow, StorageKey};
 use jurat_store::{BulletinStore, DataDir, StdFs};
 use rand::{SeedableRng as _, rngs::StdRng};
 use zeroize::Zeroizing;
 
-use crate::{Config, clock::Clock, unix_millis};
-
-// First bytes of the names of rows.
-const PREKEY: u8 = 3;
-const GATE: u8 = 5;
-const OWN_PACKAGES: u8 = 7;
-const LETTER: u8 = 11;
+use crate::{
+    Config,
+    bulletins::{Row, row_of},
+    unix_millis,
+};
 
 const STORAGE_KEY_ADVICE: &str = "put it back before the node starts. Without it, the messages and gates that it \
     sealed are lost: have the node removed from its gates and invited again; the log is not affected";
@@ -34,22 +32,21 @@ pub(super) fn lost(config: &Config) -> Option<Vec<String>> {
         return None;
     }
     let (mut published, mut sealed) = (None, BTreeMap::new());
-    let read =
-        BulletinStore::peek_mail(&config.data, |&[kind, id @ ..], value| match (kind, value.first_chunk()) {
-            (PREKEY, _) if id == *node.key().as_bytes() => {
-                published = SignedPrekey::decode(value, genesis.network()).ok();
-            }
+    let read = BulletinStore::peek_mail(&config.data, |name, value| match row_of(name) {
+        Some(Row::Mail(MailRow::Prekey(owner))) if owner == *node.key().as_bytes() => {
+            published = SignedPrekey::decode(value, genesis.network()).ok();
+        }
+        Some(row @ (Row::Mail(MailRow::Kept(_)) | Row::Gate(GateRow::Gate(_) | GateRow::OwnPackages))) => {
             // A sealed row begins with the number of its key. One row for each key is enough.
-            (GATE | OWN_PACKAGES | LETTER, Some(number)) => {
-                sealed
-                    .entry(u32::from_be_bytes(*number))
-                    .or_insert_with(|| (kind, Digest::from_bytes(id), value.to_vec()));
+            if let Some(number) = value.first_chunk() {
+                sealed.entry(u32::from_be_bytes(*number)).or_insert_with(|| (row, value.to_vec()));
             }
-            _ => {}
-        });
+        }
+        _ => {}
+    });
     read.ok()?;
     let (mut lost, now) = (Vec::new(), Clock::start().now());
-    for (number, (kind, id, value)) in sealed {
+    for (number, (row, value)) in sealed {
         let path = config.data.join(format!("owner/storage-keys/{number}"));
         let opens = secret(&path).is_some_and(|key| {
             // This exchange opens one row and is dropped. It signs and seals nothing that is kept.
@@ -58,10 +55,9 @@ pub(super) fn lost(config: &Config) -> Option<Vec<String>> {
                 BulletinExchange::new(genesis.rules(), config.bulletins.limits(), signer, entropy);
             let keys = vec![StorageKey { number, key }];
             exchange.restore_storage_keys(&keys);
-            let unreadable = match kind {
-                LETTER => exchange.restore_mail(now, vec![(MailRow::Kept(id), value)]),
-                GATE => exchange.restore_gates(now, keys, vec![(GateRow::Gate(GateId(id)), value)]),
-                _ => exchange.restore_gates(now, keys, vec![(GateRow::OwnPackages, value)]),
+            let unreadable = match row {
+                Row::Mail(row) => exchange.restore_mail(now, vec![(row, value)]),
+                Row::Gate(row) => exchange.restore_gates(now, keys, vec![(row, value)]),
             };
             unreadable == 0
         });

@@ -18,14 +18,13 @@ use hyper::{
     header,
 };
 use jurat_client::outgoing::{Outgoing, root_cause};
+use jurat_engine::unix_millis;
 use jurat_gossip::{GetFailure, retry_after};
 use jurat_log::UnixMillis;
 use tokio::{
     sync::Semaphore,
     time::{Instant, timeout, timeout_at},
 };
-
-use crate::clock::unix_millis;
 
 /// Minimum speed of a source. It has to send this many bytes for each second of the timeout.
 const LEAST_BYTES_PER_SECOND: u64 = 16 * 1024;

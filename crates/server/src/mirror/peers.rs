@@ -4,14 +4,13 @@
 
 use std::{path::PathBuf, thread::sleep, time::Duration};
 
+use jurat_engine::unix_millis;
 use jurat_gossip::{
     Address, Bucket, Failure, PeerFileError, PeerKey, PeerStore, PeersFull, Role, Source, SourceState,
     Success,
 };
 use jurat_log::UnixMillis;
 use jurat_store::{DiskError, MirrorDir, MirroredLog};
-
-use crate::clock::unix_millis;
 
 /// Number of attempts to lock a file that is in use, and the delay between them.
 const LOOKS: u32 = 50;

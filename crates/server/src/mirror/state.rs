@@ -2,9 +2,10 @@
 
 use jurat_client::time::rfc3339;
 use jurat_crypto::Digest;
+use jurat_engine::SourceShown;
 use jurat_gossip::{FollowCounts, Follower};
 use jurat_store::MirroredLog;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 /// The answer to `GET /logs`.
 #[derive(Debug, Serialize)]
@@ -41,26 +42,6 @@ pub struct LogShown {
     /// Last time at which any source was in step with the copy, in milliseconds.
     #[serde(skip)]
     pub last_success: Option<u64>,
-}
-
-/// A source of a mirrored log.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct SourceShown {
-    /// The URL or path.
-    pub source: String,
-    /// Size of the log at this source.
-    pub log_size: Option<u64>,
-    /// Time of the source's checkpoint, as stated by its signers.
-    #[serde(default)]
-    pub as_of: Option<String>,
-    /// Last time at which the source was in step with the copy.
-    pub last_success: Option<String>,
-    /// The last error since then.
-    pub last_error: Option<String>,
-    /// Number of consecutive failed rounds.
-    pub failures: u32,
-    /// True if the source has shown another history. It is not asked any more.
-    pub forked: bool,
 }
 
 impl LogShown {

@@ -8,6 +8,7 @@ use std::{
 };
 
 use jurat_client::time::rfc3339;
+use jurat_engine::{Clock, unix_millis};
 use jurat_gossip::{
     Bucket, FollowOutput, Follower, GetFailure, PeerKey, PeerStore, RequestId, StoredCheckpointError,
     Supplier, SyncTimes,
@@ -24,7 +25,6 @@ use super::{
     peers::{Peers, Written},
     state::LogShown,
 };
-use crate::clock::{Clock, unix_millis};
 
 /// Maximum time for which a worker waits for an event.
 const LONGEST_SLEEP: Duration = Duration::from_mins(1);

@@ -8,6 +8,7 @@ use jurat_client::{
     outgoing::{Outgoing, root_cause},
     time::rfc3339,
 };
+use jurat_engine::unix_millis;
 use jurat_gossip::retry_after;
 use jurat_log::{MAX_NOTE_BYTES, Note, TileCoord, TileKind, TreeSize, UnixMillis};
 use tokio::{
@@ -25,7 +26,6 @@ use super::{
     signature::{Unsigned, digest},
 };
 use crate::{
-    clock::unix_millis,
     config::PublishConfig,
     http::{BRIEF, FOR_EVER, HTML, JSON, OCTETS, TEXT},
 };

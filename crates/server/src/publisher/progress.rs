@@ -3,9 +3,8 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use jurat_client::time::rfc3339;
+use jurat_engine::{PublishingStatus, unix_millis};
 use jurat_log::TreeSize;
-
-use crate::{clock::unix_millis, status::PublishingStatus};
 
 /// A handle to the progress. The publisher updates it, and request handlers read it.
 #[derive(Clone, Debug)]

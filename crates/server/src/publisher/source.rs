@@ -1,5 +1,6 @@
 //! The published files of a log: its tiles, look-up files, the council's history and a page for readers.
 
+use jurat_engine::Cosigners;
 use jurat_log::{Checkpoint, LOOKUP_RUN, LookupRun, Note, NoteText, Origin, SearchTerm, TileCoord, TreeSize};
 use jurat_pages::EpochPolicy;
 use jurat_store::{LogError, LogReader};
@@ -9,7 +10,7 @@ use super::{
     STORED,
     place::{File, PublishError, Writer},
 };
-use crate::{pages::policies_of, receipts::Cosigners};
+use crate::pages::policies_of;
 
 /// Path and content of a file.
 type Page = (&'static str, Vec<u8>);

@@ -66,6 +66,30 @@ fn decisions_for_one_member_are_bounded() {
 }
 
 #[test]
+fn links_between_councils_count_as_answers() {
+    let mut net = Net::new(5);
+    let history = net.cores[0].history().clone();
+    net.submit_change(0, &signed(&history, leave(&history, 4), 4));
+    net.run(1_000);
+    let links: Rc<Cell<usize>> = Rc::default();
+    let counted = links.clone();
+    net.filter = Box::new(move |_, _, frame| {
+        counted.set(counted.get() + usize::from(matches!(frame, Frame::Consensus(Message::Epoch(_)))));
+        true
+    });
+    let question = Frame::Consensus(Message::FetchDecided(Sequence(1), Sequence(1)));
+    // These use up the member's look-ups.
+    for _ in 0..50 {
+        net.send(3, Recipient::One(id(1)), &Frame::FetchEntries(vec![Digest::of(b""); 2_000]));
+    }
+    for expected in [0, 1] {
+        net.send(3, Recipient::One(id(1)), &question);
+        net.run(1);
+        assert_eq!(links.get(), expected);
+    }
+}
+
+#[test]
 fn a_former_member_does_not_count_among_clocks() {
     let mut net = Net::new(5);
     let wrong = Frame::Clock(START + 3_600_000);

@@ -1,11 +1,11 @@
 //! Error responses for refused entries.
 
 use axum::http::StatusCode;
+use jurat_engine::ReceiptAnswer;
 use jurat_log::{Attestation, EntryError, StatementError, validate_attestation};
 use jurat_member::{EntryRefusal, OrderRefusal};
 
 use super::problem::Problem;
-use crate::receipts::ReceiptAnswer;
 
 /// Describes an entry that failed a check.
 pub(super) fn of_entry(refusal: &EntryRefusal) -> Problem {
@@ -48,7 +48,7 @@ pub(super) fn of_entry(refusal: &EntryRefusal) -> Problem {
 
 /// Checks whether an attestation would be refused by everyone, because its signature or its statement is
 /// invalid.
-pub(crate) fn bad_signature(attestation: &Attestation) -> Option<Problem> {
+pub fn bad_signature(attestation: &Attestation) -> Option<Problem> {
     if attestation.verify_signature().is_err() {
         return Some(of_entry(&EntryRefusal::Signature));
     }

@@ -19,14 +19,17 @@ use crate::clock::unix_millis;
 const FRESH_MS: u64 = 1_000;
 
 /// The registry at a size of the log.
-pub(crate) struct Seen {
-    pub(crate) registry: Registry,
-    pub(crate) size: TreeSize,
-    pub(crate) root: Digest,
+pub struct Seen {
+    /// The registry.
+    pub registry: Registry,
+    /// Size of the log.
+    pub size: TreeSize,
+    /// Root of the log.
+    pub root: Digest,
 }
 
 /// The copy of the registry for queries.
-pub(crate) struct RegistryView {
+pub struct RegistryView {
     seen: RwLock<Seen>,
     /// Operations executed since the last update. The lock is held only for moments, so the core never waits
     /// for a reader.
@@ -62,7 +65,7 @@ impl RegistryView {
 
     /// Returns the registry with everything executed so far. May wait for other readers, so don't call this
     /// on a thread that serves sockets.
-    pub(crate) fn read(&self) -> RwLockReadGuard<'_, Seen> {
+    pub fn read(&self) -> RwLockReadGuard<'_, Seen> {
         let is_behind = !self.pending.lock().unwrap_or_else(PoisonError::into_inner).is_empty();
         let answers_for = self.seen.read().unwrap_or_else(PoisonError::into_inner).registry.now().0;
         if is_behind || answers_for + FRESH_MS < unix_millis() {
@@ -72,7 +75,7 @@ impl RegistryView {
     }
 
     /// Returns a recent state of the registry, or `None` if that would require waiting.
-    pub(crate) fn glance(&self) -> Option<RwLockReadGuard<'_, Seen>> {
+    pub fn glance(&self) -> Option<RwLockReadGuard<'_, Seen>> {
         self.seen.try_read().ok()
     }
 

@@ -51,13 +51,13 @@ pub(crate) struct Checker {
 
 /// Counters of checked entries.
 #[derive(Debug, Default)]
-pub(crate) struct CheckerStats {
+pub struct CheckerStats {
     /// Number of checked entries.
-    pub(crate) checked: AtomicU64,
+    pub checked: AtomicU64,
     /// Number of batches in which they were checked.
-    pub(crate) batches: AtomicU64,
+    pub batches: AtomicU64,
     /// Number of members' entries that were dropped because too many were waiting.
-    pub(crate) dropped: AtomicU64,
+    pub dropped: AtomicU64,
 }
 
 impl Checker {

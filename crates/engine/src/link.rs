@@ -18,13 +18,13 @@ mod outbox;
 mod peers;
 
 pub(crate) use addresses::Addresses;
-pub use addresses::addresses_of_members;
+pub use connections::BulletinSink;
 pub(crate) use connections::{Identity, Links};
-pub(crate) use counters::LinkCounters;
+pub use counters::LinkCounters;
 pub(crate) use greeting::Greeting;
 pub(crate) use inflow::{Inflow, Room};
 pub(crate) use outbox::{Outbox, Parcel};
-pub(crate) use peers::{Known, Peers};
+pub use peers::{Known, Peer, Peers};
 
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 

@@ -11,14 +11,14 @@ use tracing::{error, warn};
 
 /// Counters of stored and dropped evidence.
 #[derive(Debug, Default)]
-pub(crate) struct EvidenceStats {
+pub struct EvidenceStats {
     /// Number of evidence files, including those of earlier runs.
-    pub(crate) files: AtomicU64,
+    pub files: AtomicU64,
     /// Number of pieces written since the start.
-    pub(crate) kept: AtomicU64,
+    pub kept: AtomicU64,
     /// Number of pieces that were not written, because there is enough evidence against the member or the
     /// disk failed.
-    pub(crate) dropped: AtomicU64,
+    pub dropped: AtomicU64,
 }
 
 /// Evidence against a member, with the member's name from the council's history.

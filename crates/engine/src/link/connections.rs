@@ -8,11 +8,12 @@ use std::{
     time::{Duration, Instant},
 };
 
+use jurat_client::outgoing::Dialer;
 use jurat_codec::{self as codec, MAX_ENCODED};
 use jurat_crypto::{KeyUse, NetworkId, Seed, VerifyingKey};
 use jurat_gossip::{Budget, Verdict};
 use jurat_link::{ChannelError, HandshakeError, Role, Session, exchange_networks, shake_hands};
-use jurat_member::{EntryBytes, Event, Frame, Incompatible, ProtocolVersion};
+use jurat_member::{BulletinMessage, EntryBytes, Event, Frame, Incompatible, ProtocolVersion};
 use jurat_pbft::ReplicaId;
 use tokio::{
     net::{TcpListener, TcpStream},
@@ -29,8 +30,7 @@ use super::{
     greeting::{Greeting, greet, own_hello},
     peers::Peer,
 };
-use crate::{bulletins::Bulletins, driver::QueuedEvent};
-use jurat_client::outgoing::Dialer;
+use crate::driver::QueuedEvent;
 
 /// Name of the protocol in the handshake.
 const LABEL: &str = "jurat/v1/link";
@@ -91,6 +91,23 @@ impl Identity {
     }
 }
 
+/// The receiver of bulletins, mail and gates, which share the links but are never ordered. Its methods must not
+/// block, since votes arrive over the same links.
+pub trait BulletinSink: Send + Sync {
+    /// Reports that the link to a member was established or lost.
+    fn linked(&self, member: ReplicaId, up: bool);
+
+    /// Passes on a member's message of `bytes` bytes.
+    fn heard(&self, member: ReplicaId, message: BulletinMessage, bytes: usize);
+}
+
+/// Ignores bulletins, for members that only keep the log.
+impl BulletinSink for () {
+    fn linked(&self, _: ReplicaId, _: bool) {}
+
+    fn heard(&self, _: ReplicaId, _: BulletinMessage, _: usize) {}
+}
+
 /// The links of a node.
 pub(crate) struct Links {
     own: Identity,
@@ -101,7 +118,7 @@ pub(crate) struct Links {
     pub(super) patience: Patience,
     counters: Arc<LinkCounters>,
     events: mpsc::Sender<QueuedEvent>,
-    bulletins: Arc<Bulletins>,
+    bulletins: Arc<dyn BulletinSink>,
     next_link: AtomicU64,
     start: Instant,
     lines: Mutex<Budget>,
@@ -115,7 +132,7 @@ impl Links {
         addresses: Arc<Addresses>,
         counters: Arc<LinkCounters>,
         events: mpsc::Sender<QueuedEvent>,
-        bulletins: Arc<Bulletins>,
+        bulletins: Arc<dyn BulletinSink>,
     ) -> Arc<Self> {
         let (next_link, start) = (AtomicU64::new(1), Instant::now());
         let lines = Mutex::new(Budget::new(LINES.0, LINES.1, 0));

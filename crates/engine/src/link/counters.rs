@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Counters of events on links. Any task may increase them.
 #[derive(Debug, Default)]
-pub(crate) struct LinkCounters {
+pub struct LinkCounters {
     /// Established links.
     pub(crate) established: Count,
     /// Connections that did not speak the protocol, or belonged to another network.
@@ -52,8 +52,13 @@ impl Count {
 }
 
 impl LinkCounters {
+    /// Returns the bytes of received frames, without those for bulletins, messages and gates.
+    pub fn received_bytes(&self) -> u64 {
+        self.received_bytes.value()
+    }
+
     /// Returns all counters of events with their names, for metrics.
-    pub(crate) fn all(&self) -> [(&'static str, u64); 12] {
+    pub fn all(&self) -> [(&'static str, u64); 12] {
         [
             ("established", self.established.value()),
             ("bad_handshake", self.bad_handshakes.value()),

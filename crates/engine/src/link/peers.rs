@@ -6,22 +6,22 @@ use std::{
 };
 
 use jurat_crypto::VerifyingKey;
-use jurat_member::{CouncilHistory, Learner, Neighbour, former_members};
-use jurat_pbft::ReplicaId;
+use jurat_member::{CouncilHistory, Frame, Learner, Neighbour, former_members};
+use jurat_pbft::{Recipient, ReplicaId};
 use tokio::sync::watch;
 
 use super::{
-    Inflow, Outbox,
+    Inflow, Outbox, Parcel,
     greeting::{Greeting, LastGreeting},
 };
 
 /// A node at the other end of a link.
 #[derive(Debug)]
-pub(crate) struct Peer {
+pub struct Peer {
     /// The node's name.
-    pub(crate) name: String,
+    pub name: String,
     /// The link key, which identifies the node.
-    pub(crate) link_key: VerifyingKey,
+    pub link_key: VerifyingKey,
     /// The node's address, as `host:port`, if it is known.
     pub(crate) address: Option<String>,
     /// The node's relation to the council.
@@ -35,27 +35,32 @@ pub(crate) struct Peer {
 }
 
 impl Peer {
+    /// Returns the number of frames for the node that were dropped because its queue was full.
+    pub fn dropped_frames(&self) -> u64 {
+        self.outbox.dropped()
+    }
+
     /// Returns true if the node is a member of the present council.
-    pub(crate) fn is_member(&self) -> bool {
+    pub fn is_member(&self) -> bool {
         self.kind == Neighbour::Member
     }
 }
 
 /// The peers at a certain time.
 #[derive(Debug)]
-pub(crate) struct Known {
+pub struct Known {
     own_id: ReplicaId,
     peers: BTreeMap<ReplicaId, Arc<Peer>>,
 }
 
 impl Known {
     /// Returns all peers.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (ReplicaId, &Arc<Peer>)> {
+    pub fn iter(&self) -> impl Iterator<Item = (ReplicaId, &Arc<Peer>)> {
         self.peers.iter().map(|(id, peer)| (*id, peer))
     }
 
     /// Returns this node's own id, if it has one.
-    pub(crate) fn own_id(&self) -> Option<ReplicaId> {
+    pub fn own_id(&self) -> Option<ReplicaId> {
         (self.own_id != NO_ID).then_some(self.own_id)
     }
 
@@ -70,7 +75,7 @@ const NO_ID: ReplicaId = ReplicaId(u16::MAX);
 
 /// The peers in the present epoch of the council. They are derived from its history.
 #[derive(Debug)]
-pub(crate) struct Peers {
+pub struct Peers {
     own_key: VerifyingKey,
     /// Configured addresses, by name. They override those in the history.
     addresses: BTreeMap<String, String>,
@@ -95,7 +100,7 @@ impl Peers {
     }
 
     /// Returns this node's link key.
-    pub(crate) const fn own_key(&self) -> &VerifyingKey {
+    pub const fn own_key(&self) -> &VerifyingKey {
         &self.own_key
     }
 
@@ -146,8 +151,25 @@ impl Peers {
     }
 
     /// Returns the peers at this time.
-    pub(crate) fn all(&self) -> Arc<Known> {
+    pub fn all(&self) -> Arc<Known> {
         self.known.borrow().clone()
+    }
+
+    /// Queues a frame. It is encoded only once, however many members it goes to.
+    pub fn send(&self, to: Recipient, frame: &Frame) {
+        let parcel = Parcel::new(frame);
+        match to {
+            Recipient::All => {
+                let peers = self.all();
+                let meant = peers.iter().filter(|(_, peer)| frame.is_for(peer.kind));
+                meant.for_each(|(_, peer)| peer.outbox.push(parcel.clone()));
+            }
+            Recipient::One(member) => {
+                if let Some(peer) = self.peer(member) {
+                    peer.outbox.push(parcel);
+                }
+            }
+        }
     }
 
     /// Returns the peer with this id.

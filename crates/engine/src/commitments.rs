@@ -3,12 +3,12 @@
 use jurat_log::{Entry, LeafIndex, PrivateCommitment, UnixMillis};
 use jurat_member::{CheckedEntry, LedgerError, Stretch};
 use jurat_store::{LogReader, MAX_ENTRIES_READ};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::mpsc;
 
 use super::driver::Request;
 
 /// Access to the log for this node's private commitments.
-pub(crate) struct Commitments {
+pub struct Commitments {
     reader: LogReader,
     requests: mpsc::Sender<Request>,
 }
@@ -20,7 +20,7 @@ impl Commitments {
 
     /// Submits those commitments that are not in the log yet. Never blocks: if the queue is full, the caller
     /// has to submit them again.
-    pub(crate) fn submit(&self, commitments: impl IntoIterator<Item = PrivateCommitment>) {
+    pub fn submit(&self, commitments: impl IntoIterator<Item = PrivateCommitment>) {
         let entries = commitments.into_iter().map(CheckedEntry::commitment);
         let new =
             |entry: &CheckedEntry| self.reader.index_of(entry.leaf()).is_ok_and(|index| index.is_none());
@@ -28,28 +28,28 @@ impl Commitments {
         if !entries.is_empty() {
             // Nobody needs the journal's confirmation: commitments are submitted again until they are in the
             // log.
-            let _ = self.requests.try_send(Request::Submit(entries, oneshot::channel().0));
+            let _ = self.requests.try_send(Request::Submit(entries, None));
         }
     }
 
     /// Returns the index of a commitment in the log, or `None` if it has not been ordered.
-    pub(crate) fn place_of(&self, private: &PrivateCommitment) -> Result<Option<LeafIndex>, LedgerError> {
+    pub fn place_of(&self, private: &PrivateCommitment) -> Result<Option<LeafIndex>, LedgerError> {
         let leaf = Entry::PrivateCommitment(*private).leaf_hash();
         self.reader.index_of(&leaf).map_err(|error| LedgerError(error.to_string()))
     }
 
     /// Returns the time at which the council ordered an entry.
-    pub(crate) fn time_of(&self, index: LeafIndex) -> Option<UnixMillis> {
+    pub fn time_of(&self, index: LeafIndex) -> Option<UnixMillis> {
         self.reader.batch_of(index).ok().map(|batch| batch.time)
     }
 
     /// Returns the number of entries in the log.
-    pub(crate) fn log_size(&self) -> u64 {
+    pub fn log_size(&self) -> u64 {
         self.reader.head().size.value()
     }
 
     /// Returns the private commitments in a range of the log that begins at `from`.
-    pub(crate) fn stretch(&self, from: u64) -> Result<Stretch, LedgerError> {
+    pub fn stretch(&self, from: u64) -> Result<Stretch, LedgerError> {
         let range = from..from.saturating_add(MAX_ENTRIES_READ as u64);
         let entries = self.reader.entries(range).map_err(|error| LedgerError(error.to_string()))?;
         let end = from + entries.len() as u64;

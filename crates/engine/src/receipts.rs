@@ -52,7 +52,7 @@ struct Certified {
 
 /// The keys whose cosignatures are named in answers.
 #[derive(Clone, Debug)]
-pub(crate) enum Cosigners {
+pub enum Cosigners {
     /// The present and former members of a council.
     Council(watch::Receiver<Arc<CouncilHistory>>),
     /// The witnesses in a policy.
@@ -87,7 +87,7 @@ impl Cosigners {
 impl Cosigners {
     /// Returns the time at which a checkpoint's batch was ordered, if the log's members agreed on it. Under a
     /// policy that requires other signatures, a single member could have written the time.
-    pub(crate) fn batch_time(&self, note: &Note, checkpoint: &Checkpoint) -> Option<UnixMillis> {
+    pub fn batch_time(&self, note: &Note, checkpoint: &Checkpoint) -> Option<UnixMillis> {
         let is_agreed = match self {
             Self::Council(_) => true,
             Self::Policy(policy) => policy.check(note).is_ok_and(|endorsement| endorsement.extensions_agreed),
@@ -113,7 +113,7 @@ impl Receipts {
     }
 
     /// Creates receipts from this log, with cosigners named by `cosigners`.
-    pub(crate) const fn naming(reader: LogReader, cosigners: Cosigners) -> Self {
+    pub const fn naming(reader: LogReader, cosigners: Cosigners) -> Self {
         Self { reader, cosigners, last: Mutex::new(None) }
     }
 
@@ -186,7 +186,7 @@ impl Certified {
 
 /// Verifies every part of another node's receipt for an entry, and returns it as this node's own answer.
 /// `judge` decides which checkpoints count.
-pub(crate) fn verified(
+pub fn verified(
     told: &ReceiptAnswer,
     bytes: &[u8],
     cosigners: &Cosigners,

@@ -3,23 +3,25 @@
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use jurat_log::UnixMillis;
-use jurat_pbft::{BatchTime, Now};
+use jurat_pbft::Now;
 
 /// Reads the machine's clocks.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Clock {
+pub struct Clock {
     start: Instant,
     /// Calendar time at the start, in milliseconds since the Unix epoch.
     wall: u64,
 }
 
 impl Clock {
-    pub(crate) fn start() -> Self {
+    /// Starts to count the elapsed time.
+    pub fn start() -> Self {
         Self { start: Instant::now(), wall: unix_millis() }
     }
 
-    pub(crate) fn now(&self) -> Now {
-        Now { elapsed: self.elapsed(), wall: BatchTime(unix_millis()) }
+    /// Returns the elapsed and the calendar time.
+    pub fn now(&self) -> Now {
+        Now { elapsed: self.elapsed(), wall: UnixMillis(unix_millis()) }
     }
 
     fn elapsed(&self) -> u64 {
@@ -28,12 +30,12 @@ impl Clock {
 
     /// Returns the calendar time at the start plus the time elapsed since then. Waiting for such a time ends
     /// as planned, even if somebody sets the calendar meanwhile.
-    pub(crate) fn steady(&self) -> UnixMillis {
+    pub fn steady(&self) -> UnixMillis {
         UnixMillis(self.wall.saturating_add(self.elapsed()))
     }
 
     /// Returns the instant at which `elapsed` reaches a value.
-    pub(crate) fn instant(&self, elapsed: u64) -> Instant {
+    pub fn instant(&self, elapsed: u64) -> Instant {
         // Limit the delay, so that the sum can't overflow. A timer that far away never matters.
         let year = 365 * 24 * 60 * 60 * 1_000;
         self.start + std::time::Duration::from_millis(elapsed.min(year))

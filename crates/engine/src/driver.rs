@@ -9,11 +9,11 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::TreeSize;
-use jurat_member::{Core, CouncilHistory, Effects, Event, Frame, Halt, MemberName, Sealed};
-use jurat_pbft::{Recipient, Sequence};
+use jurat_member::{Core, CouncilHistory, Effects, Event, Halt, MemberName, Standing};
+use jurat_pbft::Sequence;
 use jurat_store::LogHead;
 use tokio::sync::{mpsc, oneshot, watch};
-use tracing::{error, warn};
+use tracing::{info, warn};
 
 use super::{
     checker::Checker,
@@ -22,7 +22,7 @@ use super::{
     flush_pace::{self, FlushPace},
     journal_writer::{Job, JournalStats},
     ledger::StoredLedger,
-    link::{Parcel, Peers, Room},
+    link::{Peers, Room},
     registry_view::RegistryView,
     status::Detail,
     waiters::Waiters,
@@ -35,8 +35,8 @@ const STATUS_INTERVAL: u64 = 20;
 
 /// A client's request to the driver.
 pub(crate) enum Request {
-    /// Submit these entries. The sender is notified once they are durable on this node.
-    Submit(Vec<jurat_member::CheckedEntry>, oneshot::Sender<()>),
+    /// Submit these entries. The sender is notified once they and all earlier ones are durable on this node.
+    Submit(Vec<jurat_member::CheckedEntry>, Option<oneshot::Sender<()>>),
     /// Date the log's tree once more.
     Date(DateRequest),
 }
@@ -56,33 +56,9 @@ pub(crate) struct DateRequest {
 /// An event that waits for the driver. A frame comes with the room that it occupies.
 pub(crate) type QueuedEvent = (Event, Option<Room>);
 
-/// Sends frames to members. Each frame is encoded only once, however many members it goes to.
-#[derive(Clone)]
-pub(crate) struct Postman {
-    pub(crate) peers: Arc<Peers>,
-}
-
-impl Postman {
-    pub(crate) fn send(&self, to: Recipient, frame: &Frame) {
-        let parcel = Parcel::new(frame);
-        match to {
-            Recipient::All => {
-                let peers = self.peers.all();
-                let meant = peers.iter().filter(|(_, peer)| frame.is_for(peer.kind));
-                meant.for_each(|(_, peer)| peer.outbox.push(parcel.clone()));
-            }
-            Recipient::One(member) => {
-                if let Some(peer) = self.peers.peer(member) {
-                    peer.outbox.push(parcel);
-                }
-            }
-        }
-    }
-}
-
 /// The reason for which the driver stopped.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Stopped {
+pub enum Stopped {
     /// The core can't continue.
     #[error(transparent)]
     Halt(#[from] Halt),
@@ -103,7 +79,7 @@ pub(crate) struct Driver {
     /// Jobs for the thread that stores the log.
     pub(crate) stored_later: std_mpsc::Sender<StoreJob>,
     pub(crate) journal_stats: Arc<JournalStats>,
-    pub(crate) postman: Postman,
+    pub(crate) peers: Arc<Peers>,
     pub(crate) checker: Checker,
     pub(crate) waiters: Arc<Waiters>,
     pub(crate) registry: Arc<RegistryView>,
@@ -133,6 +109,7 @@ pub(crate) enum Back {
 impl Driver {
     /// Runs until `stop` changes or the node can't continue.
     pub(crate) async fn run(mut self, mut stop: watch::Receiver<bool>) -> Result<(), Stopped> {
+        say_where_it_stands(&self.core);
         let started = Instant::now();
         let mut events = Vec::new();
         let mut requests = Vec::new();
@@ -185,7 +162,7 @@ impl Driver {
             // Submissions make one event, so that they share a frame and a proposal.
             let mut submitted = Vec::new();
             for request in requests.drain(..) {
-                acks.push(match request {
+                acks.extend(match request {
                     Request::Submit(entries, ack) => {
                         submitted.extend(entries);
                         ack
@@ -193,7 +170,7 @@ impl Driver {
                     Request::Date(DateRequest { size, root, now, date, durable }) => {
                         // The client may have gone.
                         let _ = date.send(self.core.date_again(size, root, now));
-                        durable
+                        Some(durable)
                     }
                 });
             }
@@ -218,12 +195,8 @@ impl Driver {
             if told {
                 next_status = now.elapsed + STATUS_INTERVAL;
                 self.registry.catch_up();
-                let detail = Detail::of(
-                    &self.core,
-                    &self.name,
-                    &self.postman.peers.all(),
-                    started.elapsed().as_secs(),
-                );
+                let detail =
+                    Detail::of(&self.core, &self.name, &self.peers.all(), started.elapsed().as_secs());
                 let before = self.detail.send_replace(Arc::new(detail));
                 if let Some(trouble) = self.core.clock_trouble()
                     && before.clock.is_none_or(|before| discriminant(&before) != discriminant(&trouble))
@@ -282,11 +255,11 @@ impl Driver {
         } = effects;
         if learner_changed || council.is_some() {
             // Update the peers before sending the frames, since some frames may go to a new peer.
-            self.postman.peers.update(self.core.history(), self.core.learner());
+            self.peers.update(self.core.history(), self.core.learner());
         }
         if let Some(history) = council {
             self.history.send_replace(history);
-            super::say_where_it_stands(&self.core);
+            say_where_it_stands(&self.core);
         }
         if !records.is_empty() || !sealed.is_empty() || !acks.is_empty() {
             let acks = std::mem::take(acks);
@@ -294,7 +267,7 @@ impl Driver {
             let _ = self.journal.send(Job::Write { records, sealed, acks });
         }
         for (to, frame) in frames {
-            self.postman.send(to, &frame);
+            self.peers.send(to, &frame);
         }
         for (member, entries) in check {
             self.checker.check_for(member, &entries);
@@ -325,25 +298,15 @@ impl Driver {
     }
 }
 
-/// Carries out an effect that was released by the journal.
-pub(crate) fn release(postman: &Postman, back: &mpsc::UnboundedSender<Back>, sealed: Sealed) {
-    match sealed {
-        Sealed::Send(to, frame) => postman.send(to, &frame),
-        Sealed::Back(event) => {
-            // This fails only if the driver has stopped with the node.
-            let _ = back.send(Back::Event(event));
-        }
+/// Tells the operator about the node's standing in the council.
+fn say_where_it_stands(core: &Core<StoredLedger>) {
+    let epoch = core.history().council().epoch().0;
+    match core.standing() {
+        Standing::Member => info!(epoch, "member of the council"),
+        Standing::Newcomer => info!(
+            epoch,
+            "not a member yet: waits for the council to execute the change that adds this node, and for a member to call"
+        ),
+        Standing::Former => warn!(epoch, "removed from the council: this node only serves what it has"),
     }
-}
-
-/// Writes a flush of the log and notifies the driver.
-pub(crate) fn write_flush(back: &mpsc::UnboundedSender<Back>, plan: jurat_store::FlushPlan) {
-    let told = match plan.write() {
-        Ok(head) => Back::Stored(head),
-        Err(error) => {
-            error!(%error, "the log can't be written: this node stops");
-            Back::Failed(error.to_string())
-        }
-    };
-    let _ = back.send(told);
 }

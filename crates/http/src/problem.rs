@@ -7,38 +7,38 @@ use axum::{
     http::{HeaderName, HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
 };
+use jurat_engine::ReceiptAnswer;
 use serde::{Deserialize, Serialize};
-
-use crate::receipts::ReceiptAnswer;
 
 /// An error response, with advice for the caller.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Problem {
+pub struct Problem {
     /// URI of the kind of problem, for programs. It is derived from the title, which therefore never changes.
     #[serde(rename = "type", default = "unknown_kind")]
-    pub(crate) kind: Box<str>,
+    pub kind: Box<str>,
     /// Short description of the kind of problem.
-    pub(crate) title: Cow<'static, str>,
+    pub title: Cow<'static, str>,
     /// The HTTP status.
-    pub(crate) status: u16,
+    pub status: u16,
     /// Description of this occurrence, with advice.
-    pub(crate) detail: String,
+    pub detail: String,
     /// The invalid field of the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) field: Option<Box<str>>,
+    pub field: Option<Box<str>>,
     /// Receipt of the entry, if it is in the log as refused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) logged: Option<Box<ReceiptAnswer>>,
+    pub logged: Option<Box<ReceiptAnswer>>,
     /// The effort that a bulletin has to promise now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) price: Option<u32>,
+    pub price: Option<u32>,
     /// Number of seconds after which to retry.
     #[serde(skip)]
-    pub(crate) retry_after: Option<u32>,
+    pub retry_after: Option<u32>,
 }
 
 impl Problem {
-    pub(crate) fn new(status: StatusCode, title: &'static str, detail: impl Into<String>) -> Self {
+    /// Creates a problem, whose type follows from its title.
+    pub fn new(status: StatusCode, title: &'static str, detail: impl Into<String>) -> Self {
         Self {
             kind: kind_of(title).into(),
             title: title.into(),
@@ -51,24 +51,30 @@ impl Problem {
         }
     }
 
-    pub(crate) fn field(mut self, field: impl Into<Box<str>>) -> Self {
+    /// Names the invalid field of the request.
+    #[must_use]
+    pub fn field(mut self, field: impl Into<Box<str>>) -> Self {
         self.field = Some(field.into());
         self
     }
 
-    pub(crate) const fn price(mut self, effort: u32) -> Self {
+    /// Names the effort that a bulletin has to promise.
+    #[must_use]
+    pub const fn price(mut self, effort: u32) -> Self {
         self.price = Some(effort);
         self
     }
 
-    pub(crate) const fn retry_after(mut self, seconds: u32) -> Self {
+    /// Adds the header `Retry-After`.
+    #[must_use]
+    pub const fn retry_after(mut self, seconds: u32) -> Self {
         self.retry_after = Some(seconds);
         self
     }
 
     /// Creates the answer to an internal error, such as an unreadable log. The caller can't do anything about
     /// it.
-    pub(crate) fn internal(error: &dyn std::fmt::Display) -> Self {
+    pub fn internal(error: &dyn std::fmt::Display) -> Self {
         tracing::error!(%error, "a request failed");
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, "the node can't read its log", error.to_string())
     }

@@ -1,6 +1,11 @@
 //! The HTTP server, which accepts a limited number of connections until the node stops.
 
-use std::{convert::Infallible, net::IpAddr, sync::Arc, time::Duration};
+use std::{
+    convert::Infallible,
+    net::IpAddr,
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
 
 use axum::{
     Router,
@@ -25,11 +30,9 @@ use tokio::{
 };
 use tracing::{debug, warn};
 
-use super::{
-    connection::{AnswerBody, RequestBody, Written},
-    problem::Problem,
-};
 use crate::{
+    BoxFuture, HttpStats, Problem,
+    connection::{AnswerBody, RequestBody, Written},
     open_files::room_for_connections,
     places::{Place, Places},
 };
@@ -45,18 +48,28 @@ const DRAIN: Duration = Duration::from_secs(2);
 
 /// Address from which a request comes: that of the client, or of a proxy in front of this node.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct ClientAddress(pub(crate) IpAddr);
+pub struct ClientAddress(pub IpAddr);
 
 /// A request's turn to read a tile. The thread that reads must own it, since it goes on if the client hangs up.
-pub(crate) type TileTurn = Option<Arc<OwnedSemaphorePermit>>;
+pub type TileTurn = Option<Arc<OwnedSemaphorePermit>>;
 
-/// Serves HTTP on at most `max_connections` connections until `stop` changes. Calls `refused` for each new
-/// connection that displaces another, or finds all others busy.
-pub(crate) async fn serve(
+/// Serves HTTP on at most `max_connections` connections until `stop` changes.
+#[inline(never)]
+pub fn serve(
     listener: TcpListener,
     service: Router,
     max_connections: usize,
-    refused: impl Fn() + Send,
+    stats: Arc<HttpStats>,
+    stop: watch::Receiver<bool>,
+) -> BoxFuture<()> {
+    Box::pin(accept(listener, service, max_connections, stats, stop))
+}
+
+async fn accept(
+    listener: TcpListener,
+    service: Router,
+    max_connections: usize,
+    stats: Arc<HttpStats>,
     mut stop: watch::Receiver<bool>,
 ) {
     let places = Places::new(room_for_connections(max_connections));
@@ -82,7 +95,7 @@ pub(crate) async fn serve(
         };
         let place = places.take(address.ip());
         if place.as_ref().is_none_or(|place| place.displaces) {
-            refused();
+            stats.connections_refused.fetch_add(1, Ordering::Relaxed);
         }
         let is_spare = place.is_none();
         let Some(place) = place.or_else(|| spare.take(address.ip())).map(Arc::new) else { continue };

@@ -9,36 +9,16 @@ use jurat_crypto::{KeyUse, Seed};
 use jurat_gossip::{Budget, Verdict};
 use jurat_member::{AddressBook, CouncilHistory, EntryBytes, Frame, MemberAddress, PeerAddress};
 use jurat_pbft::ReplicaId;
-use jurat_store::{AddressFile, DataDir, StdFs};
+use jurat_store::{AddressFile, DataDir};
 use tokio::sync::watch;
 use tracing::{info, warn};
 
-use crate::{Config, clock::unix_millis};
+use crate::clock::unix_millis;
 
 /// Maximum number of addresses in a frame. A council has fewer members and neighbours.
 const MAX_TOLD: usize = 128;
 /// Frames with addresses that a member may send: per second, and at once. All members pass on new addresses.
 const FRAMES: (u64, u64) = (1, 16);
-
-/// Returns the name of each other member in the last epoch with the addresses at which the node dials it: first
-/// the one that the member announced, then the one that was configured or named in its request to join. It reads
-/// the node's files, so the node may be running or not.
-#[must_use]
-pub fn addresses_of_members(config: &Config, history: &CouncilHistory) -> Vec<(String, Vec<String>)> {
-    let announced = AddressFile::read_in(&StdFs, &config.data).ok().flatten().unwrap_or_default();
-    let book = AddressBook::decode(&announced, history);
-    let others = history.members_of(history.epoch()).filter(|seat| seat.member.name != config.name);
-    let addresses = others.map(|seat| {
-        let name = seat.member.name.to_string();
-        let configured = config.peer.as_ref().and_then(|links| links.addresses.get(&name)).cloned();
-        let expected = configured.or_else(|| seat.peer.as_ref().map(ToString::to_string));
-        let mut addresses: Vec<String> =
-            book.get(seat.id).map(|said| said.peer.to_string()).into_iter().collect();
-        addresses.extend(expected.filter(|address| !addresses.contains(address)));
-        (name, addresses)
-    });
-    addresses.collect()
-}
 
 /// The known addresses.
 pub(crate) struct Addresses {

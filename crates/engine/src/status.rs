@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     link::{Greeting, Known},
-    mirror::SourceShown,
     version,
 };
 
@@ -137,6 +136,26 @@ pub struct FollowingStatus {
     pub sources: Vec<SourceShown>,
 }
 
+/// A source of a mirrored log.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct SourceShown {
+    /// The URL or path.
+    pub source: String,
+    /// Size of the log at this source.
+    pub log_size: Option<u64>,
+    /// Time of the source's checkpoint, as stated by its signers.
+    #[serde(default)]
+    pub as_of: Option<String>,
+    /// Last time at which the source was in step with the copy.
+    pub last_success: Option<String>,
+    /// The last error since then.
+    pub last_error: Option<String>,
+    /// Number of consecutive failed rounds.
+    pub failures: u32,
+    /// True if the source has shown another history. It is not asked any more.
+    pub forked: bool,
+}
+
 /// Progress of publishing the log.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct PublishingStatus {
@@ -225,14 +244,20 @@ const LONG_SILENCE: u64 = 2_000;
 
 /// Data for metrics in addition to [`Status`].
 #[derive(Debug, Clone)]
-pub(crate) struct Detail {
-    pub(crate) status: Status,
+pub struct Detail {
+    /// The node's status.
+    pub status: Status,
     pub(crate) standing: Standing,
-    pub(crate) clock: Option<ClockTrouble>,
-    pub(crate) accepts_entries: bool,
-    pub(crate) waiting_bytes: usize,
-    pub(crate) counters: Counters,
-    pub(crate) refused: Vec<(Refusal, u64)>,
+    /// A problem with the machine's clock.
+    pub clock: Option<ClockTrouble>,
+    /// True if there is room for more waiting entries.
+    pub accepts_entries: bool,
+    /// Size of the entries that wait to be ordered, in bytes.
+    pub waiting_bytes: usize,
+    /// The core's counters.
+    pub counters: Counters,
+    /// Number of consensus messages that were ignored, by reason.
+    pub refused: Vec<(Refusal, u64)>,
 }
 
 impl Detail {
@@ -290,7 +315,7 @@ impl Detail {
             changing_view: replica.is_changing_view(),
             sequence: replica.executed().0,
             stable_sequence: replica.stable().0,
-            high_watermark: replica.stable().0 + core.limits().consensus.window,
+            high_watermark: replica.stable().0 + core.limits().consensus.window_of(replica.council()),
             primary: name(replica.primary()),
             has_quorum: view.has_quorum,
             quorum: council.quorum(),
@@ -347,7 +372,7 @@ impl Detail {
     }
 
     /// Describes which members are missing for a quorum, or why this node does not count.
-    pub(crate) fn lacking_quorum(&self) -> Option<String> {
+    pub fn lacking_quorum(&self) -> Option<String> {
         let status = &self.status;
         if let Some(reason) = self.no_member() {
             return Some(reason);

@@ -1,0 +1,83 @@
+//! The threads that write the journal and the log.
+
+use std::{
+    io,
+    sync::{Arc, mpsc as std_mpsc},
+};
+
+use jurat_member::Sealed;
+use jurat_store::Journal;
+use tokio::sync::mpsc;
+use tracing::error;
+
+use crate::{
+    Peers,
+    driver::{Back, StoreJob},
+    evidence::EvidenceKeeper,
+    journal_writer,
+};
+
+/// The threads that write to the disk, and the senders of their jobs.
+pub(crate) struct DiskThreads {
+    pub(crate) jobs: std_mpsc::Sender<journal_writer::Job>,
+    pub(crate) stored_later: std_mpsc::Sender<StoreJob>,
+    pub(crate) journal_thread: std::thread::JoinHandle<()>,
+    pub(crate) store_thread: std::thread::JoinHandle<()>,
+}
+
+/// Starts the thread that writes the journal, and the one that then stores the log and evidence.
+pub(crate) fn start_disk_threads(
+    journal: Journal,
+    keeper: EvidenceKeeper,
+    peers: &Arc<Peers>,
+    back: &mpsc::UnboundedSender<Back>,
+    stats: Arc<journal_writer::JournalStats>,
+) -> io::Result<DiskThreads> {
+    let (stored_later, queue) = std_mpsc::channel();
+    let stored = back.clone();
+    let store_thread = std::thread::Builder::new().name("store".into()).spawn(move || {
+        while let Ok(job) = queue.recv() {
+            match job {
+                StoreJob::Flush(plan) => write_flush(&stored, plan),
+                StoreJob::Keep(accusation) => keeper.keep(&accusation),
+            }
+        }
+    })?;
+    let plans = stored_later.clone();
+    let (release_back, failed_back, peers) = (back.clone(), back.clone(), peers.clone());
+    let hooks = journal_writer::JournalHooks {
+        release: Box::new(move |sealed| release(&peers, &release_back, sealed)),
+        flush: Box::new(move |plan| {
+            let _ = plans.send(StoreJob::Flush(plan));
+        }),
+        failed: Box::new(move |message| {
+            let _ = failed_back.send(Back::Failed(message));
+        }),
+        stats,
+    };
+    let (jobs, journal_thread) = journal_writer::spawn(journal, hooks)?;
+    Ok(DiskThreads { jobs, stored_later, journal_thread, store_thread })
+}
+
+/// Carries out an effect that was released by the journal.
+fn release(peers: &Peers, back: &mpsc::UnboundedSender<Back>, sealed: Sealed) {
+    match sealed {
+        Sealed::Send(to, frame) => peers.send(to, &frame),
+        Sealed::Back(event) => {
+            // This fails only if the driver has stopped with the node.
+            let _ = back.send(Back::Event(event));
+        }
+    }
+}
+
+/// Writes a flush of the log and notifies the driver.
+fn write_flush(back: &mpsc::UnboundedSender<Back>, plan: jurat_store::FlushPlan) {
+    let told = match plan.write() {
+        Ok(head) => Back::Stored(head),
+        Err(error) => {
+            error!(%error, "the log can't be written: this node stops");
+            Back::Failed(error.to_string())
+        }
+    };
+    let _ = back.send(told);
+}

@@ -1,0 +1,156 @@
+//! The start and the end of a member's threads and tasks.
+
+use std::{
+    collections::BTreeMap,
+    io,
+    num::NonZero,
+    pin::Pin,
+    sync::{Arc, atomic::AtomicU64},
+    thread::{self, JoinHandle},
+};
+
+use jurat_client::outgoing::Dialer;
+use jurat_crypto::{KeyUse, Seed};
+use jurat_member::{Core, CouncilHistory, MemberName, PeerAddress};
+use jurat_store::{DataDir, Journal};
+use tokio::{
+    net::TcpListener,
+    sync::{mpsc, watch},
+};
+
+use crate::{
+    BulletinSink, Clock, Detail, Handle, Peers, Receipts, RegistryView, Stopped, StoredLedger,
+    checker::Checker,
+    disk_threads::{DiskThreads, start_disk_threads},
+    driver::{Driver, QueuedEvent},
+    evidence::EvidenceKeeper,
+    link::{Addresses, Identity, Links},
+};
+
+/// Maximum number of events that wait for the driver. When the queue is full, links are not read and clients
+/// wait.
+const EVENT_QUEUE: usize = 4096;
+
+/// A member's identity, and its ways to reach the others.
+pub struct Setup {
+    /// The member's name.
+    pub name: MemberName,
+    /// The seed of the member's keys.
+    pub seed: Seed,
+    /// The clock with which the core was [recovered](crate::recover).
+    pub clock: Clock,
+    /// The council's history at the time when this node asked to join; `None` for a founder.
+    pub council: Option<CouncilHistory>,
+    /// Addresses of the other members, by name, as `host:port`.
+    pub addresses: BTreeMap<String, String>,
+    /// This member's address, if it has changed and the others should be told.
+    pub announced: Option<PeerAddress>,
+    /// The dialer for links.
+    pub dialer: Dialer,
+}
+
+/// A council member that is ready to [run](Self::run).
+pub struct Engine {
+    driver: Driver,
+    handle: Arc<Handle>,
+    identity: Identity,
+    addresses: Arc<Addresses>,
+    dialer: Dialer,
+    events: mpsc::Sender<QueuedEvent>,
+    threads: [JoinHandle<()>; 2],
+}
+
+impl Engine {
+    /// Starts the threads of a recovered member. Must be called within a Tokio runtime.
+    pub fn start(
+        core: Core<StoredLedger>,
+        journal: Journal,
+        dir: &DataDir,
+        setup: Setup,
+    ) -> io::Result<Self> {
+        let Setup { name, seed, clock, council, addresses, announced, dialer } = setup;
+        let network = core.genesis().network();
+        let own_key = seed.signing_key(KeyUse::Link).verifying_key();
+        let peers = Arc::new(Peers::new(own_key, addresses, council, core.history()));
+        let (events, event_queue) = mpsc::channel(EVENT_QUEUE);
+        let (requests, request_queue) = mpsc::channel(EVENT_QUEUE);
+        let (back, back_queue) = mpsc::unbounded_channel();
+        let workers = thread::available_parallelism().map_or(1, NonZero::get);
+        let (checker, checker_stats) = Checker::start(workers, network, events.clone());
+        let (detail_sender, detail) = watch::channel(Arc::new(Detail::of(&core, &name, &peers.all(), 0)));
+        let (history_sender, history) = watch::channel(core.history().clone());
+        let addresses = Arc::new(Addresses::open(dir, history.clone(), seed.clone(), announced));
+        let (reader, keeper) = (core.ledger().reader().clone(), EvidenceKeeper::new(dir));
+        let handle = Arc::new(Handle {
+            receipts: Receipts::new(reader.clone(), history.clone()),
+            reader,
+            registry: Arc::new(RegistryView::new(&core)),
+            history,
+            peers: peers.clone(),
+            clock,
+            accepted: AtomicU64::default(),
+            checker_stats,
+            journal_stats: Arc::default(),
+            evidence_stats: keeper.stats().clone(),
+            link_counters: Arc::default(),
+            requests,
+            back,
+            checker: checker.clone(),
+            waiters: Arc::default(),
+            detail,
+        });
+        let DiskThreads { jobs, stored_later, journal_thread, store_thread } =
+            start_disk_threads(journal, keeper, &peers, &handle.back, handle.journal_stats.clone())?;
+        let driver = Driver {
+            name,
+            core,
+            clock,
+            events: event_queue,
+            requests: request_queue,
+            back: back_queue,
+            journal: jobs,
+            stored_later,
+            journal_stats: handle.journal_stats.clone(),
+            peers,
+            checker,
+            waiters: handle.waiters.clone(),
+            registry: handle.registry.clone(),
+            detail: detail_sender,
+            history: history_sender,
+        };
+        let (identity, threads) = (Identity { network, seed }, [journal_thread, store_thread]);
+        Ok(Self { driver, handle, identity, addresses, dialer, events, threads })
+    }
+
+    /// Returns the handle for submitting entries and reading the member's state.
+    pub fn handle(&self) -> Arc<Handle> {
+        self.handle.clone()
+    }
+
+    /// Runs the member until `stop` changes or it can't continue. Other members connect to `listener`.
+    ///
+    /// The future executes batches itself, which can take tens of milliseconds. Poll it on a thread that serves
+    /// no sockets, such as the one that calls `block_on`.
+    // An `async fn` would be compiled in the caller's crate, with that crate's optimisation.
+    #[inline(never)]
+    pub fn run(
+        self,
+        listener: TcpListener,
+        bulletins: Arc<dyn BulletinSink>,
+        stop: watch::Receiver<bool>,
+    ) -> Pin<Box<dyn Future<Output = Result<(), Stopped>> + Send>> {
+        let Self { driver, handle, identity, addresses, dialer, events, threads } = self;
+        let (peers, counters) = (handle.peers.clone(), handle.link_counters.clone());
+        let links = Links::new(dialer, &identity, peers, addresses, counters, events, bulletins);
+        Box::pin(async move {
+            // Links stop with the driver, whatever its reason.
+            let (stop_links, stopped) = watch::channel(false);
+            let links = tokio::spawn(links.run(listener, stopped));
+            let outcome = Box::pin(driver.run(stop)).await;
+            let _ = stop_links.send(true);
+            let _ = links.await;
+            let _ = tokio::task::spawn_blocking(move || threads.map(JoinHandle::join)).await;
+            outcome
+        })
+    }
+}

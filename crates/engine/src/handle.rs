@@ -1,0 +1,102 @@
+//! Access to a running member from other tasks and threads.
+
+use std::{
+    fmt,
+    sync::{Arc, atomic::AtomicU64},
+};
+
+use jurat_crypto::Digest;
+use jurat_log::TreeSize;
+use jurat_member::{CouncilHistory, OrderRefusal};
+use jurat_store::LogReader;
+use tokio::sync::{mpsc, oneshot, watch};
+
+use crate::{
+    CheckerStats, Clock, Commitments, Detail, EvidenceStats, JournalStats, LinkCounters, Peers, Receipts,
+    RegistryView,
+    checker::Checker,
+    driver::{Back, DateRequest, Request},
+    waiters::Waiters,
+};
+
+/// A handle for submitting entries to a running member, and for reading its state.
+pub struct Handle {
+    /// The log.
+    pub reader: LogReader,
+    /// Receipts of certified entries.
+    pub receipts: Receipts,
+    /// The registry.
+    pub registry: Arc<RegistryView>,
+    /// The council's history.
+    pub history: watch::Receiver<Arc<CouncilHistory>>,
+    /// The other members.
+    pub peers: Arc<Peers>,
+    /// The member's clock.
+    pub clock: Clock,
+    /// Number of submitted entries that passed all checks.
+    pub accepted: AtomicU64,
+    /// Counters of checked entries.
+    pub checker_stats: Arc<CheckerStats>,
+    /// Counters of the journal.
+    pub journal_stats: Arc<JournalStats>,
+    /// Counters of evidence against members.
+    pub evidence_stats: Arc<EvidenceStats>,
+    /// Counters of events on links.
+    pub link_counters: Arc<LinkCounters>,
+    pub(crate) requests: mpsc::Sender<Request>,
+    pub(crate) back: mpsc::UnboundedSender<Back>,
+    pub(crate) checker: Checker,
+    pub(crate) waiters: Arc<Waiters>,
+    pub(crate) detail: watch::Receiver<Arc<Detail>>,
+}
+
+/// The member is stopping, and did not complete the request.
+#[derive(Debug, Clone, Copy, thiserror::Error)]
+#[error("the node stops")]
+pub struct Stopping;
+
+impl Handle {
+    /// Returns the latest snapshot of the member's state.
+    pub fn detail(&self) -> Arc<Detail> {
+        self.detail.borrow().clone()
+    }
+
+    /// Returns the number of entries whose receipt a client waits for.
+    pub fn awaited_entries(&self) -> usize {
+        self.waiters.len()
+    }
+
+    /// Returns the reason for which an entry was logged as refused, if it is still remembered.
+    pub fn why_refused(&self, leaf: &Digest) -> Option<OrderRefusal> {
+        self.waiters.why_refused(leaf)
+    }
+
+    /// Returns access to the log for private commitments.
+    pub fn commitments(&self) -> Commitments {
+        Commitments::new(self.reader.clone(), self.requests.clone())
+    }
+
+    /// Returns the date for one more cosignature on the whole log, or `None` if the log has another tree: see
+    /// [`Core::date_again`](jurat_member::Core::date_again). Blocks until the date is in the journal. Times are in
+    /// seconds since the Unix epoch.
+    pub fn date_again(&self, size: TreeSize, root: Digest, now: u64) -> Result<Option<u64>, Stopping> {
+        let ((date, dated), (durable, stored)) = (oneshot::channel(), oneshot::channel());
+        let asked = DateRequest { size, root, now, date, durable };
+        self.requests.blocking_send(Request::Date(asked)).map_err(|_| Stopping)?;
+        let Some(date) = dated.blocking_recv().map_err(|_| Stopping)? else { return Ok(None) };
+        stored.blocking_recv().map_err(|_| Stopping)?;
+        Ok(Some(date))
+    }
+
+    /// Stops the member because another part of the node can't write to the disk.
+    pub fn report_disk_failure(&self, message: String) {
+        // This fails only if the member has stopped already.
+        let _ = self.back.send(Back::Failed(message));
+    }
+}
+
+impl fmt::Debug for Handle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Handle({:?})", self.reader)
+    }
+}

@@ -1,0 +1,43 @@
+#![doc = include_str!("../README.md")]
+
+mod attestors;
+mod checker;
+mod clock;
+mod commitments;
+mod disk_threads;
+mod driver;
+mod engine;
+mod evidence;
+mod flush_pace;
+mod handle;
+mod journal_writer;
+mod ledger;
+mod link;
+mod receipts;
+mod recovery;
+mod registry_view;
+mod status;
+mod submitting;
+mod version;
+mod waiters;
+
+pub use attestors::entry_of_envelope;
+pub use checker::CheckerStats;
+pub use clock::{Clock, unix_millis};
+pub use commitments::Commitments;
+pub use driver::Stopped;
+pub use engine::{Engine, Setup};
+pub use evidence::EvidenceStats;
+pub use handle::{Handle, Stopping};
+pub use journal_writer::{Job, JournalStats, Released, write_jobs};
+pub use ledger::StoredLedger;
+pub use link::{BulletinSink, Known, LinkCounters, Peer, Peers};
+pub use receipts::{Cosigners, NoReceipt, ReceiptAnswer, Receipts, verified};
+pub use recovery::{journal_records, recover};
+pub use registry_view::{RegistryView, Seen};
+pub use status::{
+    Detail, FollowingStatus, MemberStatus, OTHER_NETWORK_ADVICE, ProtocolStatus, PublishingStatus,
+    SourceShown, Status,
+};
+pub use submitting::{Outcome, SubmitError, Timeouts};
+pub use version::{name_build, version};

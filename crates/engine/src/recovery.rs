@@ -1,0 +1,42 @@
+//! Restoring a member from its log and its journal.
+
+use jurat_codec::{self as codec, DecodeError};
+use jurat_crypto::Seed;
+use jurat_member::{Core, Genesis, Keys, Limits, Record, RecoverError, State};
+use jurat_store::Recovered;
+use tracing::{info, warn};
+
+use crate::{Clock, StoredLedger};
+
+/// Returns the records of a journal that was just opened, oldest first.
+pub fn journal_records(recovered: &Recovered) -> Result<Vec<Record>, DecodeError> {
+    if let Some(torn) = &recovered.torn_tail {
+        // The write was never synced, so nobody was told that it succeeded.
+        warn!(path = %torn.path.display(), offset = torn.offset, "dropped an unfinished write at the journal's end");
+    }
+    recovered.records.iter().map(|bytes| codec::decode(bytes)).collect()
+}
+
+/// Restores a member from the state that was stored with its log, and from its journal's records.
+pub fn recover(
+    genesis: Genesis,
+    seed: Seed,
+    ledger: StoredLedger,
+    state: Option<State>,
+    records: Vec<Record>,
+    clock: &Clock,
+) -> Result<Core<StoredLedger>, RecoverError> {
+    let replayed = records.len();
+    let core =
+        Core::recover(genesis, Limits::default(), &Keys { seed }, ledger, state, records, clock.now())?;
+    info!(
+        log_size = core.view().head.0.value(),
+        replayed,
+        sequence = core.replica().executed().0,
+        "recovered"
+    );
+    if let Some(trouble) = core.clock_trouble() {
+        warn!("{trouble}");
+    }
+    Ok(core)
+}

@@ -1,0 +1,100 @@
+//! Answers about submitted entries, and the responses that carry them.
+
+use axum::{
+    Json,
+    body::Body,
+    http::{HeaderValue, StatusCode, header},
+    response::{IntoResponse, Response},
+};
+use jurat_crypto::Digest;
+use jurat_engine::{ReceiptAnswer, Receipts};
+use jurat_member::OrderRefusal;
+use serde::{Deserialize, Serialize};
+
+use crate::{Problem, refusals};
+
+/// Size in bytes that the answer with a receipt rarely exceeds.
+const ANSWER_BYTES: usize = 3072;
+
+/// The answer about one entry.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum Answer {
+    /// The entry is in the certified log.
+    Receipt(ReceiptAnswer),
+    /// The entry is durable on the node.
+    Accepted {
+        /// Leaf hash of the entry. Its receipt is at `/api/v1/receipts/<leaf hash>`.
+        leaf_hash: String,
+    },
+    /// The entry was refused, or has no receipt yet.
+    Refused {
+        /// The reason.
+        error: Problem,
+    },
+}
+
+/// Returns the response about a single entry, with a status of its own.
+pub(crate) fn single_response(answers: Vec<Answer>) -> Response {
+    const JSON: HeaderValue = HeaderValue::from_static("application/json");
+    let (status, answer) = match answers.into_iter().next() {
+        Some(Answer::Refused { error }) => return error.into_response(),
+        Some(answer @ Answer::Receipt(_)) => (StatusCode::OK, answer),
+        Some(answer @ Answer::Accepted { .. }) => (StatusCode::ACCEPTED, answer),
+        None => return StatusCode::INTERNAL_SERVER_ERROR.into_response(),
+    };
+    let mut body = Vec::with_capacity(ANSWER_BYTES);
+    append(&mut body, &answer);
+    (status, [(header::CONTENT_TYPE, JSON)], Body::from(body)).into_response()
+}
+
+/// Returns the response about several entries, one per line.
+pub(crate) fn ndjson_response(answers: Vec<Answer>) -> Response {
+    const NDJSON: HeaderValue = HeaderValue::from_static("application/x-ndjson");
+    let receipts = answers.iter().filter(|answer| matches!(answer, Answer::Receipt(_))).count();
+    let mut body = Vec::with_capacity(receipts * ANSWER_BYTES);
+    for answer in answers {
+        append(&mut body, &answer);
+        body.push(b'\n');
+    }
+    ([(header::CONTENT_TYPE, NDJSON)], Body::from(body)).into_response()
+}
+
+fn append(body: &mut Vec<u8>, answer: &Answer) {
+    // This can't fail: answers consist of strings and numbers.
+    let _ = serde_json::to_writer(body, answer);
+}
+
+/// Returns the receipt or the refusal of an entry, once it is certified. `why` returns the reason for a refusal,
+/// if it is known. An outer error is about the node.
+pub fn certified_by(
+    receipts: &Receipts,
+    leaf: &Digest,
+    why: impl FnOnce() -> Option<OrderRefusal>,
+) -> Result<Option<Result<ReceiptAnswer, Problem>>, Problem> {
+    let receipt = receipts.receipt_of(leaf).map_err(|error| Problem::internal(&error))?;
+    Ok(receipt.map(|receipt| {
+        if receipt.is_refused { Err(refusals::of_logged(why().as_ref(), receipt)) } else { Ok(receipt) }
+    }))
+}
+
+/// Answers with the result of `certified` for the entry with this leaf hash.
+pub fn receipt_response(
+    leaf_hash: &str,
+    certified: impl FnOnce(&Digest) -> Result<Option<Result<ReceiptAnswer, Problem>>, Problem>,
+) -> Response {
+    let Ok(leaf) = leaf_hash.parse::<Digest>() else {
+        let detail = "a leaf hash has 64 lower-case hex digits";
+        return Problem::new(StatusCode::BAD_REQUEST, "not a leaf hash", detail)
+            .field("leaf_hash")
+            .into_response();
+    };
+    match certified(&leaf) {
+        Ok(Some(Ok(receipt))) => Json(receipt).into_response(),
+        Ok(None) => {
+            let detail = "no entry with this leaf hash is logged and certified here";
+            Problem::new(StatusCode::NOT_FOUND, "no such receipt", detail).into_response()
+        }
+        Ok(Some(Err(problem))) | Err(problem) => problem.into_response(),
+    }
+}

@@ -1,0 +1,92 @@
+//! Submission of attestations as DSSE envelopes.
+
+use std::sync::Arc;
+
+use axum::{
+    body::Bytes,
+    extract::Request,
+    http::{StatusCode, header},
+    response::{IntoResponse, Response},
+};
+use jurat_engine::entry_of_envelope;
+use jurat_log::{AttestationError, EnvelopeError};
+use jurat_member::EntryBytes;
+
+use crate::{
+    BoxFuture, Destination, Problem,
+    answer::{ndjson_response, single_response},
+    submission::wait_of,
+};
+
+/// Maximum number of attestations in one request.
+const MAX_LINES: usize = 4096;
+
+/// Submits a DSSE envelope as JSON, or several as NDJSON, one per line.
+#[inline(never)]
+pub fn submit_attestations(destination: Arc<dyn Destination>, request: Request) -> BoxFuture<Response> {
+    Box::pin(async move { submit(destination, request).await.into_response() })
+}
+
+async fn submit(destination: Arc<dyn Destination>, request: Request) -> Result<Response, Problem> {
+    let (parts, body) = request.into_parts();
+    let wait = wait_of(&parts.uri)?;
+    let (body, _room) = destination.bodies().read(&parts.headers, body).await?;
+    let content_type = parts.headers.get(header::CONTENT_TYPE);
+    let is_ndjson = content_type.is_some_and(|value| value.as_bytes().starts_with(b"application/x-ndjson"));
+    let envelopes = if is_ndjson { envelopes_in(&body)? } else { vec![body] };
+    let answers = destination.submit(parse_all(envelopes).await, wait).await?;
+    Ok(if is_ndjson { ndjson_response(answers) } else { single_response(answers) })
+}
+
+/// Returns the lines of a body that are not blank.
+fn envelopes_in(body: &Bytes) -> Result<Vec<Bytes>, Problem> {
+    let mut start = 0;
+    let mut lines = memchr::memchr_iter(b'\n', body)
+        .chain([body.len()])
+        .map(|end| &body[std::mem::replace(&mut start, end + 1)..end])
+        .filter(|line| !line.iter().all(u8::is_ascii_whitespace));
+    let envelopes: Vec<Bytes> = lines.by_ref().take(MAX_LINES).map(|line| body.slice_ref(line)).collect();
+    match envelopes.len() + lines.count() {
+        1..=MAX_LINES => Ok(envelopes),
+        count => {
+            let detail = format!("{count} lines; a request has 1 to {MAX_LINES}");
+            Err(Problem::new(StatusCode::BAD_REQUEST, "wrong number of attestations", detail))
+        }
+    }
+}
+
+async fn parse_all(lines: Vec<Bytes>) -> Vec<Result<EntryBytes, Problem>> {
+    let parse = |lines: Vec<Bytes>| lines.iter().map(|line| parse(line)).collect::<Vec<_>>();
+    if lines.len() < 16 {
+        return parse(lines);
+    }
+    // Parsing takes some milliseconds, so it doesn't run on the threads that serve sockets.
+    tokio::task::spawn_blocking(move || parse(lines)).await.unwrap_or_default()
+}
+
+fn parse(envelope: &[u8]) -> Result<EntryBytes, Problem> {
+    entry_of_envelope(envelope).map_err(|error| envelope_problem(&error))
+}
+
+fn envelope_problem(error: &EnvelopeError) -> Problem {
+    let status = match error {
+        EnvelopeError::TooLarge(_) | EnvelopeError::Attestation(AttestationError::TooLong(_)) => {
+            StatusCode::PAYLOAD_TOO_LARGE
+        }
+        _ => StatusCode::BAD_REQUEST,
+    };
+    let field = match error {
+        EnvelopeError::Json(error) => error.place.as_str(),
+        EnvelopeError::Base64(field) => field,
+        EnvelopeError::Signatures(_) => "signatures",
+        EnvelopeError::KeyId(_) => "signatures[0].keyid",
+        EnvelopeError::SignatureLength(_) => "signatures[0].sig",
+        EnvelopeError::Attestation(error) => match error {
+            AttestationError::KeyType(_) => "signatures[0].keyid",
+            AttestationError::TooLong(_) => "payload",
+            _ => "payloadType",
+        },
+        EnvelopeError::TooLarge(_) | EnvelopeError::NotUtf8 => "the envelope",
+    };
+    Problem::new(status, "not an attestation", error.to_string()).field(field)
+}

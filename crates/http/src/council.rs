@@ -1,0 +1,89 @@
+//! Submissions to the council to which this node belongs.
+
+use std::sync::{Arc, atomic::Ordering::Relaxed};
+
+use axum::http::StatusCode;
+use jurat_engine::{Handle, Outcome, SubmitError, Timeouts};
+use jurat_member::EntryBytes;
+
+use crate::{Answer, Bodies, BoxFuture, Destination, HttpStats, Problem, Wait, refusals};
+
+/// The destination of a member's submissions.
+#[derive(Debug)]
+pub struct OwnCouncil {
+    member: Arc<Handle>,
+    timeouts: Timeouts,
+    bodies: Bodies,
+    stats: Arc<HttpStats>,
+}
+
+impl OwnCouncil {
+    /// Creates the destination for a running member.
+    pub fn new(member: Arc<Handle>, timeouts: Timeouts, stats: Arc<HttpStats>) -> Self {
+        Self { member, timeouts, bodies: Bodies::default(), stats }
+    }
+
+    fn answer(&self, outcome: Outcome, wait: Option<Wait>) -> Answer {
+        match outcome {
+            Outcome::Certified(leaf, receipt) if receipt.is_refused => Answer::Refused {
+                error: refusals::of_logged(self.member.why_refused(&leaf).as_ref(), receipt),
+            },
+            Outcome::Certified(_, receipt) if wait.is_some() => Answer::Receipt(receipt),
+            Outcome::Certified(leaf, _) | Outcome::Accepted(leaf) => {
+                Answer::Accepted { leaf_hash: leaf.to_string() }
+            }
+            Outcome::Late(leaf, reason) => {
+                self.stats.timed_out.fetch_add(1, Relaxed);
+                let detail = format!(
+                    "{reason}. The entry is kept and will be ordered; ask for its receipt at /api/v1/receipts/{leaf}, or submit it again"
+                );
+                let error = Problem::new(StatusCode::SERVICE_UNAVAILABLE, "no receipt yet", detail);
+                Answer::Refused { error: error.retry_after(2) }
+            }
+            Outcome::Invalid(refusal) => self.refuse(refusals::of_entry(&refusal)),
+            Outcome::Futile(refusal) => self.refuse(refusals::of_order(&refusal)),
+        }
+    }
+
+    fn refuse(&self, error: Problem) -> Answer {
+        self.stats.refused.fetch_add(1, Relaxed);
+        Answer::Refused { error }
+    }
+
+    fn problem(&self, error: &SubmitError) -> Problem {
+        let unavailable = |title| Problem::new(StatusCode::SERVICE_UNAVAILABLE, title, error.to_string());
+        match error {
+            SubmitError::NotAMember(_) => unavailable("not a member"),
+            SubmitError::Overloaded => {
+                self.stats.overloaded.fetch_add(1, Relaxed);
+                unavailable("overloaded").retry_after(1)
+            }
+            SubmitError::Stopping(_) => unavailable("stopping").retry_after(5),
+            SubmitError::Log(error) => Problem::internal(error),
+        }
+    }
+}
+
+impl Destination for OwnCouncil {
+    fn bodies(&self) -> &Bodies {
+        &self.bodies
+    }
+
+    #[inline(never)]
+    fn submit(
+        self: Arc<Self>,
+        parsed: Vec<Result<EntryBytes, Problem>>,
+        wait: Option<Wait>,
+    ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
+        Box::pin(async move {
+            let entries = parsed.iter().flatten().cloned().collect();
+            let outcomes = self.member.submit(entries, wait.map(|Wait::Receipt| self.timeouts)).await;
+            let mut outcomes = outcomes.map_err(|error| self.problem(&error))?.into_iter();
+            let answers = parsed.into_iter().filter_map(|entry| match entry {
+                Ok(_) => Some(self.answer(outcomes.next()?, wait)),
+                Err(problem) => Some(self.refuse(problem)),
+            });
+            Ok(answers.collect())
+        })
+    }
+}

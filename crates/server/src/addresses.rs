@@ -1,0 +1,26 @@
+//! The addresses of the other members, as the node's files have them.
+
+use jurat_member::{AddressBook, CouncilHistory};
+use jurat_store::{AddressFile, StdFs};
+
+use crate::Config;
+
+/// Returns the name of each other member in the last epoch with the addresses at which the node dials it: first
+/// the one that the member announced, then the one that was configured or named in its request to join. It reads
+/// the node's files, so the node may be running or not.
+#[must_use]
+pub fn addresses_of_members(config: &Config, history: &CouncilHistory) -> Vec<(String, Vec<String>)> {
+    let announced = AddressFile::read_in(&StdFs, &config.data).ok().flatten().unwrap_or_default();
+    let book = AddressBook::decode(&announced, history);
+    let others = history.members_of(history.epoch()).filter(|seat| seat.member.name != config.name);
+    let addresses = others.map(|seat| {
+        let name = seat.member.name.to_string();
+        let configured = config.peer.as_ref().and_then(|links| links.addresses.get(&name)).cloned();
+        let expected = configured.or_else(|| seat.peer.as_ref().map(ToString::to_string));
+        let mut addresses: Vec<String> =
+            book.get(seat.id).map(|said| said.peer.to_string()).into_iter().collect();
+        addresses.extend(expected.filter(|address| !addresses.contains(address)));
+        (name, addresses)
+    });
+    addresses.collect()
+}

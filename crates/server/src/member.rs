@@ -1,0 +1,162 @@
+//! The node of a council member: the engine, and all services around it.
+
+use std::{sync::Arc, time::Duration};
+
+use jurat_client::outgoing::Outgoing;
+use jurat_crypto::KeyUse;
+use jurat_engine::{Clock, Cosigners, Engine, Setup, Timeouts};
+use jurat_http::{HttpStats, OwnCouncil};
+use jurat_log::TreeSize;
+use jurat_store::StdFs;
+use tokio::sync::{oneshot, watch};
+use tracing::{info, warn};
+
+use crate::{
+    Config, Listening, NodeFiles, RunError,
+    bulletins::{self, Bulletins},
+    http::{self, LogView, Shared},
+    losses,
+    mirror::Mirrors,
+    on_disk::{open_data, recover},
+    outside_witnesses::{OutsideWitnesses, Witnessed},
+    owner_socket,
+    publisher::{Place, Publisher},
+    sockets::{listen, local_address, reach_proxy},
+    startup,
+    witness::{NodeWitness, WitnessedLog, witness_named},
+};
+
+/// Runs a node until `stop` changes. Calls `ready` once it listens.
+pub async fn run(
+    config: Config,
+    files: NodeFiles,
+    stop: watch::Receiver<bool>,
+    ready: impl FnOnce(Listening),
+) -> Result<(), RunError> {
+    startup::supervise(|listens| member_server(config, files, stop, listens), ready).await
+}
+
+#[inline(never)]
+fn member_server(
+    config: Config,
+    files: NodeFiles,
+    stop: watch::Receiver<bool>,
+    listens: oneshot::Sender<Listening>,
+) -> startup::Server {
+    Box::pin(serve_member(config, files, stop, listens))
+}
+
+async fn serve_member(
+    config: Config,
+    files: NodeFiles,
+    stop: watch::Receiver<bool>,
+    listens: oneshot::Sender<Listening>,
+) -> Result<(), RunError> {
+    let clock = Clock::start();
+    let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
+    let dialer = reach_proxy(&config.outgoing).await?;
+    let place = Place::of(&config, &outgoing)?;
+    // Before touching the disk, check that the data belongs to this node and that the node can be reached.
+    let dir = open_data(Arc::new(StdFs), &config, &files)?;
+    for loss in losses(&config) {
+        warn!("{loss}");
+    }
+    let links = config.links()?.clone();
+    let announced = config.announced()?;
+    config.check_ports()?;
+    let peer_listener = listen("links", links.listen, "--peer-listen")?;
+    let http_listener = listen("HTTP", config.http.listen, "--http-listen")?;
+    let owner_tcp = match config.owner_listen()? {
+        Some(address) => Some(listen("the node's owner", address, "--owner-listen")?),
+        None => None,
+    };
+    let (core, journal) = recover(&dir, &config, &files, &clock)?;
+    let NodeFiles { genesis, council, seed, member: own } = files;
+    let (name, addresses) = (own.name.clone(), links.addresses);
+    let setup = Setup { name, seed: seed.clone(), clock, council, addresses, announced, dialer };
+    let engine = Engine::start(core, journal, &dir, setup)?;
+    let member = engine.handle();
+    let owner = (own.name.to_string(), seed.signing_key(KeyUse::Link));
+    let board = (genesis.rules(), config.bulletins.limits(), &config.mail);
+    let (bulletins, bulletins_thread) = Bulletins::start(&dir, board, owner, member.clone())?;
+    // The path of a Unix socket is limited to about a hundred bytes. A node with a longer one still keeps its
+    // log.
+    let owner_listener = bulletins::listen(dir.path()).inspect_err(|error| {
+        let path = owner_socket(dir.path());
+        warn!(%error, path = %path.display(), "can't open the socket for the node's owner: `jurat dm` and `jurat gate` don't work");
+    });
+    let unusable = |error| RunError::Owner { path: dir.path().join("owner"), error };
+    let token =
+        owner_tcp.as_ref().map(|_| bulletins::Token::open(dir.path())).transpose().map_err(unusable)?;
+
+    let reader = member.reader.clone();
+    let witnessed = Witnessed::default();
+    let outside = config
+        .checkpoint_policy()?
+        .map(|policy| OutsideWitnesses::new(policy, reader.clone(), outgoing.clone(), witnessed.clone()));
+    let cosigners = Cosigners::Council(member.history.clone());
+    let publisher = place.map(|place| Publisher::new(place, &config, reader.clone(), cosigners));
+    let mirrors = Mirrors::new(config.mirrors.clone(), &config.mirror, outgoing);
+    let timeouts = Timeouts {
+        receipt: Duration::from_secs(config.http.receipt_timeout),
+        no_quorum: Duration::from_secs(config.http.no_quorum_timeout),
+    };
+    let stats = Arc::<HttpStats>::default();
+    let router = http::router(Arc::new(Shared {
+        witness: NodeWitness::new(
+            witness_named(own.cosign.name().clone(), &seed),
+            WitnessedLog::Own(genesis.origin().clone(), reader.clone(), member.clone()),
+            config.witness.clone(),
+        ),
+        council: Arc::new(OwnCouncil::new(member.clone(), timeouts, stats.clone())),
+        member,
+        log: LogView {
+            reader,
+            empty_checkpoint: Some(http::empty_checkpoint(genesis.origin(), own.log.name(), &seed)),
+            witnessed,
+            minimum_index: TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX),
+            simple_turns: http::simple_turns(),
+        },
+        mirrors: mirrors.clone(),
+        publishing: publisher.as_ref().map(Publisher::progress),
+        registry_turns: http::registry_turns(),
+        bulletins: bulletins.clone(),
+        bulletin_turns: http::bulletin_turns(),
+        http_stats: stats.clone(),
+    }));
+
+    let peer = local_address(&peer_listener)?;
+    let listening = Listening { http: local_address(&http_listener)?, peer: Some(peer) };
+    // The other tasks stop with the engine, whatever its reason.
+    let (stop_tasks, stopped) = watch::channel(false);
+    let publisher_thread = publisher.map(|publisher| publisher.start(stopped.clone())).transpose()?;
+    let (for_owner, owner_stop) = (bulletins.clone(), stopped.clone());
+    let owner_task = tokio::spawn(async move {
+        if let Ok(listener) = owner_listener {
+            bulletins::serve(listener, for_owner, owner_stop).await;
+        }
+    });
+    let (for_owner, owner_stop) = (bulletins.clone(), stopped.clone());
+    let owner_tcp_task = tokio::spawn(async move {
+        if let Some((listener, token)) = owner_tcp.zip(token) {
+            bulletins::serve_tcp(listener, token, for_owner, owner_stop).await;
+        }
+    });
+    let mirror_task = tokio::spawn(mirrors.run(stopped.clone()));
+    let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
+    let max_connections = config.http.max_connections;
+    let http_task = tokio::spawn(jurat_http::serve(http_listener, router, max_connections, stats, stopped));
+    info!(name = %own.name, http = %listening.http, %peer, network = %genesis.network(), "node runs");
+    // The receiver lives as long as the server.
+    let _ = listens.send(listening);
+    let outcome = engine.run(peer_listener, bulletins.clone(), stop).await;
+    let _ = stop_tasks.send(true);
+    // This also ends the streams, which would keep their connections open.
+    bulletins.stop();
+    let _ = tokio::join!(http_task, mirror_task, outside_task, owner_task, owner_tcp_task);
+    for thread in [bulletins_thread].into_iter().chain(publisher_thread) {
+        let _ = tokio::task::spawn_blocking(move || thread.join()).await;
+    }
+    info!("node stopped");
+    outcome.map_err(|stopped| RunError::Stopped(stopped.to_string()))
+}

@@ -1,0 +1,113 @@
+//! A member's data directory: it is opened and recovered at the start, or only checked.
+
+use std::{path::PathBuf, sync::Arc};
+
+use jurat_client::outgoing::Outgoing;
+use jurat_engine::{Clock, StoredLedger, journal_records};
+use jurat_member::{Core, CouncilHistory, Record, RecoverError, State};
+use jurat_store::{DataDir, Journal, LogStore, ScratchFs, StdFs, Vfs};
+use tracing::warn;
+
+use crate::{Config, NodeFiles, RunError, add_council_proofs, bulletins, losses, publisher::Place};
+
+/// Contents of a data directory when a node starts.
+#[derive(Debug)]
+pub struct OnDisk {
+    /// The log.
+    pub ledger: StoredLedger,
+    /// The state stored with the log, if there is any.
+    pub state: Option<State>,
+    /// The journal, ready for new records.
+    pub journal: Journal,
+    /// The journal's records, oldest first.
+    pub records: Vec<Record>,
+}
+
+impl OnDisk {
+    /// Opens the log and the journal, and reads the input of [`Core::recover`].
+    pub fn read(dir: &DataDir) -> Result<Self, RunError> {
+        // The log is created first. So if there is a journal but no index, the index was lost.
+        let (store, state) =
+            if Journal::is_begun(dir)? { LogStore::open_existing(dir) } else { LogStore::open(dir) }?;
+        // Stored state was in a journal first, so the journal must exist.
+        let recovered = if state.is_empty() { Journal::open(dir) } else { Journal::open_existing(dir) }?;
+        let records = journal_records(&recovered).map_err(RunError::Record)?;
+        let state: Option<State> = match &*state {
+            [] => None,
+            bytes => Some(State::decode(bytes, store.snapshot()?.as_deref()).map_err(RunError::State)?),
+        };
+        Ok(Self { ledger: StoredLedger::new(store)?, state, journal: recovered.journal, records })
+    }
+}
+
+/// Opens the data directory, which belongs to this node alone.
+pub(crate) fn open_data(vfs: Arc<dyn Vfs>, config: &Config, files: &NodeFiles) -> Result<DataDir, RunError> {
+    // An interrupted `council accept` leaves this state, in which a new journal would lose the node's promises.
+    let aside = config.data_aside(files.genesis.network());
+    if aside.exists() && !config.data.join("format").exists() {
+        let (aside, data) = (aside.display(), config.data.display());
+        return Err(RunError::Stopped(format!(
+            "this node's data was set aside: move {aside} back to {data}"
+        )));
+    }
+    let network = files.genesis.network();
+    Ok(DataDir::open_for(vfs, &config.data, network, &files.member.link)?)
+}
+
+/// Restores the core to its last state.
+pub(crate) fn recover(
+    dir: &DataDir,
+    config: &Config,
+    files: &NodeFiles,
+    clock: &Clock,
+) -> Result<(Core<StoredLedger>, Journal), RunError> {
+    let OnDisk { ledger, mut state, journal, records } = OnDisk::read(dir)?;
+    if let Some(State { position, .. }) = &mut state
+        && let Err(reason) = add_council_proofs(&files.genesis, position, ledger.reader())
+    {
+        warn!(reason, "others can't verify the council's history that this node serves");
+    }
+    let core =
+        jurat_engine::recover(files.genesis.clone(), files.seed.clone(), ledger, state, records, clock)?;
+    let further = |given: &&CouncilHistory| given.steps().len() > core.history().steps().len();
+    config.check_addresses(files.council.as_ref().filter(further).unwrap_or(core.history()))?;
+    Ok((core, journal))
+}
+
+/// Checks a node's files without starting it. It reads everything that [`run`] would read, and creates
+/// nothing. Before the first start there is no data to check.
+pub fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, RunError> {
+    let checked = check_on(Arc::new(StdFs), config, files)?;
+    for loss in losses(config) {
+        warn!("{loss}");
+    }
+    Ok(checked.map(|_| config.data.clone()))
+}
+
+/// Like [`check`], but doesn't write anything, not even the files that each start rewrites. So root may run
+/// it, too. Returns the council's history if there is data.
+pub fn examine(config: &Config, files: &NodeFiles) -> Result<Option<Arc<CouncilHistory>>, RunError> {
+    check_on(Arc::new(ScratchFs::default()), config, files)
+}
+
+fn check_on(
+    vfs: Arc<dyn Vfs>,
+    config: &Config,
+    files: &NodeFiles,
+) -> Result<Option<Arc<CouncilHistory>>, RunError> {
+    let clock = Clock::start();
+    config.checkpoint_policy()?;
+    config.announced()?;
+    config.check_ports()?;
+    config.owner_listen()?;
+    Place::of(config, &Outgoing::new(&config.outgoing, config.mirror.timeout())?)?;
+    if !config.data.exists() && !config.data_aside(files.genesis.network()).exists() {
+        let first = CouncilHistory::new(files.genesis.clone()).map_err(RecoverError::from)?;
+        config.check_addresses(files.council.as_ref().unwrap_or(&first))?;
+        return Ok(None);
+    }
+    let dir = open_data(vfs, config, files)?;
+    let (core, _) = recover(&dir, config, files, &clock)?;
+    bulletins::check(&dir)?;
+    Ok(Some(core.history().clone()))
+}
