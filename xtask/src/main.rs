@@ -9,6 +9,7 @@ mod command;
 mod leash;
 mod steps;
 mod tasks;
+mod test_programs;
 mod tidy;
 mod tools;
 mod upgrade;
@@ -46,7 +47,7 @@ fn main() -> ExitCode {
                 return ExitCode::from(2);
             }
         },
-        Run::Tidy => tidy::run(root()),
+        Run::Here(run) => run(),
     };
     if passed { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }

@@ -56,22 +56,29 @@ pub(crate) fn run(steps: &[Step]) -> bool {
     let start = Instant::now();
     let mut outcomes = Vec::new();
     for group in steps.chunk_by(|a, b| a.is_single && b.is_single) {
-        outcomes.extend(on_all_cores(group, Step::run));
+        outcomes.extend(on_threads(
+            thread::available_parallelism().map_or(1, NonZero::get),
+            group,
+            Step::run,
+        ));
     }
     eprint!("\n{}", Summary { outcomes: &outcomes, took: start.elapsed() });
     outcomes.iter().all(Outcome::passed)
 }
 
-/// Does something to each item, on as many cores as there are, and gives what came of it in the items' order.
-fn on_all_cores<'a, T: Sync, R: Send>(items: &'a [T], act: impl Fn(&'a T) -> R + Sync) -> Vec<R> {
+/// Applies `act` to each item, on several threads. Returns the results in the order of the items.
+pub(crate) fn on_threads<'a, T: Sync, R: Send>(
+    threads: usize,
+    items: &'a [T],
+    act: impl Fn(&'a T) -> R + Sync,
+) -> Vec<R> {
     let next = AtomicUsize::new(0);
     let act_on_some = || {
         let numbers = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
         numbers.map_while(|number| Some((number, act(items.get(number)?)))).collect::<Vec<_>>()
     };
-    let cores = thread::available_parallelism().map_or(1, NonZero::get).min(items.len());
     let mut done: Vec<_> = thread::scope(|scope| {
-        let others: Vec<_> = (1..cores).map(|_| scope.spawn(act_on_some)).collect();
+        let others: Vec<_> = (1..threads.min(items.len())).map(|_| scope.spawn(act_on_some)).collect();
         let own = act_on_some();
         own.into_iter().chain(others.into_iter().filter_map(|other| other.join().ok()).flatten()).collect()
     });
@@ -157,7 +164,7 @@ to repeat what failed:
     #[test]
     fn items_done_at_once_keep_their_order() {
         let numbers: Vec<u64> = (0..50).collect();
-        let doubled = on_all_cores(&numbers, |number| {
+        let doubled = on_threads(2, &numbers, |number| {
             thread::sleep(Duration::from_micros(50 * (number % 3)));
             2 * number
         });

@@ -6,6 +6,7 @@ use crate::{
     command::CommandLine,
     root,
     steps::Step,
+    test_programs, tidy,
     tools::{CARGO_DENY, CARGO_FUZZ, CHROMIUM, CXX, DEBOOTSTRAP, IPROUTE, NODE_JS, PROMTOOL, TOR, Tool},
     upgrade::build_first,
 };
@@ -22,8 +23,8 @@ pub(crate) struct Task {
 pub(crate) enum Run {
     /// Steps, created from the task's arguments.
     Steps(fn(&[String]) -> Result<Vec<Step>, String>),
-    /// A check that runs in this process.
-    Tidy,
+    /// A check that runs in this process, and returns true if it passes.
+    Here(fn() -> bool),
 }
 
 pub(crate) const TASKS: &[Task] = &[
@@ -38,6 +39,12 @@ pub(crate) const TASKS: &[Task] = &[
         arguments: "",
         about: "what needs tools, installed if missing: dependency policy, packaging, lints of the benchmarks, short fuzzing and chaos",
         run: Run::Steps(ci),
+    },
+    Task {
+        name: "test-programs",
+        arguments: "",
+        about: "only the unit tests and suites, several programs at a time",
+        run: Run::Here(test_programs::run),
     },
     Task {
         name: "integration",
@@ -87,7 +94,12 @@ pub(crate) const TASKS: &[Task] = &[
         about: "real processes killed, paused, cut apart and without disk, under load; 600 seconds if not told otherwise",
         run: Run::Steps(chaos),
     },
-    Task { name: "tidy", arguments: "", about: "the house rules that no linter knows", run: Run::Tidy },
+    Task {
+        name: "tidy",
+        arguments: "",
+        about: "the house rules that no linter knows",
+        run: Run::Here(|| tidy::run(root())),
+    },
     Task {
         name: "bench",
         arguments: "[--quick] [--commit] [NAME]...",
@@ -116,7 +128,8 @@ fn test(arguments: &[String]) -> Result<Vec<Step>, String> {
         // Build everything at once, so that nothing is compiled twice and the tested program consists of the
         // same crates that the tests are linked with.
         step("build", "cargo build --workspace --all-targets"),
-        Step::new("tests", with_binary("cargo test --workspace --no-fail-fast")),
+        Step::new("tests", with_binary("cargo xtask test-programs")),
+        Step::new("examples", with_binary("cargo test --workspace --doc --no-fail-fast")),
     ])
 }
 

@@ -4,6 +4,7 @@ mod envelopes;
 mod place;
 mod receipts;
 mod selection;
+mod threads;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -36,6 +37,7 @@ use super::{
 use place::Place;
 pub(super) use place::{check_receipt_place, write_receipt};
 use selection::Selection;
+use threads::{busy_threads, in_parallel};
 
 /// The default predicate type: the attestor vouches for these files.
 const DEFAULT_PREDICATE_TYPE: &str = "urn:jurat:attestation:v1";
@@ -319,7 +321,7 @@ fn prepare(arguments: &Arguments, failures: &mut Failures) -> Result<Vec<Prepare
     };
     let many = selection.files.len() > 1 || arguments.files.iter().any(|file| file.is_dir());
     let mut names = BTreeSet::new();
-    let mut prepared = Vec::with_capacity(selection.files.len());
+    let mut placed = Vec::with_capacity(selection.files.len());
     for selected in selection.files {
         let file = selected.file;
         let place = match &arguments.out {
@@ -337,17 +339,20 @@ fn prepare(arguments: &Arguments, failures: &mut Failures) -> Result<Vec<Prepare
             }
             Some(out) => place_of(out, &file),
         };
-        let attestation = match attestor.attest(&file, claim) {
-            Ok(attestation) => attestation,
+        placed.push((file, place));
+    }
+    let sign = |(file, place): (PathBuf, Place)| {
+        let attestation = attestor.attest(&file, claim)?;
+        Ok(Prepared { attestation: place.said_before(&attestation).unwrap_or(attestation), file, place })
+    };
+    let mut prepared = Vec::with_capacity(placed.len());
+    for signed in in_parallel(busy_threads(), placed, |some| some.into_iter().map(sign).collect()) {
+        match signed {
+            Ok(signed) => prepared.push(signed),
             // This file can't be read. Any other failure concerns all files.
-            Err(failure @ Failure::Unreachable(_)) => {
-                failures.note(failure);
-                continue;
-            }
+            Err(failure @ Failure::Unreachable(_)) => failures.note(failure),
             Err(failure) => return Err(failure),
-        };
-        let attestation = place.said_before(&attestation).unwrap_or(attestation);
-        prepared.push(Prepared { file, place, attestation });
+        }
     }
     Ok(prepared)
 }
@@ -406,9 +411,9 @@ async fn submit(client: &Client, count: usize, body: Vec<u8>) -> Result<Bytes, F
     }
 }
 
-fn lines_of(answer: &[u8]) -> Vec<&[u8]> {
+fn lines_of(answer: &[u8]) -> Vec<&str> {
     let lines = str::from_utf8(answer).unwrap_or_default().lines();
-    lines.filter(|line| !line.is_empty()).map(str::as_bytes).collect()
+    lines.filter(|line| !line.is_empty()).collect()
 }
 
 fn take_chunk(rest: &[Prepared]) -> (&[Prepared], Vec<u8>) {
@@ -465,6 +470,6 @@ pub(super) async fn attest_one(
     let prepared = Prepared { file: file.into(), place: Place::beside(file), attestation };
     let body = prepared.attestation.to_envelope().into_bytes();
     let answer = client.post("/api/v1/attestations?wait=receipt", "application/json", body).await?;
-    let mut outcomes = receipts::take(&[prepared], &[&answer.success()?], None);
+    let mut outcomes = receipts::take(&[prepared], &lines_of(&answer.success()?), None);
     outcomes.pop().unwrap_or_else(|| Err(Failure::Unreachable("the node gave no answer".into())))
 }

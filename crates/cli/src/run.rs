@@ -218,10 +218,10 @@ fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, Failure>
         return Err(Failure::Unreachable(damage));
     }
     let losses = jurat_server::losses(config);
-    if !losses.iter().any(|loss| matches!(loss, Loss::Mark(_))) {
+    if !losses.iter().any(|loss| matches!(loss, Loss::Mark(_) | Loss::Index(_))) {
         return jurat_server::check(config, files).map_err(Failure::unreachable);
     }
-    // Opening the journal on the real disk would write a new mark, and so hide the loss from the next check.
+    // Opening the data on the real disk would write a new mark and checkpoint, which hides the loss.
     jurat_server::examine(config, files).map_err(Failure::unreachable)?;
     for loss in losses {
         Output::new(false).complain(&format!("warning: {loss}"));

@@ -17,7 +17,7 @@ use crate::{
 
 pub use error::{ClientError, Problem};
 pub use lines::Lines;
-pub use receipt::LoggedReceipt;
+pub use receipt::{LoggedReceipt, ReceiptChecker};
 
 /// Maximum size of an answer in bytes.
 const MAX_ANSWER: usize = 256 << 20;

@@ -11,4 +11,4 @@ pub mod stamp_json;
 pub mod time;
 pub mod url;
 
-pub use client::{Answer, Client, ClientError, Lines, LoggedReceipt, Problem};
+pub use client::{Answer, Client, ClientError, Lines, LoggedReceipt, Problem, ReceiptChecker};

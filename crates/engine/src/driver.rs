@@ -22,9 +22,10 @@ use super::{
     flush_pace::{self, FlushPace},
     journal_writer::{Job, JournalStats},
     ledger::StoredLedger,
-    link::{Peers, Room},
+    link::{LinkCounters, Peers, Room},
     registry_view::RegistryView,
     status::Detail,
+    time_shares::TimeShares,
     waiters::Waiters,
 };
 
@@ -79,6 +80,7 @@ pub(crate) struct Driver {
     /// Jobs for the thread that stores the log.
     pub(crate) stored_later: std_mpsc::Sender<StoreJob>,
     pub(crate) journal_stats: Arc<JournalStats>,
+    pub(crate) link_counters: Arc<LinkCounters>,
     pub(crate) peers: Arc<Peers>,
     pub(crate) checker: Checker,
     pub(crate) waiters: Arc<Waiters>,
@@ -114,6 +116,7 @@ impl Driver {
         let mut events = Vec::new();
         let mut requests = Vec::new();
         let mut acks = Vec::new();
+        let mut shares = TimeShares::default();
         let (mut next_store, mut next_status) = (flush_pace::MIN_INTERVAL, 0);
         let (mut storing, mut told, mut pace) = (false, false, FlushPace::default());
         let effects = self.core.take_effects();
@@ -157,7 +160,16 @@ impl Driver {
                 came_back = self.back.try_recv().ok();
             }
             for (event, _room) in events.drain(..) {
-                self.core.step(now, event);
+                match TimeShares::payer(&event).map(|member| (member, started.elapsed())) {
+                    Some((member, began)) if shares.is_used_up(member, began) => {
+                        self.link_counters.too_costly.add();
+                    }
+                    Some((member, began)) => {
+                        self.core.step(now, event);
+                        shares.charge(member, began, started.elapsed());
+                    }
+                    None => self.core.step(now, event),
+                }
             }
             // Submissions make one event, so that they share a frame and a proposal.
             let mut submitted = Vec::new();

@@ -111,6 +111,7 @@ impl Engine {
             journal: jobs,
             stored_later,
             journal_stats: handle.journal_stats.clone(),
+            link_counters: handle.link_counters.clone(),
             peers,
             checker,
             waiters: handle.waiters.clone(),

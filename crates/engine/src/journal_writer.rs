@@ -46,7 +46,7 @@ pub enum Released<A = oneshot::Sender<()>> {
 }
 
 /// Size in bytes from which on the journal is shortened.
-const ROTATE_BYTES: u64 = 64 << 20;
+const ROTATE_BYTES: u64 = 16 << 20;
 
 /// Maximum number of bytes appended before a sync, well below the journal's limit.
 const MAX_UNSYNCED: usize = 32 << 20;

@@ -18,6 +18,7 @@ mod recovery;
 mod registry_view;
 mod status;
 mod submitting;
+mod time_shares;
 mod version;
 mod waiters;
 

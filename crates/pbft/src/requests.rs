@@ -17,6 +17,8 @@ pub(crate) struct Requests {
     /// Size of the request bodies that are not in any proposal, in bytes.
     unproposed_bytes: usize,
     unproposed: usize,
+    /// Arrival number below which all requests are in proposals.
+    proposed_below: u64,
     /// Requests that the application is executing, with the next arrival number at the time it got them.
     executing: Option<(u64, Vec<RequestDigest>)>,
 }
@@ -85,12 +87,15 @@ impl Requests {
     pub(crate) fn take(&mut self, max_requests: usize, max_bytes: usize) -> Vec<RequestDigest> {
         let mut taken = Vec::new();
         let mut bytes = 0;
-        for waiting in self.by_arrival.values_mut().filter(|waiting| !waiting.proposed) {
+        for (arrival, waiting) in
+            self.by_arrival.range_mut(self.proposed_below..).filter(|(_, waiting)| !waiting.proposed)
+        {
             if taken.len() == max_requests || (bytes + waiting.size > max_bytes && !taken.is_empty()) {
                 break;
             }
             bytes += waiting.size;
             waiting.proposed = true;
+            self.proposed_below = arrival + 1;
             taken.push(waiting.digest);
         }
         self.unproposed -= taken.len();
@@ -112,7 +117,7 @@ impl Requests {
     /// Forgets all proposals for a new view, and restarts the waiting time of every request.
     pub(crate) fn begin_view(&mut self, now: u64) {
         self.unproposed = self.by_arrival.len();
-        self.unproposed_bytes = 0;
+        (self.unproposed_bytes, self.proposed_below) = (0, 0);
         for waiting in self.by_arrival.values_mut() {
             waiting.proposed = false;
             waiting.since = now;

@@ -4,7 +4,7 @@ mod keys;
 
 use std::{fmt, sync::Arc};
 
-use jurat_store::{Journal, MirrorDir, StdFs};
+use jurat_store::{BulletinStore, Journal, LogStore, MirrorDir, StdFs};
 
 use super::Config;
 
@@ -17,12 +17,16 @@ pub enum Loss {
     Mirror(String),
     /// The record of how much of the journal was synced.
     Mark(String),
+    /// The latest entries of the index.
+    Index(String),
 }
 
 impl fmt::Display for Loss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Messages(loss) | Self::Mirror(loss) | Self::Mark(loss) => f.write_str(loss),
+            Self::Messages(loss) | Self::Mirror(loss) | Self::Mark(loss) | Self::Index(loss) => {
+                f.write_str(loss)
+            }
         }
     }
 }
@@ -43,6 +47,22 @@ pub fn losses(config: &Config) -> Vec<Loss> {
                 if mark.exists() { "damaged" } else { "missing" }
             ))
         }));
+        losses.extend(LogStore::outdated_index(data).map(|(indexed, published)| {
+            Loss::Index(format!(
+                "{} is an old one: it has {indexed} entries, and log/checkpoint has {published}. This is harmless if \
+                 only log/ was copied from another member. Otherwise put the current index back. If the journal is old \
+                 too, don't run the node: docs/operating.md, \"A lost or an old data directory\"",
+                data.join("index.redb").display()
+            ))
+        }));
+        if BulletinStore::is_outdated(data) {
+            losses.push(Loss::Messages(format!(
+                "{} is an old one, without the latest messages and states of gates: put the current file back before \
+                 the node starts. Without it, have the node removed from its gates and invited again; the log is not \
+                 affected",
+                data.join("bulletins.redb").display()
+            )));
+        }
         let lost = if lacks("bulletins.redb") {
             Some(("bulletins.redb", "unread messages and the node's gates"))
         } else if lacks("owner") {

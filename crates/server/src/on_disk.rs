@@ -77,10 +77,11 @@ pub(crate) fn recover(
 /// Checks a node's files without starting it. It reads everything that [`run`] would read, and creates
 /// nothing. Before the first start there is no data to check.
 pub fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, RunError> {
-    let checked = check_on(Arc::new(StdFs), config, files)?;
+    // Opening the data rewrites some of the files that show a loss.
     for loss in losses(config) {
         warn!("{loss}");
     }
+    let checked = check_on(Arc::new(StdFs), config, files)?;
     Ok(checked.map(|_| config.data.clone()))
 }
 

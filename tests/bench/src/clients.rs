@@ -9,8 +9,9 @@ use tokio::{io::AsyncWriteExt, net::TcpStream, runtime::Runtime, task::JoinSet, 
 
 use crate::{
     attest::{Envelopes, LINES, Outcome, PATH, check, saturate},
-    council::Council,
+    council::{Council, cpu_seconds_of_commands},
     http::Connection,
+    limits,
     report::Report,
 };
 
@@ -61,7 +62,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         written.map_err(|error| error.to_string())?;
     }
     council.command("keygen --name bench/files -o files.key")?;
-    let start = Instant::now();
+    let (start, before) = (Instant::now(), cpu_seconds_of_commands());
     council.command(&format!("attest -r files --key files.key --node http://{node}"))?;
     let rate = f64::from(files) / start.elapsed().as_secs_f64();
     report.ratio(
@@ -70,6 +71,15 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         "/s",
         "the council's highest rate",
         most,
+    );
+    let each = (cpu_seconds_of_commands() - before) * 1e6 / f64::from(files);
+    let available = 1e6 * limits::cores() as f64 / most;
+    report.ratio(
+        "`attest -r`: its own processor time for a file",
+        each,
+        "µs",
+        "all cores at that rate",
+        available,
     );
     Ok(())
 }

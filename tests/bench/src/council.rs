@@ -133,7 +133,7 @@ impl Council {
 
     /// Seconds of processor time that all nodes used together.
     pub fn cpu_seconds(&self) -> f64 {
-        self.nodes.iter().map(|node| cpu_seconds(node.id())).sum()
+        self.nodes.iter().map(|node| cpu_seconds(node.id(), 11)).sum()
     }
 
     pub fn status(&self, member: usize) -> Result<serde_json::Value, String> {
@@ -202,9 +202,15 @@ fn resident(pid: u32) -> f64 {
     kib / 1024.0
 }
 
-fn cpu_seconds(pid: u32) -> f64 {
+/// `field` is the first of two fields after the name: 11 for the process, 13 for its children that have ended.
+fn cpu_seconds(pid: u32, field: usize) -> f64 {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
     let ticks = |i: usize| fields.get(i).and_then(|field| field.parse::<f64>().ok()).unwrap_or(0.0);
-    (ticks(11) + ticks(12)) / 100.0
+    (ticks(field) + ticks(field + 1)) / 100.0
+}
+
+/// Returns the processor time of all commands that have ended, in seconds.
+pub fn cpu_seconds_of_commands() -> f64 {
+    cpu_seconds(std::process::id(), 13)
 }

@@ -12,6 +12,7 @@ use std::{
     ffi::OsString,
     fs,
     io::{self, ErrorKind, Write},
+    iter::once_with,
     path::{Path, PathBuf},
 };
 
@@ -79,9 +80,14 @@ impl Place {
     }
 
     /// Returns the places for a receipt, in the order in which they are tried.
-    fn candidates(&self, attestation: &Attestation, origin: Option<&Origin>) -> [PathBuf; 3] {
-        let key = attestation.attestor().id().to_string();
-        [self.first.clone(), self.with_id(&key), self.with_id(&id(attestation, origin))]
+    fn candidates(
+        &self,
+        attestation: &Attestation,
+        origin: Option<&Origin>,
+    ) -> impl Iterator<Item = PathBuf> {
+        once_with(|| self.first.clone())
+            .chain(once_with(|| self.with_id(&attestation.attestor().id().to_string())))
+            .chain(once_with(move || self.with_id(&id(attestation, origin))))
     }
 
     fn with_id(&self, id: &str) -> PathBuf {
@@ -108,7 +114,7 @@ impl Place {
                 && known.verify_signature().is_ok();
             is_same.then_some(known)
         };
-        self.candidates(wanted, None).into_iter().find_map(known)
+        self.candidates(wanted, None).find_map(known)
     }
 
     /// Writes a receipt beside its place, without making sure that it survives a power cut. Returns `None` if
@@ -127,14 +133,16 @@ impl Place {
         &self,
         attestation: &Attestation,
         receipt: &str,
+        origin: &Origin,
         mut draft: Option<TempPath>,
         policy: Option<&Policy>,
     ) -> Result<Kept, Failure> {
-        let origin = origin_of(receipt);
-        for path in self.candidates(attestation, origin.as_ref()) {
+        let origin = Some(origin);
+        for path in self.candidates(attestation, origin) {
             let unwritable = |error: io::Error| cant_write(&path, &error);
             if !path.exists() {
-                let whole = with_earlier(&path, attestation, receipt, policy).map_err(unwritable)?;
+                let whole =
+                    with_earlier(&aside(&path, attestation, origin), receipt, policy).map_err(unwritable)?;
                 let is_new = match draft.take().filter(|_| *whole == *receipt) {
                     Some(draft) => files::put_new(draft, &path)?,
                     None => files::write_new(&path, whole.as_bytes())?,
@@ -145,10 +153,11 @@ impl Place {
             }
             // Another thread or process may want the same place, so the file is read and replaced under a lock.
             let _lock = files::lock_directory_of(&path);
-            match occupant(&path, attestation, origin.as_ref()).map_err(unwritable)? {
+            match occupant(&path, attestation, origin).map_err(unwritable)? {
                 Occupant::Nothing | Occupant::Other => {}
                 Occupant::Empty => {
-                    let whole = with_earlier(&path, attestation, receipt, policy).map_err(unwritable)?;
+                    let whole = with_earlier(&aside(&path, attestation, origin), receipt, policy)
+                        .map_err(unwritable)?;
                     files::write_whole(&path, whole.as_bytes())?;
                     return Ok(Kept { path, earlier: None });
                 }
@@ -159,21 +168,22 @@ impl Place {
                     }
                     return Ok(Kept { path, earlier: None });
                 }
-                Occupant::Earlier(aside) => {
-                    let receipt = with_earlier(&path, attestation, receipt, policy).map_err(unwritable)?;
+                Occupant::Earlier(hidden) => {
+                    let receipt = with_earlier(&aside(&path, attestation, origin), receipt, policy)
+                        .map_err(unwritable)?;
                     let new = files::temporary(&path, receipt.as_bytes()).map_err(unwritable)?;
-                    match read(&aside).map_err(unwritable)? {
+                    match read(&hidden).map_err(unwritable)? {
                         // The place must not be free in between: taking a free place needs no lock.
-                        None if fs::hard_link(&path, &aside).is_ok() => {}
-                        None => files::write_whole(&aside, &fs::read(&path).map_err(unwritable)?)?,
+                        None if fs::hard_link(&path, &hidden).is_ok() => {}
+                        None => files::write_whole(&hidden, &fs::read(&path).map_err(unwritable)?)?,
                         // The file had this content once before.
                         Some(older) => {
                             let known = read(&path).map_err(unwritable)?.unwrap_or_default();
-                            files::write_whole(&aside, merged(&older, &known, policy).as_bytes())?;
+                            files::write_whole(&hidden, merged(&older, &known, policy).as_bytes())?;
                         }
                     }
                     new.persist(&path).map_err(|error| cant_write(&path, &error.error))?;
-                    return Ok(Kept { path, earlier: Some(aside) });
+                    return Ok(Kept { path, earlier: Some(hidden) });
                 }
             }
         }
@@ -212,9 +222,10 @@ fn id(attestation: &Attestation, origin: Option<&Origin>) -> String {
 /// checked before anything is sent, and `failed` is called for each of the others.
 pub(super) fn retain_writable(prepared: &mut Vec<Prepared>, mut failed: impl FnMut(Failure)) {
     prepared.retain(|file| file.place.check_name(&file.attestation).map_err(&mut failed).is_ok());
-    let mut directories: BTreeMap<PathBuf, usize> = BTreeMap::new();
+    let mut directories: BTreeMap<OsString, usize> = BTreeMap::new();
     for Prepared { place, attestation, .. } in &*prepared {
-        let length = attestation.to_envelope().len() * 4 / 3 + ROOM_FOR_CHECKPOINT;
+        // A receipt has the payload in base64 of base64.
+        let length = attestation.payload().len() * 16 / 9 + ROOM_FOR_CHECKPOINT;
         *directories.entry(directory_of(&place.first).into()).or_default() += length;
     }
     directories.retain(|dir, length| {
@@ -224,9 +235,9 @@ pub(super) fn retain_writable(prepared: &mut Vec<Prepared>, mut failed: impl FnM
                 "can't write receipts to {dir}: {error}; nothing was sent; -o names another place"
             )));
         };
-        check_room(dir, *length).map_err(unwritable).is_err()
+        check_room(Path::new(dir), *length).map_err(unwritable).is_err()
     });
-    prepared.retain(|file| !directories.contains_key(directory_of(&file.place.first)));
+    prepared.retain(|file| !directories.contains_key(directory_of(&file.place.first).as_os_str()));
 }
 
 /// Checks that a directory has room for `length` bytes.
@@ -317,13 +328,8 @@ fn aside(path: &Path, attestation: &Attestation, origin: Option<&Origin>) -> Pat
 
 /// Adds the cosignatures of a receipt that was set aside to a new one, if the file has its earlier content
 /// again.
-fn with_earlier(
-    path: &Path,
-    attestation: &Attestation,
-    receipt: &str,
-    policy: Option<&Policy>,
-) -> io::Result<String> {
-    let earlier = read(&aside(path, attestation, origin_of(receipt).as_ref()))?;
+fn with_earlier(aside: &Path, receipt: &str, policy: Option<&Policy>) -> io::Result<String> {
+    let earlier = read(aside)?;
     Ok(earlier.map_or_else(|| receipt.into(), |earlier| merged(&earlier, receipt, policy)))
 }
 
@@ -350,6 +356,7 @@ fn check_named(path: &Path) -> Result<(), Failure> {
 /// the same checkpoint stay. A receipt of another entry is set aside, and so is one with cosignatures that the
 /// new one lacks.
 pub(crate) fn write_receipt(path: &Path, receipt: &str, output: Output) -> Result<(), Failure> {
+    let _lock = files::lock_directory_of(path);
     check_named(path)?;
     let known = if path.is_file() { read(path).map_err(|error| cant_write(path, &error))? } else { None };
     let Some(known) = known.filter(|known| !known.is_empty()) else {
@@ -468,6 +475,18 @@ mod tests {
         Receipt::new(attestation, LeafIndex::default(), InclusionProof::default(), &note).to_string()
     }
 
+    impl Place {
+        fn put(
+            &self,
+            said: &Attestation,
+            receipt: &str,
+            draft: Option<TempPath>,
+            policy: Option<&Policy>,
+        ) -> Result<Kept, Failure> {
+            self.keep(said, receipt, &origin_of(receipt).unwrap(), draft, policy)
+        }
+    }
+
     fn is_writable(place: &Place, said: &Attestation) -> bool {
         let mut prepared =
             vec![Prepared { file: "file".into(), place: place.clone(), attestation: said.clone() }];
@@ -498,10 +517,10 @@ mod tests {
         let place = Place::beside(&dir.path().join("file"));
         let said = attestation(1, "text", "t");
         let known = receipt(&said, "log", &[10, 11, 20]);
-        place.keep(&said, &known, None, None).unwrap();
+        place.put(&said, &known, None, None).unwrap();
         // A dishonest node signs in the names of others.
         for signers in [[10, 11, 12].as_slice(), &[10, 11, 20, 21]] {
-            let kept = place.keep(&said, &receipt(&said, "log", signers), None, None).unwrap();
+            let kept = place.put(&said, &receipt(&said, "log", signers), None, None).unwrap();
             assert_eq!(fs::read_to_string(kept.path).unwrap(), known);
         }
         assert_eq!(names(dir.path()), ["file.jurat"]);
@@ -520,7 +539,7 @@ mod tests {
         );
         let policy = Policy::parse(format!("log {log}\nquorum none\n").as_bytes()).unwrap();
         for signers in [[10, 11, 20], [10, 11, 12]] {
-            place.keep(&said, &receipt(&said, "log", &signers), None, Some(&policy)).unwrap();
+            place.put(&said, &receipt(&said, "log", &signers), None, Some(&policy)).unwrap();
         }
         let text = fs::read_to_string(dir.path().join("file.jurat")).unwrap();
         let signers = text.lines().filter(|line| line.starts_with('\u{2014}')).count();
@@ -533,7 +552,7 @@ mod tests {
         let place = Place::beside(&dir.path().join("file"));
         let keep = |said: &Attestation, origin| {
             assert!(is_writable(&place, said));
-            place.keep(said, &receipt(said, origin, &[10]), None, None).unwrap().path
+            place.put(said, &receipt(said, origin, &[10]), None, None).unwrap().path
         };
         let (ana, bo) = (attestation(1, "text", "t"), attestation(2, "text", "t"));
         let (other, origin) = (attestation(1, "text", "u"), Origin::new("log").unwrap());
@@ -568,7 +587,7 @@ mod tests {
                 for (said, receipt) in said.iter().zip(&receipts) {
                     scope.spawn(|| {
                         start.wait();
-                        place.keep(said, receipt, place.draft(receipt).unwrap(), None).unwrap()
+                        place.put(said, receipt, place.draft(receipt).unwrap(), None).unwrap()
                     });
                 }
             });
@@ -584,8 +603,8 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let place = Place::beside(&dir.path().join("file"));
         let (before, now) = (attestation(1, "text", "t"), attestation(1, "new text", "t"));
-        place.keep(&before, &receipt(&before, "log", &[10]), None, None).unwrap();
-        let kept = place.keep(&now, &receipt(&now, "log", &[10]), None, None).unwrap();
+        place.put(&before, &receipt(&before, "log", &[10]), None, None).unwrap();
+        let kept = place.put(&now, &receipt(&now, "log", &[10]), None, None).unwrap();
         assert_eq!(fs::read_to_string(kept.path).unwrap(), receipt(&now, "log", &[10]));
         assert_eq!(fs::read_to_string(kept.earlier.unwrap()).unwrap(), receipt(&before, "log", &[10]));
         assert_eq!(place.said_before(&before), None);
@@ -596,7 +615,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let (file, said) = (dir.path().join("file"), attestation(1, "text", "t"));
         fs::write(dir.path().join("file.jurat"), "notes of mine").unwrap();
-        let kept = Place::beside(&file).keep(&said, &receipt(&said, "log", &[10]), None, None).unwrap();
+        let kept = Place::beside(&file).put(&said, &receipt(&said, "log", &[10]), None, None).unwrap();
         assert_eq!(kept.path, dir.path().join(format!("file.{}.jurat", said.attestor().id())));
         assert_eq!(fs::read_to_string(dir.path().join("file.jurat")).unwrap(), "notes of mine");
         assert!(!is_writable(&Place::named(&dir.path().join("file.jurat")), &said));

@@ -1,33 +1,35 @@
 //! Receipts from the node: they are checked, written, and put in their places once they are on the disk.
 
-use std::{panic::resume_unwind, thread};
-
-use jurat_log::{Entry, Policy};
+use jurat_client::ReceiptChecker;
+use jurat_log::{Entry, Origin, Policy};
 use serde::Deserialize;
 use tempfile::TempPath;
 
-use super::{Attested, Prepared, place::Kept};
+use super::{
+    Attested, Prepared,
+    place::Kept,
+    threads::{busy_threads, in_parallel},
+};
 use crate::{
     Failure,
     client::{LoggedReceipt, Problem},
     files::{self, directory_of},
 };
 
-/// Number of threads that check and write receipts.
+/// Number of threads that sync receipts one by one. A disk does many such syncs together.
 const WRITERS: usize = 64;
 
-/// A line of the node's answer.
+/// A line of the node's answer that is not a receipt.
 #[derive(Debug, Deserialize)]
-#[serde(untagged)]
-enum Line {
-    Receipt(LoggedReceipt),
-    Refused { error: Problem },
+struct Refused {
+    error: Problem,
 }
 
 /// A receipt that was checked and written, but may not be on the disk yet.
 struct Draft<'a> {
     prepared: &'a Prepared,
     line: LoggedReceipt,
+    origin: Origin,
     /// `None` if there is already a file in its place.
     text: Option<TempPath>,
 }
@@ -35,56 +37,52 @@ struct Draft<'a> {
 /// Checks and writes many receipts at a time. Returns the result of each.
 pub(super) fn take(
     chunk: &[Prepared],
-    lines: &[&[u8]],
+    lines: &[&str],
     policy: Option<&Policy>,
 ) -> Vec<Result<Attested, Failure>> {
     let answers = chunk.iter().zip(lines).collect();
-    let drafts = in_parallel(answers, |(prepared, line)| draft(prepared, line, policy));
+    let drafts = in_parallel(busy_threads(), answers, |answers| {
+        let mut checker = ReceiptChecker::new(policy);
+        answers.into_iter().map(|(prepared, line)| draft(prepared, line, &mut checker)).collect()
+    });
     // A disk syncs many files in the time of one, if it is asked once.
     let directories = drafts.iter().flatten().filter_map(|draft| Some(directory_of(draft.text.as_deref()?)));
     let are_synced = chunk.len() > WRITERS && files::sync_file_systems(directories).unwrap_or(false);
-    in_parallel(drafts, |draft| keep(draft?, are_synced, policy))
-}
-
-fn in_parallel<T: Send, R: Send>(mut all: Vec<T>, act: impl Fn(T) -> R + Sync) -> Vec<R> {
-    let share = all.len().div_ceil(WRITERS).max(1);
-    let act = &act;
-    thread::scope(|scope| {
-        let mut writers = Vec::new();
-        while !all.is_empty() {
-            let rest = all.split_off(share.min(all.len()));
-            let some = std::mem::replace(&mut all, rest);
-            writers.push(scope.spawn(move || some.into_iter().map(act).collect::<Vec<_>>()));
-        }
-        let outcomes = writers.into_iter().map(thread::ScopedJoinHandle::join);
-        outcomes.flat_map(|outcomes| outcomes.unwrap_or_else(|panic| resume_unwind(panic))).collect()
+    let is_all_new = drafts.iter().flatten().all(|draft| draft.text.is_some());
+    // Renaming locks the directory, so several threads would only wait for each other.
+    let threads = if are_synced && is_all_new { 1 } else { WRITERS };
+    in_parallel(threads, drafts, |drafts| {
+        drafts.into_iter().map(|draft| keep(draft?, are_synced, policy)).collect()
     })
 }
 
 /// Checks that the answer is a receipt of the submitted attestation, and writes it.
-fn draft<'a>(prepared: &'a Prepared, line: &[u8], policy: Option<&Policy>) -> Result<Draft<'a>, Failure> {
+fn draft<'a>(
+    prepared: &'a Prepared,
+    line: &str,
+    checker: &mut ReceiptChecker<'_>,
+) -> Result<Draft<'a>, Failure> {
     let file = prepared.file.display();
-    let line: Line = serde_json::from_slice(line).map_err(|error| {
-        Failure::Unreachable(format!("{file}: the node's answer makes no sense: {error}"))
+    let line = LoggedReceipt::of_line(line).map_err(|error| match serde_json::from_str(line) {
+        Ok(Refused { error }) => Failure::from(error).about(&file),
+        Err(_) => Failure::Unreachable(format!("{file}: the node's answer makes no sense: {error}")),
     })?;
-    let line = match line {
-        Line::Receipt(line) => line,
-        Line::Refused { error } => return Err(Failure::from(error).about(&file)),
-    };
     let leaf = Entry::Attestation(prepared.attestation.clone()).leaf_hash();
-    line.check(&leaf, policy).map_err(|reason| Failure::False(format!("{file}: {reason}")))?;
+    let checkpoint =
+        checker.check(&line, &leaf).map_err(|reason| Failure::False(format!("{file}: {reason}")))?;
     let text = prepared.place.draft(&line.receipt).map_err(|failure| with_advice(failure, line.index))?;
-    Ok(Draft { prepared, line, text })
+    Ok(Draft { prepared, line, origin: checkpoint.origin().clone(), text })
 }
 
 /// Puts a receipt in its place.
 fn keep(draft: Draft<'_>, is_synced: bool, policy: Option<&Policy>) -> Result<Attested, Failure> {
-    let Draft { prepared, line, text } = draft;
+    let Draft { prepared, line, origin, text } = draft;
     let synced = match &text {
         Some(text) if !is_synced => files::sync(text).map_err(|error| files::unwritable(text, &error)),
         _ => Ok(()),
     };
-    let kept = synced.and_then(|()| prepared.place.keep(&prepared.attestation, &line.receipt, text, policy));
+    let kept = synced
+        .and_then(|()| prepared.place.keep(&prepared.attestation, &line.receipt, &origin, text, policy));
     let Kept { path: receipt, earlier: earlier_receipt } =
         kept.map_err(|failure| with_advice(failure, line.index))?;
     Ok(Attested {

@@ -59,7 +59,7 @@ impl Selection {
             Ok(entries) => entries,
             Err(error) => return self.unreadable.push(unreadable(dir, &error)),
         };
-        entries.sort_by_key(fs::DirEntry::file_name);
+        entries.sort_by_cached_key(fs::DirEntry::file_name);
         for entry in entries {
             let (path, name) = (entry.path(), entry.file_name());
             let kind = match entry.file_type() {

@@ -67,7 +67,7 @@ impl Collector {
                 return self.add(dir.into(), BTreeSet::new(), Some(format!("can't be listed: {error}")));
             }
         };
-        entries.sort_by_key(fs::DirEntry::file_name);
+        entries.sort_by_cached_key(fs::DirEntry::file_name);
         for entry in entries {
             let (path, hidden) = (entry.path(), entry.file_name().as_encoded_bytes().starts_with(b"."));
             match entry.file_type() {

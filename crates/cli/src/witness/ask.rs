@@ -89,7 +89,8 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
                 output.complain(&format!("{}: {error}", names::shown(&file)));
                 continue;
             }
-            files::write_whole(&file, format!("{proof}{note}").as_bytes())?;
+            // Another command may have changed the receipt while the witnesses were asked.
+            crate::attest::write_receipt(&file, &format!("{proof}{note}"), output)?;
             let signers = note.signatures().iter().map(|line| line.name().to_string());
             let asked = Asked { file, log_size: size.value(), signers: signers.collect() };
             output.result(&asked, || {

@@ -24,31 +24,64 @@ pub struct LoggedReceipt {
 }
 
 impl LoggedReceipt {
+    /// Reads a line of a node's answer to a submission.
+    #[inline(never)]
+    pub fn of_line(line: &str) -> serde_json::Result<Self> {
+        serde_json::from_str(line)
+    }
+
     /// Checks that the receipt is about the submitted entry, whatever the node claims, and that it leads to
     /// the root that it names. With a policy, also checks the signatures of that root.
     pub fn check(&self, leaf: &Digest, policy: Option<&Policy>) -> Result<(), String> {
+        ReceiptChecker::new(policy).check(self, leaf).map(drop)
+    }
+}
+
+/// Checks many receipts. Those of a batch share their checkpoint, whose signatures are verified only once.
+#[derive(Debug)]
+pub struct ReceiptChecker<'a> {
+    policy: Option<&'a Policy>,
+    /// The last note that passed, with its checkpoint.
+    last: Option<(String, Checkpoint)>,
+}
+
+impl<'a> ReceiptChecker<'a> {
+    /// Creates a checker. Without a policy it verifies no signatures.
+    pub const fn new(policy: Option<&'a Policy>) -> Self {
+        Self { policy, last: None }
+    }
+
+    /// Checks a receipt like [`LoggedReceipt::check`], and returns its checkpoint.
+    pub fn check(&mut self, logged: &LoggedReceipt, leaf: &Digest) -> Result<&Checkpoint, String> {
         let wrong = |error: &dyn std::fmt::Display| format!("the node's receipt is wrong: {error}");
-        let receipt = Receipt::parse(self.receipt.as_bytes()).map_err(|error| wrong(&error))?;
-        if self.leaf_hash != leaf.to_string() || receipt.index().value() != self.index {
+        let receipt = Receipt::parse(logged.receipt.as_bytes()).map_err(|error| wrong(&error))?;
+        if logged.leaf_hash != leaf.to_string() || receipt.index().value() != logged.index {
             return Err(wrong(&"it is about another entry"));
         }
-        let note = Note::parse(receipt.checkpoint().as_bytes()).map_err(|error| wrong(&error))?;
-        let checkpoint = Checkpoint::parse(note.text()).map_err(|error| wrong(&error))?;
+        let known = match self.last.take().filter(|(note, _)| note == receipt.checkpoint()) {
+            Some(known) => known,
+            None => {
+                let note = Note::parse(receipt.checkpoint().as_bytes()).map_err(|error| wrong(&error))?;
+                let checkpoint = Checkpoint::parse(note.text()).map_err(|error| wrong(&error))?;
+                if let Some(policy) = self.policy {
+                    policy.check(&note).map_err(|error| wrong(&error))?;
+                }
+                (receipt.checkpoint().to_owned(), checkpoint)
+            }
+        };
+        let (_, checkpoint) = &*self.last.insert(known);
         receipt
             .proof()
             .verify(receipt.index(), checkpoint.size(), leaf, checkpoint.root())
             .map_err(|error| wrong(&error))?;
-        let stamp = BatchStamp::of(&checkpoint).map_err(|error| wrong(&error))?;
-        let told = self.batch_time.as_deref().map(parse_rfc3339);
-        if self.log_size != checkpoint.size().value()
+        let stamp = BatchStamp::of(checkpoint).map_err(|error| wrong(&error))?;
+        let told = logged.batch_time.as_deref().map(parse_rfc3339);
+        if logged.log_size != checkpoint.size().value()
             || told.is_some_and(|time| time != stamp.map(|stamp| stamp.time.0))
         {
             return Err(wrong(&"the node's answer has another size or time than the receipt"));
         }
-        if let Some(policy) = policy {
-            policy.check(&note).map_err(|error| wrong(&error))?;
-        }
-        Ok(())
+        Ok(checkpoint)
     }
 }
 

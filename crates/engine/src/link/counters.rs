@@ -29,6 +29,8 @@ pub struct LinkCounters {
     pub(crate) broken: Count,
     /// Number of times that a link was not read for a while, because the member sent too much.
     pub(crate) throttled: Count,
+    /// Frames that were dropped because the member had used up its share of time.
+    pub(crate) too_costly: Count,
     /// Bytes of received frames, without those for bulletins, messages and gates.
     pub(crate) received_bytes: Count,
 }
@@ -58,7 +60,7 @@ impl LinkCounters {
     }
 
     /// Returns all counters of events with their names, for metrics.
-    pub fn all(&self) -> [(&'static str, u64); 12] {
+    pub fn all(&self) -> [(&'static str, u64); 13] {
         [
             ("established", self.established.value()),
             ("bad_handshake", self.bad_handshakes.value()),
@@ -72,6 +74,7 @@ impl LinkCounters {
             ("silent", self.silent.value()),
             ("broken", self.broken.value()),
             ("throttled", self.throttled.value()),
+            ("too_costly", self.too_costly.value()),
         ]
     }
 }

@@ -1,6 +1,9 @@
 //! Incoming entries: they are stored, sent to the other members, and requested if missing.
 
+use std::collections::BTreeMap;
+
 use jurat_crypto::Digest;
+use jurat_log::TILE_WIDTH;
 use jurat_pbft::{Input, Recipient, ReplicaId, RequestDigest, Wanted};
 
 use super::{Core, Standing};
@@ -10,6 +13,8 @@ use crate::{CheckedEntry, EntryBytes, Frame, Ledger, Limits, recovery::entry_rec
 const ENTRIES_FRAME_BYTES: usize = 256 * 1024;
 /// Maximum number of entries requested in one frame.
 pub(super) const FETCH_LIMIT: usize = 2048;
+/// Maximum number of bundles read in answer to one frame. The entries of a batch lie in at most nine.
+const FETCH_BUNDLES: usize = 16;
 /// Maximum size of the entries sent in answer to one frame, in bytes.
 pub(super) const FETCH_ANSWER_BYTES: usize = 4 << 20;
 
@@ -155,8 +160,19 @@ impl<L: Ledger> Core<L> {
             self.counters.refused_fetches += 1;
             return;
         }
-        let (mut found, mut bytes) = (Vec::new(), 0);
+        // Logged entries are read in the order of their bundles, so that each file is read once.
+        let mut by_bundle: BTreeMap<Option<u64>, Vec<&Digest>> = BTreeMap::new();
         for leaf in leaves.iter().take(FETCH_LIMIT) {
+            match self.ledger.index_of(leaf) {
+                Ok(index) => by_bundle
+                    .entry(index.map(|index| index.value() / TILE_WIDTH as u64))
+                    .or_default()
+                    .push(leaf),
+                Err(error) => return self.halt(error),
+            }
+        }
+        let (mut found, mut bytes) = (Vec::new(), 0);
+        for leaf in by_bundle.into_values().take(FETCH_BUNDLES).flatten() {
             let entry = match self.pool.get(leaf) {
                 Some(entry) => Some(entry.clone()),
                 None => match self.ledger.entry(leaf) {

@@ -208,15 +208,16 @@ impl Replica {
     }
 
     fn accept(&mut self, sequence: Sequence, batch: Batch) {
-        for request in &batch.requests {
-            self.requests.mark_proposed(request);
-        }
         let Some(slot) = self.slots.get_mut(&sequence) else { return };
         let Some(proposal) = slot.proposal.as_mut() else { return };
         proposal.state = ProposalState::Accepted;
         let vote = proposal.vote.clone();
         self.ready.records.push(Record::Accepted(vote.clone(), batch.clone()));
         if vote.signer == self.voter.id {
+            // Only the primary needs to know, and it has marked the requests that it chose itself.
+            if proposal.inherited {
+                batch.requests.iter().for_each(|request| self.requests.mark_proposed(request));
+            }
             // In a new view, the NewView identifies the batches, and most members already have them.
             self.send_sealed(Recipient::All, Message::PrePrepare(vote, batch));
         } else {
