@@ -1,7 +1,7 @@
 //! Names the commit that the program is built from, so that two builds of one version can be told apart.
 //!
-//! `JURAT_COMMIT` says it, or the package from a registry, or git. An archive without git has its version alone. Builds
-//! for development don't ask git: each commit would have them built anew.
+//! The commit comes from `JURAT_COMMIT`, a registry's package, or git. An archive without git has only its
+//! version. Development builds don't ask git, because each commit would cause a rebuild.
 
 use std::{env, fs, path::Path, process::Command};
 
@@ -19,13 +19,13 @@ fn main() {
     }
 }
 
-/// The commit that `cargo package` was called at.
+/// Returns the commit that `cargo package` recorded.
 fn of_package() -> Option<String> {
     let info = fs::read_to_string(".cargo_vcs_info.json").ok()?;
     Some(info.split_once("\"sha1\": \"")?.1.split_once('"')?.0.to_owned())
 }
 
-/// The commit of this repository, and not of one that the sources were unpacked into.
+/// Returns the commit of this repository. An enclosing repository that the sources were unpacked into is ignored.
 fn of_git() -> Option<String> {
     let git = |arguments: &[&str]| {
         let output =
@@ -33,7 +33,7 @@ fn of_git() -> Option<String> {
         Some(String::from_utf8(output.stdout).ok()?.trim().to_owned())
     };
     git(&["rev-parse", "--show-cdup"]).filter(|to_root| to_root == "../../")?;
-    // Changes with each commit, and with each that is checked out.
+    // This file changes with each commit and each checkout.
     let moves = git(&["rev-parse", "--git-path", "logs/HEAD"]).filter(|path| Path::new(path).exists())?;
     println!("cargo::rerun-if-changed={moves}");
     git(&["rev-parse", "HEAD"])

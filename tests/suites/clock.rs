@@ -1,5 +1,5 @@
-//! A clock that is off: the node whose it is says so and stops, and the council goes on without it. Clocks
-//! that were ahead and are corrected stop nobody.
+//! A node with a wrong clock reports it and stops, and the council goes on without it. Clocks that were ahead
+//! and are corrected stop nobody.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
@@ -73,7 +73,7 @@ impl Cores {
         cores
     }
 
-    /// Lets so much time pass, in milliseconds.
+    /// Lets this many milliseconds pass.
     fn run(&mut self, time: u64) {
         for _ in 0..time / 10 {
             self.elapsed += 10;
@@ -210,7 +210,7 @@ fn clocks_that_are_corrected_in_turn_stop_nobody() {
         let trouble = cores.members[place].clock_trouble();
         assert!(matches!(trouble, Some(ClockTrouble::BehindLog(500_000..600_000))), "{trouble:?}");
     }
-    // A clock that was still ahead may have dated one; none is dated further ahead than that.
+    // A clock that was still ahead may have dated a batch; none is dated further ahead than that.
     assert!((before + 4..before + 20_000).contains(&time(&cores)), "{before} {}", time(&cores));
     cores.run(MINUTES_10.unsigned_abs());
     cores.submit(0, "later");
@@ -218,7 +218,7 @@ fn clocks_that_are_corrected_in_turn_stop_nobody() {
     assert_eq!((time(&cores) / 10_000, cores.members[0].clock_trouble()), (cores.now() / 10_000, None));
 }
 
-/// What a certified checkpoint says about time: when its batch was ordered, and each cosignature's date.
+/// Returns the times in a certified checkpoint: that of its batch, and each cosignature's date.
 fn dates(council: &Council) -> (u64, BTreeMap<String, u64>) {
     let note = Note::parse(&council.http(0).get("/checkpoint").unwrap().body).unwrap();
     let endorsement = council.policy().check(&note).unwrap();
@@ -291,7 +291,7 @@ fn a_tree_that_was_cosigned_on_request_while_the_clock_was_ahead_has_no_later_da
     assert!(council.stop(0).success());
     run(600);
     let ahead = date_on_request();
-    // What was promised is on the disk by now.
+    // The promise is on the disk by now.
     council.kill(0);
     run(0);
     attest(&council.http(0), "two");
@@ -300,7 +300,7 @@ fn a_tree_that_was_cosigned_on_request_while_the_clock_was_ahead_has_no_later_da
     assert!(date_on_request() >= ahead);
 }
 
-/// A real node, and two members that say by their clocks that its own is off: at least one is honest.
+/// Two members' clocks show that a real node's clock is wrong. At least one of the two is honest.
 #[test]
 fn a_node_whose_clock_is_off_stops_with_one_line() {
     let council = Council::start();
@@ -320,7 +320,7 @@ fn a_node_whose_clock_is_off_stops_with_one_line() {
         link.send_frame(&codec::encode(&Frame::Clock(later))).unwrap();
         link
     };
-    // One alone may be wrong about the time.
+    // A single member may be wrong about the time.
     let one = tell(2);
     until_true("the node to hear of it", || council.status(0).unwrap()["members"][2]["connected"] == true);
     council.check(0);
@@ -332,7 +332,7 @@ fn a_node_whose_clock_is_off_stops_with_one_line() {
     for told in ["jurat: this machine's clock is ", " s behind the clocks of 2 other members", "NTP"] {
         assert!(said.contains(told), "{told} in {said}");
     }
-    // It was not at fault, and goes on where it was.
+    // The node was not at fault, and continues where it stopped.
     for member in [0, 2, 3] {
         council.run(member);
     }

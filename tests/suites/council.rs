@@ -1,5 +1,5 @@
-//! A council of four processes does its work: what is attested through any node is in one log,
-//! once, with a receipt that holds without the council.
+//! A council of four processes. An attestation submitted to any node is logged once, with a receipt that
+//! verifies without the council.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
@@ -63,7 +63,7 @@ fn files_attested_through_any_node_verify_with_the_policy_alone() {
     }
     fs::write(papers.join(".hidden"), "not for the log").unwrap();
 
-    // One, several, and a directory in which those are again.
+    // One file, several files, and a directory that contains them again.
     let mut lines = attest(&council, 0, &key, &[&files[0]]).success().json_lines();
     lines.extend(attest(&council, 1, &key, &[&files[1], &files[2]]).success().json_lines());
     assert_eq!(lines.len(), 3);
@@ -151,7 +151,7 @@ fn the_shapes_of_council_status_and_policy_are_those_that_programs_rely_on() {
     }
     let printed = jurat_in(dir.path(), ["council", "policy", "here"]).success().stdout.clone();
     assert_eq!(printed, fs::read_to_string(dir.path().join("here/policy")).unwrap());
-    // A member's directory knows no addresses of others, and the same keys.
+    // A member's directory gives the same keys, but not the others' addresses.
     let printed = jurat_in(dir.path(), ["council", "policy", "here/a"]).success().stdout.clone();
     let keys = |text: &str| {
         text.split_whitespace()
@@ -187,7 +187,7 @@ fn the_shapes_of_council_status_and_policy_are_those_that_programs_rely_on() {
     assert_eq!(status["name"], "node-4");
     assert_eq!(status["role"], "member");
     assert_eq!(status["origin"], council.origin());
-    // The root of nothing: SHA-256 of the empty string.
+    // The root of the empty tree: SHA-256 of the empty string.
     assert_eq!(status["root"], "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855");
     for member in status["members"].as_array().unwrap() {
         assert_shape(member, &[("name", STRING), ("connected", BOOL)]);
@@ -245,7 +245,7 @@ fn the_same_entry_twice_is_one_entry_with_one_receipt() {
             for field in ["index", "leaf_hash", "log_size", "batch_time"] {
                 assert_eq!(answer[field], answers[0][field], "{field}");
             }
-            // The checkpoint's text, which has size and root; who cosigned may differ by who was in time.
+            // Compare the checkpoint's text, with its size and root. The cosigners may differ, depending on timing.
             assert_eq!(checkpoint_text(answer), checkpoint_text(&answers[0]));
         }
     }
@@ -302,7 +302,7 @@ fn all_nodes_serve_the_same_tiles() {
     {
         assert!(tiles.contains_key(path), "{path}");
     }
-    // What web servers would serve is on the disk, and the same on every disk once it is stored.
+    // Once the log is stored, every disk has the same files for web servers.
     until("the same files on four disks", || {
         let differs = |path: &String, bytes: &Vec<u8>| {
             council

@@ -1,5 +1,5 @@
-//! `jurat demo`, the first thing that anyone runs: it does what it says, and whatever ends it leaves
-//! no process and no directory.
+//! `jurat demo`, the first command that users run. It does what it prints, and leaves no process or directory
+//! behind, however it ends.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
@@ -15,7 +15,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
 
-/// Where a demonstration runs, and where it puts what it must remove.
+/// The working directory and the temporary directory of a demonstration.
 struct Stage {
     dir: TempDir,
 }
@@ -47,7 +47,7 @@ impl Stage {
         finish(self.demo(arguments))
     }
 
-    /// A demonstration that goes on until it is stopped, once it has said where its council is.
+    /// Starts a demonstration that runs until it is stopped, and waits for its council's addresses.
     fn keep(&self, files: &[&str]) -> (Process, Value) {
         let mut command = self.demo(&[&["--keep", "--json"][..], files].concat());
         command.stdout(Stdio::piped()).stderr(Stdio::null());
@@ -114,7 +114,7 @@ fn the_demonstration_shows_what_the_readme_says() {
             "jurat-demo.policy.jurat"
         ]
     );
-    // The council is gone; its last words hold.
+    // The council is gone, but its receipts still verify.
     for file in ["jurat-demo-README.md", "jurat-demo.policy"] {
         jurat_in(&stage.here(), ["verify", file, "--policy", "jurat-demo.policy"]).success();
     }
@@ -130,7 +130,7 @@ fn files_that_are_named_are_attested() {
     stage.assert_nothing_is_left();
     let verify = ["verify", "one", "two", "--policy", "jurat-demo.policy"];
     jurat_in(&stage.here(), verify).success();
-    // A file that is not there ends it half-way.
+    // A missing file ends the demonstration half-way.
     fs::remove_file(stage.here().join("two")).unwrap();
     let failed = stage.run(&["two"]);
     assert_eq!(failed.code, Some(3), "{failed:?}");
@@ -138,7 +138,7 @@ fn files_that_are_named_are_attested() {
     stage.assert_nothing_is_left();
 }
 
-/// Receipts of another council lie beside the files already, and stay good.
+/// Existing receipts of another council stay valid.
 #[test]
 fn a_second_demonstration_works_and_takes_nothing_from_the_first() {
     let stage = Stage::new();
@@ -213,7 +213,7 @@ fn a_node_that_dies_ends_the_demonstration() {
 
 #[test]
 fn an_interrupted_demonstration_cleans_up() {
-    // At different points on its way: with none, some and all nodes running.
+    // Interrupt it at different stages: with none, some and all nodes running.
     for running in [0, 1, 4] {
         let stage = Stage::new();
         let mut command = stage.demo(&[]);

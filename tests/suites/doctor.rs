@@ -1,5 +1,4 @@
-//! `jurat init` and `jurat doctor`: a node alone, what is wrong with one, and alarms that can't be
-//! overlooked.
+//! `jurat init` and `jurat doctor`: solo nodes, diagnosis of faults, and alarms that can't be overlooked.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
@@ -57,7 +56,7 @@ fn doctor(dir: &Path) -> Finished {
     jurat(["doctor", path(dir), "--json"])
 }
 
-/// What a check found: the verdict, and all of it for people.
+/// Returns the verdict of a check, and its full text.
 #[track_caller]
 fn finding(doctor: &Finished, check: &str) -> (String, String) {
     let lines = doctor.json_lines();

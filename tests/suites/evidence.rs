@@ -1,5 +1,5 @@
-//! A member that contradicts itself: whoever hears it keeps the proof, and anyone can check that with
-//! the council's history alone.
+//! A member that contradicts itself: each node that notices keeps the proof, and anyone can verify it with the
+//! council's history alone.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
@@ -20,7 +20,7 @@ use jurat_pbft::{
 };
 use jurat_tests::{Council, Finished, command, jurat, noise::Initiator, path, until_true};
 
-/// Who hears it, and whose key lies.
+/// The member that receives the lies, and the member whose key signs them.
 const NODE: usize = 0;
 const LIAR: usize = 3;
 
@@ -37,7 +37,7 @@ impl<'c> Liar<'c> {
         Self { council, voters: genesis.council().unwrap() }
     }
 
-    /// Signs as `docs/formats.md` has it.
+    /// Signs as described in `docs/formats.md`.
     fn sign<S: Statement>(&self, statement: S) -> Signed<S> {
         let signer = ReplicaId(u16::try_from(LIAR).unwrap());
         let mut body = self.voters.epoch().0.to_be_bytes().to_vec();
@@ -49,7 +49,7 @@ impl<'c> Liar<'c> {
         Signed { signer, statement, signature }
     }
 
-    /// A Prepare for a sequence to come, in the view of the node.
+    /// Returns a Prepare for a future sequence in the node's view.
     fn prepare(&self, sequence: u64, batch: &[u8]) -> Message {
         let view = self.council.status(NODE).unwrap()["view"].as_u64().unwrap();
         let (view, batch) = (View(view), BatchDigest(Digest::of(batch)));
@@ -61,7 +61,7 @@ impl<'c> Liar<'c> {
         Message::Checkpoint(self.sign(Checkpoint { sequence: Sequence(32), state, next: None }))
     }
 
-    /// Says something on a new link, and waits until the node has seen that it lies.
+    /// Sends messages on a new link, and waits until the node has detected the contradiction.
     fn say(&self, messages: impl IntoIterator<Item = Message>) {
         let stream = TcpStream::connect(self.council.members()[NODE].peer).unwrap();
         let liar = Initiator::new(self.council.seed(LIAR), self.voters.network());
@@ -101,7 +101,7 @@ fn a_member_that_contradicts_itself_is_convicted_by_a_file() {
     council.kill(LIAR);
     let liar = Liar::of(&council);
     assert_eq!(liar.metric("evidence_files"), 0);
-    // The same vote twice is no lie, and neither are votes for two sequences. One lie is enough.
+    // The same vote twice is not a lie, and neither are votes for two sequences. One lie is enough.
     let batches: [(u64, &[u8]); 5] =
         [(9, b"one"), (9, b"one"), (10, b"another"), (9, b"another"), (10, b"one")];
     liar.say(batches.map(|(sequence, batch)| liar.prepare(sequence, batch)));
@@ -110,7 +110,7 @@ fn a_member_that_contradicts_itself_is_convicted_by_a_file() {
     assert_eq!(prepare.file_name().unwrap(), "epoch-0-view-0-sequence-9-prepare.evidence");
     assert!(council.log(NODE).contains("a member contradicted itself"));
 
-    // After a restart the node hears it again: that is known. Of another slot it is new.
+    // After a restart, the same contradiction is already known. One in another slot is new.
     council.stop(NODE);
     council.run(NODE);
     council.until_answers(NODE);
@@ -188,7 +188,7 @@ fn refused(council: &Council, file: &Path, history: &Path) {
     assert!(policy.stderr.contains("--council"), "{policy:?}");
 }
 
-/// What the members agree on follows: the liar's federation takes no more part.
+/// Once the members have ordered the evidence, the liar's federation is quarantined.
 #[test]
 fn evidence_that_is_handed_in_quarantines_a_federation() {
     let council = Council::start();
@@ -223,7 +223,7 @@ fn evidence_that_is_handed_in_quarantines_a_federation() {
     let taken = submit(&evidence).success().json();
     refused(&evidence, &format!("federation {accused} is quarantined"));
 
-    // On all members, also one that was not there; and whoever has the log alone finds the same.
+    // All members agree, including one that was down, and so does a replay of the log.
     council.kill(2);
     council.run(2);
     council.until_connected();

@@ -1,7 +1,7 @@
 //! The fuzz targets without a fuzzer: their corpora replayed, and random inputs for each.
 //!
 //! A crash found once is put into `tests/fuzz/corpus/<target>/` and is an ordinary test ever after.
-//! `JURAT_WRITE_SEEDS=1 cargo test --package jurat-tests --test fuzz_corpus` writes the seeds anew.
+//! `JURAT_WRITE_SEEDS=1 cargo test --package jurat-tests --test fuzz_corpus` writes the seeds again.
 
 #![expect(clippy::panic, clippy::print_stderr, reason = "a test says what failed")]
 
@@ -97,7 +97,7 @@ impl fmt::Debug for Input {
 }
 
 fn check(target: &Target, inputs: impl Strategy<Value = Input>) {
-    // Machines are a thousand times as slow as decoders.
+    // State machines are a thousand times as slow as decoders.
     let cases = if target.memory.per_byte > 1000 { 32 } else { 512 };
     let config = Config { cases, failure_persistence: None, ..Config::default() };
     let outcome = TestRunner::new(config).run(&inputs, |input| {

@@ -29,7 +29,7 @@ fn log(council: &Council, arguments: &[&str]) -> Finished {
     jurat(["log"].iter().chain(arguments).chain(&policy))
 }
 
-/// Whether a receipt of a file of this number holds.
+/// Returns true if the receipt of the file with this number verifies.
 fn holds(receipt: &[u8], file: usize, policy: &Policy) -> bool {
     verify_receipt(receipt, &Digest::of(format!("file {file}").as_bytes()), policy).is_ok()
 }
@@ -45,7 +45,7 @@ fn entries_and_proofs_come_from_nodes_and_directories() {
     );
     attest(&council, 0..ENTRIES);
     council.until_same_log(ENTRIES as u64);
-    // What a node has in its directory is a second behind.
+    // The files in a node's directory are a second behind.
     assert!(council.stop(1).success());
     let own = path(&council.members()[1].dir).to_owned();
     for source in [council.url(3), own.clone(), format!("{own}/data/log")] {
@@ -78,7 +78,7 @@ fn entries_and_proofs_come_from_nodes_and_directories() {
             assert_eq!(asked.code, Some(code), "{asked:?}");
         }
     }
-    // Of a policy that these members don't satisfy.
+    // With a policy that these members don't satisfy.
     let stranger = council.dir().join("stranger.policy");
     let key = Attestor::named(council.origin()).vkey();
     fs::write(&stranger, format!("log {key}\nquorum none\n")).unwrap();
@@ -115,7 +115,7 @@ fn a_log_is_copied_restored_pruned_and_imported() {
     assert_eq!(log(&council, &["entry", &size.to_string(), "--log", path(&earlier)]).code, Some(1));
     log(&council, &["entry", &(size - 1).to_string(), "--log", path(&earlier)]).success();
 
-    // An entry that was changed is found wherever it is read, and copied nowhere.
+    // An altered entry is detected by every reader, and never copied.
     let bundle = whole.join("tile/entries/001");
     let good = fs::read(&bundle).unwrap();
     let mut changed = good.clone();

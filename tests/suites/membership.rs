@@ -76,7 +76,7 @@ fn until_is(council: &Council, member: usize, role: &str, epoch: u64) {
     });
 }
 
-/// A submission to a node that is no member.
+/// Asserts that a node which is not a member refuses a submission.
 #[track_caller]
 fn assert_takes_nothing(council: &Council, member: usize) {
     let envelope = Attestor::named("lab.example/ana").attest("to nobody").to_envelope();
@@ -94,7 +94,7 @@ fn founders_and_newcomer() -> Council {
     council
 }
 
-/// By which policy a receipt is to be judged.
+/// Returns the policy that applies to a receipt.
 fn policy_of(history: &CouncilHistory, receipt: &str) -> (Epoch, Policy) {
     let receipt = Receipt::parse(receipt.as_bytes()).unwrap();
     let note = Note::parse(receipt.checkpoint().as_bytes()).unwrap();
@@ -109,7 +109,7 @@ fn members_join_and_leave_under_load_and_every_receipt_holds() {
     let load = Load::start(&council, 10);
     load.until_more(100);
 
-    // Somebody who wants to join waits, and takes nothing.
+    // A node that wants to join waits, and accepts no submissions.
     council.give_history(NEW, &history(&council, 1).to_json());
     council.run(NEW);
     until_is(&council, NEW, "newcomer", 0);
@@ -118,7 +118,7 @@ fn members_join_and_leave_under_load_and_every_receipt_holds() {
     let started = Instant::now();
     let joins = change(&council, 0, joins(&council, 0), &[0, 1, 2]);
     assert_eq!(submit(&council, 1, &joins).status, 200);
-    // It is interrupted on its way, and so is a member.
+    // The newcomer is interrupted while it catches up, and so is a member.
     council.kill(NEW);
     council.kill(2);
     council.run(NEW);
@@ -141,7 +141,7 @@ fn members_join_and_leave_under_load_and_every_receipt_holds() {
         until_is(&council, member, "member", 2);
     }
 
-    // Who was removed stays so, and still serves what it has.
+    // A removed member stays removed, and still serves its log.
     assert!(council.stop(0).success());
     council.run(0);
     until_is(&council, 0, "former member", 2);
@@ -181,7 +181,7 @@ fn changes_that_the_council_has_not_authorised_are_refused_and_change_nothing() 
     assert_eq!(council.metric(0, "jurat_epoch"), 1);
 }
 
-/// Gives a founder a team, and lets it decide with that one and without witnesses.
+/// Gives a founder a team, and lets it decide with this team and without witnesses.
 fn set_up(council: &Council, founder: &Federation) {
     let settings = Settings::new(Name::new(founder.id().as_str()).unwrap());
     let mut settings = settings.with_min_team_count(1).unwrap();
@@ -196,7 +196,7 @@ fn operate(council: &Council, operation: &[u8]) {
     assert_eq!(answer.status, 200, "{}", answer.text());
 }
 
-/// A proposal by the first of these, who all are affected.
+/// Creates a proposal by the first of these federations that affects all of them.
 fn propose(council: &Council, sequence: u64, all: &[Federation], what: &Action) -> ProposalId {
     propose_any(council, sequence, all, what.action_type().unwrap(), what.payload())
 }
@@ -250,7 +250,7 @@ fn approved_proposals_bring_a_member_in_and_out() {
     let joins_by = |proposal| by(0, joins(&council, 0), proposal);
     assert_refused(&submit(&council, 1, &joins_by(add)), "is not approved, or is for another change");
     approve(1, add, &founders[..3]);
-    // For this node only, and by this proposal only.
+    // The approval covers only this node and this proposal.
     let leaves = |proposal| by(0, MembershipChange::Remove(ReplicaId(3)), proposal);
     assert_refused(&submit(&council, 1, &leaves(add)), "is not approved, or is for another change");
     let unknown = ProposalId(Digest::of(b"another"));
@@ -259,7 +259,7 @@ fn approved_proposals_bring_a_member_in_and_out() {
     assert_eq!(answer.status, 200, "{}", answer.text());
     until_is(&council, NEW, "member", 1);
 
-    // Others in between, for those who always agree are flagged.
+    // Make other proposals in between, because federations that always agree are flagged.
     for sequence in [2, 3] {
         let action = ActionType::new("data.share").unwrap();
         propose_any(&council, sequence, &founders[..1], action, Vec::new());
@@ -271,7 +271,7 @@ fn approved_proposals_bring_a_member_in_and_out() {
     assert_eq!(answer.status, 200, "{}", answer.text());
     until_is(&council, NEW, "former member", 2);
 
-    // Anyone can follow it from the genesis, and see by what.
+    // Anyone can verify the change from the genesis, and see the proposal that authorised it.
     let shown = jurat(["council", "show", &council.url(2), "--json"]).success().json();
     assert_eq!((&shown["epoch"], shown["members"].as_array().unwrap().len()), (&2.into(), 4));
     let epochs = shown["epochs"].as_array().unwrap();
@@ -284,7 +284,7 @@ fn approved_proposals_bring_a_member_in_and_out() {
         (&epochs[2]["left"], &epochs[2]["proposal"]),
         (&member.name.clone().into(), &remove.to_string().into())
     );
-    // As do those who come back.
+    // So do members that restart.
     council.kill(0);
     council.run(0);
     until_is(&council, 0, "member", 2);
@@ -317,7 +317,7 @@ fn assert_proofs_are_made_again(council: &Council, member: usize) {
     assert!(position.council == proven);
 }
 
-/// What operators do, with nothing but the commands.
+/// Operators change the council with the commands alone.
 #[test]
 fn operators_change_the_council_with_commands() {
     let council = Council::start();
@@ -375,7 +375,7 @@ fn operators_change_the_council_with_commands() {
         council.status(0).is_some_and(|status| status["role"] == "former member")
     });
     assert_eq!(attest("third", &council.url(0)).code, Some(3));
-    // Without another founder the first policy's quorum is not to be had any more.
+    // With one more founder gone, the first policy's quorum can no longer be reached.
     council.kill(2);
     attest("third", &url).success();
 

@@ -1,4 +1,4 @@
-//! Members whose address changes: they say so themselves, and nobody else is restarted or configured anew.
+//! Members announce their new addresses, and no other member is restarted or reconfigured.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
@@ -45,7 +45,7 @@ fn members_that_move_are_found_by_the_others() {
         attest(&council, member, &format!("from port {port}"));
     }
 
-    // The first member remembers where the others are, and whoever examines it is told.
+    // The first member remembers the others' addresses, and reports them when it is examined.
     assert!(council.stop(0).success());
     let examined = jurat(["doctor", path(&council.members()[0].dir)]);
     for (member, port) in [(3, 10), (1, 11)] {

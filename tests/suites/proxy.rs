@@ -27,7 +27,7 @@ impl Proxy {
         Self::slow(names, Duration::ZERO)
     }
 
-    /// It takes so long to reach somebody, as Tor does to build a circuit.
+    /// Time that the proxy takes to connect, like Tor when it builds a circuit.
     fn slow(names: BTreeMap<String, SocketAddr>, circuit: Duration) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let (address, asked) = (listener.local_addr().unwrap(), Arc::<Mutex<BTreeSet<String>>>::default());
@@ -35,7 +35,7 @@ impl Proxy {
         thread::spawn(move || {
             for client in listener.incoming().map_while(Result::ok) {
                 let (names, noted) = (names.clone(), noted.clone());
-                // Whoever breaks off is gone, and that is all.
+                // Errors of clients that disconnect are ignored.
                 thread::spawn(move || serve(client, &names, &noted, circuit).is_ok());
             }
         });
@@ -79,8 +79,8 @@ fn serve(
     client.shutdown(std::net::Shutdown::Both)
 }
 
-/// Where the TCP connections lead that a process has opened itself: not from its listening ports. And
-/// how many sockets it has that are no TCP over IPv4.
+/// Returns the destinations of a process's outgoing TCP connections, and the number of its sockets that are not
+/// TCP over IPv4.
 fn opened(pid: Pid, listening: &[SocketAddr]) -> (BTreeSet<SocketAddr>, usize) {
     let pid = pid.as_raw_nonzero();
     let links = fs::read_dir(format!("/proc/{pid}/fd")).unwrap().flatten();
@@ -102,7 +102,7 @@ fn opened(pid: Pid, listening: &[SocketAddr]) -> (BTreeSet<SocketAddr>, usize) {
             to.insert(remote);
         }
     }
-    // Sockets of the runtime's own, for signals, are a pair of Unix ones.
+    // The runtime has a pair of Unix sockets for signals.
     let unix = fs::read_to_string(format!("/proc/{pid}/net/unix")).unwrap();
     let unix: BTreeSet<&str> = unix.lines().filter_map(|line| line.split_whitespace().nth(6)).collect();
     sockets.retain(|socket| !unix.contains(socket.as_str()));
@@ -149,7 +149,7 @@ fn a_council_and_its_mirror_meet_through_the_proxy_alone() {
     let answer = council.http(0).post(target, "application/json", envelope.as_bytes()).unwrap();
     assert_eq!(answer.status, 200, "{}", answer.text());
 
-    // A node mirrors through it, too: here the first one, another log by a name that leads nowhere.
+    // Mirroring uses the proxy too. The first node mirrors a log whose host name leads nowhere.
     let dir = tempfile::tempdir().unwrap();
     let mirror = path(dir.path());
     let policy = path(council.policy_path());
@@ -191,7 +191,7 @@ fn a_node_does_not_start_without_its_proxy() {
     let refused = jurat(["run", &dir, "--outgoing-proxy", &free]);
     assert_eq!(refused.code, Some(3), "{refused:?}");
     assert!(refused.stderr.contains("start the proxy, or remove outgoing.proxy"), "{refused:?}");
-    // Others that are there and are none.
+    // Servers that answer, but are not usable proxies.
     for (says, why) in [(&b"HTTP/1.1 400"[..], "does not speak SOCKS5"), (&[5, 0xff], "asks for a password")]
     {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -208,7 +208,7 @@ fn a_node_does_not_start_without_its_proxy() {
     let refused = jurat(["run", &dir, "--outgoing-proxy", &silent.local_addr().unwrap().to_string()]);
     assert!(refused.code == Some(3) && refused.stderr.contains("has not answered in 5 s"), "{refused:?}");
     assert!(!council.members()[0].dir.join("data").exists(), "nothing was touched");
-    // The other node is up all the same: the mistake is the one node's.
+    // The other node still runs: the mistake affects only one node.
     council.run(1);
     until("another node to run", || council.http(1).get("/healthz").map_err(|error| error.to_string()));
 }
@@ -232,7 +232,7 @@ fn a_message_is_written_through_the_proxy_alone() {
     assert_eq!(proxy.asked(), BTreeSet::from(["newsroom.onion:80".into()]));
     let inbox = jurat(["dm", "inbox", path(&council.members()[1].dir)]);
     assert!(inbox.success().stdout.contains("from far away"), "{inbox:?}");
-    // Without it nothing is sent, not even by another way.
+    // Without the proxy nothing is sent, not even directly.
     let nobody = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     assert_eq!(write(nobody).code, Some(3));
     assert_eq!(council.metric(1, "jurat_messages_received_total"), 1);

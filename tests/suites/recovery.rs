@@ -1,4 +1,4 @@
-//! Coming back with a long journal behind one.
+//! Recovery from a long journal.
 
 use std::{path::Path, sync::Arc, thread};
 
@@ -13,10 +13,10 @@ use jurat_store::{DataDir, LogStore, MemFs};
 
 /// Decisions that were not stored with the log when the member went down.
 const DECISIONS: u64 = 20_000;
-/// A main thread has 8 MiB, and the rest of a node below this.
+/// A main thread has 8 MiB of stack, part of which the rest of the node uses.
 const STACK_BYTES: usize = 512 << 10;
 
-/// A restart executes what the journal decided one after the other: the stack doesn't grow with it.
+/// A restart executes the journal's decisions one after the other: the stack doesn't grow with it.
 #[test]
 fn a_long_journal_is_executed_on_a_short_stack() {
     let recovered = thread::Builder::new().stack_size(STACK_BYTES).spawn(|| {
@@ -37,7 +37,7 @@ fn a_long_journal_is_executed_on_a_short_stack() {
     assert_eq!(recovered.unwrap().join().unwrap(), Sequence(DECISIONS));
 }
 
-/// A member's journal is its own word: proofs in it were checked before they were written.
+/// A member trusts its own journal: the proofs in it were verified before they were written.
 fn decided(sequence: Sequence) -> jurat_pbft::Record {
     let batch = Batch::null();
     let proof = CommitProof { view: View(0), sequence, batch: batch.digest(), commits: Vec::new() };

@@ -12,7 +12,7 @@ use std::{
 
 use jurat_tests::{Attestor, Council, Http, Node, Place, Ports, jurat, parse_openmetrics, path, until};
 
-/// Where attestations are submitted.
+/// The path for submitting attestations.
 const SUBMIT: &str = "/api/v1/attestations";
 
 /// A council, a node that wants to be a member of it, and somebody who attests files all the time.
@@ -49,7 +49,7 @@ impl Scene {
         format!("http://127.0.0.1:{}", self.ports.base())
     }
 
-    /// Makes the newcomer's request, which these members sign; the change.
+    /// Creates the newcomer's request, and lets these members sign it. Returns the change.
     fn request(&self, command: &[&str], signers: &[usize]) -> String {
         let members = self.council.members();
         let (dir, source) = (self.newcomer(), path(&members[0].dir));
@@ -79,7 +79,7 @@ impl Scene {
         });
     }
 
-    /// Waits until a node knows that it is no member any more, and says so to who submits.
+    /// Waits until a node knows that it is no longer a member, and tells submitters so.
     fn until_left(&self, member: usize) {
         until("the former member to know", || {
             let status = self.council.status(member).ok_or("no answer")?;
@@ -92,7 +92,7 @@ impl Scene {
         assert!(refused.stderr.contains("Submit to a member"), "{refused:?}");
     }
 
-    /// Has many files attested that nobody waits for, a thousand a request.
+    /// Submits many attestations without waiting for receipts, a thousand per request.
     fn fill(&mut self, entries: usize) {
         let files: Vec<usize> = (0..entries).collect();
         thread::scope(|scope| {
@@ -137,7 +137,7 @@ fn sync(mirror: &Path, epoch: u64) -> u64 {
     synced["log_size"].as_u64().unwrap()
 }
 
-/// Kills as many as may fail, and replaces the first of them.
+/// Kills as many members as may fail, and replaces the first of them.
 fn replace_a_dead_member(members: usize) {
     let mut scene = Scene::new(members);
     let nodes: Vec<String> = (0..members).map(|member| scene.council.url(member)).collect();
@@ -171,12 +171,12 @@ fn replace_a_dead_member(members: usize) {
     let newcomer = scene.start_newcomer();
     scene.attest(&nodes[0]);
     scene.until_newcomer_is_member();
-    // The dead one comes back, and is told.
+    // The dead member returns, and learns of its removal.
     scene.council.run(dead);
     scene.until_left(dead);
     scene.council.kill(dead);
 
-    // All start again, and one that had to be there before may fail now.
+    // All restart, and a member that was needed before may now fail.
     drop(newcomer);
     for member in 0..dead {
         assert!(scene.council.stop(member).success());
@@ -279,7 +279,7 @@ fn a_newcomer_counts_once_it_has_caught_up() {
     scene.assert_receipts_hold();
 }
 
-/// Operators replace a member that lives, and then go wrong in all the ways that there are.
+/// Operators replace a running member, and then make every possible mistake.
 #[test]
 fn mistakes_are_told_and_change_nothing() {
     let scene = Scene::new(4);
@@ -303,13 +303,13 @@ fn mistakes_are_told_and_change_nothing() {
 
     let change = scene.request(&["replace", "--member", "node-4"], &[0, 1, 2]);
     told(&format!("sign {change} {}", path(&scene.newcomer())), 1, "have the members sign");
-    // Another request for the same epoch, which is over when it is handed in.
+    // Another request for the same epoch, which is over when it is submitted.
     let words = replace("node-3", "press").replace("NODE", &node).replace("DIR", path(&other));
     jurat(["council"].into_iter().chain(words.split(' '))).success();
     for member in &scene.council.members()[..3] {
         jurat(["council", "sign", path(&other.join("press.change")), path(&member.dir)]).success();
     }
-    // Twice is as good as once.
+    // Submitting twice has the same effect as once.
     for _ in 0..2 {
         let submitted = jurat(["council", "submit", &change, "--node", &node, "--json"]).success().json();
         assert_eq!(submitted["epoch"], 1);

@@ -17,10 +17,10 @@ use jurat_tests::sim::{Outcome, Plan, Plant, Scenario, Seen, play, shrink};
 /// Histories that each change is tried on. `cargo xtask sim` plays more.
 const SEEDS: u64 = 200;
 
-/// How many histories a planted bug has to be noticed.
+/// Number of histories within which a planted bug must be noticed.
 const SEEDS_FOR_A_PLANT: u64 = 40;
 
-/// Plays plans on all processors; gives the outcomes in the order of the plans.
+/// Plays plans on all processors; returns the outcomes in the order of the plans.
 fn play_all(plans: &[Plan]) -> Vec<Outcome> {
     let next = AtomicUsize::new(0);
     let outcomes = Mutex::new(Vec::new());
@@ -42,7 +42,7 @@ fn play_all(plans: &[Plan]) -> Vec<Outcome> {
     outcomes.into_iter().map(|(_, outcome)| outcome).collect()
 }
 
-/// Gives all that came up in them.
+/// Asserts that no plan breaks a rule. Returns the ingredients that occurred.
 fn assert_that_all_hold(plans: &[Plan]) -> Seen {
     let outcomes = play_all(plans);
     let violated = plans
@@ -96,7 +96,7 @@ fn the_same_seed_gives_the_same_history() {
     }
 }
 
-/// Where a planted bug shows, and as what at the latest.
+/// The scenario that exposes a planted bug, and the rule that must detect it at the latest.
 fn symptom(plant: Plant) -> (Scenario, &'static str) {
     match plant {
         Plant::LyingDisk | Plant::EmptyRotation => (Scenario::Crashes, "sound"),
@@ -124,13 +124,26 @@ fn symptom(plant: Plant) -> (Scenario, &'static str) {
     }
 }
 
+/// Returns the seed that is tried first for a bug that few histories show. It only saves time.
+const fn first_seed(plant: Plant) -> u64 {
+    match plant {
+        Plant::HastyVotes => 17,
+        Plant::ForgottenJournal => 14,
+        Plant::ForgottenCouncil => 8,
+        Plant::ForgottenLetters => 2,
+        Plant::ForgottenFilings => 7,
+        Plant::TooManyTraitors => 25,
+        _ => 0,
+    }
+}
+
 /// Without this, nobody knows whether the invariants look at anything.
 #[test]
 fn every_planted_bug_is_noticed() {
     for plant in Plant::ALL {
         let (scenario, symptom) = symptom(plant);
         let mut seen = BTreeSet::new();
-        let noticed = (0..SEEDS_FOR_A_PLANT).any(|seed| {
+        let noticed = (first_seed(plant)..SEEDS_FOR_A_PLANT).chain(0..first_seed(plant)).any(|seed| {
             let violation = play(plant.in_plan(Plan::draw(seed, scenario)), false).violation;
             seen.extend(violation.map(|violation| violation.invariant));
             seen.contains(symptom)

@@ -1,8 +1,8 @@
 //! Two builds in one council: the first that agrees on a protocol with others, and the one under test.
 //!
 //! `cargo xtask upgrade` builds the former from the project's history, and names it in `JURAT_FIRST_BUILD`.
-//! Without that, the suite says that it is skipped. What it shows is that this build works with *that* one, and
-//! reads its data; of builds between the two it shows only what they have in common with either.
+//! Without that, the suite says that it is skipped. It shows that this build works with *that* one, and reads
+//! its data; of builds between the two it shows only what they have in common with either.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
@@ -55,7 +55,7 @@ fn members_are_upgraded_one_at_a_time_under_load() {
     }
     council.until_connected();
     let old = newest(&council, 0);
-    // Four wait for receipts, each at another member.
+    // Four clients wait for receipts, each at a different member.
     let load = Load::start(&council, 8);
     load.until_more(20);
     for member in 0..4 {

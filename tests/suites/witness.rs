@@ -31,7 +31,7 @@ impl OtherLog {
     fn new(name: &str, history: &str, leaves: u64) -> Self {
         let mut tree = Tree::default();
         tree.extend((0..leaves).map(|leaf| {
-            // Histories part at the sixth leaf.
+            // Histories diverge at the sixth leaf.
             let history = if leaf < 5 { "" } else { history };
             leaf_hash(format!("{history}{leaf}").as_bytes())
         }));
@@ -151,7 +151,7 @@ fn answers_are_those_of_the_specification() {
     let conflict = ask(http, &log.request(0, 7));
     assert_eq!((conflict.status, conflict.text()), (409, "5\n"));
     assert_eq!(conflict.header("content-type"), Some("text/x.tlog.size"));
-    // The same again is cosigned again, and another root of that size never.
+    // The same checkpoint is cosigned again, but never another root of that size.
     assert_cosigned(&ask(http, &log.request(5, 5)), &log, 5, &witness);
     assert_cosigned(&ask(http, &log.request(5, 12)), &log, 12, &witness);
     assert_eq!(ask(http, &fork.request(12, 12)).status, 422);
@@ -173,7 +173,7 @@ fn answers_are_those_of_the_specification() {
             (&"log.example/other".into(), &log.vkey().to_string().into())
         );
         assert_ne!(fork["checkpoints"][0]["root"], fork["checkpoints"][1]["root"]);
-        // The policy of another log makes nothing of it, and an altered file proves nothing.
+        // The policy of another log doesn't accept the evidence, and an altered file proves nothing.
         let other = ["evidence", "verify", path(evidence), "--policy", path(council.policy_path())];
         assert_eq!(jurat(other).code, Some(1));
         let altered = council.dir().join("altered.evidence");
@@ -202,7 +202,7 @@ fn answers_are_those_of_the_specification() {
 
     let listed = jurat(["witness", "list", &dir, "--json"]).success().json();
     assert_eq!((&listed["log_size"], &listed["keys"][0]), (&12.into(), &log.vkey().to_string().into()));
-    // Of the own log nothing is cosigned but what its council has certified.
+    // For its own log, a node cosigns only checkpoints that its council has certified.
     let own = OtherLog { origin: Origin::new(council.origin()).unwrap(), ..OtherLog::new("x", "", 5) };
     assert_eq!(jurat(["witness", "trust", &dir, &own.vkey().to_string()]).code, Some(2));
     assert_eq!(ask(http, &own.request(0, 5)).status, 422);
@@ -263,8 +263,8 @@ fn trust_log(council: &Council, witness: &Path) {
     }
 }
 
-/// Receipts of one council, cosigned by a member of another: with keys that quantum computers can't
-/// forge for, which a policy asks for and the council alone does not satisfy.
+/// A member of another council cosigns receipts with a post-quantum key. The policy requires this, so the
+/// council alone does not satisfy it.
 #[test]
 fn receipts_are_cosigned_by_others() {
     let (council, other) = (Council::start(), Council::start());
@@ -312,7 +312,7 @@ fn receipts_are_cosigned_by_others() {
     assert!(late.stderr.contains("jurat log prove"), "{late:?}");
 }
 
-/// Readers need no receipt for that: a node has the checkpoint that it shows cosigned by whom a policy lists.
+/// A node has its served checkpoint cosigned by the witnesses in a policy, so readers need no receipt for this.
 #[test]
 fn the_shown_checkpoint_has_the_cosignatures_of_outside_witnesses() {
     let (council, other) = (Council::found(), Council::start());
@@ -346,8 +346,7 @@ fn the_shown_checkpoint_has_the_cosignatures_of_outside_witnesses() {
     assert_eq!(shown(1, &policy), None);
 }
 
-/// The members of a council cosign once more what they certified, with keys that quantum computers
-/// can't forge for. Whose entries the checkpoint covers does not matter, nor how old it is.
+/// Members cosign certified checkpoints again with post-quantum keys, whatever their entries and their age.
 #[test]
 fn a_council_cosigns_its_own_receipts_for_the_time_of_quantum_computers() {
     let council = Council::start();
@@ -377,7 +376,7 @@ fn a_council_cosigns_its_own_receipts_for_the_time_of_quantum_computers() {
         }
         jurat(given)
     };
-    // The later one first: there is no order to keep to.
+    // The later checkpoint comes first, since the order doesn't matter.
     for (file, receipt) in [&second, &first] {
         let verify = || jurat(["verify", path(file), "--policy", path(&strict)]).code;
         assert_eq!(verify(), Some(1));

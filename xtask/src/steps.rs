@@ -22,7 +22,7 @@ const LIMIT: Duration = Duration::from_mins(30);
 pub(crate) struct Step {
     pub(crate) name: String,
     pub(crate) line: CommandLine,
-    /// Whether it keeps one core busy, and needs nothing of its neighbours that say the same.
+    /// True if the step uses only one core, and doesn't depend on adjacent steps of this kind.
     is_single: bool,
 }
 
@@ -31,7 +31,7 @@ impl Step {
         Self { name: name.into(), line, is_single: false }
     }
 
-    /// A step that keeps only one core busy: such neighbours run at once, one on each core.
+    /// Marks a step that uses only one core. Adjacent steps of this kind run in parallel, one on each core.
     pub(crate) fn on_one_core(self) -> Self {
         Self { is_single: true, ..self }
     }

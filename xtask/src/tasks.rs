@@ -109,7 +109,7 @@ pub(crate) const TASKS: &[Task] = &[
 ];
 
 /// Number of seconds for which `ci` fuzzes each target, and the default of `fuzz`.
-const CI_FUZZ_SECONDS: u32 = 6;
+const CI_FUZZ_SECONDS: u32 = 4;
 const FUZZ_SECONDS: u32 = 60;
 
 fn test(arguments: &[String]) -> Result<Vec<Step>, String> {

@@ -36,19 +36,19 @@ pub(crate) fn build_first(target: &Path) -> Result<(Vec<Step>, String), String> 
     Ok((steps, kept))
 }
 
-/// Returns the commit in which the oldest supported version of the protocol became the newest one.
+/// Returns the first commit that names the oldest supported version of the protocol as its newest or its oldest.
 fn first_commit() -> Result<String, String> {
     let path = root().join(PROTOCOL);
     let source = fs::read_to_string(path).map_err(|error| format!("can't read {PROTOCOL}: {error}"))?;
     let oldest = source.split_once("OLDEST: Self = Self(").and_then(|(_, rest)| rest.split_once(')'));
     let (oldest, _) = oldest.ok_or_else(|| format!("{PROTOCOL} does not name its oldest version"))?;
-    let changed = format!("-SNEWEST: Self = Self({oldest});");
+    let changed = format!(r"-G(NEWEST|OLDEST): Self = Self\({oldest}\);");
     let mut git = Command::new("git");
     git.args(["log", "--reverse", "--format=%H", &changed, "--", PROTOCOL]).current_dir(root());
     let output = git.output().map_err(|error| format!("git: {error}"))?;
     let commits = String::from_utf8_lossy(&output.stdout);
     let commit = commits.lines().next().map(str::to_owned);
     commit.ok_or_else(|| {
-        format!("no commit made {oldest} the newest version of the protocol: this needs the project's whole history")
+        format!("no commit speaks version {oldest} of the protocol: this needs the project's whole history")
     })
 }

@@ -124,7 +124,7 @@ pub enum Origin {
         trust: u16,
     },
     /// The node's own disk. The bulletin was paid for at the price of its time, which is no longer known, so it
-    /// must have paid the lowest price there can have been.
+    /// must have paid the lowest possible price.
     Disk,
 }
 
@@ -161,7 +161,7 @@ pub struct TooManySubscriptions(pub usize);
 #[derive(Debug)]
 pub struct Board {
     rules: Rules,
-    /// Cost of a bulletin where nothing is crowded.
+    /// Cost of a bulletin without congestion.
     least: Effort,
     limits: BoardLimits,
     topics: BTreeMap<TopicId, Shelf>,
@@ -195,12 +195,12 @@ impl Board {
         }
     }
 
-    /// Sets the cost of a bulletin where nothing is crowded, in place of the network's.
+    /// Sets the cost of a bulletin without congestion, in place of the network's.
     pub const fn ask_at_least(&mut self, least: Effort) {
         self.least = least;
     }
 
-    /// Cost of a bulletin where nothing is crowded.
+    /// Cost of a bulletin without congestion.
     #[must_use]
     pub const fn least(&self) -> Effort {
         self.least

@@ -237,7 +237,7 @@ pub struct Received {
 #[derive(Debug)]
 pub struct Inbox {
     rules: Rules,
-    /// Cost of a message where nothing is crowded.
+    /// Cost of a message without congestion.
     least: Effort,
     address: [u8; 32],
     seen: ReplayMemory,
@@ -297,12 +297,12 @@ impl Inbox {
         UnixSeconds(time.0.saturating_add(self.rules.message_life))
     }
 
-    /// Sets the cost of a message where nothing is crowded, in place of the network's.
+    /// Sets the cost of a message without congestion, in place of the network's.
     pub const fn ask_at_least(&mut self, least: Effort) {
         self.least = least;
     }
 
-    /// Cost of a message where nothing is crowded.
+    /// Cost of a message without congestion.
     #[must_use]
     pub const fn least(&self) -> Effort {
         self.least
@@ -353,7 +353,7 @@ impl Inbox {
         if recipients_of(fields.body) != Some(1) {
             return Err(MessageRefusal::NotSealed);
         }
-        // The signature is part of the id, so a message that is signed anew is another one; but then the author
+        // The signature is part of the id, so a message that is signed again has a new id; but then the author
         // of the letter inside is not the signer.
         let content = Digest::of_parts(&[fields.src, fields.signature, fields.body]);
         self.seen.check(now, &content).map_err(|error| match error {

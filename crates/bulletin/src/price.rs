@@ -2,7 +2,7 @@
 
 use crate::{Effort, EffortRule};
 
-/// Trust in a sender from which on they pay less, in ten-thousandths.
+/// Minimum trust in a sender for a discount, in ten-thousandths.
 pub const TRUSTED: u16 = 6_000;
 /// Discount for trusted senders, in halvings.
 pub const TRUST_DISCOUNT: u32 = 3;

@@ -62,9 +62,9 @@ pub struct WorkRules {
     pub function: WorkFunction,
     /// The unit of effort.
     pub rule: EffortRule,
-    /// Cost of a bulletin where nothing is crowded.
+    /// Cost of a bulletin without congestion.
     pub bulletins: Effort,
-    /// Cost of a message where nothing is crowded.
+    /// Cost of a message without congestion.
     pub messages: Effort,
 }
 

@@ -1,4 +1,4 @@
-//! Messages that reach the wrong hands, and are addressed, signed or sealed anew there.
+//! Messages that reach the wrong hands, and are addressed, signed or sealed again there.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

@@ -133,7 +133,7 @@ fn a_ciphertext_is_not_signed_by_another() {
     assert_eq!(receive(&mut inbox(), NOW, &taken), Err(MessageRefusal::Author));
 }
 
-/// 6. Garbage, well signed.
+/// 6. Correctly signed garbage.
 #[test]
 fn garbage_with_a_good_signature_is_a_typed_refusal() {
     for body in [Vec::new(), b"garbage".to_vec(), vec![0xff; 1000]] {
@@ -147,7 +147,7 @@ fn garbage_with_a_good_signature_is_a_typed_refusal() {
     assert_eq!(receive(&mut inbox(), NOW, &bytes), Err(MessageRefusal::Sealed));
 }
 
-/// 7. Another content under a header that has done its work.
+/// 7. Different content under a header with valid work.
 #[test]
 fn content_is_not_substituted() {
     let mut bytes = posting(NOW, 0).encode();

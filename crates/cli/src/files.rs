@@ -300,8 +300,8 @@ pub(super) fn sync(path: &Path) -> io::Result<()> {
     File::open(path)?.sync_all()
 }
 
-/// Syncs the file systems of these directories, which takes many files in the time of a few. Returns false if
-/// the system can't do that.
+/// Syncs the file systems of these directories, which is much faster than syncing many files one by one.
+/// Returns false if the system can't do that.
 #[cfg(target_os = "linux")]
 pub(super) fn sync_file_systems<'a>(directories: impl Iterator<Item = &'a Path>) -> io::Result<bool> {
     let mut synced = std::collections::BTreeSet::new();
@@ -314,8 +314,8 @@ pub(super) fn sync_file_systems<'a>(directories: impl Iterator<Item = &'a Path>)
     Ok(true)
 }
 
-/// Syncs the file systems of these directories, which takes many files in the time of a few. Returns false if
-/// the system can't do that.
+/// Syncs the file systems of these directories, which is much faster than syncing many files one by one.
+/// Returns false if the system can't do that.
 #[cfg(not(target_os = "linux"))]
 pub(super) fn sync_file_systems<'a>(_: impl Iterator<Item = &'a Path>) -> io::Result<bool> {
     Ok(false)

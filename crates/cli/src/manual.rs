@@ -26,7 +26,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     Ok(())
 }
 
-/// Pages that are there already are replaced once the new ones are whole.
+/// Existing pages are replaced once the new ones are complete.
 fn write_pages(dir: &Path) -> io::Result<()> {
     fs::create_dir_all(dir)?;
     let pages = tempfile::Builder::new().prefix(".jurat-").tempdir_in(dir)?;

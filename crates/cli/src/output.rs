@@ -57,7 +57,7 @@ impl Output {
     /// Prints a line for people; programs don't see it.
     pub(super) fn say(self, text: &str) {
         if !self.json {
-            // Names and texts of others may be in it, and must not command a terminal.
+            // The text may contain untrusted names, which must not control the terminal.
             self.print(&printable_lines(text));
         }
     }

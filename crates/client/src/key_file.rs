@@ -1,4 +1,4 @@
-//! Key files on disk. They are refused if others than their owner can read them, except with the modes that
+//! Key files on disk. They are refused if anyone but their owner can read them, except with the modes that
 //! platforms give to the secrets that they mount.
 
 use std::{
@@ -33,7 +33,7 @@ pub enum KeyFileIoError {
         /// The reason.
         error: io::Error,
     },
-    /// Others than the owner can read the file.
+    /// Users other than the owner can read the file.
     #[error("key file {path} can be read by others (mode {mode:o}): run 'chmod 600 {path}'", path = path.display())]
     Open {
         /// The file.
@@ -100,9 +100,9 @@ fn refuse_open_permissions(path: &Path, file: &File) -> Result<(), KeyFileIoErro
     if is_private(mode, is_own) { Ok(()) } else { Err(KeyFileIoError::Open { path: path.into(), mode }) }
 }
 
-/// Returns true if only those can read the file who should. A service's group may read it where a platform
-/// set that: systemd's credentials have mode 0440, and Kubernetes adds 0440, for its `fsGroup`, to files of
-/// another user.
+/// Returns true if only authorised users can read the file. A service's group may read it where a platform set
+/// that: systemd's credentials have mode 0440, and Kubernetes adds 0440, for its `fsGroup`, to files of another
+/// user.
 #[cfg(unix)]
 const fn is_private(mode: u32, is_own: bool) -> bool {
     const OTHERS: u32 = 0o077;

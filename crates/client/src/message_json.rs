@@ -17,11 +17,11 @@ pub struct MessageTermsJson {
     /// Requirements for a message's stamp.
     #[serde(flatten)]
     pub stamp: StampTermsJson,
-    /// Number of seconds within which a message has to be handed in.
+    /// Number of seconds within which a message has to be submitted.
     pub life: u32,
-    /// The most bytes that one letter says.
+    /// Maximum size of one letter's content, in bytes.
     pub max_content: usize,
-    /// The most bytes of a message in several letters. Former versions take one.
+    /// Maximum size of a message in several letters, in bytes. Earlier versions accept only one letter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_message: Option<usize>,
 }

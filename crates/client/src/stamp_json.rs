@@ -13,7 +13,7 @@ pub struct StampTermsJson {
     pub network: String,
     /// The effort that a stamp has to promise now.
     pub effort: u32,
-    /// The effort that a stamp has to promise while nothing is crowded.
+    /// The effort that a stamp has to promise without congestion.
     pub least_effort: u32,
     /// The unit of effort: `zero_bits` or `linear`.
     pub rule: String,

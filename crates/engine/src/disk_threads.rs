@@ -59,7 +59,7 @@ pub(crate) fn start_disk_threads(
     Ok(DiskThreads { jobs, stored_later, journal_thread, store_thread })
 }
 
-/// Carries out an effect that was released by the journal.
+/// Applies an effect that was released by the journal.
 fn release(peers: &Peers, back: &mpsc::UnboundedSender<Back>, sealed: Sealed) {
     match sealed {
         Sealed::Send(to, frame) => peers.send(to, &frame),

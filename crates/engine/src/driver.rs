@@ -1,5 +1,4 @@
-//! The task that owns the core. It passes events and the time to the core and carries out the resulting
-//! effects.
+//! The task that owns the core. It passes events and the time to the core and applies the resulting effects.
 
 use std::{
     mem::discriminant,
@@ -46,11 +45,11 @@ pub(crate) enum Request {
 pub(crate) struct DateRequest {
     pub(crate) size: TreeSize,
     pub(crate) root: Digest,
-    /// In seconds since the Unix epoch.
+    /// The current time, in seconds since the Unix epoch.
     pub(crate) now: u64,
-    /// Told the date, or that the log has another tree.
+    /// Receives the date, or `None` if the log has a different tree.
     pub(crate) date: oneshot::Sender<Option<u64>>,
-    /// Told when the date may be used.
+    /// Notified when the date may be used.
     pub(crate) durable: oneshot::Sender<()>,
 }
 

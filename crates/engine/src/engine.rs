@@ -1,4 +1,4 @@
-//! The start and the end of a member's threads and tasks.
+//! Startup and shutdown of a member's threads and tasks.
 
 use std::{
     collections::BTreeMap,

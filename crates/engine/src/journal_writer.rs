@@ -45,7 +45,7 @@ pub enum Released<A = oneshot::Sender<()>> {
     Flush(FlushPlan),
 }
 
-/// Size in bytes from which on the journal is shortened.
+/// Size in bytes above which the journal is shortened.
 const ROTATE_BYTES: u64 = 16 << 20;
 
 /// Maximum number of bytes appended before a sync, well below the journal's limit.
@@ -57,7 +57,7 @@ const MAX_DELAY: Duration = Duration::from_millis(20);
 
 /// Callbacks by which the journal thread reports to the rest of the node.
 pub(crate) struct JournalHooks {
-    /// Carries out a released effect.
+    /// Applies a released effect.
     pub(crate) release: Box<dyn Fn(Sealed) + Send>,
     /// Writes a flush of the log whose journal is durable.
     pub(crate) flush: Box<dyn Fn(FlushPlan) + Send>,

@@ -91,7 +91,7 @@ pub struct Status {
 }
 
 impl Status {
-    /// Says in words which members have another genesis than this node, if any has.
+    /// Describes the members whose genesis differs from this node's, if there are any.
     #[must_use]
     pub fn other_networks(&self) -> Option<String> {
         let mut others = BTreeMap::<&str, Vec<&str>>::new();
@@ -191,7 +191,7 @@ pub struct MemberStatus {
     /// Reason for which the two nodes can't communicate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub incompatible: Option<String>,
-    /// The id of the network that it is of, if that is not this node's.
+    /// Id of the member's network, if it differs from this node's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub other_network: Option<String>,
     /// The newest version of the registry's rules that its program knows; null if it did not say.
@@ -200,7 +200,7 @@ pub struct MemberStatus {
 }
 
 impl MemberStatus {
-    /// A member as far as its links tell. What consensus knows of it is to be filled in.
+    /// Creates a member's status from its link. The caller fills in the fields about consensus.
     fn of_peer(name: String, greeting: Option<Greeting>) -> Self {
         let mut member = Self {
             name,
@@ -228,7 +228,7 @@ impl MemberStatus {
         member
     }
 
-    /// This node itself.
+    /// Creates the status of this node.
     fn own(name: String) -> Self {
         let greeting = Greeting {
             program: Some(version().into()),

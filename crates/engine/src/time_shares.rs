@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, time::Duration};
 use jurat_member::{Event, Frame};
 use jurat_pbft::{Message, ReplicaId};
 
-/// A member may take the driver's time divided by this number.
+/// Each member may use `1 / SHARES` of the driver's time.
 const SHARES: u32 = 4;
 /// Time for which a member may use its share in advance.
 const ADVANCE: Duration = Duration::from_secs(2);

@@ -1,4 +1,4 @@
-//! The name of the program that runs, which tells two builds of one version apart.
+//! The version of the running program, with the commit that distinguishes builds of one version.
 
 use std::sync::OnceLock;
 
@@ -10,7 +10,7 @@ pub fn version() -> &'static str {
     BUILD.get().map_or(env!("CARGO_PKG_VERSION"), String::as_str)
 }
 
-/// Says which commit the program was built from. Call it once, before anything asks for the version.
+/// Sets the commit that the program was built from. Call it once, before anything asks for the version.
 pub fn name_build(commit: &str) {
     BUILD.get_or_init(|| format!("{}+{commit}", env!("CARGO_PKG_VERSION")));
 }

@@ -260,7 +260,7 @@ impl GateExchange {
         self.say(id, content, now, entropy).map(drop)
     }
 
-    /// Posts a text or a file. Returns the id by which all members know the post. Members that run a former
+    /// Posts a text or a file. Returns the id by which all members know the post. Members that run an earlier
     /// version see the content of a file, without its name and without the post that it answers.
     pub fn post_message(
         &mut self,

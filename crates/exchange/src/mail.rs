@@ -57,8 +57,8 @@ pub const PREKEY_LIFE: u32 = 24 * 3600;
 pub const INBOX_LIFE: u32 = 7 * 24 * 3600;
 /// Maximum time by which the beginning of a prekey may be in the future, in seconds: clocks differ.
 const EARLY: u32 = 120;
-/// Time by which the clocks of a sender and a recipient that was away may differ, in seconds. A letter expires so much
-/// earlier than the secret that opens it.
+/// Time by which the clocks of a sender and a recipient that was away may differ, in seconds. A letter expires
+/// this much earlier than the secret that opens it.
 const CLOCKS: u32 = 2 * 3600;
 
 /// An error sending a message.

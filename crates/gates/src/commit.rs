@@ -128,7 +128,7 @@ impl Gate {
                 .commit_builder()
                 .propose_adds(adds)
                 .propose_removals(removals)
-                // The committer always gets new keys: nothing else heals a theft.
+                // The committer always gets new keys: nothing else makes stolen keys useless.
                 .force_self_update(true)
                 .load_psks(provider.storage())
                 .ok()?

@@ -89,7 +89,7 @@ pub enum GateError {
     /// The gate can't go on.
     #[error("the gate stopped: {0}")]
     Stopped(Stopped),
-    /// openmls refused, which with checked input it does not.
+    /// openmls returned an error, which should not happen with validated input.
     #[error("the group's state does not allow this")]
     Mls,
 }

@@ -31,7 +31,7 @@ pub enum PackagesError {
     /// The key does not belong to the owner of the packages.
     #[error("the key is not this node's")]
     Signer,
-    /// openmls refused, which it should not do.
+    /// openmls returned an unexpected error.
     #[error("a key package could not be made")]
     Mls,
 }

@@ -105,7 +105,7 @@ impl BootstrapManifest {
         Self::open_if(bytes, signers, |of| of == network, now)
     }
 
-    /// The same for whoever knows a part of the network's id.
+    /// Like [`open`](Self::open), for callers that know only a part of the network's id.
     pub fn open_if<'k>(
         bytes: &[u8],
         signers: impl IntoIterator<Item = &'k Vkey>,

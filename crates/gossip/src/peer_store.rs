@@ -86,7 +86,7 @@ impl PeerStore {
         now: UnixMillis,
     ) -> Result<Added, PeersFull> {
         if let Some(known) = self.peers.get(&key) {
-            // A stranger can't talk down what the operator named.
+            // A stranger can't downgrade a peer that the operator named.
             if source != Source::Runtime && (known.source, known.role) != (source, role) {
                 let known = Peer { source, role, updated: now, ..known.clone() };
                 self.put(key, known);

@@ -1,4 +1,4 @@
-//! Two ends whose handshake failed tell each other of which networks they are.
+//! Exchange of network ids between two ends whose handshake failed.
 //!
 //! Members of a council whose genesis files differ by a byte know each other's keys, and would otherwise never learn
 //! why they can't talk. Strangers learn nothing: the end that accepted the connection is now the initiator, and an
@@ -13,7 +13,7 @@ use crate::{ChannelError, HandshakeError, Identity, Role, handshake::shake_hands
 const LABEL: &str = "jurat/v1/elsewhere";
 const NO_NETWORK: NetworkId = NetworkId(Digest::from_bytes([0; 32]));
 
-/// Learns the key and the network at the other end, and tells this end's.
+/// Returns the other end's key and network, and sends those of this end.
 ///
 /// Call it at both ends once [`shake_hands`](crate::shake_hands) failed with [`HandshakeError::Elsewhere`], with the
 /// same stream and role. Neither end tells its network to a key that `admits` refuses. Put a deadline around it.
@@ -58,7 +58,7 @@ mod tests {
         SigningKey::from_seed(&[seed; 32])
     }
 
-    /// What the end that dialled and the one that accepted learn, if each admits the key of this seed.
+    /// Returns the results of the dialling and the accepting end, each of which admits the key of the given seed.
     async fn exchange(admitted: [u8; 2]) -> [Result<(VerifyingKey, NetworkId), HandshakeError>; 2] {
         let network = |seed: u8| NetworkId(Digest::from_bytes([seed; 32]));
         let end = async |mut stream: DuplexStream, role, seed: u8, admitted: u8| {

@@ -23,7 +23,7 @@ const PATTERN: &str = "Noise_XX_25519_ChaChaPoly_SHA256";
 const VOUCHER: usize = 32 + 64;
 /// Lengths of the three messages, which are constant.
 const MESSAGES: [usize; 3] = [32, 32 + 48 + VOUCHER + 16, 48 + VOUCHER + 16];
-/// In place of the third message, if the second can't be read.
+/// Sent instead of the third message if the second can't be read.
 const ELSEWHERE: [u8; 2] = [0; 2];
 
 /// An error in the handshake.
@@ -104,8 +104,8 @@ pub async fn shake_hands<S: AsyncRead + AsyncWrite + Unpin>(
     shake_hands_with(stream, role, identity, &|_| true).await
 }
 
-/// Like [`shake_hands`], and tells only keys that are admitted whose key is at this end. A responder has to say that
-/// first, whoever it is that asks.
+/// Like [`shake_hands`], but reveals this end's key only to admitted keys. A responder still has to reveal its
+/// key first, to any initiator.
 pub(crate) async fn shake_hands_with<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
     role: Role,

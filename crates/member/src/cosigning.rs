@@ -49,7 +49,7 @@ struct Pending {
     text: NoteText,
     /// The members of the epoch in which the log grew to this size. Only their signatures count.
     electorate: Arc<Electorate>,
-    /// Signatures that hold.
+    /// Verified signatures.
     signatures: BTreeMap<ReplicaId, MemberSignatures>,
     /// Signatures to check once they suffice for a quorum.
     unchecked: BTreeMap<ReplicaId, MemberSignatures>,
@@ -92,10 +92,10 @@ pub(super) struct Cosigning {
     /// Signatures for sizes that this member has not reached yet.
     early: BTreeMap<ReplicaId, BTreeMap<u64, MemberSignatures>>,
     certified: TreeSize,
-    /// Members that once sent a signature that does not hold. Theirs are checked singly, since one of them fails a
-    /// whole joint check.
+    /// Members that have sent an invalid signature. Their signatures are verified one by one, since a single
+    /// invalid one fails a whole batch.
     distrusted: BTreeSet<ReplicaId>,
-    /// Members' signatures that did not hold, since the last [`take_refused`](Self::take_refused).
+    /// Invalid signatures of members since the last [`take_refused`](Self::take_refused).
     refused: u64,
 }
 
@@ -249,7 +249,7 @@ impl Cosigning {
         }
     }
 
-    /// Counts what [`sign`](Self::sign) made, which needs no check.
+    /// Counts the signatures made by [`sign`](Self::sign), which need no verification.
     pub(super) fn count_own(&mut self, me: ReplicaId, signatures: MemberSignatures) {
         let pending = TreeSize::new(signatures.size).ok().and_then(|size| self.pending.get_mut(&size));
         if let Some(pending) = pending {
@@ -257,7 +257,7 @@ impl Cosigning {
         }
     }
 
-    /// Takes another member's signatures on a pending checkpoint. They are checked together with the others'.
+    /// Adds another member's signatures on a pending checkpoint. They are checked together with the others'.
     pub(super) fn take(&mut self, member: ReplicaId, signatures: MemberSignatures) {
         let pending = TreeSize::new(signatures.size).ok().and_then(|size| self.pending.get_mut(&size));
         if let Some(pending) = pending {
@@ -429,14 +429,14 @@ mod tests {
                 let (_, signatures) = Cosigning::new(&seeds[usize::from(i)]).sign(&checkpoint, 1).unwrap();
                 signatures
             };
-            // One signs another time than it says, and one with another member's key.
+            // One member signs a different time from the one it states, and one signs with another member's key.
             let forged = [MemberSignatures { time: 2, ..signed(1) }, signed(3)];
             for (i, signatures) in (1..).zip(forged).chain((3..6).map(|i| (i, signed(i)))) {
                 cosigning.take(ReplicaId(i), signatures);
             }
             let size = checkpoint.size();
             assert!(matches!(cosigning.progress(size, |_| true, 0, 10), Progress::Grace(10)));
-            // Only four of the five that are needed hold.
+            // Only four of the five required signatures are valid.
             assert!(matches!(cosigning.progress(size, |_| true, 10, 10), Progress::Open));
             assert_eq!(cosigning.take_refused(), refused);
             assert!(!cosigning.needs(ReplicaId(1), size) && cosigning.needs(ReplicaId(6), size));

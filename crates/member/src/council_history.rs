@@ -298,7 +298,8 @@ impl CouncilHistory {
         self.policy_with(epoch, |_| None)
     }
 
-    /// The same with the founders' URLs, which no history has. Verifying needs none.
+    /// Like [`policy_of`](Self::policy_of), with the founders' URLs. The history lacks them, and verification
+    /// doesn't need them.
     pub fn policy_with(
         &self,
         epoch: Epoch,

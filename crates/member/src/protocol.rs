@@ -192,8 +192,8 @@ pub enum Incompatible {
 pub struct Hello {
     /// Versions of the sender.
     pub versions: Versions,
-    /// The newest version of the registry's rules that it knows, if it says so. A network must not adopt others while
-    /// it is a member.
+    /// The newest version of the registry's rules that the sender knows, if it states one. A network must not
+    /// adopt newer ones while the sender is a member.
     pub registry_rules: Option<u8>,
     program: String,
 }

@@ -82,7 +82,8 @@ fn waiting_requests_do_not_slow_down_fetching() {
     }
     let expected = [(0, 1, 16), (1, 17, 32), (3, 33, 48)];
     assert_eq!(asked, expected.map(|(member, from, through)| (Recipient::One(id(member)), from, through)));
-    // Bodies of later decisions do: only the next range may then be requested, and that is under way.
+    // Bodies of later decisions count towards the limit: only the next range may then be requested, and that is
+    // under way.
     for sequence in 17..=32 {
         let batch = batch(sequence, sequence);
         let proof = commit_proof(&home, &[0, 1, 3], 0, sequence, &batch);

@@ -1,4 +1,4 @@
-//! The addresses of the other members, as the node's files have them.
+//! The addresses of the other members, read from the node's files.
 
 use jurat_member::{AddressBook, CouncilHistory};
 use jurat_store::{AddressFile, StdFs};

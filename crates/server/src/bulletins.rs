@@ -86,7 +86,7 @@ pub(crate) struct Bulletins {
 /// An error submitting a posting or a message.
 #[derive(Debug)]
 pub(crate) enum NotTaken<R> {
-    /// It was refused.
+    /// The submission was refused.
     Refused(R),
     /// Too many jobs are waiting.
     Busy,

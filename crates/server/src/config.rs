@@ -281,7 +281,8 @@ impl Config {
     }
 }
 
-/// Whether a process can't listen on both addresses. With port 0 the system chooses another one each time.
+/// Returns true if a process can't listen on both addresses. Port 0 never conflicts, since the system chooses a
+/// free one.
 #[must_use]
 pub fn share_port(one: SocketAddr, other: SocketAddr) -> bool {
     let share_ip = one.ip() == other.ip() || one.ip().is_unspecified() || other.ip().is_unspecified();

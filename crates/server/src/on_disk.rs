@@ -74,8 +74,8 @@ pub(crate) fn recover(
     Ok((core, journal))
 }
 
-/// Checks a node's files without starting it. It reads everything that [`run`] would read, and creates
-/// nothing. Before the first start there is no data to check.
+/// Checks a node's files without starting it. It reads everything that [`run`](crate::run) would read, and
+/// creates nothing. Before the first start there is no data to check.
 pub fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, RunError> {
     // Opening the data rewrites some of the files that show a loss.
     for loss in losses(config) {

@@ -100,7 +100,7 @@ pub(crate) enum WitnessError {
         /// Number of the log's known keys.
         known: usize,
     },
-    /// The checkpoint commits to another subject map than that of the followed log's entries.
+    /// The checkpoint commits to a subject map that differs from that of the followed log's entries.
     #[error(
         "the checkpoint of {size} entries commits to a subject map that does not follow from them: somebody lies \
          about which files were attested"

@@ -1,4 +1,4 @@
-//! Actions that the network carries out once their proposal is approved.
+//! Actions that the network executes once their proposal is approved.
 //!
 //! | action type | payload |
 //! |---|---|

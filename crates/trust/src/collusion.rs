@@ -152,7 +152,7 @@ pub struct Figures {
     /// other side did the same: five in one direction and two in the other count as four.
     pub mutual_proposals: u64,
     /// Number of proposals of both federations. The second rules leave out proposals for actions that the
-    /// network carries out, and those that were withdrawn, rejected or expired.
+    /// network executes, and those that were withdrawn, rejected or expired.
     pub all_proposals: u64,
     /// Number of approvals given to the other's proposals.
     pub approvals_given: u64,

@@ -191,7 +191,7 @@ impl Registry {
         }
     }
 
-    /// Carries out an action that [`check_action`](Self::check_action) accepted.
+    /// Executes an action that [`check_action`](Self::check_action) accepted.
     pub(crate) fn carry_out_action(&mut self, action: &Action, proposal: ProposalId) {
         match action {
             Action::CouncilAdd(member) => {

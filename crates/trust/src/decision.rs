@@ -168,7 +168,7 @@ impl Registry {
         self.complete(index, events);
     }
 
-    /// Approves a proposal if all its requirements are met, and carries out its action.
+    /// Approves a proposal if all its requirements are met, and executes its action.
     pub(crate) fn complete(&mut self, index: Index<Proposal>, events: &mut Vec<Event>) {
         if !self.proposals.at(index).is_complete() {
             return;

@@ -89,7 +89,7 @@ impl Federation {
         self.seats.last().is_some_and(|seat| seat.removed_by.is_none())
     }
 
-    /// Whether it was there from the beginning, and so never registered.
+    /// True for founders, which never registered.
     pub(crate) fn is_founder(&self) -> bool {
         self.seats.first().is_some_and(|seat| seat.added_by.is_none())
     }

@@ -376,7 +376,7 @@ impl Draft {
         self.witness.unwrap_or_default()
     }
 
-    /// Returns the action that the network carries out on approval, or `None` if the type is only recorded.
+    /// Returns the action that the network executes on approval, or `None` if the type is only recorded.
     pub fn obeyed(&self) -> Result<Option<Action>, ActionError> {
         if self.witness.is_none() && Action::is_later(&self.action) {
             return Ok(None);

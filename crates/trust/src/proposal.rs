@@ -158,7 +158,7 @@ impl Proposal {
         }
     }
 
-    /// Returns the action that the network carries out on approval.
+    /// Returns the action that the network executes on approval.
     pub(crate) fn obeyed(&self) -> Option<Action> {
         // The payload was checked against the type when the proposal was created.
         self.draft()?.obeyed().ok().flatten()

@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 
 use crate::{ActionType, ProposalStatus, Registry, proposal::Proposal};
 
-/// Type of proposals that set the price of a bulletin while nothing is crowded. The payload is an effort
-/// (u32) in the network's unit.
+/// Type of proposals that set the price of a bulletin without congestion. The payload is an effort (u32) in the
+/// network's unit.
 pub const BULLETIN_PRICE: &str = "bulletins.price";
 
 impl Registry {

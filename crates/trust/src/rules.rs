@@ -20,7 +20,7 @@ pub enum RegistryRules {
     /// - Trust in a suspended, quarantined or dissolved federation can be lowered.
     /// - The collusion check counts only proposals that affect nobody but the pair. It flags federations that
     ///   reciprocate each other's proposals and do little else. It ignores proposals that were withdrawn,
-    ///   rejected or expired, and those for actions that the network carries out.
+    ///   rejected or expired, and those for actions that the network executes.
     /// - A dissolved federation does not count for the council's quorum.
     /// - The subject of an action can't witness its proposal. If nobody else could, no witness is needed.
     /// - An attestation counts only if each of its subjects has a SHA-256 digest, by which it is found.
@@ -28,8 +28,8 @@ pub enum RegistryRules {
     Second = 2,
     /// The third version. It differs from the second as follows:
     ///
-    /// - A key in its grace can be revoked at once, or sooner than its grace ends.
-    /// - Admin keys that the council replaces stop working even if they were in their grace.
+    /// - A key in its grace period can be revoked at once, or sooner than its grace period ends.
+    /// - Admin keys that the council replaces stop working even if they were in their grace period.
     /// - Founders, which never registered, can let the council replace their admin keys later.
     /// - Revoking a key also ends the grace periods of the keys that it replaced.
     /// - A key that replaced another one can't be rotated for a day.

@@ -36,7 +36,7 @@ pub enum SnapshotError {
     /// A record refers to one that does not exist, or duplicates another.
     #[error("the snapshot contradicts itself in its {0}")]
     Inconsistent(&'static str),
-    /// The snapshot has another state than the expected one.
+    /// The snapshot's state differs from the expected one.
     #[error("the snapshot has digest {actual}, not {expected}; take one from another member")]
     Digest {
         /// The certified digest.

@@ -44,7 +44,7 @@ pub enum DecodeError {
         /// Maximum number of items.
         max: usize,
     },
-    /// A list is empty that needs at least one item.
+    /// A list that needs at least one item is empty.
     #[error("no {0} where at least one is needed")]
     None(&'static str),
     /// A list is not strictly ascending, so it has duplicates or more than one possible encoding.

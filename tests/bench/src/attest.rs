@@ -1,8 +1,7 @@
-//! Attestations a second, and how long until the receipt.
+//! Throughput of attestations, and the latency of their receipts.
 //!
-//! Four node processes and one client process share this machine. The limit beside it: how many
-//! signature checks all cores do in a second, divided by four, because every member checks every
-//! entry.
+//! Four node processes and one client process share this machine. The limit for comparison is the rate of
+//! signature checks on all cores, divided by four, because every member checks every entry.
 
 use std::{
     sync::{
@@ -18,9 +17,9 @@ use jurat_log::{Attestation, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
 use crate::{council::Council, http::Connection, limits, report::Report};
 
 pub const PATH: &str = "/api/v1/attestations?wait=receipt";
-/// How long each load lasts.
+/// Duration of each load.
 const SPAN: Duration = Duration::from_secs(10);
-/// The same for a quick answer.
+/// Duration of each load in a quick run.
 const QUICK_SPAN: Duration = Duration::from_secs(3);
 pub const LINES: usize = 100;
 
@@ -133,11 +132,11 @@ fn envelope(keys: &[(KeyName, SigningKey, Vkey)], number: u64) -> String {
     attestation.to_envelope()
 }
 
-/// What a load came to.
+/// The result of a load.
 pub struct Outcome {
     /// Receipts a second.
     pub rate: f64,
-    /// Receipts.
+    /// Number of receipts.
     done: f64,
     /// Milliseconds until each answer, sorted.
     times: Vec<f64>,
@@ -169,7 +168,7 @@ async fn one_after_the_other(address: &str, envelopes: &[String]) -> Result<Outc
     Ok(Outcome::of(times, envelopes.len(), start.elapsed()))
 }
 
-/// As fast as `connections` that always wait for their answer can, for a while.
+/// Submits for a while at full speed. Each of the `connections` waits for its answer before it sends more.
 pub async fn saturate(
     addresses: &[String],
     connections: usize,

@@ -1,4 +1,4 @@
-//! Hashcash beside the Python package, sealing beside the crates under it, and what refusals cost.
+//! Compares hashcash with the Python package and sealing with its underlying crates, and measures refusals.
 //!
 //! Times are the best of several rounds, taken in turns with the peer's, so that both see the same
 //! machine.
@@ -50,7 +50,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     threads(report)
 }
 
-/// Seconds that `work` takes, the best of a few rounds, for one of `count`.
+/// Returns the seconds that `work` takes for each of `count` items, in the best of a few rounds.
 fn best(count: u32, mut work: impl FnMut(u32)) -> f64 {
     (0..ROUNDS).map(|_| once(count, &mut work)).fold(f64::INFINITY, f64::min)
 }
@@ -125,7 +125,7 @@ fn python_seconds(dir: &Path, call: &str, count: u32) -> Result<f64, String> {
     String::from_utf8_lossy(&output.stdout).trim().parse().map_err(|_| "Python printed no time".into())
 }
 
-/// What a check spares beside an attempt, and beside the signature that a check may cost at most.
+/// Compares the cost of a check with that of an attempt, and with that of a signature, which it must not exceed.
 fn equihash(report: &mut Report) {
     let all = Digest::from_bytes([0xff; 32]);
     let preimages: Vec<_> = (0..20).map(|i| preimage(0, i)).collect();
@@ -151,7 +151,7 @@ fn equihash(report: &mut Report) {
     report.ratio("equihash: checks", 1.0 / check, "/s", "signatures", base);
 }
 
-/// What a bulletin's stamp costs who makes and who checks it, by each function at the default effort.
+/// Measures making and checking a bulletin's stamp, for each function at the default effort.
 fn stamps(report: &mut Report) {
     let topic = Topic::beacon();
     for function in [WorkRules::default().function, WorkFunction::Equihash] {
@@ -160,7 +160,7 @@ fn stamps(report: &mut Report) {
             let bulletin = Bulletin::new(topic.id(), NOW, 0, i.to_be_bytes().to_vec()).expect("a bulletin");
             stamped(&rules, Posting::new(rules.work.bulletins, bulletin))
         };
-        // An average: how many attempts it takes is chance.
+        // This is an average, because the number of attempts is random.
         let start = Instant::now();
         let postings: Vec<Posting> = (0..20).map(posting).collect();
         let made = start.elapsed().as_secs_f64() / 20.0;
@@ -170,13 +170,13 @@ fn stamps(report: &mut Report) {
     }
 }
 
-/// What one message to a node costs its writer by default, and what it costs to fill an inbox: counted from what an
-/// attempt takes, since nobody would wait for it.
+/// Estimates the default cost of one message, and of filling an inbox, from the time of one attempt. Doing the
+/// work would take too long.
 fn inbox(report: &mut Report) {
     for (function, solutions) in [(WorkRules::default().function, 1.0), (WorkFunction::Equihash, 2.0)] {
         let rules = Rules { work: WorkRules { function, ..rules().work }, ..rules() };
         let bulletin = Bulletin::new(Topic::beacon().id(), NOW, 0, vec![7]).expect("a bulletin");
-        // Nobody ever meets that.
+        // No attempt ever meets this target.
         let posting = Posting::new(Effort::new(256), bulletin);
         let mut search = posting.subject(&rules).search(&rules.work).expect("a search");
         let attempt = best(50, |i| assert!(search.try_attempts(i.into()..u64::from(i) + 1).is_none()));
@@ -265,7 +265,7 @@ fn posting(topic: &Topic, time: u32, content: Vec<u8>) -> Posting {
     stamped(&rules(), Posting::new(effort, bulletin))
 }
 
-/// What it costs to refuse, by reason. Contents and bodies are of the largest size: none is hashed.
+/// Measures the cost of each kind of refusal. Contents and bodies have the maximum size, but none is hashed.
 fn refusals(report: &mut Report) {
     let topic = Topic::beacon();
     let large = vec![0; jurat_bulletin::MAX_CONTENT_BYTES];
@@ -315,7 +315,7 @@ fn refusals(report: &mut Report) {
     }
 }
 
-/// What a board takes on one thread, beside the hash that each bulletin costs it.
+/// Measures a board's throughput on one thread, compared with the hash that each bulletin requires.
 fn accepting(report: &mut Report) {
     let topic = Topic::beacon();
     let postings: Vec<_> =
@@ -340,11 +340,11 @@ fn accepting(report: &mut Report) {
     );
 }
 
-/// How many of a member's messages a node takes at once, to share one sync of the disk.
+/// Number of a member's messages that share one sync of the disk.
 const AT_ONCE: usize = 64;
 
-/// What the thread of a node that keeps its bulletins takes from another member: each checked and kept, each
-/// pass durable before the next. Beside what bounds it: the stamp's hash, and the disk.
+/// Measures the rate at which a node checks and stores another member's bulletins. Each pass is durable before
+/// the next. The limits for comparison are the stamp's hash and the disk.
 fn from_peer(report: &mut Report) -> Result<(), String> {
     let text = |error: &dyn std::fmt::Display| error.to_string();
     let passes = 50;
@@ -384,7 +384,7 @@ fn from_peer(report: &mut Report) -> Result<(), String> {
     Ok(())
 }
 
-/// Seconds in which a new exchange takes all of these and has them stored.
+/// Returns the seconds that a new exchange needs to accept and store all of these.
 fn take_passes(postings: &[Vec<u8>], store: &BulletinStore) -> Result<f64, String> {
     let mut now = Now { elapsed: 0, wall: BatchTime(u64::from(NOW.0) * 1000) };
     let [own, other] = [[1; 32], [2; 32]].map(|seed| SigningKey::from_seed(&seed));
@@ -397,7 +397,7 @@ fn take_passes(postings: &[Vec<u8>], store: &BulletinStore) -> Result<f64, Strin
     for pass in postings.chunks(AT_ONCE) {
         now.elapsed += 50;
         for posting in pass {
-            // A body says what it is: 1 is a posting.
+            // The first byte of a body is its kind: 1 is a posting.
             let body = [&[1], posting.as_slice()].concat();
             let body = SpreadMessage::Body { body: body.into(), hops: 0, pulled: false };
             exchange.receive(ReplicaId(1), BulletinMessage::Spread(body), posting.len(), now);
@@ -422,7 +422,7 @@ fn take_passes(postings: &[Vec<u8>], store: &BulletinStore) -> Result<f64, Strin
     }
 }
 
-/// The real command, with a difficulty that nobody meets.
+/// Runs the real command with an unreachable difficulty.
 fn threads(report: &mut Report) -> Result<(), String> {
     let binary = council::binary()?;
     let seconds = |threads: usize, attempts: u32| -> Result<f64, String> {

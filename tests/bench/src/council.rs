@@ -141,8 +141,7 @@ impl Council {
         serde_json::from_str(&body).map_err(|error| error.to_string())
     }
 
-    /// Stops a node, starts it again, and says how many seconds it took until it told its status, which
-    /// it can only after it has read its data.
+    /// Restarts a node, and returns the seconds until it reports its status. It does so only after reading its data.
     pub fn restart(&mut self, member: usize) -> Result<f64, String> {
         drop(self.nodes[member].stdin.take());
         self.nodes[member].wait().map_err(|error| error.to_string())?;

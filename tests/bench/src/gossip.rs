@@ -1,4 +1,4 @@
-//! Peers: what spreading, reconciling and following cost.
+//! The cost of spreading, reconciliation and copying a log.
 
 mod following;
 mod reconciling;

@@ -1,4 +1,4 @@
-//! As little HTTP as a load generator needs, so that it is the nodes that are measured.
+//! A minimal HTTP client, so that the nodes are measured and not the load generator.
 
 use std::{
     io::{Read, Write},
@@ -12,7 +12,7 @@ use tokio::{
     net::UnixStream,
 };
 
-/// One GET on a connection of its own: status and body.
+/// Sends a GET request on a new connection. Returns the status and body.
 pub fn get(address: &str, path: &str) -> Result<(u16, String), String> {
     let fail = |error: std::io::Error| error.to_string();
     let mut stream = TcpStream::connect(address).map_err(fail)?;
@@ -33,7 +33,7 @@ pub struct Connection<S = tokio::net::TcpStream> {
 }
 
 impl Connection<UnixStream> {
-    /// To the socket of a node's owner.
+    /// Connects to the owner's socket of a node.
     pub async fn to_owner(socket: &Path) -> Result<Self, String> {
         let stream = UnixStream::connect(socket).await.map_err(|error| error.to_string())?;
         Ok(Self { stream: BufReader::new(stream), address: "node".into() })
@@ -49,13 +49,13 @@ impl Connection {
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
-    /// One GET: status and body.
+    /// Sends a GET request. Returns the status and body.
     pub async fn get(&mut self, path: &str) -> Result<(u16, Vec<u8>), String> {
         let request = format!("GET {path} HTTP/1.1\r\nHost: {}\r\n\r\n", self.address);
         self.ask(request.as_bytes()).await
     }
 
-    /// One POST: status and body.
+    /// Sends a POST request. Returns the status and body.
     pub async fn post(
         &mut self,
         path: &str,

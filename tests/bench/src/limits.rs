@@ -1,4 +1,4 @@
-//! Physical limits of this machine: what no program here can beat by much.
+//! Physical limits of this machine, which no program can beat by much.
 
 use std::{
     fs::File,
@@ -12,7 +12,7 @@ use std::{
 
 use jurat_crypto::SigningKey;
 
-/// How long a limit is measured.
+/// Duration of each measurement.
 const SPAN: Duration = Duration::from_secs(2);
 
 pub fn cores() -> usize {
@@ -77,7 +77,7 @@ pub fn message_delay() -> std::io::Result<f64> {
     }
     let taken = start.elapsed().as_secs_f64();
     drop(near);
-    // It has nothing to say but that the connection ended.
+    // The thread's only result is that the connection ended.
     let _ = echo.join();
     Ok(taken / f64::from(2 * ROUND_TRIPS))
 }

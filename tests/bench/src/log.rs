@@ -1,5 +1,5 @@
-//! The log's tree, beside other crates and a raw loop of the hash: appends, proofs, checks, and what
-//! they cost as the log grows.
+//! Compares the log's tree with other crates and a plain hashing loop: appends, proofs, verification, and their
+//! cost as the log grows.
 
 mod durable;
 mod growth;
@@ -16,24 +16,24 @@ use sha2::{Digest, Sha256};
 
 use crate::report::Report;
 
-/// Leaves of the trees that proofs are made in.
+/// Number of leaves in the trees used for proofs.
 const LEAVES: u64 = 1 << 20;
-/// Appends a round; each round begins with an empty tree.
+/// Appends per round; each round begins with an empty tree.
 const APPENDS: u64 = 1 << 15;
 const BATCH: u64 = 1024;
-/// Proofs a round.
+/// Proofs per round.
 const PROOFS: u64 = 1000;
-/// Rounds in which all contenders take turns; the best round of each counts, for noise only slows.
+/// Rounds in which all contenders take turns; the best round of each counts, since noise only adds time.
 const ROUNDS: u32 = 15;
 
-/// An entry whose leaf SHA-256 hashes in one compression.
+/// Returns an entry whose leaf hash takes one compression of SHA-256.
 fn entry(i: u64) -> [u8; 48] {
     let mut entry = [0; 48];
     entry[..8].copy_from_slice(&i.to_be_bytes());
     entry
 }
 
-/// A place that jumps about below `end`.
+/// Returns a scattered index below `end`.
 fn place(i: u64, end: u64) -> u64 {
     (i.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 20) % end
 }
@@ -47,7 +47,7 @@ fn index(leaf: u64) -> LeafIndex {
 }
 
 pub fn run(report: &mut Report) -> Result<(), String> {
-    // First, while what the process has in memory is little else.
+    // This comes first, while the process has little else in memory.
     if !report.is_quick() {
         growth::run(report);
     }
@@ -59,7 +59,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
 
 type Contender<'c> = (&'c str, Box<dyn FnMut() + 'c>);
 
-/// Lets all do the same `count` things in turns, and notes each one's speed beside the first's.
+/// Runs `count` operations of each contender in turns, and records each speed relative to the first.
 fn race(report: &mut Report, what: &str, count: u64, mut contenders: Vec<Contender<'_>>) {
     let mut best = vec![f64::MAX; contenders.len()];
     for _ in 0..ROUNDS {

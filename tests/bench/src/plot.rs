@@ -2,11 +2,11 @@
 
 use std::fmt::Write;
 
-/// What is drawn as one line.
+/// The data of one line.
 pub struct Line {
     pub name: &'static str,
     pub unit: &'static str,
-    /// From left to right, all above 0.
+    /// The points, from left to right. All values are above 0.
     pub points: Vec<(f64, f64)>,
 }
 

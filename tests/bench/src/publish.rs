@@ -25,10 +25,10 @@ use crate::{
     report::Report,
 };
 
-/// How long entries come in while they are published.
+/// Duration of the load while the log is published.
 const SPAN: Duration = Duration::from_secs(10);
 const READS: u64 = 1_000_000;
-/// The same for a quick answer.
+/// Duration of the load in a quick run.
 const QUICK_READS: u64 = 50_000;
 const READERS: u64 = 64;
 const LONGEST_WAIT: Duration = Duration::from_secs(120);
@@ -74,7 +74,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     Ok(())
 }
 
-/// Has a member publish its log to a directory each second.
+/// Configures a member to publish its log to a directory every second.
 fn publish_to(council: &mut Council, member: usize, place: &Path) -> Result<(), String> {
     let table = format!("\n[publish]\nto = {:?}\ninterval = 1\n", place.display().to_string());
     let path = council.members[member].dir().join("node.toml");

@@ -11,9 +11,9 @@ use serde_json::Value;
 /// How thoroughly to measure, and what to do with the figures.
 #[derive(Clone, Copy, Default)]
 pub struct Options {
-    /// Measure for seconds instead of minutes, and leave out what takes long.
+    /// Measure for seconds instead of minutes, and skip the slow parts.
     pub quick: bool,
-    /// Put the figures in the place of the committed ones.
+    /// Replace the committed figures.
     pub commit: bool,
 }
 
@@ -24,7 +24,7 @@ pub struct Report {
     revision: String,
     machine: String,
     figures: Vec<Figure>,
-    /// Files to write beside the figures: the end of their names, and what is in them.
+    /// Files to write beside the figures: the suffix of each name, and the content.
     #[serde(skip)]
     attached: Vec<(&'static str, String)>,
     #[serde(skip)]
@@ -39,7 +39,7 @@ struct Figure {
     what: String,
     value: f64,
     unit: &'static str,
-    /// Against which figure of this run, and how many times it.
+    /// The figure of this run to compare with, and the ratio to it.
     ratio: Option<(String, f64)>,
 }
 
@@ -57,7 +57,7 @@ impl Report {
         }
     }
 
-    /// Whether an answer within a minute or two is wanted.
+    /// Returns true if the run should end within a minute or two.
     pub const fn is_quick(&self) -> bool {
         self.options.quick
     }
@@ -84,7 +84,7 @@ impl Report {
         self.figures.push(figure);
     }
 
-    /// How many times the committed figure a new one is.
+    /// The ratio of a new figure to the committed one.
     fn change(&self, figure: &Figure) -> Option<f64> {
         let committed = self.committed.as_ref()?;
         let same = committed["figures"].as_array()?.iter().find(|known| known["what"] == figure.what)?;
@@ -100,7 +100,7 @@ impl Report {
         self.attached.push((name, content));
     }
 
-    /// Writes the JSON and what is attached beside the build, and says where.
+    /// Writes the JSON and the attachments beside the build, and prints their location.
     pub fn finish(&self) {
         println!("\n{}, revision {}", self.machine, self.revision);
         let mut json = serde_json::to_string_pretty(self).unwrap_or_default();
@@ -119,7 +119,7 @@ impl Report {
     }
 }
 
-/// Where the figures are that later ones are compared with.
+/// The location of the committed figures, with which later ones are compared.
 fn committed_dir() -> PathBuf {
     concat!(env!("CARGO_MANIFEST_DIR"), "/figures").into()
 }

@@ -19,6 +19,8 @@ use crate::{
 const SIZES: [usize; 4] = [10_000, 100_000, 300_000, 1_000_000];
 /// Number of attestations that are signed ahead of their submission.
 const CHUNK: usize = 100_000;
+/// Number of times that the long log is compared with a new one.
+const TURNS: u8 = 4;
 const CONNECTIONS: usize = 16;
 /// Time after which a newcomer counts as stuck.
 const PATIENCE: Duration = Duration::from_mins(5);
@@ -68,13 +70,30 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         [("µs an entry", &[cpu, copying][..]), ("bytes an entry", &[disk]), ("MiB", &[memory, restarted])];
     report.attach("growth.svg", plot("entries in the log", &panels));
 
-    let load = envelopes.make(logged / 2);
+    // The speed of a shared machine drifts within minutes, so the long log and new ones take turns.
+    let (mut long, mut new) = (0.0, 0.0);
+    for _ in 0..TURNS {
+        let chunk = envelopes.make(CHUNK / 2);
+        new += cost(&runtime, &Council::start()?, chunk.clone())? / f64::from(TURNS);
+        long += cost(&runtime, &council, chunk)? / f64::from(TURNS);
+    }
+    report.ratio(format!("beyond {logged}: processor time of a node"), long, "µs an entry", "a new log", new);
+
+    let load = envelopes.make(logged / 5);
     council.replace_last("under-load")?;
     let start = Instant::now();
     let load = runtime.block_on(saturate_all(&council.addresses()[..3], CONNECTIONS, LINES, load))?;
     let copied = council.metric(3, "jurat_log_size").ok_or("no metrics")? / start.elapsed().as_secs_f64();
     report.ratio("a newcomer under full load: entries copied", copied, "/s", "the log's growth", load.rate);
     catch_up(&council).map(drop)
+}
+
+/// Logs and stores attestations, and returns the processor time of a node for each, in µs.
+fn cost(runtime: &Runtime, council: &Council, envelopes: Vec<String>) -> Result<f64, String> {
+    let (count, before) = (envelopes.len() as f64, council.cpu_seconds());
+    runtime.block_on(saturate_all(&council.addresses(), CONNECTIONS, LINES, envelopes))?;
+    wait_for_flushes(council)?;
+    Ok((council.cpu_seconds() - before) * 1e6 / 4.0 / count)
 }
 
 /// Waits until the newcomer has the log of the others, and returns the seconds that this took.

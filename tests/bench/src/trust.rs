@@ -17,7 +17,7 @@ use rand::{SeedableRng, rngs::StdRng};
 use crate::report::Report;
 
 const FEDERATIONS: usize = 1_000;
-/// To measure what one takes.
+/// Number of federations for measuring the memory of one.
 const MANY: usize = 5_000;
 const EDGES: usize = 100_000;
 const PROPOSALS: usize = 1_000_000;
@@ -34,9 +34,9 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     replay(report)
 }
 
-/// Answers about a large state, and what it takes.
+/// Measures queries over a large state, and its memory.
 fn queries(report: &mut Report) -> Result<(), String> {
-    // Each part stays until all is measured: freed memory would be taken by the next.
+    // All parts are kept until the end, or the next part would reuse freed memory.
     let before = resident_bytes();
     let _many = Crowd::found(MANY)?;
     let each = (resident_bytes() - before) / MANY as f64;
@@ -114,12 +114,12 @@ fn queries(report: &mut Report) -> Result<(), String> {
     Ok(())
 }
 
-/// Operations a second, their signatures checked before, on one core.
+/// Measures operations per second on one core, without signature checks.
 fn apply(report: &mut Report) -> Result<(), String> {
     let mut crowd = Crowd::found(FEDERATIONS)?;
     crowd.trust(EDGES / 2)?;
     for (what, settle) in [("a digest every 1000", BATCH), ("a digest after each", 1)] {
-        // The best of three runs: noise only ever slows.
+        // The best of three runs, since noise only adds time.
         let mut best = Duration::MAX;
         for _ in 0..3 {
             let operations = crowd.mixed(MIXED)?;
@@ -198,7 +198,7 @@ struct Keys {
     team: VerifyingKey,
 }
 
-/// Many federations, and what they ask for.
+/// Many federations and their operations.
 struct Crowd {
     registry: Registry,
     names: Vec<FederationId>,
@@ -239,7 +239,7 @@ impl Crowd {
         Operation { federation: self.names[by].clone(), sequence: *sequence, act }
     }
 
-    /// As if its signatures had been made and checked.
+    /// Treats the operation as signed and verified.
     fn checked(&mut self, by: usize, act: Act, signers: &[VerifyingKey]) -> Result<CheckedOperation, String> {
         let mut signed = SignedOperation::new(self.operation(by, act)).map_err(text)?;
         for key in signers {
@@ -305,8 +305,8 @@ impl Crowd {
         self.run(by, act, &self.admin_and_team(by)).map(drop)
     }
 
-    /// Half interactions, the rest proposals with an approval each. Every federation proposes to
-    /// ever another one, as the collusion check wants.
+    /// Half interactions, the rest proposals with an approval each. Every federation proposes to a different
+    /// one each time, to pass the collusion check.
     fn mixed(&mut self, count: usize) -> Result<Vec<CheckedOperation>, String> {
         let mut operations = Vec::with_capacity(count);
         let first = self.sequences[0][SequenceDomain::Proposals as usize] as usize * FEDERATIONS;
@@ -354,12 +354,12 @@ fn pair(i: usize) -> (usize, usize) {
     (source, (source + 1 + i / FEDERATIONS) % FEDERATIONS)
 }
 
-/// Whom the i-th proposal affects besides its proposer.
+/// The federation that the i-th proposal affects besides its proposer.
 fn affected(i: usize) -> usize {
     (i % FEDERATIONS + 1 + i / FEDERATIONS % (FEDERATIONS - 1)) % FEDERATIONS
 }
 
-/// What the process holds in memory, in bytes.
+/// Resident memory of the process, in bytes.
 fn resident_bytes() -> f64 {
     let statm = fs::read_to_string("/proc/self/statm").unwrap_or_default();
     let pages: f64 = statm.split(' ').nth(1).and_then(|pages| pages.parse().ok()).unwrap_or_default();

@@ -1,8 +1,8 @@
 //! Letters between members in weeks of virtual time.
 //!
-//! Only what members exchange beside the log is played, by the shipped `BulletinExchange` on disks that lose what was
-//! not stored: consensus would take minutes for each day. Members are off for hours and days, their clocks are an hour
-//! off, and one may withhold what it keeps for others, mix it up, or say that it was delivered.
+//! Only the shipped `BulletinExchange` runs, on disks that lose unstored data; consensus would take minutes for
+//! each day. Members are down for hours and days, and their clocks are an hour off. One member may withhold the
+//! letters that it keeps for others, reorder them, or claim that they were delivered.
 
 mod node;
 mod rules;
@@ -33,13 +33,13 @@ use super::{
     trace::Trace,
 };
 
-/// How often a node is woken that has nothing to hurry for, in milliseconds.
+/// Interval at which an idle node is woken, in milliseconds.
 const IDLE: u64 = 30 * 60_000;
-/// What is due within so many milliseconds is waited for.
+/// A node is woken on time for work that is due within this many milliseconds.
 const SOON: u64 = 100;
-/// How long after all trouble everything is settled: a letter waits for a week.
+/// Time from the end of all faults until everything is settled. A letter waits for a week.
 const REST: u64 = 8 * DAY;
-/// How late a relay hands over what it mixes up.
+/// Delay of letters at a relay that reorders them.
 const MIXED_UP: u64 = 2 * HOUR;
 
 enum What {
@@ -47,7 +47,7 @@ enum What {
     Over(usize),
     Write(usize),
     Start(usize),
-    /// Two members connect, in these lives.
+    /// Two members connect. The event applies only to the given lives of their nodes.
     Connect([(usize, u32); 2]),
     Arrive {
         from: (usize, u32),
@@ -260,7 +260,7 @@ impl World {
         }
     }
 
-    /// Has a node take something; sends what comes of it, and wakes the node in time.
+    /// Passes an input to a node, sends the resulting messages, and schedules its next wake-up.
     fn step<T>(
         &mut self,
         member: usize,
@@ -290,9 +290,9 @@ impl World {
         done
     }
 
-    /// Sends a message, as its sender's character has it.
+    /// Sends a message in the way that suits its sender's character.
     fn send(&mut self, from: (usize, u32), to: usize, message: &BulletinMessage) {
-        // Bulletins and gates have a chatter of their own, and nothing is said in them here.
+        // Bulletins and gates have their own traffic, which carries no content here.
         if !matches!(
             message,
             BulletinMessage::Mail(_) | BulletinMessage::Filed(_) | BulletinMessage::Prekeys(_)
@@ -319,7 +319,7 @@ impl World {
     }
 
     fn arrive(&mut self, from: (usize, u32), to: (usize, u32), message: BulletinMessage, bytes: usize) {
-        // What a node sent before it ended still arrives.
+        // Messages that a node sent before it ended still arrive.
         if self.nodes[to.0].life != to.1 {
             return;
         }
@@ -357,7 +357,7 @@ impl World {
         }
     }
 
-    /// Somebody reads what is new, one letter after the other.
+    /// Reads a member's new letters, one after the other.
     fn look(&mut self, reader: usize) -> Result<(), Violation> {
         let Some(exchange) = self.nodes[reader].exchange() else { return Ok(()) };
         let mut unread = exchange.mail().letters(|_| Ok(None)).expect("nothing is ordered");
@@ -373,7 +373,7 @@ impl World {
             self.trace.note(self.now, || {
                 format!("member {reader} reads a letter of {from}, {} bytes", content.len())
             });
-            // Without power before it was marked, it is shown again.
+            // If the power fails before the letter is marked, it is shown again.
             if self.step(reader, |exchange, now| exchange.has_read_letter(&letter.id, now)) != Some(true) {
                 return Ok(());
             }

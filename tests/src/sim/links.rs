@@ -8,8 +8,8 @@ use jurat_pbft::Message;
 
 use super::{bytes::Bytes, dice::Dice};
 
-/// Time after which a silent link is dead, in milliseconds (`runtime::link`). Members send their clocks twice a
-/// second.
+/// Time after which a silent link is dead, in milliseconds (as in `jurat-engine`). Members send their clocks
+/// twice a second.
 pub(super) const SILENCE: u64 = 5_000;
 
 /// A pair of processes, the smaller number first.
@@ -51,7 +51,7 @@ pub(super) struct Link {
     pub(super) dice: Dice,
 }
 
-/// The priority of a frame. Votes may overtake entries, as in `runtime::link`; each lane keeps its order.
+/// The priority of a frame. Votes may overtake entries, as in `jurat-engine`; each lane keeps its order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Lane {
     Urgent,

@@ -157,8 +157,10 @@ impl World {
         latency: &RangeInclusive<u64>,
     ) {
         let member = self.processes[from].member;
-        if self.setting.is_honest(member) && !self.setting.is_honest(to) {
-            let sent = bytes.len() as u64;
+        let is_answer = self.setting.is_honest(member) && !self.setting.is_honest(to);
+        let echoes = Plant::echoes(self.setting.plan.plant.filter(|_| is_answer));
+        if is_answer {
+            let sent = (bytes.len() * (1 + echoes)) as u64;
             self.ask(|invariants, world| invariants.answered(&world.facts(), member, to, sent));
         }
         let to = self.process_of(from, to);
@@ -168,8 +170,7 @@ impl World {
             return;
         };
         let twice = self.links.link(link).is_some_and(|link| link.dice.happens(duplication));
-        let plant = self.setting.plan.plant.filter(|plant| plant.is_in(member));
-        for _ in 0..=usize::from(twice) + Plant::echoes(plant) {
+for _ in 0..=usize::from(twice) + echoes {
             self.at(at, Happening::Frame { link, epoch, to, bytes: bytes.clone() });
         }
     }
@@ -178,7 +179,7 @@ impl World {
         if !self.links.knows(link, to) || self.links.link(link).is_none_or(|link| link.epoch != epoch) {
             return;
         }
-        (self.now, to, &**bytes).hash(&mut self.arrivals);
+        (self.now, to, jurat_crypto::Digest::of(bytes)).hash(&mut self.arrivals);
         if let Some(traitor) = &mut self.traitors[to] {
             traitor.hear(bytes);
         }

@@ -16,7 +16,7 @@ use jurat_store::{Fault, Survivors};
 pub(super) use self::letters::{DAY, HOUR, PlannedLetter};
 use super::{Plant, Scenario, conspiracy::Plot};
 
-/// The way in which a member breaks the rules (`consensus.md`, "Proof that it works").
+/// The way in which a member breaks the rules.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Treason {
     /// Sends nothing from this time on.
@@ -42,7 +42,7 @@ pub(super) enum Treason {
     Withholding,
     /// Hands over letters late and in any order.
     Reordering,
-    /// Says of letters for others that they were delivered, and hands none over.
+    /// Claims that letters for others were delivered, and delivers none.
     FalseFiling,
 }
 
@@ -184,7 +184,7 @@ pub struct Plan {
     pub(super) plots: Vec<Plot>,
     pub(super) submissions: Vec<Submission>,
     pub(super) changes: Vec<Wanted>,
-    /// What members write to each other, in a history that is about that.
+    /// The letters between members, in scenarios that have any.
     pub(super) letters: Vec<PlannedLetter>,
     pub(super) troubles: Vec<Planned>,
     /// Time at which all faults but treason end, in milliseconds from the start.

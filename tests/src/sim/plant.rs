@@ -58,7 +58,7 @@ pub enum Plant {
     StrangersLine,
     /// No log accepts more than a few entries.
     FullLogs,
-    /// Every frame is sent many times.
+    /// Every frame for a traitor is sent many times.
     Echoes,
     /// Every frame of a traitor is read many times.
     Rereading,

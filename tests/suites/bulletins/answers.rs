@@ -16,14 +16,14 @@ use super::{
 
 const ANSWER: &str = "behind the third tree, after six";
 
-/// Keeps words in a file, and gives its path.
+/// Writes words to a file, and returns its path.
 fn noted(council: &Council, name: &str, words: &str) -> String {
     let file = council.dir().join(name);
     fs::write(&file, words).unwrap();
     path(&file).to_owned()
 }
 
-/// What somebody who has these words finds at a member's node, of answers from an address.
+/// Fetches from a member's node the answers of an address that these words open.
 fn fetched(council: &Council, member: usize, from: &str, words_file: &str) -> Vec<String> {
     let node = council.url(member);
     let fetch = ["dm", "fetch", "--node", &node, "--from", from, "--words-file", words_file, "--json"];
@@ -57,12 +57,12 @@ fn a_source_is_answered_though_both_sides_are_away_in_between() {
     council.run(3);
     council.until_answers(3);
     assert_eq!(fetched(&council, 3, &to, &words), [ANSWER]);
-    // Other words open nothing, nor do these for what another node would say.
+    // Other words open nothing, and neither do these with another node's address.
     let other = write(&council, 0, &address(&council, 0), "another", &[]).success().json();
     let other = noted(&council, "other", other["words"].as_str().unwrap());
     assert!(fetched(&council, 3, &to, &other).is_empty());
     assert!(fetched(&council, 3, &address(&council, 0), &words).is_empty());
-    // No disk has the words, or the answer readable.
+    // No disk has the words or the answer in plain text.
     for member in council.members() {
         files(&member.dir, &mut |file, bytes| {
             let found = [ANSWER, written["words"].as_str().unwrap()].iter().any(|text| holds(bytes, text));
@@ -82,7 +82,7 @@ fn who_writes_again_is_known_as_the_same_person_and_can_be_answered_when_the_mes
     let elsewhere = address(&council, 1);
     let elsewhere = write(&council, 1, &elsewhere, "three", &["--words-file", &words]).success().json();
     assert_ne!(elsewhere["from"], first["from"], "two readers can't tell that it is the same person");
-    // Whoever has a key file needs no words.
+    // A writer with a key file needs no words.
     let key = council.dir().join("ana.key");
     jurat(["keygen", "--name", "ana.example", "-o", path(&key)]).success();
     let known = write(&council, 0, &to, "four", &["--key", path(&key)]).success().json();
@@ -93,7 +93,7 @@ fn who_writes_again_is_known_as_the_same_person_and_can_be_answered_when_the_mes
     let node = council.url(0);
     let by_key = ["dm", "fetch", "--node", &node, "--from", &to, "--key", path(&key)];
     assert!(jurat(by_key).success().stdout.ends_with("  to the key\n"));
-    // What can't be answered so.
+    // Messages that can't be answered in this way.
     sent(&council, 2, 0, "from a member");
     until_true("the letter", || inbox(&council, 0).len() == 4);
     let letters = inbox(&council, 0);
@@ -130,7 +130,7 @@ fn a_source_sends_a_file_of_many_letters_and_is_answered_with_one() {
         ["dm", "fetch", "--node", &node, "--from", &to, "--words-file", &words, "--save", path(&saved)];
     assert!(jurat(fetch).success().stdout.contains("saved as "));
     assert_eq!(fs::read(saved.join("map.png")).unwrap(), [0xff, 0, 7]);
-    // Each refusal names what there may be at most, and nothing is sent.
+    // Each refusal names the limit, and nothing is sent.
     let long = council.dir().join("long");
     fs::File::create(&long).unwrap().set_len((4 << 20) + 1).unwrap();
     let node_and_file = |file| ["dm", "write", "--node", &node, "--to", &to, "--file", file];

@@ -1,4 +1,4 @@
-//! Messages of anybody to a node: sealed by who writes them, paid with work, and taken once.
+//! Messages from non-members to a node: sealed by their writers, paid for with work, and accepted once.
 
 use data_encoding::BASE64;
 use jurat_bulletin::{Effort, Message, UnixSeconds};
@@ -29,7 +29,7 @@ fn anybody_writes_to_a_node_and_only_that_node_reads_it() {
     let to = address(&council, 1);
     let shown = jurat(["dm", "address", "--node", &council.url(1)]);
     assert!(shown.success().stdout.starts_with(&format!("{to}  1 zero bits of tapehash1")), "{shown:?}");
-    // One who signs with a key that is known, and one with a key that nobody will see again.
+    // One writer signs with a known key, the other with a one-time key.
     let key = council.dir().join("ana.key");
     jurat(["keygen", "--name", "ana.example", "-o", path(&key)]).success();
     let known = write(&council, 1, &to, SECRET, &["--key", path(&key)]).success().json();
@@ -45,7 +45,7 @@ fn anybody_writes_to_a_node_and_only_that_node_reads_it() {
     }
     let of_member = letters.iter().find(|letter| letter["from"] == "node-1").unwrap();
     assert_eq!(of_member.get("from_anybody"), None);
-    // The others have nothing of it, and no disk has it readable.
+    // The other members get nothing, and no disk has the plain text.
     for other in [0, 2, 3] {
         assert!(inbox(&council, other).is_empty());
         assert_eq!(council.metric(other, "jurat_messages_received_total"), 0);
@@ -58,7 +58,7 @@ fn anybody_writes_to_a_node_and_only_that_node_reads_it() {
         });
     }
     assert!(looked >= 32, "{looked} files");
-    // It waits through a crash, and once it was read it does not come back.
+    // The message survives a crash, and does not come back once it was read.
     council.kill(1);
     council.run(1);
     council.until_answers(1);
@@ -108,7 +108,7 @@ fn each_bad_message_is_refused_for_its_reason_and_a_captured_one_goes_nowhere() 
     let captured = writer.stamped(writer.message(SECRET), 1);
     assert!(!holds(&captured, SECRET));
     assert_eq!(hand_in(&council, 1, &captured).status, 201);
-    // The same again, to it and to the others, before and after it was read, and after a crash.
+    // Replay it to this node and the others, before and after it was read, and after a crash.
     let replayed = |times: u64| {
         for member in 0..4 {
             let status = if member == 1 { 409 } else { 422 };
@@ -166,7 +166,7 @@ fn each_bad_message_is_refused_for_its_reason_and_a_captured_one_goes_nowhere() 
             assert_eq!(answer.json()["price"], 1);
         }
     }
-    // What depends on the node's secrets reads as a bad signature does.
+    // Failures that depend on the node's secrets look like a bad signature.
     unaccepted.dedup();
     assert_eq!(unaccepted.len(), 1, "{unaccepted:?}");
     assert!(inbox(&council, 1).is_empty());
@@ -193,12 +193,12 @@ fn the_price_rises_as_the_inbox_fills_and_a_full_one_takes_no_more_until_it_is_r
     let full = write(&council, 0, &to, "one too many", &["--max-effort", "9"]);
     assert!(full.code != Some(0) && full.stderr.contains("full until its reader empties it"), "{full:?}");
     assert_eq!(refused(&council, 0, "inbox_full"), 1);
-    // Members are not kept waiting by what anybody fills.
+    // An inbox that strangers have filled does not delay members' letters.
     sent(&council, 2, 0, "from a member");
     until_true("the letter", || inbox(&council, 0).len() == 7);
     jurat(["dm", "inbox", dir(&council, 0)]).success();
     assert_eq!(write(&council, 0, &to, "room again", &[]).success().json()["effort"], 1);
-    // One that wants none.
+    // A node that accepts no such messages.
     let none = council.http(1).get(MESSAGES).unwrap();
     assert_eq!((none.status, none.json()["title"].as_str()), (404, Some("no messages")));
     let none = write(&council, 1, &to, "hello", &[]);

@@ -1,4 +1,4 @@
-//! What a copy of a node's directory opens, and who can read its files.
+//! Secrets in a copy of a node's directory, and the permissions of its files.
 
 use std::{
     fs,
@@ -14,7 +14,7 @@ use super::{
     letters::{SECRET, dir, send, sent},
 };
 
-/// How long letters may come late, and so the secrets that open them are kept, in seconds.
+/// Time by which letters may be late, in seconds. The secrets that open them are kept this long.
 const LATE: u64 = 7 * 24 * 3600;
 
 fn prekeys(council: &Council, member: usize) -> Vec<PathBuf> {
@@ -27,7 +27,7 @@ fn the_secret_of_a_prekey_goes_when_it_is_due_while_the_node_runs() {
     let council = Council::start();
     let secret = until("a prekey", || prekeys(&council, 0).pop().ok_or_else(|| "none yet".to_owned()));
     let until_second: u64 = secret.file_name().unwrap().to_str().unwrap().parse().unwrap();
-    // Beside others a node whose calendar is off stops.
+    // A node with a wrong calendar would stop if other members were running.
     (0..4).for_each(|member| council.kill(member));
     // Half a minute before it is due.
     let calendar = Calendar::showing(until_second + LATE - 30);
@@ -68,7 +68,7 @@ fn nobody_else_reads_what_a_node_keeps_of_messages() {
     assert!(seen >= 5, "{seen} files");
 }
 
-/// What a node has of its messages, read or not.
+/// Returns all messages of a node, read or not.
 fn all(council: &Council) -> Vec<Value> {
     jurat(["dm", "inbox", dir(council, 0), "--all", "--keep", "--json"]).success().json_lines()
 }
@@ -92,7 +92,7 @@ fn a_copy_of_the_database_opens_nothing_that_was_erased_since() {
         let copy = fs::read(&database).unwrap();
         run();
         assert_eq!(all(&council).len(), 2);
-        // As whoever seizes the machine finds it right after that: today's keys, and old pages of the database.
+        // Someone who seizes the machine now finds the current keys, and old pages of the database.
         if erases_by_reading {
             jurat(["dm", "inbox", dir(&council, 0)]).success();
         } else {
@@ -120,7 +120,7 @@ fn a_node_that_keeps_nothing_erases_no_unsaved_file_and_admits_a_failure_to_eras
     });
     council.until_answers(0);
     let node = dir(&council, 0);
-    // The only part of a message, which announces another digest than that of its content.
+    // The only part of a message. The digest that it announces does not match its content.
     let damaged = format!("\0jurat\0\x01{}\x01{}", "\0".repeat(35), "\0".repeat(70));
     let writer = MessageWriter::new(&council, 0);
     let damaged = writer.stamped(writer.message(&damaged), 1);

@@ -1,4 +1,4 @@
-//! Every byte on every link and every file of every node, searched for what was said, and by whom.
+//! Searches all traffic and all files of a council for the content and authors of messages.
 
 use std::{
     fs,
@@ -21,12 +21,12 @@ use super::{
 /// A bulletin: everybody may read it, so it is on every disk, but on no wire.
 const PUBLIC: &str = "a bulletin about the weather in autumn";
 
-/// Whether bytes hold any twelve characters of the secret that follow each other, from every fourth on.
+/// Returns true if the bytes contain twelve consecutive characters of the secret, from any fourth position on.
 fn holds_a_part_of_it(bytes: &[u8]) -> bool {
     (0..SECRET.len() - 12).step_by(4).any(|start| holds(bytes, &SECRET[start..start + 12]))
 }
 
-/// Looks at all files of all nodes, and at all that they logged. What is public is found there.
+/// Searches the files and logs of all nodes. Public content must be found there.
 fn nothing_is_on_any_disk(council: &Council) {
     let (mut looked, mut found) = (0, 0);
     for member in council.members() {
@@ -63,7 +63,7 @@ fn nothing_of_a_message_is_readable_on_any_disk_or_wire() {
     until_true("everybody to have dropped it", || {
         (0..4).all(|member| council.metric(member, "jurat_mail_spooled") == 0)
     });
-    // While one waits for who is down, all others have it on disk.
+    // While a letter waits for a member that is down, all others have it on disk.
     council.kill(3);
     until("a prekey", || {
         let sent = send_with(&council, 0, 3, SECRET, &["--ordered"]);
@@ -82,13 +82,13 @@ fn nothing_of_a_message_is_readable_on_any_disk_or_wire() {
         assert!(!holds_a_part_of_it(&heard) && !holds(&heard, PUBLIC), "on wire {number}");
         assert!(!council.members().iter().any(|member| holds(&heard, &member.name)), "on wire {number}");
     }
-    // What was overheard, said again to the node that it was said to: a stranger's nonsense.
+    // Recorded traffic that is replayed to its recipient counts as a stranger's garbage.
     let [dialler, _] = wires[0].bytes();
     let failed = || council.metric(1, "jurat_links_total{event=\"bad_handshake\"}");
     let before = failed();
     let mut again = TcpStream::connect(council.members()[1].peer).unwrap();
     again.set_read_timeout(Some(PATIENCE)).unwrap();
-    // The node closes before it has taken all of it.
+    // The node closes the connection before it has read everything.
     let _ = again.write_all(&dialler);
     let _ = again.read_to_end(&mut Vec::new());
     until_true("it to be turned away", || failed() == before + 1);

@@ -1,4 +1,4 @@
-//! What people and scripts do with messages: files, answers, waiting for more, and HTTP on the owner's socket.
+//! Everyday use of messages: files, answers, waiting for more, and HTTP on the owner's socket.
 
 use std::{
     collections::BTreeSet,
@@ -56,7 +56,7 @@ fn a_file_arrives_with_its_bytes_and_name_and_is_answered() {
         jurat(["dm", "inbox", dir(&council, 0)]).success();
         jurat(["dm", "erase", dir(&council, 1), "--read"]).success();
     }
-    // One that is too long is refused before anything is sent.
+    // A file that is too long is refused before anything is sent.
     fs::File::create(&file).unwrap().set_len(50 << 20).unwrap();
     let sent = || jurat(["dm", "sent", dir(&council, 0), "--json"]).success().json_lines().len();
     let before = sent();
@@ -102,18 +102,18 @@ fn readers_wait_for_messages_and_run_a_command_for_each() {
     assert_eq!(inbox(&council, 1).len(), 1);
 }
 
-/// Asks over HTTP on a node's socket.
+/// Sends an HTTP request to a node's socket.
 fn ask(council: &Council, member: usize, method: &str, target: &str, body: &[u8]) -> Answer {
     let socket = council.members()[member].dir.join("data/owner/socket");
     ask_over(UnixStream::connect(socket).unwrap(), "", method, target, body)
 }
 
-/// Asks over a connection, with a header if it is not empty.
+/// Sends a request over a connection, with a header if it is not empty.
 fn ask_over(mut stream: impl Read + Write, header: &str, method: &str, target: &str, body: &[u8]) -> Answer {
     let length = body.len();
     write!(stream, "{method} {target} HTTP/1.1\r\nhost: node\r\ncontent-length: {length}\r\n").unwrap();
     write!(stream, "{header}connection: close\r\n\r\n").unwrap();
-    // Who has no token is answered before the body is read.
+    // A request without a token is refused before its body is read.
     let _ = stream.write_all(body);
     let mut answer = Vec::new();
     stream.read_to_end(&mut answer).unwrap();
@@ -152,7 +152,7 @@ fn on_loopback_whoever_has_the_token_is_served_and_nobody_else() {
         }
         until_true("a prekey of its own", || ask(&header, "POST", "/v1/messages?to=node-1").status == 201);
         assert!(!ask(&header, "GET", "/v1/messages").json().as_array().unwrap().is_empty());
-        // The protocol of the commands, which knows no token, is not spoken there.
+        // The commands' protocol has no token, and is not accepted on this port.
         let mut stream = TcpStream::connect(address).unwrap();
         stream.write_all(b"{\"do\":\"inbox\"}\n").unwrap();
         let mut answer = String::new();
@@ -205,7 +205,7 @@ fn whatever_is_said_arrives_as_it_was_and_the_same_twice_is_two_messages() {
     let name = format!("{}.bin", &letters[3]["id"].as_str().unwrap()[..8]);
     assert_eq!(fs::read(saved.join(name)).unwrap(), noise);
     assert_eq!(fs::read_dir(saved).unwrap().count(), 1, "texts are shown");
-    // One byte more than a message may have, and it is told how many that are.
+    // A message that is one byte too long is refused with the limit.
     let long = given(&council, &["dm", "send", dir(&council, 0), "--to", to], &vec![b'x'; (4 << 20) + 1]);
     assert!(long.code == Some(1) && long.stderr.contains("more than 4194304 bytes"), "{long:?}");
 }
@@ -287,7 +287,7 @@ fn two_readers_at_once_and_output_that_ends_early_lose_nothing() {
         reader.args(["dm", "inbox", dir(&council, 1)]).stdout(Stdio::piped());
         reader.spawn().unwrap()
     };
-    // One takes a line and leaves, two read at the same time.
+    // One reader leaves after a line; two others read at the same time.
     let mut seen = String::new();
     let mut early = reader();
     BufReader::new(early.stdout.take().unwrap()).read_line(&mut seen).unwrap();

@@ -38,8 +38,8 @@ fn bulletins_with_solutions_reach_all_and_are_kept() {
     let posted = jurat(post).success().json();
     assert_eq!(posted["solution"].as_str().map(str::len), Some(2 * EquihashSolution::BYTES), "{posted}");
     until_read(&council, 3, "weather", &["snow"]);
-    // As a federation that is trusted: what that signs leaves the solution out. A member that is away
-    // asks for it when it is back.
+    // Post as a trusted federation, whose signature doesn't cover the solution. An absent member fetches the
+    // bulletin when it returns.
     council.kill(2);
     let key = path(&council.members()[0].dir);
     let sender = ["--as", "fed:node-1", "--key", key];
@@ -49,7 +49,7 @@ fn bulletins_with_solutions_reach_all_and_are_kept() {
     council.run(2);
     council.until_answers(2);
     until_read(&council, 2, "weather", &["rain", "snow"]);
-    // Read from another member, as the poster has it; and after a start, from the disk.
+    // Another member serves the same bulletin, also from its disk after a restart.
     let query = || {
         let node = council.url(3);
         jurat(["topic", "query", "weather", "--equals", "snow", "--node", &node, "--json"]).success().json()
@@ -64,7 +64,7 @@ fn bulletins_with_solutions_reach_all_and_are_kept() {
     assert!(jurat(tail).success().stdout.lines().any(|line| same(&serde_json::from_str(line).unwrap())));
     let topics = jurat(["topic", "list", "--node", &node, "--json"]).success().json();
     assert_eq!((&topics["topic"], &topics["bulletins"]), (&posted["topic"], &json!(2)));
-    // The longest there is, which takes the room of eight.
+    // The longest possible bulletin takes the room of eight.
     let longest = "x".repeat(MAX_CONTENT_BYTES);
     let posting = stamped_posting(&rules(&council), topic("long"), now(), longest.as_bytes(), EFFORT + 3);
     assert_eq!(super::post(&council, 1, &posting).status, 201);
@@ -107,7 +107,7 @@ fn what_shows_no_work_of_this_network_is_refused_with_its_reason() {
     }
     assert!(read(&council, 0, "weather").is_empty());
     assert_eq!(post(&council, 0, &good.encode()).status, 201);
-    // Other work for it does not make it another bulletin.
+    // Different work does not make it a different bulletin.
     let search = good.subject(&rules).search(&rules.work).unwrap();
     let again = { search }.starting_at(good.bulletin.nonce().into()).try_attempts(1..1000).unwrap();
     assert_eq!(post(&council, 0, &good.stamped(&again).encode()).status, 409);

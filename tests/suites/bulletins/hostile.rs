@@ -1,4 +1,4 @@
-//! What is never taken, over HTTP and over a link.
+//! Bulletins that are refused, over HTTP and over a link.
 
 use std::net::TcpStream;
 
@@ -63,7 +63,7 @@ fn bad_bulletins_are_refused_with_their_reason_and_nothing_is_stored() {
     }
     assert_eq!(post(&council, 0, &vec![0; 300_000]).status, 413);
     assert!(read(&council, 0, "weather").is_empty());
-    // The same with a new time and new work is the same; the time is not what makes a bulletin new.
+    // The same content with a new time and new work is a duplicate.
     assert_eq!(post(&council, 0, &good).status, 201);
     assert_eq!(post(&council, 0, &good).status, 409);
     assert_eq!(post(&council, 0, &stamp(now() - 5, b"good")).status, 409);
@@ -116,7 +116,7 @@ fn a_member_that_passes_on_bad_bulletins_reaches_nobody_and_is_cut_off() {
     let dropped = |reason: &str| {
         council.metric(0, &format!("jurat_bulletin_messages_dropped_total{{reason=\"{reason}\"}}"))
     };
-    // Nonsense of every kind first: the node goes on.
+    // First send garbage of every kind. The node keeps running.
     let nonsense = [vec![], vec![1], vec![1, 9], vec![0xff; 70_000]];
     for bytes in nonsense {
         send(&mut link, BulletinMessage::Ask(EntryBytes(bytes.clone().into())));
@@ -142,7 +142,7 @@ fn a_member_that_passes_on_bad_bulletins_reaches_nobody_and_is_cut_off() {
         until_read(&council, member, "weather", &["after all that", "good"]);
         council.check(member);
     }
-    // Nobody else ever saw a bad one.
+    // No bad bulletin reached another member.
     assert_eq!(refused(&council, 1, "no_work") + refused(&council, 2, "no_work"), 0);
     assert!(dropped("oversized") >= 2 && dropped("unknown_graft") >= 1);
 }

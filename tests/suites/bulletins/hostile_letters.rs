@@ -21,7 +21,7 @@ fn signed(author: &SigningKey, network: NetworkId, sequence: u64, time: u32, pay
     [author.verifying_key().as_bytes(), sequence.as_slice(), &time, &signature.to_bytes(), payload].concat()
 }
 
-/// A letter of member 3 to another whose prekey it does not care for.
+/// Returns a letter from member 3 to another member, ignoring the recipient's prekey.
 fn letter_to(rules: &Rules, author: &SigningKey, recipient: &VerifyingKey) -> Vec<u8> {
     let content = b"to whom it may concern".to_vec().into();
     let letter = Letter { id: LetterId([7; 16]), created: now(), expires: now() + 3600, content };
@@ -80,7 +80,7 @@ fn a_member_that_passes_on_bad_letters_finds_them_counted_and_nothing_stored() {
     }
     assert_eq!(["spooled", "unread"].map(|what| council.metric(0, &format!("jurat_mail_{what}"))), before);
     assert_eq!(syncs(), stored, "nothing went to the disk");
-    // Good ones are spooled, each once, and only from their author.
+    // Valid letters are spooled, each once, and only from their author.
     let sequence = u64::from(now()) * 1000;
     let first = signed(&key, rules.network, sequence, now(), &good);
     say(&first);
@@ -92,7 +92,7 @@ fn a_member_that_passes_on_bad_letters_finds_them_counted_and_nothing_stored() {
     until_true("a letter of another author", || count("passed_on") == 1);
     sent(&council, 2, 1, "from its author");
     until_true("it to be spooled", || council.metric(0, "jurat_mail_spooled") == 3);
-    // To this node: what does not open is counted, and answered as if it did.
+    // A letter to this node that does not open is counted, and answered as if it had opened.
     let sealed_for_another = letter_to(&rules, &key, &link_key(0));
     say(&signed(&key, rules.network, sequence + 2, now(), &sealed_for_another));
     until_true("a letter that does not open", || count("sealed") == 1);

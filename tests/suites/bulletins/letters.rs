@@ -42,7 +42,7 @@ pub(super) fn sent(council: &Council, from: usize, to: usize, text: &str) {
     });
 }
 
-/// What waits for a node's reader, without reading it away.
+/// Returns a node's unread messages, without marking them as read.
 pub(super) fn inbox(council: &Council, member: usize) -> Vec<Value> {
     jurat(["dm", "inbox", dir(council, member), "--keep", "--json"]).success().json_lines()
 }
@@ -141,7 +141,7 @@ fn nonsense_over_the_owners_socket_changes_nothing() {
         ["", "{}", "[]", "{\"do\":\"sing\"}", "{\"do\":\"send\",\"to\":\"node-1\",\"content\":\"?\"}"];
     for line in lines.map(str::to_owned).into_iter().chain(["x".repeat(1 << 20)]) {
         let mut stream = UnixStream::connect(&socket).unwrap();
-        // The node may close before it has taken all of a long one.
+        // The node may close the connection before it has read all of a long request.
         let _ = stream.write_all(format!("{line}\n").as_bytes());
         let mut answer = String::new();
         let _ = stream.read_to_string(&mut answer);
@@ -176,7 +176,7 @@ fn of_an_ordered_message_the_log_has_a_commitment_that_outlives_it() {
     let leaf = Entry::PrivateCommitment(PrivateCommitment { commitment, tag }).leaf_hash();
     assert_eq!(sent["commitment"], leaf.to_string());
     let answer = council.http(2).get(&format!("/api/v1/receipts/{leaf}")).unwrap().json();
-    // Anyone can check it who has the policy, and no node.
+    // Anyone with the policy can verify it without a node.
     let receipt = council.dir().join("letter.jurat");
     fs::write(&receipt, answer["receipt"].as_str().unwrap()).unwrap();
     let verify = |leaf: &Digest| {
@@ -186,7 +186,7 @@ fn of_an_ordered_message_the_log_has_a_commitment_that_outlives_it() {
     assert_eq!(verify(&leaf).success().json()["index"], ordered["index"]);
     let other = verify(&Digest::of(b"another entry"));
     assert_eq!((other.code, &other.json()["failed"]), (Some(1), &Value::from("inclusion")));
-    // Whoever replays the registry passes over it.
+    // A replay of the registry skips the entry.
     let replayed = jurat(["registry", "replay", "--log", &log, "--policy", policy, "--json"]);
     replayed.success();
 }
@@ -212,7 +212,7 @@ fn who_asks_over_http_does_not_even_learn_that_a_message_waits() {
         let http = council.http(1);
         let answer = |path: &String| {
             let text = String::from_utf8_lossy(&http.get(path).unwrap().body).into_owned();
-            // The registry says as of when it answers.
+            // The registry's answers include their time.
             let mut parts = text.split("\"time\":\"");
             let first = parts.next().unwrap_or_default().to_owned();
             first + &parts.map(|part| part.trim_start_matches(|letter| letter != '"')).collect::<String>()

@@ -1,5 +1,4 @@
-//! Bulletins in a council of real nodes: posted at one, read at all, kept, paid for, and never taken
-//! if they are bad.
+//! Bulletins in a council of real nodes: posted at one, read at all, kept, paid for, and refused if they are invalid.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
@@ -45,7 +44,7 @@ fn post(council: &Council, member: usize, posting: &[u8]) -> Answer {
     council.http(member).post(POST, "application/octet-stream", posting).unwrap()
 }
 
-/// Posts something that is taken.
+/// Posts a bulletin that must be accepted.
 #[track_caller]
 fn posted(council: &Council, member: usize, name: &str, content: &str) -> Value {
     let posting = stamped_posting(&rules(council), topic(name), unix_seconds(), content.as_bytes(), 7);
@@ -54,7 +53,7 @@ fn posted(council: &Council, member: usize, name: &str, content: &str) -> Value 
     answer.json()
 }
 
-/// What a node has of a topic.
+/// Returns a node's bulletins on a topic.
 fn read(council: &Council, member: usize, name: &str) -> Vec<String> {
     let answer = council.http(member).get(&format!("/api/v1/topics/{}?limit=1000", topic(name).0)).unwrap();
     assert_eq!(answer.status, 200, "{}", answer.text());
@@ -75,7 +74,7 @@ fn until_read(council: &Council, member: usize, name: &str, contents: &[&str]) {
     });
 }
 
-/// How many bulletins a node refused for a reason.
+/// Returns the number of bulletins that a node refused for a reason.
 fn refused(council: &Council, member: usize, reason: &str) -> u64 {
     let metrics = council.http(member).get("/metrics").unwrap();
     let name = format!("jurat_bulletins_refused_total{{reason=\"{reason}\"}} ");

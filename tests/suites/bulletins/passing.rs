@@ -1,4 +1,4 @@
-//! From node to node, and over restarts.
+//! Bulletins spread between nodes and survive restarts.
 
 use jurat_tests::{Council, topic, until_true};
 
@@ -38,7 +38,7 @@ fn a_node_that_was_down_gets_what_it_missed_once_and_keeps_it() {
         council.metric(3, "jurat_bulletin_reconciliations_total") >= 3
     });
     assert_eq!(council.metric(3, "jurat_bulletins_from_members_total"), 2, "each was taken once");
-    // What it has now it keeps by itself.
+    // The node has stored these bulletins itself.
     (0..4).for_each(|member| council.kill(member));
     council.run(3);
     council.until_answers(3);
@@ -50,7 +50,7 @@ fn what_was_acknowledged_is_there_after_a_kill() {
     let council = Council::found();
     council.run(0);
     council.until_answers(0);
-    // Alone: there is nobody to get it back from.
+    // The node is alone, so it can't fetch them again.
     for i in 0..20 {
         posted(&council, 0, "weather", &format!("{i:02}"));
     }

@@ -1,4 +1,4 @@
-//! What a network's genesis and its trust make of the price.
+//! The effect of a network's genesis and of trust on prices.
 
 use std::fs;
 
@@ -25,7 +25,7 @@ fn the_genesis_says_what_posting_costs() {
     let post = ["topic", "post", "weather", "--text", "snow", "--node", &node, "--json"];
     assert_eq!(jurat(post).success().json()["effort"], 300);
     until_read(&council, 3, "weather", &["snow"]);
-    // What is enough by default is not here.
+    // The default effort is not enough in this network.
     let rules = Rules::new(council.network());
     let posting =
         stamped_posting(&rules, topic("weather"), unix_seconds(), b"rain", rules.work.bulletins.amount());
@@ -91,7 +91,7 @@ fn who_is_trusted_pays_less_and_nobody_passes_for_them() {
         "{forged:?}"
     );
     until_read(&council, 3, "weather", &["rain", "snow"]);
-    // Less work and no name, or half of one.
+    // Less work without a sender, or with an incomplete one.
     let rules = Rules::new(council.network());
     let cheap = stamped_posting(&rules, topic("weather"), unix_seconds(), b"fog", 4);
     let answer = council.http(0).post(POST, "application/octet-stream", &cheap).unwrap();

@@ -92,7 +92,7 @@ fn subscribers_hear_of_what_is_posted_anywhere() {
     assert!(council.stop(2).success());
 }
 
-/// Server-sent events: who comes back says what it saw last, also to a node that was restarted.
+/// Server-sent events: a returning reader names the last event that it saw, even if the node has restarted.
 #[test]
 fn a_stream_goes_on_after_the_last_event_that_was_seen() {
     let council = small();
@@ -112,7 +112,7 @@ fn a_stream_goes_on_after_the_last_event_that_was_seen() {
         let url = council.url(0);
         jurat(["topic", "post", "weather", "--text", text, "--node", &url]).success();
     }
-    // Everything that is alive is as new as the beginning of time.
+    // A reader that resumes from time 0 gets all current bulletins.
     let all = read(Some(&format!("0-{}", "00".repeat(32))), 3);
     assert_eq!(read(Some(&all[0]), 2), all[1..]);
     council.stop(0);
@@ -149,7 +149,7 @@ fn a_crowded_topic_costs_more_until_it_is_full() {
         jurat(["topic", "post", "weather", "--text", "x", "--max-effort", "10", "--node", &council.url(0)]);
     assert_eq!(refused.code, Some(1));
     assert!(refused.stderr.contains("costs effort 11 now"), "{}", refused.stderr);
-    // Full is full, whatever is paid.
+    // A full board refuses bulletins at any price.
     for i in 0..2 {
         let dear = stamped(&rules(&council), topic("weather"), now(), &[b'd', i], 15);
         assert_eq!(post(&council, 0, &dear).status, 201);

@@ -1,5 +1,5 @@
-//! Everything that a member ever heard, said again: nothing happens twice. And what it can tell of
-//! letters that are not for it.
+//! A member replays everything that it has received, and nothing takes effect twice. Also tests what it learns
+//! about letters to others.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -14,7 +14,7 @@ use super::{
     posted, refused, rules, until_read,
 };
 
-/// Who listens in: its node is stopped, and its key used.
+/// The eavesdropping member. Its node is stopped, and the test uses its key.
 const HOSTILE: usize = 3;
 
 /// Waits until a node knows another's prekey, by a letter that leaves nothing behind.
@@ -40,8 +40,7 @@ fn until_nothing_waits(council: &Council) {
     });
 }
 
-/// Says all that was heard anywhere to everybody, twice, and waits until it was taken in: a bulletin at
-/// the end of each link says so.
+/// Replays all recorded messages to all members, twice. A final bulletin on each link shows when they were processed.
 fn say_it_all_again(council: &Council, heard: &[Vec<u8>], bulletins: &mut Vec<String>) {
     for node in 0..3 {
         let hostile = Eavesdropper::at(council, node, HOSTILE);
@@ -94,7 +93,7 @@ fn what_is_said_again_happens_once() {
         if letters.len() == 2 { Ok(()) } else { Err(format!("{letters:?}")) }
     });
     assert_eq!(council.until_same_log(1), 1);
-    // Of each kind there is something to say again, from each of the nodes that passed it on.
+    // There are messages of each kind to replay, from each node that forwarded them.
     for (kind, node) in [("letter", 0), ("letter", 1), ("word of filing", 2), ("prekeys", 0), ("bulletin", 0)]
     {
         until_true(&format!("a {kind} from node {}", node + 1), || {
@@ -109,14 +108,14 @@ fn what_is_said_again_happens_once() {
     let letters = inbox(&council, 2);
     assert_eq!(letters.len(), 2);
     assert_ne!(letters[0]["id"], letters[1]["id"]);
-    // Its recipient has told all once more that it has them.
+    // The recipient has confirmed them to all members again.
     until_nothing_waits(&council);
 
-    // Nor once it is read and erased, nor when those who heard it first have started anew.
+    // Replays still have no effect after reading and erasing, or after the nodes have restarted.
     jurat(["dm", "inbox", dir(&council, 2)]).success();
     say_it_all_again(&council, &heard, &mut bulletins);
     assert!(inbox(&council, 2).is_empty());
-    // Letters to others are taken from their authors only.
+    // Letters to others are accepted from their authors only.
     let refused_letters =
         |node: usize| council.metric(node, "jurat_mail_refused_total{reason=\"passed_on\"}");
     assert!(refused_letters(0) >= 1 && refused_letters(1) >= 1);
@@ -153,7 +152,7 @@ fn letters_of_different_lengths_look_alike_to_members_and_on_disk() {
     until_true("all to be spooled", || {
         [0, 2].into_iter().all(|member| council.metric(member, "jurat_mail_spooled") == 4)
     });
-    // A member sees two sizes: whether a letter asks to be ordered shows, how long it is does not.
+    // A member sees two sizes. They reveal whether a letter asks to be ordered, but not its length.
     let mut sizes = BTreeMap::new();
     until("the letters", || {
         sizes.clear();

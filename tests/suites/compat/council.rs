@@ -35,7 +35,7 @@ fn a_saved_council_opens_whole() {
     assert_eq!(council.until_same_log(416), 416);
     assert_eq!(council.status(3).unwrap()["root"], before["root"]);
 
-    // All that was attested verifies as it did, by either key.
+    // All attestations by either key still verify.
     let policy = format!("--policy {} --json", path(council.policy_path()));
     let files: String = (1..=400).map(|number| format!(" files/f{number}.txt")).collect();
     let verified = jurat(calendar, &council, &format!("verify{files} {policy}"));
@@ -44,14 +44,14 @@ fn a_saved_council_opens_whole() {
     letters_and_posts(calendar, &council);
     interfaces(calendar, &council);
 
-    // The registry is rebuilt from the log, and is what was certified.
+    // The registry is rebuilt from the log, and matches the certified digest.
     let url = council.url(0);
     let replayed = jurat(calendar, &council, &format!("registry replay --log {url} {policy}"));
     let replayed = replayed.success().json();
     assert_eq!(replayed["matches"], true);
     assert_eq!((&replayed["federations"], &replayed["trusts"]), (&7.into(), &1.into()));
 
-    // And it goes on.
+    // The council orders new entries.
     let envelope = Attestor::named("lab.example/ana").attest("after").to_envelope();
     let url = "/api/v1/attestations?wait=receipt";
     let answer = council.http(0).post(url, "application/json", envelope.as_bytes()).unwrap();
@@ -74,7 +74,7 @@ fn open() -> (Calendar, Council) {
     (calendar, council)
 }
 
-/// What programs ask of a running node, and of a follower, is there as well.
+/// Running members and followers still offer everything that programs rely on.
 fn interfaces(calendar: Calendar, council: &Council) {
     let openapi = council.http(0).get("/openapi.json").unwrap().json();
     assert_eq!(gone_routes(&openapi), NOTHING);

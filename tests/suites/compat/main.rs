@@ -1,4 +1,4 @@
-//! What earlier releases promised their users: data that opens, commands, routes, fields and items that stay.
+//! Compatibility with earlier releases: data that opens, commands, routes, fields and items that stay.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 

@@ -1,4 +1,4 @@
-//! What 8fca680 offered, held against what this version offers.
+//! Compares the interface of 8fca680 with that of this version.
 //!
 //! The lists in `tests/compat/8fca680` have one line for each command, flag, variable, route, field and metric
 //! that a program can depend on. Wording is free to change; these lines are not. Keep an old name as an alias.
@@ -16,7 +16,7 @@ const JSON: &str = include_str!("../../compat/8fca680/json.txt");
 const MEMBER: &str = include_str!("../../compat/8fca680/member.toml");
 const FOLLOWER: &str = include_str!("../../compat/8fca680/follower.toml");
 
-/// What may be gone.
+/// The expected list of missing lines.
 pub(crate) const NOTHING: &[&str] = &[];
 
 /// Lines of the lists that no longer hold, each with the reason why users lose nothing.
@@ -87,7 +87,7 @@ fn between<'a>(line: &'a str, start: &str, end: &str) -> Option<&'a str> {
     Some(line.split_once(start)?.1.split_once(end)?.0)
 }
 
-/// Whether a command takes a flag that its help doesn't show: an alias.
+/// Returns true if a command accepts a flag that its help doesn't show: an alias.
 fn takes_hidden(line: &str) -> bool {
     let (command, part) = command_and_part(line);
     let flag = part.trim_end_matches('=');
@@ -98,7 +98,7 @@ fn takes_hidden(line: &str) -> bool {
     if part.ends_with('=') { tried.stderr.contains("a value is required") } else { tried.code == Some(0) }
 }
 
-/// What a running node no longer describes of its routes.
+/// Returns the listed routes that a running node no longer describes.
 pub(crate) fn gone_routes(openapi: &Value) -> Vec<&'static str> {
     let offered = described(openapi);
     gone(ROUTES, |line| offered.contains(line))
@@ -161,7 +161,7 @@ fn add_fields(part: &Value, openapi: &Value, prefix: &str, lines: &mut BTreeSet<
     }
 }
 
-/// `docs/json.md` is held against what the commands print by a test of its own.
+/// A separate test compares `docs/json.md` with the output of the commands.
 #[test]
 fn json_fields_stay() {
     let page = include_str!("../../../docs/json.md");

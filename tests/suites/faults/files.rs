@@ -85,7 +85,7 @@ fn data_that_is_missing_or_damaged_is_refused() {
     }
     let refused = |damage: &dyn Fn(&Path), told: &[&str]| assert_data_refused(&council, damage, told);
 
-    // What the node promised the others.
+    // The journal, with the node's promises to the others.
     refused(
         &|dir| flip(&journal(dir), 4096 + 100),
         &["journal segment", "is damaged at byte 4096", "docs/operating.md"],
@@ -114,7 +114,7 @@ fn data_that_is_missing_or_damaged_is_refused() {
         },
         &["the journal", "is an old one", "must not be used again"],
     );
-    // The right edge of the log; `jurat log fsck` looks at what is behind it.
+    // The right edge of the log; `jurat log fsck` checks the rest.
     let (tile, bundle) = ("data/log/tile/0/000.p/5", "data/log/tile/entries/000.p/5");
     refused(&|dir| remove(dir, tile), &[tile, "is missing", "a mirror or a backup", "`jurat log fsck`"]);
     refused(
@@ -132,7 +132,7 @@ fn data_that_is_missing_or_damaged_is_refused() {
     refused(&|dir| truncate(dir, index, 0), &[index, "can't be used", "if the disk is well"]);
     refused(&|dir| write(dir, index, &vec![7; 20_000]), &[index, "can't be used", "if the disk is well"]);
     refused(&|dir| truncate(dir, index, 5000), &[index, "can't be used", "if the disk is well"]);
-    // Whose it is.
+    // The marker that names the directory's owner.
     let unmarked = ["data/format", "is missing or damaged", "Don't start with another directory"];
     refused(&|dir| remove(dir, "data/format"), &unmarked);
     refused(&|dir| write(dir, "data/format", b"what"), &unmarked);
@@ -145,12 +145,38 @@ fn data_that_is_missing_or_damaged_is_refused() {
     );
     let of_another = fs::read(council.members()[1].dir.join("data/format")).unwrap();
     refused(&|dir| write(dir, "data/format", &of_another), &["belongs to node-2+", "each node has its own"]);
-    // All of it is as it was, and in use again.
+    // Everything is restored and usable again.
     for member in 0..4 {
         council.run(member);
     }
     council.until_connected();
     assert_eq!(council.until_same_log(5), 5);
+}
+
+#[test]
+fn an_old_index_is_named_and_completed() {
+    let (council, ana) = (Council::start(), Attestor::named("lab.example/ana"));
+    let dir = council.members()[0].dir.clone();
+    let mut indexes = Vec::new();
+    for size in 1..=2 {
+        let envelope = ana.attest(&format!("file {size}")).to_envelope();
+        let answer = council.http(0).post(
+            "/api/v1/attestations?wait=receipt",
+            "application/json",
+            envelope.as_bytes(),
+        );
+        assert_eq!(answer.unwrap().status, 200);
+        assert_eq!(council.stop(0).code(), Some(0));
+        indexes.push(fs::read(dir.join("data/index.redb")).unwrap());
+        write(&dir, "data/index.redb", &indexes[0]);
+        let (checked, doctor) = (jurat(["run", path(&dir), "--check"]), jurat(["doctor", path(&dir)]));
+        for said in [&checked.success().stderr, &doctor.stdout] {
+            assert_eq!(said.contains("index.redb is an old one"), size == 2, "{said}");
+        }
+        council.run(0);
+        council.until_connected();
+        assert_eq!(council.until_same_log(size), size);
+    }
 }
 
 #[test]
@@ -188,7 +214,7 @@ fn what_a_node_can_start_without_is_named() {
     named(&["policy is missing", "'jurat mirror add'"]);
     write(&log, "policy", b"what");
     named(&["policy", "add the log again with its policy"]);
-    // A damaged file is for its owner to put back or to give up.
+    // The operator must restore or discard a damaged file.
     write(&dir, "data/bulletins.redb", &vec![7; 20_000]);
     for command in ["run", "doctor"] {
         let refused = jurat([command, path(&dir)]);
@@ -196,7 +222,7 @@ fn what_a_node_can_start_without_is_named() {
         assert!(refused.code != Some(0) && said.contains("move it alone away"), "{refused:?}");
     }
     remove(&dir, "data/bulletins.redb");
-    // It runs all the same.
+    // The node runs anyway.
     council.run(0);
     council.until_connected();
     assert!(council.log(0).contains("bulletins.redb is missing"));
@@ -245,8 +271,8 @@ fn assert_data_refused(council: &Council, damage: &dyn Fn(&Path), told: &[&str])
     assert_refused(council, &examined, told);
 }
 
-/// Does some damage to a copy of the first member's directory, runs a node in it, and puts back what
-/// was damaged, as the node's advice is.
+/// Damages a copy of the first member's directory, runs a node in it, and restores the damaged files as the
+/// node advises.
 #[track_caller]
 fn assert_refused(council: &Council, damage: &dyn Fn(&Path), told: &[&str]) {
     let copy = council.dir().join(COPY);
@@ -301,8 +327,7 @@ fn files(dir: &Path) -> Files {
 #[track_caller]
 fn assert_same(before: &Files, after: &Files) {
     assert!(before.keys().eq(after.keys()), "{:?} became {:?}", before.keys(), after.keys());
-    // The index is a database that takes notes of its own when it is opened; what it says is checked
-    // by the node that opens it next.
+    // The index's database writes to its file whenever it is opened. The next node that opens it checks its content.
     for (at, file) in before.iter().filter(|(at, _)| !at.ends_with("index.redb")) {
         assert!(*file == after[at], "{} changed", at.display());
     }

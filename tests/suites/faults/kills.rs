@@ -5,8 +5,8 @@ use std::{env, sync::Arc};
 use jurat_tests::{Council, Load};
 use rand::{RngExt, SeedableRng, rngs::StdRng, seq::SliceRandom};
 
-/// Each place once, and whoever is primary: with one member down the council goes on, and the one that
-/// comes back catches up.
+/// Kills each member once, and the primary. With one member down the council goes on, and the one that comes
+/// back catches up.
 #[test]
 fn one_member_at_a_time_is_killed_under_load() {
     let council = Arc::new(Council::start());
@@ -25,7 +25,7 @@ fn one_member_at_a_time_is_killed_under_load() {
     promises.hold(&council);
 }
 
-/// The power goes, for everyone: what was acknowledged is on enough disks.
+/// All members lose power. Acknowledged entries are on enough disks.
 #[test]
 fn all_members_are_killed_at_once_under_load() {
     let council = Arc::new(Council::start());
@@ -45,7 +45,7 @@ fn all_members_are_killed_at_once_under_load() {
     promises.hold(&council);
 }
 
-/// Kills and restarts in an order that a seed gives; the moments are the machine's.
+/// Kills and restarts members in an order drawn from a seed. The timing depends on the machine.
 #[test]
 #[expect(clippy::print_stdout, reason = "how to repeat a failure")]
 fn members_are_killed_and_restarted_at_random() {
@@ -70,7 +70,7 @@ fn members_are_killed_and_restarted_at_random() {
         }
         for member in killed {
             council.run(*member);
-            // Killed again before it has found the others, sometimes.
+            // Sometimes the node is killed again before it has found the others.
             if rng.random_bool(0.3) {
                 council.until_answers(*member);
                 council.kill(*member);

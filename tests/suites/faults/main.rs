@@ -1,5 +1,5 @@
-//! Nodes are killed, paused, cut off from their quorum and given damaged files. Nothing that was
-//! acknowledged is lost, and what can't be used is refused untouched.
+//! Nodes are killed, paused, cut off from their quorum and given damaged files. Nothing that was acknowledged
+//! is lost, and unusable data is refused and left unchanged.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 

@@ -35,12 +35,12 @@ fn without_a_quorum_submissions_wait_and_are_ordered_when_it_is_back() {
     {
         assert!(detail.contains(told), "{told} in {detail}");
     }
-    // Whoever does not wait is told that it was taken; what the log has is served as ever.
+    // Submissions that don't wait are accepted, and the log is served as usual.
     let taken =
         council.http(1).post("/api/v1/attestations", JSON, ana.attest("taken").to_envelope().as_bytes());
     assert_eq!(taken.unwrap().status, 202);
     assert_eq!(submit(1, "before").status, 200);
-    // The command line says the same, with the exit code for what can't be reached.
+    // The command reports the same, with the exit code for unreachable services.
     let (key, file) = (council.dir().join("key"), council.dir().join("file"));
     std::fs::write(&file, "meanwhile by the command").unwrap();
     jurat(["keygen", "--name", "ana", "-o", path(&key)]).success();
@@ -50,14 +50,14 @@ fn without_a_quorum_submissions_wait_and_are_ordered_when_it_is_back() {
     assert!(refused.stderr.contains("no quorum") && refused.stderr.contains("node-3, node-4"), "{refused:?}");
     assert!(!council.dir().join("file.jurat").exists());
 
-    // One that took entries crashes and comes back with them; then the quorum does.
+    // A member that accepted entries crashes and recovers them. Then the quorum returns.
     council.kill(0);
     impatient(0);
     council.until_answers(0);
     assert_eq!(submit(0, "after a crash").status, 503);
     impatient(3);
     for file in ["meanwhile at node-1", "taken", "after a crash"] {
-        // Nobody submits again: they are ordered by themselves.
+        // The entries are ordered without being submitted again.
         for member in [0, 1, 3] {
             until(file, || {
                 let at = format!("/api/v1/receipts/{}", leaf_hash(&ana.attest(file)));

@@ -41,7 +41,7 @@ fn a_member_that_is_stopped_ends_cleanly() {
     }
     let promises = load.stop();
     promises.hold(&council);
-    // All together, at rest.
+    // Stop all members while the council is idle.
     for member in 0..4 {
         assert_eq!(council.stop(member).code(), Some(0));
     }

@@ -1,4 +1,4 @@
-//! Nodes that a follower passes submissions on to, and that do anything but their work.
+//! Misbehaving nodes to which a follower forwards submissions.
 
 use std::{
     io::{BufRead, BufReader, Read, Write},
@@ -45,7 +45,7 @@ impl Liar {
             format!("HTTP/1.1 {head}\r\nContent-Length: {length}\r\nConnection: close\r\n\r\n{body}");
     }
 
-    /// It answers readers in the same way from now on, and counts them.
+    /// Answers readers in the same way from now on, and counts them.
     pub(crate) fn reads_too(&self) {
         self.reads_too.store(true, Ordering::Relaxed);
     }
@@ -77,7 +77,7 @@ fn answer(stream: TcpStream, count: &AtomicUsize, says: &Mutex<String>, reads_to
     count.fetch_add(1, Ordering::Relaxed);
     let says = says.lock().unwrap().clone();
     match says.as_str() {
-        // Silent for as long as anybody listens.
+        // Stay silent until the client disconnects.
         "" => thread::sleep(Duration::from_mins(10)),
         says => drop(stream.write_all(says.as_bytes())),
     }
@@ -92,7 +92,7 @@ fn nodes_that_lie_are_caught_and_busy_ones_left_in_peace() {
     follower.start();
     until_true("five entries", || follower.status()["certified_size"] == 5);
 
-    // Answers that do not hold are not passed on, whatever they claim.
+    // Invalid answers are not forwarded, whatever they claim.
     let other = follower.submit("file 2").1;
     let mut cut = other.clone();
     cut["receipt"] = "c2sp.org/tlog-proof@v1\n".into();
@@ -112,7 +112,7 @@ fn nodes_that_lie_are_caught_and_busy_ones_left_in_peace() {
     }
     assert_eq!(liar.asked(), lies.len());
 
-    // A refusal is passed on as it is, but for a proof that is none.
+    // A refusal is forwarded unchanged, except for an invalid proof.
     let logged = other.to_string();
     liar.says(
         "200 OK",
@@ -123,7 +123,7 @@ fn nodes_that_lie_are_caught_and_busy_ones_left_in_peace() {
     let (code, problem, _) = follower.submit("refused");
     assert_eq!((code, &problem["detail"], problem.get("logged")), (422, &"because".into(), None));
 
-    // One that asks for quiet gets it, and the next node is asked at once.
+    // A node's `Retry-After` is respected, and the next node is asked at once.
     liar.says("429 Too Many Requests\r\nRetry-After: 600", "");
     let before = liar.asked();
     for i in 0..3 {
@@ -131,7 +131,7 @@ fn nodes_that_lie_are_caught_and_busy_ones_left_in_peace() {
         assert_eq!(code, 200, "{answer}");
     }
     assert_eq!(liar.asked(), before + 1);
-    // Nobody else is there: then its wish is handed on.
+    // Without another node, the delay is forwarded to the client.
     for member in council.running() {
         council.kill(member);
     }
@@ -152,7 +152,7 @@ fn a_wish_for_quiet_is_handed_on_in_full_and_none_of_ten_years() {
         ("30", 30, 32),
         ("315360000", 3_600, 3_601),
         ("Fri, 31 Dec 2100 23:59:59 GMT", 3_600, 3_601),
-        // Malformed ones count for nothing: the first wait of the ladder.
+        // Malformed delays are ignored, and the first backoff delay applies.
         ("-5", 1, 3),
         ("soon", 1, 3),
         ("1e9", 1, 3),

@@ -1,5 +1,5 @@
-//! Followers: real nodes outside a council that copy its log, serve readers, pass submissions on and
-//! cosign; with the council there, gone, changed, forked, and with nodes that lie.
+//! Followers: real nodes outside a council that copy its log, serve readers, pass submissions on and cosign.
+//! The council may be up, down, changed or forked, and nodes may lie.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a suite fails by panicking")]
 
@@ -38,7 +38,7 @@ pub(crate) struct Follower {
 }
 
 impl Follower {
-    /// Follows the log of a council as that changes.
+    /// Follows a council's log through changes of the council.
     pub(crate) fn of(council: &Council, sources: &[&str]) -> Self {
         let network = council.network().0.to_string();
         let rules = ["--council", path(&council.members()[0].dir), "--network", &network];
@@ -99,7 +99,7 @@ impl Follower {
         jurat(["doctor", path(&self.path()), "--json"])
     }
 
-    /// Submits a file's attestation and gives the answer.
+    /// Submits a file's attestation and returns the answer.
     pub(crate) fn submit(&self, file: &str) -> (u16, Value, Option<u32>) {
         let envelope = Attestor::named("lab.example/ana").attest(file).to_envelope();
         let target = "/api/v1/attestations?wait=receipt";
@@ -116,7 +116,7 @@ pub(crate) fn attest(council: &Council, files: std::ops::Range<usize>) {
     assert_eq!(council.http(0).post(target, "application/x-ndjson", lines.as_bytes()).unwrap().status, 200);
 }
 
-/// What a reader asks for who knows 300 entries.
+/// The requests of a reader that knows 300 entries.
 fn reads(council: &Council) -> Vec<String> {
     let ana = Attestor::named("lab.example/ana");
     let (file, key) = (Digest::of(b"file 7"), ana.vkey().to_string().replace('+', "%2B"));
@@ -169,7 +169,7 @@ fn a_follower_serves_a_log_takes_submissions_and_outlives_the_council() {
     let reads = reads(&council);
     assert_reads(&follower, &reads);
 
-    // What it shows holds by itself.
+    // The follower's answers can be verified offline.
     let (policy, file) = (council.policy(), Digest::of(b"file 7"));
     let ana = Attestor::named("lab.example/ana");
     let leaf = leaf_hash(&ana.attest("file 7"));
@@ -183,7 +183,7 @@ fn a_follower_serves_a_log_takes_submissions_and_outlives_the_council() {
     let found = follower.http.get(&format!("/api/v1/attestations?subject={file}")).unwrap().json();
     assert_eq!(found["attestations"][0]["index"], 7);
 
-    // It cosigns as a witness, and what it cosigned is never taken back.
+    // The follower cosigns as a witness, and never retracts a cosignature.
     let witnessed = format!("/witness/{}/checkpoint", Digest::of(council.origin().as_bytes()));
     let (http, vkey): (Http, Vkey) =
         (follower.http, follower.made["vkey"].as_str().unwrap().parse().unwrap());
@@ -196,7 +196,7 @@ fn a_follower_serves_a_log_takes_submissions_and_outlives_the_council() {
     };
     cosigned(300);
 
-    // A thousand readers; the council hears of none.
+    // A thousand readers cause no request to the council.
     let before: Vec<Vec<String>> = doors.iter().map(Relay::asked).collect();
     thread::scope(|scope| {
         for reader in 0..20 {
@@ -213,7 +213,7 @@ fn a_follower_serves_a_log_takes_submissions_and_outlives_the_council() {
     assert_eq!(doors.iter().map(Relay::asked).collect::<Vec<_>>(), before, "readers reached the council");
     assert!(doors.iter().map(Relay::rounds).sum::<usize>() < 1_000);
 
-    // It keeps up, and takes what is for the council.
+    // The follower keeps up, and forwards submissions to the council.
     attest(&council, 300..310);
     follower.until_size(310);
     let (code, answer, _) = follower.submit("through the follower");
@@ -230,7 +230,7 @@ fn a_follower_serves_a_log_takes_submissions_and_outlives_the_council() {
     let taken = follower.http.post("/records", "application/json", body.as_bytes()).unwrap().json();
     assert_eq!((&taken["accepted"], &taken["records"][2]["error"]["status"]), (&2.into(), &400.into()));
     follower.until_size(312);
-    // Operations pass as well, and what the council says of one that is wrong.
+    // Operations are forwarded too, and so is the council's refusal of an invalid one.
     let operation = Federation::named(&council, "fed:lab").registration();
     let target = "/api/v1/operations?wait=receipt";
     let registered = follower.http.post(target, "application/octet-stream", &operation).unwrap();
@@ -241,7 +241,7 @@ fn a_follower_serves_a_log_takes_submissions_and_outlives_the_council() {
     assert_eq!((refused.status, &refused.json()["title"]), (422, &"refused by the registry".into()));
     let grown = registered.json()["log_size"].as_u64().unwrap();
     follower.until_size(grown);
-    // What is wrong is refused here.
+    // The follower itself refuses invalid submissions.
     let passed = follower.metric("jurat_passed_on_total{outcome=\"answered\"}");
     let stolen = ana.attest("another").to_envelope();
     let theft = ana.attest("stolen").to_envelope();
@@ -267,7 +267,7 @@ fn a_follower_serves_a_log_takes_submissions_and_outlives_the_council() {
     jurat(attest).success();
     jurat(["verify", path(&file), "--policy", path(council.policy_path())]).success();
 
-    // Without the council reading goes on, and submissions are told why not.
+    // Without the council, reading still works, and submissions are refused with the reason.
     follower.until_size(grown + 1);
     for member in council.running() {
         council.kill(member);
@@ -278,7 +278,7 @@ fn a_follower_serves_a_log_takes_submissions_and_outlives_the_council() {
     assert!(after >= Some(1) && problem["detail"].as_str().unwrap().contains(sources[0]), "{problem}");
     assert_eq!(follower.submit("file 3").0, 200, "what is in the copy needs no council");
     until_true("the doctor to say so", || follower.doctor().code == Some(1));
-    // Started again, it has all at once.
+    // After a restart, the whole copy is available at once.
     follower.kill();
     follower.start();
     assert_eq!(follower.status()["certified_size"], grown + 1);
@@ -313,7 +313,7 @@ fn a_follower_goes_along_with_a_council_that_changes() {
     }
     jurat(["council", "submit", change, "--node", &url]).success();
     let _newcomer = Node::start(&[], &paper, &council.dir().join("paper.log"), |_| {});
-    // A receipt of the new epoch holds once the follower knows of that.
+    // A receipt of the new epoch is accepted once the follower knows that epoch.
     until_true("a receipt of the new epoch", || {
         let (code, answer, _) = follower.submit("after one joined");
         assert!(matches!(code, 200 | 502 | 503), "{answer}");
@@ -387,12 +387,12 @@ fn what_makes_no_sense_is_refused() {
     assert_eq!(code(&["--follow", "http://127.0.0.1:1", "--policy", path(&policy)]), Some(3), "not empty");
     jurat(["run", path(&dir), "--check"]).success();
     assert_eq!(jurat(["run", path(&dir), "--check", "--peer-listen", "127.0.0.1:1"]).code, Some(2));
-    // Commands for members say what the node is.
+    // Commands for members report that the node is a follower.
     for members_only in [["council", "show", path(&dir)], ["log", "fsck", path(&dir)]] {
         let refused = jurat(members_only);
         assert_eq!(refused.code, Some(3), "{refused:?}");
     }
-    // Not mirrored any more: then there is nothing to follow.
+    // If the log is no longer mirrored, there is nothing to follow.
     jurat(["mirror", "remove", path(&dir), TILED_ORIGIN]).success();
     let refused = jurat(["run", path(&dir)]);
     assert!(refused.code == Some(3) && refused.stderr.contains("jurat mirror add"), "{refused:?}");

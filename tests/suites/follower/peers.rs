@@ -1,5 +1,5 @@
-//! The peers of a followed log: named by the operator or a manifest, their health written down, the file
-//! damaged, and a wish for quiet that outlives a restart.
+//! The peers of a followed log: added by the operator or a manifest, with their recorded health, a damaged peer
+//! file, and a `Retry-After` that survives a restart.
 
 use std::{fs, path::PathBuf};
 
@@ -68,7 +68,7 @@ fn peers_come_and_go_and_how_they_fare_is_written_down() {
     assert_eq!(follower.peer(&["remove", &first]).code, Some(1));
     until_true("the peer to be gone", || follower.sources() == [second.clone()]);
     assert_eq!(follower.peer(&["remove", &second]).code, Some(2), "one source must stay");
-    // What makes no sense is refused.
+    // Invalid requests are refused.
     for bad in ["ftp://x", "tcp://127.0.0.1:1", "http://127.1", "http://short.onion", "x"] {
         assert_eq!(follower.peer(&["add", bad]).code, Some(2), "{bad}");
     }

@@ -1,4 +1,4 @@
-//! A door before a node that counts who asks for what.
+//! A relay in front of a node that records its requests.
 
 use std::{
     io::{Read, Write},
@@ -49,7 +49,7 @@ impl Relay {
         asked.iter().filter(|request| *request != "GET /checkpoint").cloned().collect()
     }
 
-    /// How often the checkpoint was asked for.
+    /// Number of requests for the checkpoint.
     pub(crate) fn rounds(&self) -> usize {
         let asked = self.asked.lock().unwrap();
         asked.iter().filter(|request| *request == "GET /checkpoint").count()

@@ -1,4 +1,4 @@
-//! Whoever has a log's entries knows which files they are about, whatever the log has signed.
+//! A follower computes the subject map from the entries, whatever the log has signed.
 
 use std::fs;
 
@@ -97,7 +97,7 @@ fn a_false_subject_map_is_neither_cosigned_nor_shown() {
     assert_eq!(kept.len(), 1);
     assert_eq!(fs::read_to_string(&kept[0]).unwrap(), lie.to_string());
 
-    // The next true checkpoint is cosigned, and the same lie about that is not.
+    // The next true checkpoint is cosigned, and a false map at that size is not.
     attest(&council, 5..7);
     let lie = false_checkpoint(&council, &export(7));
     follower.until_size(7);

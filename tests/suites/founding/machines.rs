@@ -1,5 +1,5 @@
-//! Four organisations on four machines that follow the manual: its commands as they stand there, with each one's
-//! own name. A machine has a network of its own, `/var/lib/jurat` of its own, and knows the others by their names.
+//! Four organisations on four machines run the manual's commands verbatim, each with its own name. Each machine
+//! has its own network and `/var/lib/jurat`, and knows the others by name.
 
 use std::{
     env, fs,
@@ -86,7 +86,7 @@ impl Machine {
     }
 }
 
-/// What `accept` has people read to each other on the phone.
+/// The words that `accept` asks people to compare on the phone.
 fn words(accepted: &Finished) -> Vec<&str> {
     let lines: Vec<&str> = accepted.stdout.lines().filter(|line| line.starts_with("    ")).collect();
     assert_eq!(lines.iter().flat_map(|line| line.split_whitespace()).count(), 16, "{accepted:?}");

@@ -1,5 +1,5 @@
 //! Four organisations found a council with nothing but the commands. Only member files and the genesis travel
-//! between their directories, and what is wrong with those is said by name.
+//! between their directories, and errors in them are reported precisely.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
@@ -25,7 +25,7 @@ use tempfile::TempDir;
 const NAMES: [&str; 4] = ["press", "archive", "lab", "court"];
 const ORIGIN: &str = "log.example/council";
 
-/// An organisation's machine: its node's directory, and what the others sent.
+/// An organisation's machine: its node's directory, and the files from the others.
 struct Organisation {
     name: &'static str,
     machine: TempDir,
@@ -113,7 +113,7 @@ fn strangers_found_a_council_that_attests_and_verifies() {
         let attested = court.run(&format!("attest ruling.txt --key eva.key --node {}", press.url()));
         if attested.code == Some(0) { Ok(()) } else { Err(attested.stderr) }
     });
-    // Somebody else checks it by the policy of its own directory, or by the network's id.
+    // Another organisation verifies it with its own policy, or with the network's id.
     archive.receive(&ruling);
     archive.receive(&ruling.with_extension("txt.jurat"));
     archive.run("verify ruling.txt --policy node/policy").success();
@@ -168,7 +168,7 @@ fn a_member_with_another_genesis_is_told_so_and_comes_back() {
         let status = lab.run(&format!("status --node {}", lab.url())).stdout;
         if status.contains("4 of 4 connected") { Ok(()) } else { Err(status) }
     });
-    // Now that it keeps the log with the others, it stays with them.
+    // Once the node has log entries, it can't move to another network.
     let own = lab.accept("").success().json();
     assert_eq!(own["put_aside"], Value::Null);
 }
@@ -256,7 +256,7 @@ fn member_files_that_cannot_be_used_are_named() {
         fs::write(at("paper.member"), self::founder("press", ORIGIN, 4_000_000_000, 2).to_string()).unwrap();
         assert_unusable(&press, &format!("paper.member {file}"), words);
     }
-    // All that is wrong is said at once.
+    // All errors are reported at once.
     assert_unusable(&press, "late cut", &["late expired", "cut is not", "2 of 5 member files"]);
     let too_few = press.run("council found press.member lab.member -o no.json");
     assert_eq!(too_few.code, Some(1));
@@ -298,7 +298,7 @@ fn a_genesis_that_differs_from_what_members_signed_is_refused() {
     };
     let agreed = words(&press.accept("").success().json());
 
-    // One byte of the rules is in no member's file: the words tell.
+    // The member files don't cover the rules, so only the words reveal a changed byte there.
     let genesis = lab.machine.path().join("genesis.json");
     let good = fs::read_to_string(&genesis).unwrap();
     fs::write(&genesis, good.replacen("\"bulletins\": 7", "\"bulletins\": 8", 1)).unwrap();
@@ -325,7 +325,7 @@ fn a_genesis_that_differs_from_what_members_signed_is_refused() {
     let renewed = founder("lab", ORIGIN, 4_000_000_000, 3).to_string();
     fs::write(archive.machine.path().join("lab.member"), renewed).unwrap();
     refused(&["has other keys for lab than lab.member"], "lab.member court.member press.member");
-    // The genesis was made of another key of its own.
+    // The genesis has a different key for this founder.
     fs::remove_dir_all(archive.node()).unwrap();
     archive.prepare("").success();
     let own = archive.run("council accept genesis.json court.member press.member lab.member --dir node");

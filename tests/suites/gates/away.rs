@@ -1,4 +1,4 @@
-//! Members that are down, killed and started anew.
+//! Members that are down, killed and restarted.
 
 use jurat_tests::Council;
 
@@ -21,7 +21,7 @@ fn who_was_away_for_several_epochs_reads_it_all_though_those_who_said_it_are_gon
         gate(&council, round % 2, &["rotate", NAME]).success();
     }
     until_epoch_at(&council, 5, &[0, 1, 3], &[0, 1]);
-    // Node 3 is in no gate; it has kept everything all the same.
+    // Node 3 is not in any gate, but has kept everything.
     council.until_same_log(5);
     council.kill(0);
     council.kill(1);
@@ -36,7 +36,7 @@ fn who_was_away_for_several_epochs_reads_it_all_though_those_who_said_it_are_gon
     let expected: Vec<(&str, &str)> = said.iter().map(|(name, text)| (*name, &**text)).collect();
     until_epoch_at(&council, 5, &[0, 1, 3], &[3]);
     until_posts(&council, 3, &expected);
-    // Who starts again and again reads nothing twice.
+    // A node that restarts repeatedly reads nothing twice.
     council.run(0);
     for member in [3, 1] {
         council.kill(member);
@@ -55,7 +55,7 @@ fn who_was_away_for_several_epochs_reads_it_all_though_those_who_said_it_are_gon
 fn an_invitation_waits_for_who_is_down_and_lets_in_once() {
     let council = Council::start();
     gate(&council, 0, &["create", NAME]).success();
-    // So that its packages are known.
+    // This makes its key packages known.
     invite(&council, 0, &["node-4"]);
     until_epoch(&council, 1, &[0, 3]);
     gate(&council, 0, &["remove", NAME, "node-4"]).success();

@@ -1,4 +1,4 @@
-//! A member of the council that says again and changes whatever passes by.
+//! A council member that replays and alters the messages that it sees.
 
 use jurat::core::BulletinMessage;
 use jurat_gossip::SpreadMessage;
@@ -6,12 +6,12 @@ use jurat_tests::{Council, Eavesdropper, until, until_true};
 
 use super::{NAME, gate, invite, post, until_epoch, until_posts};
 
-/// Whose node is stopped, and its key used.
+/// The member whose node is stopped. The test uses its key.
 const HOSTILE: usize = 3;
-/// Bytes of a body before a gate's message: the body's kind, until when it is kept, the item's kind.
+/// Bytes of a body before a gate's message: the body's kind, its expiry, the item's kind.
 const BEFORE: usize = 1 + 4 + 1;
 
-/// How much a node refused for a reason.
+/// Returns the number of items that a node refused for a reason.
 fn refused(council: &Council, member: usize, reason: &str) -> u64 {
     let metrics = council.private_metrics(member);
     let name = format!("jurat_gate_refused_total{{reason=\"{reason}\"}} ");
@@ -39,7 +39,7 @@ fn what_is_said_again_changed_or_made_up_changes_nothing() {
     for member in [1, 2] {
         until_posts(&council, member, &[("node-1", "closed above 2000 m")]);
     }
-    // The post and the commit, as anybody on the way has them.
+    // The post and the commit, as any relay sees them.
     let items = until("the items", || {
         let mut bodies: Vec<Vec<u8>> = Vec::new();
         for message in hostile.iter().flat_map(Eavesdropper::bulletins) {
@@ -56,12 +56,12 @@ fn what_is_said_again_changed_or_made_up_changes_nothing() {
     let before = kept(2);
     for item in &items {
         for node in &hostile {
-            // Said again as it is; to be kept a second longer, which makes another item of it.
+            // Replay it unchanged, and with an expiry one second later, which makes it a new item.
             node.say(&body(item.clone()));
             let mut longer = item.clone();
             longer[4] ^= 1;
             node.say(&body(longer));
-            // Of another gate, another epoch, with another nonce, sender or text.
+            // Change the gate, epoch, nonce, sender or text.
             for byte in [BEFORE, BEFORE + 39, BEFORE + 41, BEFORE + 73, item.len() - 1] {
                 let mut changed = item.clone();
                 changed[byte] ^= 1;
@@ -78,7 +78,7 @@ fn what_is_said_again_changed_or_made_up_changes_nothing() {
         assert!(refused(&council, member, "doubled") >= 1, "the post that is kept longer");
         assert!(refused(&council, member, "decided") + refused(&council, member, "own") >= 1);
     }
-    // What has no such shape is not even kept, and makes patience shorter.
+    // Malformed items are not stored, and lower the sender's score.
     for bytes in [vec![2], vec![2; 100], items[0][..items[0].len() - 1].to_vec(), vec![2; 66_000]] {
         hostile[0].say(&body(bytes));
     }
@@ -88,7 +88,7 @@ fn what_is_said_again_changed_or_made_up_changes_nothing() {
     until_posts(&council, 0, &[("node-3", "all is well")]);
     until_posts(&council, 1, &[("node-1", "closed above 2000 m"), ("node-3", "all is well")]);
     until_epoch(&council, 2, &[0, 1, 2]);
-    // Nor after a start, when it all comes again.
+    // Replays have no effect after a restart either.
     for member in [0, 1, 2] {
         council.kill(member);
         council.run(member);

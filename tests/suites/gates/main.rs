@@ -1,5 +1,4 @@
-//! Gates of real nodes: made, entered, spoken in, changed by several at once, left, and never read by
-//! anybody else.
+//! Gates of real nodes: creating, joining, posting, concurrent changes and leaving. Non-members can never read them.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
@@ -12,7 +11,7 @@ use data_encoding::BASE64;
 use jurat_tests::{Council, Finished, jurat, path, until};
 use serde_json::Value;
 
-/// What the gate of each test is called.
+/// Name of the gate in each test.
 const NAME: &str = "snow on the pass";
 
 fn gate(council: &Council, member: usize, command: &[&str]) -> Finished {
@@ -21,7 +20,7 @@ fn gate(council: &Council, member: usize, command: &[&str]) -> Finished {
     jurat(["gate", command, dir].iter().chain(rest).chain(&["--json"]))
 }
 
-/// Who is invited has to have published a package, and who invites to know it.
+/// The guest must have published a key package, and the inviter must have received it.
 #[track_caller]
 fn invite(council: &Council, member: usize, invited: &[&str]) -> Value {
     until("key packages", || {
@@ -35,7 +34,7 @@ fn post(council: &Council, member: usize, text: &str) {
     gate(council, member, &["post", NAME, "--text", text]).success();
 }
 
-/// The gate as a node has it, if it has it.
+/// Returns a node's view of the gate, if it has the gate.
 fn seen(council: &Council, member: usize) -> Option<Value> {
     gate(council, member, &["list"]).success().json_lines().into_iter().next()
 }
@@ -46,7 +45,7 @@ fn until_epoch(council: &Council, epoch: u64, members: &[usize]) {
     until_epoch_at(council, epoch, members, members);
 }
 
-/// The same, as some of them have it.
+/// Like [`until_epoch`], but asks only the members in `at`.
 #[track_caller]
 fn until_epoch_at(council: &Council, epoch: u64, members: &[usize], at: &[usize]) {
     let names: Vec<&str> = members.iter().map(|member| &*council.members()[*member].name).collect();
@@ -59,12 +58,12 @@ fn until_epoch_at(council: &Council, epoch: u64, members: &[usize], at: &[usize]
     }
 }
 
-/// What waits for a node's reader, which stays there.
+/// Returns a node's unread posts and changes, without marking them as read.
 fn notes(council: &Council, member: usize) -> Vec<Value> {
     gate(council, member, &["read", "--keep"]).success().json_lines()
 }
 
-/// The posts among it: who, and what.
+/// Returns the author and text of each post.
 fn posts(council: &Council, member: usize) -> Vec<(String, String)> {
     let posts = notes(council, member).into_iter().filter(|note| note["kind"] == "post");
     let text = |note: Value| {

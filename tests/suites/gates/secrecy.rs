@@ -1,4 +1,4 @@
-//! Every byte on every link and every file of every node, searched for what was said, and where.
+//! Searches all traffic and all files of a council for posts and the names of their gates.
 
 use std::{fs, os::unix::fs::PermissionsExt, sync::Arc};
 
@@ -12,7 +12,7 @@ use super::{NAME, gate, invite, post, until_epoch, until_posts};
 
 const SECRET: &str = "the envelope is under the third stone";
 
-/// Looks at all files of all nodes, and at all that they logged.
+/// Searches the files and logs of all nodes.
 fn nothing_is_on_any_disk(council: &Council) {
     let mut looked = 0;
     for member in council.members() {
@@ -42,7 +42,7 @@ fn nothing_of_a_gate_is_readable_on_any_disk_or_wire() {
     invite(&council, 0, &["node-2", "node-3"]);
     until_epoch(&council, 1, &[0, 1, 2]);
     post(&council, 0, SECRET);
-    // It waits for its readers.
+    // The post waits for its readers.
     for member in [1, 2] {
         until_posts(&council, member, &[("node-1", SECRET)]);
     }
@@ -58,7 +58,7 @@ fn nothing_of_a_gate_is_readable_on_any_disk_or_wire() {
     }
 }
 
-/// The lengths of what a node keeps for all, and of what it keeps for its own gates.
+/// Returns the lengths of the items that a node keeps for all members, and of those for its own gates.
 fn stored(council: &Council, member: usize) -> [Vec<usize>; 2] {
     let data = council.members()[member].dir.join("data");
     council.kill(member);
@@ -92,7 +92,7 @@ fn who_is_not_in_a_gate_keeps_its_messages_and_learns_neither_how_long_they_are_
     let [items, secret] = stored(&council, 3);
     assert!(secret.is_empty(), "it is in no gate");
     assert!(items.len() == 4 && items[0] == items[1], "{items:?}");
-    // Over HTTP there is no more than that something is kept.
+    // HTTP reveals only that something is kept.
     let description = council.http(2).get("/openapi.json").unwrap().json();
     let paths = description["paths"].as_object().unwrap().keys().filter(|path| !path.contains('{'));
     for path in paths.filter(|path| *path != "/api/v1/events") {

@@ -45,7 +45,7 @@ fn members_read_what_is_said_while_they_are_in_and_nothing_else() {
     until_posts(&council, 2, &said);
     assert_eq!(gate(&council, 2, &["post", NAME, "--text", "x"]).code, Some(1));
 
-    // What can't be written out stays.
+    // A post that can't be written out stays unread.
     let mut reading = command();
     reading.args(["gate", "read", path(&council.members()[3].dir), NAME]);
     reading.stdout(File::options().write(true).open("/dev/full").unwrap());
@@ -71,7 +71,7 @@ fn changes_at_the_same_time_all_take_effect_in_one_order() {
     gate(&council, 0, &["create", NAME]).success();
     invite(&council, 0, &["node-2", "node-3"]);
     until_epoch(&council, 1, &[0, 1, 2]);
-    // All three at once; who comes second proposes again.
+    // All three propose at once; the losers propose again.
     thread::scope(|scope| {
         scope.spawn(|| {
             gate(&council, 0, &["rotate", NAME]).success();
@@ -82,7 +82,7 @@ fn changes_at_the_same_time_all_take_effect_in_one_order() {
         });
     });
     until_epoch(&council, 4, &[0, 1, 2, 3]);
-    // Each is told of what the others did.
+    // Each member sees the changes of the others.
     let changes = |member: usize| {
         let notes = notes(&council, member).into_iter().filter(|note| note["kind"] == "change");
         notes.map(|note| (note["epoch"].as_u64().unwrap(), note["from"].as_str().unwrap().to_owned()))
@@ -98,7 +98,7 @@ fn changes_at_the_same_time_all_take_effect_in_one_order() {
     for member in [0, 1, 2] {
         until_posts(&council, member, &[("node-4", "all the same")]);
     }
-    // Four commits are in the log, and nothing that says of what; each lost one that was proposed too.
+    // The log has the four commits and each proposed one that lost, but nothing that identifies the gate.
     assert!(council.until_same_log(4) <= 4 + 3 * 3);
 }
 
@@ -142,7 +142,7 @@ fn posts_carry_files_answer_each_other_and_are_handed_to_a_command() {
     let file = council.dir().join("نقشه.png");
     let content: Vec<u8> = (0..55 * 1024_u32).map(|i| u8::try_from(i % 251).unwrap()).collect();
     fs::write(&file, &content).unwrap();
-    // As soon as the other node has said that it knows files.
+    // This works once the other node has announced that it supports files.
     let posted = until("a file with its name", || {
         let posted = gate(&council, 0, &["post", NAME, "--file", path(&file)]).success().json();
         let is_there = |note: &Value| note["id"] == posted["id"];
@@ -168,7 +168,7 @@ fn posts_carry_files_answer_each_other_and_are_handed_to_a_command() {
     gate(&council, 0, &["read", "--exec", &handler]).success();
     assert_eq!(fs::read_to_string(log).unwrap(), format!("whose map? of node-2 in {NAME} to {id}\n"));
     assert!(notes(&council, 0).is_empty());
-    // What is too long is told how long it may be.
+    // A post that is too long is refused with the limit.
     fs::write(&file, [&content[..], b"x"].concat()).unwrap();
     let long = gate(&council, 0, &["post", NAME, "--file", path(&file)]);
     assert!(long.code == Some(1) && long.stderr.contains("more than 56320 bytes"), "{long:?}");

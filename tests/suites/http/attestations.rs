@@ -1,4 +1,4 @@
-//! Attestations that are taken, and those that are not.
+//! Attestations that are accepted, and those that are refused.
 
 use data_encoding::BASE64;
 use jurat_crypto::{Digest, SignatureType, SigningKey, Vkey};
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::{ATTESTATIONS, JSON, NDJSON, WAIT, ana, assert_problem, tiles::checkpoint};
 
-/// The envelope of a good attestation, to be spoiled.
+/// The envelope of a valid attestation, for tests to corrupt.
 fn envelope() -> Value {
     serde_json::from_str(&ana().attest("file").to_envelope()).unwrap()
 }
@@ -229,14 +229,14 @@ fn what_is_no_attestation_is_refused_by_the_field_that_is_wrong() {
         assert_eq!(assert_problem(&answer, 400)["field"], field);
     }
 
-    // None of it was taken, ordered or logged.
+    // None of them was accepted, ordered or logged.
     assert_eq!(council.metric(0, "jurat_accepted_attestations_total"), 0);
     for member in 0..4 {
         let status = council.status(member).unwrap();
         assert_eq!((&status["log_size"], &status["waiting_entries"]), (&json!(0), &json!(0)));
         assert_eq!(checkpoint(council.http(member)), (0, jurat_log::EMPTY_ROOT));
     }
-    // The one that all were made of is good.
+    // The original from which all were derived is valid.
     assert_eq!(council.http(0).post(WAIT, JSON, good.as_bytes()).unwrap().status, 200);
 }
 
@@ -249,7 +249,7 @@ fn a_batch_is_answered_line_by_line() {
     // Lines may be empty, and may end as on Windows.
     let body = format!("{}\n\n{bad}\r\nnot JSON\n{}\n", one.to_envelope(), two.to_envelope());
 
-    // Without waiting: taken, and durable at this node.
+    // Without waiting: accepted, and durable at this node.
     let answer = http.post(ATTESTATIONS, NDJSON, body.as_bytes()).unwrap();
     assert_eq!((answer.status, answer.header("content-type")), (200, Some(NDJSON)));
     let lines = answer.json_lines();
@@ -292,7 +292,7 @@ fn a_batch_is_answered_line_by_line() {
         assert_eq!(assert_problem(&http.get(path).unwrap(), 400)["field"], "leaf_hash");
     }
 
-    // No lines, and more lines than are taken at once.
+    // No lines, and more lines than a request may have.
     assert_problem(&http.post(ATTESTATIONS, NDJSON, b"\n\n").unwrap(), 400);
     assert_problem(&http.post(ATTESTATIONS, NDJSON, "{}\n".repeat(4097).as_bytes()).unwrap(), 400);
     assert_eq!(http.post(ATTESTATIONS, NDJSON, "{}\n".repeat(4096).as_bytes()).unwrap().status, 200);

@@ -1,4 +1,4 @@
-//! What a node tells of itself.
+//! A node's reports of its own state.
 
 use jurat_tests::{Council, parse_openmetrics, until};
 
@@ -35,14 +35,14 @@ fn a_node_tells_how_it_does() {
         ("jurat_member_connected{member=\"node-4\"}", 1),
         ("jurat_links_total{event=\"established\"}", 3),
     ] {
-        // What it tells of itself is a moment old.
+        // The status may be slightly out of date.
         until(name, || {
             let value = council.metric(0, name);
             if value == expected { Ok(()) } else { Err(value.to_string()) }
         });
     }
 
-    // Without a quorum it lives, and is not ready.
+    // Without a quorum the node is healthy, but not ready.
     council.kill(2);
     council.kill(3);
     until("a node without a quorum", || {
@@ -56,7 +56,7 @@ fn a_node_tells_how_it_does() {
     assert!(detail.contains("no quorum") && detail.contains("node-3, node-4"), "{detail}");
     assert_eq!(http.get("/healthz").unwrap().status, 200);
     assert_eq!(council.status(0).unwrap()["has_quorum"], false);
-    // What is in the log is served all the same.
+    // The log is still served.
     assert_eq!(tiles::checkpoint(http).0, 1);
     tiles::tile(http, "/tile/0/000.p/1");
 }

@@ -1,4 +1,4 @@
-//! Bodies, connections and patience have limits.
+//! Limits on bodies, connections and waiting times.
 
 use std::{
     io::{ErrorKind, Read, Write},
@@ -17,14 +17,14 @@ use super::{ATTESTATIONS, JSON, NDJSON, WAIT, ana, assert_problem, raw};
 fn bodies_beyond_the_limit_are_refused_unread() {
     let council = Council::start();
     let http = council.http(0);
-    // Said to be too large: answered before a byte of it is sent.
+    // A body that is declared too large is refused before it is sent.
     let head = format!(
         "POST {ATTESTATIONS} HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: {}\r\n\r\n",
         (16 << 20) + 1
     );
     let answer = Answer::parse(raw(http, head.as_bytes()).as_bytes()).unwrap();
     assert_problem(&answer, 413);
-    // Not said, and too large: cut off.
+    // An oversized body without a declared length is cut off.
     let mut stream = http.connect().unwrap();
     write!(stream, "POST {ATTESTATIONS} HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n").unwrap();
     let chunk = [b"10000\r\n".as_slice(), &vec![b' '; 0x10000], b"\r\n"].concat();
@@ -36,7 +36,7 @@ fn bodies_beyond_the_limit_are_refused_unread() {
         for _ in 0..24 {
             scope.spawn(|| {
                 let answer = http.post(ATTESTATIONS, NDJSON, &full);
-                // Whoever is refused may find the connection closed before it has sent everything.
+                // A refused client may find the connection closed before it has sent everything.
                 assert!(answer.is_err() || matches!(answer.unwrap().status, 400 | 503));
             });
         }
@@ -55,7 +55,7 @@ fn connections_are_bounded() {
     council.until_connected();
     let http = council.http(0);
 
-    // As many as there may be are served side by side.
+    // The maximum number of connections is served concurrently.
     thread::scope(|scope| {
         for client in 0..20 {
             let http = council.http(1);
@@ -67,7 +67,7 @@ fn connections_are_bounded() {
     });
     assert_eq!(council.until_same_log(20), 20);
 
-    // Whoever holds more of them keeps nobody out, and is counted.
+    // A client that holds more connections keeps nobody out, and is counted.
     let held: Vec<TcpStream> = (0..64).map(|_| http.connect().unwrap()).collect();
     for client in 0..4 {
         let file = ana().attest(&format!("beside {client}")).to_envelope();
@@ -86,7 +86,7 @@ fn connections_are_bounded() {
 struct Loiterer {
     stream: TcpStream,
     http: Http,
-    /// What it sends at first, and then each second.
+    /// The bytes that it sends at first, and those that it sends every second.
     says: (&'static str, &'static str),
 }
 
@@ -119,7 +119,7 @@ fn crowds_that_loiter_keep_nobody_waiting() {
     let files = getrlimit(Resource::Nofile).current.map_or(4000, |files| files.min(8000) / 2);
     let council = Council::start();
     let http = council.http(0);
-    // 64 answers of more than 100 KB are more than fits on the way.
+    // 64 answers of more than 100 KB exceed the socket buffers.
     let unread = "GET /openapi.json HTTP/1.1\r\nHost: x\r\n\r\n".repeat(64).leak();
     let kinds = [("", ""), ("", ""), ("GET / HTTP/1.1\r\nX: ", "x"), (&*unread, "")];
     let mut crowd: Vec<Loiterer> =

@@ -1,5 +1,4 @@
-//! The HTTP interface: what is refused and how, what readers of the log get, and what hostile
-//! clients can't do.
+//! The HTTP interface: refusals, reading the log, and limits on hostile clients.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
@@ -44,7 +43,7 @@ fn raw(http: Http, bytes: &[u8]) -> String {
     String::from_utf8_lossy(&raw_bytes(http, bytes)).into_owned()
 }
 
-/// The same for an answer that may not be text.
+/// Like [`raw`], for an answer that may not be text.
 fn raw_bytes(http: Http, bytes: &[u8]) -> Vec<u8> {
     let mut stream = http.connect().unwrap();
     stream.write_all(bytes).unwrap();

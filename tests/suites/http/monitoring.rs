@@ -1,4 +1,4 @@
-//! The alerts and the dashboard in `packaging/monitoring`, held against the metrics that there are.
+//! Compares the alerts and the dashboard in `packaging/monitoring` with the node's metrics.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +23,7 @@ fn alerts_and_dashboard_look_at_metrics_that_exist() {
     let answer = council.http(0).get("/metrics").unwrap();
     let types = answer.text().lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next());
     let offered: BTreeSet<&str> = types.collect();
-    // A member has no such metrics, so the manual has to do.
+    // A member has no such metrics, so they are looked up in the manual.
     let of_followers: BTreeSet<&str> =
         REFERENCE.lines().filter(|line| line.contains("| follower only: ")).flat_map(named).collect();
     let is_known = |name: &str| {

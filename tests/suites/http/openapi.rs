@@ -1,4 +1,4 @@
-//! The description at `/openapi.json`, held against what the node answers.
+//! Compares the description at `/openapi.json` with the node's answers.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +23,7 @@ const ADD_CHECKPOINT: &str = "/add-checkpoint";
 const SUBJECT: &str = "/api/v1/subjects/{sha256}/proof";
 const LEAF: &str = "00000000000000000000000000000000000000000000000000000000000000ff";
 
-/// What a path describes, with an answer to compare it with.
+/// A described path, with an answer to compare it with.
 struct Case<'a> {
     path: &'a str,
     method: &'a str,
@@ -220,7 +220,7 @@ fn methods_that_are_not_described_are_refused() {
     }
 }
 
-/// Has a node mirror a log of two entries; the digest of its origin.
+/// Makes a node mirror a log of two entries. Returns the digest of its origin.
 fn mirror(council: &Council) -> String {
     let (source, policy) = (council.dir().join("tiles"), tiled_policy(council.dir()));
     TiledLog::new(2, "").write(&source);
@@ -232,7 +232,7 @@ fn mirror(council: &Council) -> String {
     origin
 }
 
-/// Has a node follow another council; the digest of its log's origin.
+/// Makes a node mirror another council's log. Returns the digest of its origin.
 fn follow(council: &Council) -> String {
     let other = Council::found();
     let [dir, founder] = [council, &other].map(|council| path(&council.members()[0].dir).to_owned());
@@ -268,7 +268,7 @@ fn resolve<'a>(reference: &Value, description: &'a Value) -> &'a Value {
     description.pointer(reference.as_str().unwrap().trim_start_matches('#')).unwrap()
 }
 
-/// All that is required is there, and nothing that is not described.
+/// All required fields are present, and no undescribed ones.
 #[track_caller]
 fn assert_members(object: &Value, schema: &Value) {
     let members = object.as_object().unwrap();

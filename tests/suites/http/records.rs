@@ -1,5 +1,5 @@
-//! What simple peers use: records, proofs of growth, and handing records in; and `jurat peer pull`, which is
-//! one of them.
+//! The interface for simple peers: records, consistency proofs and submission. Also tests `jurat peer pull`,
+//! which uses it.
 
 use std::{
     io::{BufRead, BufReader, Write},
@@ -56,7 +56,7 @@ fn records_come_with_roots_and_proofs_that_hold() {
     let http = council.http(0);
     let empty = http.get("/records?start=0&count=1").unwrap();
     assert_eq!(empty.json(), json!({ "log_size": 0, "start": 0, "records": [] }));
-    // Handed in as they are in the log: some good, one twice, some bad, each with its answer.
+    // Submit records in the log's encoding: valid, repeated and invalid ones. Each gets its own answer.
     let (first, other) = (record("first"), record("other"));
     let time = Entry::OrderedTime(OrderedTime { sequence: 1, time: UnixMillis(1) }).encode();
     let commitment = PrivateCommitment { commitment: Digest::of(b"event"), tag: Digest::of(b"tag") };
@@ -146,7 +146,7 @@ fn spans_and_bodies_that_make_no_sense_are_refused() {
     ] {
         assert_problem(&http.get(&format!("/{query}")).unwrap(), status);
     }
-    // Behind the end is empty, and what goes beyond it is what there is.
+    // A range after the end is empty, and one that crosses the end is cut short.
     assert_eq!(http.get("/records?start=4&count=9").unwrap().json()["records"], json!([]));
     let rest = http.get("/records?start=1&count=1024").unwrap().json();
     assert_eq!(rest["records"].as_array().unwrap().len(), 3);
@@ -171,7 +171,7 @@ fn spans_and_bodies_that_make_no_sense_are_refused() {
     assert_eq!(http.get("/status").unwrap().json()["log_size"], 4);
 }
 
-/// A simple peer that answers requests whose path begins so with that, whatever is asked for.
+/// A simple peer with a fixed answer for each path prefix.
 fn liar(answers: &[(&'static str, Value)]) -> String {
     let answers: Vec<_> = answers.iter().map(|(path, answer)| (*path, answer.to_string())).collect();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -234,7 +234,7 @@ fn what_a_simple_peer_has_is_taken_into_another_log_once_it_is_shown_to_hold() {
         assert!(refused.stderr.contains(why), "{refused:?}");
     }
     assert_eq!(std::fs::read(&state).unwrap(), seen);
-    // Nothing was seen before: what is claimed has to be made of what comes.
+    // Without an earlier state, the received records must lead to the claimed root.
     let status = ("/status", json!({ "log_size": 1, "root": other }));
     for (records, code, why) in [
         (record, 1, "the log was rewritten"),

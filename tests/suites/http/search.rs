@@ -49,7 +49,7 @@ fn attestations_are_found_by_subject_attestor_and_time() {
     let nobody = get(&format!("?subject={}", Digest::of(b"another file")));
     assert_eq!((indices(&nobody), &nobody["next"]), (Vec::new(), &Value::Null));
 
-    // Page by page it is the same as at once.
+    // Paging gives the same results as a single request.
     for person in &people {
         let vkey = person.vkey().to_string();
         let by = format!("?attestor={}", vkey.replace('+', "%2B"));
@@ -80,7 +80,7 @@ fn attestations_are_found_by_subject_attestor_and_time() {
     let problem = assert_problem(&http.get("/api/v1/attestations?subject=x").unwrap(), 400);
     assert_eq!(problem["field"], "subject");
 
-    // The same with the command.
+    // The command gives the same results.
     let url = council.url(0);
     let found = jurat(["find", &subject.to_string(), "--node", &url, "--json"]);
     assert_eq!((found.code, found.json_lines().len()), (Some(0), 2), "{found:?}");

@@ -1,5 +1,5 @@
-//! Proofs of what the log has about a file, or that it has nothing: from every node the same, for
-//! sizes long past, checked offline, and void once anything is changed.
+//! Proofs of a file's attestations or of their absence. They are equal at all nodes, available for past sizes,
+//! verified offline, and invalid after any change.
 
 use std::fs;
 
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::{JSON, WAIT, ana, assert_problem};
 
-/// Attests a file, as the last entry of a log of this size then.
+/// Attests a file, which brings the log to this size.
 fn attest(council: &Council, attestor: &Attestor, file: &str, size: u64) {
     let answer = council.http(0).post(WAIT, JSON, attestor.attest(file).to_envelope().as_bytes()).unwrap();
     assert_eq!(answer.status, 200, "{}", answer.text());
@@ -21,7 +21,7 @@ fn url(file: &str) -> String {
     format!("/api/v1/subjects/{}/proof", Digest::of(file.as_bytes()))
 }
 
-/// What all four nodes answer for this size.
+/// Returns the answer of all four nodes for this size.
 fn prove(council: &Council, file: &str, size: u64) -> Value {
     let answers: Vec<Value> = (0..4)
         .map(|member| {
@@ -31,7 +31,7 @@ fn prove(council: &Council, file: &str, size: u64) -> Value {
             answer.json()
         })
         .collect();
-    // Who cosigned may differ, what they cosigned may not.
+    // The cosigners may differ, but the signed text must not.
     let without_signatures = |answer: &Value| {
         let (proof, note) = answer["proof"].as_str().unwrap().split_once("\n\n").unwrap();
         let mut answer = answer.clone();
@@ -62,7 +62,7 @@ fn all_nodes_prove_the_same_for_every_size() {
     let late = prove(&council, "late", second);
     assert_eq!((&late["first_index"], &late["entries"]), (&json!(2), &json!(1)));
     assert_eq!(prove(&council, "one", second)["entries"], 2);
-    // What was proven before is proven again, also by a node that has started anew.
+    // Earlier proofs stay available, even after a restart.
     assert_eq!(prove(&council, "late", first)["first_index"], Value::Null);
     assert_eq!(council.stop(0).code(), Some(0));
     council.run(0);
@@ -111,14 +111,14 @@ fn a_proof_holds_offline_until_anything_is_changed() {
         let verdict = verify(&["--json"]).success().json();
         assert_eq!(verdict["entries"], u64::from(!absent), "{verdict}");
         assert_eq!(verify(&["--absent"]).code, Some(i32::from(!absent)));
-        // By its digest as well, and not for another file.
+        // The proof also verifies for the file's digest, but not for another file.
         let hex = Digest::of(file.as_bytes()).to_string();
         jurat_in(dir, ["verify", &hex, "--proof", &proof, "--policy", path(policy)]).success();
         let other = if absent { "attested" } else { "never" };
         let other = jurat_in(dir, ["verify", other, "--proof", &proof, "--policy", path(policy), "--json"]);
         assert_eq!((other.code, &other.json()["failed"]), (Some(1), &json!("subject")));
 
-        // As many cosignatures as it takes: a damaged one too many would be passed over.
+        // Keep exactly a quorum of cosignatures, since a damaged extra one would be ignored.
         let text = fs::read_to_string(dir.join(&proof)).unwrap();
         let (before, signatures) = text.rsplit_once("\n\n").unwrap();
         let signatures: String = signatures.split_inclusive('\n').take(4).collect();

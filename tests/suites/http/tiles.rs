@@ -1,4 +1,4 @@
-//! The log as C2SP tlog-tiles has it, read with nothing of the project's own.
+//! Reads the log as C2SP tlog-tiles describes it, without any of the project's code.
 
 use std::io::{Read, Write};
 
@@ -45,7 +45,7 @@ fn entries(mut bundle: &[u8]) -> Vec<Vec<u8>> {
     entries
 }
 
-/// Where the tiles of a tree of `size` leaves are, as C2SP tlog-tiles has it; below a million.
+/// Returns the tile paths of a tree of `size` leaves, by C2SP tlog-tiles. `size` must be below a million.
 fn paths(kind: &str, size: usize) -> Vec<String> {
     let full = (0..size / 256).map(|tile| format!("/tile/{kind}/{tile:03}"));
     let partial =
@@ -84,7 +84,7 @@ fn tiles_and_entries_lead_to_the_root_of_the_checkpoint() {
     }
     assert_eq!(sizes, [1, 255, 256, 257, 600]);
 
-    // Narrower versions of a tile stay, for whoever has an older checkpoint.
+    // Narrower versions of a tile stay, for readers with an older checkpoint.
     let full = tile(http, "/tile/0/000");
     assert_eq!(full.len(), 256 * 32);
     for width in [1, 2, 128, 255] {
@@ -104,7 +104,7 @@ fn tiles_and_entries_lead_to_the_root_of_the_checkpoint() {
     );
 
     for path in [
-        // Not there: beyond the log, or not as wide.
+        // Missing tiles: beyond the end of the log, or too wide.
         "/tile/0/002",
         "/tile/0/002.p/89",
         "/tile/0/003",
@@ -118,7 +118,7 @@ fn tiles_and_entries_lead_to_the_root_of_the_checkpoint() {
         "/tile/entries/002",
         "/tile/entries/002.p/89",
         "/tile/entries/003.p/1",
-        // Not paths of tiles: leading zeros, widths of 0 and 256, other spellings.
+        // Invalid paths: leading zeros, widths of 0 and 256, other spellings.
         "/tile/0/000.p/0",
         "/tile/0/000.p/256",
         "/tile/0/000.p/01",

@@ -1,4 +1,4 @@
-//! A server that ends TLS in front of another one, as a reverse proxy does.
+//! A server that terminates TLS in front of another one, as a reverse proxy does.
 
 use std::{net::SocketAddr, path::PathBuf, sync::Arc, thread};
 

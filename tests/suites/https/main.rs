@@ -1,5 +1,4 @@
-//! HTTPS towards nodes and logs: through a server that ends TLS, with certificates that are good and
-//! such that are not.
+//! HTTPS to nodes and logs, through a server that terminates TLS, with valid and invalid certificates.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
@@ -41,7 +40,7 @@ fn commands_and_mirrors_work_over_https() {
     let replayed = ["registry", "replay", "--log", &url, "--policy", policy, "--json"];
     assert_eq!(jurat_with("root.pem", &replayed).success().json()["log_size"], 20);
 
-    // Where no TLS is spoken.
+    // A server that doesn't speak TLS.
     let plain =
         jurat_with("root.pem", &["status", "--node", &format!("https://{}", council.members()[0].http)]);
     assert_eq!(plain.code, Some(3));

@@ -1,5 +1,5 @@
-//! Programs of others: a reader in another language, written from `docs/formats.md` and the C2SP pages
-//! alone, agrees with what the nodes serve, and notices what was tampered with; a simple peer; Tor.
+//! Interoperation with a simple peer, with Tor, and with a reader in another language. The reader is written
+//! from `docs/formats.md` and the C2SP pages alone; it must accept the nodes' log and detect tampering.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
@@ -17,7 +17,8 @@ use jurat_log::{Checkpoint, Cosignature, Note, NoteText, SubjectRoot, UnixSecond
 use jurat_tests::{Attestor, Council, Finished, finish, path};
 use serde_json::Value;
 
-/// A program in Python, its path as seen from this package; nothing where there is no Python. In CI there is.
+/// Returns a command for a Python program, by its path from this package. Returns `None` without Python, which
+/// CI always has.
 fn python(program: &str) -> Option<Command> {
     let mut python = Command::new("python3");
     let found = python.arg("--version").stdout(Stdio::null()).status().is_ok_and(|status| status.success());
@@ -31,7 +32,7 @@ fn python(program: &str) -> Option<Command> {
     Some(command)
 }
 
-/// What `reader.py` says of a log.
+/// Returns the verdict of `reader.py` on a log.
 fn reader(log: &str, policy: &Path) -> Option<Finished> {
     let mut command = python("interop/reader.py")?;
     command.arg(log).arg(policy);

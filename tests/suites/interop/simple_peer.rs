@@ -1,5 +1,5 @@
-//! The simple peer in Python, from `docs/`: it follows a node and another one of its kind, hands records
-//! in, and notices a log that was rewritten.
+//! The simple peer in Python, from `docs/`: it follows a node and another one of its kind, submits records, and
+//! notices a log that was rewritten.
 
 use std::{
     io::{BufRead, BufReader, Read, Write},
@@ -58,7 +58,7 @@ fn a_simple_peer_in_python_follows_serves_and_passes_on() {
     let second = Peer::follow(&first.url).unwrap();
     second.until_like(&council.status(1).unwrap());
 
-    // A record goes through both to the council, and comes back; what is none is refused by the node.
+    // A record goes through both to the council, and comes back; the node refuses an invalid one.
     let attestation = Attestation::from_envelope(ana.attest("by a peer").to_envelope().as_bytes()).unwrap();
     let record = BASE64.encode(&Entry::Attestation(attestation).encode());
     let body = json!({ "records": [record, "AAAA"] }).to_string();
@@ -72,7 +72,7 @@ fn a_simple_peer_in_python_follows_serves_and_passes_on() {
     first.until_like(&status);
     second.until_like(&status);
 
-    // What it serves holds.
+    // The peer's answers verify.
     let records = second.http.get("/records?start=0&count=1024").unwrap().json();
     let leaf = |record: &Value| leaf_hash(&BASE64.decode(record.as_str().unwrap().as_bytes()).unwrap());
     let mut tree = Tree::new();

@@ -1,5 +1,5 @@
-//! Onion services of a real Tor: a council whose members meet over them, a mirror, and somebody who writes to
-//! a member. The Tor network is one of the test's own, on loopback.
+//! Onion services of a real Tor: a council whose members meet over them, a mirror, and somebody who writes to a
+//! member. The Tor network is private to the test, on loopback.
 
 use std::{
     env, fs,
@@ -18,17 +18,17 @@ use super::{attest, skipped};
 
 /// Authorities decide who belongs to the network. All of these are relays, too.
 const AUTHORITIES: usize = 3;
-/// Ways to an onion service take more relays than there are authorities.
+/// Circuits to an onion service need more relays than there are authorities.
 const RELAYS: usize = 4;
 
 /// How long a Tor network may take to come up. Relays that miss the first consensus are in the next, and
-/// services announce themselves anew with it.
+/// services announce themselves again with it.
 const TOR_PATIENCE: Duration = Duration::from_mins(5);
 
 /// A Tor network, which ends with this.
 struct TorNetwork {
     dir: TempDir,
-    /// The lines by which all find each other.
+    /// The configuration lines by which all instances find each other.
     common: String,
     processes: Vec<Process>,
 }
@@ -113,7 +113,7 @@ impl TorNetwork {
         self.processes.push(Process(tor.spawn().unwrap()));
     }
 
-    /// Has one Tor offer these addresses as onion services, and gives their names.
+    /// Starts a Tor that offers these addresses as onion services. Returns their names.
     fn offer(&mut self, addresses: &[SocketAddr]) -> Vec<String> {
         let dir = self.dir.path().join("offering");
         let service = |i: usize| dir.join(format!("service{i}"));
@@ -129,7 +129,7 @@ impl TorNetwork {
         (0..addresses.len()).map(|i| format!("{}:80", name(i).trim())).collect()
     }
 
-    /// Has one Tor take connections, and gives its address.
+    /// Starts a Tor that accepts connections. Returns its address.
     fn proxy(&mut self) -> SocketAddr {
         let address = SocketAddr::from(([127, 0, 0, 1], free()));
         self.run("asking", &format!("SocksPort {address}\n"));

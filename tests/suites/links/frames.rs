@@ -22,7 +22,7 @@ fn link(council: &Council) -> Link {
 #[test]
 fn frames_that_no_member_sends_end_the_link() {
     let council = council_of_three();
-    // Longer than any frame, said and not sent.
+    // Announce a length above the limit, without sending the frame.
     for length in [u32::MAX, (16 << 20) + 1] {
         counted(&council, "oversized", 1, || {
             let mut link = link(&council);
@@ -39,7 +39,7 @@ fn frames_that_no_member_sends_end_the_link() {
     for frame in frames {
         counted(&council, "undecodable", 1, || {
             let mut link = link(&council);
-            // The node may close before it has taken all of a large one.
+            // The node may close before it has read all of a large frame.
             let _ = link.send_frame(&frame);
             until_closed(&link.stream);
         });
@@ -47,7 +47,7 @@ fn frames_that_no_member_sends_end_the_link() {
     assert_whole(&council);
 }
 
-/// What is sent instead of the next message with a frame.
+/// Replacements for the next message with a frame.
 type Attack = fn(&mut Link, &[u8]) -> Vec<u8>;
 
 #[test]
@@ -94,7 +94,7 @@ fn messages_that_are_not_the_next_one_end_the_link() {
     assert_whole(&council);
 }
 
-/// What a member says in the form of the protocol is checked like what strangers say.
+/// A member's well-formed frames are checked like the input of strangers.
 #[test]
 fn false_entries_and_requests_of_a_member_change_nothing() {
     let council = council_of_three();

@@ -54,22 +54,22 @@ fn whoever_is_no_member_is_turned_away() {
     let council = council_of_three();
     let (here, member) = (network(&council), council.seed(STOPPED));
     let elsewhere = NetworkId(Digest::of(b"another network"));
-    // A stranger knows how to speak, and gets no further than its key.
+    // A stranger that speaks the protocol is refused for its key.
     counted(&council, "stranger", 1, || {
         let link = Initiator::new(stranger(), here).dial(connect(&council)).unwrap();
         assert_eq!(until_closed(&link.stream), b"");
     });
-    // So does a node that dials itself.
+    // So is a node that dials itself.
     counted(&council, "stranger", 1, || {
         let link = Initiator::new(council.seed(NODE), here).dial(connect(&council)).unwrap();
         assert_eq!(until_closed(&link.stream), b"");
     });
-    // A member of another network can't read what it is answered.
+    // A member of another network can't read the answer.
     counted(&council, "bad_handshake", 1, || {
         let refused = Initiator::new(member.clone(), elsewhere).dial(connect(&council));
         assert!(refused.is_err());
     });
-    // A static key that was vouched for elsewhere says nothing here.
+    // A static key that was signed for another network is invalid here.
     counted(&council, "bad_handshake", 1, || {
         let liar = Initiator { vouches_for: elsewhere, ..Initiator::new(member.clone(), here) };
         assert_eq!(until_closed(&liar.dial(connect(&council)).unwrap().stream), b"");
@@ -118,8 +118,7 @@ fn a_handshake_can_not_be_replayed() {
     assert_whole(&council);
 }
 
-/// Connections that say nothing, or nothing more, end by themselves; meanwhile they take no more
-/// than the room for strangers.
+/// Silent and stalled connections time out. Until then they occupy only the places for strangers.
 #[test]
 fn connections_that_stay_silent_are_closed() {
     let council = council_of_three();
@@ -134,7 +133,7 @@ fn connections_that_stay_silent_are_closed() {
         .collect();
     attest(&council, "meanwhile");
     counted(&council, "refused", 1, || {
-        // More than may shake hands at one time.
+        // More connections than there are places for handshakes.
         let more: Vec<TcpStream> = (0..40).map(|_| connect(&council)).collect();
         attest(&council, "with the room for strangers taken");
         drop(more);

@@ -1,5 +1,5 @@
-//! The peer port: whoever does not speak the protocol, is no member, or is one and sends what no
-//! member sends, is turned away and counted; the node and its council go on.
+//! The peer port refuses and counts protocol errors, non-members, and members that send invalid frames. The
+//! node and its council keep running.
 
 #![expect(clippy::panic, clippy::unwrap_used, reason = "a suite fails by panicking")]
 
@@ -17,7 +17,7 @@ use jurat::core::Genesis;
 use jurat_crypto::{NetworkId, Seed};
 use jurat_tests::{Attestor, Council, PATIENCE, until};
 
-/// Who is attacked, and who no longer runs, so that its key can be used.
+/// The attacked member, and the stopped member whose key the tests use.
 const NODE: usize = 0;
 const STOPPED: usize = 3;
 
@@ -49,24 +49,24 @@ fn stranger() -> Seed {
     Seed::from_bytes(rand::random())
 }
 
-/// How often something happened on the node's links.
+/// Returns the count of an event on the node's links.
 fn count(council: &Council, event: &str) -> u64 {
     council.metric(NODE, &format!("jurat_links_total{{event=\"{event}\"}}"))
 }
 
-/// Waits until the node closed a connection; what it sent before.
+/// Waits until the node closes a connection. Returns the bytes that it sent.
 #[track_caller]
 fn until_closed(mut stream: &TcpStream) -> Vec<u8> {
     let mut sent = Vec::new();
     match stream.read_to_end(&mut sent) {
         Ok(_) => sent,
-        // Closed with bytes of ours unread.
+        // The node closed the connection with our bytes unread.
         Err(error) if error.kind() == std::io::ErrorKind::ConnectionReset => sent,
         Err(error) => panic!("the node did not close the connection: {error}"),
     }
 }
 
-/// Does something that the node must count under one event so many times, and then goes on as ever.
+/// Runs an action that the node must count this many times under one event, and checks that it still works.
 #[track_caller]
 fn counted(council: &Council, event: &str, times: u64, attack: impl FnOnce()) {
     let before = count(council, event);
@@ -78,7 +78,7 @@ fn counted(council: &Council, event: &str, times: u64, attack: impl FnOnce()) {
     attest(council, &format!("after {event}"));
 }
 
-/// The node and its council do their work.
+/// Checks that the node and its council still work.
 #[track_caller]
 fn attest(council: &Council, file: &str) {
     let envelope = Attestor::named("lab.example/ana").attest(file).to_envelope();
@@ -87,7 +87,7 @@ fn attest(council: &Council, file: &str) {
     assert_eq!(answer.status, 200, "{}", answer.text());
 }
 
-/// The one that was stopped comes back, and all have one log.
+/// Restarts the stopped member, and checks that all have the same log.
 #[track_caller]
 fn assert_whole(council: &Council) {
     council.run(STOPPED);

@@ -14,7 +14,7 @@ fn dial(council: &Council, hello: Vec<u8>) {
     until_closed(&member.dial(connect(council)).unwrap().stream);
 }
 
-/// What the node says of the stopped member.
+/// Waits until the node reports the expected text about the stopped member.
 #[track_caller]
 fn until_told(council: &Council, expected: &str) {
     until(expected, || {
@@ -34,7 +34,7 @@ fn programs_that_cannot_talk_are_told_apart() {
     let clock = jurat::codec::encode(&jurat::core::Frame::Clock(0));
     counted(&council, "incompatible", 1, || dial(&council, clock));
     until_told(&council, "too old to agree on a protocol version");
-    // The member's real program is back, and what was wrong is forgotten.
+    // The member's real program is back, and the error is cleared.
     assert_whole(&council);
     let status = council.http(NODE).get("/status").unwrap().json();
     let member = &status["members"][STOPPED];

@@ -1,4 +1,4 @@
-//! The mirror of a council whose members change: it goes along, by proven links alone.
+//! A mirror tracks changes of a council's members, by proven links alone.
 
 use std::{
     fs,
@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use super::{Mirror, attest, hex};
 
-/// Has members sign a change, and hands it in.
+/// Lets members sign a change, and submits it.
 fn change(change: &str, signers: &[&Path], node: &str) {
     for signer in signers {
         jurat(["council", "sign", change, path(signer)]).success();
@@ -39,7 +39,7 @@ fn until_receipt(council: &Council, file: &str) {
     });
 }
 
-/// Shows a checkpoint of an epoch that nobody knows, and takes forever to tell how that came about.
+/// Serves a checkpoint of an unknown epoch, and never finishes sending the council's history.
 fn slow_liar(checkpoint: String) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
@@ -81,7 +81,7 @@ fn a_source_that_is_slow_to_tell_of_a_council_holds_nobody_up_for_long() {
     jurat(["mirror", "add", path(mirror.path()), &liar, &node, "--council", path(&genesis)]).success();
     mirror.start();
     until_epoch(&mirror, 0, 5);
-    // The next round begins once this one has given it up.
+    // The next round begins once this one has given up on the source.
     attest(&council, 5..9);
     until_epoch(&mirror, 0, 9);
     let source = mirror.shown()["sources"][0].clone();
@@ -97,7 +97,7 @@ fn a_mirror_goes_along_with_a_council_that_changes() {
     attest(&council, 0..20);
     council.until_same_log(20);
 
-    // Whoever names the council's id may take its history from anybody.
+    // With the network's id pinned, the history may come from any source.
     let mut mirror = Mirror::new();
     let follow = ["mirror", "add", path(mirror.path()), &node, "--council", &node, "--json", "--network"];
     let other = network.replace(|digit: char| digit.is_ascii_digit(), "0");
@@ -106,7 +106,7 @@ fn a_mirror_goes_along_with_a_council_that_changes() {
     assert_eq!((&added["network"], &added["epoch"]), (&Value::from(&*network), &0.into()));
     mirror.start();
     until_epoch(&mirror, 0, 20);
-    // One follows its copy from the genesis on, and one trusts the first members for ever.
+    // One mirror tracks the council from the genesis on; the other trusts the first members for ever.
     let (copy, genesis) = (format!("http://{}/logs/{}", mirror.address, hex(council.origin())), dirs[0]);
     let genesis = genesis.join("genesis.json");
     let mut second = Mirror::new();
@@ -117,14 +117,14 @@ fn a_mirror_goes_along_with_a_council_that_changes() {
     stiff.start();
     stiff.until_size(20);
 
-    // One joins, one leaves, and one dies: without it the first policy's quorum is not to be had.
+    // One member joins, one leaves, and one dies. The first policy's quorum can no longer be reached.
     let (ports, paper) = (Ports::reserve(), council.dir().join("paper"));
     let [peer, http] = [1, 0].map(|port| format!("127.0.0.1:{}", ports.base() + port));
     let join = ["council", "join", path(&paper), "--name", "paper", "--council", path(dirs[0])];
     let joins = jurat(join.iter().chain(&["--peer", &peer, "--http", &http, "--json"])).success().json();
     change(joins["change"].as_str().unwrap(), &dirs[..3], &node);
     let _newcomer = Node::start(&[], &paper, &council.dir().join("paper.log"), |_| {});
-    // The size at which an epoch ends is its own: the next one begins with the next entry.
+    // The size at which an epoch ends belongs to that epoch: the next one begins with the next entry.
     until_receipt(&council, "after one joined");
     until_epoch(&mirror, 1, 22);
     let leave = council.dir().join("leave.change");
@@ -139,7 +139,7 @@ fn a_mirror_goes_along_with_a_council_that_changes() {
     let grown = council.status(1).unwrap()["log_size"].as_u64().unwrap();
     until_epoch(&mirror, 2, grown);
     until_epoch(&second, 2, grown);
-    // It remembers, also when nobody is left to tell.
+    // The mirror keeps the history even when all sources are gone.
     mirror.kill();
     for member in council.running() {
         council.kill(member);
@@ -153,7 +153,7 @@ fn a_mirror_goes_along_with_a_council_that_changes() {
     });
     assert!(stiff.shown()["log_size"].as_u64() < Some(grown));
 
-    // A history that was altered, one of another council, and none: each named, and nothing is taken.
+    // An altered history, one of another council, and a missing one: each is reported, and nothing is copied.
     let copied = mirror.copy(council.origin());
     let history = fs::read_to_string(copied.join("api/v1/council")).unwrap();
     for (told, said) in [

@@ -1,5 +1,5 @@
-//! Mirrors: real processes that copy a council's log and logs of others, from honest sources, lying
-//! ones and several at once, killed in between; and what is left when the source is gone.
+//! Mirrors: real processes that copy logs from honest and lying sources, also from several at once. They are
+//! killed in between, and must outlast their sources.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a suite fails by panicking")]
 
@@ -78,7 +78,7 @@ impl Mirror {
         fs::read_to_string(self.path().join("log")).unwrap()
     }
 
-    /// What it tells of its only log.
+    /// Returns the mirror's status of its only log.
     fn shown(&self) -> Value {
         self.http.get("/logs").unwrap().json()["logs"][0].clone()
     }
@@ -98,7 +98,7 @@ impl Mirror {
     }
 }
 
-/// Where a log of this name is kept and served.
+/// Returns the hex digest of an origin, under which its log is kept and served.
 fn hex(origin: &str) -> String {
     Digest::of(origin.as_bytes()).to_string()
 }
@@ -127,7 +127,7 @@ fn a_council_is_mirrored_while_it_grows_and_read_when_it_is_gone() {
         attest(&council, from..grown);
         mirror.until_size(grown as u64);
     }
-    // One member less is no matter.
+    // Losing one member makes no difference.
     council.kill(3);
     attest(&council, 700..720);
     mirror.until_size(720);
@@ -215,11 +215,11 @@ fn a_node_mirrors_a_directory_of_tiles() {
     until_true("the log to be gone", || {
         http.get("/logs").unwrap().json()["logs"] == Value::Array(Vec::new())
     });
-    // Its copy stays, and is taken up again.
+    // The copy is kept, and later continued.
     jurat(["mirror", "add", &dir, path(&source), "--policy", path(&policy)]).success();
     size(70_000);
     assert_eq!(council.metric(0, &format!("jurat_mirror_entries_total{labels}")), 0);
-    // The own log is not one to be mirrored.
+    // A node can't mirror its own log.
     let own = ["mirror", "add", &dir, "--policy", path(council.policy_path())];
     assert_eq!(jurat(own).code, Some(2));
 }
@@ -289,7 +289,7 @@ fn a_fork_is_kept_as_evidence_and_nothing_of_it_is_taken() {
     mirror.add(&policy, &[path(&good)]).success();
     let sync = || jurat(["mirror", "sync", &dir, "--json"]);
     assert_eq!(sync().success().json()["log_size"], 600);
-    // An older copy of the same log is no fork.
+    // An older copy of the same log is not a fork.
     TiledLog::new(300, "").write(&bad);
     mirror.add(&policy, &[path(&bad)]).success();
     sync().success();
@@ -369,7 +369,7 @@ fn a_pruned_log_is_mirrored_from_its_first_kept_entry() {
     // It is another program's entry, and was read and checked.
     assert!(jurat(entry).stderr.contains("entry 66000 is"), "{entry:?}");
 
-    // Who has the beginning is asked for it; a log with a hole is not one that was pruned.
+    // A source that has the beginning is asked for it. A log with a gap does not count as pruned.
     fs::remove_dir_all(&copy).unwrap();
     log.write(&whole);
     mirror.add(&policy, &[path(&pruned), path(&whole)]).success();
@@ -395,7 +395,7 @@ fn sync_tells_how_the_sources_do_this_time() {
     let failed = sync();
     assert_eq!((failed.code, &failed.json()["log_size"]), (Some(3), &600.into()), "{failed:?}");
 
-    // A source that failed lately rests, and whoever waits for that is told.
+    // A source that failed recently rests, and a waiting command reports this.
     mirror.add(&policy, &[&format!("http://{}", mirror.address)]).success();
     assert_eq!(sync().code, Some(3));
     let mut waiting = command();
@@ -437,7 +437,7 @@ fn what_makes_no_sense_is_refused() {
     assert_eq!(mirror.add(&policy, &["/x"]).code, Some(2));
     let listed = jurat(["mirror", "list", path(mirror.path()), "--json"]);
     assert_eq!(listed.success().stdout, "");
-    // Nobody answers: nothing is known, and that is said.
+    // If no source answers, the command reports that nothing is known.
     mirror.add(&tiled_policy(mirror.path()), &[path(&mirror.path().join("nowhere"))]).success();
     assert_eq!(jurat(["mirror", "sync", path(mirror.path())]).code, Some(3));
 }

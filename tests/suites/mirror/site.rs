@@ -15,21 +15,21 @@ use flate2::{Compression, write::GzEncoder};
 
 use jurat_tests::TiledLog;
 
-/// What it does to bundles of entries; the rest is served as it should be.
+/// The server's treatment of entry bundles. Everything else is served correctly.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Trick {
     Honest,
     /// Entries are compressed, asked or not, as C2SP tlog-tiles allows.
     Gzip,
-    /// So many milliseconds before each answer.
+    /// Waits this many milliseconds before each answer.
     Slow(u64),
     /// Never answers.
     Stall,
     /// One byte a second.
     Drip,
-    /// More than was ever asked for.
+    /// Sends more than the size limit.
     Flood,
-    /// A few bytes that decompress to more than was ever asked for.
+    /// Sends a few bytes that decompress to more than the size limit.
     Bomb,
     /// One bit is changed.
     Flip,

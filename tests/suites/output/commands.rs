@@ -9,8 +9,8 @@ use jurat_tests::{Node, unix_seconds, until, until_true};
 
 use super::Solo;
 
-/// A line for each command that prints and needs one node at most; `{n}` differs from run to run. They go on
-/// from each other.
+/// A line for each command that prints and needs one node at most; `{n}` differs from run to run. Each builds
+/// on the earlier ones.
 pub(crate) const COMMANDS: &str = "\
 completions bash
 manual man-{n}
@@ -123,7 +123,7 @@ gate forget council/node-1 snow{n}";
 /// How often all commands can be run, each time with other keys and names.
 pub(crate) const RUNS: u8 = 3;
 
-/// What makes [`COMMANDS`] work. `{n}` is 1 to [`RUNS`].
+/// The setup for [`COMMANDS`]. `{n}` is 1 to [`RUNS`].
 const BEFORE: &str = "\
 council new four
 council new five --members 5

@@ -1,4 +1,4 @@
-//! Keys and settings as platforms give them, and public keys of other programs.
+//! Keys and settings as platforms provide them, and public keys of other programs.
 
 use std::{
     fs::{self, Permissions},
@@ -39,7 +39,7 @@ fn a_key_that_was_saved_on_windows_signs() {
     solo.run("verify report.txt --policy council/policy").success();
 }
 
-/// What each `JURAT_*` variable is for, an empty one is as good as none.
+/// An empty `JURAT_*` variable counts as not set.
 #[test]
 fn empty_variables_count_as_not_set() {
     let solo = Solo::start();

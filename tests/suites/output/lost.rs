@@ -57,8 +57,8 @@ fn full_device() -> File {
     File::options().write(true).open("/dev/full").unwrap()
 }
 
-/// Checks that a command whose output is lost says so and ends with exit code 3. Otherwise returns its exit code
-/// and what it said.
+/// Checks that a command whose output is lost says so and ends with exit code 3. Otherwise returns its exit
+/// code and its message.
 fn cut_off(mut command: Command, stdout: impl Into<Stdio>) -> Result<(), (Option<i32>, String)> {
     let child = command.stdout(stdout).stderr(Stdio::piped()).spawn().unwrap();
     let output = child.wait_with_output().unwrap();
@@ -111,7 +111,7 @@ fn on_full_disk(solo: &Solo, line: &str) -> Result<(), String> {
     match limited.code {
         Some(0) => return Ok(()),
         Some(3) => {}
-        // The answer is no, whatever the disk is like.
+        // These commands fail whatever the state of the disk.
         code if solo.run(line).code == code => return Ok(()),
         _ => return wrong("ends otherwise", &limited),
     }
@@ -246,7 +246,7 @@ fn help_and_version_that_are_cut_off_are_no_success() {
     }
 }
 
-/// What was not written out is still there.
+/// Messages that were not written out stay unread.
 #[test]
 fn messages_and_posts_stay_until_they_are_written_out() {
     let solo = Solo::start();

@@ -1,5 +1,4 @@
-//! What commands do with what they print and read: nothing is lost on a full disk or a closed pipe, and no
-//! secret is repeated.
+//! Input and output of commands: nothing is lost on a full disk or a closed pipe, and no secret is repeated.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
@@ -56,7 +55,7 @@ impl Solo {
         command
     }
 
-    /// What the node says of itself.
+    /// Returns the node's status.
     fn status(&self) -> Value {
         self.run("status --node {node} --json").success().json()
     }

@@ -1,4 +1,4 @@
-//! Files that are named for a result: what is in them already is never lost.
+//! Output files: their existing content is never lost.
 
 use std::{ffi::OsStr, fs, os::unix::ffi::OsStrExt};
 
@@ -8,13 +8,13 @@ use super::Solo;
 
 const P: &str = "--policy council/policy";
 
-/// How many lines of a receipt are signatures.
+/// Returns the number of signature lines in a receipt.
 fn signatures(solo: &Solo, receipt: &str) -> usize {
     let text = fs::read_to_string(solo.path().join(receipt)).unwrap();
     text.lines().filter(|line| line.starts_with('\u{2014}')).count()
 }
 
-/// Has another node cosign a receipt, which adds two lines.
+/// Lets another node cosign a receipt, which adds two lines.
 fn ask(solo: &Solo, witness: &Solo, receipt: &str) {
     let policy = fs::read_to_string(solo.path().join("council/policy")).unwrap();
     let log = policy.split(' ').nth(1).unwrap().lines().next().unwrap();
@@ -95,7 +95,7 @@ fn a_request_that_is_made_again_keeps_its_signatures() {
     assert_eq!(signers("council sign change five/node-3 --json"), 2);
 }
 
-/// Receipts of envelopes and operations lie beside them, and are about what they say.
+/// Receipts of envelopes and operations lie beside them, and are about their content.
 #[test]
 fn a_receipt_beside_an_envelope_or_operation_does_not_call_it_false() {
     let solo = Solo::start();
@@ -108,12 +108,12 @@ fn a_receipt_beside_an_envelope_or_operation_does_not_call_it_false() {
     for (file, of) in [("report.dsse", "report.txt"), ("lab.json", "")] {
         let said = solo.run(&format!("verify {file} {P}"));
         assert_eq!(said.code, Some(3), "{said:?}");
-        // What it tells to do works.
+        // The suggested command works.
         let (_, told) =
             said.stdout.trim().rsplit_once(if of.is_empty() { "it with" } else { "that with" }).unwrap();
         solo.run(&format!("verify {of} {told} {P}")).success();
     }
-    // Any other file with this receipt is false as ever.
+    // The receipt is still invalid for any other file.
     fs::copy(solo.path().join("report.dsse.jurat"), solo.path().join("ana.key.jurat")).unwrap();
     assert_eq!(solo.run(&format!("verify ana.key {P}")).code, Some(1));
 }
@@ -138,7 +138,7 @@ fn receipts_of_several_envelopes_lie_beside_their_files() {
     solo.run(&format!("verify other/report.txt --receipt all.dsse.3.jurat {P}")).success();
 }
 
-/// Whoever attests a file chooses its name.
+/// The attestor chooses a file's name.
 #[test]
 fn names_of_others_write_no_lines_and_no_commands() {
     let solo = Solo::start();
@@ -153,7 +153,7 @@ fn names_of_others_write_no_lines_and_no_commands() {
         let said = said.stdout + &said.stderr;
         assert_eq!((said.lines().count(), said.contains('\u{1b}')), (1, false), "{said}");
     }
-    // Nor does a file that is named in an error.
+    // File names in errors are escaped too.
     let mut show = solo.command("evidence show");
     show.arg(name);
     let said = finish(show).stderr;

@@ -1,4 +1,4 @@
-//! Where receipts go, and that none is lost.
+//! The locations of receipts, none of which may be lost.
 
 use std::{
     fs::{self, Permissions},
@@ -48,7 +48,7 @@ fn each_attestor_has_a_receipt_and_attesting_again_adds_none() {
     }
 }
 
-/// A witness outside the log cosigns; what it said survives the next `attest`.
+/// A witness outside the log cosigns; its cosignature survives the next `attest`.
 #[test]
 fn attesting_again_keeps_cosignatures_of_witnesses() {
     let (solo, witness) = (Solo::start(), Solo::start());
@@ -95,7 +95,7 @@ fn nothing_is_sent_that_could_have_no_receipt() {
     }
     solo.run("attest closed/file report.txt --key ana.key --node {node} -o receipts").success();
     assert_eq!(names(&solo.path().join("receipts")), ["file.jurat", "report.txt.jurat"]);
-    // A device is no place, and neither is somebody else's file.
+    // A receipt can't go to a device, or replace an unrelated file.
     fs::write(solo.path().join("mine"), "mine").unwrap();
     for place in ["/dev/full", "mine", "nowhere/x"] {
         let refused = solo.run(&format!("{ATTEST} -o {place}"));
@@ -174,7 +174,7 @@ fn envelopes_made_elsewhere_are_submitted() {
     assert_eq!(solo.run("attest --dsse hash.dsse --key bo.key --node {node}").code, Some(1));
 }
 
-/// The receipt of what a file was before is kept, out of the way.
+/// The receipt for a file's earlier content is moved aside.
 #[test]
 fn the_receipt_of_earlier_content_is_kept() {
     let solo = Solo::start();

@@ -11,7 +11,7 @@ use super::Solo;
 const PEM: &str = "-----BEGIN PRIVATE KEY-----\n\
     MC4CAQAwBQYDK2VwBCIEINTuctv5E1hK1bbY8fdp+K06/nwoy/HU++CXqI9EdVhC\n-----END PRIVATE KEY-----\n";
 
-/// Files that hold something nobody else may know, by name.
+/// Files with secrets, by name.
 fn secrets() -> Vec<(&'static str, String)> {
     let name = KeyName::new("n").unwrap();
     let seed = SecretKey::Seed { name, seed: Seed::from_bytes([7; 32]) };
@@ -23,7 +23,7 @@ fn secrets() -> Vec<(&'static str, String)> {
         ("sealed.key", seed.seal(b"hunter2", cost, [1; 16], [2; 12]).unwrap()),
         ("passphrase", "correct-horse-battery staple-in-the-barn\n".into()),
         ("server.pem", PEM.into()),
-        // What a JSON parser takes for a value, and quotes.
+        // Secrets that a JSON parser reads as values, and quotes in its errors.
         ("digits", "4815162342481516234\n".into()),
         ("vault.json", "\"correct-horse-battery-staple\"\n".into()),
     ]
@@ -93,7 +93,7 @@ fn no_command_repeats_or_overwrites_a_secret_that_is_named_by_mistake() {
     write("report.dsse", &solo.run("attest report.txt --key ana.key --print-dsse").success().stdout);
     let mut wrong = Vec::new();
     for (name, content) in secrets() {
-        // What would be a loss to see: all long words, and what follows the marks in them; names are shorter.
+        // The strings that must not leak: all long words, and the parts after their marks. Names are shorter.
         let words =
             content.split(|c: char| c.is_whitespace() || "+\"".contains(c)).filter(|word| word.len() >= 16);
         let words: Vec<&str> = words.collect();

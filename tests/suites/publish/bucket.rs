@@ -15,15 +15,15 @@ use std::{
 use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 
-/// What is needed to write.
+/// The keys for writing.
 pub(crate) const KEY_ID: &str = "AKID";
 pub(crate) const SECRET: &str = "wJalrXUtnFEMI/K7MDENG+bPxRfiCY";
 pub(crate) const REGION: &str = "eu-test-1";
 
-/// Where the log is to lie.
+/// The location of the log in the store.
 const FOLDER: &str = "/bucket/log/";
 
-/// What a store does to those who write.
+/// The store's behaviour towards writers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) enum Trick {
     #[default]
@@ -144,7 +144,7 @@ fn answer(asked: &Asked, state: &mut State) -> Answer {
             match state.files.get(name) {
                 Some(content) => ("200 OK", content.clone()),
                 None if is_owner => ("404 Not Found", Vec::new()),
-                // Who may not list a bucket does not learn what is not in it.
+                // A client that may not list the bucket doesn't learn which files are missing.
                 None => denied("AccessDenied"),
             }
         }
@@ -169,7 +169,7 @@ fn answer(asked: &Asked, state: &mut State) -> Answer {
     }
 }
 
-/// Whether a request has the signature that the owner's key makes (AWS Signature Version 4).
+/// Returns true if a request is signed with the owner's key (AWS Signature Version 4).
 fn is_signed(asked: &Asked) -> bool {
     let header = |name: &str| asked.headers.get(name).map_or("", String::as_str);
     let authorization = header("authorization");

@@ -20,7 +20,7 @@ use tempfile::TempDir;
 
 use bucket::{Bucket, KEY_ID, REGION, SECRET, Trick};
 
-/// A node that is alone or follows a log, and its process if it runs.
+/// A solo node or a follower, and its process if it is running.
 struct Publisher {
     dir: TempDir,
     http: Http,
@@ -71,7 +71,7 @@ impl Publisher {
     }
 }
 
-/// Has a node publish its log.
+/// Configures a node to publish its log.
 fn publish(node: &Path, to: &str) {
     let config = node.join("node.toml");
     let text = fs::read_to_string(&config).unwrap();
@@ -187,7 +187,7 @@ fn what_is_wrong_with_a_store_is_told_and_nothing_is_lost() {
     for told in [node.log(), node.status().to_string(), metrics.text().to_owned()] {
         assert!(!told.contains(SECRET) && !told.contains("a wrong secret") && !told.contains(KEY_ID));
     }
-    // Somebody empties the bucket while the log rests.
+    // Somebody empties the bucket while the log is idle.
     store.state().files.clear();
     until_true("the log to be published again", || store.state().files.contains_key("checkpoint"));
     for name in ["api/v1/council", "verify.html"] {
@@ -197,7 +197,7 @@ fn what_is_wrong_with_a_store_is_told_and_nothing_is_lost() {
     until_published(|| node.status(), 600);
     node.kill();
 
-    // Partial tiles went when they were full, and readers without a key have all they need.
+    // Partial tiles were removed once the full ones existed, and readers without a key have all they need.
     let is_superfluous = |name: &String| name.contains("/000.p/") && !name.starts_with("tile/1/");
     assert!(!store.state().files.keys().any(is_superfluous));
     assert_read(node.dir.path(), &store.url, "file 321", 321, &["--council", &store.url]);

@@ -1,4 +1,4 @@
-//! What is ordered, what is refused, and what the log holds of it.
+//! Accepted and refused operations, and their entries in the log.
 
 use std::{
     fs, thread,
@@ -48,7 +48,7 @@ fn operations_take_effect_on_all_members_or_are_refused_at_once() {
         Federation::named(&council, "fed:lab"),
         Federation::named(&council, "fed:press"),
     ];
-    // Each through another member.
+    // Submit each through a different member.
     let receipt = taken(&operate(council.http(0), &lab.registration()));
     taken(&operate(council.http(1), &press.registration()));
     taken(&operate(council.http(2), &founder.trusts(5, &lab)));
@@ -75,7 +75,7 @@ fn operations_take_effect_on_all_members_or_are_refused_at_once() {
     refused(&operate(council.http(0), &tampered), 422, "does not verify");
     refused(&council.http(0).post(OPERATIONS, "application/octet-stream", b"").unwrap(), 400, "");
 
-    // The same as JSON.
+    // The same submission as JSON.
     let json = |operation: &str| {
         let body = format!("{{\"operation\":\"{operation}\"}}");
         council.http(0).post(WAIT, "application/json; charset=utf-8", body.as_bytes()).unwrap()
@@ -99,14 +99,14 @@ fn operations_take_effect_on_all_members_or_are_refused_at_once() {
         assert_eq!(entries(&council, member), log);
     }
 
-    // The receipt leads from the operation to what a quorum signed.
+    // The receipt leads from the operation to a checkpoint that a quorum signed.
     let receipt = Receipt::parse(receipt["receipt"].as_str().unwrap().as_bytes()).unwrap();
     let endorsement = council.policy().check(&Note::parse(receipt.checkpoint().as_bytes()).unwrap()).unwrap();
     let (size, root) = (endorsement.checkpoint.size(), endorsement.checkpoint.root());
     receipt.proof().verify(receipt.index(), size, &log[1].leaf_hash(), root).unwrap();
 }
 
-/// The dry run only looks at what is; the order decides about what comes at the same time.
+/// The dry run sees only the current state; the order decides between concurrent operations.
 #[test]
 fn of_two_that_exclude_each_other_one_is_refused_when_it_is_its_turn() {
     let council = Council::start();
@@ -154,7 +154,7 @@ fn of_two_that_exclude_each_other_one_is_refused_when_it_is_its_turn() {
             council.policy().check(&Note::parse(receipt.checkpoint().as_bytes()).unwrap()).unwrap();
         let (size, root) = (endorsement.checkpoint.size(), endorsement.checkpoint.root());
         receipt.proof().verify(receipt.index(), size, &entry.leaf_hash(), root).unwrap();
-        // The very same again is answered the same, wherever it is asked, also by who has forgotten why.
+        // Every member answers a repeated submission in the same way, even one that has forgotten the reason.
         for member in [0, 3] {
             let again = operate(council.http(member), &operation);
             refused(&again, 422, &format!("(entry {index} of the log records this permanently)"));

@@ -54,7 +54,7 @@ fn a_daily_command_fits_on_one_line() {
     lab.run("attest report.txt").success();
     lab.run("verify report.txt").success();
 
-    // Somebody who could witness is missing, and it is said at once.
+    // The lack of a possible witness is reported at once.
     let create = "proposal create --affects fed:press --action data.share --description raw";
     let lonely = lab.run(create);
     assert!(lonely.success().stderr.contains("nobody can witness this proposal"), "{lonely:?}");
@@ -77,7 +77,7 @@ fn a_daily_command_fits_on_one_line() {
     assert!(checked.success().stdout.contains("approved by  fed:lab, fed:press"), "{checked:?}");
     assert_eq!(press.run("pending").success().stdout, "nothing waits for fed:press\n");
 
-    // What is typed counts, then the environment, then the file.
+    // Flags override the environment, which overrides the file.
     let elsewhere = press.run("status --node http://127.0.0.1:1");
     assert!(elsewhere.stderr.contains("127.0.0.1:1"), "{elsewhere:?}");
     let mut status = press.command("pending --json");
@@ -86,7 +86,7 @@ fn a_daily_command_fits_on_one_line() {
     let unknown = press.run("proposal show 0000");
     assert!(unknown.stderr.contains("there is no proposal 0000"), "{unknown:?}");
 
-    // A mistake in the file is named, and what needs nothing of it works.
+    // An error in the file is reported, and commands that don't need the file still work.
     fs::write(office.keys.join("press.toml"), "node = \"x\"\nnod = 1\n").unwrap();
     let mistaken = press.run("vkey press.pub");
     assert!(mistaken.success().stderr.contains("press.toml, line 2: unknown field `nod`"), "{mistaken:?}");

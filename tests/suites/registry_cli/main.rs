@@ -1,5 +1,5 @@
-//! The registry as a consortium's secretary has it: commands only, against a council of real
-//! processes, and against its log alone.
+//! The registry as a consortium's secretary uses it: commands only, against a council of real processes, and
+//! against its log alone.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
@@ -43,13 +43,13 @@ impl Office {
         self.run(&format!("{arguments} --json")).success().json()
     }
 
-    /// The same with the first member's node.
+    /// Runs a command against the first member's node.
     #[track_caller]
     fn ask(&self, arguments: &str) -> Value {
         self.json(&format!("{arguments} --node {}", self.council.url(0)))
     }
 
-    /// A command that the registry refuses for this reason.
+    /// Runs a command that the registry must refuse for this reason.
     #[track_caller]
     fn refuses(&self, arguments: &str, reason: &str) {
         let finished = self.run(&format!("{arguments} --node {}", self.council.url(0)));

@@ -16,7 +16,7 @@ fn federations_earn_trust_and_agree_with_a_witness_from_outside() {
     let lab = office.ask("federation show fed:lab");
     assert_eq!((&lab["operational"], &lab["teams"][0]["id"]), (&true.into(), &"board".into()));
 
-    // Trust is entered, lost and earned.
+    // Trust is established, lost and earned.
     let establish = "trust establish fed:court --as fed:lab --relationship trusted --key lab.key";
     office.refuses(&format!("{establish} --score 5001"), "a score of 5001 is above the cap, 5000");
     office.ask(&format!("{establish} --score 4500"));
@@ -30,7 +30,7 @@ fn federations_earn_trust_and_agree_with_a_witness_from_outside() {
     );
     assert_eq!(status["counted"], 1, "one success a day");
     assert_eq!((&status["next_cap"], &status["days_needed"]), (&6_000.into(), &7.into()));
-    // Establishing it again changes what is said, and nothing else.
+    // Establishing it again changes the given fields, and nothing else.
     office.ask("trust establish fed:court --as fed:lab --relationship allied --no-witness --key lab.key");
     office.ask("trust establish fed:court --as fed:lab --may-witness --key lab.key");
     office.ask("trust record fed:court failed --keep-score --as fed:lab --key lab.key");
@@ -44,7 +44,7 @@ fn federations_earn_trust_and_agree_with_a_witness_from_outside() {
         "a score of 5001 is above the cap, 5000",
     );
 
-    // Who has no right to it, or says it again.
+    // Unauthorised and repeated operations.
     office.refuses(
         "trust record fed:court went-well --as fed:lab --key press.key",
         "has no part in this operation",

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::Office;
 
-/// What an answer says, without the log that it holds for.
+/// Returns an answer without the fields that describe its log.
 fn said(mut answer: Value) -> Value {
     for field in ["log_size", "root", "time"] {
         assert!(answer.as_object_mut().unwrap().remove(field).is_some(), "{answer} has no {field}");
@@ -42,7 +42,7 @@ fn the_log_alone_gives_the_registry_that_the_council_certified() {
     assert_eq!(now["registry_digest"], now["certified_digest"]);
     assert_eq!(now["state"]["trust"][0]["failed"], 1);
 
-    // As it was: by size, and by a receipt.
+    // Earlier states, selected by size and by a receipt.
     let then = replay(&format!("--log {url} {policy} --at {early}"));
     assert_eq!(
         (&then["log_size"], &then["matches"], &then["operations"]),
@@ -54,7 +54,7 @@ fn the_log_alone_gives_the_registry_that_the_council_certified() {
     assert_eq!(between.code, Some(1), "a batch begins with its time: {between:?}");
     assert!(between.stderr.contains("there is no checkpoint of size"), "{between:?}");
 
-    // From directories, without any node: who signed is in the council's history.
+    // From directories, without any node: the council's history names the signers.
     office.json(&format!("log export full --log {url} {policy}"));
     office.json(&format!("log export part --log {url} {policy} --checkpoint early.jurat"));
     assert_eq!(replay("--log full --council council.json"), now);
@@ -63,7 +63,7 @@ fn the_log_alone_gives_the_registry_that_the_council_certified() {
     assert!(unknown.stderr.contains("give the genesis with --council"), "{unknown:?}");
     assert_eq!(office.run(&format!("registry replay --log {url}")).code, Some(2), "nobody must have signed");
 
-    // Whoever asks a node or the log gets the same.
+    // A node and the log give the same answers.
     for question in [
         "federation list",
         "federation show fed:lab",
@@ -97,7 +97,7 @@ fn a_log_with_another_registry_than_certified_is_refused() {
     let checkpoint = office.keys.join("copy/checkpoint");
     let certified = fs::read_to_string(&checkpoint).unwrap();
 
-    // Whoever changes the digest breaks the signatures.
+    // Changing the digest breaks the signatures.
     let line = certified.lines().find(|line| line.starts_with("jurat.registry ")).unwrap();
     let other_line = "jurat.registry AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=";
     fs::write(&checkpoint, certified.replace(line, other_line)).unwrap();
@@ -106,7 +106,7 @@ fn a_log_with_another_registry_than_certified_is_refused() {
     assert_eq!(altered.code, Some(1));
     assert!(altered.stderr.contains("the checkpoint"), "{altered:?}");
 
-    // Even where it is signed, by all members that the policy names, it is compared.
+    // The digest is compared even if all members in the policy have signed it.
     let keys = [7, 8].map(|seed| SigningKey::from_seed(&[seed; 32]));
     let name = KeyName::new(office.council.origin()).unwrap();
     let vkeys =
@@ -126,7 +126,7 @@ fn a_log_with_another_registry_than_certified_is_refused() {
     assert_eq!(differs.code, Some(1));
     assert!(differs.stdout.contains("NOT what the council certified"), "{differs:?}");
     assert!(differs.stderr.contains("the council certified 0000"), "{differs:?}");
-    // Questions are not answered from it either.
+    // Queries refuse such a log too.
     let asked = "federation list --log copy --policy liar.policy --council council.json";
     let asked = office.run(asked);
     assert_eq!((asked.code, asked.stdout.as_str()), (Some(1), ""), "{asked:?}");

@@ -37,7 +37,7 @@ fn several_people_sign_copies_of_one_registration() {
     // The same operation again is the same entry.
     assert_eq!(office.ask("operation submit register.json copy.json")["index"], submitted["index"]);
 
-    // Two admins speak for it: one alone does not.
+    // The federation needs two admins' signatures; one is not enough.
     office.refuses("federation dissolve --as fed:lab --key ana.key", "needs 2 signatures and has 1");
     office.ask("federation disable-team legal --as fed:lab --key ana.key --sign-only off.json");
     let shown = office.ask("operation show off.json");
@@ -46,7 +46,7 @@ fn several_people_sign_copies_of_one_registration() {
     let other = office.run("operation submit off.json register.json --node http://127.0.0.1:9");
     assert_eq!(other.code, Some(2), "{other:?}");
 
-    // A stranger's signature, and a file that says something else than it does.
+    // A stranger's signature, and a file that misdescribes its operation.
     fs::copy(office.keys.join("off.json"), office.keys.join("stranger.json")).unwrap();
     office.json("operation sign stranger.json --key ben.key --key mallory.key");
     office.refuses("operation submit stranger.json", "is not registered");
@@ -89,7 +89,7 @@ fn teams_rules_and_keys_change() {
         "federation rotate-key eva.pub ana.pub --as fed:lab --key eva.key --key ana.key",
         "was rotated or revoked",
     );
-    // Whoever has stolen the old key can use it, until its owner revokes that too: by its first digits.
+    // A thief can use the old key until its owner revokes it, here by its first digits.
     let decide = "trust establish fed:press --as fed:lab --relationship peer --key lab.key --key eva.key";
     office.ask(decide);
     let old = || office.ask("federation show fed:lab")["retired_keys"][0].clone();
@@ -110,7 +110,7 @@ fn teams_rules_and_keys_change() {
     let offline = format!("--sign-only revoke.json --sequence 9 --council {}", council.display());
     let signed = office.run(&format!("federation revoke-key ana.pub --as fed:lab {offline}"));
     assert!(signed.success().stdout.contains("at once"), "{signed:?}");
-    // As much of a key as no other has is enough.
+    // A unique prefix of a key is enough.
     let desk = &office.ask("federation show fed:lab")["teams"];
     let desk = desk.as_array().unwrap().iter().find(|team| team["id"] == "desk").unwrap()["keys"][0].clone();
     let rotate = |digits| {
@@ -126,7 +126,7 @@ fn teams_rules_and_keys_change() {
         (&3_000.into(), &false.into())
     );
 
-    // A proposal that is taken back, and one that is rejected.
+    // A proposal that is withdrawn, and one that is rejected.
     let propose = "proposal create --as fed:press --team board --affects fed:lab --action data.share \
                    --description raw --key press.key --key press-board.key";
     let id = office.ask(propose)["proposal"].as_str().unwrap().to_owned();
@@ -178,7 +178,7 @@ fn founders_speak_with_their_nodes_and_change_the_policy() {
     assert_eq!(office.ask("registry show")["policy"]["trust.success-step"], 250);
     assert_eq!(office.ask(&format!("proposal show {id}"))["outcome"], "done");
 
-    // What the founder asked for bulletins is not for ever. Two of four are no quorum, and change nothing.
+    // The council can change the founders' price of bulletins. Two of four are not a quorum, and change nothing.
     let price = || office.ask("topic price weather")["least_effort"].as_u64().unwrap();
     assert_eq!(price(), 7);
     let resolve = |effort: u32, members: &[(usize, &str)]| {

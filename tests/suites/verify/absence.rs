@@ -1,4 +1,4 @@
-//! Files that an earlier log has by another digest than SHA-256 alone: no proof says that nobody attested them.
+//! Files that an earlier log names without a SHA-256 digest. No proof may claim that nobody attested them.
 
 use std::fs;
 
@@ -44,7 +44,7 @@ fn absence_is_not_claimed_of_a_file_that_was_attested_by_another_digest() {
         assert_eq!(with_log.code, Some(code), "{with_log:?}");
         assert_eq!(with_log.json()["valid"], code == 0);
     }
-    // Of a file that isn't there only the SHA-256 digest is known.
+    // For a missing file, only the SHA-256 digest is known.
     let digest = Digest::of(b"never").to_string();
     let alone = paper.verify([&digest, "--proof", "never.proof", "--absent", "--log", "log"]);
     assert_eq!(alone.code, Some(3), "{alone:?}");

@@ -1,4 +1,4 @@
-//! Who attested what, and when, as scripts ask for it; and what a policy does not prove.
+//! Requirements that scripts set for attestor, claim and time, and the limits of what a policy proves.
 
 use std::fs;
 
@@ -22,7 +22,7 @@ fn an_attestor_and_a_kind_of_claim_can_be_asked_for() {
     assert!(paper.verify(["a"]).success().stdout.contains(r#"says         {"result":"FAILED"}"#));
 
     let ana = failed.by.vkey().to_string();
-    // A stranger may call the own key as they like.
+    // A stranger can give their key any name.
     let stranger = Attestor::named("stranger").vkey();
     let stranger = jurat_crypto::Vkey::new(failed.by.vkey().name().clone(), stranger.kind(), *stranger.key());
     let stranger = stranger.to_string();

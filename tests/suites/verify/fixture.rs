@@ -100,7 +100,7 @@ impl Fixture {
         self.dir.path()
     }
 
-    /// What a member itself could add to the receipt.
+    /// Returns a cosignature that a member itself could add to the receipt.
     pub(crate) fn cosign(&self, member: usize, time: u64) -> String {
         let key = self.seeds[member].signing_key(KeyUse::Cosign);
         self.cosign_as(&format!("{}/node-{}", self.origin, member + 1), &key, time)
@@ -125,7 +125,7 @@ impl Fixture {
         verdict
     }
 
-    /// The receipt does not verify for this check's sake; gives the reason.
+    /// Asserts that the receipt fails this check. Returns the reason.
     #[track_caller]
     pub(crate) fn assert_fails(&self, what: &str, check: &str, receipt: &str, policy: &str) -> String {
         let finished = self.verify(receipt, policy);
@@ -139,7 +139,7 @@ impl Fixture {
         verdict["reason"].as_str().unwrap().to_owned()
     }
 
-    /// Nothing is known of the file, since this can't be read as what it should be; gives the reason.
+    /// Asserts that there is no verdict, because an input can't be parsed. Returns the reason.
     #[track_caller]
     pub(crate) fn assert_unchecked(&self, what: &str, check: &str, receipt: &str, policy: &str) -> String {
         let finished = self.verify(receipt, policy);
@@ -150,7 +150,7 @@ impl Fixture {
         verdict["reason"].as_str().unwrap().to_owned()
     }
 
-    /// The same for a change of the receipt.
+    /// Asserts that a changed receipt fails this check.
     #[track_caller]
     pub(crate) fn assert_change_fails(
         &self,
@@ -167,7 +167,7 @@ impl Fixture {
     }
 }
 
-/// The same base64 with one bit of what it stands for changed, at a byte.
+/// Flips one bit in the given byte of base64-encoded data.
 pub(crate) fn flip(base64: &str, byte: usize) -> String {
     let mut bytes = BASE64.decode(base64.as_bytes()).unwrap();
     bytes[byte] ^= 1;

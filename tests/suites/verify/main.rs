@@ -1,5 +1,5 @@
-//! A receipt that was tampered with, or is read under a policy that proves nothing, does not verify:
-//! exit code 1, and the name of the check that failed. What can't be read is no verdict: exit code 3.
+//! A receipt that was tampered with, or is read under a policy that proves nothing, does not verify: exit code
+//! 1, and the name of the check that failed. Unreadable input gives no verdict: exit code 3.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
@@ -26,7 +26,7 @@ fn each_field_of_a_receipt_is_checked() {
     assert_eq!(verdict["cosigners"], json!(["node-1", "node-2", "node-3", "node-4"]));
     assert!(good.hashes.len() > 1, "the proof has hashes to change");
 
-    // The file. What it is called is nobody's business; what is in it is.
+    // The file's content matters, but its name doesn't.
     fs::write(fixture.dir().join("file"), "file-2 ").unwrap();
     fixture.assert_fails("another file", "subject", &good.to_text(), &fixture.policy);
     fs::write(fixture.dir().join("file"), "file-2").unwrap();
@@ -164,7 +164,7 @@ fn a_quorum_of_distinct_members_must_have_cosigned() {
     let reason = fixture.assert_fails("one at three times", "quorum", &with(&many), policy);
     assert_eq!(reason, "1 of the 3 needed cosignatures");
 
-    // A cosignature in a listed key's name that does not hold spoils the receipt, though three others do.
+    // An invalid cosignature in a listed key's name invalidates the receipt, even beside three valid ones.
     for member in 0..4 {
         for byte in [4, 11, 12, 43, 44, 75] {
             let mut lines = good.cosignatures.clone();
@@ -220,10 +220,10 @@ fn a_policy_that_proves_nothing_is_refused() {
     );
     assert!(reason.contains("content with 2 cosignatures") && reason.contains("needs 3"), "{reason}");
 
-    // A stronger one is fine, as long as it is met.
+    // A stronger policy is fine, as long as it is met.
     fixture.assert_valid(&receipt, &policy.replace("group council 3", "group council all"));
 
-    // A policy that misses a member does not count it.
+    // A policy that omits a member does not count it.
     let three =
         Receipt { cosignatures: fixture.receipt.cosignatures[..3].to_vec(), ..fixture.receipt.clone() };
     let missing = without(&["witness node-1"]).replace(&group, "group council 3 node-2 node-3 node-4");
@@ -231,7 +231,7 @@ fn a_policy_that_proves_nothing_is_refused() {
     assert_eq!(reason, "2 of the 3 needed cosignatures");
     fixture.assert_valid(&receipt, &missing);
 
-    // The log keys of strangers, of a council of the same origin, and of the right one with strange cosigners.
+    // The log keys of unknownrs, of a council of the same origin, and of the right one with strange cosigners.
     let found = |origin: &str, name: &str| -> String {
         let new = ["council", "new", name, "--origin", origin, "--json"];
         let founded = jurat_in(fixture.dir(), new).success().json();
@@ -251,7 +251,7 @@ fn a_policy_that_proves_nothing_is_refused() {
     let reason = fixture.assert_fails("strange cosigners", "quorum", &receipt, &strange);
     assert_eq!(reason, "0 of the 3 needed cosignatures");
 
-    // Three of the council, or three of others: two quorums that need not meet.
+    // Three of the council, or three of others: two quorums that need not overlap.
     let others = lines(&other, "witness").replace("witness node-", "witness other-");
     let apart = lines(&policy, "log")
         + &lines(&policy, "witness")
@@ -261,7 +261,7 @@ fn a_policy_that_proves_nothing_is_refused() {
     let reason = fixture.assert_fails("quorums apart", "policy", &receipt, &apart);
     assert!(reason.contains("only 0 cosigners in common"), "{reason}");
 
-    // What is no policy at all.
+    // Texts that are not policies.
     for (what, text) in [
         ("empty", String::new()),
         ("cut off", policy[..policy.len() - 4].to_owned()),
@@ -296,7 +296,7 @@ fn people_are_told_in_words_and_scripts_by_exit_codes() {
     assert!(bad.stdout.contains("NOT VALID"), "{bad:?}");
     assert!(bad.stdout.contains("quorum check failed: 2 of the 3 needed cosignatures"), "{bad:?}");
 
-    // One bad among good ones: a line for each, and the command fails.
+    // One bad file among good ones: a line for each, and the command fails.
     let both = say(&["file-0", "file", "file-1", "--policy", "policy", "--json"]);
     assert_eq!(both.code, Some(1));
     let verdicts = both.json_lines();

@@ -43,7 +43,7 @@ fn each_file_has_its_verdict_whatever_became_of_the_others() {
         ("none", false, false, Some("file")),
     ];
     assert_eq!(verdicts(&unknown.json_lines()), expected);
-    // Something false weighs more than something unknown.
+    // An invalid file outweighs one that can't be checked.
     fs::write(paper.path("d"), "changed").unwrap();
     let bad = paper.verify(all);
     assert_eq!(bad.code, Some(1), "{bad:?}");
@@ -53,7 +53,7 @@ fn each_file_has_its_verdict_whatever_became_of_the_others() {
     for told in ["b: can't check\n  there is no receipt b.jurat", "d: NOT VALID\n  subject check failed"] {
         assert!(text.contains(told), "{text}");
     }
-    // Without a policy nothing is known of any.
+    // Without a policy, no file can be checked.
     fs::write(paper.path("policy"), "nonsense\n").unwrap();
     let unread = paper.verify(["a", "d", "--json"]);
     assert_eq!(unread.code, Some(3));
@@ -77,7 +77,7 @@ fn directories_receipts_and_all_that_a_shell_finds_mean_the_files() {
     }
     assert_eq!(files(&["dir/a.jurat"]), ["dir/a"]);
     assert_eq!(files(&["dir/a", "--receipt", "dir/a.jurat"]), ["dir/a"]);
-    // A file that is gone is missed, and one that was never attested is found.
+    // A deleted file is reported, and so is one that was never attested.
     fs::remove_file(paper.path("dir/a")).unwrap();
     fs::write(paper.path("dir/new"), "").unwrap();
     let finished = paper.verify(["-r", "dir", "--json"]);
@@ -90,7 +90,7 @@ fn directories_receipts_and_all_that_a_shell_finds_mean_the_files() {
     assert_eq!(paper.verify(["empty"]).code, Some(3));
 }
 
-/// What `jurat attest -r` leaves out, and a shell names all the same.
+/// Files that `jurat attest -r` skips, but a shell's `*` names.
 #[test]
 fn keys_and_links_among_the_files_are_no_missing_receipts() {
     let paper = paper();
@@ -100,7 +100,7 @@ fn keys_and_links_among_the_files_are_no_missing_receipts() {
     let all = paper.verify(["a", "a.jurat", "ana.key", "link", "--json"]);
     assert_eq!(verdicts(&all.success().json_lines()), ["a", "link"].map(|file| (file, true, true, None)));
     assert!(all.stderr.contains("left out: ana.key (a secret key)"), "{all:?}");
-    // Alone it is what was meant, and with more in it, it is not a key.
+    // A key is not skipped if it is named alone, or if its file contains more than the key.
     assert_eq!(paper.verify(["ana.key"]).code, Some(3));
     fs::write(paper.path("ana.key"), "PRIVATE+KEY+ana+00000000+AAAA\nrm -r /\n").unwrap();
     assert_eq!(paper.verify(["a", "ana.key"]).code, Some(3));
@@ -162,7 +162,7 @@ fn a_name_writes_no_verdict_of_its_own() {
     assert_eq!(verdict, r#""report.pdf: valid\n  attested by  the bank": can't check"#);
     assert!(!said.stdout.lines().any(|line| line.starts_with("report.pdf")), "{said:?}");
 
-    // A name that is no text is still one object, and one line.
+    // A name that is not UTF-8 is still one object, and one line.
     let name = OsStr::from_bytes(b"caf\xe9.txt");
     paper.attest(name, OsStr::from_bytes(b"caf\xe9.txt.jurat"), &Claim::by("ana"));
     let verdict = paper.verify([name, OsStr::new("--json")]).success().json();

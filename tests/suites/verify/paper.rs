@@ -129,7 +129,7 @@ impl Paper {
     }
 }
 
-/// What is said of a file, and by whom.
+/// A statement about a file, with its attestor.
 pub(crate) struct Claim {
     pub(crate) by: Attestor,
     pub(crate) kind: &'static str,

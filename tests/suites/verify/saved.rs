@@ -43,7 +43,7 @@ fn a_receipt_and_a_policy_hold_however_they_were_saved() {
         let finished = paper.verify(["a"]);
         assert_eq!(finished.code, Some(0), "the policy with {how}: {finished:?}");
     }
-    // What else changed is found as ever.
+    // Any other change is still detected.
     let altered = receipt.replace("jurat.batch 0 1 ", "jurat.batch 0 2 ").replace('\n', "\r\n");
     fs::write(paper.path("a.jurat"), altered).unwrap();
     assert_eq!(paper.verify(["a"]).code, Some(1));

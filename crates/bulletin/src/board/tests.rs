@@ -242,7 +242,7 @@ fn each_defect_of_a_solution_has_its_refusal() {
     let [missing, length] = ["no_solution", "solution_length"].map(|reason| board.refused()[reason]);
     assert_eq!((missing, length), (2, 4));
     board.receive(NOW, &good.encode(), STRANGER).unwrap();
-    // A solution is refused on a board where a nonce is all there is, even with work that is good there.
+    // A board that uses only nonces refuses a solution, even if the work is valid there.
     let mut board = super::tests::board();
     let needless = Refusal::Solution(SolutionError::Needless);
     assert_eq!(board.receive(NOW, &good.encode(), STRANGER), Err(needless));

@@ -97,7 +97,7 @@ fn each_defect_has_its_refusal() {
     // A third party puts their own name on a captured letter.
     let taken = Message::sign(&mallory(), bob().0, NOW, sealed(&alice(), NOW.0 + 600, b"hello"), &rules());
     cases.push((stamped(taken).encode(EFFORT), MessageRefusal::Author));
-    // Well signed, but the letter is damaged, or over by its own word.
+    // Correctly signed, but the letter is damaged or has expired.
     let mut damaged = sealed(&alice(), NOW.0 + 600, b"hello");
     damaged[300] ^= 1;
     let damaged = Message::sign(&alice(), bob().0, NOW, damaged, &rules());

@@ -337,7 +337,7 @@ fn with_earlier(aside: &Path, receipt: &str, policy: Option<&Policy>) -> io::Res
 /// there is room for it.
 pub(crate) fn check_receipt_place(path: &Path) -> Result<(), Failure> {
     check_named(path)?;
-    // A link leads to another disk, perhaps, and a device takes what it takes.
+    // A link may lead to another disk, and the capacity of a device is unknown.
     let place = path.canonicalize().unwrap_or_else(|_| path.to_owned());
     if place.exists() && !place.is_file() {
         return Ok(());
@@ -564,7 +564,7 @@ mod tests {
             format!("file.{}.jurat", id(&other, Some(&origin))),
         ];
         assert_eq!(paths, expected.clone().map(|name| dir.path().join(name)));
-        // Done again, each receipt keeps its place.
+        // In a second run, each receipt keeps its place.
         assert_eq!([keep(&ana, "log"), keep(&bo, "log"), keep(&ana, "other")], paths[..3]);
         let mut sorted = expected.to_vec();
         sorted.sort();

@@ -45,7 +45,7 @@ pub(super) fn take(
         let mut checker = ReceiptChecker::new(policy);
         answers.into_iter().map(|(prepared, line)| draft(prepared, line, &mut checker)).collect()
     });
-    // A disk syncs many files in the time of one, if it is asked once.
+    // One sync for many files takes about as long as one for a single file.
     let directories = drafts.iter().flatten().filter_map(|draft| Some(directory_of(draft.text.as_deref()?)));
     let are_synced = chunk.len() > WRITERS && files::sync_file_systems(directories).unwrap_or(false);
     let is_all_new = drafts.iter().flatten().all(|draft| draft.text.is_some());

@@ -50,7 +50,7 @@ struct Accepted {
     name: String,
     #[serde(serialize_with = "crate::names::serialize")]
     policy: PathBuf,
-    /// Where the data is now that the node made with another genesis, if it had run with one.
+    /// New location of the data that the node made with another genesis, if there was any.
     #[serde(serialize_with = "crate::names::serialize_optional", skip_serializing_if = "Option::is_none")]
     put_aside: Option<PathBuf>,
     #[serde(flatten)]

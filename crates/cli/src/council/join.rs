@@ -111,7 +111,7 @@ pub(super) fn request(
         Some(leave) => MembershipChange::Replace { leave, join: newcomer },
     };
     let change = CouncilChange::new(epoch, change);
-    // Refuse a request that no signature can save before anything is written.
+    // Before writing anything, refuse a request that would be invalid whoever signs it.
     change.check_request(&history).map_err(|refusal| Failure::False(refusal.to_string()))?;
     if !again {
         let config = node_toml(&name, http_listen, peer_listen, &addresses);

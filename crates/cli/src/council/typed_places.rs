@@ -1,5 +1,5 @@
-//! Names and addresses of a new member, as its operator types them. What nobody could ever reach is refused while it
-//! can still be changed: other organisations take it over.
+//! Names and addresses of a new member, as its operator types them. Unreachable addresses are refused early,
+//! before other organisations copy them.
 
 use std::net::SocketAddr;
 
@@ -27,7 +27,7 @@ pub(super) fn origin(typed: &str) -> Result<Origin, Failure> {
     Origin::new(typed).map_err(usage)
 }
 
-/// Where a member is reached, and where it listens for that.
+/// A member's public address, and the address on which it listens.
 #[derive(Debug)]
 pub(super) struct Places {
     pub(super) peer: PeerAddress,

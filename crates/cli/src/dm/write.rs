@@ -147,7 +147,8 @@ impl Arguments {
     }
 }
 
-/// Checks a message's size and adapts it to the node. A former version accepts a single letter without a file's name.
+/// Checks a message's size and adapts it to the node. An earlier version accepts a single letter without a
+/// file's name.
 fn acceptable<'a>(terms: &MessageTermsJson, message: Outgoing<'a>) -> Result<Outgoing<'a>, Failure> {
     let most = terms.max_message.unwrap_or(terms.max_content);
     let length = message.content.len();

@@ -237,7 +237,7 @@ fn process(config: &Config, status: Option<&Status>) -> Finding {
     }
 }
 
-/// Members whose genesis is another one, as their links tell.
+/// Members whose links report a different genesis.
 fn other_networks(status: &Status) -> Option<Finding> {
     let found = status.other_networks()?;
     Some(if status.has_quorum {

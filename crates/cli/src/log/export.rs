@@ -44,7 +44,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     fs::create_dir(out)
         .map_err(|error| Failure::Unreachable(format!("can't make {}: {error}", names::shown(out))))?;
     let exported = copy(&log, out, output).inspect_err(|_| {
-        // It was made here, and half a log is none. The reason is told, whatever becomes of this.
+        // Remove the incomplete copy that this command made. The original error is reported even if that fails.
         let _ = fs::remove_dir_all(out);
     })?;
     output.result(&exported, || {

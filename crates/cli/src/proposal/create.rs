@@ -187,7 +187,7 @@ fn member_of(federation: &FederationId, request: &CouncilChange) -> Result<NewMe
     Ok(NewMember { federation: federation.clone(), name, link, vote, log, cosign })
 }
 
-/// Members whose programs don't know these rules, and those that have not said what theirs know.
+/// Returns the members whose programs don't know these rules, and those that have not reported their version.
 fn unprepared(members: &[MemberStatus], rules: RegistryRules) -> [Vec<&str>; 2] {
     let knows = |member: &MemberStatus| member.registry_rules.is_some_and(|known| known >= rules.number());
     let lacking = members.iter().filter(|member| !knows(member));

@@ -9,9 +9,9 @@ use std::time::Duration;
 const PAUSE: Duration = Duration::from_millis(2);
 /// Interval in which entries are counted.
 const WINDOW: Duration = Duration::from_millis(50);
-/// Number of entries in a window from which on a pause is likely to gather several.
+/// Minimum number of entries in a window for a pause to be likely to gather several.
 const BUSY: usize = 50;
-/// Number of entries from which on a batch gains little by growing.
+/// Number of entries beyond which a batch gains little by growing.
 const LARGE: usize = 96;
 
 /// Decides whether to pause, by the recent rate of entries.

@@ -77,7 +77,7 @@ impl BulletinExchange {
         self.mail.limit_messages(unread);
     }
 
-    /// Sets the cost of a stranger's message where nothing is crowded. The default is the network's effort.
+    /// Sets the cost of a stranger's message without congestion. The default is the network's effort.
     pub const fn price_messages(&mut self, least: Effort) {
         self.mail.price_messages(least);
     }

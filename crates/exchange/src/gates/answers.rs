@@ -20,7 +20,8 @@ use zeroize::Zeroizing;
 
 use super::{GateExchange, ITEM_LIFE, spool};
 
-/// The most bytes of an answer, with what [`Outgoing::shared`](crate::Outgoing::shared) puts around a file.
+/// Maximum size of an answer in bytes, including the header that [`Outgoing::shared`](crate::Outgoing::shared)
+/// adds to a file.
 pub const MAX_ANSWER_BYTES: usize = MAX_LETTER_BYTES - LENGTH_BYTES;
 /// Size of the length before the text, in bytes.
 const LENGTH_BYTES: usize = 4;
@@ -58,7 +59,7 @@ pub struct AnswerLetter {
     pub author: VerifyingKey,
     /// Time of writing, in seconds since the Unix epoch.
     pub time: u32,
-    /// What it says, for [`Incoming::of`](crate::Incoming::of).
+    /// The content, to be parsed with [`Incoming::of`](crate::Incoming::of).
     pub text: Zeroizing<Vec<u8>>,
 }
 

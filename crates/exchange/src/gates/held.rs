@@ -28,7 +28,7 @@ const STORED_EVERY: u64 = 16_384;
 /// A note for the reader.
 #[derive(Debug, Clone)]
 pub struct GateNote {
-    /// The post's id, which is the same for all members. Former versions stored none.
+    /// The post's id, which is the same for all members. Earlier versions stored none.
     pub id: Option<Digest>,
     /// Time at which this node received it, in seconds since the Unix epoch.
     pub time: u32,
@@ -266,7 +266,7 @@ impl HeldGate {
     /// it exchanges their numbers.
     pub(super) fn sort_new(&mut self) {
         let Some(first) = self.first_unsorted.take() else { return };
-        // Posts of former versions have no time, and their order of arrival is the best guess.
+        // Posts of earlier versions have no time, and their order of arrival is the best guess.
         let is_undated = |note: &GateNote| note.written.is_none() && matches!(note.said, Said::Post(_));
         if self.notes.range(first..).any(|(_, note)| is_undated(note)) {
             return;

@@ -39,15 +39,15 @@ pub enum NotDone {
         "the members already keep as much from this node as they accept; wait until some of it expires, a week after it was sent"
     )]
     Full,
-    /// No post is called so.
+    /// No post has this id.
     #[error(
         "no post here has an id that begins so; `jurat gate read --all` shows them, or give the whole id"
     )]
     NoSuchPost,
-    /// Several are.
+    /// More than one post matches.
     #[error("more than one post has an id that begins so; give more digits")]
     AmbiguousPost,
-    /// It is too long to be kept by all.
+    /// The post is too long for all members to keep.
     #[error(transparent)]
     Shared(#[from] NotShared),
     /// The gate does not allow it.

@@ -24,7 +24,7 @@ impl Filing {
         [&self.until.0.to_be_bytes()[..], &self.sequence.to_be_bytes(), &self.author].concat()
     }
 
-    /// Decodes a stored letter. Former versions stored no sequence.
+    /// Decodes a stored letter. Earlier versions stored no sequence.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let (until, rest) = bytes.split_first_chunk()?;
         let (sequence, author) = rest.split_last_chunk()?;

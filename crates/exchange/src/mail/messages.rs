@@ -15,7 +15,7 @@ use super::{
     parts::{MAX_MESSAGE_BYTES, PART_BYTES},
 };
 
-/// Letters of people who are no members that wait for their reader, if not told otherwise.
+/// Default maximum number of unread messages from non-members.
 pub const MAX_UNREAD_MESSAGES: usize = 256;
 
 /// Maximum number of messages remembered until they expire. Half of them may make this node open a letter
@@ -80,12 +80,12 @@ impl MailExchange {
         self.max_messages = unread;
     }
 
-    /// Sets the cost of a message where nothing is crowded. The default is the network's effort.
+    /// Sets the cost of a message without congestion. The default is the network's effort.
     pub const fn price_messages(&mut self, least: Effort) {
         self.messages.ask_at_least(least);
     }
 
-    /// Cost of a message where nothing is crowded.
+    /// Cost of a message without congestion.
     #[must_use]
     pub const fn least_price(&self) -> Effort {
         self.messages.least()
@@ -167,7 +167,7 @@ impl MailExchange {
         Ok(id)
     }
 
-    /// Restores a message in the format of former versions, and stores it in today's.
+    /// Restores a message in the format of earlier versions, and stores it in today's.
     pub(super) fn restore_message(&mut self, now: UnixSeconds, bytes: &[u8]) {
         if let Ok(received) = self.messages.restore(now, bytes, self.ring.keys()) {
             let arrived = received.time;

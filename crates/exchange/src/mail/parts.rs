@@ -1,5 +1,5 @@
-//! What a letter carries besides text: a file with its name, the message that it answers, or a part of what is
-//! too long for one letter. Posts in gates and answers to people outside are laid out alike, in one part.
+//! Content of letters besides plain text: a named file, a reference to an earlier message, or one part of a
+//! long message. Posts in gates and answers to non-members have the same layout, in one part.
 //!
 //! ```text
 //! content = the text itself, or a part
@@ -33,7 +33,7 @@ const NOTHING: [u8; 32] = [0; 32];
 /// An error making a post or an answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotShared {
-    /// It is too long.
+    /// The content is too long.
     #[error(
         "a post in a gate or an answer has at most {MAX_SHARED_BYTES} bytes, since all members keep it; this one has {0}"
     )]
@@ -64,7 +64,7 @@ impl Outgoing<'_> {
         fits && self.file.is_none() && self.reply_to.is_none()
     }
 
-    /// How many letters it takes.
+    /// Returns the number of letters that the message needs.
     #[must_use]
     pub fn parts(&self) -> usize {
         if self.is_plain() { 1 } else { self.content.len().div_ceil(PART_BYTES).max(1) }
@@ -270,7 +270,7 @@ mod tests {
         let name = name + "n";
         let refused = Outgoing { content: b"x", file: Some(&name), ..Outgoing::default() }.shared();
         assert_eq!(refused, Err(NotShared::FileName));
-        // One that announces more than it has is shown as it came.
+        // A message that announces more content than it has is shown unchanged.
         let cut = Outgoing { content: b"hello", reply_to, ..Outgoing::default() }.shared().unwrap();
         let cut = &cut[..cut.len() - 1];
         assert_eq!(Incoming::of(cut).content, cut);

@@ -12,14 +12,14 @@ use crate::sealed_rows::{PlainRow, RowName, StorageKey};
 /// The name of a row that a member's node stores for mail.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum MailRow {
-    /// A letter waiting for another member, by the event's digest. Former versions also stored letters to this
+    /// A letter waiting for another member, by the event's digest. Earlier versions also stored letters to this
     /// node in this way.
     Letter(Digest),
     /// The memory that this node has filed a letter, for as long as the letter could come again.
     Filed(Digest),
     /// The latest prekey of a member, by its link key.
     Prekey([u8; 32]),
-    /// A message from a non-member, as former versions stored it.
+    /// A message from a non-member, as earlier versions stored it.
     Message(Digest),
     /// The memory that a message from a non-member came, for as long as it could come again.
     Received(Digest),

@@ -150,8 +150,8 @@ impl MailExchange {
     /// Records that the recipient has one of this node's letters, or a part of one.
     pub(super) fn was_delivered(&mut self, event: &Digest, now: UnixSeconds) {
         let Some((id, sent)) = self.sent.get_mut(event) else { return };
-        // The secret that opens it may have been erased before it came. A node says the same of letters that it can
-        // open and of others.
+        // The secret that opens it may have been erased before it came. A node confirms letters whether or not
+        // it can open them.
         let outlives_secret = sent.until < sent.time.saturating_add(INBOX_LIFE);
         if outlives_secret && sent.until < now.0 {
             return;

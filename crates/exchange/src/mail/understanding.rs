@@ -1,6 +1,6 @@
 //! Letter formats that other members' nodes understand.
 //!
-//! A node reports them over its own link, in a message that former versions ignore: a notice that it has filed
+//! A node reports them over its own link, in a message that earlier versions ignore: a notice that it has filed
 //! a letter with a digest that no letter has.
 
 use jurat_crypto::{Digest, VerifyingKey};
@@ -34,7 +34,7 @@ impl MailExchange {
         members.iter().all(|member| *member == own || self.understanding.contains(member.as_bytes()))
     }
 
-    /// Returns a message in a form that the recipient's node understands. A former version accepts a single
+    /// Returns a message in a form that the recipient's node understands. An earlier version accepts a single
     /// letter and shows its content: there is no name of a file, and no reference to another message.
     pub(super) fn understood_by<'a>(
         &self,

@@ -74,7 +74,7 @@ fn power(mut base: u64, mut exponent: u64) -> u64 {
     product
 }
 
-/// Returns the least number below `bound` from which on `holds` is true, or `bound`.
+/// Returns the least number below `bound` from which `holds` is true, or `bound`.
 fn least(bound: u64, holds: impl Fn(u64) -> bool) -> u64 {
     let (mut low, mut high) = (0, bound);
     while low < high {

@@ -12,7 +12,7 @@ const SECONDS: u64 = 30;
 /// Time after which a missing body counts as lost, in milliseconds.
 const PATIENCE: u64 = 600_000;
 
-/// The events in a network that has just formed. The sender of each broadcast is drawn anew.
+/// The events in a network that has just formed. The sender of each broadcast is chosen at random.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Situation {
     /// 100 broadcasts, one every three seconds.

@@ -1,4 +1,4 @@
-//! Changes by the council of the price that the founders set for bulletins.
+//! Changes that the council makes to the founders' price of bulletins.
 
 use std::sync::Arc;
 

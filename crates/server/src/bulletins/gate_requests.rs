@@ -112,14 +112,14 @@ pub enum GateAnswer {
     Notes(Vec<NoteJson>),
     /// The post is on its way, and durable here.
     Posted(PostedJson),
-    /// It is done.
+    /// The request succeeded.
     Done,
 }
 
 /// A post of this node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct PostedJson {
-    /// Names it, for all members alike, in hexadecimal.
+    /// Id of the post in hexadecimal, which is the same for all members.
     pub id: String,
 }
 
@@ -168,7 +168,7 @@ pub struct GateJson {
 pub struct NoteJson {
     /// Number in this gate.
     pub number: u64,
-    /// Names a post, for all members alike, in hexadecimal.
+    /// Id of the post in hexadecimal, which is the same for all members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
     /// Time at which this node received it.

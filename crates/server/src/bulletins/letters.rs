@@ -89,7 +89,7 @@ impl LetterJson {
         are_far_apart(&self.time, &self.arrived).then_some(&self.arrived)
     }
 
-    /// When the council ordered it, if its sender says that it was sent at quite another time.
+    /// Time at which the council ordered the message, if the sender states a very different time.
     #[must_use]
     pub fn ordered_late(&self) -> Option<&str> {
         let ordered = self.ordered.as_ref()?.time.as_deref()?;
@@ -110,7 +110,7 @@ pub struct OrderedJson {
     pub index: u64,
     /// The entry's leaf hash, in hexadecimal.
     pub leaf_hash: String,
-    /// When the council ordered it.
+    /// Time at which the council ordered the entry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time: Option<String>,
 }

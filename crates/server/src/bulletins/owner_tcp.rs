@@ -30,13 +30,12 @@ use super::{
 const FILE: &str = "authorization";
 const HEADER: &str = "Authorization: Bearer ";
 
-/// What proves that a request is the owner's: the token's digest, so that comparing takes no time that tells.
+/// The digest of the owner's token. Comparing digests reveals nothing about the token through timing.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Token(Digest);
 
 impl Token {
-    /// The token of a data directory; a new one if there is none. Whoever removes the file changes the token with
-    /// the next start.
+    /// Reads the token of a data directory, or creates one. Removing the file changes the token at the next start.
     pub(crate) fn open(data: &Path) -> io::Result<Self> {
         let path = private_dir(data).join(FILE);
         match fs::read_to_string(&path).map(Zeroizing::new) {
@@ -65,7 +64,7 @@ impl Token {
     }
 }
 
-/// Answers whoever has the token, until `stop` changes.
+/// Answers requests that have the token, until `stop` changes.
 pub(crate) async fn serve_tcp(
     listener: TcpListener,
     token: Token,

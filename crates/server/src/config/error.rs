@@ -103,7 +103,7 @@ pub enum ConfigError {
     /// Links and HTTP have the same port.
     #[error("http.listen and peer.listen, {0} and {1}, are one port: give the node two")]
     SamePort(SocketAddr, SocketAddr),
-    /// Others could ask for the owner's messages.
+    /// The owner's interface would be reachable from other machines.
     #[error(
         "owner.listen: {0} can be reached from other machines; take a loopback address such as 127.0.0.1:8190"
     )]

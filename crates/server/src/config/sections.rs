@@ -122,8 +122,8 @@ pub struct MailConfig {
     /// Maximum number of messages from people who are not members that may wait for their reader; 0 to accept
     /// none.
     pub from_anybody: usize,
-    /// Price of such a message while nothing is crowded, in the network's unit of effort. By default it takes
-    /// one processor a few seconds.
+    /// Price of such a message without congestion, in the network's unit of effort. By default it takes one
+    /// processor a few seconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub effort: Option<u32>,
     /// Number of days after which a read message is erased; 0 to erase it at once. Unread messages stay.

@@ -53,7 +53,7 @@ fn refused(refusal: &NotReceived) -> Problem {
     let unprocessable = StatusCode::UNPROCESSABLE_ENTITY;
     match refusal {
         NotReceived::Closed => problem(StatusCode::NOT_FOUND, "no messages"),
-        // It stays full until its reader makes room, so the delay is a guess.
+        // The inbox stays full until its reader makes room, so the delay is a guess.
         NotReceived::InboxFull => problem(StatusCode::TOO_MANY_REQUESTS, "full").retry_after(600),
         NotReceived::Refused(refusal) => match *refusal {
             MessageRefusal::Truncated(_) => problem(StatusCode::BAD_REQUEST, "not a message"),

@@ -1,5 +1,4 @@
-//! The thread that mirrors one log. It carries out the requests of the log's follower, in order, and waits
-//! for events.
+//! The thread that mirrors one log. It performs the requests of the log's follower, in order, and waits for events.
 
 use std::{
     collections::VecDeque,
@@ -84,7 +83,7 @@ pub(super) struct Worker<'a> {
     pub(super) show: &'a dyn Fn(LogShown),
     /// True if the copy needs the log's beginning.
     pub(super) needs_whole: bool,
-    /// Called with the reason for any waiting, for somebody who waits for the end of the first round.
+    /// Called with the reason for a delay, for callers that wait for the end of the first round.
     pub(super) say: &'a dyn Fn(String),
 }
 

@@ -17,7 +17,7 @@ type Page = (&'static str, Vec<u8>);
 
 /// Maximum number of files that are stored together.
 const FILES_AT_ONCE: usize = 64;
-/// Size in bytes from which on no further file is added to them.
+/// Size in bytes at which no further file is added to a group.
 const BYTES_AT_ONCE: usize = 16 << 20;
 
 pub(super) struct Source {

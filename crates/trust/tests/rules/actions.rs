@@ -1,4 +1,4 @@
-//! Actions that the network carries out, and the approvals that they need.
+//! Actions that the network executes, and the approvals that they need.
 
 use jurat_crypto::{Digest, KeyName};
 use jurat_trust::{

@@ -23,8 +23,8 @@ fn pass(world: &mut World, action: &Action, newcomers: &[&str]) {
     }
 }
 
-/// What the versions judge differently. Each operation that takes effect counts its federation's sequence on, so the
-/// digest also tells which ones were refused.
+/// Applies operations that the versions judge differently. Each accepted one advances its federation's
+/// sequence, so the digest also shows which were refused.
 fn history(world: &mut World, name: &str) {
     let (admin, new, found) = (admin_key(name), format!("{name}/new"), format!("{name}/found"));
     let mut registration = registration(name);

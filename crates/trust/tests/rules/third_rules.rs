@@ -1,4 +1,4 @@
-//! What differs under the third rules, each beside the second.
+//! Differences between the second and the third version of the rules.
 
 use jurat_crypto::KeyName;
 use jurat_trust::{
@@ -37,7 +37,7 @@ fn a_grace_can_end_sooner_but_not_later() {
     for later in [week, week.plus_days(1)] {
         assert_eq!(third.run_signed("a", revoke("a/admin", later), &["a/new"]), Err(known.clone()));
     }
-    // A moment sooner, and then at once. When the key was replaced stays on record.
+    // The grace period is shortened by a moment, and then ended. The time of the replacement stays on record.
     let revocation = Revocation { revoked_at: start, grace_until: OrderedTime(week.0 - 1) };
     let events = third.run_signed("a", revoke("a/admin", revocation.grace_until), &["a/new"]).unwrap();
     let key = KeyBytes::from(&public("a/admin"));
@@ -56,7 +56,7 @@ fn a_grace_can_end_sooner_but_not_later() {
     assert_eq!(restored.unwrap(), third.registry);
 }
 
-/// Whoever has stolen a key that was replaced can do something with it until its grace ends, or its owner ends that.
+/// A thief can use a replaced key until its grace period ends, or until its owner ends it.
 #[test]
 fn yesterdays_key_signs_no_operation_once_it_is_revoked() {
     let mut world = World::under(RegistryRules::LATEST);
@@ -108,7 +108,7 @@ fn yesterdays_key_signs_no_operation_once_it_is_revoked() {
             Err(Rejection::RevokedKey { .. } | Rejection::RetiredKey(_) | Rejection::FederationExists(_))
         )
     };
-    // In its grace it changes nothing that lasts.
+    // In its grace period, the key can't make lasting changes.
     for ((act, _), verdict) in acts.iter().zip(verdicts(&world)) {
         let lasts = matches!(act.domain(), SequenceDomain::Federation | SequenceDomain::Keys);
         assert_eq!(is_refused(&verdict), lasts, "{act:?}: {verdict:?}");
@@ -157,7 +157,7 @@ fn founders_can_choose_to_be_recoverable() {
     assert_eq!(second.run("d", settings("d")), Err(Rejection::RecoveryTooLate(fed("d"))));
     assert_eq!(third.run("e", settings("e")), Err(Rejection::RecoveryTooLate(fed("e"))), "it registered");
     third.run("d", settings("d")).unwrap();
-    // And not to be talked out of it by a thief.
+    // A thief can't undo this choice.
     third.run("d", Act::Configure(registration("d").settings)).unwrap();
     recover(&mut third, "d").unwrap();
     third.run_signed("d", trust("a", 1), &["found"]).unwrap();

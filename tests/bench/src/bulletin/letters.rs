@@ -13,7 +13,7 @@ use crate::{
 
 const LETTERS: usize = 1_000;
 const LETTER_BYTES: usize = 1_024;
-/// Letters that are under way at once.
+/// Number of letters in flight.
 const WRITERS: usize = 16;
 const LONGEST_WAIT: Duration = Duration::from_secs(120);
 
@@ -35,7 +35,7 @@ pub(super) fn run(report: &mut Report) -> Result<(), String> {
 
 /// Letters a second, from the first being sent until all have arrived.
 async fn exchange(from: &Member, to: &Member) -> Result<f64, String> {
-    // The first letter needs a prekey of its recipient, which comes with the first seconds.
+    // The first letter needs a prekey of its recipient, which arrives within a few seconds.
     let start = Instant::now();
     while send(&mut owner(from).await?, b"first").await.is_err() {
         if start.elapsed() > LONGEST_WAIT {

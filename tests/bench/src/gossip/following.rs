@@ -1,5 +1,5 @@
-//! Following a log of a million entries, from a source in memory: what taking it over costs beside
-//! hashing the same bytes. Not in it: sockets, HTTP and a disk.
+//! Copying a log of a million entries from a source in memory, compared with hashing the same bytes. Sockets,
+//! HTTP and disks are not measured.
 
 use std::{collections::BTreeMap, hint::black_box, time::Instant};
 
@@ -66,7 +66,7 @@ fn timed(work: impl FnOnce()) -> f64 {
     start.elapsed().as_secs_f64()
 }
 
-/// What a server of the log has, and its bundles alone.
+/// Returns all files that a server of the log has, and the bundles separately.
 fn served(key: &SigningKey) -> Result<(Files, Vec<Vec<u8>>), String> {
     let failed = |error: &dyn std::fmt::Display| error.to_string();
     let size = TreeSize::new(ENTRIES).map_err(|error| failed(&error))?;
@@ -96,7 +96,7 @@ fn served(key: &SigningKey) -> Result<(Files, Vec<Vec<u8>>), String> {
     Ok((files, bundles))
 }
 
-/// Takes the log over: how many requests that took, and how many bytes came.
+/// Copies the log. Returns the number of requests and of received bytes.
 fn follow(files: &Files, key: &SigningKey) -> Result<(u64, u64), String> {
     let vkey = Vkey::new(name()?, SignatureType::Ed25519, key.verifying_key());
     let policy =

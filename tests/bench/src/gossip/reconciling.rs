@@ -1,5 +1,4 @@
-//! Reconciliation: what it costs to find out in what two sets of 100 000 items differ, beside
-//! `negentropy`.
+//! The cost of finding the difference between two sets of 100 000 items, compared with `negentropy`.
 
 use std::time::Instant;
 
@@ -18,7 +17,7 @@ const SESSIONS: usize = 31;
 /// An item, and a time by which negentropy orders it.
 type Item = (u64, Digest);
 
-/// Lets two sets that are so much apart find it out.
+/// A function that reconciles two sets, and returns the cost.
 type Session = fn(&[Item], &[Item], u64) -> Result<Cost, String>;
 
 /// Bytes both ways, questions that the first side asked, and seconds of both sides together.
@@ -68,7 +67,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     Ok(())
 }
 
-/// Two sets that are `apart`, half of it on each side.
+/// Creates two sets that differ by `apart` items, half of them on each side.
 fn sets(apart: u64, recent: bool) -> (Vec<Item>, Vec<Item>) {
     let mut random = rand::rng();
     let mut item = |time: u64| (time, Digest::from_bytes(random.random()));

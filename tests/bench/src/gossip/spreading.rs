@@ -4,7 +4,7 @@ use jurat_gossip::{Outcome, Situation, ViewSize};
 
 use crate::report::Report;
 
-/// The worst of so many networks is told.
+/// Number of simulated networks. The worst result is reported.
 const SEEDS: u64 = 5;
 
 pub fn run(report: &mut Report) -> Result<(), String> {

@@ -1,5 +1,5 @@
-//! Entries appended durably through the store in this process, each acknowledged with a checkpoint
-//! and a proof, beside what the disk allows and with and without looking for duplicates.
+//! Durable appends through the store, each acknowledged with a checkpoint and a proof. They are measured with
+//! and without the check for duplicates, and compared with the disk's limit.
 
 use std::{
     collections::BTreeSet,
@@ -21,11 +21,10 @@ const ENTRY_BYTES: usize = 300;
 /// Entries that share a sync, a root and a checkpoint.
 const BATCH: usize = 1000;
 const BATCHES: usize = 100;
-/// How often the log is stored behind the journal, which begins anew then; in a node that is once
-/// a second.
+/// Number of batches after which the log is flushed and the journal is shortened. A node does that once a second.
 const BATCHES_A_FLUSH: u64 = 25;
-/// Rounds in which both contenders take turns; the best of each counts. What they wrote is removed at
-/// the end: where ext4 has no journal, each new file passes by those removed in the last seconds.
+/// Rounds in which both contenders take turns; the best of each counts. Their files are removed at the end:
+/// where ext4 has no journal, creating a file has to skip those removed in the last seconds.
 const ROUNDS: usize = 4;
 
 pub(super) fn run(report: &mut Report) -> Result<(), Box<dyn Error>> {
@@ -55,18 +54,18 @@ pub(super) fn run(report: &mut Report) -> Result<(), Box<dyn Error>> {
     let per_second = |cost: Cost| count / cost.took.as_secs_f64();
     report.ratio(format!("{durable}: {plain}"), per_second(without), "/s", bare, limit);
     report.ratio(format!("{durable}: {look}"), per_second(with), "/s", plain, per_second(without));
-    // Busy disks and cores delay an append, and don't make it busier.
+    // Busy disks and cores delay an append, but don't add to its processor time.
     let busy = |cost: Cost| cost.busy.as_secs_f64() * 1e6 / count;
     report.figure(format!("processor time of one: {plain}"), busy(without), "µs");
     report.ratio(format!("processor time of one: {look}"), busy(with), "µs", plain, busy(without));
     Ok(())
 }
 
-/// What it took to append all entries.
+/// The cost of appending all entries.
 #[derive(Clone, Copy)]
 struct Cost {
     took: Duration,
-    /// Of the processor, in this thread and in the kernel on its behalf.
+    /// Processor time of this thread, including its time in the kernel.
     busy: Duration,
 }
 

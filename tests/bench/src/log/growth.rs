@@ -1,5 +1,5 @@
-//! What the log costs as it grows: one append, a batch, a root, a proof and the memory, from ten
-//! thousand entries to twenty million.
+//! The cost of a growing log: one append, a batch, a root, a proof and the memory, from ten thousand entries to
+//! twenty million.
 
 use std::{fs, hint::black_box, time::Instant};
 
@@ -12,7 +12,7 @@ use crate::{
 };
 
 const SIZES: [u64; 7] = [10_000, 100_000, 1_000_000, 3_000_000, 5_000_000, 10_000_000, 20_000_000];
-/// Those that the table shows; the plot shows all.
+/// The sizes in the table. The plot shows all sizes.
 const SHOWN: [u64; 3] = [10_000, 1_000_000, 20_000_000];
 /// Every size is a multiple of it.
 const BATCH: u64 = 1000;
@@ -37,7 +37,7 @@ pub(super) fn run(report: &mut Report) {
         let tree_kilobytes = (resident() - before) / 1e3;
         let hashes: usize = edge.partial_tiles().map(|tile| tile.hashes().len()).sum();
         let edge_kilobytes = 32.0 * (hashes + frontier.roots().len()) as f64 / 1e3;
-        // On copies, so that what is measured does not move on.
+        // Append to copies, so that the measured size stays the same.
         let (mut more, mut one_by_one, mut next) = (edge.clone(), frontier.clone(), leaves);
         let batches = nanoseconds(1, || {
             black_box(more.extend(batch_of(next / BATCH)));
@@ -77,7 +77,7 @@ fn batch_of(number: u64) -> Vec<jurat_crypto::Digest> {
     leaf_hashes(&(number * BATCH..(number + 1) * BATCH).map(entry).collect::<Vec<_>>())
 }
 
-/// What one of `count` takes, in the best of many rounds.
+/// Returns the time for one of `count` operations, in the best of many rounds.
 fn nanoseconds(count: u32, mut work: impl FnMut()) -> f64 {
     let rounds = (0..100).map(|_| {
         let start = Instant::now();

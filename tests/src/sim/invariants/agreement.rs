@@ -1,7 +1,6 @@
 //! No two honest members decide differently at a sequence, and each decision has its proof.
 //!
-//! Castro and Liskov, TOCS 2002, section 4.2.1 (safety) and 4.6; `consensus.md`, "What a
-//! certificate proves".
+//! Castro and Liskov, TOCS 2002, section 4.2.1 (safety) and 4.6.
 
 use std::collections::BTreeMap;
 

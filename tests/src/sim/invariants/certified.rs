@@ -1,7 +1,7 @@
 //! Every checkpoint that a member keeps as certified was cosigned by a quorum of the council, and belongs to
 //! the log.
 //!
-//! `log.md`, "Checkpoints"; `consensus.md`, "What a certificate proves".
+//! C2SP tlog-checkpoint and tlog-cosignature.
 
 use jurat::core::Ledger as _;
 

@@ -1,6 +1,6 @@
 //! Nobody fills the log with changes of the council that no quorum wanted.
 //!
-//! `trust.md` bounds the size of a registry. A change without effect also stays in the log for ever.
+//! Even a change without effect stays in the log for ever.
 
 use super::{Facts, Invariant, Stepped, Verdict};
 

@@ -1,7 +1,6 @@
 //! The logs of honest members are prefixes of each other.
 //!
-//! `testing.md`; RFC 6962, section 2.1.2: anyone with a checkpoint may ask for a proof that the log has only
-//! grown since.
+//! RFC 6962, section 2.1.2: anyone with a checkpoint may ask for a proof that the log has only grown since.
 
 use jurat::core::{Core, Ledger as _};
 use jurat_pbft::ReplicaId;

@@ -1,8 +1,7 @@
 //! Nobody can be convicted for statements that an honest member signed: no two of them contradict each other,
 //! whatever its disk has lost.
 //!
-//! `consensus.md`, rules 1 and 10. Every message that leaves a member is checked, in all its lives, whether or
-//! not anybody makes evidence of it.
+//! Every message that leaves a member is checked, in all its lives, whether or not anybody makes evidence of it.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,6 @@
 //! An honest member never signs two roots for one size, nor one that is not the log's, in all its lives.
 //!
-//! `consensus.md`, "What a certificate proves"; C2SP tlog-cosignature: a cosigner must not sign inconsistent
-//! views. Every message that leaves a member is checked.
+//! C2SP tlog-cosignature: a cosigner must not sign inconsistent views. Every message that leaves a member is checked.
 
 use std::collections::BTreeMap;
 

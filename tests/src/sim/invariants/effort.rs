@@ -1,7 +1,7 @@
 //! A traitor's messages cost an honest member no more work than it can spare.
 //!
-//! `consensus.md`, rule 17. Virtual time does not pass while a member works, so the work is counted in
-//! allocations: each signature check takes a few, and hardly anything else takes many.
+//! Virtual time does not pass while a member works, so the work is counted in allocations: each signature check
+//! takes a few, and hardly anything else takes many.
 
 use super::{Facts, Invariant, PerSecond, Verdict, Worked};
 

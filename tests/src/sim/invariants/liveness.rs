@@ -1,6 +1,6 @@
 //! Once trouble is over, every submission is executed within a bound of virtual time.
 //!
-//! Castro and Liskov, TOCS 2002, section 4.2.2; `testing.md`. Traitors stay traitors.
+//! Castro and Liskov, TOCS 2002, section 4.2.2. Traitors stay traitors.
 
 use jurat::core::{Core, Ledger as _, Standing};
 use jurat_crypto::Digest;

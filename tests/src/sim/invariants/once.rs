@@ -1,6 +1,6 @@
 //! Nothing is executed twice: an entry that is sent again keeps its one index.
 //!
-//! `consensus.md`, rule 9; Castro and Liskov, TOCS 2002, section 4.1 (exactly-once semantics).
+//! Castro and Liskov, TOCS 2002, section 4.1 (exactly-once semantics).
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
 //! A client's receipt can be verified for ever with the council's history alone, and its entry stays at the
 //! receipt's index, on every node.
 //!
-//! `log.md`, "Receipts"; C2SP tlog-proof.
+//! C2SP tlog-proof.
 
 use std::{collections::BTreeMap, fmt};
 

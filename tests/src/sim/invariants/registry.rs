@@ -1,7 +1,7 @@
 //! Honest members that have executed the same operations have the same registry, and it follows from the log
 //! alone.
 //!
-//! `trust.md`: the registry is a fold over the log; `architecture.md`, "One kind of truth".
+//! The registry is a fold over the log.
 
 use std::collections::BTreeMap;
 

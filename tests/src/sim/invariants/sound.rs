@@ -1,6 +1,6 @@
 //! An honest member stops only because of damage to its machine, and starts with any content of its disk.
 //!
-//! `craft.md`, "Proof", 12; the store's promise that a power cut at any write leaves a directory that opens.
+//! The store promises that a power cut at any write leaves a directory that opens.
 
 use jurat::core::Halt;
 use jurat_pbft::ReplicaId;

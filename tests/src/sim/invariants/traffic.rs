@@ -1,7 +1,6 @@
 //! Nobody can make an honest member send more than a member could lack.
 //!
-//! `consensus.md`, rule 7 (memory stays bounded under flood from any one member): answers wait in the outbox of
-//! a link.
+//! Memory must stay bounded under a flood from any one member, and answers wait in the outbox of a link.
 
 use jurat_pbft::ReplicaId;
 

@@ -1,7 +1,7 @@
 //! An honest member never votes in a view that it has left, whatever its disk has lost.
 //!
-//! `consensus.md`, rule 1 (journal before sending). Every message that leaves a member is checked, in all its
-//! lives, whether or not anybody notices.
+//! A member must journal its votes before sending them. Every message that leaves a member is checked, in all
+//! its lives, whether or not anybody notices.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
 //! No request waits for long while a quorum of honest members is up and undisturbed.
 //!
-//! `consensus.md`, rule 5. Traitors that lead a view can cost its timeout each time, and no more. A newcomer
-//! that has not caught up is not needed: the others already had a quorum before it came.
+//! Traitors that lead a view can cost its timeout each time, and no more. A newcomer that has not caught up is
+//! not needed: the others already had a quorum before it came.
 
 use jurat::core::Standing;
 use jurat_crypto::Digest;

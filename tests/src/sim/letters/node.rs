@@ -1,4 +1,4 @@
-//! A member's node, as far as letters go: what it exchanges, what it stores, and how it ends.
+//! The part of a member's node that handles letters: its messages, its storage and its crashes.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use jurat_pbft::{BatchTime, Now, ReplicaId};
 
 use crate::sim::{Plant, dice::Dice, process::EPOCH};
 
-/// What is on the disk. A write happens as a whole or not at all.
+/// The content of a disk. Writes are atomic.
 #[derive(Default)]
 struct Disk {
     mail: BTreeMap<MailRow, Vec<u8>>,
@@ -28,9 +28,9 @@ pub(super) struct Node {
     running: Option<(BulletinExchange, u64)>,
     /// Changes with each start and end.
     pub(super) life: u32,
-    /// How far its calendar is off, in milliseconds.
+    /// Error of its calendar, in milliseconds.
     pub(super) clock_offset: i64,
-    /// It loses power during the write after so many.
+    /// Number of writes before the one during which it loses power.
     pub(super) writes_left: Option<u64>,
     pub(super) wake_at: u64,
     plant: Option<Plant>,
@@ -56,7 +56,7 @@ impl Node {
         }
     }
 
-    /// Starts it from its disk, as `jurat run` does.
+    /// Starts the node from its disk, as `jurat run` does.
     pub(super) fn start(
         &mut self,
         now: u64,
@@ -104,8 +104,8 @@ impl Node {
         self.writes_left = None;
     }
 
-    /// Takes something, and does what is due with it. Gives what `act` gave and the messages that leave, once all is
-    /// stored; none of both if the node loses power before that.
+    /// Calls `act` and does the work that is due. Returns the result and the outgoing messages once everything
+    /// is stored, or neither if the node loses power first.
     pub(super) fn step<T>(
         &mut self,
         now: u64,

@@ -1,4 +1,4 @@
-//! What must hold of letters: each is read once by its reader, in order, or its writer is told that it expired.
+//! Invariants of letters: each is read once by its reader, in order, or its writer is told that it expired.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,29 +10,29 @@ use crate::sim::{
     plan::{HOUR, Plan, PlannedLetter, Treason, Trouble},
 };
 
-/// What a letter says: its number, and as many more bytes as it is long.
+/// Returns a letter's content: its number, padded to the planned length.
 pub(super) fn content_of(letter: &PlannedLetter) -> Vec<u8> {
     let mut content = letter.number.to_be_bytes().to_vec();
     content.resize(letter.length.max(content.len()), b'x');
     content
 }
 
-/// A letter that its writer's node took.
+/// A letter that its writer's node accepted.
 struct Written {
     letter: PlannedLetter,
     id: Digest,
-    /// The last moment at which it can be delivered, on the clock of the world.
+    /// The last moment at which it can be delivered, by the simulator's clock.
     until: u64,
 }
 
-/// All letters, and what became of them.
+/// All letters with their outcomes.
 #[derive(Default)]
 pub(super) struct Letters {
     written: BTreeMap<u64, Written>,
     read: BTreeSet<u64>,
     /// The last letter that each reader has read of each writer.
     last: BTreeMap<(usize, usize), u64>,
-    /// Nothing that happens may bring letters of one writer out of order, not even between two looks.
+    /// True if the letters of one writer must stay in order, even across two looks at the inbox.
     is_orderly: bool,
 }
 
@@ -52,7 +52,7 @@ impl Letters {
         self.read.len()
     }
 
-    /// A reader looks at its inbox and reads what is there, in the order in which it is shown.
+    /// Checks the letters in a reader's inbox, in the order in which they are shown.
     pub(super) fn looked(&self, reader: usize, shown: &[(usize, Vec<u8>)]) -> Result<(), Violation> {
         let mut last = BTreeMap::new();
         for (from, content) in shown {
@@ -79,14 +79,14 @@ impl Letters {
         Ok(())
     }
 
-    /// A letter counts as read.
+    /// Records that a letter was read.
     pub(super) fn has_read(&mut self, reader: usize, from: usize, content: &[u8]) {
         let number = content.first_chunk().map_or(u64::MAX, |number| u64::from_be_bytes(*number));
         self.read.insert(number);
         self.last.insert((reader, from), number);
     }
 
-    /// All trouble is long over: what the writers are told of each letter is what became of it.
+    /// Checks, long after all faults, that each writer sees the true outcome of each letter.
     pub(super) fn ended(
         &self,
         calm_from: u64,
@@ -100,7 +100,7 @@ impl Letters {
             let was_read = self.read.contains(number);
             let is_true = match state {
                 Some(SentState::Delivered(_) | SentState::Read(_)) => was_read,
-                // Its writer may have been away when word came that it arrived.
+                // Its writer may have been away when the confirmation came.
                 Some(SentState::Expired) => true,
                 Some(SentState::Waiting) | None => false,
             };
@@ -111,7 +111,7 @@ impl Letters {
                     format!("letter {number} was {seen}, and {from} is told {state:?}"),
                 ));
             }
-            // All members were there while it could still be delivered, for longer than clocks are off.
+            // All members were up before the letter expired, for longer than the error of their clocks.
             if !was_read && *until > calm_from + 3 * HOUR {
                 return Err(violation("liveness", format!("letter {number} waited until it expired")));
             }

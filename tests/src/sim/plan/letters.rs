@@ -1,4 +1,4 @@
-//! Drawing letters, and what keeps them from their readers for hours and days.
+//! Drawing of letters, and of faults that delay them for hours and days.
 
 use std::collections::BTreeMap;
 
@@ -9,21 +9,21 @@ const SECOND: u64 = 1_000;
 pub(in crate::sim) const HOUR: u64 = 3_600 * SECOND;
 pub(in crate::sim) const DAY: u64 = 24 * HOUR;
 
-/// Something that one member writes to another.
+/// A letter from one member to another.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::sim) struct PlannedLetter {
-    /// When, in milliseconds from the start. Whoever is away then writes nothing.
+    /// Time of writing, in milliseconds from the start. A member that is down then writes nothing.
     pub(in crate::sim) at: u64,
-    /// Which; the letters of a member have ascending numbers.
+    /// The letter's number. Those of one member ascend.
     pub(in crate::sim) number: u64,
     pub(in crate::sim) from: usize,
     pub(in crate::sim) to: usize,
-    /// How many bytes it says.
+    /// Size of the content, in bytes.
     pub(in crate::sim) length: usize,
 }
 
 impl Plan {
-    /// Draws everything anew that letters want to be otherwise: days instead of seconds, and no consensus.
+    /// Redraws the parts of the plan that differ for letters: days instead of seconds, and no consensus.
     pub(super) fn draw_letters(&mut self, dice: &mut Dice) {
         self.submissions.clear();
         self.calm_from = dice.pick(&[12 * HOUR, 3 * DAY, 10 * DAY, 12 * DAY]);
@@ -39,7 +39,7 @@ impl Plan {
         let honest: Vec<usize> = (0..self.members).filter(|m| !self.traitors.contains_key(m)).collect();
         let mut at = 10 * SECOND;
         for number in 0..dice.within(&(5..=40)) {
-            // Often several at once.
+            // Members often write several letters at once.
             at += if dice.happens(500) {
                 dice.within(&(0..=SECOND))
             } else {
@@ -58,7 +58,7 @@ impl Plan {
             } else {
                 let down_for = dice.pick(&[SECOND, HOUR, DAY, 6 * DAY, 9 * DAY]);
                 let crash = if dice.happens(400) {
-                    // While a letter is stored, if it comes at once.
+                    // The fault strikes while a letter is being stored, if that arrives at once.
                     let letter = dice.pick(&self.letters);
                     (at, member) = (letter.at.saturating_sub(1), letter.to);
                     Crash::PowerCutAfter(dice.within(&(0..=2)), jurat_store::Survivors::Nothing)
@@ -72,7 +72,7 @@ impl Plan {
         self.troubles.sort_by_key(|planned| planned.at);
     }
 
-    /// Has a member off for longer than a letter waits, which few plans about letters do.
+    /// Keeps a member down for longer than a letter waits, which is rare in drawn plans.
     #[must_use]
     pub fn with_long_absence(mut self) -> Self {
         let trouble = Trouble::Crash { member: 0, crash: Crash::Kill, down_for: 10 * DAY };
@@ -82,7 +82,7 @@ impl Plan {
     }
 }
 
-/// A clock's error of up to so many milliseconds.
+/// Draws a clock error of up to this many milliseconds.
 fn off_by(dice: &mut Dice, most: u64) -> i64 {
     let by = i64::try_from(dice.within(&(0..=most))).unwrap_or(0);
     if dice.happens(500) { by } else { -by }

@@ -23,7 +23,7 @@ fn a_file_keeps_its_name_for_members_that_know_files_and_its_content_for_all() {
             )
             .collect()
     };
-    // A member of a former version is shown what is in it.
+    // A member with an earlier version sees only the content.
     let first = post(&mut council);
     assert_eq!(posts(&council), [(first, b"map".to_vec())]);
     let now = council.now;

@@ -94,7 +94,7 @@ fn a_letter_that_came_when_its_secret_was_erased_is_not_called_delivered() {
     let (written, back) = (NOW + 4 * DAY, NOW + 9 * DAY);
     let letter = send_as(&mut ann, &ben.key, "too late", written, false).unwrap();
     ben.mail.wake(UnixSeconds(back));
-    // It is filed away unread, and its sender is told the same as ever.
+    // The letter is filed unread, and its sender gets the usual confirmation.
     assert_eq!(ben.arrive(&letter.event, UnixSeconds(back)), Arrival::Filed(letter.id));
     assert!(inbox(&ben).is_empty());
     ann.mail.filed_by(&ben.key, &letter.id, UnixSeconds(back));
@@ -226,8 +226,8 @@ fn parts_without_the_rest_go_when_nothing_can_come_any_more() {
     assert!(ben.mail.inbox.is_empty() && ben.mail.parts.is_empty());
 }
 
-/// A member of a former version: it keeps one letter of a pair for an hour, requires a higher sequence for each
-/// letter than for the last, and knows no parts.
+/// A member of an earlier version: it keeps one letter of a pair for an hour, requires a higher sequence for
+/// each letter than for the last, and knows no parts.
 mod former {
     use jurat_bulletin::{Delivery, Freshness, Mailboxes};
 
