@@ -1,5 +1,6 @@
 #!/bin/sh
-# Packs every crate for a registry, and compiles each one from the packed files alone.
+# Packs every crate for a registry, and compiles each one from the packed files alone. Then compiles the first
+# example of each README as a project of its own, with the dependencies that the README shows.
 # usage: packaging/crates.sh TARGET_DIRECTORY
 #
 # `cargo package` can verify by itself, but it caches the packed crates by version. With a version that stays the same,
@@ -26,3 +27,19 @@ done
 for crate in unpacked/*; do
     cargo check --package "$(basename "$crate")" --target-dir "$target/crates-checked"
 done
+
+block() { awk -v first="\`\`\`$1" 'inside && /^```/ { exit } inside { print } $0 == first { inside = 1 }' "$2"; }
+for crate in unpacked/*; do
+    mkdir -p "$crate-example/src"
+    block rust "$crate/README.md" >"$crate-example/src/main.rs"
+    {
+        printf '[package]\nname = "%s-example"\nedition = "2024"\n\n' "$(basename "$crate")"
+        block toml "$crate/README.md" | sed 's/git = "[^"]*"/version = "*"/'
+    } >"$crate-example/Cargo.toml"
+done
+cargo check --package '*-example' --target-dir "$target/crates-checked"
+
+# Checking a receipt must stay light.
+packages=$(cargo tree --package jurat-log --no-default-features --edges normal,build --prefix none | cut -d' ' -f1,2 | sort -u | wc -l)
+echo "jurat-log without its default features needs $packages packages; the limit is 40"
+test "$packages" -le 40

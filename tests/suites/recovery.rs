@@ -32,7 +32,16 @@ fn a_long_journal_is_executed_on_a_short_stack() {
         let keys = Keys { seed: seeds[0].clone() };
         let journal = (1..=DECISIONS).map(|sequence| Record::Consensus(decided(Sequence(sequence))));
         let core = Core::recover(genesis, Limits::default(), &keys, ledger, None, journal, Now::default());
-        core.unwrap().replica().executed()
+        let mut core = core.unwrap();
+        // The journal had no checkpoints, so these votes are new and must not be sent without a record.
+        let records = core.take_effects().records;
+        assert!(
+            records
+                .iter()
+                .all(|record| matches!(record, Record::Consensus(jurat_pbft::Record::Checkpoint(..))))
+        );
+        assert_eq!(records.len() as u64, DECISIONS / Limits::default().consensus.checkpoint_interval);
+        core.replica().executed()
     });
     assert_eq!(recovered.unwrap().join().unwrap(), Sequence(DECISIONS));
 }

@@ -222,6 +222,14 @@ fn a_newcomer_copies_a_long_log() {
     let change = scene.request(&["replace", "--member", "node-4"], &[0, 1, 2]);
     jurat(["council", "submit", &change, "--node", &scene.council.url(0)]).success();
 
+    // One member can't read most of its log. Being asked for it must stop neither that member nor the newcomer.
+    let bundles = scene.council.members()[1].dir.join("data/log/tile/entries");
+    let lost: Vec<_> =
+        (0..100).map(|number| bundles.join(format!("{number:03}"))).filter(|at| at.exists()).collect();
+    for bundle in &lost {
+        std::fs::rename(bundle, bundle.with_extension("lost")).unwrap();
+    }
+
     let started = Instant::now();
     let newcomer = scene.start_newcomer();
     let http = Http::new(([127, 0, 0, 1], scene.ports.base()).into());
@@ -242,6 +250,10 @@ fn a_newcomer_copies_a_long_log() {
     let _newcomer = scene.start_newcomer();
     until_copied(1);
     let took = started.elapsed();
+    scene.council.until_answers(1);
+    for bundle in &lost {
+        std::fs::rename(bundle.with_extension("lost"), bundle).unwrap();
+    }
     scene.until_newcomer_is_member();
     let received = metric("jurat_received_bytes_total").unwrap();
     // All bundles of 256 entries have about the same size.

@@ -35,7 +35,7 @@ use super::{
     passphrase::PassphraseArguments,
 };
 use place::Place;
-pub(super) use place::{check_receipt_place, write_receipt};
+pub(super) use place::{add_signatures, check_receipt_place, write_receipt};
 use selection::Selection;
 use threads::{busy_threads, in_parallel};
 
@@ -319,6 +319,16 @@ fn prepare(arguments: &Arguments, failures: &mut Failures) -> Result<Vec<Prepare
         predicate: arguments.predicate.as_deref().map(|json| json.trim_start_matches('\u{feff}').trim()),
         with_names: !arguments.no_names,
     };
+    // A wrong predicate must not wait until all files are read.
+    if let Some(first) = selection.files.first() {
+        Statement::compose(
+            &[Subject::unnamed(&Digest::of(b""))],
+            claim.predicate_type,
+            claim.predicate,
+            &attestor.vkey(),
+        )
+        .map_err(|error| Failure::Usage(format!("{}: {error}", first.file.display())))?;
+    }
     let many = selection.files.len() > 1 || arguments.files.iter().any(|file| file.is_dir());
     let mut names = BTreeSet::new();
     let mut placed = Vec::with_capacity(selection.files.len());

@@ -47,7 +47,7 @@ pub(super) struct VerifyArguments {
     /// /api/v1/council or genesis.json; a node's directory or URL will do
     #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
     council: Option<OsString>,
-    /// Refuse a history of another network than this one: its id, or its words in quotes
+    /// Refuse a history of any network but this one: its id, or its words in quotes
     #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
 }

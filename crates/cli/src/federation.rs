@@ -10,7 +10,7 @@ use clap::Subcommand;
 
 use super::{Failure, output::Output};
 
-/// Register a federation, and look after its rules, teams and keys
+/// Register a federation, and manage its rules, teams and keys
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
     List(list::Arguments),

@@ -228,13 +228,19 @@ pub(super) fn check_place(path: &Path, what: &str, is_one: impl Fn(&[u8]) -> boo
 
 /// Moves a file out of the way of a new one, and prints its new path.
 pub(super) fn set_aside(path: &Path, output: output::Output) -> Result<(), Failure> {
+    copy_aside(path, output)?;
+    std::fs::remove_file(path).map_err(|error| unwritable(path, &error))
+}
+
+/// Like [`set_aside`], for a file that is about to be replaced. Its name is never free for others to take.
+pub(super) fn copy_aside(path: &Path, output: output::Output) -> Result<(), Failure> {
     let unwritable = |error: io::Error| unwritable(path, &error);
     let id = &digest(path)?.to_string()[..8];
     let mut name = OsString::from(".");
     name.push(path.file_name().unwrap_or_default());
     name.push(format!(".{id}"));
     let aside = path.with_file_name(name);
-    std::fs::rename(path, &aside).map_err(unwritable)?;
+    std::fs::copy(path, &aside).and_then(|_| sync(&aside)).map_err(unwritable)?;
     output.complain(&format!("what was in {} is now in {}", path.display(), aside.display()));
     Ok(())
 }

@@ -12,10 +12,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Attest and verify", &["attest", "verify", "find", "page", "keygen", "vkey"]),
     ("Run a node", &["demo", "council", "init", "run", "status", "doctor"]),
     ("Read, copy and watch logs", &["log", "mirror", "peer", "witness", "evidence"]),
-    (
-        "Say who is trusted",
-        &["federation", "trust", "pending", "proposal", "collusion", "registry", "operation"],
-    ),
+    ("Manage trust", &["federation", "trust", "pending", "proposal", "collusion", "registry", "operation"]),
     ("Write to one another", &["topic", "dm", "gate", "hashcash"]),
     ("Use this program", &["completions", "manual", "help"]),
 ];

@@ -22,7 +22,7 @@ pub(super) struct Arguments {
     #[arg(long)]
     name: String,
     /// Where to write the key [default: the last part of NAME, with .key]
-    #[arg(short, long, alias = "out", value_name = "FILE")]
+    #[arg(short, long = "out", alias = "output", value_name = "FILE")]
     output: Option<PathBuf>,
     /// Ask for a passphrase on the terminal, and seal the key with it
     #[arg(long, conflicts_with = "passphrase_file")]

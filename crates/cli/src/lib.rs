@@ -61,7 +61,7 @@ use output::Output;
 struct Arguments {
     #[command(subcommand)]
     command: Command,
-    /// Print JSON for programs: one object a line, as docs/json.md has it
+    /// Print JSON for programs: one object per line, see docs/json.md
     #[arg(long, global = true)]
     json: bool,
 }

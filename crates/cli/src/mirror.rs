@@ -67,7 +67,7 @@ pub(super) struct RuleArguments {
     /// members are accepted, also after the members change
     #[arg(short = 'c', long, value_name = "SOURCE")]
     council: Option<OsString>,
-    /// With --council: refuse another network than this one: its id, or its words in quotes
+    /// With --council: refuse any network but this one: its id, or its words in quotes
     #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
 }
@@ -150,7 +150,7 @@ pub(super) struct ServeArguments {
     /// Where to listen for HTTP
     #[arg(long, env = "JURAT_HTTP_LISTEN", value_name = "ADDRESS")]
     listen: SocketAddr,
-    /// HTTP connections at one time
+    /// Maximum number of HTTP connections
     #[arg(long, env = "JURAT_HTTP_MAX_CONNECTIONS", value_name = "N", default_value_t = 1024)]
     max_connections: usize,
     /// Seconds after which the sources are asked again

@@ -90,7 +90,5 @@ fn request_of(dir: &Path, request: &OwnerRequest) -> Result<(BufReader<UnixStrea
 
 /// Returns the failure for an answer of another kind than the request.
 pub(crate) fn other_answer() -> Failure {
-    Failure::Unreachable(
-        "the node gave an unexpected answer: is it another version than this program?".into(),
-    )
+    Failure::Unreachable("the node gave an unexpected answer: does it run a different version?".into())
 }

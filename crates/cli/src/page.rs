@@ -29,11 +29,11 @@ pub(super) struct Arguments {
     /// Or the council's history, as a node serves it at /api/v1/council
     #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
     council: Option<PathBuf>,
-    /// Refuse a history of another network than this one: its id, or its words in quotes
+    /// Refuse a history of any network but this one: its id, or its words in quotes
     #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// Where to write the page
-    #[arg(short, long, alias = "out", value_name = "FILE", default_value = "verify.html")]
+    #[arg(short, long = "out", alias = "output", value_name = "FILE", default_value = "verify.html")]
     output: PathBuf,
 }
 

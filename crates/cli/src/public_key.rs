@@ -58,7 +58,7 @@ impl PublicKey {
             return Self::raw(raw);
         }
         if let Some(raw) = content.strip_prefix(&DER_PREFIX) {
-            return Self::raw(raw.try_into().map_err(|_| "the key has another length than 32 bytes")?);
+            return Self::raw(raw.try_into().map_err(|_| "the key is not 32 bytes long")?);
         }
         Self::parse_text(str::from_utf8(&restore_text(content)).map_err(|_| NO_KEY)?)
     }

@@ -29,19 +29,19 @@ pub(super) struct Arguments {
     /// Where to listen for HTTP
     #[arg(long, env = "JURAT_HTTP_LISTEN", value_name = "ADDRESS")]
     http_listen: Option<SocketAddr>,
-    /// HTTP connections at one time
+    /// Maximum number of HTTP connections
     #[arg(long, env = "JURAT_HTTP_MAX_CONNECTIONS", value_name = "N")]
     http_max_connections: Option<usize>,
     /// Seconds that a submission waits for its receipt
     #[arg(long, env = "JURAT_HTTP_RECEIPT_TIMEOUT", value_name = "SECONDS")]
     http_receipt_timeout: Option<u64>,
-    /// Seconds that it waits while the council has no quorum
+    /// Seconds that a submission waits while the council has no quorum
     #[arg(long, env = "JURAT_HTTP_NO_QUORUM_TIMEOUT", value_name = "SECONDS")]
     http_no_quorum_timeout: Option<u64>,
     /// The first entry that is published; tiles that end before it are not served
     #[arg(long, env = "JURAT_HTTP_MINIMUM_INDEX", value_name = "INDEX")]
     http_minimum_index: Option<u64>,
-    /// A policy that the checkpoint which is shown satisfies: witnesses that it lists with a URL are asked to
+    /// A policy that the served checkpoint must satisfy: witnesses that it lists with a URL are asked to
     /// cosign
     #[arg(long, env = "JURAT_HTTP_CHECKPOINT_POLICY", value_name = "FILE")]
     http_checkpoint_policy: Option<PathBuf>,
@@ -78,19 +78,19 @@ pub(super) struct Arguments {
     /// Root certificates (PEM) that are trusted for https, besides those of the machine
     #[arg(long, env = "JURAT_OUTGOING_ROOTS", value_name = "FILE")]
     outgoing_roots: Option<PathBuf>,
-    /// Bulletins of one topic that are kept
+    /// Maximum number of bulletins per topic
     #[arg(long, env = "JURAT_BULLETINS_PER_TOPIC", value_name = "N")]
     bulletins_per_topic: Option<usize>,
-    /// Bulletins in all that are kept
+    /// Maximum number of bulletins
     #[arg(long, env = "JURAT_BULLETINS_TOTAL", value_name = "N")]
     bulletins_total: Option<usize>,
-    /// MiB of content of bulletins that are kept
+    /// Maximum size of all bulletins, in MiB
     #[arg(long, env = "JURAT_BULLETINS_TOTAL_MIB", value_name = "MIB")]
     bulletins_total_mib: Option<usize>,
     /// Maximum number of unread messages from people who are not members; 0 to take none
     #[arg(long, env = "JURAT_MAIL_FROM_ANYBODY", value_name = "N")]
     mail_from_anybody: Option<usize>,
-    /// Cost of such a message where nothing is crowded: zero bits or attempts, as the network counts [default:
+    /// Cost of such a message without congestion: zero bits or attempts, as the network counts [default:
     /// a few seconds of one processor]
     #[arg(long, env = "JURAT_MAIL_EFFORT", value_name = "EFFORT")]
     mail_effort: Option<u32>,
@@ -221,11 +221,11 @@ fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, Failure>
     if !losses.iter().any(|loss| matches!(loss, Loss::Mark(_) | Loss::Index(_))) {
         return jurat_server::check(config, files).map_err(Failure::unreachable);
     }
-    // Opening the data on the real disk would write a new mark and checkpoint, which hides the loss.
-    jurat_server::examine(config, files).map_err(Failure::unreachable)?;
     for loss in losses {
         Output::new(false).complain(&format!("warning: {loss}"));
     }
+    // Opening the data on the real disk would write a new mark and checkpoint, which hides the loss.
+    jurat_server::examine(config, files).map_err(Failure::unreachable)?;
     Ok(Some(config.data.clone()))
 }
 

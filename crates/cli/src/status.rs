@@ -132,7 +132,9 @@ fn describe_member(member: &MemberStatus) -> String {
         _ => String::new(),
     };
     let program = match (&member.incompatible, &member.version, member.protocol) {
-        (Some(_), ..) if member.other_network.is_some() => "; CAN'T TALK: it is of another network".into(),
+        (Some(_), ..) if member.other_network.is_some() => {
+            "; CAN'T TALK: it belongs to another network".into()
+        }
         (Some(reason), ..) => format!("; CAN'T TALK: {reason}"),
         (None, Some(version), Some(protocol)) => format!(", version {version} (protocol {protocol})"),
         _ => String::new(),

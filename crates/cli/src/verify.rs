@@ -38,7 +38,7 @@ use verdict::{Tally, Verdict, describe};
     Example: jurat verify --leaf 3a5f... --receipt letter.jurat --policy council.policy\n\
     checks that the log has the commitment of a message; 'jurat log prove INDEX -o letter.jurat' makes the receipt.\n\n\
     Example: jurat verify report.pdf --council council.json --registry http://127.0.0.1:8100\n\
-    says also whether the attestor's key was revoked since. What was ordered while it worked stays valid.\n\n\
+    also reports whether the attestor's key was revoked since. What was ordered while it worked stays valid.\n\n\
     A council.json verifies from its genesis on: compare the network's id with the one that you know, or give --network.")]
 pub(super) struct Arguments {
     /// The attested files, their receipts, or directories with both; with --proof also a SHA-256 digest in hex
@@ -57,7 +57,7 @@ pub(super) struct Arguments {
     /// The receipt, if it is not in FILE.jurat
     #[arg(long, value_name = "FILE")]
     receipt: Option<PathBuf>,
-    /// Instead of a file, hold the receipt against the leaf hash of an entry of any kind, such as the
+    /// Instead of a file, check the receipt against the leaf hash of an entry of any kind, such as the
     /// commitment that 'jurat dm send --ordered' prints
     #[arg(long, value_name = "HASH", requires = "receipt", conflicts_with_all = ["files", "proof", "registry"], value_parser = files::parse_digest)]
     leaf: Option<Digest>,
@@ -77,10 +77,10 @@ pub(super) struct Arguments {
     /// Or the council's history, as a node serves it at /api/v1/council: right for receipts of every epoch
     #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
     council: Option<PathBuf>,
-    /// Refuse a history of another network than this one: its id, or its words in quotes
+    /// Refuse a history of any network but this one: its id, or its words in quotes
     #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
-    /// Say also whether the attestor's key was revoked since: rebuilds the registry from the log at this
+    /// Also report whether the attestor's key was revoked since: rebuilds the registry from the log at this
     /// URL or in this directory
     #[arg(long, value_name = "URL|DIR", conflicts_with = "proof")]
     registry: Option<OsString>,

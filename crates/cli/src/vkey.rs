@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::{Failure, output::Output, public_key::PublicKey};
 
-/// Write a public key of another program as a vkey, which names it everywhere in Jurat
+/// Convert another program's public key to a vkey, which names it everywhere in Jurat
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat vkey ~/.ssh/id_ed25519.pub --name lab.example/ana\n\
     Takes Ed25519 keys in PEM, OpenSSH, minisign, hex, base64 or bare bytes, and Jurat's own key files, of\n\
@@ -36,7 +36,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let given = given.map_err(|error| Failure::Usage(error.to_string()))?;
     let PublicKey { key, name, is_cosigner } = PublicKey::read(&arguments.key)?;
     let Some(name) = given.or(name) else {
-        return Err(Failure::Usage("say who has the key, with --name: a vkey begins with a name".into()));
+        return Err(Failure::Usage("name the key's owner with --name: a vkey begins with a name".into()));
     };
     let kind =
         if arguments.cosigner || is_cosigner { SignatureType::CosignatureV1 } else { SignatureType::Ed25519 };

@@ -8,7 +8,7 @@ use std::{fmt, net::SocketAddr, time::Duration};
 
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::{Method, Request, Response, StatusCode, Uri, body::Bytes, body::Incoming, header};
-use jurat_log::{Attestation, Entry};
+use jurat_log::Attestation;
 
 use crate::{
     outgoing::{Outgoing, OutgoingConfig, root_cause},
@@ -72,8 +72,7 @@ impl Client {
         let answer = self.post("/api/v1/attestations?wait=receipt", "application/json", envelope).await?;
         let receipt: LoggedReceipt = serde_json::from_slice(&answer.success()?)
             .map_err(|error| ClientError::Nonsense(error.to_string()))?;
-        let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
-        receipt.check(&leaf, None).map_err(ClientError::Receipt)?;
+        ReceiptChecker::new(None).check(&receipt, attestation).map_err(ClientError::Receipt)?;
         Ok(receipt)
     }
 

@@ -67,9 +67,6 @@ impl StampTermsJson {
             ("linear", _) => "attempts",
             _ => "zero bits",
         };
-        format!(
-            "{} {unit} of {} ({} where nothing is crowded)",
-            self.effort, self.algorithm, self.least_effort
-        )
+        format!("{} {unit} of {} ({} without congestion)", self.effort, self.algorithm, self.least_effort)
     }
 }

@@ -119,7 +119,7 @@ impl Driver {
         let (mut next_store, mut next_status) = (flush_pace::MIN_INTERVAL, 0);
         let (mut storing, mut told, mut pace) = (false, false, FlushPace::default());
         let effects = self.core.take_effects();
-        self.carry_out(effects, &mut acks)?;
+        self.apply_effects(effects, &mut acks)?;
         loop {
             let mut deadline = self.core.next_deadline().min(next_store);
             if !told {
@@ -151,7 +151,7 @@ impl Driver {
                             // The effects of this step have to be in the journal before the records that
                             // replace them are computed.
                             let effects = self.core.take_effects();
-                            self.carry_out(effects, &mut acks)?;
+                            self.apply_effects(effects, &mut acks)?;
                             let _ = self.journal.send(Job::Rotate(self.core.live_records()));
                         }
                     }
@@ -164,8 +164,12 @@ impl Driver {
                         self.link_counters.too_costly.add();
                     }
                     Some((member, began)) => {
+                        let executed = self.core.replica().executed();
                         self.core.step(now, event);
-                        shares.charge(member, began, started.elapsed());
+                        // Any step may execute batches, which is not the sender's doing.
+                        if self.core.replica().executed() == executed {
+                            shares.charge(member, began, started.elapsed());
+                        }
                     }
                     None => self.core.step(now, event),
                 }
@@ -192,7 +196,7 @@ impl Driver {
                 self.core.step(now, Event::Tick);
             }
             let effects = self.core.take_effects();
-            self.carry_out(effects, &mut acks)?;
+            self.apply_effects(effects, &mut acks)?;
             if now.elapsed >= next_store {
                 next_store = now.elapsed + flush_pace::MIN_INTERVAL;
                 self.waiters.sweep();
@@ -249,7 +253,11 @@ impl Driver {
         }
     }
 
-    fn carry_out(&mut self, effects: Effects, acks: &mut Vec<oneshot::Sender<()>>) -> Result<(), Stopped> {
+    fn apply_effects(
+        &mut self,
+        effects: Effects,
+        acks: &mut Vec<oneshot::Sender<()>>,
+    ) -> Result<(), Stopped> {
         let Effects {
             records,
             frames,

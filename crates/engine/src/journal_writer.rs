@@ -94,7 +94,7 @@ pub(crate) fn spawn(
     let thread = thread::Builder::new().name("journal".into()).spawn(move || {
         while let Ok(job) = receiver.recv() {
             match write_jobs(&mut journal, &hooks.stats, gather(job, &receiver, MAX_DELAY)) {
-                Ok(released) => released.into_iter().for_each(|released| hooks.let_go(released)),
+                Ok(released) => released.into_iter().for_each(|released| hooks.dispatch(released)),
                 Err(message) => {
                     error!(error = message, "the journal can't be written: this node stops");
                     (hooks.failed)(message);
@@ -122,7 +122,7 @@ fn gather<A>(first: Job<A>, receiver: &mpsc::Receiver<Job<A>>, delay: Duration) 
 }
 
 impl JournalHooks {
-    fn let_go(&self, released: Released) {
+    fn dispatch(&self, released: Released) {
         match released {
             Released::Sealed(sealed, acks) => {
                 sealed.into_iter().for_each(&self.release);

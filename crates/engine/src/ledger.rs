@@ -1,6 +1,12 @@
 //! Adapts the stored log to the interface of the core.
 
-use std::{borrow::Cow, sync::Arc};
+use std::{
+    borrow::Cow,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+};
 
 use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, SubjectRoot, TreeSize, UnixMillis};
@@ -56,6 +62,11 @@ impl StoredLedger {
 
 #[expect(clippy::needless_pass_by_value, reason = "the form that map_err takes")]
 fn ledger_error(error: LogError) -> LedgerError {
+    static COUNT: AtomicU64 = AtomicU64::new(1);
+    // The core goes on if only an answer needed the file. Members may ask for it often, so lines become rarer.
+    if COUNT.fetch_add(1, Ordering::Relaxed).is_power_of_two() {
+        tracing::error!(%error, "the log can't be used");
+    }
     LedgerError(error.to_string())
 }
 

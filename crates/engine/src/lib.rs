@@ -17,7 +17,7 @@ mod receipts;
 mod recovery;
 mod registry_view;
 mod status;
-mod submitting;
+mod submission;
 mod time_shares;
 mod version;
 mod waiters;
@@ -40,5 +40,5 @@ pub use status::{
     Detail, FollowingStatus, MemberStatus, OTHER_NETWORK_ADVICE, ProtocolStatus, PublishingStatus,
     SourceShown, Status,
 };
-pub use submitting::{Outcome, SubmitError, Timeouts};
+pub use submission::{Outcome, SubmitError, Timeouts};
 pub use version::{name_build, version};

@@ -100,10 +100,10 @@ impl Status {
                 others.entry(network).or_default().push(&member.name);
             }
         }
-        let others = others.into_iter().map(|(network, names)| format!("{} of {network}", names.join(", ")));
+        let others = others.into_iter().map(|(network, names)| format!("{} to {network}", names.join(", ")));
         let others: Vec<String> = others.collect();
         let own = self.network.as_deref().filter(|_| !others.is_empty())?;
-        Some(format!("this node is of network {own}, and {}", others.join(", ")))
+        Some(format!("this node belongs to network {own}, and {}", others.join(", ")))
     }
 }
 

@@ -9,6 +9,7 @@ use jurat_member::{Event, Frame};
 use jurat_pbft::{Message, ReplicaId};
 
 /// Each member may use `1 / SHARES` of the driver's time.
+/// All members together may take about half.
 const SHARES: u32 = 4;
 /// Time for which a member may use its share in advance.
 const ADVANCE: Duration = Duration::from_secs(2);
@@ -38,9 +39,12 @@ impl TimeShares {
 
     /// Charges a member for the time from `began` to `now`.
     pub(crate) fn charge(&mut self, member: ReplicaId, began: Duration, now: Duration) {
+        let others = self.0.iter().filter(|(other, until)| **other != member && **until > began).count();
+        let shares = u32::try_from(2 * (others + 1)).unwrap_or(u32::MAX).max(SHARES);
+        // The charge is limited, because the machine may have been paused meanwhile.
+        let took = now.saturating_sub(began).min(ADVANCE / SHARES);
         let until = self.0.entry(member).or_default();
-        // The debt is limited, because the machine may have been paused meanwhile.
-        *until = (began.max(*until) + now.saturating_sub(began) * SHARES).min(now + 2 * ADVANCE);
+        *until = began.max(*until) + took * shares;
     }
 }
 
@@ -48,20 +52,34 @@ impl TimeShares {
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_member_that_never_stops_asking_gets_a_quarter_of_the_time() {
+    /// Returns the percentage of the time that members get who never stop asking.
+    fn taken_by(members: u16) -> u32 {
         let (mut shares, step) = (TimeShares::default(), Duration::from_millis(10));
-        let mut served = 0;
+        let (mut served, mut askers) = (0, (0..members).map(ReplicaId).cycle());
         for now in (0..10_000).map(|steps| step * steps) {
-            if !shares.is_used_up(ReplicaId(1), now) {
-                shares.charge(ReplicaId(1), now, now + step);
+            if let Some(member) =
+                askers.by_ref().take(members.into()).find(|member| !shares.is_used_up(*member, now))
+            {
+                shares.charge(member, now, now + step);
                 served += 1;
             }
-            assert!(!shares.is_used_up(ReplicaId(2), now));
+            assert!(!shares.is_used_up(ReplicaId(members), now));
         }
-        assert!((2_500..2_600).contains(&served), "{served}");
-        let after_pause = Duration::from_hours(1);
-        shares.charge(ReplicaId(2), Duration::ZERO, after_pause);
-        assert!(!shares.is_used_up(ReplicaId(2), after_pause + ADVANCE));
+        served / 100
+    }
+
+    #[test]
+    fn one_member_gets_a_quarter_of_the_time_and_many_get_half() {
+        assert_eq!(taken_by(1), 25);
+        for members in [2, 5, 33] {
+            assert!((45..55).contains(&taken_by(members)), "{members} members");
+        }
+    }
+
+    #[test]
+    fn a_pause_of_the_machine_locks_nobody_out() {
+        let (mut shares, later) = (TimeShares::default(), Duration::from_hours(1));
+        shares.charge(ReplicaId(2), Duration::ZERO, later);
+        assert!(!shares.is_used_up(ReplicaId(2), later));
     }
 }

@@ -8,9 +8,9 @@
 //! of it.
 
 mod catching_up;
-mod gating;
+mod gate_handle;
 mod item;
-mod mailing;
+mod mail_handle;
 mod message;
 mod offers;
 

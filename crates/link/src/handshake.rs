@@ -33,10 +33,10 @@ pub enum HandshakeError {
     #[error("the connection broke during the handshake: {0}")]
     Io(#[from] std::io::Error),
     /// A message has the wrong length or does not decrypt.
-    #[error("the other end speaks another protocol or is of another network: {0}")]
+    #[error("the other end speaks another protocol or belongs to another network: {0}")]
     Protocol(&'static str),
     /// The other end uses another protocol or network. Both ends get this error.
-    #[error("the other end is of another network, or speaks another protocol")]
+    #[error("the other end belongs to another network, or speaks another protocol")]
     Elsewhere,
     /// The other end's key is not admitted.
     #[error("the other end is a stranger")]

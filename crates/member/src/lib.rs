@@ -3,7 +3,6 @@
 mod accusation;
 mod allowance;
 mod bulletin_sender;
-mod checking;
 mod clocks;
 mod cosigning;
 mod council_change;
@@ -26,10 +25,10 @@ mod protocol;
 mod record;
 mod recovery;
 mod refusal;
+mod validation;
 
 pub use accusation::judge_evidence;
 pub use bulletin_sender::{BULLETIN_SENDER, BulletinSender, SenderRefusal, sender_body, trust_of_node};
-pub use checking::{CheckedEntry, EntryRefusal, check_entries, check_entries_with};
 pub use clocks::ClockTrouble;
 pub use cosigning::MemberSignatures;
 pub use council_change::{ChangeRefusal, CouncilChange, MembershipChange};
@@ -52,6 +51,7 @@ pub use protocol::{Hello, Incompatible, ProtocolVersion, Versions};
 pub use record::Record;
 pub use recovery::{Position, RecoverError, State, StateError, StateToStore};
 pub use refusal::OrderRefusal;
+pub use validation::{CheckedEntry, EntryRefusal, check_entries, check_entries_with};
 
 pub use jurat_codec::EntryBytes;
 pub use jurat_exchange::{

@@ -123,7 +123,7 @@ pub struct Core<L> {
     /// Stamp of the last batch that added entries to the log.
     pub(super) stamp: Option<BatchStamp>,
     /// Decided batches that wait until the log has room.
-    decisions: VecDeque<Decision>,
+    pub(super) decisions: VecDeque<Decision>,
     /// Executed batches that are stored only in the journal.
     pub(super) unstored: BTreeMap<Sequence, Executed>,
     /// Last sequence that is stored outside the journal.

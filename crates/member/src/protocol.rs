@@ -174,7 +174,7 @@ pub enum Incompatible {
     },
     /// The other node has another genesis.
     #[error(
-        "it is of network {theirs}, and this node of network {ours}: one of the two has a wrong genesis; 'jurat doctor' \
+        "it belongs to network {theirs}, and this node to network {ours}: one of the two has a wrong genesis; 'jurat doctor' \
          says what to do"
     )]
     OtherNetwork {

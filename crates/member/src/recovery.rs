@@ -1,10 +1,13 @@
 //! Start of a member, either new or from the content of its disk.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, TreeSize, UnixMillis};
-use jurat_pbft::{Batch, BatchTime, CommitProof, Input, Now, Replica, RequestDigest, Sequence};
+use jurat_pbft::{Batch, BatchTime, CommitProof, Decision, Input, Now, Replica, RequestDigest, Sequence};
 use jurat_trust::{OrderedTime, Registry, SnapshotError};
 use serde::{Deserialize, Serialize};
 
@@ -248,6 +251,7 @@ impl<L: Ledger> Core<L> {
             return Err(RecoverError::ForeignJournal(other.member.name.clone()));
         }
         let registry = registry.map_or_else(|| history.genesis().registry(), Ok)?;
+        let journaled: BTreeSet<Sequence> = promises.iter().filter_map(decided_sequence).collect();
         let mut replica = Replica::follow(limits.consensus, council, vote, executed, promises);
         let ready = replica.take_ready();
         let (history, electorate) = (Arc::new(history), Arc::new(electorate));
@@ -264,7 +268,7 @@ impl<L: Ledger> Core<L> {
         core.stamp = position.and_then(|position| position.stamp).map(Into::into);
         core.resume_signing()?;
         core.hold(entries)?;
-        core.carry_out(ready);
+        core.apply_ready(ready);
         core.execute_decisions(usize::MAX);
         if let Some(halt) = core.effects.halt.take() {
             return Err(halt.into());
@@ -274,8 +278,12 @@ impl<L: Ledger> Core<L> {
         let waiting = waiting.map(|(leaf, entry)| (RequestDigest(*leaf), entry.0.len()));
         let waiting = Input::Requests(waiting.collect());
         core.replica.step(core.now, waiting);
-        // The journal already has these records, and there is nobody to receive the frames yet.
-        core.effects.records.retain(|record| matches!(record, Record::Cosigned { .. }));
+        // A decision may have been executed for the first time, so the promises that follow from it are kept.
+        core.effects.records.retain(|record| match record {
+            Record::Consensus(record) => decided_sequence(record).is_none_or(|at| !journaled.contains(&at)),
+            Record::Entries(_) | Record::Cosigned { .. } => true,
+        });
+        // There is nobody to receive frames yet.
         core.effects.frames.clear();
         Ok(core)
     }
@@ -318,6 +326,10 @@ impl<L: Ledger> Core<L> {
         }
         let waiting: Vec<EntryBytes> = self.pool.iter().map(|(_, entry)| entry.clone()).collect();
         records.extend(entry_records(&waiting));
+        // The replica may have forgotten a decision that waits for its execution. Its entries are in the pool.
+        for Decision { batch, proof, .. } in &self.decisions {
+            records.push(Record::Consensus(jurat_pbft::Record::Decided(batch.clone(), proof.clone())));
+        }
         // The replica returns only its last link. The stored state may be more than one epoch behind, and
         // continuing from it requires the link that began its epoch: one at the last stored sequence, or else
         // the latest one before it.
@@ -331,6 +343,10 @@ impl<L: Ledger> Core<L> {
         records.extend(self.cosigning.live_records());
         records
     }
+}
+
+const fn decided_sequence(record: &jurat_pbft::Record) -> Option<Sequence> {
+    if let jurat_pbft::Record::Decided(_, proof) = record { Some(proof.sequence) } else { None }
 }
 
 /// Approximate size of the entries in one record, in bytes. It is far below the codec's limit, whatever

@@ -67,6 +67,11 @@ impl ViewChange {
         if fits { Ok(()) } else { Err(ViewChangeError::TooLong) }
     }
 
+    /// Returns true if the call has more signatures than a member has that keeps to its council's window.
+    pub(crate) fn is_oversized(&self, council: &Council) -> bool {
+        self.signatures() > share(council)
+    }
+
     /// Number of signatures in the call, including its own.
     fn signatures(&self) -> usize {
         let prepared = self.prepared.iter().map(|certificate| 1 + certificate.prepares.len());
@@ -437,6 +442,7 @@ mod tests {
         };
         let calls: Vec<_> = (0..100).map(call).collect();
         assert!(choose_calls(&council, calls.iter().take(90).collect()).is_none());
+        assert_eq!(calls.iter().filter(|call| call.statement.is_oversized(&council)).count(), 33);
         let chosen = choose_calls(&council, calls.iter().collect()).unwrap();
         assert!(chosen.iter().map(|call| call.signer.0).eq(33..100));
     }

@@ -7,6 +7,7 @@
 mod copy;
 mod council_nodes;
 mod passing_on;
+mod routes;
 mod rules;
 
 use std::{
@@ -141,7 +142,7 @@ async fn serve_follower(
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
     let copying = keep_copying(Copy::new(following.clone(), store)?, news, stopped.clone());
     let mut copy_task = tokio::spawn(copying);
-    let (router, stats) = (http::follower_router(following.clone()), following.http_stats.clone());
+    let (router, stats) = (routes::router(following.clone()), following.http_stats.clone());
     let max_connections = config.http.max_connections;
     let http_task = tokio::spawn(jurat_http::serve(http_listener, router, max_connections, stats, stopped));
     info!(name = %following.name, log = %following.origin, http = %listening.http, "follower runs");

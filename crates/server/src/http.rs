@@ -1,31 +1,29 @@
 //! The HTTP interface.
 
 mod answers;
-mod attestations;
+pub(crate) mod attestations;
 mod bulletin_metrics;
 mod bulletins;
-mod council;
+pub(crate) mod council;
 mod events;
-mod follower;
-mod intake;
+pub(crate) mod intake;
 mod messages;
-mod metrics;
-mod mirror_metrics;
-mod mirrors;
-mod operations;
-mod pages;
-mod publish_metrics;
-mod read;
-mod records;
+pub(crate) mod metrics;
+pub(crate) mod mirror_metrics;
+pub(crate) mod mirrors;
+pub(crate) mod operations;
+pub(crate) mod pages;
+pub(crate) mod publish_metrics;
+pub(crate) mod read;
+pub(crate) mod records;
 mod registry;
-mod search;
+pub(crate) mod search;
 mod state;
-mod subjects;
+pub(crate) mod subjects;
 mod topics;
-mod witness;
+pub(crate) mod witness;
 
 pub(crate) use bulletin_metrics::private_metrics;
-pub(crate) use follower::router as follower_router;
 pub(crate) use pages::HTML;
 pub(crate) use read::{BRIEF, FOR_EVER, JSON, OCTETS, TEXT, empty_checkpoint, fork_alarms};
 pub(crate) use state::{LogView, Shared};

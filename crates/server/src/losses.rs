@@ -49,9 +49,9 @@ pub fn losses(config: &Config) -> Vec<Loss> {
         }));
         losses.extend(LogStore::outdated_index(data).map(|(indexed, published)| {
             Loss::Index(format!(
-                "{} is an old one: it has {indexed} entries, and log/checkpoint has {published}. This is harmless if \
-                 only log/ was copied from another member. Otherwise put the current index back. If the journal is old \
-                 too, don't run the node: docs/operating.md, \"A lost or an old data directory\"",
+                "{} is an old one: it has {indexed} entries, and log/checkpoint has {published}. Put the current \
+                 index back. Without it, the node may need 'jurat log fsck --repair' before it starts. If the journal \
+                 is old too, don't run the node: docs/operating.md, \"Old files\"",
                 data.join("index.redb").display()
             ))
         }));

@@ -170,7 +170,7 @@ impl World {
             return;
         };
         let twice = self.links.link(link).is_some_and(|link| link.dice.happens(duplication));
-for _ in 0..=usize::from(twice) + echoes {
+        for _ in 0..=usize::from(twice) + echoes {
             self.at(at, Happening::Frame { link, epoch, to, bytes: bytes.clone() });
         }
     }

@@ -141,7 +141,7 @@ fn a_member_with_another_genesis_is_told_so_and_comes_back() {
     for (one, other) in [(0, ours), (2, theirs)].map(|(place, own)| (&all[place], own)) {
         until("both networks to be named", || {
             let status = one.run(&format!("status --node {}", one.url())).stdout;
-            let names_others = status.contains(&format!("this node is of network {other}, and "));
+            let names_others = status.contains(&format!("this node belongs to network {other}, and "));
             let is_told = names_others && [ours, theirs, advice].iter().all(|words| status.contains(words));
             if is_told { Ok(()) } else { Err(status) }
         });
@@ -149,7 +149,7 @@ fn a_member_with_another_genesis_is_told_so_and_comes_back() {
     let examined = lab.run("doctor node");
     assert_eq!(examined.code, Some(1), "{examined:?}");
     assert!([ours, theirs, advice].iter().all(|words| examined.stdout.contains(words)), "{examined:?}");
-    assert!(node.log().contains(&format!("it is of network {ours}, and this node of network {theirs}")));
+    assert!(node.log().contains(&format!("it belongs to network {ours}, and this node to network {theirs}")));
 
     // The advice works, once the node is stopped.
     fs::write(&genesis, good).unwrap();

@@ -357,6 +357,9 @@ fn check_named(path: &Path) -> Result<(), Failure> {
 /// new one lacks.
 pub(crate) fn write_receipt(path: &Path, receipt: &str, output: Output) -> Result<(), Failure> {
     let _lock = files::lock_directory_of(path);
+    if !path.exists() && files::write_new(path, receipt.as_bytes())? {
+        return Ok(());
+    }
     check_named(path)?;
     let known = if path.is_file() { read(path).map_err(|error| cant_write(path, &error))? } else { None };
     let Some(known) = known.filter(|known| !known.is_empty()) else {
@@ -377,8 +380,23 @@ pub(crate) fn write_receipt(path: &Path, receipt: &str, output: Output) -> Resul
             return files::write_whole(path, receipt.as_bytes());
         }
     }
-    files::set_aside(path, output)?;
+    files::copy_aside(path, output)?;
     files::write_whole(path, receipt.as_bytes())
+}
+
+/// Adds the signatures of `cosigned` to the receipt at a path. Returns false if another command has replaced it by
+/// a receipt of another entry or checkpoint.
+pub(crate) fn add_signatures(path: &Path, cosigned: &str) -> Result<bool, Failure> {
+    let _lock = files::lock_directory_of(path);
+    let known = read(path).map_err(|error| cant_write(path, &error))?.unwrap_or_default();
+    let subject = |receipt: &str| {
+        Some((Receipt::parse(receipt.as_bytes()).ok()?.index(), note_of(receipt)?.text().clone()))
+    };
+    if subject(&known) != subject(cosigned) {
+        return Ok(false);
+    }
+    files::write_whole(path, joined(cosigned, &known).as_deref().unwrap_or(cosigned).as_bytes())
+        .map(|()| true)
 }
 
 fn origin_of(receipt: &str) -> Option<Origin> {
@@ -596,6 +614,38 @@ mod tests {
             assert!(receipts.iter().all(|receipt| kept.contains(receipt)), "{:?}", names(dir.path()));
             assert_eq!(kept.contains(&earlier), there == Some(&earlier));
         }
+    }
+
+    #[test]
+    fn signatures_are_added_only_to_the_receipt_that_they_were_asked_for() {
+        let dir = tempfile::tempdir().unwrap();
+        let (path, said) = (dir.path().join("file.jurat"), attestation(1, "text", "t"));
+        fs::write(&path, receipt(&said, "log", &[10, 11])).unwrap();
+        assert!(
+            !add_signatures(&path, &receipt(&attestation(1, "old text", "t"), "log", &[10, 13])).unwrap()
+        );
+        assert!(add_signatures(&path, &receipt(&said, "log", &[10, 12])).unwrap());
+        assert_eq!(fs::read_to_string(path).unwrap(), receipt(&said, "log", &[10, 12, 11]));
+    }
+
+    #[test]
+    fn a_true_proof_without_the_attestation_is_no_receipt() {
+        let said = attestation(1, "text", "t");
+        let passes = |receipt| {
+            let leaf_hash = Entry::Attestation(said.clone()).leaf_hash().to_string();
+            let logged = jurat_client::LoggedReceipt {
+                index: 0,
+                leaf_hash,
+                log_size: 1,
+                batch_time: None,
+                cosigners: vec![],
+                receipt,
+            };
+            jurat_client::ReceiptChecker::new(None).check(&logged, &said).is_ok()
+        };
+        let whole = receipt(&said, "log", &[10]);
+        assert!(!passes(whole.split_inclusive('\n').filter(|line| !line.starts_with("extra ")).collect()));
+        assert!(passes(whole));
     }
 
     #[test]

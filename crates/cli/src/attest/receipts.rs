@@ -1,7 +1,7 @@
 //! Receipts from the node: they are checked, written, and put in their places once they are on the disk.
 
 use jurat_client::ReceiptChecker;
-use jurat_log::{Entry, Origin, Policy};
+use jurat_log::{Origin, Policy};
 use serde::Deserialize;
 use tempfile::TempPath;
 
@@ -67,9 +67,9 @@ fn draft<'a>(
         Ok(Refused { error }) => Failure::from(error).about(&file),
         Err(_) => Failure::Unreachable(format!("{file}: the node's answer makes no sense: {error}")),
     })?;
-    let leaf = Entry::Attestation(prepared.attestation.clone()).leaf_hash();
-    let checkpoint =
-        checker.check(&line, &leaf).map_err(|reason| Failure::False(format!("{file}: {reason}")))?;
+    let checkpoint = checker
+        .check(&line, &prepared.attestation)
+        .map_err(|reason| Failure::False(format!("{file}: {reason}")))?;
     let text = prepared.place.draft(&line.receipt).map_err(|failure| with_advice(failure, line.index))?;
     Ok(Draft { prepared, line, origin: checkpoint.origin().clone(), text })
 }

@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{Failure, files, names, output::Output, passphrase::PassphraseArguments};
 
-/// Check the genesis of a council that you found, and complete your node's directory with it
+/// Check the genesis of a council that you are founding, and complete your node's directory with it
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council accept genesis.json *.member --dir press\n\
     Take each member file from the member itself, not from whoever made the genesis. Then compare the network's\n\
@@ -63,7 +63,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let genesis = read_genesis(&arguments.genesis)?;
     if arguments.network.is_some_and(|typed| !typed.is(genesis.network())) {
         return Err(Failure::False(format!(
-            "{} is of network {}, not of the one that you gave: ask the others for their genesis, and who made \
+            "{} belongs to network {}, not to the one that you gave: ask the others for their genesis, and who made \
              this one",
             names::shown(&arguments.genesis),
             genesis.network()

@@ -20,7 +20,7 @@ use crate::{Failure, files, names};
 /// there for ever, so data that was set aside returns with its genesis.
 pub(super) struct DataMoves {
     data: PathBuf,
-    /// The place for the present data if it is of another network, and its lock.
+    /// The place for the present data if it belongs to another network, and its lock.
     aside: Option<(PathBuf, DataDir)>,
     /// Data of the accepted network that was set aside earlier.
     back: Option<PathBuf>,

@@ -18,7 +18,7 @@ use crate::{Failure, client::Client, output::Output, registry::TypedProposal};
 #[command(after_help = "Example: jurat council submit node-5.change --node http://127.0.0.1:8100\n\
     Example: jurat council submit node-5.change --proposal $PROPOSAL --node http://127.0.0.1:8100")]
 pub(crate) struct Arguments {
-    /// The signed change; of several copies that were signed apart, all
+    /// The signed change; name all copies if they were signed separately
     #[arg(value_name = "CHANGE", required = true)]
     changes: Vec<PathBuf>,
     /// The approved proposal that the change stands on, instead of members' signatures; of a replacement

@@ -23,7 +23,7 @@ pub(super) struct WorkArguments {
     /// Unit of effort: zero bits, or attempts; with equihash, solutions [default: zero_bits]
     #[arg(long, value_parser = ["zero_bits", "linear"])]
     rule: Option<String>,
-    /// Cost of a bulletin where nothing is crowded [default: 7 zero bits, or 128]
+    /// Cost of a bulletin without congestion [default: 7 zero bits, or 128]
     #[arg(long, value_name = "EFFORT")]
     bulletin_effort: Option<u32>,
     /// Minimum cost of a message; nodes ask for a few seconds of one processor unless their owners set

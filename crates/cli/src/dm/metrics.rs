@@ -12,7 +12,7 @@ use crate::{
     owner::{ask, other_answer},
 };
 
-/// Show the metrics of your node's messages and gates, which /metrics tells nobody
+/// Show the metrics of your node's messages and gates, which /metrics omits
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat dm metrics council/node-1 > /var/lib/node_exporter/jurat.prom\n\
     writes them in the format of Prometheus, for the node exporter's textfile collector.")]

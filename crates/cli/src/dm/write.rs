@@ -66,7 +66,7 @@ pub(crate) struct Arguments {
     /// How many threads search for the stamp [default: one for each processor]
     #[arg(long, value_name = "N")]
     threads: Option<NonZeroUsize>,
-    /// The highest price to pay: zero bits or attempts, as the network counts [default: 16 times the least]
+    /// The highest price to pay: zero bits or attempts, as the network counts [default: 16 times the minimum]
     #[arg(long, value_name = "EFFORT")]
     max_effort: Option<u32>,
     #[command(flatten)]

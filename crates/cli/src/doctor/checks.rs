@@ -103,9 +103,11 @@ fn data(
     let lost = losses(config).into_iter().map(|loss| match loss {
         Loss::Messages(loss) => Finding::warning("data", loss, "the node starts without it"),
         Loss::Mark(loss) => Finding::warning("data", loss, "the node starts, and writes the file again"),
-        Loss::Index(loss) => {
-            Finding::warning("data", loss, "the node takes the rest from its journal and from other members")
-        }
+        Loss::Index(loss) => Finding::warning(
+            "data",
+            loss,
+            "once it runs, the node takes the rest from its journal and from other members",
+        ),
         Loss::Mirror(loss) => Finding::wrong("mirror", loss, "the node starts, and does not mirror the log"),
     });
     let (mut findings, mut history) = (lost.collect::<Vec<_>>(), None);

@@ -41,7 +41,7 @@ pub(crate) struct Arguments {
     #[arg(long)]
     keep: bool,
     /// Wait for more
-    #[arg(long)]
+    #[arg(short, long)]
     follow: bool,
     /// Save files in this directory, under their names; none is overwritten
     #[arg(long, value_name = "DIR")]

@@ -16,7 +16,7 @@ const TIMEOUT: Duration = Duration::from_mins(1);
 #[command(after_help = "Example: jurat operation submit approve.json --node http://127.0.0.1:8100\n\
     writes the receipt to approve.json.jurat.")]
 pub(crate) struct Arguments {
-    /// The signed operation; of several copies that were signed apart, all
+    /// The signed operation; name all copies if they were signed separately
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
     /// The node to submit to, such as http://127.0.0.1:8100

@@ -62,9 +62,9 @@ pub(crate) struct Arguments {
 /// The witness rule of a proposal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum Witness {
-    /// It needs one in any case
+    /// Always require a witness
     Required,
-    /// It does without; refused if an affected federation asks for one
+    /// Require no witness; refused if an affected federation asks for one
     Waived,
 }
 
@@ -97,7 +97,7 @@ struct What {
     /// Number of new admin keys that must sign its operations
     #[arg(long, default_value_t = 1, value_name = "N")]
     new_threshold: u8,
-    /// Set what a bulletin costs in the whole network where nothing is crowded, in the unit of its effort; needs a
+    /// Set what a bulletin costs in the whole network without congestion, in the unit of its effort; needs a
     /// quorum of the council's federations among the affected
     #[arg(long, value_name = "EFFORT", group = "what")]
     bulletin_price: Option<u32>,

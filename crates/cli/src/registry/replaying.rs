@@ -36,7 +36,7 @@ pub(crate) struct LogChoice {
     /// or directory [default: where the log is]; without --policy its members must have signed
     #[arg(short = 'c', long, alias = "genesis", value_name = "SOURCE", requires = "log")]
     council: Option<OsString>,
-    /// Refuse a log of another network than this one: its id, or its words in quotes
+    /// Refuse a log of any network but this one: its id, or its words in quotes
     #[arg(long, value_name = "ID", requires = "log", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// The log as of this signed checkpoint, or of the one in this receipt

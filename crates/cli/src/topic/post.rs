@@ -44,10 +44,10 @@ pub(crate) struct Arguments {
     /// How many threads search for the stamp [default: one for each processor]
     #[arg(long, value_name = "N")]
     threads: Option<NonZeroUsize>,
-    /// The highest price to pay: zero bits or attempts, as the network counts [default: 16 times the least]
+    /// The highest price to pay: zero bits or attempts, as the network counts [default: 16 times the minimum]
     #[arg(long, value_name = "EFFORT")]
     max_effort: Option<u32>,
-    /// The federation that posts, which the node then knows: it costs less if the node's trusts that
+    /// Post as this federation; cheaper if the node's federation trusts it
     #[arg(long = "as", value_name = "FEDERATION", value_parser = federation_id, requires = "key")]
     sender: Option<FederationId>,
     /// A key of that federation: a key file, or the directory of its node

@@ -11,7 +11,7 @@ use crate::{
     registry::RegistryArguments,
 };
 
-/// Show who trusts whom, or the trust of or in one federation
+/// Show who trusts whom, or one federation's outgoing or incoming trust
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat trust show --of fed:lab --node http://127.0.0.1:8100")]
 pub(crate) struct Arguments {

@@ -23,7 +23,7 @@ pub(crate) struct Arguments {
     /// The trusted federation
     #[arg(value_parser = federation_id)]
     target: FederationId,
-    /// Show how it would stand after so many more interactions that go well
+    /// Forecast after this many more successful interactions
     #[arg(long, value_name = "N")]
     after: Option<u16>,
     /// Show how it would stand at this time, such as 2027-06-01

@@ -89,8 +89,11 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
                 output.complain(&format!("{}: {error}", names::shown(&file)));
                 continue;
             }
-            // Another command may have changed the receipt while the witnesses were asked.
-            crate::attest::write_receipt(&file, &format!("{proof}{note}"), output)?;
+            if !crate::attest::add_signatures(&file, &format!("{proof}{note}"))? {
+                lacking += 1;
+                output.complain(&format!("{}: it was replaced meanwhile; ask again", names::shown(&file)));
+                continue;
+            }
             let signers = note.signatures().iter().map(|line| line.name().to_string());
             let asked = Asked { file, log_size: size.value(), signers: signers.collect() };
             output.result(&asked, || {

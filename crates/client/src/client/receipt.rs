@@ -1,7 +1,7 @@
 //! Receipts in the answers of nodes.
 
 use jurat_crypto::Digest;
-use jurat_log::{BatchStamp, Checkpoint, Note, Policy, Receipt};
+use jurat_log::{Attestation, BatchStamp, Checkpoint, Entry, Note, Policy, Receipt};
 use serde::Deserialize;
 
 use crate::time::parse_rfc3339;
@@ -33,7 +33,7 @@ impl LoggedReceipt {
     /// Checks that the receipt is about the submitted entry, whatever the node claims, and that it leads to
     /// the root that it names. With a policy, also checks the signatures of that root.
     pub fn check(&self, leaf: &Digest, policy: Option<&Policy>) -> Result<(), String> {
-        ReceiptChecker::new(policy).check(self, leaf).map(drop)
+        ReceiptChecker::new(policy).check_entry(self, leaf, None).map(drop)
     }
 }
 
@@ -51,8 +51,23 @@ impl<'a> ReceiptChecker<'a> {
         Self { policy, last: None }
     }
 
-    /// Checks a receipt like [`LoggedReceipt::check`], and returns its checkpoint.
-    pub fn check(&mut self, logged: &LoggedReceipt, leaf: &Digest) -> Result<&Checkpoint, String> {
+    /// Checks a receipt like [`LoggedReceipt::check`], and that it contains the attestation, without which nobody
+    /// could verify it. Returns its checkpoint.
+    pub fn check(
+        &mut self,
+        logged: &LoggedReceipt,
+        attestation: &Attestation,
+    ) -> Result<&Checkpoint, String> {
+        let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
+        self.check_entry(logged, &leaf, Some(attestation.to_envelope().as_bytes()))
+    }
+
+    fn check_entry(
+        &mut self,
+        logged: &LoggedReceipt,
+        leaf: &Digest,
+        extra: Option<&[u8]>,
+    ) -> Result<&Checkpoint, String> {
         let wrong = |error: &dyn std::fmt::Display| format!("the node's receipt is wrong: {error}");
         let receipt = Receipt::parse(logged.receipt.as_bytes()).map_err(|error| wrong(&error))?;
         if logged.leaf_hash != leaf.to_string() || receipt.index().value() != logged.index {
@@ -80,6 +95,9 @@ impl<'a> ReceiptChecker<'a> {
             || told.is_some_and(|time| time != stamp.map(|stamp| stamp.time.0))
         {
             return Err(wrong(&"the node's answer has another size or time than the receipt"));
+        }
+        if extra.is_some_and(|extra| extra != receipt.extra()) {
+            return Err(wrong(&"it does not contain the attestation"));
         }
         Ok(checkpoint)
     }

@@ -10,7 +10,7 @@ use jurat_crypto::Digest;
 use jurat_pbft::{Input, Message, Recipient, ReplicaId, RequestDigest, Sequence, Serve};
 
 use super::{Core, entries::FETCH_ANSWER_BYTES};
-use crate::{CheckedEntry, DecidedBatch, EntryBytes, Frame, Halt, Ledger, ProtocolVersion, Sealed};
+use crate::{CheckedEntry, DecidedBatch, EntryBytes, Frame, Ledger, LedgerError, ProtocolVersion, Sealed};
 
 /// Number of sequences behind a member above which a node requests the entries too.
 const FAR: u64 = 32;
@@ -42,24 +42,21 @@ impl<L: Ledger> Core<L> {
         self.replica.step(self.now, Input::Message(from, Message::FetchDecided(first, last)));
         let mut ready = self.replica.take_ready();
         let ranges = std::mem::take(&mut ready.serve);
-        self.carry_out(ready);
+        self.apply_ready(ready);
         for range in ranges {
             if !self.serve_links(&range) {
                 continue;
             }
-            match self.batches_of(&range) {
-                Ok(batches) => {
-                    let answer = Sealed::Send(Recipient::One(range.to), Frame::Batches(batches));
-                    // The proofs may contain votes of this member that are not durable yet.
-                    self.effects.sealed.push(answer);
-                }
-                Err(halt) => return self.halt(halt),
-            }
+            // The other members have what this one can't read.
+            let batches = self.batches_of(&range).inspect_err(|_| self.counters.refused_fetches += 1);
+            let answer = Frame::Batches(batches.unwrap_or_default());
+            // The proofs may contain votes of this member that are not durable yet.
+            self.effects.sealed.push(Sealed::Send(Recipient::One(range.to), answer));
         }
     }
 
     /// Returns the first batches of a range with their entries, within the member's allowance.
-    fn batches_of(&mut self, range: &Serve) -> Result<Vec<DecidedBatch>, Halt> {
+    fn batches_of(&mut self, range: &Serve) -> Result<Vec<DecidedBatch>, LedgerError> {
         let (now, mut batches, mut total) = (self.now.elapsed, Vec::new(), 0);
         for sequence in range.from.0..=range.through.0 {
             if total >= ANSWER_BYTES {

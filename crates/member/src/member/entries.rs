@@ -130,7 +130,8 @@ impl<L: Ledger> Core<L> {
             let wanted = self.replica.is_wanted(&RequestDigest(leaf));
             let bytes = entry.0.len();
             match self.ledger.index_of(&leaf) {
-                Err(error) => return self.halt(error),
+                // A damaged tile stops the member only if ordering needs it.
+                Err(error) if wanted => return self.halt(error),
                 Ok(Some(_)) if !wanted => self.counters.repeated_entries += 1,
                 Ok(_)
                     if wanted
@@ -138,7 +139,7 @@ impl<L: Ledger> Core<L> {
                 {
                     unknown.push(entry);
                 }
-                Ok(_) => self.counters.overflowed_entries += 1,
+                Ok(_) | Err(_) => self.counters.overflowed_entries += 1,
             }
         }
         if !unknown.is_empty() {
@@ -168,7 +169,7 @@ impl<L: Ledger> Core<L> {
                     .entry(index.map(|index| index.value() / TILE_WIDTH as u64))
                     .or_default()
                     .push(leaf),
-                Err(error) => return self.halt(error),
+                Err(_) => self.counters.refused_fetches += 1,
             }
         }
         let (mut found, mut bytes) = (Vec::new(), 0);
@@ -177,7 +178,11 @@ impl<L: Ledger> Core<L> {
                 Some(entry) => Some(entry.clone()),
                 None => match self.ledger.entry(leaf) {
                     Ok(entry) => entry,
-                    Err(error) => return self.halt(error),
+                    // The other members have what this one can't read.
+                    Err(_) => {
+                        self.counters.refused_fetches += 1;
+                        break;
+                    }
                 },
             };
             bytes += entry.as_ref().map_or(0, |entry| entry.0.len());

@@ -12,7 +12,7 @@ use jurat_pbft::{Batch, RequestDigest, Sequence};
 use jurat_trust::{CheckedOperation, KeyBytes, KeyStanding, OrderedTime, Registry, RegistryRules};
 
 use super::Core;
-use crate::{CheckedEntry, CouncilHistory, Halt, Ledger, OrderRefusal, checking::Content, judge_evidence};
+use crate::{CheckedEntry, CouncilHistory, Halt, Ledger, OrderRefusal, judge_evidence, validation::Content};
 
 /// Result of executing a batch's entries.
 #[derive(Default)]

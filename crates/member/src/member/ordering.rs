@@ -19,10 +19,10 @@ impl<L: Ledger> Core<L> {
     pub(super) fn consensus(&mut self, input: Input) {
         self.replica.step(self.now, input);
         let ready = self.replica.take_ready();
-        self.carry_out(ready);
+        self.apply_ready(ready);
     }
 
-    pub(crate) fn carry_out(&mut self, ready: Ready) {
+    pub(crate) fn apply_ready(&mut self, ready: Ready) {
         // Every decision is stored, so no state is ever fetched.
         let Ready { records, messages, sealed, wanted, decisions, serve, links, evidence, halt, .. } = ready;
         // Evidence is published even if this member must stop, because it matters most then.
@@ -60,7 +60,11 @@ impl<L: Ledger> Core<L> {
                         self.effects.sealed.push(answer(Message::Decided(batch, proof)));
                     }
                     Ok(None) => {}
-                    Err(error) => return self.halt(error),
+                    // The other members have what this one can't read.
+                    Err(_) => {
+                        self.counters.refused_fetches += 1;
+                        break;
+                    }
                 }
             }
         }

@@ -193,7 +193,7 @@ impl Replica {
     /// journaled earlier, so none is missing.
     fn deliver_restored(&mut self) {
         self.deliver();
-        self.ready.records.clear();
+        self.ready.records.retain(|record| !matches!(record, Record::Decided(..)));
     }
 
     /// Returns the records with which a compacted journal must begin: this replica's promises that are not

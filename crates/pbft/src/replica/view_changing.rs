@@ -135,10 +135,14 @@ impl Replica {
     /// Verifies new calls for this view, and requests the batches named by their certificates.
     fn check_certificates(&mut self) {
         let is_new = |call: &&Call| call.view() == self.view && call.certificates == Certificates::Unchecked;
+        // Oversized calls take long to verify. They count once f + 1 members have sent one, which shows that
+        // honest members run a program that uses the whole window in a large council.
+        let is_oversized = |call: &&Call| call.change.statement.is_oversized(&self.council);
+        let needs_all = self.view_changes.values().filter(is_oversized).count() > self.council.max_faulty();
         let verdicts: BTreeMap<ReplicaId, bool> = self
             .view_changes
             .values()
-            .filter(is_new)
+            .filter(|call| is_new(call) && (needs_all || !is_oversized(call)))
             .map(|Call { change, .. }| {
                 let window = self.config.window;
                 let verdict = change.statement.verify_certificates(&self.council, window, self.knows());

@@ -66,7 +66,7 @@ impl Collector for BulletinMetrics {
             ("hasty_summary", spread.hasty_summaries),
             ("own_name", spread.own_name),
         ];
-        let help = "What members said about bulletins and nothing came of";
+        let help = "Members' messages about bulletins that had no effect";
         labelled(&mut encoder, "bulletin_messages_dropped", help, "reason", dropped)
     }
 }

@@ -31,7 +31,7 @@ pub(crate) async fn history(State(shared): State<Arc<Shared>>) -> Response {
     shown(&shared.member.history.borrow().clone())
 }
 
-pub(super) fn shown(history: &CouncilHistory) -> Response {
+pub(crate) fn shown(history: &CouncilHistory) -> Response {
     ([(header::CONTENT_TYPE, JSON), (header::CACHE_CONTROL, BRIEF)], history.to_json()).into_response()
 }
 

@@ -41,14 +41,14 @@ pub(crate) async fn metrics(State(shared): State<Arc<Shared>>) -> Response {
 }
 
 /// Creates a registry of metrics with the version of this program.
-pub(super) fn registry() -> Registry {
+pub(crate) fn registry() -> Registry {
     let mut registry = Registry::with_prefix("jurat");
     registry.register("build", "The program that runs", Info::new([("version", version())]));
     registry
 }
 
 /// Encodes all metrics as the answer to a request.
-pub(super) fn answer(registry: &Registry) -> Response {
+pub(crate) fn answer(registry: &Registry) -> Response {
     let mut text = String::new();
     match encode(&mut text, registry) {
         Ok(()) => ([(header::CONTENT_TYPE, OPENMETRICS)], text).into_response(),
@@ -151,7 +151,7 @@ impl Collector for NodeMetrics {
             ),
             (
                 "evidence_dropped",
-                "Pieces of evidence against members not kept: enough is, or the disk failed",
+                "Pieces of evidence against members not kept: the limit was reached, or the disk failed",
                 shared.member.evidence_stats.dropped.load(Relaxed),
             ),
             (
@@ -161,7 +161,7 @@ impl Collector for NodeMetrics {
             ),
             (
                 "check_batches",
-                "Batches in which they were checked",
+                "Batches of signature checks",
                 shared.member.checker_stats.batches.load(Relaxed),
             ),
             (
@@ -180,7 +180,11 @@ impl Collector for NodeMetrics {
                 "Records written to the journal",
                 shared.member.journal_stats.records.load(Relaxed),
             ),
-            ("accepted_attestations", "Attestations taken over HTTP", shared.member.accepted.load(Relaxed)),
+            (
+                "accepted_attestations",
+                "Attestations accepted over HTTP",
+                shared.member.accepted.load(Relaxed),
+            ),
             (
                 "refused_attestations",
                 "Attestations refused over HTTP",
@@ -202,13 +206,7 @@ impl Collector for NodeMetrics {
             [("operation", counters.refused_operations), ("revoked key", counters.refused_attestations)];
         let help = "Ordered entries that were logged as refused";
         labelled(&mut encoder, "refused_in_order", help, "reason", refused_in_order)?;
-        labelled(
-            &mut encoder,
-            "links",
-            "What happened on links",
-            "event",
-            shared.member.link_counters.all(),
-        )?;
+        labelled(&mut encoder, "links", "Events on links", "event", shared.member.link_counters.all())?;
         let refused = detail.refused.iter().map(|(refusal, count)| (format!("{refusal:?}"), *count));
         labelled(&mut encoder, "consensus_refused", "Consensus messages not acted on", "reason", refused)?;
         let peers = shared.member.peers.all();
@@ -250,7 +248,7 @@ fn member_programs(encoder: &mut DescriptorEncoder<'_>, members: &[MemberStatus]
 }
 
 /// Encodes gauges without labels, each given by its name, help text and value.
-pub(super) fn plain_gauges(
+pub(crate) fn plain_gauges(
     encoder: &mut DescriptorEncoder<'_>,
     values: impl IntoIterator<Item = (&'static str, &'static str, u64)>,
 ) -> std::fmt::Result {
@@ -262,7 +260,7 @@ pub(super) fn plain_gauges(
 }
 
 /// Encodes counters without labels, each given by its name, help text and value.
-pub(super) fn plain_counters(
+pub(crate) fn plain_counters(
     encoder: &mut DescriptorEncoder<'_>,
     values: impl IntoIterator<Item = (&'static str, &'static str, u64)>,
 ) -> std::fmt::Result {
@@ -277,7 +275,7 @@ fn as_gauge(value: u64) -> i64 {
     i64::try_from(value).unwrap_or(i64::MAX)
 }
 
-pub(super) fn labelled<N: Into<String>>(
+pub(crate) fn labelled<N: Into<String>>(
     encoder: &mut DescriptorEncoder<'_>,
     name: &str,
     help: &str,

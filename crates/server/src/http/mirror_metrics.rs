@@ -21,7 +21,7 @@ pub(crate) async fn metrics(State(mirrors): State<Mirrors>) -> Response {
 type Value = fn(&LogShown) -> u64;
 
 #[derive(Debug)]
-pub(super) struct MirrorMetrics(pub(super) Mirrors);
+pub(crate) struct MirrorMetrics(pub(crate) Mirrors);
 
 impl Collector for MirrorMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {

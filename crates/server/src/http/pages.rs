@@ -21,13 +21,13 @@ const SAFETY: [(HeaderName, HeaderValue); 3] = [
 
 /// Returns true if the client is a browser: browsers accept HTML explicitly, unlike `curl` and similar
 /// programs.
-pub(super) fn is_browser(headers: &HeaderMap) -> bool {
+pub(crate) fn is_browser(headers: &HeaderMap) -> bool {
     let accepted = headers.get_all(header::ACCEPT).iter().filter_map(|value| value.to_str().ok());
     accepted.flat_map(|value| value.split(',')).any(|kind| kind.trim_start().starts_with("text/html"))
 }
 
 /// Returns the page with the policies by which it checks this node's answers.
-pub(super) fn page(history: Option<&CouncilHistory>) -> Response {
+pub(crate) fn page(history: Option<&CouncilHistory>) -> Response {
     // The genesis was checked at the start of the node, so this doesn't fail. Without a policy the page would
     // accept no receipt.
     let policies: Vec<EpochPolicy> =

@@ -7,7 +7,7 @@ use crate::publisher::Progress;
 
 /// Metrics of a node that publishes its log.
 #[derive(Debug)]
-pub(super) struct PublishMetrics(pub(super) Progress);
+pub(crate) struct PublishMetrics(pub(crate) Progress);
 
 impl Collector for PublishMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {

@@ -92,7 +92,7 @@ pub(crate) async fn tile(
 }
 
 /// Answers with a tile, which never changes.
-pub(super) fn immutable(bytes: Vec<u8>, is_entries: bool, headers: &HeaderMap) -> Response {
+pub(crate) fn immutable(bytes: Vec<u8>, is_entries: bool, headers: &HeaderMap) -> Response {
     let kind = [(header::CONTENT_TYPE, OCTETS), (header::CACHE_CONTROL, FOR_EVER)];
     if !is_entries {
         return (kind, bytes).into_response();
@@ -219,7 +219,7 @@ pub(crate) async fn front_page(State(shared): State<Arc<Shared>>, headers: Heade
 }
 
 /// The OpenAPI description of the HTTP interface.
-pub(super) const OPENAPI: &str = include_str!("openapi.json");
+pub(crate) const OPENAPI: &str = include_str!("openapi.json");
 
 /// `GET /openapi.json`: the OpenAPI description.
 pub(crate) async fn openapi() -> Response {

@@ -26,7 +26,7 @@ use super::{intake::Intake, read::BRIEF, state::LogView};
 /// Maximum number of records in an answer and in a request.
 const MAX_RECORDS: u64 = 1024;
 /// Maximum number of simple peers that read the log at a time. Further ones are asked to retry.
-pub(super) const AT_ONCE: usize = 16;
+pub(crate) const AT_ONCE: usize = 16;
 
 /// `?start=&count=`: a range of records.
 #[derive(Debug, Clone, Copy, Deserialize)]

@@ -1,6 +1,6 @@
 //! Decisions that a member requests.
 
-use jurat_member::{Event, Frame, Sealed};
+use jurat_member::{Event, Frame, Record, Sealed};
 use jurat_pbft::{BatchTime, Message, Now, Sequence};
 
 use crate::net::{Net, START, commitment, id};
@@ -21,4 +21,33 @@ fn a_decision_leaves_when_the_votes_for_it_are_durable() {
     let waiting =
         effects.sealed.iter().filter(|of| matches!(of, Sealed::Send(_, frame) if is_decision(frame)));
     assert_eq!((at_once, waiting.count()), (0, 1));
+}
+
+/// A gap in the journal can't be filled once the epoch has ended, since only its own council can prove a decision.
+#[test]
+fn a_compacted_journal_has_the_decision_that_waits_for_execution() {
+    let mut net = Net::new(4);
+    net.filter = Box::new(|from, to, _| from != 3 && to != 3);
+    for batch in 0..4 {
+        // Each member may hand in 2 000 commitments at once.
+        net.submit(
+            batch % 3,
+            (0..if batch < 3 { 1_900 } else { 1 }).map(|i| commitment(2_000 * batch as u64 + i)).collect(),
+        );
+        net.run(100);
+    }
+    let now = Now { elapsed: 1_000, wall: BatchTime(START + 1_000) };
+    net.cores[0].step(now, Event::Frame(id(3), Frame::FetchBatches(Sequence(1), Sequence(4))));
+    let answer = net.cores[0].take_effects().sealed.into_iter().find_map(|sealed| match sealed {
+        Sealed::Send(_, frame @ Frame::Batches(_)) => Some(frame),
+        _ => None,
+    });
+    let late = &mut net.cores[3];
+    late.step(now, Event::Frame(id(0), answer.unwrap()));
+    assert_eq!(late.replica().executed(), Sequence(3), "one step executes only some thousand entries");
+    let decided = late.live_records().into_iter().filter_map(|record| match record {
+        Record::Consensus(jurat_pbft::Record::Decided(_, proof)) => Some(proof.sequence.0),
+        _ => None,
+    });
+    assert_eq!(decided.collect::<Vec<_>>(), [1, 2, 3, 4]);
 }

@@ -13,9 +13,9 @@ use axum::{
 use jurat_http::Problem;
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 
-use super::{
-    attestations, council, intake::Intake, metrics, mirror_metrics::MirrorMetrics, mirrors, operations,
-    pages, publish_metrics::PublishMetrics, read, records, search, state::LogView, subjects, witness,
+use crate::http::{
+    LogView, attestations, council, intake::Intake, metrics, mirror_metrics::MirrorMetrics, mirrors,
+    operations, pages, publish_metrics::PublishMetrics, read, records, search, subjects, witness,
 };
 use crate::{follower::Following, mirror::Mirrors, witness::NodeWitness};
 
@@ -159,7 +159,7 @@ impl Collector for FollowerMetrics {
         metrics::plain_gauges(&mut encoder, own)?;
         let stats = &following.http_stats;
         let own = [
-            ("accepted_attestations", "Attestations taken over HTTP", self.0.passed_on.load(Relaxed)),
+            ("accepted_attestations", "Attestations accepted over HTTP", self.0.passed_on.load(Relaxed)),
             ("refused_attestations", "Attestations refused over HTTP", stats.refused.load(Relaxed)),
             ("witness_forks", "Requests that proved a fork of another log", following.witness.forks()),
         ];
