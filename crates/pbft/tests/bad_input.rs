@@ -820,3 +820,12 @@ fn a_large_council_votes_within_a_shorter_window() {
     }
     assert_eq!((window, Config::default().window_of(&forge::council(61))), (51, 128));
 }
+
+#[test]
+fn a_single_member_whose_journal_ends_with_its_call_begins_the_view() {
+    let call = sign(&council(1), 0, ViewChange { view: View(1), stable: None, prepared: Vec::new() });
+    let journal = [Record::ViewChange(call)];
+    let replica =
+        Replica::recover(Config::default(), council(1), key(0), Executed::default(), journal).unwrap();
+    assert_eq!((replica.view(), replica.is_changing_view()), (View(1), false));
+}

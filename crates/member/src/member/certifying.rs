@@ -103,7 +103,7 @@ impl<L: Ledger> Core<L> {
         match self.ledger.certified_from(size) {
             Ok(Some(note)) => self.effects.frames.push((Recipient::One(from), Frame::Checkpoint(note))),
             Ok(None) => {}
-            Err(error) => self.halt(error),
+            Err(_) => self.counters.refused_fetches += 1,
         }
     }
 

@@ -47,17 +47,19 @@ impl<L: Ledger> Core<L> {
             if !self.serve_links(&range) {
                 continue;
             }
+            let mut batches = Vec::new();
             // The other members have what this one can't read.
-            let batches = self.batches_of(&range).inspect_err(|_| self.counters.refused_fetches += 1);
-            let answer = Frame::Batches(batches.unwrap_or_default());
+            if self.read_batches(&range, &mut batches).is_err() {
+                self.counters.refused_fetches += 1;
+            }
             // The proofs may contain votes of this member that are not durable yet.
-            self.effects.sealed.push(Sealed::Send(Recipient::One(range.to), answer));
+            self.effects.sealed.push(Sealed::Send(Recipient::One(range.to), Frame::Batches(batches)));
         }
     }
 
-    /// Returns the first batches of a range with their entries, within the member's allowance.
-    fn batches_of(&mut self, range: &Serve) -> Result<Vec<DecidedBatch>, LedgerError> {
-        let (now, mut batches, mut total) = (self.now.elapsed, Vec::new(), 0);
+    /// Reads the first batches of a range with their entries, within the member's allowance.
+    fn read_batches(&mut self, range: &Serve, batches: &mut Vec<DecidedBatch>) -> Result<(), LedgerError> {
+        let (now, mut total) = (self.now.elapsed, 0);
         for sequence in range.from.0..=range.through.0 {
             if total >= ANSWER_BYTES {
                 break;
@@ -82,7 +84,7 @@ impl<L: Ledger> Core<L> {
             total += bytes;
             batches.push(DecidedBatch { batch, proof, entries });
         }
-        Ok(batches)
+        Ok(())
     }
 
     pub(super) fn on_batches(&mut self, from: ReplicaId, batches: Vec<DecidedBatch>) {

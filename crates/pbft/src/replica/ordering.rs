@@ -2,7 +2,7 @@
 
 use alloc::{collections::BTreeSet, vec::Vec};
 
-use super::{Decision, Mode, Refusal, Replica, Wanted};
+use super::{Decision, Refusal, Replica, Wanted};
 use crate::{
     Batch, BatchDigest, BatchTime, Evidence, Message, Phase, Recipient, Record, ReplicaId, RequestDigest,
     Sequence, Signed, Vote,
@@ -324,7 +324,7 @@ impl Replica {
 
     fn deliver_next(&mut self) -> bool {
         // Only execution shows whether a batch changes the council, so the next one must wait for it.
-        if self.delivered != self.executed || self.mode == Mode::Retired {
+        if self.delivered != self.executed {
             return false;
         }
         let sequence = self.delivered.next();

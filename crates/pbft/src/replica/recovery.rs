@@ -81,6 +81,8 @@ impl Replica {
         let Ready { links, halt, .. } = core::mem::take(&mut self.ready);
         self.ready = Ready { links, halt, ..Ready::default() };
         self.deliver_restored();
+        // A single member is its own quorum, and no other call will arrive.
+        self.check_view_changes();
         self
     }
 

@@ -1,9 +1,12 @@
-//! Decisions that a member requests.
+//! Decisions that a member requests, or finds in its journal.
 
-use jurat_member::{Event, Frame, Record, Sealed};
+use jurat_member::{Event, Frame, Record, Sealed, Standing};
 use jurat_pbft::{BatchTime, Message, Now, Sequence};
 
-use crate::net::{Net, START, commitment, id};
+use crate::{
+    net::{Net, START, commitment, id},
+    support::{leave, signed},
+};
 
 /// The proof of a decision may contain a vote that its member would forget if the power failed now. Whoever
 /// has the proof could then show it to some members, while the others decide otherwise.
@@ -50,4 +53,17 @@ fn a_compacted_journal_has_the_decision_that_waits_for_execution() {
         _ => None,
     });
     assert_eq!(decided.collect::<Vec<_>>(), [1, 2, 3, 4]);
+}
+
+#[test]
+fn a_removed_member_executes_its_journal_after_a_crash() {
+    let mut net = Net::new(5);
+    let history = net.cores[0].history().clone();
+    net.submit(0, vec![commitment(1)]);
+    net.run(100);
+    net.submit_change(0, &signed(&history, leave(&history, 4), 4));
+    net.run(1_000);
+    let again = net.recovered(4, net.cores[4].live_records());
+    assert_eq!((again.view().head, again.history().epoch().0), (net.cores[0].view().head, 1));
+    assert_eq!(again.standing(), Standing::Former);
 }

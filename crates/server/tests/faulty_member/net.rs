@@ -6,7 +6,7 @@ use jurat_crypto::Digest;
 use jurat_log::PrivateCommitment;
 use jurat_member::{
     CheckedEntry, Core, CouncilChange, EntryBytes, Event, Frame, Genesis, Keys, Ledger as _, Limits,
-    Neighbour, Sealed, check_entries, former_members,
+    Neighbour, Record, Sealed, check_entries, former_members,
 };
 use jurat_pbft::{BatchTime, Now, Recipient, ReplicaId};
 use jurat_server::{OnDisk, StoredLedger};
@@ -78,12 +78,16 @@ impl Net {
 
     /// Adds a node with the next seed and an empty disk.
     pub(crate) fn add(&mut self) {
+        self.cores.push(self.recovered(self.cores.len(), Vec::new()));
+    }
+
+    /// Starts a node from a journal and an empty log.
+    pub(crate) fn recovered(&self, node: usize, journal: Vec<Record>) -> Core<StoredLedger> {
         let dir = DataDir::open(Arc::new(MemFs::new()), Path::new("/jurat"), self.genesis.network());
         let OnDisk { ledger, .. } = OnDisk::read(&dir.expect("a directory")).expect("an empty log");
-        let keys = Keys { seed: seed(u8::try_from(self.cores.len() + 1).expect("few nodes")) };
+        let keys = Keys { seed: seed(u8::try_from(node + 1).expect("few nodes")) };
         let (genesis, limits, now) = (self.genesis.clone(), self.limits, self.time());
-        let core = Core::recover(genesis, limits, &keys, ledger, None, [], now);
-        self.cores.push(core.expect("a node"));
+        Core::recover(genesis, limits, &keys, ledger, None, journal, now).expect("a node")
     }
 
     pub(crate) fn connect(&mut self, one: usize, other: usize) {
