@@ -304,7 +304,7 @@ fn a_genesis_that_differs_from_what_members_signed_is_refused() {
     fs::write(&genesis, good.replacen("\"bulletins\": 7", "\"bulletins\": 8", 1)).unwrap();
     let other = lab.accept(&format!("--network {agreed}"));
     assert_eq!(other.code, Some(1), "{other:?}");
-    assert!(other.stderr.contains("not of the one that you gave"), "{other:?}");
+    assert!(other.stderr.contains("not to the one that you gave"), "{other:?}");
     assert_ne!(words(&lab.accept("").success().json()), agreed);
     fs::write(&genesis, &good).unwrap();
     assert_eq!(words(&lab.accept(&format!("--network {agreed}")).success().json()), agreed);
