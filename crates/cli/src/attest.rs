@@ -1,6 +1,8 @@
 //! `jurat attest`
 
 mod envelopes;
+mod merge;
+mod pipeline;
 mod place;
 mod receipts;
 mod selection;
@@ -9,15 +11,11 @@ mod threads;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
-    panic::resume_unwind,
     path::{Path, PathBuf},
-    sync::mpsc,
-    thread,
     time::Duration,
 };
 
 use clap::Args;
-use hyper::body::Bytes;
 use jurat_client::key_file;
 use jurat_crypto::{Digest, KeyName, SecretKey, SignatureType, SigningKey, Vkey};
 use jurat_log::{
@@ -34,6 +32,7 @@ use super::{
     output::Output,
     passphrase::PassphraseArguments,
 };
+use pipeline::{lines_of, submit_all};
 use place::Place;
 pub(super) use place::{add_signatures, check_receipt_place, write_receipt};
 use selection::Selection;
@@ -41,10 +40,6 @@ use threads::{busy_threads, in_parallel};
 
 /// The default predicate type: the attestor vouches for these files.
 const DEFAULT_PREDICATE_TYPE: &str = "urn:jurat:attestation:v1";
-/// Maximum number of attestations sent in one request.
-const LINES_AT_ONCE: usize = 2048;
-/// Maximum size of the attestations sent in one request, in bytes.
-const BYTES_AT_ONCE: usize = 8 << 20;
 /// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no
 /// receipt.
 const TIMEOUT: Duration = Duration::from_mins(1);
@@ -367,93 +362,6 @@ fn prepare(arguments: &Arguments, failures: &mut Failures) -> Result<Vec<Prepare
     Ok(prepared)
 }
 
-/// Submits all attestations, and writes the receipts of some while the next are on their way.
-fn submit_all(
-    client: &Client,
-    prepared: &[Prepared],
-    policy: Option<&Policy>,
-    failures: &mut Failures,
-) -> Result<(), Failure> {
-    let (output, runtime) = (failures.output, super::runtime()?);
-    let bar = output.progress(prepared.len() as u64, "attesting");
-    thread::scope(|scope| {
-        let (answers, answered) = mpsc::sync_channel::<(&[Prepared], Bytes)>(1);
-        let progress = &bar;
-        let writer = scope.spawn(move || {
-            for (chunk, answer) in answered {
-                for outcome in receipts::take(chunk, &lines_of(&answer), policy) {
-                    progress.suspend(|| match outcome {
-                        Ok(attested) => output.result(&attested, || describe(&attested)),
-                        Err(failure) => failures.note(failure),
-                    });
-                    progress.inc(1);
-                }
-            }
-        });
-        let mut rest = prepared;
-        let mut sent = Ok(());
-        while !rest.is_empty() && sent.is_ok() {
-            let (chunk, body) = take_chunk(rest);
-            sent = runtime.block_on(submit(client, chunk.len(), body)).map(|answer| {
-                rest = &rest[chunk.len()..];
-                // Sending fails only if the writer has ended or panicked, which is reported below.
-                let _ = answers.send((chunk, answer));
-            });
-        }
-        drop(answers);
-        writer.join().unwrap_or_else(|panic| resume_unwind(panic));
-        bar.finish_and_clear();
-        let (lack, all) = (rest.len(), prepared.len());
-        sent.map_err(|failure| {
-            let several = format!("; {lack} of {all} files have no receipt yet: run the command again");
-            failure.map(|message| message + if all > 1 { several.as_str() } else { "" })
-        })
-    })
-}
-
-/// Submits attestations and returns the node's answer.
-async fn submit(client: &Client, count: usize, body: Vec<u8>) -> Result<Bytes, Failure> {
-    let answer = client.post("/api/v1/attestations?wait=receipt", "application/x-ndjson", body).await?;
-    let answer = answer.success()?;
-    match lines_of(&answer).len() {
-        lines if lines == count => Ok(answer),
-        lines => Err(Failure::Unreachable(format!("the node answered {lines} of {count} attestations"))),
-    }
-}
-
-fn lines_of(answer: &[u8]) -> Vec<&str> {
-    let lines = str::from_utf8(answer).unwrap_or_default().lines();
-    lines.filter(|line| !line.is_empty()).collect()
-}
-
-fn take_chunk(rest: &[Prepared]) -> (&[Prepared], Vec<u8>) {
-    let (mut body, mut count) = (Vec::new(), 0);
-    for prepared in rest.iter().take(LINES_AT_ONCE) {
-        let line = prepared.attestation.to_envelope();
-        if count > 0 && body.len() + line.len() > BYTES_AT_ONCE {
-            break;
-        }
-        body.extend_from_slice(line.as_bytes());
-        body.push(b'\n');
-        count += 1;
-    }
-    (&rest[..count], body)
-}
-
-fn describe(attested: &Attested) -> String {
-    let earlier = attested.earlier_receipt.iter();
-    let earlier: String =
-        earlier.map(|path| format!("\n  earlier receipt  {}", names::shown(path))).collect();
-    format!(
-        "{}  entry {} of {}  cosigned by {}  receipt {}{earlier}",
-        names::shown(&attested.file),
-        attested.index,
-        attested.log_size,
-        attested.cosigners.join(", "),
-        names::shown(&attested.receipt)
-    )
-}
-
 impl Failure {
     fn about(self, what: &dyn std::fmt::Display) -> Self {
         self.map(|message| format!("{what}: {message}"))
@@ -480,6 +388,7 @@ pub(super) async fn attest_one(
     let prepared = Prepared { file: file.into(), place: Place::beside(file), attestation };
     let body = prepared.attestation.to_envelope().into_bytes();
     let answer = client.post("/api/v1/attestations?wait=receipt", "application/json", body).await?;
-    let mut outcomes = receipts::take(&[prepared], &lines_of(&answer.success()?), None);
+    let mut outcomes =
+        receipts::keep_all(receipts::draft_all(&[prepared], &lines_of(&answer.success()?), None), None);
     outcomes.pop().unwrap_or_else(|| Err(Failure::Unreachable("the node gave no answer".into())))
 }

@@ -3,7 +3,7 @@
 mod checks;
 mod damage;
 
-pub(crate) use damage::hidden_damage;
+pub(crate) use damage::{IF_IT_HAS_RUN, hidden_damage};
 
 use std::path::PathBuf;
 

@@ -47,11 +47,17 @@ fn hash<H: sha2::Digest>(path: &Path) -> Result<Output<H>, Failure> {
     let unreadable =
         |error: io::Error| Failure::Unreachable(format!("can't read {}: {error}", path.display()));
     let mut file = File::open(path).map_err(unreadable)?;
-    let (mut hasher, mut buffer) = (H::new(), vec![0; 64 * 1024]);
+    let (mut hasher, mut buffer) = (H::new(), vec![0; 4096]);
     loop {
         match file.read(&mut buffer).map_err(unreadable)? {
             0 => return Ok(hasher.finalize()),
-            read => hasher.update(&buffer[..read]),
+            read => {
+                hasher.update(&buffer[..read]);
+                // Clearing a large buffer would take longer than hashing a small file.
+                if read == buffer.len() && read < 64 * 1024 {
+                    buffer = vec![0; 64 * 1024];
+                }
+            }
         }
     }
 }
@@ -108,7 +114,7 @@ pub(super) fn is_key(path: &Path) -> bool {
 fn read_start(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
     let unreadable =
         |error: io::Error| Failure::Unreachable(format!("can't read {what} {}: {error}", path.display()));
-    let mut content = Vec::new();
+    let mut content = Vec::with_capacity(limit.min(8192));
     let file = File::open(path).map_err(unreadable)?;
     file.take(limit as u64).read_to_end(&mut content).map_err(unreadable)?;
     Ok(content)
@@ -311,6 +317,8 @@ pub(super) fn sync(path: &Path) -> io::Result<()> {
 #[cfg(target_os = "linux")]
 pub(super) fn sync_file_systems<'a>(directories: impl Iterator<Item = &'a Path>) -> io::Result<bool> {
     let mut synced = std::collections::BTreeSet::new();
+    let mut directories: Vec<_> = directories.map(Path::as_os_str).collect();
+    directories.dedup();
     for directory in directories {
         let directory = File::open(directory)?;
         if synced.insert(std::os::unix::fs::MetadataExt::dev(&directory.metadata()?)) {

@@ -28,7 +28,7 @@ pub(super) fn shown(path: &Path) -> String {
 /// Escapes all control characters but line ends in a text of several lines, whoever wrote its parts.
 pub(super) fn printable_lines(text: &str) -> Cow<'_, str> {
     let is_command = |c: char| c.is_control() && c != '\n';
-    if !text.contains(is_command) {
+    if is_plain(text) || !text.contains(is_command) {
         return Cow::Borrowed(text);
     }
     let escaped = |c: char| if is_command(c) { c.escape_default().to_string() } else { c.into() };
@@ -37,6 +37,9 @@ pub(super) fn printable_lines(text: &str) -> Cow<'_, str> {
 
 /// Escapes control characters in a text, and those that are invisible or change the direction of others.
 pub(super) fn printable(text: &str) -> String {
+    if is_plain(text) {
+        return text.into();
+    }
     let is_hidden = |c: char| {
         c.is_control()
             || matches!(c, '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}')
@@ -65,6 +68,15 @@ pub(super) fn serialize_optional<S: Serializer>(
     serializer: S,
 ) -> Result<S::Ok, S::Error> {
     path.as_deref().map(Path::to_string_lossy).serialize(serializer)
+}
+
+/// Returns true if a text has only printable ASCII. Unoptimised, this loop is many times as fast as an iterator.
+const fn is_plain(text: &str) -> bool {
+    let mut rest = text.as_bytes();
+    while let [b' '..=b'~', after @ ..] = rest {
+        rest = after;
+    }
+    rest.is_empty()
 }
 
 #[cfg(test)]

@@ -205,6 +205,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     start_logging(&config.log)?;
     if arguments.check {
         let data = check(&config, &files)?;
+        if data.is_none() {
+            Output::new(false).complain(crate::doctor::IF_IT_HAS_RUN);
+        }
         let data = data.map_or("no data yet".into(), |data| format!("data in {}", names::shown(&data)));
         Output::new(false).print(&format!("ok: configuration, key, genesis; {data}"));
         return Ok(());

@@ -1,7 +1,7 @@
 //! Batch verification of signatures, with exactly the verdicts of single verification.
 
 use alloc::{collections::BTreeMap, vec::Vec};
-use core::fmt;
+use core::{fmt, ops::Range};
 
 use curve25519_dalek::{
     EdwardsPoint, Scalar, constants::ED25519_BASEPOINT_POINT, traits::VartimeMultiscalarMul,
@@ -13,17 +13,17 @@ use crate::{Digest, Signature, VerifyError, VerifyingKey, ed25519::Equation};
 /// Signatures to verify together, which costs about half as much as single verification from a few dozen
 /// signatures on.
 ///
-/// A batch only tells whether *all* signatures are valid. If it fails, verify them one by one to find the
-/// invalid ones. The verdicts never contradict each other, because both use the cofactored equation.
+/// The verdicts never contradict those of single verification, because both use the cofactored equation.
 #[derive(Default)]
 pub struct SignatureBatch {
     /// Distinct keys. All signatures by one key share a single multiplication by it.
     keys: Vec<EdwardsPoint>,
-    /// Position of each key in `keys`.
-    positions: BTreeMap<[u8; 32], usize>,
+    /// Position of each key in `keys`. As a `Digest`, its bytes are compared faster.
+    positions: BTreeMap<Digest, usize>,
     /// Equations, each with the position of its key.
     equations: Vec<(Equation, usize)>,
-    refused: bool,
+    /// Numbers of the signatures that have no equation, because they are malformed.
+    malformed: Vec<usize>,
     len: usize,
 }
 
@@ -34,14 +34,20 @@ impl SignatureBatch {
         Self::default()
     }
 
+    /// Creates an empty batch with room for a number of signatures.
+    #[must_use]
+    pub fn with_capacity(signatures: usize) -> Self {
+        Self { equations: Vec::with_capacity(signatures), ..Self::default() }
+    }
+
     /// Adds a signature. The message is hashed here and not stored.
     pub fn push(&mut self, key: &VerifyingKey, message: &[u8], signature: &Signature) {
         self.len += 1;
         let Ok(equation) = Equation::new(key, message, signature) else {
-            self.refused = true;
+            self.malformed.push(self.len - 1);
             return;
         };
-        let position = *self.positions.entry(*key.as_bytes()).or_insert_with(|| {
+        let position = *self.positions.entry(Digest::from_bytes(*key.as_bytes())).or_insert_with(|| {
             self.keys.push(key.point);
             self.keys.len() - 1
         });
@@ -64,37 +70,72 @@ impl SignatureBatch {
     ///
     /// `rng` draws the random weights. It must be cryptographic and seeded from the operating system: anybody
     /// who can predict the weights could make invalid signatures cancel each other out.
-    pub fn verify(self, mut rng: impl CryptoRng) -> Result<(), VerifyError> {
-        let mut weights = alloc::vec![[0; 16]; self.equations.len()];
-        rng.fill_bytes(weights.as_flattened_mut());
-        self.verify_weighted(&weights)
+    pub fn verify(self, rng: impl CryptoRng) -> Result<(), VerifyError> {
+        self.verify_weighted(&self.weights(rng))
     }
 
-    /// Checks that the sum of z (R + k A - S B) over all signatures has small order, where z is the signature's
-    /// weight. With an invalid signature, at most one of its 2^128 weights passes.
-    fn verify_weighted(self, weights: &[[u8; 16]]) -> Result<(), VerifyError> {
-        if self.refused {
-            return Err(VerifyError);
-        }
+    /// Like [`verify`](Self::verify), but returns the numbers of the invalid signatures in ascending order. The first
+    /// signature has number 0. Finding a few takes about as long as verifying the batch.
+    pub fn find_invalid(self, rng: impl CryptoRng) -> Vec<usize> {
+        self.find_weighted(&self.weights(rng))
+    }
+
+    fn weights(&self, mut rng: impl CryptoRng) -> Vec<[u8; 16]> {
+        let mut weights = alloc::vec![[0; 16]; self.equations.len()];
+        rng.fill_bytes(weights.as_flattened_mut());
+        weights
+    }
+
+    fn verify_weighted(&self, weights: &[[u8; 16]]) -> Result<(), VerifyError> {
         match self.equations.as_slice() {
-            [] => return Ok(()),
-            [(only, key)] => return only.check(&self.keys[*key]),
-            _ => {}
+            _ if !self.malformed.is_empty() => Err(VerifyError),
+            [] => Ok(()),
+            [(only, key)] => only.check(&self.keys[*key]),
+            _ => self.sum(0..weights.len(), weights).is_small_order().then_some(()).ok_or(VerifyError),
         }
-        let mut points = self.keys;
-        let mut factors = alloc::vec![Scalar::ZERO; points.len()];
-        let mut base_factor = Scalar::ZERO;
-        for ((Equation { r, s, k }, key), weight) in self.equations.iter().zip(weights) {
+    }
+
+    fn find_weighted(&self, weights: &[[u8; 16]]) -> Vec<usize> {
+        let numbers: Vec<usize> =
+            (0..self.len).filter(|number| self.malformed.binary_search(number).is_err()).collect();
+        let fails = |at: &usize| self.equations[*at].0.check(&self.keys[self.equations[*at].1]).is_err();
+        let (mut invalid, all) = (self.malformed.clone(), 0..weights.len());
+        let mut parts = Vec::from([(all.clone(), (all.len() > 1).then(|| self.sum(all, weights)))]);
+        // Halving is slower than single checks if most signatures are invalid, so it is limited.
+        let mut budget = 2 * weights.len();
+        while let Some((part, sum)) = parts.pop() {
+            match sum {
+                Some(sum) if sum.is_small_order() => {}
+                Some(sum) if part.len() > 4 && budget >= part.len() / 2 => {
+                    let middle = part.start + part.len() / 2;
+                    let first = self.sum(part.start..middle, weights);
+                    budget -= part.len() / 2;
+                    parts.extend([(part.start..middle, Some(first)), (middle..part.end, Some(sum - first))]);
+                }
+                _ => invalid.extend(part.filter(fails).map(|at| numbers[at])),
+            }
+        }
+        invalid.sort_unstable();
+        invalid
+    }
+
+    /// Returns the sum of z (R + k A - S B) over some equations, where z is the equation's weight. It has small order
+    /// if all hold; otherwise at most one of the 2^128 weights of an invalid one makes it so.
+    fn sum(&self, part: Range<usize>, weights: &[[u8; 16]]) -> EdwardsPoint {
+        let (mut of_keys, mut of_base) = (alloc::vec![None; self.keys.len()], Scalar::ZERO);
+        let mut terms = Vec::with_capacity(2 * part.len() + 1);
+        for ((Equation { r, s, k }, key), weight) in self.equations[part.clone()].iter().zip(&weights[part]) {
             let weight = Scalar::from(u128::from_le_bytes(*weight));
-            base_factor -= weight * s;
-            factors[*key] += weight * k;
-            points.push(*r);
-            factors.push(weight);
+            of_base -= weight * s;
+            *of_keys[*key].get_or_insert(Scalar::ZERO) += weight * k;
+            terms.push((weight, r));
         }
-        points.push(ED25519_BASEPOINT_POINT);
-        factors.push(base_factor);
-        let sum = EdwardsPoint::vartime_multiscalar_mul(&factors, &points);
-        if sum.is_small_order() { Ok(()) } else { Err(VerifyError) }
+        terms.extend(of_keys.into_iter().zip(&self.keys).filter_map(|(factor, key)| Some((factor?, key))));
+        terms.push((of_base, &ED25519_BASEPOINT_POINT));
+        EdwardsPoint::vartime_multiscalar_mul(
+            terms.iter().map(|term| &term.0),
+            terms.iter().map(|term| term.1),
+        )
     }
 }
 
@@ -153,6 +194,26 @@ mod tests {
         let verdict = batch.verify(StdRng::from_seed([3; 32]));
         assert_eq!(verify_together(items), verdict);
         verdict
+    }
+
+    #[test]
+    fn exactly_the_invalid_signatures_are_found() {
+        for (count, step) in
+            [(0, 1), (1, 1), (1, 2), (3, 2), (40, 1), (40, 3), (40, 17), (40, 40), (40, 41), (200, 67)]
+        {
+            let (mut batch, mut invalid) = (SignatureBatch::new(), Vec::new());
+            for number in 0..count {
+                let key = crate::SigningKey::from_seed(&[number % 7; 32]);
+                let mut signature = key.sign(&[number]);
+                if (number + 1) % step == 0 {
+                    invalid.push(usize::from(number));
+                    signature =
+                        if number % 4 == 2 { Signature::from_bytes([0xff; 64]) } else { key.sign(b"other") };
+                }
+                batch.push(&key.verifying_key(), &[number], &signature);
+            }
+            assert_eq!(batch.find_invalid(rand::rng()), invalid, "every {step} of {count}");
+        }
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use alloc::{boxed::Box, collections::BTreeMap};
 
-use crate::{KeyError, VerifyingKey};
+use crate::{Digest, KeyError, VerifyingKey};
 
 /// Maximum number of keys in a cache, about 250 bytes each. A full cache is emptied.
 const MAX_KEYS: usize = 512;
@@ -12,7 +12,7 @@ const MAX_KEYS: usize = 512;
 /// Parsing a key takes a square root, which costs a third as much as a signature in a batch, and most entries
 /// of a log are signed by few keys. The cache never changes a result.
 #[derive(Debug, Default)]
-pub struct KeyCache(BTreeMap<[u8; 32], Box<VerifyingKey>>);
+pub struct KeyCache(BTreeMap<Digest, Box<VerifyingKey>>);
 
 impl KeyCache {
     /// Creates an empty cache.
@@ -23,14 +23,14 @@ impl KeyCache {
 
     /// Parses a key as [`VerifyingKey::from_bytes`] does.
     pub fn parse(&mut self, bytes: [u8; 32]) -> Result<VerifyingKey, KeyError> {
-        if let Some(key) = self.0.get(&bytes) {
+        if let Some(key) = self.0.get(&Digest::from_bytes(bytes)) {
             return Ok(**key);
         }
         let key = VerifyingKey::from_bytes(bytes)?;
         if self.0.len() == MAX_KEYS {
             self.0.clear();
         }
-        self.0.insert(bytes, Box::new(key));
+        self.0.insert(Digest::from_bytes(bytes), Box::new(key));
         Ok(key)
     }
 }

@@ -6,30 +6,47 @@
 mod member_queues;
 mod pace;
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicU64, Ordering},
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::{Duration, Instant},
 };
 
 use jurat_crypto::NetworkId;
-use jurat_member::{CheckedEntry, EntryBytes, EntryRefusal, Event, check_entries_with};
+use jurat_member::{CheckedEntry, CouncilHistory, EntryBytes, EntryRefusal, Event, check_entries_with};
 use jurat_pbft::ReplicaId;
-use tokio::{
-    sync::{Semaphore, mpsc, oneshot},
-    time::Instant,
-};
+use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
-use super::{attestors, driver::QueuedEvent};
+use crate::{RegistryView, attestors, driver::Request};
 use member_queues::MemberQueues;
 use pace::Pace;
 
-/// Maximum number of entries in a batch. A larger one would only delay its first entries.
-const BATCH: usize = 256;
+/// Number of entries at which a batch is full. A larger one would only delay its first entries.
+const BATCH: usize = 512;
+/// Size in bytes up to which a single entry is checked in less time than it takes to wake a worker.
+const SMALL_ENTRY: usize = 1024;
+/// Time after a refusal for which all entries go to workers, so that invalid ones can't occupy the driver's thread.
+const DISTRUST: Duration = Duration::from_secs(1);
 /// Maximum number of waiting requests of clients.
 const QUEUE: usize = 4096;
 
-/// The verdicts on a job's entries, in the same order.
-pub(crate) type Verdicts = Vec<Result<CheckedEntry, EntryRefusal>>;
+/// The result of checking a client's entries.
+pub(crate) enum Verdicts {
+    /// All entries are acceptable, and were passed to the driver.
+    Submitted,
+    /// No entry was passed on. These are their verdicts, in the same order.
+    Returned(Vec<Result<CheckedEntry, EntryRefusal>>),
+}
+
+/// State shared by the workers.
+pub(crate) struct Context {
+    pub(crate) network: NetworkId,
+    pub(crate) registry: Arc<RegistryView>,
+    pub(crate) history: watch::Receiver<Arc<CouncilHistory>>,
+    pub(crate) requests: mpsc::Sender<Request>,
+}
 
 struct Job {
     entries: Vec<EntryBytes>,
@@ -46,7 +63,8 @@ enum Asker {
 pub(crate) struct Checker {
     clients: mpsc::Sender<Job>,
     members: Arc<MemberQueues>,
-    stats: Arc<CheckerStats>,
+    pace: Arc<Pace>,
+    pub(crate) stats: Arc<CheckerStats>,
 }
 
 /// Counters of checked entries.
@@ -61,62 +79,93 @@ pub struct CheckerStats {
 }
 
 impl Checker {
-    /// Starts `workers` threads. Verdicts on members' entries go to `events`.
-    pub(crate) fn start(
-        workers: usize,
-        network: NetworkId,
-        events: mpsc::Sender<QueuedEvent>,
-    ) -> (Self, Arc<CheckerStats>) {
-        let (clients, client_jobs) = mpsc::channel(QUEUE);
-        let (members, stats) = (Arc::<MemberQueues>::default(), Arc::<CheckerStats>::default());
-        let checker = Self { clients, members: members.clone(), stats: stats.clone() };
-        let queues = Queues { clients: client_jobs, members };
-        tokio::spawn(dispatch(queues, workers, network, events, stats.clone()));
-        (checker, stats)
+    /// Creates a handle, and the queues that the caller must [serve](Queues::serve).
+    pub(crate) fn new(context: Context) -> (Self, Queues) {
+        let (sender, clients) = mpsc::channel(QUEUE);
+        let checker =
+            Self { clients: sender, members: Arc::default(), pace: Arc::default(), stats: Arc::default() };
+        (checker.clone(), Queues { clients, checker, context: Arc::new(context) })
     }
 
-    /// Checks a client's entries. Returns `None` if the node is stopping.
+    /// Checks a client's entries, at least one. Returns `None` if the node is stopping.
     pub(crate) async fn check(&self, entries: Vec<EntryBytes>) -> Option<Verdicts> {
-        let (asker, verdicts) = oneshot::channel();
+        let ((asker, verdicts), count) = (oneshot::channel(), entries.len());
         self.clients.send(Job { entries, asker: Asker::Client(asker) }).await.ok()?;
+        self.pace.add(count);
         verdicts.await.ok()
     }
 
     /// Queues a member's entries for checking. Drops them if too many of this member's are waiting.
     pub(crate) fn check_for(&self, member: ReplicaId, entries: &[EntryBytes]) {
-        if !self.members.push(member, entries) {
+        if self.members.push(member, entries) {
+            self.pace.add(entries.len());
+        } else {
             self.stats.dropped.fetch_add(entries.len() as u64, Ordering::Relaxed);
         }
     }
+
+    /// Sets the number of entries that the council can order without those that wait here.
+    pub(crate) fn set_busy(&self, entries: usize) {
+        self.pace.set_busy(entries);
+    }
 }
 
-/// Waiting jobs of clients and members. Neither can delay the other.
-struct Queues {
+/// Waiting jobs of clients and members. Neither can starve the other.
+pub(crate) struct Queues {
     clients: mpsc::Receiver<Job>,
-    members: Arc<MemberQueues>,
+    checker: Checker,
+    context: Arc<Context>,
 }
 
 impl Queues {
-    /// Waits for the next batch of jobs. Clients and members may fill half of it each, and any space that the
-    /// others leave. Returns `None` if the node is stopping.
-    async fn next(&mut self) -> Option<Vec<Job>> {
-        let mut jobs = Vec::new();
-        loop {
-            for limit in [BATCH / 2, BATCH] {
-                fill(&mut jobs, limit, || self.clients.try_recv().ok());
-                fill(&mut jobs, BATCH, || {
-                    self.members.pop().map(|(member, entries)| Job { entries, asker: Asker::Member(member) })
+    /// Checks batches on up to `workers` threads, until the future is dropped.
+    pub(crate) async fn serve(mut self, workers: usize) {
+        let free = Arc::new(Semaphore::new(workers));
+        let mut refused_at: Option<Instant> = None;
+        // Wait for a free worker first, and then take all jobs that have arrived by then.
+        while let Ok(worker) = free.clone().acquire_owned().await {
+            self.checker.pace.wait().await;
+            let (jobs, context) = (self.take(), self.context.clone());
+            let is_small = matches!(&jobs[..], [job] if matches!(&job.entries[..], [entry] if entry.0.len() <= SMALL_ENTRY));
+            if is_small && refused_at.is_none_or(|at| at.elapsed() > DISTRUST) {
+                let checked = context.check(jobs);
+                refused_at = checked.has_refusal.then(Instant::now);
+                context.deliver(checked).await;
+                tokio::task::yield_now().await;
+            } else {
+                tokio::task::spawn_blocking(move || {
+                    tokio::runtime::Handle::current().block_on(context.deliver(context.check(jobs)));
+                    drop(worker);
                 });
-            }
-            if !jobs.is_empty() {
-                return Some(jobs);
-            }
-            tokio::select! {
-                job = self.clients.recv() => jobs.push(job?),
-                () = self.members.changed() => {}
             }
         }
     }
+
+    /// Returns the next batch of jobs.
+    fn take(&mut self) -> Vec<Job> {
+        let Checker { members, pace, stats, .. } = &self.checker;
+        let of_member =
+            || members.pop().map(|(member, entries)| Job { entries, asker: Asker::Member(member) });
+        let jobs = share(|| self.clients.try_recv().ok(), of_member);
+        let count: usize = jobs.iter().map(|job| job.entries.len()).sum();
+        pace.remove(count);
+        stats.checked.fetch_add(count as u64, Ordering::Relaxed);
+        stats.batches.fetch_add(1, Ordering::Relaxed);
+        jobs
+    }
+}
+
+/// Takes a batch from two queues. Each may fill half of it, however large the other's jobs are, and any space that
+/// the other leaves.
+fn share(mut clients: impl FnMut() -> Option<Job>, mut members: impl FnMut() -> Option<Job>) -> Vec<Job> {
+    let (mut jobs, mut of_members) = (Vec::new(), Vec::new());
+    fill(&mut jobs, BATCH / 2, &mut clients);
+    let of_clients: usize = jobs.iter().map(|job| job.entries.len()).sum();
+    fill(&mut of_members, of_clients.max(BATCH / 2), &mut members);
+    jobs.append(&mut of_members);
+    fill(&mut jobs, BATCH, members);
+    fill(&mut jobs, BATCH, clients);
+    jobs
 }
 
 /// Adds jobs until they have `limit` entries.
@@ -130,67 +179,87 @@ fn fill(jobs: &mut Vec<Job>, limit: usize, mut next: impl FnMut() -> Option<Job>
     }
 }
 
-async fn dispatch(
-    mut queues: Queues,
-    workers: usize,
-    network: NetworkId,
-    events: mpsc::Sender<QueuedEvent>,
-    stats: Arc<CheckerStats>,
-) {
-    let free = Arc::new(Semaphore::new(workers));
-    let (mut pace, started) = (Pace::default(), Instant::now());
-    loop {
-        // Wait for a free worker first, and then take all jobs that have arrived by then.
-        let Ok(worker) = free.clone().acquire_owned().await else { return };
-        let Some(jobs) = queues.next().await else { return };
-        let count: usize = jobs.iter().map(|job| job.entries.len()).sum();
-        stats.checked.fetch_add(count as u64, Ordering::Relaxed);
-        stats.batches.fetch_add(1, Ordering::Relaxed);
-        let events = events.clone();
-        tokio::task::spawn_blocking(move || {
-            for event in check(jobs, network) {
-                if events.blocking_send((event, None)).is_err() {
-                    return;
+/// The results of a batch.
+#[derive(Default)]
+struct Checked {
+    has_refusal: bool,
+    events: Vec<Event>,
+    submitted: Vec<CheckedEntry>,
+    answers: Vec<(oneshot::Sender<Verdicts>, Verdicts)>,
+}
+
+impl Context {
+    fn check(&self, jobs: Vec<Job>) -> Checked {
+        let (mut entries, mut askers) = (Vec::new(), Vec::with_capacity(jobs.len()));
+        for job in jobs {
+            askers.push((job.asker, job.entries.len()));
+            entries.extend(job.entries);
+        }
+        let verdicts =
+            attestors::with_keys(|keys| check_entries_with(entries, self.network, rand::rng(), keys));
+        // Retired keys never come back, so a slightly older state of the registry suffices.
+        let (seen, history) = (self.registry.glance(), self.history.borrow().clone());
+        let is_acceptable = |entry: &CheckedEntry| {
+            !entry.is_operation()
+                && entry.check_findable().is_ok()
+                && seen
+                    .as_ref()
+                    .is_some_and(|seen| entry.judge(&seen.registry, &history, seen.registry.now()).is_ok())
+        };
+        let (mut verdicts, mut checked) = (verdicts.into_iter(), Checked::default());
+        for (asker, count) in askers {
+            match asker {
+                Asker::Client(client) => {
+                    if verdicts.as_slice()[..count]
+                        .iter()
+                        .all(|verdict| verdict.as_ref().is_ok_and(is_acceptable))
+                    {
+                        checked.submitted.extend(verdicts.by_ref().take(count).flatten());
+                        checked.answers.push((client, Verdicts::Submitted));
+                    } else {
+                        checked.has_refusal = true;
+                        checked
+                            .answers
+                            .push((client, Verdicts::Returned(verdicts.by_ref().take(count).collect())));
+                    }
+                }
+                Asker::Member(from) => {
+                    let mut entries = Vec::with_capacity(count);
+                    entries.extend(verdicts.by_ref().take(count).flatten());
+                    checked.has_refusal |= entries.len() < count;
+                    checked.events.push(Event::Checked { from, refused: count - entries.len(), entries });
                 }
             }
-            drop(worker);
-        });
-        if let Some(pause) = pace.pause_after(count, started.elapsed()) {
-            tokio::time::sleep(pause).await;
+        }
+        checked
+    }
+
+    /// Passes results on. Clients come last, so that their request for a sync follows their entries.
+    async fn deliver(&self, Checked { events, submitted, answers, .. }: Checked) {
+        if self.requests.send(Request::Checked(events, submitted)).await.is_ok() {
+            for (client, verdicts) in answers {
+                // The client may have disconnected.
+                let _ = client.send(verdicts);
+            }
         }
     }
 }
 
-/// Checks all entries of some jobs, answers the clients, and returns events with the verdicts on members'
-/// entries.
-fn check(jobs: Vec<Job>, network: NetworkId) -> Vec<Event> {
-    let mut entries = Vec::new();
-    let mut askers = Vec::new();
-    for job in jobs {
-        askers.push((job.asker, job.entries.len()));
-        entries.extend(job.entries);
-    }
-    let mut verdicts = entries
-        .chunks(BATCH)
-        .flat_map(|chunk| {
-            attestors::with_keys(|keys| check_entries_with(chunk.to_vec(), network, rand::rng(), keys))
-        })
-        .collect::<Vec<_>>()
-        .into_iter();
-    let mut events = Vec::new();
-    for (asker, count) in askers {
-        let verdicts: Verdicts = verdicts.by_ref().take(count).collect();
-        match asker {
-            Asker::Client(client) => {
-                // The client may have disconnected.
-                let _ = client.send(verdicts);
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn large_jobs_of_one_side_leave_the_other_its_share() {
+        let endless = |count| {
+            move || {
+                Some(Job { entries: vec![EntryBytes([].into()); count], asker: Asker::Member(ReplicaId(0)) })
             }
-            Asker::Member(from) => {
-                let entries: Vec<CheckedEntry> = verdicts.into_iter().flatten().collect();
-                let refused = count - entries.len();
-                events.push(Event::Checked { from, entries, refused });
-            }
-        }
+        };
+        let small = |jobs: Vec<Job>| jobs.iter().filter(|job| job.entries.len() == 1).count();
+        assert_eq!(small(share(endless(4096), endless(1))), 4096);
+        assert_eq!(small(share(endless(1), endless(BATCH))), BATCH / 2);
+        assert_eq!(small(share(endless(1), || None)), BATCH);
+        assert_eq!(small(share(|| None, endless(1))), BATCH);
     }
-    events
 }

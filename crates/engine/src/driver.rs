@@ -33,10 +33,12 @@ const EVENTS_AT_ONCE: usize = 256;
 /// Interval between updates of the node's status, in milliseconds.
 const STATUS_INTERVAL: u64 = 20;
 
-/// A client's request to the driver.
+/// A request to the driver.
 pub(crate) enum Request {
     /// Submit these entries. The sender is notified once they and all earlier ones are durable on this node.
     Submit(Vec<jurat_member::CheckedEntry>, Option<oneshot::Sender<()>>),
+    /// Accept a batch from the checker: the verdicts on members' entries, and the entries of clients.
+    Checked(Vec<Event>, Vec<jurat_member::CheckedEntry>),
     /// Date the log's tree once more.
     Date(DateRequest),
 }
@@ -175,12 +177,17 @@ impl Driver {
                 }
             }
             // Submissions make one event, so that they share a frame and a proposal.
-            let mut submitted = Vec::new();
+            let (mut checked, mut submitted) = (Vec::new(), Vec::new());
             for request in requests.drain(..) {
                 acks.extend(match request {
                     Request::Submit(entries, ack) => {
                         submitted.extend(entries);
                         ack
+                    }
+                    Request::Checked(events, entries) => {
+                        checked.extend(events);
+                        submitted.extend(entries);
+                        None
                     }
                     Request::Date(DateRequest { size, root, now, date, durable }) => {
                         // The client may have gone.
@@ -190,7 +197,10 @@ impl Driver {
                 });
             }
             if !submitted.is_empty() {
-                self.core.step(now, Event::Submitted(submitted));
+                checked.push(Event::Submitted(submitted));
+            }
+            if !checked.is_empty() {
+                self.core.step_all(now, checked);
             }
             if self.core.next_deadline() <= now.elapsed {
                 self.core.step(now, Event::Tick);
@@ -212,12 +222,20 @@ impl Driver {
                 self.registry.catch_up();
                 let detail =
                     Detail::of(&self.core, &self.name, &self.peers.all(), started.elapsed().as_secs());
+                let (view, primary) = (detail.status.view, detail.status.primary.clone());
                 let before = self.detail.send_replace(Arc::new(detail));
+                if view != before.status.view {
+                    info!(view, primary, "the view changes");
+                }
                 if let Some(trouble) = self.core.clock_trouble()
                     && before.clock.is_none_or(|before| discriminant(&before) != discriminant(&trouble))
                 {
                     warn!("{trouble}");
                 }
+            }
+            // The checker's queues share this thread, and need their turn even if there is always more to do.
+            if self.clock.now().elapsed > now.elapsed {
+                tokio::task::yield_now().await;
             }
         }
         self.wind_down(storing).await
@@ -253,6 +271,20 @@ impl Driver {
         }
     }
 
+    /// Returns the number of entries with which the council is busy, or 0 if unchecked ones are needed now.
+    fn entries_in_progress(&self, has_executed: bool) -> usize {
+        let (replica, view) = (self.core.replica(), self.core.view());
+        if replica.wants_bodies() {
+            return 0;
+        }
+        // Backups pass on their clients' entries while a batch is cosigned, in time for the next proposal.
+        if replica.primary() != replica.id() {
+            return if has_executed { 0 } else { view.waiting_entries };
+        }
+        let uncertified = view.head.0.value().saturating_sub(view.certified.value());
+        view.waiting_entries.saturating_add(usize::try_from(uncertified).unwrap_or(usize::MAX))
+    }
+
     fn apply_effects(
         &mut self,
         effects: Effects,
@@ -272,6 +304,10 @@ impl Driver {
             evidence,
             halt,
         } = effects;
+        if halt.is_some() {
+            // The entries that these clients wait for may have no records.
+            acks.clear();
+        }
         if learner_changed || council.is_some() {
             // Update the peers before sending the frames, since some frames may go to a new peer.
             self.peers.update(self.core.history(), self.core.learner());
@@ -288,6 +324,7 @@ impl Driver {
         for (to, frame) in frames {
             self.peers.send(to, &frame);
         }
+        self.checker.set_busy(self.entries_in_progress(!executed.is_empty()));
         for (member, entries) in check {
             self.checker.check_for(member, &entries);
         }

@@ -20,9 +20,10 @@ use tokio::{
 
 use crate::{
     BulletinSink, Clock, Detail, Handle, Peers, Receipts, RegistryView, Stopped, StoredLedger,
-    checker::Checker,
+    checker::{self, Checker, Queues},
     disk_threads::{DiskThreads, start_disk_threads},
     driver::{Driver, QueuedEvent},
+    driver_thread::DriverThread,
     evidence::EvidenceKeeper,
     link::{Addresses, Identity, Links},
 };
@@ -52,6 +53,8 @@ pub struct Setup {
 /// A council member that is ready to [run](Self::run).
 pub struct Engine {
     driver: Driver,
+    queues: Queues,
+    driver_thread: DriverThread,
     handle: Arc<Handle>,
     identity: Identity,
     addresses: Arc<Addresses>,
@@ -75,21 +78,26 @@ impl Engine {
         let (events, event_queue) = mpsc::channel(EVENT_QUEUE);
         let (requests, request_queue) = mpsc::channel(EVENT_QUEUE);
         let (back, back_queue) = mpsc::unbounded_channel();
-        let workers = thread::available_parallelism().map_or(1, NonZero::get);
-        let (checker, checker_stats) = Checker::start(workers, network, events.clone());
         let (detail_sender, detail) = watch::channel(Arc::new(Detail::of(&core, &name, &peers.all(), 0)));
         let (history_sender, history) = watch::channel(core.history().clone());
         let addresses = Arc::new(Addresses::open(dir, history.clone(), seed.clone(), announced));
         let (reader, keeper) = (core.ledger().reader().clone(), EvidenceKeeper::new(dir));
+        let registry = Arc::new(RegistryView::new(&core));
+        let (checker, queues) = Checker::new(checker::Context {
+            network,
+            registry: registry.clone(),
+            history: history.clone(),
+            requests: requests.clone(),
+        });
         let handle = Arc::new(Handle {
             receipts: Receipts::new(reader.clone(), history.clone()),
             reader,
-            registry: Arc::new(RegistryView::new(&core)),
+            registry,
             history,
             peers: peers.clone(),
             clock,
             accepted: AtomicU64::default(),
-            checker_stats,
+            checker_stats: checker.stats.clone(),
             journal_stats: Arc::default(),
             evidence_stats: keeper.stats().clone(),
             link_counters: Arc::default(),
@@ -120,7 +128,17 @@ impl Engine {
             history: history_sender,
         };
         let (identity, threads) = (Identity { network, seed }, [journal_thread, store_thread]);
-        Ok(Self { driver, handle, identity, addresses, dialer, events, threads })
+        Ok(Self {
+            driver,
+            queues,
+            driver_thread: DriverThread::start()?,
+            handle,
+            identity,
+            addresses,
+            dialer,
+            events,
+            threads,
+        })
     }
 
     /// Returns the handle for submitting entries and reading the member's state.
@@ -129,9 +147,6 @@ impl Engine {
     }
 
     /// Runs the member until `stop` changes or it can't continue. Other members connect to `listener`.
-    ///
-    /// The future executes batches itself, which can take tens of milliseconds. Poll it on a thread that serves
-    /// no sockets, such as the one that calls `block_on`.
     // An `async fn` would be compiled in the caller's crate, with that crate's optimisation.
     #[inline(never)]
     pub fn run(
@@ -140,17 +155,32 @@ impl Engine {
         bulletins: Arc<dyn BulletinSink>,
         stop: watch::Receiver<bool>,
     ) -> Pin<Box<dyn Future<Output = Result<(), Stopped>> + Send>> {
-        let Self { driver, handle, identity, addresses, dialer, events, threads } = self;
+        let Self { driver, queues, driver_thread, handle, identity, addresses, dialer, events, threads } =
+            self;
         let (peers, counters) = (handle.peers.clone(), handle.link_counters.clone());
         let links = Links::new(dialer, &identity, peers, addresses, counters, events, bulletins);
         Box::pin(async move {
             // Links stop with the driver, whatever its reason.
             let (stop_links, stopped) = watch::channel(false);
             let links = tokio::spawn(links.run(listener, stopped));
-            let outcome = Box::pin(driver.run(stop)).await;
+            let checks = queues.serve(thread::available_parallelism().map_or(1, NonZero::get));
+            // One task, so that a panic in either stops the member.
+            let task = Box::pin(async {
+                tokio::select! {
+                    outcome = driver.run(stop) => outcome,
+                    () = checks => Ok(()),
+                }
+            });
+            let outcome = match driver_thread.runtime().spawn(task).await {
+                Ok(outcome) => outcome,
+                // The task is never cancelled while its thread is held here.
+                Err(error) => std::panic::resume_unwind(error.into_panic()),
+            };
             let _ = stop_links.send(true);
             let _ = links.await;
-            let _ = tokio::task::spawn_blocking(move || threads.map(JoinHandle::join)).await;
+            let _ =
+                tokio::task::spawn_blocking(move || (driver_thread.stop(), threads.map(JoinHandle::join)))
+                    .await;
             outcome
         })
     }

@@ -1,9 +1,7 @@
 //! The interval between flushes of the log.
 //!
-//! A flush rewrites every page of the index that one of its entries belongs to. In a long log, few entries share a
-//! page, so a flush of a thousand entries rewrites about two thousand pages, and one of ten thousand entries far
-//! fewer for each. Under load, flushes therefore become rarer instead of taking up the processor. The journal
-//! covers what has not been flushed.
+//! Every flush creates and syncs a dozen files, however few entries it has. Under load, flushes therefore become rarer
+//! instead of taking up the processor. The journal covers what has not been flushed.
 
 /// Shortest interval, in milliseconds.
 pub(crate) const MIN_INTERVAL: u64 = 1_000;
@@ -12,7 +10,7 @@ const MAX_INTERVAL: u64 = 10_000;
 /// Ratio of the interval to the duration of the last flush.
 const FACTOR: u64 = 10;
 /// Size of unflushed data, in bytes, at which a flush is due at once.
-const MAX_UNFLUSHED: usize = 64 << 20;
+const MAX_UNFLUSHED: usize = 16 << 20;
 
 /// Decides when to flush the log. Times are in milliseconds.
 #[derive(Debug, Default)]

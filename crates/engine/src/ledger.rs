@@ -105,7 +105,8 @@ impl Ledger for StoredLedger {
         record: Vec<u8>,
         entries: Vec<CheckedEntry>,
     ) -> Result<Appended, LedgerError> {
-        let entries = entries.iter().map(|e| LogEntry::with_terms(e.bytes().0.clone(), e.terms().clone()));
+        let entries =
+            entries.iter().map(|e| LogEntry::with_name(*e.leaf(), e.bytes().0.clone(), e.terms().clone()));
         let entries = entries.collect::<Result<_, _>>().map_err(ledger_error)?;
         let head = self
             .store

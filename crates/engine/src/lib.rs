@@ -6,6 +6,7 @@ mod clock;
 mod commitments;
 mod disk_threads;
 mod driver;
+mod driver_thread;
 mod engine;
 mod evidence;
 mod flush_pace;

@@ -1,6 +1,9 @@
 //! Creation of receipts from the stored log.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::{
+    fmt::Write as _,
+    sync::{Arc, Mutex, PoisonError},
+};
 
 use jurat_crypto::Digest;
 use jurat_log::{
@@ -172,6 +175,10 @@ impl Certified {
 
     fn answer(&self, bytes: &[u8], entry: &Entry, index: LeafIndex, proof: InclusionProof) -> ReceiptAnswer {
         let receipt = Receipt::of_entry(entry, index, proof, &self.note);
+        let room = 64 + receipt.extra().len() * 4 / 3 + 45 * receipt.proof().hashes().len() + self.note.len();
+        let mut text = String::with_capacity(room);
+        // Writing to a string can't fail.
+        let _ = write!(text, "{receipt}");
         ReceiptAnswer {
             is_refused: matches!(entry, Entry::Refused(_)),
             index: index.value(),
@@ -179,7 +186,7 @@ impl Certified {
             log_size: self.size.value(),
             batch_time: self.batch_time.clone(),
             cosigners: self.cosigners.clone(),
-            receipt: receipt.to_string(),
+            receipt: text,
         }
     }
 }

@@ -354,7 +354,8 @@ impl Detail {
     /// Describes why an entry was not ordered in time although there is a quorum.
     pub(crate) fn why_late(&self) -> String {
         let clock = self.status.clock.iter().map(|trouble| format!("; {trouble}"));
-        format!("the council has not ordered it in time{}", clock.collect::<String>())
+        let view = if self.status.changing_view { ", and is replacing its primary" } else { "" };
+        format!("the council has not ordered it in time{view}{}", clock.collect::<String>())
     }
 
     /// Describes why this node orders nothing if it is not a member.

@@ -10,7 +10,7 @@ use tokio::{
     time::{Instant, sleep_until, timeout_at},
 };
 
-use crate::{Handle, NoReceipt, ReceiptAnswer, Stopping, driver::Request, unix_millis};
+use crate::{Handle, NoReceipt, ReceiptAnswer, Stopping, checker::Verdicts, driver::Request, unix_millis};
 
 /// Interval at which a waiting client checks whether the council still has its quorum.
 const LOOK_AGAIN: Duration = Duration::from_millis(250);
@@ -141,7 +141,10 @@ impl Handle {
         if !detail.accepts_entries {
             return Err(SubmitError::Overloaded);
         }
-        let verdicts = self.checker.check(new).await.ok_or(Stopping)?;
+        let Verdicts::Returned(verdicts) = self.checker.check(new).await.ok_or(Stopping)? else {
+            self.accepted.fetch_add(places.len() as u64, Ordering::Relaxed);
+            return Ok(());
+        };
         let mut good = Vec::with_capacity(verdicts.len());
         for (place, verdict) in places.iter().zip(verdicts) {
             match verdict.and_then(|entry| Ok(entry.check_findable().map(|()| entry)?)) {

@@ -44,7 +44,7 @@ pub(crate) fn single_response(answers: Vec<Answer>) -> Response {
         None => return StatusCode::INTERNAL_SERVER_ERROR.into_response(),
     };
     let mut body = Vec::with_capacity(ANSWER_BYTES);
-    append(&mut body, &answer);
+    append(&mut body, answer);
     (status, [(header::CONTENT_TYPE, JSON)], Body::from(body)).into_response()
 }
 
@@ -54,15 +54,40 @@ pub(crate) fn ndjson_response(answers: Vec<Answer>) -> Response {
     let receipts = answers.iter().filter(|answer| matches!(answer, Answer::Receipt(_))).count();
     let mut body = Vec::with_capacity(receipts * ANSWER_BYTES);
     for answer in answers {
-        append(&mut body, &answer);
+        append(&mut body, answer);
         body.push(b'\n');
     }
     ([(header::CONTENT_TYPE, NDJSON)], Body::from(body)).into_response()
 }
 
-fn append(body: &mut Vec<u8>, answer: &Answer) {
+/// Appends an answer as JSON. Most of it is the receipt, which is copied line by line if it needs no other escapes.
+#[expect(
+    clippy::needless_bitwise_bool,
+    reason = "a loop without branches is compiled to vector instructions"
+)]
+fn append(body: &mut Vec<u8>, mut answer: Answer) {
+    let is_plain = |byte: u8| ((byte >= b' ') | (byte == b'\n')) & (byte != b'"') & (byte != b'\\');
+    let text = match &mut answer {
+        Answer::Receipt(ReceiptAnswer { receipt, .. })
+            if receipt.bytes().fold(true, |all, byte| all & is_plain(byte)) =>
+        {
+            Some(std::mem::take(receipt).into_bytes())
+        }
+        _ => None,
+    };
     // This can't fail: answers consist of strings and numbers.
-    let _ = serde_json::to_writer(body, answer);
+    let _ = serde_json::to_writer(&mut *body, &answer);
+    let Some(text) = text else { return };
+    // The receipt is the last field.
+    let (close, mut start) = (br#""}"#, 0);
+    body.truncate(body.len() - close.len());
+    for end in memchr::memchr_iter(b'\n', &text) {
+        body.extend_from_slice(&text[start..end]);
+        body.extend_from_slice(br"\n");
+        start = end + 1;
+    }
+    body.extend_from_slice(&text[start..]);
+    body.extend_from_slice(close);
 }
 
 /// Returns the receipt or the refusal of an entry, once it is certified. `why` returns the reason for a refusal,
@@ -96,5 +121,28 @@ pub fn receipt_response(
             Problem::new(StatusCode::NOT_FOUND, "no such receipt", detail).into_response()
         }
         Ok(Some(Err(problem))) | Err(problem) => problem.into_response(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn receipts_are_written_as_any_other_json() {
+        for receipt in ["", "\n", "a\n\n\u{2014} b\nc", "a\"\n", "\\n", "\t\n"] {
+            let answer = Answer::Receipt(ReceiptAnswer {
+                is_refused: false,
+                index: 1,
+                leaf_hash: "00".into(),
+                log_size: 2,
+                batch_time: None,
+                cosigners: vec!["ana".into()],
+                receipt: receipt.into(),
+            });
+            let (expected, mut body) = (serde_json::to_vec(&answer).unwrap(), Vec::new());
+            append(&mut body, answer);
+            assert_eq!(body, expected, "{receipt:?}");
+        }
     }
 }

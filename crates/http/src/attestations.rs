@@ -9,7 +9,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use jurat_engine::entry_of_envelope;
-use jurat_log::{AttestationError, EnvelopeError};
+use jurat_log::{AttestationError, EnvelopeError, MAX_ENVELOPE_BYTES};
 use jurat_member::EntryBytes;
 
 use crate::{
@@ -57,7 +57,7 @@ fn envelopes_in(body: &Bytes) -> Result<Vec<Bytes>, Problem> {
 
 async fn parse_all(lines: Vec<Bytes>) -> Vec<Result<EntryBytes, Problem>> {
     let parse = |lines: Vec<Bytes>| lines.iter().map(|line| parse(line)).collect::<Vec<_>>();
-    if lines.len() < 16 {
+    if lines.len() <= 128 && lines.iter().map(Bytes::len).sum::<usize>() <= MAX_ENVELOPE_BYTES {
         return parse(lines);
     }
     // Parsing takes some milliseconds, so it doesn't run on the threads that serve sockets.

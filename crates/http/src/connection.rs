@@ -12,6 +12,7 @@ use axum::body::{Body, Bytes, HttpBody};
 use hyper::body::{Frame, Incoming, SizeHint};
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
+    net::TcpStream,
     time::{Sleep, sleep},
 };
 
@@ -19,6 +20,18 @@ use crate::places::Place;
 
 /// Maximum time for which a client may not accept any data of an answer.
 const STALL: Duration = Duration::from_secs(20);
+
+/// Sets the options of a client's socket. The connection works without them, so errors are ignored.
+pub(super) fn configure(stream: &TcpStream) {
+    let _ = stream.set_nodelay(true);
+    // Otherwise the kernel holds megabytes for each client that doesn't read, even after the socket is closed.
+    #[cfg(target_os = "linux")]
+    {
+        let socket = socket2::SockRef::from(stream);
+        let _ = socket.set_tcp_notsent_lowat(64 << 10);
+        let _ = socket.set_tcp_user_timeout(Some(2 * STALL));
+    }
+}
 
 /// A stream that fails if the other end does not accept any data for too long.
 #[derive(Debug)]

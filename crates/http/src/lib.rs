@@ -20,7 +20,7 @@ pub use bodies::Bodies;
 pub use council::OwnCouncil;
 pub use problem::Problem;
 pub use refusals::bad_signature;
-pub use server::{ClientAddress, TileTurn, serve};
+pub use server::{ClientAddress, TileTurn, serve, serve_member};
 pub use submission::{Destination, HttpStats, Wait, submit_one};
 
 /// A future on the heap. Unlike that of an `async fn`, its code is compiled in the crate that creates it, so its

@@ -9,7 +9,8 @@ use std::{
 
 use axum::{
     Router,
-    http::{HeaderValue, StatusCode, header},
+    body::Body,
+    http::{HeaderValue, Method, StatusCode, header},
     response::{IntoResponse, Response},
 };
 use hyper::{
@@ -31,10 +32,11 @@ use tokio::{
 use tracing::{debug, warn};
 
 use crate::{
-    BoxFuture, HttpStats, Problem,
-    connection::{AnswerBody, RequestBody, Written},
+    BoxFuture, Destination, HttpStats, Problem,
+    connection::{AnswerBody, RequestBody, Written, configure},
     open_files::room_for_connections,
     places::{Place, Places},
+    submit_attestations,
 };
 
 /// Maximum time for the header of a request.
@@ -62,12 +64,26 @@ pub fn serve(
     stats: Arc<HttpStats>,
     stop: watch::Receiver<bool>,
 ) -> BoxFuture<()> {
-    Box::pin(accept(listener, service, max_connections, stats, stop))
+    Box::pin(accept(listener, service, None, max_connections, stats, stop))
+}
+
+/// Like [`serve`], but passes `POST /api/v1/attestations` directly to `destination`, which saves the router's time.
+#[inline(never)]
+pub fn serve_member(
+    listener: TcpListener,
+    service: Router,
+    destination: Arc<dyn Destination>,
+    max_connections: usize,
+    stats: Arc<HttpStats>,
+    stop: watch::Receiver<bool>,
+) -> BoxFuture<()> {
+    Box::pin(accept(listener, service, Some(destination), max_connections, stats, stop))
 }
 
 async fn accept(
     listener: TcpListener,
     service: Router,
+    destination: Option<Arc<dyn Destination>>,
     max_connections: usize,
     stats: Arc<HttpStats>,
     mut stop: watch::Receiver<bool>,
@@ -99,14 +115,15 @@ async fn accept(
         }
         let is_spare = place.is_none();
         let Some(place) = place.or_else(|| spare.take(address.ip())).map(Arc::new) else { continue };
-        let _ = stream.set_nodelay(true);
-        let client = Client {
+        configure(&stream);
+        let client = Arc::new(Client {
+            destination: destination.clone(),
             service: service.clone(),
             address: address.ip(),
             is_spare,
             place: place.clone(),
             tile_turns: tile_turns.clone(),
-        };
+        });
         let hyper_service = service_fn(move |request| client.clone().answer(request));
         let stream = TokioIo::new(Written::new(stream));
         let connection = graceful.watch(builder.serve_connection(stream, hyper_service));
@@ -128,8 +145,8 @@ async fn accept(
 }
 
 /// The service for one client's connection.
-#[derive(Clone)]
 struct Client {
+    destination: Option<Arc<dyn Destination>>,
     service: Router,
     address: IpAddr,
     is_spare: bool,
@@ -139,21 +156,33 @@ struct Client {
 }
 
 impl Client {
-    async fn answer(self, request: Request<Incoming>) -> Result<Response<AnswerBody>, Infallible> {
-        let Self { service, address, is_spare, place, tile_turns } = self;
+    async fn answer(self: Arc<Self>, request: Request<Incoming>) -> Result<Response<AnswerBody>, Infallible> {
+        let is_submission =
+            request.method() == Method::POST && request.uri().path() == "/api/v1/attestations";
+        let answer = match &self.destination {
+            Some(destination) if is_submission && !self.is_spare => {
+                let request = request.map(|body| Body::new(RequestBody::new(body, self.place.clone())));
+                submit_attestations(destination.clone(), request).await
+            }
+            _ => Box::pin(self.route(request)).await?,
+        };
+        Ok(answer.map(|body| AnswerBody::new(body, self.place.clone())))
+    }
+
+    async fn route(&self, request: Request<Incoming>) -> Result<Response, Infallible> {
+        let Self { ref service, address, is_spare, ref place, ref tile_turns, .. } = *self;
         // Until its turn, a reader does not count as served, and gives way to new connections.
         let is_tile = !is_spare && request.method().is_safe() && request.uri().path().contains("/tile/");
-        let turn: TileTurn = if is_tile { tile_turns.acquire_owned().await.ok().map(Arc::new) } else { None };
+        let turn: TileTurn =
+            if is_tile { tile_turns.clone().acquire_owned().await.ok().map(Arc::new) } else { None };
         let mut request = request.map(|body| RequestBody::new(body, place.clone()));
         request.extensions_mut().insert(ClientAddress(address));
         request.extensions_mut().insert(turn);
-        let answer = if is_spare && !ALWAYS_SERVED.contains(&request.uri().path()) {
+        if is_spare && !ALWAYS_SERVED.contains(&request.uri().path()) {
             drop(request);
-            too_many_connections()
-        } else {
-            TowerToHyperService::new(service).call(request).await?
-        };
-        Ok(answer.map(|body| AnswerBody::new(body, place)))
+            return Ok(too_many_connections());
+        }
+        TowerToHyperService::new(service.clone()).call(request).await
     }
 }
 

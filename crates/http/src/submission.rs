@@ -58,6 +58,9 @@ pub enum Wait {
 
 /// Returns the event for which a submission waits.
 pub(crate) fn wait_of(uri: &Uri) -> Result<Option<Wait>, Problem> {
+    if uri.query() == Some("wait=receipt") {
+        return Ok(Some(Wait::Receipt));
+    }
     match Query::<SubmitOptions>::try_from_uri(uri) {
         Ok(Query(options)) => Ok(options.wait),
         Err(error) => {

@@ -12,6 +12,8 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 const MAX_MESSAGE: usize = 65_535;
 const TAG: usize = 16;
 const MAX_PLAINTEXT: usize = MAX_MESSAGE - TAG;
+/// Maximum number of messages for one frame, beyond those that the largest frame needs.
+const SPARE_MESSAGES: usize = 1024;
 
 /// Reasons for which a channel ends.
 #[derive(Debug, thiserror::Error)]
@@ -71,7 +73,7 @@ impl<R: AsyncRead + Unpin> Receiver<R> {
     /// Returns the next frame. The link can't be used any more after an error, or if the future is dropped
     /// before it is ready.
     pub async fn receive(&mut self) -> Result<Vec<u8>, ChannelError> {
-        loop {
+        for _ in 0..self.most / MAX_PLAINTEXT + SPARE_MESSAGES {
             let rest = &self.plain[self.taken..];
             if let Some((length, body)) = rest.split_first_chunk() {
                 let actual = u32::from_be_bytes(*length) as usize;
@@ -86,6 +88,12 @@ impl<R: AsyncRead + Unpin> Receiver<R> {
             }
             self.read_message().await?;
         }
+        Err(std::io::Error::new(std::io::ErrorKind::InvalidData, "a frame takes too many messages").into())
+    }
+
+    /// Returns the number of encrypted messages received so far.
+    pub const fn messages(&self) -> u64 {
+        self.nonce
     }
 
     async fn read_message(&mut self) -> Result<(), ChannelError> {

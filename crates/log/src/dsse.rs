@@ -16,7 +16,11 @@ use data_encoding::{BASE64, BASE64URL};
 use jurat_crypto::{KeyCache, Signature, Vkey, VkeyError};
 use serde_json::Value;
 
-use crate::{Attestation, AttestationError, JsonError, json::Object, text::decode_base64};
+use crate::{
+    Attestation, AttestationError, JsonError,
+    json::{Object, is_plain, plain_string},
+    text::decode_base64,
+};
 
 /// Maximum size of an envelope, in bytes: the largest payload in base64, and 40 KiB for keys, types and
 /// unknown fields.
@@ -63,6 +67,9 @@ impl Attestation {
             return Err(EnvelopeError::TooLarge(bytes.len()));
         }
         let text = str::from_utf8(bytes).map_err(|_| EnvelopeError::NotUtf8)?;
+        if let Some(attestation) = read_compact(text, keys) {
+            return Ok(attestation);
+        }
         let envelope = Object::parse("the envelope", text)?;
         let payload = decode("payload", &envelope.string("payload")?)?;
         let payload_type = envelope.string("payloadType")?;
@@ -80,17 +87,75 @@ impl Attestation {
     /// Writes the envelope. An attestation always gives the same bytes.
     #[must_use]
     pub fn to_envelope(&self) -> String {
-        let (payload, signature) =
-            (BASE64.encode(self.payload()), BASE64.encode(&self.signature().to_bytes()));
-        let [kind, key] = [self.payload_type().into(), self.attestor().to_string()]
-            .map(|text| Value::String(text).to_string());
-        let signatures = [r#"[{"keyid":"#, &key, r#","sig":""#, &signature, r#""}]"#].concat();
-        [r#"{"payload":""#, &payload, r#"","payloadType":"#, &kind, r#","signatures":"#, &signatures, "}"]
-            .concat()
+        let key = self.attestor().to_string();
+        let mut text =
+            String::with_capacity(self.payload().len() * 4 / 3 + self.payload_type().len() + key.len() + 160);
+        text.push_str(r#"{"payload":""#);
+        BASE64.encode_append(self.payload(), &mut text);
+        text.push_str(r#"","payloadType":"#);
+        push_string(&mut text, self.payload_type());
+        text.push_str(r#","signatures":[{"keyid":"#);
+        push_string(&mut text, &key);
+        text.push_str(r#","sig":""#);
+        BASE64.encode_append(&self.signature().to_bytes(), &mut text);
+        text + r#""}]}"#
     }
+}
+
+fn push_string(json: &mut String, text: &str) {
+    if is_plain(text) {
+        json.extend(["\"", text, "\""]);
+    } else {
+        json.push_str(&Value::from(text).to_string());
+    }
+}
+
+/// Reads a valid envelope in the layout of [`Attestation::to_envelope`]. Returns `None` for everything else, so that
+/// only the general parser ever refuses an envelope.
+fn read_compact(text: &str, keys: &mut KeyCache) -> Option<Attestation> {
+    let (payload, rest) = plain_string(text.strip_prefix(r#"{"payload":"#)?)?;
+    let (payload_type, rest) = plain_string(rest.strip_prefix(r#","payloadType":"#)?)?;
+    let (attestor, rest) = plain_string(rest.strip_prefix(r#","signatures":[{"keyid":"#)?)?;
+    let (signature, "}]}") = plain_string(rest.strip_prefix(r#","sig":"#)?)? else { return None };
+    let signature = Signature::from_bytes(decode_base64(&BASE64, signature)?.try_into().ok()?);
+    Attestation::new(
+        Vkey::parse_with(attestor, keys).ok()?,
+        payload_type,
+        decode_base64(&BASE64, payload)?,
+        signature,
+    )
+    .ok()
 }
 
 fn decode(field: &'static str, text: &str) -> Result<alloc::vec::Vec<u8>, EnvelopeError> {
     let decoded = decode_base64(&BASE64, text).or_else(|| decode_base64(&BASE64URL, text));
     decoded.ok_or(EnvelopeError::Base64(field))
+}
+
+#[cfg(test)]
+mod tests {
+    use jurat_crypto::{KeyName, SigningKey};
+
+    use super::*;
+
+    #[test]
+    fn both_parsers_agree_after_any_small_change() {
+        let (key, keys) = (SigningKey::from_seed(&[1; 32]), &mut KeyCache::new());
+        let sign =
+            |name, kind| Attestation::sign(&key, KeyName::new(name).unwrap(), kind, b"abcd".into()).unwrap();
+        let escaped = sign("a\"", "\\");
+        assert_eq!(Attestation::from_envelope(escaped.to_envelope().as_bytes()), Ok(escaped));
+        let text = sign("ana", "t").to_envelope();
+        assert_eq!(read_compact(&text, keys), Some(sign("ana", "t")));
+        for at in 0..text.len() {
+            for piece in ["", " ", "\n", "\\", "\\/", "\"", "=", "-", "A", "}", r#","payload":"""#] {
+                for rest in [at, at + 1] {
+                    // Only the general parser accepts a space at the start.
+                    let changed = [" ", &text[..at], piece, &text[rest..]].concat().into_bytes();
+                    let general = Attestation::from_envelope_with(&changed, keys);
+                    assert_eq!(Attestation::from_envelope_with(&changed[1..], keys), general);
+                }
+            }
+        }
+    }
 }

@@ -93,33 +93,12 @@ const fn leaf_blocks(entry: &[u8]) -> usize {
 }
 
 /// Hashes a short message that takes `BLOCKS` blocks with its padding.
+#[inline]
 pub(crate) fn hash_short<const BLOCKS: usize>(message: &[u8]) -> Digest {
     hash_padded::<BLOCKS>(message, 0)
 }
 
-/// Messages that are hashed together. Each takes `BLOCKS` blocks with its padding.
-#[derive(Default)]
-pub(crate) struct ShortMessages<const BLOCKS: usize> {
-    messages: Vec<[Block; BLOCKS]>,
-    hashes: Vec<Digest>,
-}
-
-impl<const BLOCKS: usize> ShortMessages<BLOCKS> {
-    #[inline]
-    pub(crate) fn push(&mut self, message: &[u8]) {
-        write_padded(message, 0, self.messages.push_mut([[0; 64]; BLOCKS]));
-    }
-
-    /// Removes the messages and returns their hashes, in order.
-    pub(crate) fn hash_all(&mut self) -> impl Iterator<Item = Digest> {
-        for group in self.messages.chunks(GROUP) {
-            hash_group(group, &mut self.hashes);
-        }
-        self.messages.clear();
-        self.hashes.drain(..)
-    }
-}
-
+#[inline]
 fn hash_padded<const BLOCKS: usize>(bytes: &[u8], zeros: usize) -> Digest {
     let mut blocks = [[0; 64]; BLOCKS];
     write_padded(bytes, zeros, &mut blocks);

@@ -155,6 +155,20 @@ pub(crate) fn member<'a>(place: &str, text: &'a str, name: &str) -> Result<Optio
     Err(JsonError { place: place.into(), problem })
 }
 
+/// Returns true if a text needs no escapes in a JSON string.
+#[expect(
+    clippy::needless_bitwise_bool,
+    reason = "a loop without branches is compiled to vector instructions"
+)]
+pub(crate) fn is_plain(text: &str) -> bool {
+    text.bytes().fold(true, |is_plain, byte| is_plain & (byte >= b' ') & (byte != b'"') & (byte != b'\\'))
+}
+
+/// Splits a JSON string without escapes from the start of a text, and returns its content and the rest.
+pub(crate) fn plain_string(text: &str) -> Option<(&str, &str)> {
+    text.strip_prefix('"')?.split_once('"').filter(|(content, _)| is_plain(content))
+}
+
 /// Normalises a name as lax parsers do. Go's encoding/json ignores case by Unicode's simple folding, under
 /// which two letters beyond ASCII equal ASCII ones; protobuf's JSON form also accepts each name with
 /// underscores.

@@ -37,12 +37,12 @@ mod saved_text;
 mod search_term;
 mod size;
 mod statement;
+mod statement_outline;
 pub mod subject;
+mod subject_cache;
 mod subject_map;
 mod subject_node;
 mod subject_page;
-mod subject_page_growth;
-mod subject_page_hash;
 mod subject_pages;
 mod subject_proof;
 mod subtree;
@@ -101,6 +101,8 @@ pub use size::{LeafIndex, SizeError, TreeSize};
 pub use statement::{
     MAX_STATEMENT_NESTING, STATEMENT_PAYLOAD_TYPE, Statement, StatementError, Subject, validate_attestation,
 };
+pub use statement_outline::StatementOutline;
+pub use subject_cache::{ChangedPages, SubjectBatch, SubjectCache};
 pub use subject_map::{SubjectMap, SubjectNodes, SubjectNodesMut, SubjectRoot};
 pub use subject_node::SubjectNode;
 pub use subject_page::SubjectRegion;

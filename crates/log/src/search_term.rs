@@ -4,7 +4,7 @@ use alloc::{string::ToString, vec::Vec};
 
 use jurat_crypto::{Digest, Vkey};
 
-use crate::{Attestation, Entry, Statement, Subject, validate_attestation};
+use crate::{Attestation, Entry, Statement, StatementOutline, Subject};
 
 /// A key for searching an index of entries.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -37,9 +37,9 @@ impl SearchTerm {
     #[must_use]
     pub fn of_entry(entry: &[u8]) -> Vec<Self> {
         match Entry::decode(entry) {
-            Ok(Entry::Attestation(attestation)) => validate_attestation(&attestation)
-                .map(|statement| Self::of_attestation(&attestation, &statement))
-                .unwrap_or_default(),
+            Ok(Entry::Attestation(attestation)) => {
+                StatementOutline::of(&attestation).map(|outline| outline.terms).unwrap_or_default()
+            }
             Ok(_) | Err(_) => Vec::new(),
         }
     }

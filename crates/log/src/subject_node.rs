@@ -95,7 +95,7 @@ pub(crate) fn chain_of<'a>(chain: Digest, indices: impl IntoIterator<Item = &'a 
 }
 
 /// Returns the bytes whose hash extends a chain by one entry.
-pub(crate) fn chain_message(chain: &Digest, index: LeafIndex) -> [u8; 41] {
+fn chain_message(chain: &Digest, index: LeafIndex) -> [u8; 41] {
     let mut bytes = [0x12; 1 + 32 + 8];
     bytes[1..33].copy_from_slice(chain.as_bytes());
     bytes[33..].copy_from_slice(&index.value().to_be_bytes());
@@ -145,6 +145,7 @@ impl Node {
         }
     }
 
+    #[inline]
     pub(crate) fn hash(self) -> Digest {
         // The bytes of either kind take two blocks of SHA-256.
         hash_short::<2>(self.to_bytes().as_slice())

@@ -13,13 +13,13 @@
 //! Numbers are big-endian, and leaves and links are sorted by key. A link stores the hash of the region's
 //! topmost node and the index of the last entry that changed the region.
 
-use alloc::{sync::Arc, vec::Vec};
+use alloc::{boxed::Box, sync::Arc, vec::Vec};
 
 use jurat_crypto::Digest;
 
 use crate::{
     LeafIndex,
-    subject_node::{EMPTY_CHAIN, Leaf, chain_of, take_digest, take_u64},
+    subject_node::{EMPTY_CHAIN, Leaf, chain_of, common_bits, take_digest, take_u64},
 };
 
 const LEAVES: u8 = 1;
@@ -63,6 +63,11 @@ impl SubjectRegion {
         self.digits
     }
 
+    /// Returns true if a key begins with the region's digits.
+    pub(crate) fn contains(self, key: &Digest) -> bool {
+        common_bits(&self.prefix, key) >= 4 * u16::from(self.digits)
+    }
+
     /// Returns true if the region can have only one key.
     pub(crate) const fn is_single(self) -> bool {
         self.digits == Self::MAX_DIGITS
@@ -84,20 +89,33 @@ impl SubjectRegion {
 }
 
 /// A subject's record on a page.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct PageLeaf {
     pub(crate) key: Digest,
     pub(crate) first: LeafIndex,
-    pub(crate) last: LeafIndex,
-    /// Number and chain of the entries, if there are several. The chain of a single one follows from its index.
-    pub(crate) several: Option<(u64, Digest)>,
+    /// Number, last index and chain of the entries, if there are several. Most subjects have one.
+    pub(crate) several: Option<Box<(u64, LeafIndex, Digest)>>,
 }
 
 impl PageLeaf {
     /// Returns the subject's leaf in the trie.
     pub(crate) fn leaf(&self) -> Leaf {
-        let (count, chain) = self.several.unwrap_or_else(|| (1, chain_of(EMPTY_CHAIN, [&self.first])));
+        let (count, chain) = match self.several.as_deref() {
+            Some(&(count, _, chain)) => (count, chain),
+            None => (1, chain_of(EMPTY_CHAIN, [&self.first])),
+        };
         Leaf { key: self.key, first: self.first, count, chain }
+    }
+
+    /// Returns the index of the last entry about the subject.
+    pub(crate) fn last(&self) -> LeafIndex {
+        self.several.as_deref().map_or(self.first, |(_, last, _)| *last)
+    }
+
+    /// Adds a later entry about the subject.
+    pub(crate) fn repeat(&mut self, index: LeafIndex) {
+        let Leaf { count, chain, .. } = self.leaf();
+        self.several = Some(Box::new((count + 1, index, chain_of(chain, [&index]))));
     }
 }
 
@@ -126,43 +144,32 @@ pub(crate) fn check_of(page: &[u8]) -> u64 {
 }
 
 impl Page {
-    /// Returns the index of the last entry that changed the page's region.
-    pub(crate) fn last(&self) -> LeafIndex {
-        let last = match self {
-            Self::Leaves(leaves) => leaves.iter().map(|known| known.last).max(),
-            Self::Links(links) => links.iter().map(|link| link.last).max(),
-        };
-        last.unwrap_or_default()
-    }
-
-    /// Encodes the page. `bytes` is a buffer that lasts from one page to the next.
-    pub(crate) fn encode(&self, bytes: &mut Vec<u8>) -> Arc<[u8]> {
-        bytes.clear();
-        match self {
-            Self::Leaves(leaves) => {
-                bytes.push(LEAVES);
-                for PageLeaf { key, first, last, several } in leaves {
-                    bytes.extend_from_slice(key.as_bytes());
-                    bytes.extend_from_slice(&first.value().to_be_bytes());
-                    bytes.push(u8::from(several.is_some()));
-                    if let Some((count, chain)) = several {
-                        bytes.extend_from_slice(&count.to_be_bytes());
-                        bytes.extend_from_slice(&last.value().to_be_bytes());
-                        bytes.extend_from_slice(chain.as_bytes());
-                    }
-                }
-            }
-            Self::Links(links) => {
-                bytes.push(LINKS);
-                for PageLink { digit, hash, last, check } in links {
-                    bytes.push(*digit);
-                    bytes.extend_from_slice(hash.as_bytes());
-                    bytes.extend_from_slice(&last.value().to_be_bytes());
-                    bytes.extend_from_slice(&check.to_be_bytes());
-                }
+    pub(crate) fn encode_leaves(leaves: &[PageLeaf]) -> Arc<[u8]> {
+        let mut bytes = Vec::with_capacity(1 + leaves.len() * LEAF_BYTES);
+        bytes.push(LEAVES);
+        for PageLeaf { key, first, several } in leaves {
+            bytes.extend_from_slice(key.as_bytes());
+            bytes.extend_from_slice(&first.value().to_be_bytes());
+            bytes.push(u8::from(several.is_some()));
+            if let Some((count, last, chain)) = several.as_deref() {
+                bytes.extend_from_slice(&count.to_be_bytes());
+                bytes.extend_from_slice(&last.value().to_be_bytes());
+                bytes.extend_from_slice(chain.as_bytes());
             }
         }
-        bytes.as_slice().into()
+        bytes.into()
+    }
+
+    pub(crate) fn encode_links(links: &[Option<PageLink>; 16]) -> Arc<[u8]> {
+        let mut bytes = Vec::with_capacity(1 + links.len() * LINK_BYTES);
+        bytes.push(LINKS);
+        for PageLink { digit, hash, last, check } in links.iter().flatten() {
+            bytes.push(*digit);
+            bytes.extend_from_slice(hash.as_bytes());
+            bytes.extend_from_slice(&last.value().to_be_bytes());
+            bytes.extend_from_slice(&check.to_be_bytes());
+        }
+        bytes.into()
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
@@ -176,25 +183,29 @@ impl Page {
                 while !rest.is_empty() {
                     let (key, first) = (take_digest(rest)?, index(rest)?);
                     let leaf = match *rest.split_off_first()? {
-                        0 => PageLeaf { key, first, last: first, several: None },
+                        0 => PageLeaf { key, first, several: None },
                         1 => {
                             let (count, last) = (take_u64(rest)?, index(rest)?);
-                            PageLeaf { key, first, last, several: Some((count, take_digest(rest)?)) }
+                            PageLeaf {
+                                key,
+                                first,
+                                several: Some(Box::new((count, last, take_digest(rest)?))),
+                            }
                         }
                         _ => return None,
                     };
                     leaves.push(leaf);
                 }
-                Some(Self::Leaves(leaves))
+                leaves.is_sorted_by(|a, b| a.key < b.key).then_some(Self::Leaves(leaves))
             }
             LINKS => {
                 let mut links = Vec::with_capacity(rest.len() / LINK_BYTES);
                 while !rest.is_empty() {
-                    let digit = *rest.split_off_first()?;
+                    let digit = *rest.split_off_first().filter(|digit| **digit < 16)?;
                     let (hash, last) = (take_digest(rest)?, index(rest)?);
                     links.push(PageLink { digit, hash, last, check: take_u64(rest)? });
                 }
-                Some(Self::Links(links))
+                links.is_sorted_by(|a, b| a.digit < b.digit).then_some(Self::Links(links))
             }
             _ => None,
         }

@@ -9,11 +9,10 @@ use alloc::{sync::Arc, vec::Vec};
 use jurat_crypto::Digest;
 
 use crate::{
-    LeafIndex, SubjectProof, SubjectRegion, SubjectRoot, TreeSize,
+    LeafIndex, SubjectBatch, SubjectCache, SubjectProof, SubjectRegion, SubjectRoot, TreeSize,
     subject_map::Search,
     subject_node::{EMPTY_CHAIN, Leaf, Node, bit_of, chain_of, common_bits, prefix_of, subject_key},
     subject_page::{Page, PageLeaf, PageLink},
-    subject_page_growth::grow,
 };
 
 /// A store from which a map's pages are read.
@@ -75,19 +74,17 @@ impl PagedSubjects {
     /// Adds a batch of subjects, each with the index of an entry about it, as
     /// [`SubjectMap::extend`](crate::SubjectMap::extend) does. The entries must be in the log's order.
     ///
-    /// Each page is verified against the checksum in the page above it.
+    /// Each page is verified against the checksum in the page above it. For many batches, a [`SubjectCache`] is
+    /// faster.
     pub fn extend<S: SubjectPages>(
         &self,
         store: &mut S,
         batch: &[(Digest, LeafIndex)],
     ) -> Result<SubjectChanges, S::Error> {
-        let mut batch: Vec<_> = batch.iter().map(|(subject, index)| (subject_key(subject), *index)).collect();
-        batch.sort_unstable();
-        batch.dedup();
-        if batch.is_empty() {
-            return Ok(SubjectChanges { map: *self, pages: Vec::new(), repeats: Vec::new() });
-        }
-        grow(store, (*self != Self::EMPTY).then_some(self.check), &batch)
+        let mut cache = SubjectCache::new(*self);
+        let repeats = cache.add(store, &SubjectBatch::of_subjects(batch))?;
+        let changed = cache.take_changes(u16::MAX);
+        Ok(SubjectChanges { map: Self::new(cache.root(), changed.check), pages: changed.pages, repeats })
     }
 }
 
@@ -155,7 +152,7 @@ impl<S: SubjectPages> Earlier<'_, S> {
             Page::Leaves(leaves) => {
                 let size = self.size;
                 for known in leaves.into_iter().filter(|known| size.contains(known.first)) {
-                    subtrees.push(Subtree::of_leaf(self.leaf(known)?));
+                    subtrees.push(Subtree::of_leaf(self.leaf(&known)?));
                 }
             }
             Page::Links(links) => {
@@ -175,9 +172,9 @@ impl<S: SubjectPages> Earlier<'_, S> {
         Ok(subtrees)
     }
 
-    fn leaf(&mut self, known: PageLeaf) -> Result<Leaf, S::Error> {
+    fn leaf(&mut self, known: &PageLeaf) -> Result<Leaf, S::Error> {
         let leaf = known.leaf();
-        if self.size.contains(known.last) {
+        if self.size.contains(known.last()) {
             return Ok(leaf);
         }
         let repeats = self.store.repeats(&leaf.key, self.size)?;
@@ -303,6 +300,44 @@ mod tests {
         }
     }
 
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(32))]
+
+        /// Each step adds a batch, writes some shards, and then may evict or lose the cache.
+        #[test]
+        fn shards_can_be_written_in_any_order(
+            steps in prop::collection::vec((prop_oneof![1..20_u64, 1..400_u64], any::<u16>(), 0..4), 1..20),
+        ) {
+            let (mut store, mut map) = (Both::default(), SubjectMap::EMPTY);
+            let (mut cache, mut backlog, mut all) = (SubjectCache::new(PagedSubjects::EMPTY), Vec::new(), Vec::new());
+            for (count, shards, then) in steps {
+                let pair = |index: u64| (Digest::of(&(index % 900).to_be_bytes()), LeafIndex::new(index).unwrap());
+                let pairs: Vec<_> = (0..count).map(|i| pair(all.len() as u64 + i)).collect();
+                let batch = SubjectBatch::of_subjects(&pairs);
+                cache.add(&mut store, &batch).unwrap();
+                map.extend(&mut store, &pairs).unwrap();
+                prop_assert_eq!(cache.root(), map.root());
+                all.extend(pairs);
+                let changed = cache.take_changes(shards);
+                store.pages.extend(changed.pages);
+                backlog.extend_from_slice(batch.keys());
+                backlog.retain(|(key, _)| changed.shards >> (key.as_bytes()[0] >> 4) & 1 == 0);
+                if then == 0 {
+                    cache.evict();
+                } else if then == 1 {
+                    cache = SubjectCache::new(PagedSubjects::new(map.root(), changed.check));
+                    cache.add(&mut store, &SubjectBatch::of_keys(backlog.clone())).unwrap();
+                    prop_assert_eq!(cache.root(), map.root());
+                }
+            }
+            store.pages.extend(cache.take_changes(u16::MAX).pages);
+            let at_once = PagedSubjects::EMPTY.extend(&mut Both::default(), &all).unwrap();
+            prop_assert!(store.pages.into_iter().eq(at_once.pages));
+            cache.evict();
+            prop_assert!(cache.bytes() < 4096, "only the topmost page stays");
+        }
+    }
+
     #[test]
     fn large_batches_give_the_roots_of_the_nodes() {
         let (mut store, mut paged, mut map) = (Both::default(), PagedSubjects::EMPTY, SubjectMap::EMPTY);
@@ -355,7 +390,11 @@ mod tests {
         fn pages_are_read_as_they_are_written(bytes in proptest::collection::vec(any::<u8>(), 0..200), kind in 0_u8..4) {
             let bytes = [vec![kind], bytes].concat();
             if let Some(page) = Page::decode(&bytes) {
-                prop_assert_eq!(Page::decode(&page.encode(&mut Vec::new())), Some(page));
+                let written = match page {
+                    Page::Leaves(leaves) => Page::encode_leaves(&leaves),
+                    Page::Links(links) => Page::encode_links(&core::array::from_fn(|at| links.get(at).copied())),
+                };
+                prop_assert_eq!(&*written, bytes);
             }
         }
     }

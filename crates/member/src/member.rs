@@ -30,6 +30,7 @@ use super::{
 };
 pub(super) use changing::Ending;
 pub use changing::Standing;
+use entries::Held;
 pub use folding::{judge_attestation, judge_attestor};
 pub use waiting_changes::Learner;
 pub(crate) use waiting_changes::WaitingChange;
@@ -130,6 +131,8 @@ pub struct Core<L> {
     pub(super) stored: Sequence,
     /// Entries to request: time of the request, member to ask, and leaf hashes.
     fetches: Vec<(u64, ReplicaId, Vec<Digest>)>,
+    /// Number of entries that are being checked, if the runtime has dropped none.
+    checking: usize,
     /// Remaining allowance of each member.
     allowances: BTreeMap<ReplicaId, Allowance>,
     /// Changes of the council that wait to be ordered, by leaf hash.
@@ -175,6 +178,7 @@ impl<L: Ledger> Core<L> {
             unstored: BTreeMap::new(),
             stored: Sequence(0),
             fetches: Vec::new(),
+            checking: 0,
             allowances: BTreeMap::new(),
             changes: BTreeMap::new(),
             learner: None,
@@ -191,10 +195,32 @@ impl<L: Ledger> Core<L> {
 
     /// Processes one event at the given time.
     pub fn step(&mut self, now: Now, event: Event) {
+        self.step_all(now, [event]);
+    }
+
+    /// Processes events like [`step`](Self::step). The entries of successive events reach the replica together, so
+    /// that a primary proposes them in one batch.
+    pub fn step_all(&mut self, now: Now, events: impl IntoIterator<Item = Event>) {
         self.now = now;
+        let mut held = Held::default();
+        for event in events {
+            if !matches!(event, Event::Submitted(_) | Event::Checked { .. }) {
+                self.offer(std::mem::take(&mut held));
+            }
+            self.on_event(event, &mut held);
+        }
+        self.offer(held);
+        self.execute_decisions(EXECUTED_AT_ONCE);
+        self.send_fetches();
+        self.offer_changes();
+        self.keep_house();
+        self.certify();
+    }
+
+    fn on_event(&mut self, event: Event, held: &mut Held) {
         match event {
-            Event::Submitted(entries) => self.on_submitted(entries),
-            Event::Checked { from, entries, refused } => self.on_checked(from, entries, refused),
+            Event::Submitted(entries) => held.append(self.on_submitted(entries)),
+            Event::Checked { from, entries, refused } => held.append(self.on_checked(from, entries, refused)),
             Event::Frame(from, frame) => self.on_frame(from, frame),
             Event::Speaks(member, version) => {
                 self.versions.insert(member, version);
@@ -208,11 +234,6 @@ impl<L: Ledger> Core<L> {
             }
             Event::Tick => self.consensus(Input::Tick),
         }
-        self.execute_decisions(EXECUTED_AT_ONCE);
-        self.send_fetches();
-        self.offer_changes();
-        self.keep_house();
-        self.certify();
     }
 
     /// Returns all effects since the last call.
@@ -226,7 +247,7 @@ impl<L: Ledger> Core<L> {
         if !self.decisions.is_empty() && self.ledger.has_room() {
             return self.now.elapsed;
         }
-        let next_fetch = self.fetches.iter().map(|(due, ..)| *due).min();
+        let next_fetch = self.fetches.iter().map(|(due, ..)| due + self.fetch_grace()).min();
         let deadline = self.replica.next_deadline().min(self.next_housekeeping);
         [self.next_certification, next_fetch].into_iter().flatten().fold(deadline, u64::min)
     }

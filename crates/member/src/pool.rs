@@ -1,6 +1,6 @@
 //! Pool of checked entries that wait to be ordered.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, btree_map::Entry};
 
 use jurat_crypto::Digest;
 use jurat_pbft::ReplicaId;
@@ -26,14 +26,12 @@ struct Waiting {
 impl Pool {
     /// Adds an entry from a member; returns true if it is new.
     pub(super) fn insert(&mut self, entry: &CheckedEntry, from: ReplicaId, now: u64) -> bool {
-        if self.entries.contains_key(entry.leaf()) {
-            return false;
-        }
+        let Entry::Vacant(vacant) = self.entries.entry(*entry.leaf()) else { return false };
         let bytes = entry.bytes().0.len();
         self.bytes += bytes;
         let share = self.shares.entry(from).or_default();
         *share = (share.0 + 1, share.1 + bytes);
-        self.entries.insert(*entry.leaf(), Box::new(Waiting { entry: entry.clone(), from, since: now }));
+        vacant.insert(Box::new(Waiting { entry: entry.clone(), from, since: now }));
         true
     }
 

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use jurat_crypto::{KeyCache, NetworkId, SignatureBatch, VerifyingKey};
+use jurat_crypto::{KeyCache, NetworkId, SignatureBatch};
 use jurat_log::{
-    Attestation, Entry, EntryError, OrderedTime, PrivateCommitment, SearchTerm, StatementError, UnixMillis,
-    validate_attestation,
+    Attestation, Entry, EntryError, OrderedTime, PrivateCommitment, SearchTerm, StatementError,
+    StatementOutline, UnixMillis,
 };
 use jurat_trust::{CheckedOperation, KeyBytes, OperationSignature, SignedOperation};
 use rand_core::CryptoRng;
@@ -27,7 +27,7 @@ pub struct CheckedEntry {
 #[derive(Clone, Debug)]
 pub(super) enum Content {
     /// An attestation, with the attestor's key.
-    Attestation(VerifyingKey),
+    Attestation(KeyBytes),
     Operation(Arc<CheckedOperation>),
     PrivateCommitment,
     CouncilChange,
@@ -183,16 +183,13 @@ impl Signatures {
         }
     }
 
-    fn verify(&self) -> Result<(), EntryRefusal> {
+    /// Returns the refusal for an invalid signature, by its number among these.
+    fn refusal(&self, number: usize) -> EntryRefusal {
         match self {
-            Self::Attestor(attestation) => {
-                attestation.verify_signature().map_err(|_| EntryRefusal::Signature)
+            Self::Signers(_, signatures) => {
+                EntryRefusal::OperationSignature(KeyBytes::from(&signatures[number].key))
             }
-            Self::Signers(message, signatures) => signatures.iter().try_for_each(|signed| {
-                let refusal = |_| EntryRefusal::OperationSignature(KeyBytes::from(&signed.key));
-                signed.key.verify(message, &signed.signature).map_err(refusal)
-            }),
-            Self::None => Ok(()),
+            Self::Attestor(_) | Self::None => EntryRefusal::Signature,
         }
     }
 }
@@ -205,10 +202,9 @@ fn read(
 ) -> Result<(CheckedEntry, Signatures), EntryRefusal> {
     let (terms, content, signatures) = match Entry::decode_with(&bytes.0, keys)? {
         Entry::Attestation(attestation) => {
-            let statement = validate_attestation(&attestation)?;
-            let terms = SearchTerm::of_attestation(&attestation, &statement);
-            let content = Content::Attestation(*attestation.attestor().key());
-            let unfindable = statement.check_findable().err().map(Arc::new);
+            let StatementOutline { terms, findable } = StatementOutline::of(&attestation)?;
+            let content = Content::Attestation(attestation.attestor().key().into());
+            let unfindable = findable.err().map(Arc::new);
             let entry = CheckedEntry { unfindable, ..CheckedEntry::new(bytes, terms, content) };
             return Ok((entry, Signatures::Attestor(attestation)));
         }
@@ -249,25 +245,23 @@ pub fn check_entries_with(
     rng: impl CryptoRng,
     keys: &mut KeyCache,
 ) -> Vec<Result<CheckedEntry, EntryRefusal>> {
-    let mut batch = SignatureBatch::new();
-    let mut decoded = Vec::with_capacity(entries.len());
-    for bytes in entries {
-        let entry = read(bytes, network, keys);
-        if let Ok((_, signatures)) = &entry {
-            signatures.add_to(&mut batch);
+    let mut batch = SignatureBatch::with_capacity(entries.len());
+    // The place of the entry that each signature belongs to.
+    let mut places = Vec::with_capacity(entries.len());
+    let add = |(place, bytes)| {
+        let (entry, signatures) = read(bytes, network, keys)?;
+        signatures.add_to(&mut batch);
+        places.resize(batch.len(), place);
+        Ok(entry)
+    };
+    let mut verdicts: Vec<Result<CheckedEntry, _>> = entries.into_iter().enumerate().map(add).collect();
+    for number in batch.find_invalid(rng) {
+        let place = places[number];
+        if let Ok(entry) = &verdicts[place] {
+            let within = number - places.partition_point(|other| *other < place);
+            verdicts[place] =
+                read(entry.bytes.clone(), network, keys).and_then(|(_, signed)| Err(signed.refusal(within)));
         }
-        decoded.push(entry);
     }
-    let all_hold = batch.verify(rng).is_ok();
-    decoded
-        .into_iter()
-        .map(|decoded| {
-            let (entry, signatures) = decoded?;
-            // A failed batch shows that a signature is invalid, but not which one.
-            if !all_hold {
-                signatures.verify()?;
-            }
-            Ok(entry)
-        })
-        .collect()
+    verdicts
 }

@@ -58,22 +58,28 @@ impl Batch {
     pub fn digest(&self) -> BatchDigest {
         let time = self.time.0.to_be_bytes();
         let count = (self.requests.len() as u64).to_be_bytes();
-        let mut parts: Vec<&[u8]> = alloc::vec![b"jurat/v1/batch\n".as_slice(), &time, &count];
-        parts.extend(self.requests.iter().map(|request| request.0.as_bytes().as_slice()));
-        BatchDigest(Digest::of_parts(&parts))
+        // One long piece is hashed much faster than many short ones.
+        let requests: Vec<[u8; 32]> = self.requests.iter().map(|request| *request.0.as_bytes()).collect();
+        BatchDigest(Digest::of_parts(&[b"jurat/v1/batch\n", &time, &count, requests.as_flattened()]))
     }
 
     /// Returns true if a primary may propose this batch: it is not null, has a time, is within the limit and
     /// contains no request twice.
     #[must_use]
     pub fn is_well_formed(&self, max_requests: usize) -> bool {
-        let mut sorted = self.requests.clone();
-        sorted.sort_unstable();
+        // Prefixes of 8 bytes sort faster than digests, and rarely collide.
+        let start = |request: &RequestDigest| u64::from_le_bytes(request.0.as_bytes().as_chunks().0[0]);
         !self.is_null()
             && self.time > BatchTime(0)
             && self.requests.len() <= max_requests
-            && sorted.windows(2).all(|pair| pair[0] != pair[1])
+            && (are_distinct(self.requests.iter().map(start).collect())
+                || are_distinct(self.requests.clone()))
     }
+}
+
+fn are_distinct<T: Ord>(mut items: Vec<T>) -> bool {
+    items.sort_unstable();
+    items.windows(2).all(|pair| pair[0] != pair[1])
 }
 
 #[cfg(test)]

@@ -320,12 +320,12 @@ impl Replica {
         let config = config.workable();
         Self {
             config,
+            requests: Requests::new(voter.secret_number()),
             voter,
             now: Now::default(),
             view: View(0),
             mode,
             slots: BTreeMap::new(),
-            requests: Requests::default(),
             next_proposal: council.base().next(),
             last_proposal: 0,
             progress: Progress::default(),
@@ -354,9 +354,9 @@ impl Replica {
         self.now = Now { elapsed: now.elapsed.max(self.now.elapsed), wall: now.wall };
         match input {
             Input::Message(from, message) => self.on_message(from, message),
-            Input::Requests(requests) => self.on_requests(requests),
-            Input::Held(digest) => self.on_held(&digest, 0),
-            Input::Proven(proven, bodies) => self.on_proven(proven, bodies),
+            Input::Requests(requests) => self.on_requests(&requests),
+            Input::Held(digest) => self.on_held(&[(digest, 0)]),
+            Input::Proven(proven, bodies) => self.on_proven(proven, &bodies),
             Input::Answered(member, first) => self.on_answered(member, first),
             Input::Withdrawn(digest) => self.requests.withdraw(&digest),
             Input::Executed(sequence, state) => self.on_executed(sequence, state, None),

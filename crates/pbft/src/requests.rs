@@ -1,18 +1,16 @@
 //! Requests that wait to be ordered, in the order in which this replica received them.
 
-use alloc::{
-    collections::{BTreeMap, btree_map::Entry},
-    vec::Vec,
-};
+mod queue;
 
+use alloc::vec::Vec;
+
+use self::queue::Queue;
 use crate::RequestDigest;
 
 /// Requests that are held here and not yet executed.
-#[derive(Clone, Hash, Debug, Default)]
+#[derive(Clone, Hash, Debug)]
 pub(crate) struct Requests {
-    by_arrival: BTreeMap<u64, Waiting>,
-    arrivals: BTreeMap<RequestDigest, u64>,
-    next_arrival: u64,
+    queue: Queue<Waiting>,
     executed: u64,
     /// Size of the request bodies that are not in any proposal, in bytes.
     unproposed_bytes: usize,
@@ -39,7 +37,6 @@ impl core::ops::AddAssign for Removed {
 
 #[derive(Clone, Hash, Debug)]
 struct Waiting {
-    digest: RequestDigest,
     size: usize,
     /// Time of the request's arrival, or of the beginning of the current view if that was later.
     since: u64,
@@ -49,30 +46,40 @@ struct Waiting {
 }
 
 impl Requests {
+    /// Creates an empty set, with a secret seed for its hash table.
+    pub(crate) const fn new(seed: u64) -> Self {
+        Self {
+            queue: Queue::new(seed),
+            executed: 0,
+            unproposed_bytes: 0,
+            unproposed: 0,
+            proposed_below: 0,
+            executing: None,
+        }
+    }
+
     /// Adds a request; returns true if it is new. `slack` is the number of later requests that may overtake
     /// it before it counts as starved.
     pub(crate) fn insert(&mut self, digest: RequestDigest, size: usize, now: u64, slack: usize) -> bool {
-        let Entry::Vacant(vacant) = self.arrivals.entry(digest) else { return false };
-        let arrival = self.next_arrival;
-        self.next_arrival += 1;
-        let overtaken_at = self.executed + (self.by_arrival.len() + slack) as u64;
-        vacant.insert(arrival);
-        self.by_arrival.insert(arrival, Waiting { digest, size, since: now, overtaken_at, proposed: false });
+        let overtaken_at = self.executed + (self.len() + slack) as u64;
+        if !self.queue.push(digest, Waiting { size, since: now, overtaken_at, proposed: false }) {
+            return false;
+        }
         self.unproposed += 1;
         self.unproposed_bytes += size;
         true
     }
 
     pub(crate) fn contains(&self, digest: &RequestDigest) -> bool {
-        self.arrivals.contains_key(digest)
+        self.queue.contains(digest)
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.by_arrival.len()
+        self.queue.len()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.by_arrival.is_empty()
+        self.len() == 0
     }
 
     pub(crate) fn unproposed(&self) -> usize {
@@ -87,8 +94,8 @@ impl Requests {
     pub(crate) fn take(&mut self, max_requests: usize, max_bytes: usize) -> Vec<RequestDigest> {
         let mut taken = Vec::new();
         let mut bytes = 0;
-        for (arrival, waiting) in
-            self.by_arrival.range_mut(self.proposed_below..).filter(|(_, waiting)| !waiting.proposed)
+        for (arrival, digest, waiting) in
+            self.queue.since(self.proposed_below).filter(|(.., waiting)| !waiting.proposed)
         {
             if taken.len() == max_requests || (bytes + waiting.size > max_bytes && !taken.is_empty()) {
                 break;
@@ -96,7 +103,7 @@ impl Requests {
             bytes += waiting.size;
             waiting.proposed = true;
             self.proposed_below = arrival + 1;
-            taken.push(waiting.digest);
+            taken.push(digest);
         }
         self.unproposed -= taken.len();
         self.unproposed_bytes -= bytes;
@@ -105,7 +112,7 @@ impl Requests {
 
     /// Marks a request as part of an accepted proposal.
     pub(crate) fn mark_proposed(&mut self, digest: &RequestDigest) {
-        if let Some(waiting) = self.arrivals.get(digest).and_then(|arrival| self.by_arrival.get_mut(arrival))
+        if let Some(waiting) = self.queue.get_mut(digest)
             && !waiting.proposed
         {
             waiting.proposed = true;
@@ -116,9 +123,9 @@ impl Requests {
 
     /// Forgets all proposals for a new view, and restarts the waiting time of every request.
     pub(crate) fn begin_view(&mut self, now: u64) {
-        self.unproposed = self.by_arrival.len();
+        self.unproposed = self.queue.len();
         (self.unproposed_bytes, self.proposed_below) = (0, 0);
-        for waiting in self.by_arrival.values_mut() {
+        for (.., waiting) in self.queue.since(0) {
             waiting.proposed = false;
             waiting.since = now;
             self.unproposed_bytes += waiting.size;
@@ -132,8 +139,7 @@ impl Requests {
 
     /// Removes all requests, because it is unknown which of them still wait.
     pub(crate) fn clear(&mut self) {
-        self.by_arrival.clear();
-        self.arrivals.clear();
+        self.queue.clear();
         (self.unproposed, self.unproposed_bytes) = (0, 0);
     }
 
@@ -146,8 +152,7 @@ impl Requests {
 
     /// Removes an executed request. If it was not waiting here, it was executed before and does not count.
     pub(crate) fn remove(&mut self, digest: &RequestDigest) -> Removed {
-        let waiting = self.arrivals.remove(digest).and_then(|arrival| self.by_arrival.remove(&arrival));
-        let Some(waiting) = waiting else { return Removed::default() };
+        let Some(waiting) = self.queue.remove(digest) else { return Removed::default() };
         self.executed += 1;
         if !waiting.proposed {
             self.unproposed -= 1;
@@ -158,14 +163,14 @@ impl Requests {
 
     /// Records that the application has received these requests for execution.
     pub(crate) fn begin_execution(&mut self, requests: &[RequestDigest]) {
-        self.executing = Some((self.next_arrival, requests.to_vec()));
+        self.executing = Some((self.queue.next_arrival(), requests.to_vec()));
     }
 
     /// Removes requests that arrived again during their execution. The application still holds them as waiting
     /// then, and passes them in if a proposal names them. No other member would order them.
     pub(crate) fn end_execution(&mut self) {
         if let Some((arrival, requests)) = self.executing.take()
-            && arrival != self.next_arrival
+            && arrival != self.queue.next_arrival()
         {
             for request in &requests {
                 self.withdraw(request);
@@ -175,18 +180,18 @@ impl Requests {
 
     /// Arrival number of the oldest request.
     pub(crate) fn oldest(&self) -> Option<u64> {
-        self.by_arrival.first_key_value().map(|(arrival, _)| *arrival)
+        self.queue.oldest().map(|(arrival, _)| arrival)
     }
 
     /// Arrival number of the next request.
     pub(crate) const fn next_arrival(&self) -> u64 {
-        self.next_arrival
+        self.queue.next_arrival()
     }
 
     /// Returns the start of the oldest request's wait if many later requests were executed, which means that
     /// the primary leaves it out.
     pub(crate) fn starved_since(&self) -> Option<u64> {
-        let (_, oldest) = self.by_arrival.first_key_value()?;
+        let (_, oldest) = self.queue.oldest()?;
         (self.executed > oldest.overtaken_at).then_some(oldest.since)
     }
 }
@@ -203,7 +208,7 @@ mod tests {
 
     #[test]
     fn requests_leave_in_the_order_they_came_within_both_limits() {
-        let mut requests = Requests::default();
+        let mut requests = Requests::new(0);
         for i in 0..10 {
             assert!(requests.insert(digest(i), 10, i, 0));
             assert!(!requests.insert(digest(i), 10, i, 0));
@@ -219,7 +224,7 @@ mod tests {
 
     #[test]
     fn a_request_is_starved_once_too_many_overtook_it() {
-        let mut requests = Requests::default();
+        let mut requests = Requests::new(0);
         requests.insert(digest(0), 1, 7, 2);
         for i in 1..=3 {
             assert_eq!(requests.starved_since(), None);

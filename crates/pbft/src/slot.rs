@@ -165,6 +165,10 @@ impl Slot {
         self.missing.values().flatten().copied().collect()
     }
 
+    pub(crate) fn misses_any(&self) -> bool {
+        self.missing.values().any(|missing| !missing.is_empty())
+    }
+
     pub(crate) fn misses(&self, request: &RequestDigest) -> bool {
         self.missing.values().any(|missing| missing.contains(request))
     }

@@ -89,6 +89,13 @@ impl Voter {
         self.key.verifying_key()
     }
 
+    /// Returns a number that only the holder of the key can compute. The signature behind it is never shown, and
+    /// its text is not a statement.
+    pub(crate) fn secret_number(&self) -> u64 {
+        let digest = Digest::of(&self.key.sign(b"seed of the table of requests").to_bytes());
+        digest.as_bytes().first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes))
+    }
+
     pub(crate) fn sign<S: Statement>(&self, council: &Council, statement: S) -> Signed<S> {
         let body = body(council, self.id, &statement);
         let signature = statement.domain().sign(&self.key, council.network(), &body);

@@ -11,6 +11,7 @@ mod losses;
 mod member;
 mod mirror;
 mod mirror_server;
+mod old_data;
 mod on_disk;
 mod outside_witnesses;
 mod pages;

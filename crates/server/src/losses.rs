@@ -51,7 +51,7 @@ pub fn losses(config: &Config) -> Vec<Loss> {
             Loss::Index(format!(
                 "{} is an old one: it has {indexed} entries, and log/checkpoint has {published}. Put the current \
                  index back. Without it, the node may need 'jurat log fsck --repair' before it starts. If the journal \
-                 is old too, don't run the node: docs/operating.md, \"Old files\"",
+                 is old too, the data directory is lost: docs/operating.md, \"Old files\"",
                 data.join("index.redb").display()
             ))
         }));

@@ -17,7 +17,7 @@ use crate::{
     http::{self, LogView, Shared},
     losses,
     mirror::Mirrors,
-    on_disk::{open_data, recover},
+    on_disk::{open_data, recover, rehearse},
     outside_witnesses::{OutsideWitnesses, Witnessed},
     owner_socket,
     publisher::{Place, Publisher},
@@ -57,6 +57,7 @@ async fn serve_member(
     let dialer = reach_proxy(&config.outgoing).await?;
     let place = Place::of(&config, &outgoing)?;
     // Before touching the disk, check that the data belongs to this node and that the node can be reached.
+    rehearse(&config, &files)?;
     let dir = open_data(Arc::new(StdFs), &config, &files)?;
     for loss in losses(&config) {
         warn!("{loss}");
@@ -102,13 +103,14 @@ async fn serve_member(
         no_quorum: Duration::from_secs(config.http.no_quorum_timeout),
     };
     let stats = Arc::<HttpStats>::default();
+    let council = Arc::new(OwnCouncil::new(member.clone(), timeouts, stats.clone()));
     let router = http::router(Arc::new(Shared {
         witness: NodeWitness::new(
             witness_named(own.cosign.name().clone(), &seed),
             WitnessedLog::Own(genesis.origin().clone(), reader.clone(), member.clone()),
             config.witness.clone(),
         ),
-        council: Arc::new(OwnCouncil::new(member.clone(), timeouts, stats.clone())),
+        council: council.clone(),
         member,
         log: LogView {
             reader,
@@ -145,7 +147,14 @@ async fn serve_member(
     let mirror_task = tokio::spawn(mirrors.run(stopped.clone()));
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
     let max_connections = config.http.max_connections;
-    let http_task = tokio::spawn(jurat_http::serve(http_listener, router, max_connections, stats, stopped));
+    let http_task = tokio::spawn(jurat_http::serve_member(
+        http_listener,
+        router,
+        council,
+        max_connections,
+        stats,
+        stopped,
+    ));
     info!(name = %own.name, http = %listening.http, %peer, network = %genesis.network(), "node runs");
     // The receiver lives as long as the server.
     let _ = listens.send(listening);

@@ -8,7 +8,7 @@ use jurat_member::{Core, CouncilHistory, Record, RecoverError, State};
 use jurat_store::{DataDir, Journal, LogStore, ScratchFs, StdFs, Vfs};
 use tracing::warn;
 
-use crate::{Config, NodeFiles, RunError, add_council_proofs, bulletins, losses, publisher::Place};
+use crate::{Config, NodeFiles, RunError, add_council_proofs, bulletins, losses, old_data, publisher::Place};
 
 /// Contents of a data directory when a node starts.
 #[derive(Debug)]
@@ -61,7 +61,11 @@ pub(crate) fn recover(
     files: &NodeFiles,
     clock: &Clock,
 ) -> Result<(Core<StoredLedger>, Journal), RunError> {
+    let published = old_data::published_size(config, files);
     let OnDisk { ledger, mut state, journal, records } = OnDisk::read(dir)?;
+    if let Some(state) = &state {
+        old_data::check_journal(config, &state.position, &records)?;
+    }
     if let Some(State { position, .. }) = &mut state
         && let Err(reason) = add_council_proofs(&files.genesis, position, ledger.reader())
     {
@@ -69,6 +73,7 @@ pub(crate) fn recover(
     }
     let core =
         jurat_engine::recover(files.genesis.clone(), files.seed.clone(), ledger, state, records, clock)?;
+    old_data::check_recovered(config, &core, published)?;
     let further = |given: &&CouncilHistory| given.steps().len() > core.history().steps().len();
     config.check_addresses(files.council.as_ref().filter(further).unwrap_or(core.history()))?;
     Ok((core, journal))
@@ -81,8 +86,18 @@ pub fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, RunE
     for loss in losses(config) {
         warn!("{loss}");
     }
+    rehearse(config, files)?;
     let checked = check_on(Arc::new(StdFs), config, files)?;
     Ok(checked.map(|_| config.data.clone()))
+}
+
+/// Tries a start without writing, if there is a sign of old files. A real start would replace the checkpoint before
+/// it refuses, and with it the evidence.
+pub(crate) fn rehearse(config: &Config, files: &NodeFiles) -> Result<(), RunError> {
+    if LogStore::outdated_index(&config.data).is_some() {
+        examine(config, files)?;
+    }
+    Ok(())
 }
 
 /// Like [`check`], but doesn't write anything, not even the files that each start rewrites. So root may run

@@ -20,15 +20,15 @@ use std::{fmt, path::Path, sync::Arc};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, EMPTY_ROOT, EntryTooLong, LeafIndex, MAX_ENTRY_BYTES, Note, PagedSubjects, RightEdge,
-    SearchTerm, SubjectRoot, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize, UnixMillis, is_refused,
+    Checkpoint, EMPTY_ROOT, EntryTooLong, LeafIndex, MAX_ENTRY_BYTES, Note, RightEdge, SearchTerm,
+    SubjectBatch, SubjectRoot, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize, UnixMillis, is_refused,
     leaf_hash, split_bundle, submitted_form,
 };
 
 use self::{
     error::from_resume,
     files::{LogFiles, too_long},
-    index::Index,
+    index::{Index, LatestSubjects},
     memory::{Flush, Memory},
     shared::Shared,
     subjects::subjects_of,
@@ -71,11 +71,10 @@ pub const MAX_UNFLUSHED_BYTES: usize = 1 << 30;
 ///
 /// Memory use: the entries, hashes and records that are not flushed yet, at most [`MAX_UNFLUSHED_BYTES`] plus
 /// the hashes; up to 255 entries of the last bundle; a right edge of at most 64 KiB; at most 1024 tiles (17
-/// MB); the last bundle that was read; and 64 MiB for the index's page cache. It does not grow with the
-/// log.
+/// MB); the last bundle that was read; 32 MiB for the index's page cache; about 96 MiB for flushed pages of the
+/// subject map; and up to 50 MiB for recent names and filters. Beyond that, it does not grow with the log.
 pub struct LogStore {
     shared: Arc<Shared>,
-    subjects: PagedSubjects,
 }
 
 /// The entries that one consensus sequence adds to the log.
@@ -112,11 +111,15 @@ impl LogEntry {
     /// Like [`new`](Self::new), for callers that know the search terms. They must be those of
     /// [`SearchTerm::of_entry`].
     pub fn with_terms(bytes: Arc<[u8]>, terms: Arc<[SearchTerm]>) -> Result<Self, LogError> {
+        Self::with_name(leaf_hash(&submitted_form(&bytes)), bytes, terms)
+    }
+
+    /// Like [`with_terms`](Self::with_terms), for callers that also know the entry's [`name`](Self::name).
+    pub fn with_name(name: Digest, bytes: Arc<[u8]>, terms: Arc<[SearchTerm]>) -> Result<Self, LogError> {
         if bytes.len() > MAX_ENTRY_BYTES {
             return Err(too_long(EntryTooLong(bytes.len())));
         }
-        let leaf_hash = leaf_hash(&bytes);
-        let name = name_of(&bytes, leaf_hash);
+        let leaf_hash = if is_refused(&bytes) { leaf_hash(&bytes) } else { name };
         Ok(Self { leaf_hash, name, bytes, terms })
     }
 
@@ -146,11 +149,6 @@ impl fmt::Debug for LogEntry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "LogEntry({:?}, {} bytes)", self.leaf_hash, self.bytes.len())
     }
-}
-
-/// Returns the hash by which an entry with this leaf hash is found.
-fn name_of(entry: &[u8], leaf_hash: Digest) -> Digest {
-    if is_refused(entry) { jurat_log::leaf_hash(&submitted_form(entry)) } else { leaf_hash }
 }
 
 /// The state of a log.
@@ -237,10 +235,11 @@ impl LogStore {
         let edge = RightEdge::resume(size, &flushed.head.root, |coord| files.read_tile(coord))
             .map_err(|error| from_resume(files.root(), size, error))?;
         let open_bundle = read_open_bundle(&files, &edge)?;
-        let shared = Arc::new(Shared::new(files, index, Memory::new(flushed.head, edge, open_bundle)));
+        let subjects = LatestSubjects::resume(&index, size)?;
+        let shared =
+            Arc::new(Shared::new(files, index, subjects, Memory::new(flushed.head, edge, open_bundle)));
         shared.tidy_up(flushed.previous, size)?;
-        let subjects = shared.index.subject_map(size)?;
-        Ok((Self { shared, subjects }, flushed.state))
+        Ok((Self { shared }, flushed.state))
     }
 
     /// Returns the snapshot of the last flush that had one, if there is any.
@@ -267,13 +266,19 @@ impl LogStore {
         {
             return Err(LogError::Sequence { last, got: batch.sequence });
         }
+        let keys = SubjectBatch::of_subjects(&subjects_of(head.size.value(), &batch.entries));
+        // The map stays locked to the end, so that no search finds an entry before it is in the log.
+        let mut subjects = self.shared.subjects_mut();
         // This may read from the disk, so it comes before the memory is locked.
-        let pairs = subjects_of(head.size.value(), &batch.entries);
-        let grown = self.subjects.extend(&mut &*self.shared, &pairs)?;
-        let map = grown.map;
+        let pages = subjects.cache.load(&mut &self.shared.index, &keys)?;
+        let entries: usize =
+            batch.entries.iter().map(|entry| entry.bytes().len() + size_of_val(entry.terms())).sum();
+        self.shared
+            .memory_mut()
+            .reserve(batch.record.len() + entries + pages + 2 * size_of_val(keys.keys()))?;
+        let repeats = subjects.add(&self.shared.index, &keys)?;
         let mut memory = self.shared.memory_mut();
-        memory.append(batch, grown)?;
-        self.subjects = map;
+        memory.append(batch, subjects.cache.root(), repeats);
         Ok(memory.head())
     }
 
@@ -298,13 +303,17 @@ impl LogStore {
                 return Err(LogError::TooLong { what, len, max });
             }
         }
-        let mut memory = self.shared.memory_mut();
+        let memory = self.shared.memory();
         match memory.flush {
             Flush::Failed => return Err(LogError::Stopped),
             Flush::UnderWay => return Ok(None),
             Flush::Idle => {}
         }
-        let Some(frozen) = memory.freeze(state, snapshot) else { return Ok(None) };
+        let (is_new, size) = (memory.frozen.is_none(), memory.head().size);
+        drop(memory);
+        let subjects = if is_new { self.shared.subjects_mut().plan(size) } else { None };
+        let mut memory = self.shared.memory_mut();
+        let Some(frozen) = memory.freeze(state, snapshot, subjects) else { return Ok(None) };
         memory.flush = Flush::UnderWay;
         Ok(Some(FlushPlan::new(Arc::clone(&self.shared), frozen)))
     }

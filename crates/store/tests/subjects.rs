@@ -149,3 +149,59 @@ fn fsck_compares_the_map_with_the_entries() {
     let findings: Vec<String> = findings.iter().map(ToString::to_string).collect();
     assert!(findings[0].contains("the subject map after 1 entries has the root"), "{findings:?}");
 }
+
+/// Most names and subjects of a flush wait in the backlog, and enter their tables with a later one.
+#[test]
+fn entries_are_found_before_and_after_they_leave_the_backlog() {
+    let (fs, mut model) = (MemFs::new(), support::Model::default());
+    let (mut store, _) = open(&fs).unwrap();
+    let about = |i: u64| Digest::of(&(i % 1500).to_be_bytes());
+    let entry = |i: u64| {
+        LogEntry::with_terms(Arc::from(i.to_be_bytes()), [SearchTerm::Subject(about(i))].into()).unwrap()
+    };
+    for round in 0..20 {
+        let (first, end) = (100 * round, 100 * round + 100);
+        let head = store
+            .append(Batch { entries: (first..end).map(entry).collect(), ..batch(round, 0, &[]) })
+            .unwrap();
+        // A plan that is dropped is written later.
+        drop(store.plan_flush(&b""[..], None).unwrap());
+        flush(&mut store, b"").unwrap();
+        if round % 3 == 2 {
+            drop(store);
+            store = open(&fs).unwrap().0;
+        }
+        let reader = store.reader();
+        for i in 0..end + 100 {
+            assert_eq!(reader.index_of(&entry(i).name()).unwrap(), (i < end).then(|| index(i)));
+        }
+        for i in (0..1500).step_by(23) {
+            let expected: Vec<_> = (i..end).step_by(1500).map(index).collect();
+            assert_eq!(reader.find(SearchTerm::Subject(about(i)), index(0), 9).unwrap(), expected);
+            let proven = reader.subject_proof(&about(i), head.size).unwrap().verify(&head.subjects).unwrap();
+            assert!(is_list(proven, Some(&expected).filter(|list| !list.is_empty())));
+        }
+    }
+
+    // With real attestations, fsck can compare the backlog too, and both it and a start notice a changed row.
+    let fs = MemFs::new();
+    let (mut store, _) = open(&fs).unwrap();
+    for count in [1600, 100] {
+        store.append(model.next_batch(count)).unwrap();
+        model.append(count);
+        flush(&mut store, b"").unwrap();
+    }
+    drop(store);
+    let findings = || fsck(&data_dir(fs.clone(), Path::new("/data")).unwrap()).unwrap().findings;
+    assert_eq!(findings(), []);
+    let (file, key) = (
+        Path::new("/data/index.redb"),
+        Digest::of_parts(&[&[0x13], support::subject(1605).unwrap().as_bytes()]),
+    );
+    let bytes = fs.read(file, 1 << 30).unwrap();
+    for (at, _) in (0..).zip(bytes.windows(32)).filter(|(_, bytes)| bytes == key.as_bytes()) {
+        assert!(fs.damage(file, at + 20, b"changed"));
+    }
+    assert!(findings()[0].problem.contains("a part of the subject map"));
+    assert!(open(&fs).unwrap_err().to_string().contains("a part of the subject map"));
+}

@@ -18,7 +18,13 @@ impl Registry {
     /// [unknown](KeyStanding::Unknown), which is not held against them.
     #[must_use]
     pub fn key_standing(&self, key: &VerifyingKey) -> KeyStanding {
-        self.keys.standing(&KeyBytes::from(key), self.now())
+        self.standing_of(&KeyBytes::from(key))
+    }
+
+    /// Like [`key_standing`](Self::key_standing), for a key that is not parsed.
+    #[must_use]
+    pub fn standing_of(&self, key: &KeyBytes) -> KeyStanding {
+        self.keys.standing(key, self.now())
     }
 
     pub(crate) fn plan_key_change<'a>(

@@ -54,6 +54,10 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         limit,
     );
     report.ratio("attestations, one a request, to the receipt", singles.rate, "/s", "the limit", limit);
+    for size in [64, 512] {
+        let what = format!("a fourth of the signature checks in batches of {size}");
+        report.ratio(what, limits::batched_checks_per_second(size) / 4.0, "/s", "the limit", limit);
+    }
     let four_checks = 4.0 * limits::cores() as f64 * 1e6 / checks;
     report.ratio(
         "processor time of the nodes for one of these",
@@ -69,6 +73,17 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         light_median,
         "ms",
         "what it needs",
+        needed,
+    );
+    // Each member signs two votes and the checkpoint twice. It verifies the entry and four votes one by one, and six
+    // signatures on the checkpoint together.
+    let signatures = 4e3
+        * (4.0 / limits::signatures_per_second() + 5.0 / checks + 6.0 / limits::batched_checks_per_second(6));
+    report.ratio(
+        "the signatures of one batch alone, on all cores",
+        signatures,
+        "ms",
+        "three delays and two syncs",
         needed,
     );
     report.figure("light load: 99th percentile", light.percentile(99.0), "ms");

@@ -1,5 +1,7 @@
 //! Difficult clients: thousands that are slow, a thousand that are busy, and one with very many files.
 
+mod flood;
+
 use std::{
     fs, io,
     time::{Duration, Instant},
@@ -22,7 +24,7 @@ const SUPPLY: usize = 80_000;
 
 pub fn run(report: &mut Report) -> Result<(), String> {
     let runtime = Runtime::new().map_err(|error| error.to_string())?;
-    let (council, mut envelopes) = (Council::start()?, Envelopes::new());
+    let (mut council, mut envelopes) = (Council::start()?, Envelopes::new());
     let addresses = council.addresses();
     let node = &addresses[1];
     runtime.block_on(async {
@@ -81,7 +83,27 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         "all cores at that rate",
         available,
     );
-    Ok(())
+    let least = limits::file_seconds(&council.path().join("files")).map_err(|error| error.to_string())?;
+    let shared = 1.0 / (1.0 / most + least / limits::cores() as f64);
+    report.figure("reading a file, signing, and creating another file", 1e6 * least, "µs");
+    report.ratio("`attest -r`: files", rate, "/s", "the council and that work on the same cores", shared);
+
+    council.stop(flood::FLOODER.into())?;
+    runtime.block_on(async {
+        let (mut calm, mut flooded) = (0.0, 0.0);
+        for _ in 0..2 {
+            calm += saturate(&addresses[..3], 256, 1, SPAN, envelopes.make(SUPPLY)).await?.rate / 2.0;
+            let supply = envelopes.make(SUPPLY);
+            let mut flood = flood::start(&council).await.map_err(|error| error.to_string())?;
+            flooded += saturate(&addresses[..3], 256, 1, SPAN, supply).await?.rate / 2.0;
+            if flood.try_join_next().is_some() {
+                return Err("the flood ended early".into());
+            }
+        }
+        report.ratio("256 clients while a member floods with votes", flooded, "/s", "while it is down", calm);
+        report.figure("memory of a node after the flood", council.memory()[0], "MiB");
+        Ok(())
+    })
 }
 
 /// Submits one attestation after the other for at most [`SPAN`], each on a new connection.

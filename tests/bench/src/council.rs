@@ -31,6 +31,7 @@ pub struct Member {
     name: String,
     dir: PathBuf,
     http: String,
+    pub peer: String,
 }
 
 impl Member {
@@ -84,8 +85,7 @@ impl Council {
 
     /// Stops the last member, replaces it as the manual says, and starts the newcomer with an empty log.
     pub fn replace_last(&mut self, name: &str) -> Result<(), String> {
-        drop(self.nodes[3].stdin.take());
-        self.nodes[3].wait().map_err(|error| error.to_string())?;
+        self.stop(3)?;
         let ports = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0"));
         let [peer, http] =
             ports.map(|port| port.and_then(|port| port.local_addr()).map_err(|e| e.to_string()));
@@ -101,7 +101,7 @@ impl Council {
         }
         self.command(&format!("council submit {change} --node {node}"))?;
         self.members[3] =
-            Member { name: name.into(), dir: self.path().join(name), http: format!("http://{http}") };
+            Member { name: name.into(), dir: self.path().join(name), http: format!("http://{http}"), peer };
         self.nodes[3] = run(&self.members[3].dir)?;
         Ok(())
     }
@@ -141,10 +141,14 @@ impl Council {
         serde_json::from_str(&body).map_err(|error| error.to_string())
     }
 
+    pub fn stop(&mut self, member: usize) -> Result<(), String> {
+        drop(self.nodes[member].stdin.take());
+        self.nodes[member].wait().map(drop).map_err(|error| error.to_string())
+    }
+
     /// Restarts a node, and returns the seconds until it reports its status. It does so only after reading its data.
     pub fn restart(&mut self, member: usize) -> Result<f64, String> {
-        drop(self.nodes[member].stdin.take());
-        self.nodes[member].wait().map_err(|error| error.to_string())?;
+        self.stop(member)?;
         let start = Instant::now();
         self.nodes[member] = run(&self.members[member].dir)?;
         while !http::get(self.members[member].address(), "/status").is_ok_and(|(status, _)| status == 200) {

@@ -1,7 +1,8 @@
 //! Physical limits of this machine, which no program can beat by much.
 
 use std::{
-    fs::File,
+    fs::{self, File},
+    hint::black_box,
     io::{Read as _, Write as _},
     net::{TcpListener, TcpStream},
     os::unix::fs::FileExt,
@@ -10,7 +11,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_crypto::SigningKey;
+use jurat_crypto::{SignatureBatch, SigningKey};
 
 /// Duration of each measurement.
 const SPAN: Duration = Duration::from_secs(2);
@@ -19,28 +20,67 @@ pub fn cores() -> usize {
     thread::available_parallelism().map_or(1, std::num::NonZero::get)
 }
 
+/// Repeats work on all cores, and returns the repetitions a second.
+fn per_second(work: impl Fn() + Sync) -> f64 {
+    let repeat = || {
+        let (start, mut count) = (Instant::now(), 0_u32);
+        while start.elapsed() < SPAN {
+            work();
+            count += 1;
+        }
+        f64::from(count) / start.elapsed().as_secs_f64()
+    };
+    thread::scope(|scope| {
+        let threads: Vec<_> = (0..cores()).map(|_| scope.spawn(repeat)).collect();
+        threads.into_iter().map(|thread| thread.join().unwrap_or(0.0)).sum()
+    })
+}
+
 /// Signature checks a second, one by one, on all cores together.
 pub fn signature_checks_per_second() -> f64 {
-    let threads: Vec<_> = (0..cores())
-        .map(|i| {
-            thread::spawn(move || {
-                let key = SigningKey::from_seed(&[i.to_le_bytes()[0]; 32]);
-                let message = [7; 256];
-                let signature = key.sign(&message);
-                let key = key.verifying_key();
-                let start = Instant::now();
-                let mut count = 0_u32;
-                while start.elapsed() < SPAN {
-                    for _ in 0..100 {
-                        assert!(key.verify(&message, &signature).is_ok());
-                    }
-                    count += 100;
-                }
-                f64::from(count) / start.elapsed().as_secs_f64()
-            })
+    let (key, message) = (SigningKey::from_seed(&[1; 32]), [7; 256]);
+    let (signature, key) = (key.sign(&message), key.verifying_key());
+    100.0 * per_second(|| (0..100).for_each(|_| assert!(key.verify(&message, &signature).is_ok())))
+}
+
+/// Signature checks a second on all cores, in batches of this size by up to 64 keys.
+pub fn batched_checks_per_second(size: u16) -> f64 {
+    let sign = |i: u16| {
+        let (key, message) =
+            (SigningKey::from_seed(&[i.to_le_bytes()[0] % 64; 32]), i.to_le_bytes().repeat(128));
+        (key.verifying_key(), key.sign(&message), message)
+    };
+    let signed: Vec<_> = (0..size).map(sign).collect();
+    f64::from(size)
+        * per_second(|| {
+            let mut batch = SignatureBatch::new();
+            signed.iter().for_each(|(key, signature, message)| batch.push(key, message, signature));
+            assert!(batch.verify(rand::rng()).is_ok());
         })
-        .collect();
-    threads.into_iter().map(|thread| thread.join().unwrap_or(0.0)).sum()
+}
+
+/// Signatures made a second, on all cores together.
+pub fn signatures_per_second() -> f64 {
+    let key = SigningKey::from_seed(&[1; 32]);
+    per_second(|| {
+        black_box(key.sign(black_box(&[7; 256])));
+    })
+}
+
+/// Seconds that one core needs to read a small file, sign, and write a file of a receipt's size under a temporary
+/// name and rename it, without any sync.
+pub fn file_seconds(dir: &Path) -> std::io::Result<f64> {
+    const FILES: u32 = 10_000;
+    let (key, dir) = (SigningKey::from_seed(&[1; 32]), dir.join("limit"));
+    fs::create_dir(&dir)?;
+    fs::write(dir.join("read"), "1")?;
+    let start = Instant::now();
+    for number in 0..FILES {
+        let signature = key.sign(&fs::read(dir.join("read"))?);
+        fs::write(dir.join("draft"), signature.to_bytes().repeat(48))?;
+        fs::rename(dir.join("draft"), dir.join(number.to_string()))?;
+    }
+    Ok(start.elapsed().as_secs_f64() / f64::from(FILES))
 }
 
 /// fdatasync calls a second, each after a write of 4 KiB, on the file system of `dir`.

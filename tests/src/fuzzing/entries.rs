@@ -5,8 +5,9 @@ use jurat::core::{CheckedEntry, EntryBytes, EntryRefusal, check_entries};
 use jurat_crypto::{Digest, KeyCache, Signature, Vkey};
 use jurat_log::{
     Attestation, Entry, MAX_COUNCIL_CHANGE_BYTES, MAX_ENTRY_BYTES, MAX_OPERATION_ENTRY_BYTES, OpaqueChange,
-    OpaqueOperation, OrderedTime, PrivateCommitment, STATEMENT_PAYLOAD_TYPE, Statement, Subject, UnixMillis,
-    is_refused, leaf_hash, refused_form, submitted_form, validate_attestation,
+    OpaqueOperation, OrderedTime, PrivateCommitment, STATEMENT_PAYLOAD_TYPE, SearchTerm, Statement,
+    StatementOutline, Subject, UnixMillis, is_refused, leaf_hash, refused_form, submitted_form,
+    validate_attestation,
 };
 use rand::{SeedableRng, rngs::StdRng};
 
@@ -101,7 +102,14 @@ pub(super) fn statement(input: &[u8]) -> Option<()> {
         let signature = Signature::from_bytes([0; 64]);
         Attestation::new(attestor.clone(), STATEMENT_PAYLOAD_TYPE, payload, signature)
     };
-    let statement = validate_attestation(&unsigned(input.to_vec()).ok()?).ok()?;
+    let attestation = unsigned(input.to_vec()).ok()?;
+    let statement = validate_attestation(&attestation);
+    let outline = |statement: Statement| StatementOutline {
+        terms: SearchTerm::of_attestation(&attestation, &statement),
+        findable: statement.check_findable(),
+    };
+    assert_eq!(StatementOutline::of(&attestation), statement.clone().map(outline));
+    let statement = statement.ok()?;
     assert!(!statement.subjects().is_empty());
     for subject in statement.subjects() {
         assert!(!subject.digests().is_empty());

@@ -231,7 +231,15 @@ impl Process {
         let clock = self.clock(now);
         let running = self.running.as_mut()?;
         let core = &mut running.core;
-        core.step(clock, event);
+        // A node's checker hands over the verdicts on several frames at once.
+        let mut event = event;
+        let rest = match &mut event {
+            Event::Checked { from, entries, .. } if entries.len() > 1 => {
+                Some(Event::Checked { from: *from, entries: entries.split_off(1), refused: 0 })
+            }
+            _ => None,
+        };
+        core.step_all(clock, [event].into_iter().chain(rest));
         if core.next_deadline() <= clock.elapsed {
             core.step(clock, Event::Tick);
         }

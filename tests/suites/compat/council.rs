@@ -59,6 +59,30 @@ fn a_saved_council_opens_whole() {
     council.until_same_log(417);
 }
 
+/// The index of e2af7c7 has no backlog.
+#[test]
+fn an_index_of_the_second_layout_is_converted() {
+    let council = Council::saved(PORTS, |council| {
+        let saved = council.with_file_name("saved");
+        unpack(include_bytes!("../../compat/e2af7c7.gz"), &saved);
+        fs::rename(saved.join("council"), council).unwrap();
+    });
+    let calendar = Calendar::showing(THEN + 8 * 86_400);
+    (0..4).for_each(|member| council.run_with(member, |command| calendar.give(command)));
+    council.until_connected();
+    assert_eq!(council.until_same_log(60), 60);
+    // Only the new files become entries.
+    for number in 0..20 {
+        fs::write(council.dir().join(format!("saved/files/new-{number}")), format!("new {number}")).unwrap();
+    }
+    jurat(calendar, &council, &format!("attest -r files --key you.key --node {}", council.url(3))).success();
+    assert_eq!(council.until_same_log(80), 80);
+    for (member, place) in council.members().iter().enumerate() {
+        assert_eq!(council.stop(member).code(), Some(0));
+        jurat(calendar, &council, &format!("log fsck {}", path(&place.dir))).success();
+    }
+}
+
 /// Runs the saved council when it stopped.
 fn open() -> (Calendar, Council) {
     let council = Council::saved(PORTS, |council| {

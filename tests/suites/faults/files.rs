@@ -180,6 +180,56 @@ fn an_old_index_is_named_and_completed() {
 }
 
 #[test]
+fn files_from_before_the_last_signature_are_refused() {
+    let (council, ana) = (Council::start(), Attestor::named("lab.example/ana"));
+    let (dir, old) = (council.members()[0].dir.clone(), council.dir().join("old"));
+    for size in 1..=2 {
+        let envelope = ana.attest(&format!("file {size}")).to_envelope();
+        let answer = council.http(0).post(
+            "/api/v1/attestations?wait=receipt",
+            "application/json",
+            envelope.as_bytes(),
+        );
+        assert_eq!(answer.unwrap().status, 200);
+        assert_eq!(council.stop(0).code(), Some(0));
+        if size == 1 {
+            copy_dir(&dir, &old);
+            council.run(0);
+            council.until_connected();
+            // The next checkpoint needs this node's cosignature.
+            council.kill(3);
+        }
+    }
+    let published = fs::read(dir.join("data/log/checkpoint")).unwrap();
+    for (names, evidence) in
+        [(&["synced"][..], "index.redb shows"), (&["synced", "index.redb"], "log/checkpoint shows")]
+    {
+        fs::remove_dir_all(dir.join("data/journal")).unwrap();
+        copy_dir(&old.join("data/journal"), &dir.join("data/journal"));
+        for name in names {
+            fs::copy(old.join("data").join(name), dir.join("data").join(name)).unwrap();
+        }
+        // No command may erase the evidence for the next one.
+        jurat(["log", "fsck", path(&dir), "--repair"]);
+        for refused in
+            [jurat(["run", path(&dir), "--check"]), jurat(["run", path(&dir)]), jurat(["run", path(&dir)])]
+        {
+            assert!(refused.code == Some(3) && refused.stderr.contains(evidence), "{refused:?}");
+        }
+        assert!(jurat(["doctor", path(&dir)]).stdout.contains(evidence));
+        assert_eq!(fs::read(dir.join("data/log/checkpoint")).unwrap(), published);
+    }
+    fs::remove_dir_all(dir.join("data")).unwrap();
+    for said in [
+        jurat(["run", path(&dir), "--check"]).stderr,
+        jurat(["log", "fsck", path(&dir)]).stderr,
+        jurat(["doctor", path(&dir)]).stdout,
+    ] {
+        assert!(said.contains("don't start it without its data"), "{said}");
+    }
+}
+
+#[test]
 fn what_a_node_can_start_without_is_named() {
     let council = Council::start();
     let dir = council.members()[0].dir.clone();

@@ -26,7 +26,7 @@ struct Refused {
 }
 
 /// A receipt that was checked and written, but may not be on the disk yet.
-struct Draft<'a> {
+pub(super) struct Draft<'a> {
     prepared: &'a Prepared,
     line: LoggedReceipt,
     origin: Origin,
@@ -34,20 +34,26 @@ struct Draft<'a> {
     text: Option<TempPath>,
 }
 
-/// Checks and writes many receipts at a time. Returns the result of each.
-pub(super) fn take(
-    chunk: &[Prepared],
+/// Checks many receipts, and writes each beside its place.
+pub(super) fn draft_all<'a>(
+    chunk: &'a [Prepared],
     lines: &[&str],
     policy: Option<&Policy>,
-) -> Vec<Result<Attested, Failure>> {
-    let answers = chunk.iter().zip(lines).collect();
-    let drafts = in_parallel(busy_threads(), answers, |answers| {
+) -> Vec<Result<Draft<'a>, Failure>> {
+    in_parallel(busy_threads(), chunk.iter().zip(lines).collect(), |answers| {
         let mut checker = ReceiptChecker::new(policy);
         answers.into_iter().map(|(prepared, line)| draft(prepared, line, &mut checker)).collect()
-    });
+    })
+}
+
+/// Syncs drafts and puts them in their places. Returns the result of each.
+pub(super) fn keep_all(
+    drafts: Vec<Result<Draft<'_>, Failure>>,
+    policy: Option<&Policy>,
+) -> Vec<Result<Attested, Failure>> {
     // One sync for many files takes about as long as one for a single file.
     let directories = drafts.iter().flatten().filter_map(|draft| Some(directory_of(draft.text.as_deref()?)));
-    let are_synced = chunk.len() > WRITERS && files::sync_file_systems(directories).unwrap_or(false);
+    let are_synced = drafts.len() > WRITERS && files::sync_file_systems(directories).unwrap_or(false);
     let is_all_new = drafts.iter().flatten().all(|draft| draft.text.is_some());
     // Renaming locks the directory, so several threads would only wait for each other.
     let threads = if are_synced && is_all_new { 1 } else { WRITERS };

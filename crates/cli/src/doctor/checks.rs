@@ -19,7 +19,7 @@ use jurat_server::{
 use jurat_store::DataDirError;
 use rustix::fs::statvfs;
 
-use super::{Finding, hidden_damage};
+use super::{Finding, IF_IT_HAS_RUN, hidden_damage};
 use crate::{Failure, client::Client, council::fetch_history, files, names, status};
 
 /// Time limit for an answer of the node itself.
@@ -106,7 +106,7 @@ fn data(
         Loss::Index(loss) => Finding::warning(
             "data",
             loss,
-            "once it runs, the node takes the rest from its journal and from other members",
+            "the node starts only if its journal or other members have the rest",
         ),
         Loss::Mirror(loss) => Finding::wrong("mirror", loss, "the node starts, and does not mirror the log"),
     });
@@ -128,7 +128,7 @@ fn data(
             }
             Ok(None) => {
                 history = files.council.or_else(|| CouncilHistory::new(files.genesis).ok()).map(Arc::new);
-                Finding::ok("data", "there is none yet")
+                Finding::ok("data", format!("there is none yet; {IF_IT_HAS_RUN}"))
             }
             Err(RunError::DataDir(DataDirError::InUse { .. })) => Finding::warning(
                 "data",
@@ -234,7 +234,7 @@ fn process(config: &Config, status: Option<&Status>) -> Finding {
         None => Finding::warning(
             "process",
             format!("nobody answers at http://{}", config.http.listen),
-            "start it with 'jurat run'; if it runs, its log says why it does not answer",
+            "if its data is in order, start it with 'jurat run'; if it runs, its log says why it does not answer",
         ),
     }
 }

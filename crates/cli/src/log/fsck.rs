@@ -12,12 +12,12 @@ use clap::Args;
 use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, Note, TreeSize};
 use jurat_member::{CouncilHistory, Genesis, State};
-use jurat_server::Config;
+use jurat_server::{Config, Loss};
 use jurat_store::{DataDir, FsckReport, LogError, LogReader, LogStore, RepairReport, ScratchFs, StdFs, Vfs};
 use serde::Serialize;
 
 use self::other_copy::OtherCopy;
-use crate::{Failure, names, output::Output};
+use crate::{Failure, doctor::IF_IT_HAS_RUN, names, output::Output};
 
 /// Check a stopped node's log from the entries up: hashes, tiles, index, root, checkpoints
 #[derive(Debug, Args)]
@@ -69,10 +69,22 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             .map_err(Failure::unreachable)?
             .ok_or_else(|| {
                 let data = names::shown(&config.data);
-                Failure::Unreachable(format!("there is no log in {data} yet: the node has not run"))
+                Failure::Unreachable(format!(
+                    "there is no log in {data} yet: the node has not run here; {IF_IT_HAS_RUN}"
+                ))
             })
     };
+    let owner = config.data.metadata().map_or(0, |data| std::os::unix::fs::MetadataExt::uid(&data));
+    if arguments.repair && owner != 0 && rustix::process::geteuid().is_root() {
+        return Err(Failure::Unreachable(format!(
+            "the data belongs to user {owner}, who could not use files that root repairs: run this as that user"
+        )));
+    }
     let mut dir = open(Arc::new(StdFs))?;
+    let old_index = jurat_server::losses(&config).into_iter().find(|loss| matches!(loss, Loss::Index(_)));
+    if let Some(loss) = &old_index {
+        output.complain(&format!("warning: {loss}"));
+    }
     let index = config.data.join("index.redb");
     let unrepaired = |left| RepairReport { repaired: 0, left, sources: Vec::new() };
     let RepairReport { repaired, left: mut checked, sources } =
@@ -104,6 +116,11 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let mut checkpoints = 0;
     // Roots can only be compared with an undamaged log.
     if findings.is_empty() {
+        if old_index.is_some() || !arguments.repair {
+            // Opening the log replaces its checkpoint, which may be the only sign of old files.
+            drop(dir);
+            dir = open(Arc::new(ScratchFs::default()))?;
+        }
         let (store, state) = LogStore::open(&dir).map_err(Failure::unreachable)?;
         let history = council(genesis, &state)?;
         let problems;
@@ -135,6 +152,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     output.result(&report, || describe(&report));
     match report.findings.len() {
         0 => Ok(()),
+        1 => Err(Failure::False(format!("the log is damaged, 1 finding; {advice}"))),
         found => Err(Failure::False(format!(
             "the log is damaged, {} findings; {advice}",
             found as u64 + report.more

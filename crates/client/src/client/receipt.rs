@@ -43,12 +43,14 @@ pub struct ReceiptChecker<'a> {
     policy: Option<&'a Policy>,
     /// The last note that passed, with its checkpoint.
     last: Option<(String, Checkpoint)>,
+    /// The last time in an answer, as text and in milliseconds.
+    time: (Option<String>, Option<u64>),
 }
 
 impl<'a> ReceiptChecker<'a> {
     /// Creates a checker. Without a policy it verifies no signatures.
     pub const fn new(policy: Option<&'a Policy>) -> Self {
-        Self { policy, last: None }
+        Self { policy, last: None, time: (None, None) }
     }
 
     /// Checks a receipt like [`LoggedReceipt::check`], and that it contains the attestation, without which nobody
@@ -90,7 +92,10 @@ impl<'a> ReceiptChecker<'a> {
             .verify(receipt.index(), checkpoint.size(), leaf, checkpoint.root())
             .map_err(|error| wrong(&error))?;
         let stamp = BatchStamp::of(checkpoint).map_err(|error| wrong(&error))?;
-        let told = logged.batch_time.as_deref().map(parse_rfc3339);
+        if self.time.0 != logged.batch_time {
+            self.time = (logged.batch_time.clone(), logged.batch_time.as_deref().and_then(parse_rfc3339));
+        }
+        let told = logged.batch_time.as_ref().map(|_| self.time.1);
         if logged.log_size != checkpoint.size().value()
             || told.is_some_and(|time| time != stamp.map(|stamp| stamp.time.0))
         {

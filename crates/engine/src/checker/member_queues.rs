@@ -9,7 +9,6 @@ use std::{
 
 use jurat_member::EntryBytes;
 use jurat_pbft::ReplicaId;
-use tokio::sync::Notify;
 
 use super::BATCH;
 
@@ -22,7 +21,6 @@ const ENTRY_BYTES: usize = 64;
 #[derive(Debug, Default)]
 pub(super) struct MemberQueues {
     state: Mutex<State>,
-    changed: Notify,
 }
 
 #[derive(Debug, Default)]
@@ -60,8 +58,6 @@ impl MemberQueues {
         let queue = state.queues.entry(member).or_default();
         queue.bytes += bytes;
         queue.batches.extend(entries.chunks(BATCH).map(<[_]>::to_vec));
-        drop(state);
-        self.changed.notify_one();
         true
     }
 
@@ -78,11 +74,6 @@ impl MemberQueues {
         }
         state.last = member;
         Some((member, entries))
-    }
-
-    /// Waits until entries are added.
-    pub(super) async fn changed(&self) {
-        self.changed.notified().await;
     }
 }
 

@@ -369,6 +369,7 @@ impl Links {
         inflow: &Inflow,
     ) -> &'static str {
         loop {
+            let messages = receiver.messages();
             let bytes = match timeout(self.patience.silence, receiver.receive()).await {
                 Ok(Ok(bytes)) => bytes,
                 Err(_) => {
@@ -377,6 +378,9 @@ impl Links {
                 }
                 Ok(Err(error)) => return self.count(&error),
             };
+            if inflow.pay_for(Inflow::price(bytes.len(), receiver.messages() - messages)).await {
+                self.counters.throttled.add();
+            }
             let decoded = codec::decode::<Frame>(&bytes).ok();
             let Some(frame) = decoded.filter(|frame| frame.since() <= version) else {
                 self.counters.undecodable.add();
@@ -385,9 +389,6 @@ impl Links {
             // Anyone may read this counter. With messages, it would show when one arrived, and its size.
             if !matches!(frame, Frame::Bulletins(_)) {
                 self.counters.received_bytes.add_all(bytes.len());
-            }
-            if inflow.pay_for(bytes.len()).await {
-                self.counters.throttled.add();
             }
             let frame = match frame {
                 Frame::Bulletins(message) => {

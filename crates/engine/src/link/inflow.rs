@@ -15,6 +15,10 @@ use tokio::{
 /// Maximum number of bytes per second, and at once.
 const BYTES_PER_SECOND: u64 = 128 << 20;
 const BYTES_AT_ONCE: u64 = 256 << 20;
+/// Minimum cost of a frame or an encrypted message, in bytes. It limits a member to 16 384 a second.
+const MIN_PRICE: usize = 8 << 10;
+/// Minimum pause of a link in milliseconds, so that a flood wakes its thread rarely.
+const MIN_PAUSE: u64 = 10;
 /// Maximum size of the frames that wait for the driver, in bytes. Beyond that, the link is not read.
 const WAITING_BYTES: usize = 2 * MAX_ENCODED;
 
@@ -40,6 +44,15 @@ impl Default for Inflow {
 }
 
 impl Inflow {
+    /// Returns the cost in bytes of a frame that arrived in a number of encrypted messages.
+    pub(super) fn price(bytes: usize, messages: u64) -> usize {
+        usize::try_from(messages)
+            .unwrap_or(usize::MAX)
+            .saturating_mul(MIN_PRICE)
+            .clamp(MIN_PRICE, MAX_ENCODED)
+            .max(bytes)
+    }
+
     /// Waits until this many bytes may be received. Returns true if it had to wait.
     pub(super) async fn pay_for(&self, bytes: usize) -> bool {
         let mut has_waited = false;
@@ -48,7 +61,7 @@ impl Inflow {
             let verdict = self.budget.lock().unwrap_or_else(PoisonError::into_inner).spend(bytes as u64, now);
             let Verdict::Wait(wait) = verdict else { return has_waited };
             has_waited = true;
-            sleep(Duration::from_millis(wait)).await;
+            sleep(Duration::from_millis(wait.max(MIN_PAUSE))).await;
         }
     }
 
@@ -61,6 +74,13 @@ impl Inflow {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn small_and_scattered_frames_cost_more_than_their_size() {
+        assert_eq!(Inflow::price(100, 0), MIN_PRICE);
+        assert_eq!(Inflow::price(100, 100), 100 * MIN_PRICE);
+        assert_eq!(Inflow::price(1 << 20, 17), 1 << 20);
+    }
 
     #[tokio::test]
     async fn a_member_fills_no_more_than_its_room() {

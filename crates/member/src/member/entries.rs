@@ -29,19 +29,29 @@ pub(super) struct Held {
     logged: Vec<RequestDigest>,
 }
 
+impl Held {
+    /// Adds the requests of later entries.
+    pub(super) fn append(&mut self, later: Self) {
+        self.requests.extend(later.requests);
+        self.logged.extend(later.logged);
+    }
+}
+
 impl<L: Ledger> Core<L> {
-    pub(super) fn on_submitted(&mut self, entries: Vec<CheckedEntry>) {
+    pub(super) fn on_submitted(&mut self, entries: Vec<CheckedEntry>) -> Held {
         let entries = self.within_budget(self.replica.id(), entries);
         let entries = self.keep_possible_changes(self.replica.id(), entries);
-        let new = self.offer_entries(self.replica.id(), entries);
-        self.spread(Recipient::All, new);
+        let mut held = self.hold_new(self.replica.id(), entries);
+        self.spread(Recipient::All, std::mem::take(&mut held.new));
+        held
     }
 
-    pub(super) fn on_checked(&mut self, from: ReplicaId, entries: Vec<CheckedEntry>, refused: usize) {
+    pub(super) fn on_checked(&mut self, from: ReplicaId, entries: Vec<CheckedEntry>, refused: usize) -> Held {
         self.counters.bad_entries += refused as u64;
+        self.checking = self.checking.saturating_sub(entries.len() + refused);
         let entries = self.within_budget(from, entries);
         let entries = self.keep_possible_changes(from, entries);
-        self.offer_entries(from, entries);
+        self.hold_new(from, entries)
     }
 
     /// Removes private commitments of members that submit too many. No signature shows their author, so the
@@ -58,17 +68,14 @@ impl<L: Ledger> Core<L> {
         entries
     }
 
-    /// Stores new entries, with a record for the journal, and passes them to the replica. Returns the new
-    /// ones.
-    pub(super) fn offer_entries(&mut self, from: ReplicaId, entries: Vec<CheckedEntry>) -> Vec<EntryBytes> {
-        let Held { new, requests, logged } = self.hold_new(from, entries);
+    /// Passes stored entries to the replica.
+    pub(super) fn offer(&mut self, Held { requests, logged, .. }: Held) {
         for request in logged {
             self.consensus(Input::Held(request));
         }
         if !requests.is_empty() {
             self.consensus(Input::Requests(requests));
         }
-        new
     }
 
     /// Stores new entries, with a record for the journal.
@@ -115,6 +122,7 @@ impl<L: Ledger> Core<L> {
     /// Removes known entries before their signatures are verified.
     pub(super) fn on_entries(&mut self, from: ReplicaId, entries: Vec<EntryBytes>) {
         let (is_member, now) = (self.history.council().contains(from), self.now.elapsed);
+        let has_room = self.has_room_for(from);
         let (mut unknown, mut left) = (Vec::new(), entries.len() as u64);
         for entry in entries {
             if !self.allowance(from).may_send_entry(now) {
@@ -127,15 +135,16 @@ impl<L: Ledger> Core<L> {
                 self.counters.repeated_entries += 1;
                 continue;
             }
-            let wanted = self.replica.is_wanted(&RequestDigest(leaf));
+            let wanted = || self.replica.is_wanted(&RequestDigest(leaf));
             let bytes = entry.0.len();
             match self.ledger.index_of(&leaf) {
                 // A damaged tile stops the member only if ordering needs it.
-                Err(error) if wanted => return self.halt(error),
-                Ok(Some(_)) if !wanted => self.counters.repeated_entries += 1,
+                Err(error) if wanted() => return self.halt(error),
+                Ok(Some(_)) if !wanted() => self.counters.repeated_entries += 1,
                 Ok(_)
-                    if wanted
-                        || (self.has_room_for(from) && (is_member || self.is_handed_over(from, bytes))) =>
+                    if (is_member && has_room)
+                        || wanted()
+                        || (has_room && self.is_handed_over(from, bytes)) =>
                 {
                     unknown.push(entry);
                 }
@@ -143,6 +152,7 @@ impl<L: Ledger> Core<L> {
             }
         }
         if !unknown.is_empty() {
+            self.checking = self.checking.saturating_add(unknown.len());
             self.effects.check.push((from, unknown));
         }
     }
@@ -217,13 +227,25 @@ impl<L: Ledger> Core<L> {
         self.fetches.push((self.now.elapsed + delay, want.ask, missing));
     }
 
+    /// Returns the additional delay of requests for entries. Those that are being checked may be the missing ones.
+    pub(super) fn fetch_grace(&self) -> u64 {
+        if self.checking == 0 || self.replica.is_behind() { 0 } else { 3 * self.limits.fetch_delay }
+    }
+
     pub(super) fn send_fetches(&mut self) {
-        let now = self.now.elapsed;
+        if self.fetches.is_empty() {
+            return;
+        }
+        let (now, grace) = (self.now.elapsed, self.fetch_grace());
         let (due, later): (Vec<_>, Vec<_>) =
-            std::mem::take(&mut self.fetches).into_iter().partition(|(due, ..)| *due <= now);
+            std::mem::take(&mut self.fetches).into_iter().partition(|(due, ..)| due + grace <= now);
         self.fetches = later;
         for (_, ask, mut missing) in due {
             missing.retain(|leaf| self.replica.is_wanted(&RequestDigest(*leaf)));
+            if !missing.is_empty() {
+                // The checks take too long, or were dropped.
+                self.checking = 0;
+            }
             for leaves in missing.chunks(FETCH_LIMIT) {
                 self.effects.frames.push((Recipient::One(ask), Frame::FetchEntries(leaves.to_vec())));
             }

@@ -35,7 +35,7 @@ impl CheckedEntry {
         at: OrderedTime,
     ) -> Result<(), OrderRefusal> {
         match self.content() {
-            Content::Attestation(key) => judge_attestation(registry, key, || self.check_findable()),
+            Content::Attestation(key) => judge_by_key(registry, *key, || self.check_findable()),
             Content::Operation(operation) => {
                 let operation = judge_evidence(operation, history, Sequence(u64::MAX));
                 Ok(registry.check(&operation, at)?)
@@ -53,12 +53,7 @@ impl CheckedEntry {
 
 /// Checks whether attestations by this key take effect at the registry's current time.
 pub fn judge_attestor(registry: &Registry, key: &VerifyingKey) -> Result<(), OrderRefusal> {
-    match registry.key_standing(key) {
-        KeyStanding::Revoked(revocation) => {
-            Err(OrderRefusal::RevokedKey { key: KeyBytes::from(key), grace_until: revocation.grace_until })
-        }
-        KeyStanding::Unknown | KeyStanding::InUse | KeyStanding::InGrace(_) => Ok(()),
-    }
+    judge_attestation(registry, key, || Ok(()))
 }
 
 /// Checks whether an attestation by this key takes effect at the registry's current time. Since the second
@@ -68,7 +63,20 @@ pub fn judge_attestation(
     key: &VerifyingKey,
     check_findable: impl FnOnce() -> Result<(), StatementError>,
 ) -> Result<(), OrderRefusal> {
-    judge_attestor(registry, key)?;
+    judge_by_key(registry, key.into(), check_findable)
+}
+
+fn judge_by_key(
+    registry: &Registry,
+    key: KeyBytes,
+    check_findable: impl FnOnce() -> Result<(), StatementError>,
+) -> Result<(), OrderRefusal> {
+    match registry.standing_of(&key) {
+        KeyStanding::Revoked(revocation) => {
+            return Err(OrderRefusal::RevokedKey { key, grace_until: revocation.grace_until });
+        }
+        KeyStanding::Unknown | KeyStanding::InUse | KeyStanding::InGrace(_) => {}
+    }
     if registry.rules() >= RegistryRules::Second {
         check_findable()?;
     }
@@ -82,10 +90,11 @@ impl<L: Ledger> Core<L> {
         for RequestDigest(leaf) in &batch.requests {
             let waiting = self.pool.remove(leaf);
             self.forget_change(leaf);
-            if self.ledger.index_of(leaf)?.is_some() {
-                self.counters.duplicate_entries += 1;
-            } else {
-                taken.push(waiting.ok_or(Halt::MissingEntry(*leaf))?);
+            match waiting {
+                // Logged entries never enter the pool, and entries reach the log only by leaving it here.
+                Some(entry) => taken.push(entry),
+                None if self.ledger.index_of(leaf)?.is_some() => self.counters.duplicate_entries += 1,
+                None => return Err(Halt::MissingEntry(*leaf)),
             }
         }
         Ok(taken)
@@ -101,14 +110,12 @@ impl<L: Ledger> Core<L> {
         let at = OrderedTime(time.0);
         // The replica's times never decrease.
         let _ = self.registry.advance(at);
-        let mut folded = Folded::default();
+        let mut folded = Folded { logged: Vec::with_capacity(entries.len()), ..Folded::default() };
         // Anyone who replays the log must judge these entries at the same time.
         let mut needs_time = false;
         for entry in entries {
             let verdict = match entry.content() {
-                Content::Attestation(key) => {
-                    judge_attestation(&self.registry, key, || entry.check_findable())
-                }
+                Content::Attestation(key) => judge_by_key(&self.registry, *key, || entry.check_findable()),
                 Content::Operation(operation) => {
                     let operation = judge_evidence(operation, &self.history, sequence);
                     let applied = self.registry.apply(&operation, at);

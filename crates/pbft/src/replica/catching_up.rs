@@ -225,7 +225,7 @@ impl Replica {
 
     pub(super) fn on_decided(&mut self, batch: Batch, proof: CommitProof) {
         if let Some(proven) = self.prove_decision(batch, proof) {
-            self.on_proven(proven, Vec::new());
+            self.on_proven(proven, &[]);
         }
     }
 }

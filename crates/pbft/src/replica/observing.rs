@@ -6,6 +6,12 @@ use super::{Mode, Refusal, Replica, ViewChangeReason};
 use crate::{Council, ReplicaId, RequestDigest, Sequence, Status, View};
 
 impl Replica {
+    /// Returns true if a proposal or decision waits for the body of a request.
+    #[must_use]
+    pub fn wants_bodies(&self) -> bool {
+        self.slots.range(self.delivered.next()..).any(|(_, slot)| slot.misses_any())
+    }
+
     /// Id of this replica. While [`is_following`](Self::is_following) is true, it is an id that no member
     /// has.
     #[must_use]

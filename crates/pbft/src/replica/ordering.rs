@@ -11,26 +11,24 @@ use crate::{
 };
 
 impl Replica {
-    pub(super) fn on_requests(&mut self, requests: Vec<(RequestDigest, usize)>) {
+    pub(super) fn on_requests(&mut self, requests: &[(RequestDigest, usize)]) {
         let slack = 4 * self.config.max_batch_requests;
-        // Only the arrival of a missing body makes the replica look for further ones.
-        let is_any_missing =
-            self.slots.values().flat_map(|slot| slot.missing.values()).any(|missing| !missing.is_empty());
         for (digest, size) in requests {
-            self.requests.insert(digest, size, self.now.elapsed, slack);
-            if is_any_missing {
-                self.on_held(&digest, size);
-            }
+            self.requests.insert(*digest, *size, self.now.elapsed, slack);
         }
+        self.on_held(requests);
     }
 
-    /// Handles a body that is available now. Its size is 0 if it was in the log already.
-    pub(super) fn on_held(&mut self, digest: &RequestDigest, size: usize) {
-        let complete: Vec<Sequence> = self
-            .slots
-            .iter_mut()
-            .filter_map(|(sequence, slot)| slot.take_body(digest, size).then_some(*sequence))
-            .collect();
+    /// Handles bodies that are available now. A size is 0 if the body was in the log already.
+    pub(super) fn on_held(&mut self, bodies: &[(RequestDigest, usize)]) {
+        let mut complete = BTreeSet::new();
+        for (sequence, slot) in self.slots.iter_mut().filter(|(_, slot)| slot.misses_any()) {
+            for (digest, size) in bodies {
+                if slot.take_body(digest, *size) {
+                    complete.insert(*sequence);
+                }
+            }
+        }
         for sequence in &complete {
             self.try_accept_from(*sequence);
         }

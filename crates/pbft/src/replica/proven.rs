@@ -1,8 +1,6 @@
 //! Decisions that others have executed. They are verified first and applied later, so that the application
 //! can store the bodies that arrived with them in between.
 
-use alloc::vec::Vec;
-
 use super::{Halt, Mode, Refusal, Replica};
 use crate::{Batch, CommitProof, Epoch, Now, ReplicaId, RequestDigest, Sequence};
 
@@ -82,7 +80,7 @@ impl Replica {
         sequence > self.delivered && sequence <= self.delivered.plus(self.config.window).min(last)
     }
 
-    pub(super) fn on_proven(&mut self, proven: ProvenBatch, bodies: Vec<(RequestDigest, usize)>) {
+    pub(super) fn on_proven(&mut self, proven: ProvenBatch, bodies: &[(RequestDigest, usize)]) {
         let ProvenBatch { epoch, batch, proof } = proven;
         let CommitProof { sequence, batch: digest, .. } = proof;
         if epoch != self.council.epoch() || !self.is_within_reach(sequence) {

@@ -21,7 +21,8 @@ use crate::{
 };
 
 const STORAGE_KEY_ADVICE: &str = "put it back before the node starts. Without it, the messages and gates that it \
-    sealed are lost: have the node removed from its gates and invited again; the log is not affected";
+    sealed are lost: have the node removed from its gates and invited again; the log is not affected. \
+    This also happens if bulletins.redb belongs to another node";
 const PREKEY_ADVICE: &str = "put it back before the node starts, or remove the damaged file, so that the node \
     publishes a new prekey. Messages and invitations on their way must then be sent again; the log is not affected";
 
@@ -73,6 +74,10 @@ pub(super) fn lost(config: &Config) -> Option<Vec<String>> {
 /// Compares the secrets with the published prekey. Of earlier ones only the length is known.
 fn lost_prekeys(dir: &Path, published: Option<&SignedPrekey>) -> Vec<String> {
     let (mut lost, mut keys) = (Vec::new(), Vec::new());
+    // A directory that can't be opened is not lost, and a start reports it.
+    if fs::read_dir(dir).is_err_and(|error| error.kind() == std::io::ErrorKind::PermissionDenied) {
+        return Vec::new();
+    }
     for path in fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path()) {
         match secret(&path) {
             Some(secret) => keys.push(SealingKey::from_bytes(&secret).public()),

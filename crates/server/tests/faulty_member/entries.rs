@@ -5,7 +5,7 @@ use std::{cell::Cell, rc::Rc};
 use jurat_codec as codec;
 use jurat_crypto::{Digest, KeyName, SigningKey};
 use jurat_log::{Attestation, Entry, LeafIndex, RefusedEntry, STATEMENT_PAYLOAD_TYPE};
-use jurat_member::{EntryBytes, Frame, Ledger as _, Limits};
+use jurat_member::{EntryBytes, Event, Frame, Ledger as _, Limits};
 use jurat_pbft::{Message, Recipient, Sequence};
 use jurat_trust::RegistryRules;
 
@@ -251,4 +251,20 @@ fn the_oldest_entries_are_sent_to_the_primary_first() {
     }
     net.run(900);
     assert_eq!(forwarded.get(), 50);
+}
+
+#[test]
+fn entries_that_were_checked_together_share_a_batch_and_are_logged_once() {
+    let mut net = Net::new(4);
+    let checked =
+        |from, number| Event::Checked { from: id(from), entries: vec![commitment(number)], refused: 0 };
+    for _ in 0..2 {
+        let now = net.time();
+        net.cores[0].step_all(
+            now,
+            [checked(1, 1), checked(2, 2), checked(3, 1), Event::Submitted(vec![commitment(3)])],
+        );
+        net.run(2_000);
+        assert_eq!((net.size(1), net.cores[1].replica().executed()), (3, Sequence(1)));
+    }
 }

@@ -112,7 +112,7 @@ impl Net {
         self.queue.extend(others.map(|other| (other, Event::Down(id(node)))));
     }
 
-    fn time(&self) -> Now {
+    pub(crate) fn time(&self) -> Now {
         Now { elapsed: self.now, wall: BatchTime(START + self.now) }
     }
 

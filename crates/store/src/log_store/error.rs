@@ -133,7 +133,7 @@ pub enum LogError {
 
 /// Advice for errors about files that are the same at every copy of the log.
 pub const REPAIR_ADVICE: &str = "take the file from another member, a mirror or a backup: stop the node, and run \
-    `jurat log fsck DIR --repair --from URL`; `jurat log fsck` alone shows all that is wrong";
+    `jurat log fsck DIR --repair --from URL`; `jurat log fsck` alone looks for further damage";
 
 /// Kinds of damage to a file of the log.
 #[derive(Clone, PartialEq, Eq, Debug)]

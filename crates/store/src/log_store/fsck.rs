@@ -4,15 +4,15 @@ use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    LeafIndex, PagedSubjects, RightEdge, SearchTerm, SubjectPages, SubjectRegion, TILE_WIDTH, Tile,
-    TileCoord, TileKind, TreeSize, leaf_hash, split_bundle, submitted_form,
+    LeafIndex, PagedSubjects, RightEdge, SearchTerm, SubjectBatch, SubjectCache, TILE_WIDTH, Tile, TileCoord,
+    TileKind, TreeSize, leaf_hash, split_bundle, submitted_form,
 };
 
 use super::{
     LogError, LogHead,
     files::LogFiles,
-    index::{Index, Named},
-    subjects::{find, subject},
+    index::{Index, LatestSubjects, Named},
+    subjects::{Cached, find, subject},
 };
 use crate::DataDir;
 
@@ -47,7 +47,7 @@ pub struct Finding {
 /// A damaged entry also causes findings for its tile, the tiles above and the root. If a bundle can't be
 /// read, its tile of leaf hashes is used instead.
 ///
-/// The subject map is rebuilt in memory, which takes about 60 bytes per entry.
+/// The subject map is rebuilt in memory, which takes about 200 bytes per subject.
 ///
 /// An error means that the index or the disk failed, so that the check could not be completed.
 pub fn fsck(dir: &DataDir) -> Result<FsckReport, LogError> {
@@ -59,7 +59,8 @@ pub fn fsck(dir: &DataDir) -> Result<FsckReport, LogError> {
         index,
         edge: RightEdge::new(),
         attested: Some(0),
-        subjects: Some(Subjects::default()),
+        subjects: Some(Subjects { map: SubjectCache::new(PagedSubjects::EMPTY), repeats: 0 }),
+        stored: None,
         batch: Vec::new(),
         maps: 0,
         report: FsckReport { head, findings: Vec::new(), more: 0 },
@@ -75,29 +76,10 @@ fn indices(bundle: TileCoord) -> impl Iterator<Item = LeafIndex> {
 }
 
 /// The subject map of the batches read so far.
-#[derive(Default)]
 struct Subjects {
-    map: Option<PagedSubjects>,
-    pages: BTreeMap<SubjectRegion, Arc<[u8]>>,
+    /// Never evicted, so it reads no stored page.
+    map: SubjectCache,
     repeats: u64,
-}
-
-impl SubjectPages for Subjects {
-    type Error = LogError;
-
-    fn page(&mut self, region: SubjectRegion) -> Result<Option<Arc<[u8]>>, LogError> {
-        Ok(self.pages.get(&region).cloned())
-    }
-
-    fn repeats(&mut self, _: &Digest, _: TreeSize) -> Result<Vec<LeafIndex>, LogError> {
-        // Only proofs need the repeated entries.
-        Ok(Vec::new())
-    }
-
-    fn damaged(&self) -> LogError {
-        // Pages in memory can't be damaged.
-        LogError::Stopped
-    }
 }
 
 struct Check {
@@ -109,6 +91,8 @@ struct Check {
     attested: Option<u64>,
     /// Subject map of the batches read so far; `None` once it can't be computed any more.
     subjects: Option<Subjects>,
+    /// The stored subject map with its backlog; `None` if it is damaged.
+    stored: Option<SubjectCache>,
     /// Subjects of the batch that is being read.
     batch: Vec<(Digest, LeafIndex)>,
     /// Number of batches that changed the subject map.
@@ -119,6 +103,8 @@ struct Check {
 impl Check {
     fn run(&mut self) -> Result<(), LogError> {
         let head = self.report.head;
+        self.stored =
+            self.or_find(LatestSubjects::resume(&self.index, head.size))?.map(|latest| latest.cache);
         for bundle in TileCoord::entry_tiles(head.size) {
             let Some(hashes) = self.leaf_hashes(bundle)? else {
                 self.find(self.files.path(bundle), "nothing behind it could be checked");
@@ -207,8 +193,10 @@ impl Check {
                     Some(subject) => self.batch.push((subject, index)),
                     None => self.attested = self.attested.map(|attested| attested + 1),
                 }
-                if find(&self.index, term, index, |list| self.index.list(list, index, 1))?.first()
-                    != Some(&index)
+                if let Some(stored) = &self.stored
+                    && find(Cached(stored, &self.index), term, index, |list| self.index.list(list, index, 1))?
+                        .first()
+                        != Some(&index)
                 {
                     let problem = format!("entry {index} is not found by {term:?}");
                     self.find(self.index.path().into(), problem);
@@ -222,18 +210,15 @@ impl Check {
     fn end_batch(&mut self, size: TreeSize) -> Result<(), LogError> {
         let batch = std::mem::take(&mut self.batch);
         let Some(subjects) = &mut self.subjects else { return Ok(()) };
-        let before = subjects.map.unwrap_or(PagedSubjects::EMPTY);
-        let changes = before.extend(subjects, &batch)?;
+        subjects.repeats +=
+            subjects.map.add(&mut &self.index, &SubjectBatch::of_subjects(&batch))?.len() as u64;
         self.maps += u64::from(!batch.is_empty());
-        subjects.pages.extend(changes.pages);
-        subjects.repeats += changes.repeats.len() as u64;
-        subjects.map = Some(changes.map);
-        let (found, expected) = (self.index.subject_map(size)?, changes.map);
-        if found.root() != expected.root() {
+        let (found, expected) = (self.index.subject_map(size)?, subjects.map.root());
+        if found.root() != expected {
             let problem = format!(
                 "the subject map after {size} entries has the root {}, the entries make {}",
                 found.root().digest(),
-                expected.root().digest()
+                expected.digest()
             );
             self.find(self.index.path().into(), problem);
             self.subjects = None;
@@ -243,12 +228,24 @@ impl Check {
 
     /// Compares the pages of the subject map with those computed from the entries.
     fn check_subject_pages(&mut self) -> Result<(), LogError> {
-        let Some(subjects) = self.subjects.take() else { return Ok(()) };
-        let mut expected = subjects.pages.iter();
-        let mut is_next = |region: &[u8], page: &[u8]| {
-            expected.next().is_some_and(|(own, made)| *own.to_bytes() == *region && **made == *page)
+        let Some((mut subjects, mut stored)) = self.subjects.take().zip(self.stored.take()) else {
+            return Ok(());
         };
-        let is_same = self.index.all_subject_pages(&mut is_next)? && expected.next().is_none();
+        let pages = |map: &mut SubjectCache| -> BTreeMap<Vec<u8>, Arc<[u8]>> {
+            map.take_changes(u16::MAX)
+                .pages
+                .into_iter()
+                .map(|(region, page)| (region.to_bytes(), page))
+                .collect()
+        };
+        let (mut expected, replayed) = (pages(&mut subjects.map), pages(&mut stored));
+        let mut is_expected =
+            |region: &[u8], page: &[u8]| expected.remove(region).is_some_and(|made| *made == *page);
+        let is_same = replayed.iter().all(|(region, page)| is_expected(region, page))
+            && self.index.all_subject_pages(|region, page| {
+                replayed.contains_key(region) || is_expected(region, page)
+            })?
+            && expected.is_empty();
         let (maps, (_, repeats)) = (self.index.subject_map_count()?, self.index.term_counts()?);
         if !is_same || (maps, repeats) != (self.maps, subjects.repeats) {
             let problem = format!(

@@ -1,7 +1,10 @@
 //! The index: everything that can't be found in tiles, in one redb file.
 
+mod backlog;
+mod filter;
 mod names;
 mod records;
+mod subject_map;
 mod terms;
 mod upgrade;
 
@@ -20,23 +23,23 @@ use redb::{
     StorageBackend, TableDefinition,
 };
 
-pub(super) use self::names::Named;
-use self::names::Names;
+use self::names::{NameTables, Names};
+pub(super) use self::{
+    names::Named,
+    subject_map::{LatestSubjects, SubjectFlush},
+};
 use super::{BatchOrigin, Damage, LogError, LogHead, memory::Frozen};
 use crate::{DataDir, Lock, VfsFile};
 
 pub(super) const FILE: &str = "index.redb";
 
 /// Size of the database's page cache, in bytes.
-const CACHE_BYTES: usize = 64 << 20;
+const CACHE_BYTES: usize = 32 << 20;
 
-/// Minimum number of entries in a flush for its replaced pages to be freed at once.
-const LARGE_FLUSH: usize = 1024;
-
-/// Latest page of each region of the subject map.
+/// Page of each region of the subject map, without the rows in the backlog.
 const SUBJECT_REGIONS: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("subject-regions");
-/// Root of the subject map and checksum of its topmost page, by the log's size after each batch that changed
-/// the map.
+/// Root of the subject map, by the log's size after each batch that changed it. The last row also has the checksum
+/// of the topmost stored page.
 const SUBJECT_MAPS: TableDefinition<'_, u64, (&[u8; 32], u64)> = TableDefinition::new("subject-maps");
 /// Sequence and time of each batch that has leaves, by its first leaf.
 const BATCHES: TableDefinition<'_, u64, (u64, u64)> = TableDefinition::new("batches");
@@ -132,18 +135,14 @@ impl Index {
 
     /// Makes a flush durable, atomically.
     pub(super) fn commit(&self, frozen: &Frozen) -> Result<(), LogError> {
-        let Frozen { generation, state, snapshot, .. } = frozen;
+        let Frozen { generation, subjects, state, snapshot, .. } = frozen;
+        let names = self.look_up(|views| Ok(views.names.plan(generation)))?;
         self.write(|transaction| {
-            names::insert(transaction, generation)?;
+            names::insert(transaction, generation, &names)?;
             terms::insert(transaction, &generation.lists)?;
             records::insert(transaction, generation)?;
-            let mut table = transaction.open_table(SUBJECT_REGIONS)?;
-            for (region, page) in generation.subject_pages.in_order() {
-                table.insert(&*region.to_bytes(), &**page)?;
-            }
-            let mut table = transaction.open_table(SUBJECT_MAPS)?;
-            for (size, map) in &generation.subject_maps {
-                table.insert(size.value(), (map.root().digest().as_bytes(), map.check()))?;
+            if let Some(subjects) = subjects {
+                subjects.write(transaction, generation)?;
             }
             let mut table = transaction.open_table(BATCHES)?;
             for (first, (sequence, time)) in &generation.batches {
@@ -161,14 +160,19 @@ impl Index {
             }
             Ok(())
         })?;
-        let views = self.done(Views::of(&self.database))?;
-        *self.views.write().unwrap_or_else(PoisonError::into_inner) = views;
-        // Replaced pages are freed by the first commit after their last reader has gone. Without this one, the file
-        // would hold three copies of the large tables instead of two.
-        if generation.entries.len() >= LARGE_FLUSH { self.write(|_| Ok(())) } else { Ok(()) }
+        let read = || {
+            let transaction = self.database.begin_read()?;
+            Ok((NameTables::of(&transaction)?, transaction.open_table(SUBJECT_REGIONS)?))
+        };
+        let (tables, subject_regions) = self.done(read())?;
+        let mut views = self.views.write().unwrap_or_else(PoisonError::into_inner);
+        views.names.advance(tables, names);
+        views.subject_regions = subject_regions;
+        drop(views);
+        self.renew_filters()
     }
 
-    /// Returns the page of a region of the subject map.
+    /// Returns the stored page of a region of the subject map.
     pub(super) fn subject_page(&self, region: SubjectRegion) -> Result<Option<Arc<[u8]>>, LogError> {
         let key = region.to_bytes();
         self.look_up(|views| Ok(views.subject_regions.get(&*key)?.map(|page| Arc::from(page.value()))))
@@ -297,6 +301,7 @@ fn open_database(dir: &DataDir, path: &Path) -> Result<(Database, Lock), LogErro
 fn make_tables(transaction: &redb::WriteTransaction) -> Result<(), redb::Error> {
     names::make_tables(transaction)?;
     records::make_tables(transaction)?;
+    transaction.open_table(backlog::BACKLOG)?;
     transaction.open_table(terms::LISTS)?;
     transaction.open_table(SUBJECT_REGIONS)?;
     transaction.open_table(SUBJECT_MAPS)?;

@@ -4,11 +4,12 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    LeafIndex, PagedSubjects, RightEdge, SearchTerm, SubjectChanges, SubjectRegion, TILE_WIDTH, Tile,
-    TileCoord, TreeSize, UnixMillis,
+    LeafIndex, RightEdge, SearchTerm, SubjectRoot, TILE_WIDTH, Tile, TileCoord, TreeSize, UnixMillis,
 };
 
-use super::{Batch, LogEntry, LogError, LogHead, MAX_UNFLUSHED_BYTES, SequenceRecord, rows::Rows};
+use super::{
+    Batch, LogEntry, LogError, LogHead, MAX_UNFLUSHED_BYTES, SequenceRecord, index::SubjectFlush, rows::Rows,
+};
 
 /// The state in memory. It is locked only for short moments, never while the disk is accessed.
 pub(super) struct Memory {
@@ -34,12 +35,10 @@ pub(super) struct Generation {
     pub(super) start: LogHead,
     pub(super) end: LogHead,
     pub(super) entries: Vec<LogEntry>,
-    pub(super) leaves: Rows<Digest, LeafIndex>,
+    pub(super) leaves: Rows,
     pub(super) lists: Lists,
-    /// Latest version of each changed page of the subject map.
-    pub(super) subject_pages: Rows<SubjectRegion, Arc<[u8]>>,
-    /// Subject maps after the batches that changed them, by the log's size.
-    pub(super) subject_maps: BTreeMap<TreeSize, PagedSubjects>,
+    /// Roots of the subject map after the batches that changed it, by the log's size.
+    pub(super) subject_roots: BTreeMap<TreeSize, SubjectRoot>,
     pub(super) full_tiles: BTreeMap<TileCoord, Arc<Tile>>,
     pub(super) sequences: BTreeMap<u64, SequenceRecord>,
     /// Sequence and time of the batches that have leaves, by their first leaf.
@@ -56,6 +55,7 @@ pub(super) struct Frozen {
     /// Copy of `open_bundle` from the time of the plan.
     pub(super) open_bundle: Vec<LogEntry>,
     pub(super) partial_tiles: Vec<Tile>,
+    pub(super) subjects: Option<SubjectFlush>,
     /// The caller's state.
     pub(super) state: Arc<[u8]>,
     /// The caller's snapshot, if it has changed.
@@ -72,15 +72,19 @@ pub(super) enum Flush {
 }
 
 impl Generation {
+    /// The entries with their indices.
+    pub(super) fn indexed(&self) -> impl Iterator<Item = (LeafIndex, &LogEntry)> {
+        (self.start.size.value()..).map_while(|index| LeafIndex::new(index).ok()).zip(&self.entries)
+    }
+
     fn new(start: LogHead) -> Self {
         Self {
             start,
             end: start,
             entries: Vec::new(),
-            leaves: Rows::new(),
+            leaves: Rows::default(),
             lists: Lists::new(),
-            subject_pages: Rows::new(),
-            subject_maps: BTreeMap::new(),
+            subject_roots: BTreeMap::new(),
             full_tiles: BTreeMap::new(),
             sequences: BTreeMap::new(),
             batches: BTreeMap::new(),
@@ -102,12 +106,9 @@ impl Memory {
     }
 
     /// Appends a batch, which must have the next sequence, with its changes to the subject map.
-    pub(super) fn append(&mut self, batch: Batch, grown: SubjectChanges) -> Result<(), LogError> {
+    /// Its size must be [reserved](Self::reserve).
+    pub(super) fn append(&mut self, batch: Batch, subjects: SubjectRoot, repeats: Vec<(Digest, LeafIndex)>) {
         let Batch { sequence, time, record, entries } = batch;
-        let terms = |entry: &LogEntry| size_of_val(entry.terms());
-        let bytes = entries.iter().map(|entry| entry.bytes().len() + terms(entry)).sum::<usize>();
-        let pages = grown.pages.iter().map(|(_, page)| page.len()).sum::<usize>();
-        self.reserve(record.len() + bytes + pages)?;
         let growing = &mut self.growing;
         let first = growing.end.size;
         if let (Ok(leaf), false) = (LeafIndex::new(first.value()), entries.is_empty()) {
@@ -123,19 +124,14 @@ impl Memory {
         growing.full_tiles.extend(full.into_iter().map(|tile| (tile.coord(), Arc::new(tile))));
         growing.sequences.insert(sequence, SequenceRecord { first, count: entries.len() as u64, record });
         growing.entries.extend(entries);
-        let (size, subjects) = (self.edge.size(), grown.map.root());
+        let size = self.edge.size();
         if subjects != growing.end.subjects {
-            for (region, page) in grown.pages {
-                growing.bytes -=
-                    growing.subject_pages.insert(region, page).map_or(0, |replaced| replaced.len());
-            }
-            for (key, index) in grown.repeats {
+            for (key, index) in repeats {
                 growing.lists.entry(SearchTerm::Subject(key)).or_default().push(index);
             }
-            growing.subject_maps.insert(size, grown.map);
+            growing.subject_roots.insert(size, subjects);
         }
         growing.end = LogHead { size, root: self.edge.root(), subjects, sequence: Some(sequence) };
-        Ok(())
     }
 
     pub(super) fn put_checkpoint(&mut self, size: TreeSize, note: &str) -> Result<(), LogError> {
@@ -150,7 +146,7 @@ impl Memory {
     }
 
     /// Counts bytes that wait for a flush; returns an error if the limit would be exceeded.
-    fn reserve(&mut self, bytes: usize) -> Result<(), LogError> {
+    pub(super) fn reserve(&mut self, bytes: usize) -> Result<(), LogError> {
         if self.unflushed_bytes() + bytes > MAX_UNFLUSHED_BYTES {
             return Err(LogError::NotFlushed);
         }
@@ -160,7 +156,12 @@ impl Memory {
 
     /// Starts a new generation and returns the previous one for flushing. If an earlier flush was abandoned,
     /// returns its generation instead. Returns `None` if there is nothing to flush.
-    pub(super) fn freeze(&mut self, state: Arc<[u8]>, snapshot: Option<Arc<[u8]>>) -> Option<Arc<Frozen>> {
+    pub(super) fn freeze(
+        &mut self,
+        state: Arc<[u8]>,
+        snapshot: Option<Arc<[u8]>>,
+        subjects: Option<SubjectFlush>,
+    ) -> Option<Arc<Frozen>> {
         if self.frozen.is_none() {
             if self.growing.sequences.is_empty() && self.growing.checkpoints.is_empty() {
                 return None;
@@ -170,6 +171,7 @@ impl Memory {
                 generation: std::mem::replace(&mut self.growing, next),
                 open_bundle: self.open_bundle.clone(),
                 partial_tiles: self.edge.partial_tiles().collect(),
+                subjects,
                 state,
                 snapshot,
             }));

@@ -4,8 +4,8 @@ use std::{cell::RefCell, collections::BTreeMap, fmt, ops::Range, sync::Arc};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    ConsistencyProof, ExpandedTile, InclusionProof, LeafIndex, Nodes as _, PagedSubjects, SearchTerm,
-    SubjectProof, TILE_WIDTH, Tile, TileCoord, TileKind, TiledNodes, TreeSize, UnixMillis, leaf_hash,
+    ConsistencyProof, ExpandedTile, InclusionProof, LeafIndex, Nodes as _, SearchTerm, SubjectProof,
+    SubjectRoot, TILE_WIDTH, Tile, TileCoord, TileKind, TiledNodes, TreeSize, UnixMillis, leaf_hash,
     split_bundle, tree_root,
 };
 
@@ -49,7 +49,7 @@ impl LogReader {
     /// Returns the index of the entry with this leaf hash as submitted, if the log has it. Refused entries
     /// are found too.
     pub fn index_of(&self, name: &Digest) -> Result<Option<LeafIndex>, LogError> {
-        let in_memory = self.0.memory().generations().find_map(|g| g.leaves.get(name).copied());
+        let in_memory = self.0.memory().generations().find_map(|g| g.leaves.get(name));
         if in_memory.is_some() {
             return Ok(in_memory);
         }
@@ -121,6 +121,9 @@ impl LogReader {
 
     /// Returns one entry.
     pub fn entry(&self, index: LeafIndex) -> Result<Arc<[u8]>, LogError> {
+        if let Some(entry) = self.0.memory().entry(index.value()) {
+            return Ok(Arc::clone(entry.bytes()));
+        }
         let entries = self.entries(index.value()..index.value() + 1)?;
         let size = self.head().size;
         entries.into_iter().next().ok_or(LogError::NoSuchLeaf { index, size })
@@ -225,12 +228,8 @@ impl LogReader {
     /// Returns the proof that leaf `index` is in the tree of `size` leaves.
     pub fn inclusion_proof(&self, index: LeafIndex, size: TreeSize) -> Result<InclusionProof, LogError> {
         self.check_size(size)?;
-        let proof = InclusionProof::generate(&self.nodes(size), index, size)
-            .map_err(|error| from_prover(size, error))?;
-        proof
-            .verify(index, size, &self.leaf_hash(index)?, &self.root_at(size)?)
-            .map_err(|error| LogError::WrongProof { size, reason: error.to_string() })?;
-        Ok(proof)
+        // Each tile was verified against the root when it was read, so hashing the path again would add nothing.
+        InclusionProof::generate(&self.nodes(size), index, size).map_err(|error| from_prover(size, error))
     }
 
     /// Returns the proof that the tree of `old` leaves is a prefix of the tree of `new` leaves.
@@ -256,15 +255,15 @@ impl LogReader {
             return Err(LogError::NoSubjectMap { asked: size });
         }
         let last =
-            |maps: &BTreeMap<TreeSize, PagedSubjects>| maps.range(..=size).next_back().map(|(_, map)| *map);
-        let in_memory = self.0.memory().generations().find_map(|g| last(&g.subject_maps));
-        let map = match in_memory {
-            Some(map) => map,
-            None => self.0.index.subject_map(size)?,
+            |roots: &BTreeMap<TreeSize, SubjectRoot>| roots.range(..=size).next_back().map(|(_, root)| *root);
+        let in_memory = self.0.memory().generations().find_map(|g| last(&g.subject_roots));
+        let root = match in_memory {
+            Some(root) => root,
+            None => self.0.index.subject_map(size)?.root(),
         };
         let proof = SubjectProof::of_pages(&mut &*self.0, subject, size)?;
         // Pages are read in their current version, and the root shows whether they are correct.
-        proof.verify(&map.root()).map_err(|_| self.0.index.damaged_subjects())?;
+        proof.verify(&root).map_err(|_| self.0.index.damaged_subjects())?;
         Ok(proof)
     }
 

@@ -2,36 +2,39 @@
 
 #![expect(clippy::disallowed_types, reason = "hash look-ups take half the time; the order never shows")]
 
-use std::{collections::HashMap, hash::Hash};
+use std::{
+    collections::HashMap,
+    hash::{BuildHasher as _, RandomState},
+};
 
-/// Some rows of one table.
-pub(super) struct Rows<K, V>(HashMap<K, V>);
+use foldhash::fast::FixedState;
+use jurat_crypto::Digest;
+use jurat_log::LeafIndex;
 
-impl<K: Copy + Hash + Ord, V> Rows<K, V> {
-    pub(super) fn new() -> Self {
-        Self(HashMap::new())
+/// Indices of some entries, by name.
+pub(super) struct Rows(HashMap<Digest, LeafIndex, FixedState>);
+
+impl Default for Rows {
+    fn default() -> Self {
+        Self(HashMap::with_hasher(FixedState::with_seed(RandomState::new().hash_one(()))))
+    }
+}
+
+impl Rows {
+    pub(super) fn insert(&mut self, name: Digest, index: LeafIndex) {
+        self.0.insert(name, index);
     }
 
-    pub(super) fn insert(&mut self, key: K, value: V) -> Option<V> {
-        self.0.insert(key, value)
+    pub(super) fn get(&self, name: &Digest) -> Option<LeafIndex> {
+        self.0.get(name).copied()
     }
 
-    /// Adds a row to a cache, which is emptied first if it has `limit` rows.
-    pub(super) fn insert_within(&mut self, limit: usize, key: K, value: V) {
-        if self.0.len() >= limit {
-            self.0.clear();
-        }
-        self.0.insert(key, value);
+    /// The names in any order.
+    pub(super) fn names(&self) -> impl Iterator<Item = &Digest> {
+        self.0.keys()
     }
 
-    pub(super) fn get(&self, key: &K) -> Option<&V> {
-        self.0.get(key)
-    }
-
-    /// Returns all rows, sorted by key.
-    pub(super) fn in_order(&self) -> Vec<(K, &V)> {
-        let mut rows: Vec<_> = self.0.iter().map(|(key, value)| (*key, value)).collect();
-        rows.sort_unstable_by_key(|(key, _)| *key);
-        rows
+    pub(super) fn len(&self) -> usize {
+        self.0.len()
     }
 }

@@ -4,7 +4,13 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGua
 
 use jurat_log::{ExpandedTile, LeafIndex, SearchTerm, TILE_WIDTH, TileCoord, TileKind, TreeSize};
 
-use super::{Damage, LogError, files::LogFiles, index::Index, memory::Memory, tile_cache::TileCache};
+use super::{
+    Damage, LogError,
+    files::LogFiles,
+    index::{Index, LatestSubjects},
+    memory::Memory,
+    tile_cache::TileCache,
+};
 
 /// Height of a tile's root above its hashes.
 const TILE_HEIGHT: u8 = 8;
@@ -12,6 +18,8 @@ const TILE_HEIGHT: u8 = 8;
 pub(super) struct Shared {
     pub(super) files: LogFiles,
     pub(super) index: Index,
+    /// Locked before `memory` by whoever needs both.
+    subjects: RwLock<LatestSubjects>,
     memory: RwLock<Memory>,
     cache: Mutex<TileCache>,
     /// The last bundle from which entries were read and verified. Neighbouring entries are usually read together.
@@ -19,14 +27,23 @@ pub(super) struct Shared {
 }
 
 impl Shared {
-    pub(super) fn new(files: LogFiles, index: Index, memory: Memory) -> Self {
+    pub(super) fn new(files: LogFiles, index: Index, subjects: LatestSubjects, memory: Memory) -> Self {
         Self {
             files,
             index,
+            subjects: RwLock::new(subjects),
             memory: RwLock::new(memory),
             cache: Mutex::default(),
             last_bundle: Mutex::default(),
         }
+    }
+
+    pub(super) fn subjects(&self) -> RwLockReadGuard<'_, LatestSubjects> {
+        self.subjects.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn subjects_mut(&self) -> RwLockWriteGuard<'_, LatestSubjects> {
+        self.subjects.write().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn memory(&self) -> RwLockReadGuard<'_, Memory> {

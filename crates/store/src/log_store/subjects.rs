@@ -1,9 +1,11 @@
-//! The subject map: its latest pages, which stay in memory until a flush has written them to the index.
+//! Searches in the subject map, and the sources of its pages.
 
 use std::sync::Arc;
 
 use jurat_crypto::Digest;
-use jurat_log::{LeafIndex, SearchTerm, SubjectPages, SubjectRegion, TreeSize, first_entry_about};
+use jurat_log::{
+    LeafIndex, SearchTerm, SubjectCache, SubjectPages, SubjectRegion, TreeSize, first_entry_about,
+};
 
 use super::{LogEntry, LogError, index::Index, shared::Shared};
 
@@ -42,7 +44,7 @@ impl SubjectPages for &Shared {
     type Error = LogError;
 
     fn page(&mut self, region: SubjectRegion) -> Result<Option<Arc<[u8]>>, LogError> {
-        let in_memory = self.memory().generations().find_map(|g| g.subject_pages.get(&region).cloned());
+        let in_memory = self.subjects().cache.page(region);
         in_memory.map_or_else(|| self.index.subject_page(region), |page| Ok(Some(page)))
     }
 
@@ -53,6 +55,25 @@ impl SubjectPages for &Shared {
 
     fn damaged(&self) -> LogError {
         self.index.damaged_subjects()
+    }
+}
+
+/// The pages of a log that is not open: those in a cache, and the others on disk.
+pub(super) struct Cached<'a>(pub(super) &'a SubjectCache, pub(super) &'a Index);
+
+impl SubjectPages for Cached<'_> {
+    type Error = LogError;
+
+    fn page(&mut self, region: SubjectRegion) -> Result<Option<Arc<[u8]>>, LogError> {
+        self.0.page(region).map_or_else(|| self.1.page(region), |page| Ok(Some(page)))
+    }
+
+    fn repeats(&mut self, key: &Digest, size: TreeSize) -> Result<Vec<LeafIndex>, LogError> {
+        self.1.repeats(key, size)
+    }
+
+    fn damaged(&self) -> LogError {
+        self.1.damaged()
     }
 }
 

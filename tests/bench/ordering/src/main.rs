@@ -81,10 +81,11 @@ fn main() -> ExitCode {
 fn compare(options: Options) -> Result<()> {
     println!("## consensus: ordering alone, beside commonware-consensus and hotstuff_rs\n");
     let mut report = Report::new("consensus", options);
-    let milliseconds = if report.is_quick() { "600" } else { "2000" };
+    let (milliseconds, rounds) = if report.is_quick() { ("600", 1) } else { ("2000", 3) };
     for (load, about, _, measures) in LOADS {
-        let mut outcomes = Vec::new();
-        for (library, name, _) in LIBRARIES {
+        let mut outcomes = LIBRARIES.map(|(_, name, _)| (name, Vec::new()));
+        // The speed of a shared machine drifts, so the libraries take turns.
+        for (place, (library, name, _)) in (0..rounds).flat_map(|_| LIBRARIES.into_iter().enumerate()) {
             let dir = tempfile::tempdir()?;
             let output = Command::new(std::env::current_exe()?)
                 .args(["trial", library, load, milliseconds])
@@ -94,7 +95,7 @@ fn compare(options: Options) -> Result<()> {
             if !output.status.success() {
                 return Err(format!("{name}, {about}: {}", output.status).into());
             }
-            outcomes.push((name, serde_json::from_slice(&output.stdout)?));
+            outcomes[place].1.push(serde_json::from_slice(&output.stdout)?);
         }
         for measure in measures {
             measure.report(&mut report, about, &outcomes);

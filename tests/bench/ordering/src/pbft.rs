@@ -1,4 +1,4 @@
-//! jurat-pbft with its default settings, apart from the load's batch limit.
+//! jurat-pbft with the settings of a node, apart from the load's batch limit.
 
 use std::{
     collections::VecDeque,
@@ -31,7 +31,7 @@ pub fn run(trial: &Trial) -> Result<Outcome> {
     let key = |index| SigningKey::from_seed(&links::seed(index));
     let keys = (0..REPLICAS).map(|index| key(index).verifying_key()).collect();
     let council = Council::new(links::network(), Epoch(0), keys)?;
-    let config = Config { max_batch_requests: trial.load.max_batch, ..Config::default() };
+    let config = Config { max_batch_requests: trial.load.max_batch, batch_delay: 25, ..Config::default() };
     Runtime::new()?.block_on(async {
         let nodes = Node::start_all(trial).await?;
         for node in &nodes {

@@ -21,8 +21,13 @@ pub const TAIL: Measure =
 
 impl Measure {
     /// Compares the first library with the best of the others, and each of those with the first.
-    pub fn report(&self, report: &mut Report, load: &str, outcomes: &[(&str, Outcome)]) {
-        let mut figures = outcomes.iter().map(|(library, outcome)| (*library, (self.of)(outcome)));
+    pub fn report(&self, report: &mut Report, load: &str, outcomes: &[(&str, Vec<Outcome>)]) {
+        let median = |trials: &[Outcome]| {
+            let mut figures: Vec<f64> = trials.iter().map(self.of).collect();
+            figures.sort_by(f64::total_cmp);
+            figures[figures.len() / 2]
+        };
+        let mut figures = outcomes.iter().map(|(library, trials)| (*library, median(trials)));
         let Some((jurat, ours)) = figures.next() else { return };
         let Some(best) = figures.clone().map(|(_, figure)| figure).reduce(self.better) else { return };
         let what = |library| format!("{load}, {}: {library}", self.name);

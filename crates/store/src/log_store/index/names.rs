@@ -1,25 +1,30 @@
 //! Look-up of entries by their names, which are their leaf hashes as submitted.
 //!
-//! Names are random, so a flush rewrites most pages of their table, and its cost grows with the table's size. The
-//! table therefore has only the first 8 bytes of each name; the tiles have the rest.
+//! Names are random, so they enter their table through the [backlog](super::backlog). The table has only the first
+//! 8 bytes of each name; the tiles have the rest.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::PoisonError;
 
 use jurat_crypto::Digest;
 use jurat_log::LeafIndex;
 use redb::{ReadOnlyTable, ReadableTableMetadata as _, TableDefinition};
 
-use super::{Index, failed};
+use super::{
+    Index,
+    backlog::{self, BACKLOG, Backlog, Row, shard_of},
+    failed,
+    filter::Filter,
+};
 use crate::log_store::{LogError, memory::Generation, rows::Rows};
 
 /// Index of an entry, by the first 8 bytes of its leaf hash.
-const PREFIXES: TableDefinition<'_, u64, u64> = TableDefinition::new("leaf-prefixes");
+pub(super) const PREFIXES: TableDefinition<'_, u64, u64> = TableDefinition::new("name-prefixes");
 /// Index of every other entry, by its whole name: refused entries, whose names are not in the tiles, entries whose
 /// prefix was taken, and those of an upgraded index.
 const WHOLE: TableDefinition<'_, &[u8; 32], u64> = TableDefinition::new("leaves");
 
-/// Maximum number of names that are remembered as absent.
-const MAX_ABSENT: usize = 14_000;
+/// Number of names up to which filters are used. It bounds their memory, and the time to read one.
+const MAX_FILTERED: u64 = 8 << 20;
 
 /// The result of looking up a name.
 #[derive(Clone, Copy, Debug)]
@@ -31,33 +36,100 @@ pub(in crate::log_store) enum Named {
 }
 
 /// The tables of names, as of one commit.
-pub(super) struct Names {
+pub(super) struct NameTables {
     prefixes: ReadOnlyTable<u64, u64>,
     whole: ReadOnlyTable<&'static [u8; 32], u64>,
-    /// Names that were not found. A new entry is looked up several times on its way into the log.
-    absent: Mutex<Rows<Digest, ()>>,
+}
+
+impl NameTables {
+    pub(super) fn of(transaction: &redb::ReadTransaction) -> Result<Self, redb::Error> {
+        Ok(Self { prefixes: transaction.open_table(PREFIXES)?, whole: transaction.open_table(WHOLE)? })
+    }
+}
+
+/// All names, as of one commit.
+pub(super) struct Names {
+    tables: NameTables,
+    shards: [Shard; 16],
+}
+
+#[derive(Default)]
+struct Shard {
+    waiting: Rows,
+    /// The prefixes in the table and of the waiting names, once a flush has read them. Nearly all look-ups are for
+    /// new entries, and end here.
+    filter: Option<Filter>,
+}
+
+/// The changes that a flush makes to the names.
+pub(super) struct NameChanges {
+    added: [Vec<Row>; 16],
+    /// The shards whose backlog enters the table.
+    emptied: u16,
 }
 
 impl Names {
     pub(super) fn of(transaction: &redb::ReadTransaction) -> Result<Self, redb::Error> {
-        let (prefixes, whole) = (transaction.open_table(PREFIXES)?, transaction.open_table(WHOLE)?);
-        Ok(Self { prefixes, whole, absent: Mutex::new(Rows::new()) })
+        let mut names = Self { tables: NameTables::of(transaction)?, shards: Default::default() };
+        let backlog = transaction.open_table(BACKLOG)?;
+        for (digit, shard) in (0..).zip(&mut names.shards) {
+            for (name, index) in Backlog::Names.read(&backlog, digit)? {
+                shard.waiting.insert(name, index);
+            }
+        }
+        Ok(names)
     }
 
     /// Returns an index, and true if it is certain.
     fn find(&self, name: &Digest) -> Result<Option<(u64, bool)>, redb::StorageError> {
-        let absent = || self.absent.lock().unwrap_or_else(PoisonError::into_inner);
-        if absent().get(name).is_some() {
-            return Ok(None);
-        }
-        if let Some(index) = self.whole.get(name.as_bytes())? {
+        if let Some(index) = self.tables.whole.get(name.as_bytes())? {
             return Ok(Some((index.value(), true)));
         }
-        let likely = self.prefixes.get(prefix_of(name))?.map(|index| (index.value(), false));
-        if likely.is_none() {
-            absent().insert_within(MAX_ABSENT, *name, ());
+        let (shard, prefixes, prefix) =
+            (&self.shards[shard_of(name)], &self.tables.prefixes, prefix_of(name));
+        if shard.filter.as_ref().is_some_and(|filter| !filter.may_have(prefix)) {
+            return Ok(None);
         }
-        Ok(likely)
+        if let Some(index) = shard.waiting.get(name) {
+            return Ok(Some((index.value(), true)));
+        }
+        Ok(prefixes.get(prefix)?.map(|index| (index.value(), false)))
+    }
+
+    pub(super) fn plan(&self, generation: &Generation) -> NameChanges {
+        let accepted = generation.indexed().filter(|(_, entry)| entry.name() == entry.leaf_hash());
+        let added = backlog::by_shard(accepted.map(|(index, entry)| (entry.name(), index)));
+        let waiting = std::array::from_fn(|shard| self.shards[shard].waiting.len() + added[shard].len());
+        NameChanges { added, emptied: backlog::fullest(waiting, backlog::allowed(generation.end.size)) }
+    }
+
+    /// Advances to the commit that has these changes.
+    pub(super) fn advance(&mut self, tables: NameTables, changes: NameChanges) {
+        self.tables = tables;
+        for ((digit, shard), added) in self.shards.iter_mut().enumerate().zip(changes.added) {
+            for (name, index) in added {
+                shard.waiting.insert(name, index);
+                if let Some(filter) = &mut shard.filter {
+                    filter.insert(prefix_of(&name));
+                }
+            }
+            if changes.emptied >> digit & 1 == 1 {
+                shard.waiting = Rows::default();
+            }
+        }
+    }
+
+    /// Returns a new filter for a shard, or `None` if the log is too long for filters.
+    fn read_filter(&self, shard: usize) -> Result<Option<Filter>, redb::StorageError> {
+        if self.tables.prefixes.len()? > MAX_FILTERED {
+            return Ok(None);
+        }
+        let mut known: Vec<u64> = self.shards[shard].waiting.names().map(prefix_of).collect();
+        let first = (shard as u64) << 60;
+        for row in self.tables.prefixes.range(first..=first | u64::MAX >> 4)? {
+            known.push(row?.0.value());
+        }
+        Ok(Some(Filter::of(&known)))
     }
 }
 
@@ -71,21 +143,26 @@ pub(super) fn make_tables(transaction: &redb::WriteTransaction) -> Result<(), re
 pub(super) fn insert(
     transaction: &redb::WriteTransaction,
     generation: &Generation,
+    changes: &NameChanges,
 ) -> Result<(), redb::Error> {
     let (mut prefixes, mut whole) = (transaction.open_table(PREFIXES)?, transaction.open_table(WHOLE)?);
-    let mut rows: Vec<(u64, usize)> =
-        generation.entries.iter().map(|entry| prefix_of(&entry.name())).zip(0..).collect();
-    // In the order of the table, so that each of its pages is visited only once.
-    rows.sort_unstable();
-    for (prefix, place) in rows {
-        let (entry, index) = (&generation.entries[place], generation.start.size.value() + place as u64);
-        if entry.name() == entry.leaf_hash() {
-            let Some(owner) = prefixes.insert(prefix, index)?.map(|owner| owner.value()) else { continue };
-            prefixes.insert(prefix, owner)?;
-        }
-        whole.insert(entry.name().as_bytes(), index)?;
+    for (index, refused) in generation.indexed().filter(|(_, entry)| entry.name() != entry.leaf_hash()) {
+        whole.insert(refused.name().as_bytes(), index.value())?;
     }
-    Ok(())
+    for (shard, added) in (0..).zip(&changes.added).filter(|(shard, _)| changes.emptied >> shard & 1 == 1) {
+        let mut rows = Backlog::Names.read(&transaction.open_table(BACKLOG)?, shard)?;
+        rows.extend(added);
+        // In the order of the table, so that each of its pages is visited only once.
+        rows.sort_unstable_by_key(|(name, index)| (prefix_of(name), *index));
+        for (name, index) in rows {
+            let owner = prefixes.insert(prefix_of(&name), index.value())?.map(|owner| owner.value());
+            if let Some(owner) = owner {
+                prefixes.insert(prefix_of(&name), owner)?;
+                whole.insert(name.as_bytes(), index.value())?;
+            }
+        }
+    }
+    Backlog::Names.update(transaction, changes.emptied, &changes.added, generation.end.size)
 }
 
 fn prefix_of(name: &Digest) -> u64 {
@@ -93,6 +170,21 @@ fn prefix_of(name: &Digest) -> u64 {
 }
 
 impl Index {
+    /// Replaces missing and full filters. Only the thread that commits may call this, so that no name is added
+    /// meanwhile.
+    pub(super) fn renew_filters(&self) -> Result<(), LogError> {
+        for shard in 0..16 {
+            if self
+                .look_up(|views| Ok(views.names.shards[shard].filter.as_ref().is_none_or(Filter::is_full)))?
+            {
+                let filter = self.look_up(|views| views.names.read_filter(shard))?;
+                self.views.write().unwrap_or_else(PoisonError::into_inner).names.shards[shard].filter =
+                    filter;
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the only entry that may have this name.
     pub(in crate::log_store) fn named(&self, name: &Digest) -> Result<Option<Named>, LogError> {
         let Some((index, is_certain)) = self.look_up(|views| views.names.find(name))? else {
@@ -104,7 +196,11 @@ impl Index {
 
     /// Number of names.
     pub(in crate::log_store) fn leaf_count(&self) -> Result<u64, LogError> {
-        self.look_up(|views| Ok(views.names.prefixes.len()? + views.names.whole.len()?))
+        self.look_up(|views| {
+            let Names { tables, shards } = &views.names;
+            let waiting: u64 = shards.iter().map(|shard| shard.waiting.len() as u64).sum();
+            Ok(tables.prefixes.len()? + tables.whole.len()? + waiting)
+        })
     }
 }
 

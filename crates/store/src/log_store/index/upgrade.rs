@@ -1,5 +1,5 @@
-//! Upgrade of an index with the first layout, which listed all subjects and stored the nodes of every subject
-//! map.
+//! Upgrade of older indexes. The first layout lists all subjects and stores the nodes of every subject map. The
+//! second has no backlog.
 
 use std::{path::Path, sync::Arc};
 
@@ -8,7 +8,7 @@ use jurat_log::{LeafIndex, PagedSubjects, SearchTerm, SubjectPages, SubjectRegio
 use redb::{Database, ReadableDatabase as _, ReadableTable as _, TableDefinition, TableHandle as _};
 
 use super::{
-    SUBJECT_MAPS, SUBJECT_REGIONS, failed, make_tables,
+    SUBJECT_MAPS, SUBJECT_REGIONS, failed, make_tables, names,
     terms::{self, ATTESTOR, SUBJECT},
     write,
 };
@@ -18,13 +18,17 @@ use crate::log_store::{LogError, memory::Lists};
 const TERMS: TableDefinition<'_, &[u8; 41], ()> = TableDefinition::new("terms");
 /// Nodes of the subject map, by number.
 const SUBJECT_PAGES: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("subject-pages");
+/// Prefixes of names in the second layout. The table is renamed, so that programs which would overlook the backlog
+/// can't open the index.
+const LEAF_PREFIXES: TableDefinition<'_, u64, u64> = TableDefinition::new("leaf-prefixes");
 
 /// Number of subjects that are converted at once.
 const AT_ONCE: usize = 100_000;
 
 /// Converts an index to the current layout, atomically.
 pub(super) fn upgrade(database: &mut Database, path: &Path) -> Result<(), LogError> {
-    let upgraded = if is_old(database).map_err(|error| failed(path, error))? {
+    let has = |table| has_table(database, table).map_err(|error| failed(path, error));
+    let upgraded = if has(TERMS.name())? {
         write(database, |transaction| {
             move_terms(transaction)?;
             transaction.delete_table(TERMS)?;
@@ -33,14 +37,19 @@ pub(super) fn upgrade(database: &mut Database, path: &Path) -> Result<(), LogErr
         })
         // Most of the file is now unused.
         .and_then(|()| Ok(database.compact().map(drop)?))
+    } else if has(LEAF_PREFIXES.name())? {
+        write(database, |transaction| {
+            transaction.rename_table(LEAF_PREFIXES, names::PREFIXES)?;
+            make_tables(transaction)
+        })
     } else {
         Ok(())
     };
     upgraded.map_err(|error| failed(path, error))
 }
 
-fn is_old(database: &Database) -> Result<bool, redb::Error> {
-    Ok(database.begin_read()?.list_tables()?.any(|table| table.name() == TERMS.name()))
+fn has_table(database: &Database, name: &str) -> Result<bool, redb::Error> {
+    Ok(database.begin_read()?.list_tables()?.any(|table| table.name() == name))
 }
 
 fn move_terms(transaction: &redb::WriteTransaction) -> Result<(), redb::Error> {

@@ -1,0 +1,253 @@
+//! A region of the subject map in memory, with the regions below it.
+
+use alloc::{boxed::Box, sync::Arc, vec::Vec};
+use core::mem;
+
+use jurat_crypto::Digest;
+
+use super::hashes::{InnerHashes, QuarterHashes};
+use crate::{
+    EMPTY_ROOT, LeafIndex, SubjectPages, SubjectRegion,
+    subject_page::{Page, PageLeaf, PageLink, check_of},
+};
+
+/// Maximum number of subjects on a page. A larger region is divided by the next digit.
+const MAX_LEAVES: usize = 32;
+/// Number of leaves by which the memory of a page grows. Doubling would waste a quarter of the cache.
+const GROWTH: usize = 4;
+
+type Keys = [(Digest, LeafIndex)];
+
+pub(super) struct Region {
+    /// Hash of the region's topmost node.
+    pub(super) hash: Digest,
+    /// Index of the last entry that changed the region.
+    last: Option<LeafIndex>,
+    /// Checksum of the stored page.
+    pub(super) check: u64,
+    /// True if the stored page is outdated.
+    is_changed: bool,
+    /// Number of leaves on the page that have several entries, and so take twice the memory.
+    repeated: u8,
+    pub(super) content: Content,
+}
+
+pub(super) enum Content {
+    /// The region has no subjects, and no page.
+    Empty,
+    /// The page is only in the store.
+    Stored,
+    Leaves(Vec<PageLeaf>, QuarterHashes),
+    Links(Box<Links>),
+}
+
+pub(super) struct Links {
+    /// The regions below, by their last digit.
+    pub(super) below: [Region; 16],
+    hashes: InnerHashes,
+}
+
+impl Links {
+    fn new() -> Box<Self> {
+        Box::new(Self { below: [Region::EMPTY; 16], hashes: InnerHashes::UNKNOWN })
+    }
+
+    pub(super) fn to_page(&self) -> [Option<PageLink>; 16] {
+        let mut links = (0..).zip(&self.below).map(|(digit, region)| region.link(digit));
+        core::array::from_fn(|_| links.next().flatten())
+    }
+
+    /// Returns the hash of the topmost node, after the regions with the bits in `changed` have changed.
+    fn hash(&mut self, at: SubjectRegion, changed: u16) -> Digest {
+        let below = |digit: u8| Some(self.below[usize::from(digit)].link(digit)?.hash);
+        self.hashes.update(at, changed, &below)
+    }
+}
+
+/// Divides sorted keys by their next digit.
+fn by_digit(at: SubjectRegion, keys: &Keys) -> impl Iterator<Item = (u8, &Keys)> {
+    keys.chunk_by(move |(a, _), (b, _)| at.digit_of(a) == at.digit_of(b))
+        .map(move |part| (at.digit_of(&part[0].0), part))
+}
+
+impl Region {
+    pub(super) const EMPTY: Self = Self {
+        hash: EMPTY_ROOT,
+        last: None,
+        check: 0,
+        is_changed: false,
+        repeated: 0,
+        content: Content::Empty,
+    };
+
+    pub(super) const fn stored(PageLink { hash, last, check, .. }: PageLink) -> Self {
+        Self { hash, last: Some(last), check, is_changed: false, repeated: 0, content: Content::Stored }
+    }
+
+    /// Puts sorted leaves, at least one, on a page, or on pages of smaller regions if there are too many.
+    fn of_leaves(at: SubjectRegion, leaves: &[PageLeaf]) -> Self {
+        let (hash, content) = if leaves.len() <= MAX_LEAVES {
+            let mut hashes = QuarterHashes::default();
+            (hashes.update(at, u16::MAX, leaves), Content::Leaves(leaves.to_vec(), hashes))
+        } else {
+            let mut links = Links::new();
+            for part in leaves.chunk_by(|a, b| at.digit_of(&a.key) == at.digit_of(&b.key)) {
+                let digit = at.digit_of(&part[0].key);
+                links.below[usize::from(digit)] = Self::of_leaves(at.below(digit), part);
+            }
+            (links.hash(at, u16::MAX), Content::Links(links))
+        };
+        Self {
+            hash,
+            last: leaves.iter().map(PageLeaf::last).max(),
+            check: 0,
+            is_changed: true,
+            repeated: repeated(leaves),
+            content,
+        }
+    }
+
+    /// Returns the link to this region, or `None` if it is empty.
+    pub(super) fn link(&self, digit: u8) -> Option<PageLink> {
+        Some(PageLink { digit, hash: self.hash, last: self.last?, check: self.check })
+    }
+
+    /// Reads the missing pages on the paths of sorted keys, and returns their memory in bytes.
+    pub(super) fn load<S: SubjectPages>(
+        &mut self,
+        store: &mut S,
+        at: SubjectRegion,
+        keys: &Keys,
+    ) -> Result<usize, S::Error> {
+        let mut bytes = 0;
+        if matches!(self.content, Content::Stored) {
+            let page = store.page(at)?.filter(|page| check_of(page) == self.check);
+            self.content = match page.and_then(|page| Page::decode(&page)) {
+                Some(Page::Leaves(leaves)) if leaves.iter().all(|leaf| at.contains(&leaf.key)) => {
+                    self.repeated = repeated(&leaves);
+                    Content::Leaves(leaves, QuarterHashes::default())
+                }
+                Some(Page::Links(stored)) if !at.is_single() => {
+                    let mut links = Links::new();
+                    for link in stored {
+                        links.below[usize::from(link.digit)] = Self::stored(link);
+                    }
+                    Content::Links(links)
+                }
+                _ => return Err(store.damaged()),
+            };
+            bytes = self.bytes();
+        }
+        if let Content::Links(links) = &mut self.content {
+            for (digit, part) in by_digit(at, keys) {
+                bytes += links.below[usize::from(digit)].load(store, at.below(digit), part)?;
+            }
+        }
+        Ok(bytes)
+    }
+
+    /// Adds sorted keys, at least one, whose pages are [loaded](Self::load).
+    pub(super) fn add(&mut self, at: SubjectRegion, keys: &Keys, repeats: &mut Vec<(Digest, LeafIndex)>) {
+        let mut changed = 0;
+        for (key, index) in keys {
+            changed |= 1 << at.digit_of(key);
+            self.last = self.last.max(Some(*index));
+        }
+        self.is_changed = true;
+        match &mut self.content {
+            Content::Links(links) => {
+                for (digit, part) in by_digit(at, keys) {
+                    links.below[usize::from(digit)].add(at.below(digit), part, repeats);
+                }
+                self.hash = links.hash(at, changed);
+            }
+            Content::Leaves(leaves, hashes) => {
+                let before = repeats.len();
+                merge(leaves, keys, repeats);
+                if repeats.len() > before {
+                    self.repeated = repeated(leaves);
+                }
+                if leaves.len() <= MAX_LEAVES {
+                    self.hash = hashes.update(at, changed, leaves);
+                } else {
+                    *self = Self::of_leaves(at, leaves);
+                }
+            }
+            Content::Empty | Content::Stored => {
+                let mut leaves = Vec::new();
+                merge(&mut leaves, keys, repeats);
+                *self = Self::of_leaves(at, &leaves);
+            }
+        }
+    }
+
+    /// Encodes the region's page, if it is in memory.
+    pub(super) fn encode(&self) -> Option<Arc<[u8]>> {
+        match &self.content {
+            Content::Empty | Content::Stored => None,
+            Content::Leaves(leaves, _) => Some(Page::encode_leaves(leaves)),
+            Content::Links(links) => Some(Page::encode_links(&links.to_page())),
+        }
+    }
+
+    /// Appends the changed pages of this region and those below it, which then count as stored.
+    pub(super) fn take_changes(&mut self, at: SubjectRegion, pages: &mut Vec<(SubjectRegion, Arc<[u8]>)>) {
+        if !mem::take(&mut self.is_changed) {
+            return;
+        }
+        if let Content::Links(links) = &mut self.content {
+            for (digit, region) in (0..).zip(&mut links.below) {
+                region.take_changes(at.below(digit), pages);
+            }
+        }
+        if let Some(page) = self.encode() {
+            self.check = check_of(&page);
+            pages.push((at, page));
+        }
+    }
+
+    /// Returns the approximate memory of this region's page and those below it.
+    pub(super) fn bytes(&self) -> usize {
+        match &self.content {
+            Content::Empty | Content::Stored => 0,
+            Content::Leaves(leaves, hashes) => {
+                (leaves.capacity() + usize::from(self.repeated)) * size_of::<PageLeaf>() + hashes.bytes()
+            }
+            Content::Links(links) => size_of::<Links>() + links.below.iter().map(Self::bytes).sum::<usize>(),
+        }
+    }
+
+    /// Removes the unchanged pages below this region's.
+    pub(super) fn evict_below(&mut self) {
+        let Content::Links(links) = &mut self.content else { return };
+        for region in &mut links.below {
+            match region.content {
+                Content::Empty => {}
+                _ if region.is_changed => region.evict_below(),
+                _ => region.content = Content::Stored,
+            }
+        }
+    }
+}
+
+fn repeated(leaves: &[PageLeaf]) -> u8 {
+    u8::try_from(leaves.iter().filter(|leaf| leaf.several.is_some()).count()).unwrap_or(u8::MAX)
+}
+
+/// Adds sorted keys to sorted leaves.
+fn merge(leaves: &mut Vec<PageLeaf>, keys: &Keys, repeats: &mut Vec<(Digest, LeafIndex)>) {
+    for &(key, index) in keys {
+        match leaves.binary_search_by(|known| known.key.cmp(&key)) {
+            Ok(place) => {
+                leaves[place].repeat(index);
+                repeats.push((key, index));
+            }
+            Err(place) => {
+                if leaves.len() == leaves.capacity() && leaves.len() < MAX_LEAVES {
+                    leaves.reserve_exact(GROWTH);
+                }
+                leaves.insert(place, PageLeaf { key, first: index, several: None });
+            }
+        }
+    }
+}

@@ -1,0 +1,59 @@
+//! Signs that a data directory has forgotten what its node signed. Running with it could fork the log.
+
+use jurat_engine::StoredLedger;
+use jurat_log::{Checkpoint, Note};
+use jurat_member::{Core, Ledger as _, Position, Record, Standing};
+use jurat_store::{MAX_CHECKPOINT_BYTES, StdFs, Vfs as _};
+
+use crate::{Config, NodeFiles, RunError};
+
+const ADVICE: &str = "put the current files back. Without them this data directory is lost, and the node's key must not \
+    be used again: docs/operating.md, \"A lost or an old data directory\"";
+
+/// Returns the size of the published checkpoint, if this node has cosigned it.
+pub(crate) fn published_size(config: &Config, files: &NodeFiles) -> Option<u64> {
+    let note = StdFs.read(&config.data.join("log/checkpoint"), MAX_CHECKPOINT_BYTES as u64).ok()?;
+    let (note, key) = (Note::parse(&note).ok()?, &files.member.cosign);
+    note.signatures().iter().find(|line| line.is_by(key))?.verify(note.text(), key).ok()?;
+    Some(Checkpoint::parse(note.text()).ok()?.size().value())
+}
+
+/// Refuses a journal that ends before the last signature in the index. The journal is synced before each flush.
+pub(crate) fn check_journal(config: &Config, stored: &Position, records: &[Record]) -> Result<(), RunError> {
+    let Some((signed, ..)) = stored.signed else { return Ok(()) };
+    let is_recent = |record: &Record| matches!(record, Record::Cosigned { size, .. } if *size >= signed);
+    if records.iter().any(is_recent) { Ok(()) } else { Err(old_journal(config, signed, "index.redb")) }
+}
+
+/// Refuses a recovered member that is behind its own signatures, unless other members can make up for that.
+pub(crate) fn check_recovered(
+    config: &Config,
+    core: &Core<StoredLedger>,
+    published: Option<u64>,
+) -> Result<(), RunError> {
+    let (size, signed) = (core.view().head.0.value(), core.position().signed.map_or(0, |(size, ..)| size));
+    if let Some(published) = published.filter(|published| *published > signed) {
+        return Err(old_journal(config, published, "log/checkpoint"));
+    }
+    // Without room, the replay has only paused.
+    if size < signed
+        && core.ledger().has_room()
+        && core.standing() == Standing::Member
+        && core.history().council().members().count() == 1
+    {
+        return Err(RunError::Stopped(format!(
+            "{} is an old one: with the journal it has {size} entries, this node has signed {signed}, and there is no \
+             other member to ask: {ADVICE}",
+            config.data.join("index.redb").display()
+        )));
+    }
+    Ok(())
+}
+
+fn old_journal(config: &Config, signed: u64, evidence: &str) -> RunError {
+    RunError::Stopped(format!(
+        "the journal in {} is an old one: {evidence} shows that this node signed a log of {signed} entries, and the \
+         journal ends before that: {ADVICE}",
+        config.data.join("journal").display()
+    ))
+}
