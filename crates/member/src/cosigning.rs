@@ -20,6 +20,8 @@ use super::{Record, electorate::Electorate};
 /// Maximum number of sizes that wait for their quorum, and of signatures per member that arrive before the
 /// batch was executed here.
 const MAX_PENDING: usize = 1024;
+/// Number of checkpoints that wait in vain for a member before the next ones don't.
+const MAX_MISSED: u8 = 3;
 
 /// A member's two signatures on the checkpoint of one size.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -95,6 +97,8 @@ pub(super) struct Cosigning {
     /// Members that have sent an invalid signature. Their signatures are verified one by one, since a single
     /// invalid one fails a whole batch.
     distrusted: BTreeSet<ReplicaId>,
+    /// Number of checkpoints that have waited for each connected member since it last sent any signatures.
+    missed: BTreeMap<ReplicaId, u8>,
     /// Invalid signatures of members since the last [`take_refused`](Self::take_refused).
     refused: u64,
 }
@@ -120,6 +124,7 @@ impl Cosigning {
             early: BTreeMap::new(),
             certified: TreeSize::EMPTY,
             distrusted: BTreeSet::new(),
+            missed: BTreeMap::new(),
             refused: 0,
         }
     }
@@ -233,6 +238,11 @@ impl Cosigning {
         early
     }
 
+    /// Records that a member has sent signatures or connected anew, so that it is worth waiting for.
+    pub(super) fn forgive(&mut self, member: ReplicaId) {
+        self.missed.remove(&member);
+    }
+
     /// Returns true if signatures by this member for this size would still have an effect.
     pub(super) fn needs(&self, member: ReplicaId, size: TreeSize) -> bool {
         self.pending
@@ -251,6 +261,7 @@ impl Cosigning {
 
     /// Counts the signatures made by [`sign`](Self::sign), which need no verification.
     pub(super) fn count_own(&mut self, me: ReplicaId, signatures: MemberSignatures) {
+        self.forgive(me);
         let pending = TreeSize::new(signatures.size).ok().and_then(|size| self.pending.get_mut(&size));
         if let Some(pending) = pending {
             pending.signatures.entry(me).or_insert(signatures);
@@ -295,9 +306,17 @@ impl Cosigning {
             return Progress::Open;
         }
         let since = *pending.quorum_since.get_or_insert(now);
-        let all = pending.electorate.ids().filter(|id| is_here(*id)).all(|id| pending.has_heard(id));
-        if !all && now < since + grace {
+        let is_awaited = |id: &ReplicaId| {
+            is_here(*id)
+                && !pending.has_heard(*id)
+                && self.missed.get(id).is_none_or(|missed| *missed < MAX_MISSED)
+        };
+        let awaited: Vec<ReplicaId> = pending.electorate.ids().filter(is_awaited).collect();
+        if !awaited.is_empty() && now < since + grace {
             return Progress::Grace(since + grace);
+        }
+        for member in awaited {
+            *self.missed.entry(member).or_default() += 1;
         }
         let forgers = pending.check(&self.distrusted);
         self.refused += forgers.len() as u64;

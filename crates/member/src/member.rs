@@ -279,6 +279,7 @@ impl<L: Ledger> Core<L> {
     }
 
     fn on_up(&mut self, member: ReplicaId) {
+        self.cosigning.forgive(member);
         self.effects.frames.push((Recipient::One(member), Frame::Clock(self.now.wall.0)));
         for signatures in self.cosigning.own_pending(self.replica.id()).cloned().collect::<Vec<_>>() {
             // This member's signatures count as pending only after their record is durable.

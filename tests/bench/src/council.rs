@@ -100,8 +100,12 @@ impl Council {
             self.command(&format!("council sign {change} council/{}", member.name))?;
         }
         self.command(&format!("council submit {change} --node {node}"))?;
-        self.members[3] =
-            Member { name: name.into(), dir: self.path().join(name), http: format!("http://{http}"), peer };
+        self.members[3] = Member {
+            name: name.into(),
+            dir: self.path().join(name),
+            http: format!("http://{http}"),
+            peer: peer.to_string(),
+        };
         self.nodes[3] = run(&self.members[3].dir)?;
         Ok(())
     }

@@ -15,8 +15,8 @@ use tokio::{
 /// Maximum number of bytes per second, and at once.
 const BYTES_PER_SECOND: u64 = 128 << 20;
 const BYTES_AT_ONCE: u64 = 256 << 20;
-/// Minimum cost of a frame or an encrypted message, in bytes. It limits a member to 16 384 a second.
-const MIN_PRICE: usize = 8 << 10;
+/// Minimum cost of a frame or an encrypted message, in bytes. It limits a member to 8 192 a second.
+const MIN_PRICE: usize = 16 << 10;
 /// Minimum pause of a link in milliseconds, so that a flood wakes its thread rarely.
 const MIN_PAUSE: u64 = 10;
 /// Maximum size of the frames that wait for the driver, in bytes. Beyond that, the link is not read.

@@ -59,6 +59,7 @@ impl<L: Ledger> Core<L> {
             self.counters.bad_signatures += 1;
             return;
         };
+        self.cosigning.forgive(member);
         if size > self.ledger.head().0 {
             return self.cosigning.keep_early(member, signatures);
         }

@@ -268,3 +268,16 @@ fn entries_that_were_checked_together_share_a_batch_and_are_logged_once() {
         assert_eq!((net.size(1), net.cores[1].replica().executed()), (3, Sequence(1)));
     }
 }
+
+#[test]
+fn receipts_stop_waiting_for_a_member_that_never_cosigns() {
+    let (mut net, grace) = (Net::new(4), Limits::default().cosign_grace);
+    let waited = (1..=7).map(|size| {
+        net.filter = Box::new(move |from, _, frame| {
+            size == 6 || from != 3 || !matches!(frame, Frame::Signatures(_) | Frame::Checkpoint(_))
+        });
+        net.submit(0, vec![commitment(size)]);
+        net.run_until(100, |net| net.cores[0].view().certified.value() == size) >= grace
+    });
+    assert_eq!(waited.collect::<Vec<_>>(), [true, true, true, false, false, false, true]);
+}

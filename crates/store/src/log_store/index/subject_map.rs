@@ -10,7 +10,7 @@ use super::{
 use crate::log_store::{LogError, memory::Generation};
 
 /// Size in bytes above which the cache is reduced. A million subjects take about 70 MiB.
-const CACHE_BYTES: usize = 96 << 20;
+const CACHE_BYTES: usize = if cfg!(test) { 64 << 10 } else { 96 << 20 };
 
 /// The subject map of all appended batches.
 pub(in crate::log_store) struct LatestSubjects {
@@ -103,5 +103,46 @@ impl SubjectFlush {
             table.insert(size.value(), (root.digest().as_bytes(), self.changed.check))?;
         }
         Backlog::Subjects.update(transaction, self.changed.shards, &self.added, generation.end.size)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{path::Path, sync::Arc};
+
+    use jurat_crypto::{Digest, NetworkId};
+    use jurat_log::{LeafIndex, SearchTerm, UnixMillis};
+
+    use super::*;
+    use crate::{Batch, DataDir, LogEntry, LogStore, MemFs};
+
+    #[test]
+    fn a_map_that_outgrows_its_cache_stays_right() {
+        let open = |fs: &MemFs| {
+            let dir = DataDir::open(Arc::new(fs.clone()), Path::new("/data"), NetworkId(Digest::of(b"")));
+            LogStore::open(&dir.unwrap()).unwrap().0
+        };
+        let term = |i: u64| SearchTerm::Subject(Digest::of(&(i % 7_000).to_be_bytes()));
+        let entry = |i: u64| LogEntry::with_terms(i.to_be_bytes().into(), [term(i)].into()).unwrap();
+        let (fs, mut next) = (MemFs::new(), 0);
+        let (mut store, mut never_flushed) = (open(&fs), open(&MemFs::new()));
+        for (sequence, count) in (0..60).zip([500, 20, 20, 20].into_iter().cycle()) {
+            let entries = (next..next + count).map(entry).collect();
+            let batch = Batch { sequence, time: UnixMillis(0), record: [].into(), entries };
+            next += count;
+            assert_eq!(store.append(batch.clone()).unwrap(), never_flushed.append(batch).unwrap());
+            while let Some(plan) = store.plan_flush(&b""[..], None).unwrap() {
+                plan.write().unwrap();
+            }
+            assert!(store.shared.subjects().cache.bytes() <= CACHE_BYTES);
+            let find =
+                |store: &LogStore| store.reader().find(term(sequence), LeafIndex::default(), 9).unwrap();
+            assert_eq!(find(&store), find(&never_flushed));
+            if sequence % 7 == 0 {
+                drop(store);
+                store = open(&fs);
+            }
+        }
+        assert!(never_flushed.shared.subjects().cache.bytes() > 4 * CACHE_BYTES);
     }
 }
