@@ -2,7 +2,10 @@
 
 mod entry_bytes;
 
-use bincode::config::{Configuration, Fixint, Limit, LittleEndian};
+use bincode::{
+    config::{Configuration, Fixint, Limit, LittleEndian},
+    enc::write::SizeWriter,
+};
 use serde::{Serialize, de::DeserializeOwned};
 
 pub use entry_bytes::EntryBytes;
@@ -29,7 +32,12 @@ pub enum DecodeError {
 #[must_use]
 #[expect(clippy::expect_used, reason = "the types encoded here have no state that serde refuses")]
 pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
-    bincode::serde::encode_to_vec(value, CONFIG).expect("encoding into memory does not fail")
+    // Digests are written byte by byte, which is four times as fast into a slice as into a growing vector.
+    let mut size = SizeWriter::default();
+    bincode::serde::encode_into_writer(value, &mut size, CONFIG).expect("counting does not fail");
+    let mut bytes = vec![0; size.bytes_written];
+    bincode::serde::encode_into_slice(value, &mut bytes, CONFIG).expect("the size was counted");
+    bytes
 }
 
 /// Decodes exactly one value from bytes of at most [`MAX_ENCODED`].
