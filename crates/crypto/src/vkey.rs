@@ -173,6 +173,11 @@ impl Vkey {
         Self { name, kind, key, id }
     }
 
+    /// Returns a copy that reuses the memory of `name`, if it has this name and type.
+    pub(crate) fn copy_if_named(&self, name: KeyName, kind: SignatureType) -> Result<Self, KeyName> {
+        if self.name == name && self.kind == kind { Ok(Self { name, ..*self }) } else { Err(name) }
+    }
+
     /// Returns the key's name.
     #[must_use]
     pub const fn name(&self) -> &KeyName {
@@ -251,8 +256,7 @@ impl Vkey {
         let SplitVkey { name, id: stated, kind, key } = split_vkey(text)?;
         let kind = SignatureType::try_from(kind)?;
         let wrong = VkeyError::Length { needed: 32, actual: key.len() };
-        let key = keys.parse(key.as_slice().try_into().map_err(|_| wrong)?)?;
-        let vkey = Self::new(name, kind, key);
+        let vkey = keys.named(name, kind, key.as_slice().try_into().map_err(|_| wrong)?)?;
         if vkey.id == stated { Ok(vkey) } else { Err(VkeyError::WrongId { stated, derived: vkey.id }) }
     }
 }

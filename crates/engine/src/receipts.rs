@@ -123,19 +123,30 @@ impl Receipts {
     /// Returns the receipt of the entry at an index. It uses the first certified checkpoint that covers the
     /// entry, so it is always the same. Returns `None` if there is no such checkpoint yet.
     pub fn receipt(&self, index: LeafIndex) -> Result<Option<ReceiptAnswer>, NoReceipt> {
+        self.receipt_at(index, None)
+    }
+
+    /// `name` is the entry's leaf hash as it was submitted, if that is known.
+    fn receipt_at(
+        &self,
+        index: LeafIndex,
+        name: Option<&Digest>,
+    ) -> Result<Option<ReceiptAnswer>, NoReceipt> {
         let Some(certified) = self.certified(index)? else { return Ok(None) };
         let bytes = self.reader.entry(index)?;
         let entry = crate::attestors::with_keys(|keys| Entry::decode_with(&bytes, keys))
             .map_err(|_| NoReceipt::Damaged("an entry can't be read"))?;
         let proof = self.reader.inclusion_proof(index, certified.size)?;
-        Ok(Some(certified.answer(&bytes, &entry, index, proof)))
+        let leaf = name.filter(|_| !matches!(entry, Entry::Refused(_))).copied();
+        let leaf = leaf.unwrap_or_else(|| jurat_log::leaf_hash(&bytes));
+        Ok(Some(certified.answer(&leaf, &entry, index, proof)))
     }
 
     /// Returns the receipt of the entry that was submitted with this leaf hash, if it is in the log and
     /// certified.
     pub fn receipt_of(&self, leaf: &Digest) -> Result<Option<ReceiptAnswer>, NoReceipt> {
         match self.reader.index_of(leaf)? {
-            Some(index) => self.receipt(index),
+            Some(index) => self.receipt_at(index, Some(leaf)),
             None => Ok(None),
         }
     }
@@ -173,7 +184,7 @@ impl Certified {
         Self { size, note: note.to_string(), batch_time, cosigners }
     }
 
-    fn answer(&self, bytes: &[u8], entry: &Entry, index: LeafIndex, proof: InclusionProof) -> ReceiptAnswer {
+    fn answer(&self, leaf: &Digest, entry: &Entry, index: LeafIndex, proof: InclusionProof) -> ReceiptAnswer {
         let receipt = Receipt::of_entry(entry, index, proof, &self.note);
         let room = 64 + receipt.extra().len() * 4 / 3 + 45 * receipt.proof().hashes().len() + self.note.len();
         let mut text = String::with_capacity(room);
@@ -182,7 +193,7 @@ impl Certified {
         ReceiptAnswer {
             is_refused: matches!(entry, Entry::Refused(_)),
             index: index.value(),
-            leaf_hash: jurat_log::leaf_hash(bytes).to_string(),
+            leaf_hash: leaf.to_string(),
             log_size: self.size.value(),
             batch_time: self.batch_time.clone(),
             cosigners: self.cosigners.clone(),
@@ -208,7 +219,7 @@ pub fn verified(
         .verify(told.index(), size, &leaf, checkpoint.root())
         .map_err(|error| format!("the entry is not in the checkpoint's tree: {error}"))?;
     let certified = Certified::new(size, &note, &checkpoint, cosigners);
-    Ok(certified.answer(bytes, &entry, told.index(), told.proof().clone()))
+    Ok(certified.answer(&leaf, &entry, told.index(), told.proof().clone()))
 }
 
 #[cfg(test)]

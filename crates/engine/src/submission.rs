@@ -81,8 +81,7 @@ impl Handle {
     ) -> Result<Vec<Outcome>, SubmitError> {
         let mut taken = Vec::with_capacity(entries.len());
         let (mut new, mut places) = (Vec::new(), Vec::new());
-        for (place, entry) in entries.into_iter().enumerate() {
-            let leaf = jurat_log::leaf_hash(&entry.0);
+        for (place, (leaf, entry)) in jurat_log::leaf_hashes(&entries).into_iter().zip(entries).enumerate() {
             // Register before looking, since the entry may be executed or certified in between.
             let executed = self.waiters.wait_for(leaf);
             taken.push(match self.reader.index_of(&leaf).map_err(NoReceipt::from)? {

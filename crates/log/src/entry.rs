@@ -29,7 +29,7 @@
 
 use alloc::{borrow::Cow, string::String, vec::Vec};
 
-use jurat_crypto::{Digest, KeyCache, KeyError, KeyName, KeyNameError, Signature, SignatureType, Vkey};
+use jurat_crypto::{Digest, KeyCache, KeyError, KeyName, KeyNameError, Signature, SignatureType};
 
 use crate::{Attestation, AttestationError, MAX_ENTRY_BYTES, UnixMillis, leaf_hash};
 
@@ -321,10 +321,9 @@ fn decode_attestation(mut rest: &[u8], keys: &mut KeyCache) -> Result<Attestatio
     if key_type != SignatureType::Ed25519.byte() {
         return Err(EntryError::KeyType(key_type));
     }
-    let key = keys.parse(*take(&mut rest, "key")?)?;
+    let attestor = keys.named(name, SignatureType::Ed25519, *take(&mut rest, "key")?)?;
     let signature = Signature::from_bytes(*take(&mut rest, "signature")?);
     let payload_type = take_short(&mut rest, "payload type")?;
-    let attestor = Vkey::new(name, SignatureType::Ed25519, key);
     Ok(Attestation::new(attestor, payload_type, rest.to_vec(), signature)?)
 }
 

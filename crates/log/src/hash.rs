@@ -20,13 +20,13 @@ const INITIAL_STATE: [u32; 8] =
     [0x6a09_e667, 0xbb67_ae85, 0x3c6e_f372, 0xa54f_f53a, 0x510e_527f, 0x9b05_688c, 0x1f83_d9ab, 0x5be0_cd19];
 
 /// A block of SHA-256.
-type Block = [u8; 64];
+pub(crate) type Block = [u8; 64];
 
 /// Minimum padding of a SHA-256 message, in bytes: a one bit and the message's length.
 const LEAST_PADDING: usize = 1 + 8;
 
 /// Number of messages that are prepared before the first is hashed.
-const GROUP: usize = 16;
+pub(crate) const GROUP: usize = 16;
 
 /// Maximum size, in blocks, of entries that are hashed in groups. Such entries are copied, and this limits
 /// the memory for the copies.
@@ -50,6 +50,9 @@ pub fn leaf_hash(entry: &[u8]) -> Digest {
 /// never slower.
 #[must_use]
 pub fn leaf_hashes<E: AsRef<[u8]>>(entries: &[E]) -> Vec<Digest> {
+    if let [only] = entries {
+        return Vec::from([leaf_hash(only.as_ref())]);
+    }
     let mut hashes = Vec::with_capacity(entries.len());
     let mut blocks = Vec::new();
     let mut messages = [[0; 64]; GROUP];
@@ -96,6 +99,24 @@ const fn leaf_blocks(entry: &[u8]) -> usize {
 #[inline]
 pub(crate) fn hash_short<const BLOCKS: usize>(message: &[u8]) -> Digest {
     hash_padded::<BLOCKS>(message, 0)
+}
+
+/// Returns a short message that takes `BLOCKS` blocks with its padding.
+#[inline]
+pub(crate) fn padded<const BLOCKS: usize>(message: &[u8]) -> [Block; BLOCKS] {
+    let mut blocks = [[0; 64]; BLOCKS];
+    write_padded(message, 0, &mut blocks);
+    blocks
+}
+
+/// Returns the hashes of messages that take one block each with their padding.
+pub(crate) fn hash_short_messages<const BYTES: usize>(
+    messages: impl Iterator<Item = [u8; BYTES]>,
+) -> Vec<Digest> {
+    let blocks: Vec<Block> = messages.map(|message| padded::<1>(&message)[0]).collect();
+    let mut hashes = Vec::with_capacity(blocks.len());
+    blocks.chunks(GROUP).for_each(|group| hash_single_blocks(group, &mut hashes));
+    hashes
 }
 
 #[inline]
@@ -207,13 +228,13 @@ fn hash_single_blocks(messages: &[Block], hashes: &mut Vec<Digest>) {
 
 /// Hashes up to [`GROUP`] messages that are padded already.
 #[cfg(feature = "lanes")]
-fn hash_group<M: AsRef<[Block]>>(messages: &[M], hashes: &mut Vec<Digest>) {
+pub(crate) fn hash_group<M: AsRef<[Block]>>(messages: &[M], hashes: &mut Vec<Digest>) {
     push_digests(messages.len(), hashes, |digests| Lanes::fastest().hash_padded(messages, digests));
 }
 
 /// Hashes messages that are padded already.
 #[cfg(not(feature = "lanes"))]
-fn hash_group<M: AsRef<[Block]>>(messages: &[M], hashes: &mut Vec<Digest>) {
+pub(crate) fn hash_group<M: AsRef<[Block]>>(messages: &[M], hashes: &mut Vec<Digest>) {
     hashes.extend(messages.iter().map(|message| hash_blocks(message.as_ref())));
 }
 

@@ -5,12 +5,7 @@
 //! line = U+2014 SP name SP base64( keyid[4] || signature ) LF
 //! ```
 
-use alloc::{
-    boxed::Box,
-    string::{String, ToString},
-    vec,
-    vec::Vec,
-};
+use alloc::{boxed::Box, string::String, vec, vec::Vec};
 use core::{fmt, ptr, str};
 
 use jurat_crypto::{KeyName, SignatureType, SigningKey, Vkey};
@@ -145,7 +140,8 @@ impl Note {
         if self.signatures.len() == MAX_SIGNATURES {
             return Err(NoteError::TooManySignatures);
         }
-        let length = self.to_string().len() + signature.to_string().len() + 1;
+        let lines: usize = self.signatures.iter().chain([&signature]).map(NoteSignature::line_bytes).sum();
+        let length = self.text.as_str().len() + 1 + lines;
         if length > MAX_NOTE_BYTES {
             return Err(NoteError::TooLarge(length));
         }

@@ -115,6 +115,11 @@ impl NoteSignature {
         jurat_crypto::verify_together(&signed.iter().map(of_text).collect::<Result<Vec<_>, _>>()?)
     }
 
+    /// Returns the size of the line with its LF, in bytes.
+    pub(crate) fn line_bytes(&self) -> usize {
+        DASH.len() + self.name.as_str().len() + 1 + BASE64.encode_len(self.id.0.len() + self.bytes.len()) + 1
+    }
+
     /// Parses the lines of a note or of a witness's answer, each ending with LF, at most [`MAX_SIGNATURES`].
     pub fn parse_lines(lines: &str) -> Result<Vec<Self>, NoteError> {
         let mut signatures = Vec::new();

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::str;
 
-use jurat_crypto::Digest;
+use jurat_crypto::{Digest, KeyCache};
 use serde::de::IgnoredAny;
 
 use crate::{
@@ -25,7 +25,12 @@ impl StatementOutline {
     /// Checks an attestation with exactly the verdict of [`validate_attestation`]. This is several times as fast for
     /// statements in the layout of [`Statement::compose`](crate::Statement::compose).
     pub fn of(attestation: &Attestation) -> Result<Self, StatementError> {
-        if let Some(terms) = terms_of_composed(attestation) {
+        Self::of_with(attestation, &mut KeyCache::new())
+    }
+
+    /// Like [`of`](Self::of), but faster if the attestor is in the cache.
+    pub fn of_with(attestation: &Attestation, keys: &mut KeyCache) -> Result<Self, StatementError> {
+        if let Some(terms) = terms_of_composed(attestation, keys) {
             return Ok(Self { terms, findable: Ok(()) });
         }
         let statement = validate_attestation(attestation)?;
@@ -38,7 +43,7 @@ impl StatementOutline {
 
 /// Reads a valid statement without spaces, escapes or further fields outside its predicate. Returns `None` for
 /// everything else, so that only the general parser ever refuses a statement.
-fn terms_of_composed(attestation: &Attestation) -> Option<Vec<SearchTerm>> {
+fn terms_of_composed(attestation: &Attestation, keys: &mut KeyCache) -> Option<Vec<SearchTerm>> {
     let text = str::from_utf8(attestation.payload()).ok()?;
     let mut rest = text.strip_prefix(r#"{"_type":"https://in-toto.io/Statement/v1","subject":[{"#)?;
     let mut terms = Vec::with_capacity(2);
@@ -60,7 +65,7 @@ fn terms_of_composed(attestation: &Attestation) -> Option<Vec<SearchTerm>> {
         && predicate.starts_with('{')
         && check_nesting("", predicate, MAX_STATEMENT_NESTING - 1).is_ok()
         && serde_json::from_str::<IgnoredAny>(predicate).is_ok();
-    terms.push(SearchTerm::attestor(attestation.attestor()));
+    terms.push(SearchTerm::Attestor(keys.digest_of(attestation.attestor())));
     terms.sort_unstable();
     terms.dedup();
     is_valid.then_some(terms)
@@ -97,7 +102,7 @@ mod tests {
             findable: statement.check_findable(),
         });
         assert_eq!(StatementOutline::of(&attestation), general, "{}", attestation.payload().escape_ascii());
-        terms_of_composed(&attestation).is_some()
+        terms_of_composed(&attestation, &mut KeyCache::new()).is_some()
     }
 
     /// Members with different verdicts on one entry would stop the council.

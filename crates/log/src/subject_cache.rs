@@ -5,6 +5,7 @@
 //! digit. The stored pages always form a valid map, though one that lacks the latest entries of each shard.
 
 mod hashes;
+mod plan;
 mod region;
 
 use alloc::{sync::Arc, vec::Vec};
@@ -12,12 +13,19 @@ use core::fmt;
 
 use jurat_crypto::Digest;
 
-use self::region::{Content, Region};
+use self::{
+    plan::Plan,
+    region::{Content, Region},
+};
 use crate::{
     LeafIndex, PagedSubjects, SubjectPages, SubjectRegion, SubjectRoot,
-    subject_node::subject_key,
+    hash::hash_short_messages,
+    subject_node::key_message,
     subject_page::{Page, PageLink, check_of},
 };
+
+/// Number of keys whose paths are hashed together. They fill the lanes, and their plan stays in the processor's cache.
+const KEYS_AT_ONCE: usize = 128;
 
 /// Keys of subjects in the map, each with the index of an entry about it. Sorted, and without duplicates.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -27,7 +35,8 @@ impl SubjectBatch {
     /// Creates a batch from the digests of subjects.
     #[must_use]
     pub fn of_subjects(subjects: &[(Digest, LeafIndex)]) -> Self {
-        Self::of_keys(subjects.iter().map(|(subject, index)| (subject_key(subject), *index)).collect())
+        let keys = hash_short_messages(subjects.iter().map(|(subject, _)| key_message(subject)));
+        Self::of_keys(keys.into_iter().zip(subjects).map(|(key, (_, index))| (key, *index)).collect())
     }
 
     /// Creates a batch from the [keys](Self::keys) of other batches.
@@ -101,9 +110,10 @@ impl SubjectCache {
         batch: &SubjectBatch,
     ) -> Result<Vec<(Digest, LeafIndex)>, S::Error> {
         self.load(store, batch)?;
-        let mut repeats = Vec::new();
-        if !batch.0.is_empty() {
-            self.top.add(SubjectRegion::WHOLE, &batch.0, &mut repeats);
+        let (mut repeats, mut plan) = (Vec::new(), Plan::default());
+        for keys in batch.0.chunks(KEYS_AT_ONCE) {
+            let root = self.top.add(SubjectRegion::WHOLE, keys, &mut repeats, &mut plan);
+            self.top.resolve(root, &plan.run());
         }
         Ok(repeats)
     }

@@ -95,7 +95,7 @@ pub(crate) fn chain_of<'a>(chain: Digest, indices: impl IntoIterator<Item = &'a 
 }
 
 /// Returns the bytes whose hash extends a chain by one entry.
-fn chain_message(chain: &Digest, index: LeafIndex) -> [u8; 41] {
+pub(crate) fn chain_message(chain: &Digest, index: LeafIndex) -> [u8; 41] {
     let mut bytes = [0x12; 1 + 32 + 8];
     bytes[1..33].copy_from_slice(chain.as_bytes());
     bytes[33..].copy_from_slice(&index.value().to_be_bytes());
@@ -104,9 +104,14 @@ fn chain_message(chain: &Digest, index: LeafIndex) -> [u8; 41] {
 
 /// Returns the subject's key in the trie.
 pub(crate) fn subject_key(subject: &Digest) -> Digest {
+    hash_short::<1>(&key_message(subject))
+}
+
+/// Returns the bytes whose hash is the subject's key.
+pub(crate) fn key_message(subject: &Digest) -> [u8; 33] {
     let mut bytes = [0x13; 33];
     bytes[1..].copy_from_slice(subject.as_bytes());
-    hash_short::<1>(&bytes)
+    bytes
 }
 
 /// The bytes of a node that are hashed.

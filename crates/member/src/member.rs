@@ -170,7 +170,7 @@ impl<L: Ledger> Core<L> {
             replica,
             ledger,
             registry,
-            pool: Pool::default(),
+            pool: Pool::new(keys.pool_seed()),
             attestors: KeyCache::new(),
             cosigning: Cosigning::new(&keys.seed),
             stamp: None,
@@ -397,5 +397,11 @@ impl Keys {
     #[must_use]
     pub fn vote(&self) -> jurat_crypto::SigningKey {
         self.seed.signing_key(KeyUse::Vote)
+    }
+
+    /// Returns a secret number for the pool's hash table. It is the same at every start, as a simulation needs it.
+    fn pool_seed(&self) -> u64 {
+        let digest = Digest::of(&self.vote().sign(b"seed of the pool").to_bytes());
+        u64::from_be_bytes(digest.as_bytes().as_chunks().0[0])
     }
 }

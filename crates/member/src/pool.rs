@@ -1,16 +1,19 @@
 //! Pool of checked entries that wait to be ordered.
 
-use std::collections::{BTreeMap, btree_map::Entry};
+use std::collections::BTreeMap;
 
+use foldhash::fast::FixedState;
+use hashbrown::{HashMap, hash_map::Entry};
 use jurat_crypto::Digest;
 use jurat_pbft::ReplicaId;
 
 use super::{CheckedEntry, EntryBytes};
 
 /// Waiting entries, by leaf hash as submitted.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Pool {
-    entries: BTreeMap<Digest, Box<Waiting>>,
+    /// The order of this table depends on its secret seed, so it must never show.
+    entries: HashMap<Digest, Waiting, FixedState>,
     bytes: usize,
     /// Number and total size of the entries that each member was the first to send.
     shares: BTreeMap<ReplicaId, (usize, usize)>,
@@ -24,14 +27,19 @@ struct Waiting {
 }
 
 impl Pool {
+    /// Creates an empty pool. Clients choose leaf hashes, so the seed of its table must be secret.
+    pub(super) const fn new(seed: u64) -> Self {
+        Self { entries: HashMap::with_hasher(FixedState::with_seed(seed)), bytes: 0, shares: BTreeMap::new() }
+    }
+
     /// Adds an entry from a member; returns true if it is new.
-    pub(super) fn insert(&mut self, entry: &CheckedEntry, from: ReplicaId, now: u64) -> bool {
+    pub(super) fn insert(&mut self, entry: CheckedEntry, from: ReplicaId, now: u64) -> bool {
         let Entry::Vacant(vacant) = self.entries.entry(*entry.leaf()) else { return false };
         let bytes = entry.bytes().0.len();
         self.bytes += bytes;
         let share = self.shares.entry(from).or_default();
         *share = (share.0 + 1, share.1 + bytes);
-        vacant.insert(Box::new(Waiting { entry: entry.clone(), from, since: now }));
+        vacant.insert(Waiting { entry, from, since: now });
         true
     }
 
@@ -47,7 +55,7 @@ impl Pool {
     }
 
     pub(super) fn remove(&mut self, leaf: &Digest) -> Option<CheckedEntry> {
-        let Waiting { entry, from, .. } = *self.entries.remove(leaf)?;
+        let Waiting { entry, from, .. } = self.entries.remove(leaf)?;
         let bytes = entry.bytes().0.len();
         self.bytes -= bytes;
         if let Some(share) = self.shares.get_mut(&from) {
@@ -68,12 +76,14 @@ impl Pool {
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = (&Digest, &EntryBytes)> {
-        self.entries.iter().map(|(leaf, waiting)| (leaf, waiting.entry.bytes()))
+        self.entries().map(|entry| (entry.leaf(), entry.bytes()))
     }
 
-    /// The entries with the results of their checks.
+    /// The entries with the results of their checks, by leaf hash.
     pub(super) fn entries(&self) -> impl Iterator<Item = &CheckedEntry> {
-        self.entries.values().map(|waiting| &waiting.entry)
+        let mut entries: Vec<_> = self.entries.values().map(|waiting| &waiting.entry).collect();
+        entries.sort_unstable_by_key(|entry| entry.leaf());
+        entries.into_iter()
     }
 
     /// Returns up to `limit` entries and `bytes` bytes that have been waiting since before `before`, and restarts
@@ -87,7 +97,7 @@ impl Pool {
     ) -> Vec<EntryBytes> {
         let mut overdue: Vec<_> =
             self.entries.values_mut().filter(|waiting| waiting.since < before).collect();
-        overdue.sort_by_cached_key(|waiting| waiting.since);
+        overdue.sort_unstable_by_key(|waiting| (waiting.since, *waiting.entry.leaf()));
         overdue
             .into_iter()
             .take(limit)
@@ -112,9 +122,9 @@ mod tests {
             let commitment = Digest::of(&[number]);
             CheckedEntry::commitment(PrivateCommitment { commitment, tag: commitment })
         });
-        let mut pool = Pool::default();
+        let mut pool = Pool::new(7);
         for (now, entry) in (0..).zip(&entries) {
-            pool.insert(entry, ReplicaId(0), now);
+            pool.insert(entry.clone(), ReplicaId(0), now);
         }
         let bytes = entries.map(|entry| entry.bytes().clone());
         assert_eq!(pool.overdue(10, 10, 9, 3 * bytes[0].0.len() - 1), bytes[..2]);

@@ -232,12 +232,7 @@ impl<L: Ledger> Core<L> {
         let (mut promises, mut marks) = (Vec::new(), Vec::new());
         for record in journal {
             match record {
-                Record::Entries(new) => {
-                    for entry in new {
-                        let leaf = jurat_log::leaf_hash(&entry.0);
-                        entries.insert(leaf, entry);
-                    }
-                }
+                Record::Entries(new) => entries.extend(jurat_log::leaf_hashes(&new).into_iter().zip(new)),
                 Record::Consensus(record) => promises.push(record),
                 Record::Cosigned { size, root, time } => marks.push((size, root, time)),
             }
@@ -295,7 +290,11 @@ impl<L: Ledger> Core<L> {
             // Most entries are in the log, and decoding an entry takes much longer than finding it.
             if self.ledger.index_of(&leaf).map_err(Halt::from)?.is_none() {
                 let own = self.replica.id();
-                self.pool.insert(&CheckedEntry::assume_checked(entry, network, &mut self.attestors)?, own, 0);
+                self.pool.insert(
+                    CheckedEntry::assume_checked(leaf, entry, network, &mut self.attestors)?,
+                    own,
+                    0,
+                );
             }
         }
         Ok(())

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use jurat_crypto::{KeyCache, NetworkId, SignatureBatch};
+use jurat_crypto::{Digest, KeyCache, NetworkId, SignatureBatch};
 use jurat_log::{
     Attestation, Entry, EntryError, OrderedTime, PrivateCommitment, SearchTerm, StatementError,
     StatementOutline, UnixMillis,
@@ -15,7 +15,7 @@ use super::{CouncilChange, EntryBytes, LayoutError};
 /// An entry that passed every check. It can only come from [`check_entries`] or from this node's own journal.
 #[derive(Clone, Debug)]
 pub struct CheckedEntry {
-    leaf: jurat_crypto::Digest,
+    leaf: Digest,
     bytes: EntryBytes,
     terms: Arc<[SearchTerm]>,
     content: Content,
@@ -44,20 +44,21 @@ impl Eq for CheckedEntry {}
 
 impl CheckedEntry {
     /// Wraps an entry that was already checked, either by this node, whose journal contains it, or by a
-    /// quorum, which has committed it.
+    /// quorum, which has committed it. `leaf` is its leaf hash.
     pub(super) fn assume_checked(
+        leaf: Digest,
         bytes: EntryBytes,
         network: NetworkId,
         keys: &mut KeyCache,
     ) -> Result<Self, EntryRefusal> {
-        read(bytes, network, keys).map(|(entry, _)| entry)
+        read(leaf, bytes, network, keys).map(|(entry, _)| entry)
     }
 
     /// Creates the entry of a private commitment, which needs no checks.
     #[must_use]
     pub fn commitment(private: PrivateCommitment) -> Self {
         let bytes = EntryBytes(Entry::PrivateCommitment(private).encode().into());
-        Self::new(bytes, Vec::new(), Content::PrivateCommitment)
+        Self::new(jurat_log::leaf_hash(&bytes.0), bytes, Vec::new(), Content::PrivateCommitment)
     }
 
     /// Returns true if the entry is a private commitment.
@@ -69,7 +70,7 @@ impl CheckedEntry {
     /// create the same entry.
     pub(super) fn ordered_time(sequence: u64, time: UnixMillis) -> Self {
         let bytes = EntryBytes(Entry::OrderedTime(OrderedTime { sequence, time }).encode().into());
-        Self::new(bytes, Vec::new(), Content::OrderedTime)
+        Self::new(jurat_log::leaf_hash(&bytes.0), bytes, Vec::new(), Content::OrderedTime)
     }
 
     /// Converts the entry to the form that is logged after a refusal. It keeps its leaf hash as submitted, by
@@ -79,8 +80,8 @@ impl CheckedEntry {
         Self { bytes, terms: Vec::new().into(), ..self }
     }
 
-    fn new(bytes: EntryBytes, terms: Vec<SearchTerm>, content: Content) -> Self {
-        Self { leaf: jurat_log::leaf_hash(&bytes.0), bytes, terms: terms.into(), content, unfindable: None }
+    fn new(leaf: Digest, bytes: EntryBytes, terms: Vec<SearchTerm>, content: Content) -> Self {
+        Self { leaf, bytes, terms: terms.into(), content, unfindable: None }
     }
 
     /// Returns an error if the log's indexes would not find everything that the entry is about. Nodes refuse
@@ -92,7 +93,7 @@ impl CheckedEntry {
 
     /// Leaf hash of the entry as it was submitted, which identifies it everywhere.
     #[must_use]
-    pub const fn leaf(&self) -> &jurat_crypto::Digest {
+    pub const fn leaf(&self) -> &Digest {
         &self.leaf
     }
 
@@ -196,16 +197,17 @@ impl Signatures {
 
 /// Checks everything except the signatures, and returns them.
 fn read(
+    leaf: Digest,
     bytes: EntryBytes,
     network: NetworkId,
     keys: &mut KeyCache,
 ) -> Result<(CheckedEntry, Signatures), EntryRefusal> {
     let (terms, content, signatures) = match Entry::decode_with(&bytes.0, keys)? {
         Entry::Attestation(attestation) => {
-            let StatementOutline { terms, findable } = StatementOutline::of(&attestation)?;
+            let StatementOutline { terms, findable } = StatementOutline::of_with(&attestation, keys)?;
             let content = Content::Attestation(attestation.attestor().key().into());
             let unfindable = findable.err().map(Arc::new);
-            let entry = CheckedEntry { unfindable, ..CheckedEntry::new(bytes, terms, content) };
+            let entry = CheckedEntry { unfindable, ..CheckedEntry::new(leaf, bytes, terms, content) };
             return Ok((entry, Signatures::Attestor(attestation)));
         }
         Entry::RegistryOperation(operation) => {
@@ -225,7 +227,7 @@ fn read(
         }
         Entry::OrderedTime(_) | Entry::Refused(_) => return Err(EntryRefusal::MadeInOrder),
     };
-    Ok((CheckedEntry::new(bytes, terms, content), signatures))
+    Ok((CheckedEntry::new(leaf, bytes, terms, content), signatures))
 }
 
 /// Checks entries of a network's log and verifies their signatures as one batch. `rng` must meet the
@@ -248,19 +250,20 @@ pub fn check_entries_with(
     let mut batch = SignatureBatch::with_capacity(entries.len());
     // The place of the entry that each signature belongs to.
     let mut places = Vec::with_capacity(entries.len());
-    let add = |(place, bytes)| {
-        let (entry, signatures) = read(bytes, network, keys)?;
+    let add = |(place, (leaf, bytes))| {
+        let (entry, signatures) = read(leaf, bytes, network, keys)?;
         signatures.add_to(&mut batch);
         places.resize(batch.len(), place);
         Ok(entry)
     };
-    let mut verdicts: Vec<Result<CheckedEntry, _>> = entries.into_iter().enumerate().map(add).collect();
+    let mut verdicts: Vec<Result<CheckedEntry, _>> =
+        jurat_log::leaf_hashes(&entries).into_iter().zip(entries).enumerate().map(add).collect();
     for number in batch.find_invalid(rng) {
         let place = places[number];
         if let Ok(entry) = &verdicts[place] {
             let within = number - places.partition_point(|other| *other < place);
-            verdicts[place] =
-                read(entry.bytes.clone(), network, keys).and_then(|(_, signed)| Err(signed.refusal(within)));
+            verdicts[place] = read(entry.leaf, entry.bytes.clone(), network, keys)
+                .and_then(|(_, signed)| Err(signed.refusal(within)));
         }
     }
     verdicts

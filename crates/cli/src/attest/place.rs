@@ -113,7 +113,8 @@ impl Place {
                 && known.verify_signature().is_ok();
             is_same.then_some(known)
         };
-        self.candidates(wanted, None).find_map(known)
+        // The name of the third place depends on the log, which is not known yet.
+        self.candidates(wanted, None).take(2).find_map(known)
     }
 
     /// Writes a receipt beside its place, without making sure that it survives a power cut. Returns `None` if

@@ -4,11 +4,10 @@
 
 use alloc::boxed::Box;
 
-use jurat_crypto::Digest;
-
+use super::plan::{Hash, Hashes, Plan};
 use crate::{
     EMPTY_ROOT, SubjectRegion,
-    subject_node::{Node, bit_of, common_bits, prefix_of},
+    subject_node::{bit_of, common_bits, prefix_of},
     subject_page::PageLeaf,
 };
 
@@ -19,7 +18,7 @@ const FEW_LEAVES: usize = 4;
 pub(super) struct InnerHashes {
     is_known: bool,
     /// Hash of each part that is not empty, by the first digit of its second half.
-    parts: [Option<Digest>; 16],
+    parts: [Option<Hash>; 16],
 }
 
 impl InnerHashes {
@@ -30,8 +29,9 @@ impl InnerHashes {
         &mut self,
         at: SubjectRegion,
         changed: u16,
-        below: &impl Fn(u8) -> Option<Digest>,
-    ) -> Digest {
+        below: &impl Fn(u8) -> Option<Hash>,
+        plan: &mut Plan,
+    ) -> Hash {
         let changed = if self.is_known { changed } else { u16::MAX };
         self.is_known = true;
         for depth in (0..4).rev() {
@@ -43,34 +43,50 @@ impl InnerHashes {
                     if half == 1 { below(first) } else { self.parts[usize::from(first + half / 2)] }
                 };
                 self.parts[usize::from(first + half)] =
-                    join(at, depth, first, child(first), child(first + half));
+                    join(at, depth, first, child(first), child(first + half), plan);
             }
         }
-        self.parts[8].unwrap_or(EMPTY_ROOT)
+        self.parts[8].unwrap_or(Hash::Known(EMPTY_ROOT))
+    }
+
+    pub(super) fn resolve(&mut self, hashes: &Hashes) {
+        hashes.resolve(&mut self.parts);
     }
 }
 
 /// The hashes of the quarters of a page of leaves, once they are known.
 #[derive(Default)]
-pub(super) struct QuarterHashes(Option<Box<[Option<Digest>; 4]>>);
+pub(super) struct QuarterHashes(Option<Box<[Option<Hash>; 4]>>);
 
 impl QuarterHashes {
     /// Returns the hash of the page's topmost node.
-    pub(super) fn update(&mut self, at: SubjectRegion, changed: u16, leaves: &[PageLeaf]) -> Digest {
+    pub(super) fn update(
+        &mut self,
+        at: SubjectRegion,
+        changed: u16,
+        leaves: &[PageLeaf],
+        plan: &mut Plan,
+    ) -> Hash {
         if leaves.len() <= FEW_LEAVES {
-            return hash_of(leaves).unwrap_or(EMPTY_ROOT);
+            return hash_of(leaves, plan).unwrap_or(Hash::Known(EMPTY_ROOT));
         }
         let changed = if self.0.is_some() { changed } else { u16::MAX };
         let quarters = self.0.get_or_insert_default();
         for (first, hash) in [0, 4, 8, 12].into_iter().zip(&mut **quarters) {
             if changed >> first & 0xf != 0 {
                 let before = |digit| leaves.partition_point(|leaf| at.digit_of(&leaf.key) < digit);
-                *hash = hash_of(&leaves[before(first)..before(first + 4)]);
+                *hash = hash_of(&leaves[before(first)..before(first + 4)], plan);
             }
         }
         let (low, high) =
-            (join(at, 1, 0, quarters[0], quarters[1]), join(at, 1, 8, quarters[2], quarters[3]));
-        join(at, 0, 0, low, high).unwrap_or(EMPTY_ROOT)
+            (join(at, 1, 0, quarters[0], quarters[1], plan), join(at, 1, 8, quarters[2], quarters[3], plan));
+        join(at, 0, 0, low, high, plan).unwrap_or(Hash::Known(EMPTY_ROOT))
+    }
+
+    pub(super) fn resolve(&mut self, hashes: &Hashes) {
+        if let Some(quarters) = &mut self.0 {
+            hashes.resolve(&mut **quarters);
+        }
     }
 
     pub(super) fn bytes(&self) -> usize {
@@ -84,21 +100,20 @@ fn join(
     at: SubjectRegion,
     depth: u8,
     first: u8,
-    left: Option<Digest>,
-    right: Option<Digest>,
-) -> Option<Digest> {
+    left: Option<Hash>,
+    right: Option<Hash>,
+    plan: &mut Plan,
+) -> Option<Hash> {
     let (Some(left), Some(right)) = (left, right) else { return left.or(right) };
-    Some(Node::Inner { bit: 4 * at.digits() + depth, prefix: *at.below(first).prefix(), left, right }.hash())
+    Some(plan.inner(4 * at.digits() + depth, *at.below(first).prefix(), left, right))
 }
 
 /// Returns the hash of the topmost node over sorted leaves.
-fn hash_of(leaves: &[PageLeaf]) -> Option<Digest> {
-    let [first, .., last] = leaves else { return Some(Node::Leaf(leaves.first()?.leaf()).hash()) };
+fn hash_of(leaves: &[PageLeaf], plan: &mut Plan) -> Option<Hash> {
+    let [first, .., last] = leaves else { return Some(plan.leaf(leaves.first()?)) };
     // Different keys share fewer than 256 bits.
     let bit = u8::try_from(common_bits(&first.key, &last.key)).ok()?;
     let (low, high) = leaves.split_at(leaves.partition_point(|leaf| !bit_of(&leaf.key, bit)));
-    Some(
-        Node::Inner { bit, prefix: prefix_of(&first.key, bit), left: hash_of(low)?, right: hash_of(high)? }
-            .hash(),
-    )
+    let (left, right) = (hash_of(low, plan)?, hash_of(high, plan)?);
+    Some(plan.inner(bit, prefix_of(&first.key, bit), left, right))
 }

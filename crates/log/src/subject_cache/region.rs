@@ -5,7 +5,10 @@ use core::mem;
 
 use jurat_crypto::Digest;
 
-use super::hashes::{InnerHashes, QuarterHashes};
+use super::{
+    hashes::{InnerHashes, QuarterHashes},
+    plan::{Hash, Hashes, Plan},
+};
 use crate::{
     EMPTY_ROOT, LeafIndex, SubjectPages, SubjectRegion,
     subject_page::{Page, PageLeaf, PageLink, check_of},
@@ -45,11 +48,13 @@ pub(super) struct Links {
     /// The regions below, by their last digit.
     pub(super) below: [Region; 16],
     hashes: InnerHashes,
+    /// The regions below whose hashes are in a plan, by their last digit.
+    planned: Vec<(u8, Hash)>,
 }
 
 impl Links {
     fn new() -> Box<Self> {
-        Box::new(Self { below: [Region::EMPTY; 16], hashes: InnerHashes::UNKNOWN })
+        Box::new(Self { below: [Region::EMPTY; 16], hashes: InnerHashes::UNKNOWN, planned: Vec::new() })
     }
 
     pub(super) fn to_page(&self) -> [Option<PageLink>; 16] {
@@ -58,9 +63,12 @@ impl Links {
     }
 
     /// Returns the hash of the topmost node, after the regions with the bits in `changed` have changed.
-    fn hash(&mut self, at: SubjectRegion, changed: u16) -> Digest {
-        let below = |digit: u8| Some(self.below[usize::from(digit)].link(digit)?.hash);
-        self.hashes.update(at, changed, &below)
+    fn hash(&mut self, at: SubjectRegion, changed: u16, plan: &mut Plan) -> Hash {
+        let below = |digit: u8| match self.planned.iter().find(|(planned, _)| *planned == digit) {
+            Some((_, hash)) => Some(*hash),
+            None => Some(Hash::Known(self.below[usize::from(digit)].link(digit)?.hash)),
+        };
+        self.hashes.update(at, changed, &below, plan)
     }
 }
 
@@ -85,26 +93,30 @@ impl Region {
     }
 
     /// Puts sorted leaves, at least one, on a page, or on pages of smaller regions if there are too many.
-    fn of_leaves(at: SubjectRegion, leaves: &[PageLeaf]) -> Self {
+    /// Returns the region with its planned hash.
+    fn of_leaves(at: SubjectRegion, leaves: &[PageLeaf], plan: &mut Plan) -> (Self, Hash) {
         let (hash, content) = if leaves.len() <= MAX_LEAVES {
             let mut hashes = QuarterHashes::default();
-            (hashes.update(at, u16::MAX, leaves), Content::Leaves(leaves.to_vec(), hashes))
+            (hashes.update(at, u16::MAX, leaves, plan), Content::Leaves(leaves.to_vec(), hashes))
         } else {
             let mut links = Links::new();
             for part in leaves.chunk_by(|a, b| at.digit_of(&a.key) == at.digit_of(&b.key)) {
                 let digit = at.digit_of(&part[0].key);
-                links.below[usize::from(digit)] = Self::of_leaves(at.below(digit), part);
+                let (region, hash) = Self::of_leaves(at.below(digit), part, plan);
+                links.below[usize::from(digit)] = region;
+                links.planned.push((digit, hash));
             }
-            (links.hash(at, u16::MAX), Content::Links(links))
+            (links.hash(at, u16::MAX, plan), Content::Links(links))
         };
-        Self {
-            hash,
+        let region = Self {
+            hash: EMPTY_ROOT,
             last: leaves.iter().map(PageLeaf::last).max(),
             check: 0,
             is_changed: true,
             repeated: repeated(leaves),
             content,
-        }
+        };
+        (region, hash)
     }
 
     /// Returns the link to this region, or `None` if it is empty.
@@ -146,20 +158,28 @@ impl Region {
         Ok(bytes)
     }
 
-    /// Adds sorted keys, at least one, whose pages are [loaded](Self::load).
-    pub(super) fn add(&mut self, at: SubjectRegion, keys: &Keys, repeats: &mut Vec<(Digest, LeafIndex)>) {
+    /// Adds sorted keys, at least one, whose pages are [loaded](Self::load). Returns the region's new hash, with which
+    /// it must be [resolved](Self::resolve) before anything else.
+    pub(super) fn add(
+        &mut self,
+        at: SubjectRegion,
+        keys: &Keys,
+        repeats: &mut Vec<(Digest, LeafIndex)>,
+        plan: &mut Plan,
+    ) -> Hash {
         let mut changed = 0;
         for (key, index) in keys {
             changed |= 1 << at.digit_of(key);
             self.last = self.last.max(Some(*index));
         }
         self.is_changed = true;
-        match &mut self.content {
+        let (region, hash) = match &mut self.content {
             Content::Links(links) => {
                 for (digit, part) in by_digit(at, keys) {
-                    links.below[usize::from(digit)].add(at.below(digit), part, repeats);
+                    let hash = links.below[usize::from(digit)].add(at.below(digit), part, repeats, plan);
+                    links.planned.push((digit, hash));
                 }
-                self.hash = links.hash(at, changed);
+                return links.hash(at, changed, plan);
             }
             Content::Leaves(leaves, hashes) => {
                 let before = repeats.len();
@@ -168,15 +188,31 @@ impl Region {
                     self.repeated = repeated(leaves);
                 }
                 if leaves.len() <= MAX_LEAVES {
-                    self.hash = hashes.update(at, changed, leaves);
-                } else {
-                    *self = Self::of_leaves(at, leaves);
+                    return hashes.update(at, changed, leaves, plan);
                 }
+                Self::of_leaves(at, leaves, plan)
             }
             Content::Empty | Content::Stored => {
                 let mut leaves = Vec::new();
                 merge(&mut leaves, keys, repeats);
-                *self = Self::of_leaves(at, &leaves);
+                Self::of_leaves(at, &leaves, plan)
+            }
+        };
+        *self = region;
+        hash
+    }
+
+    /// Stores the hashes that were planned for this region and those below it.
+    pub(super) fn resolve(&mut self, hash: Hash, hashes: &Hashes) {
+        self.hash = hashes.of(hash);
+        match &mut self.content {
+            Content::Empty | Content::Stored => {}
+            Content::Leaves(_, quarters) => quarters.resolve(hashes),
+            Content::Links(links) => {
+                links.hashes.resolve(hashes);
+                for (digit, hash) in mem::take(&mut links.planned) {
+                    links.below[usize::from(digit)].resolve(hash, hashes);
+                }
             }
         }
     }

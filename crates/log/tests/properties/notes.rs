@@ -19,6 +19,15 @@ fn text(text: &str) -> NoteText {
 }
 
 #[test]
+fn a_note_knows_the_size_of_its_text() {
+    let line = |number: u8| NoteSignature::by(&log_vkey(0), &vec![number; 6_000 + usize::from(number)]);
+    let mut note = Note::new(text("text\n"), line(0));
+    let (refused, error) = (1..100).find_map(|number| Some((number, note.add(line(number)).err()?))).unwrap();
+    assert_eq!(error, NoteError::TooLarge(format!("{note}{}\n", line(refused)).len()));
+    assert!(note.to_string().len() <= MAX_NOTE_BYTES);
+}
+
+#[test]
 fn a_cosignature_has_the_layout_of_the_specification() {
     let checkpoint = checkpoint();
     let key = council::cosigning_key(1);

@@ -94,13 +94,13 @@ impl<L: Ledger> Core<L> {
             let Some(proven) = self.replica.prove(self.now, from, batch, proof) else { continue };
             let mut named: BTreeSet<&RequestDigest> = proven.batch().requests.iter().collect();
             // Parsing costs far more than hashing, so repeated entries are skipped first.
-            let is_needed = |entry: &EntryBytes| {
-                let leaf = jurat_log::leaf_hash(&entry.0);
-                named.remove(&RequestDigest(leaf)) && self.pool.get(&leaf).is_none()
+            let is_needed = |(leaf, _): &(Digest, EntryBytes)| {
+                named.remove(&RequestDigest(*leaf)) && self.pool.get(leaf).is_none()
             };
             // A quorum has committed the batch, and has therefore checked its entries.
-            let read = entries.into_iter().filter(is_needed);
-            let read = read.map(|entry| CheckedEntry::assume_checked(entry, network, &mut self.attestors));
+            let read = jurat_log::leaf_hashes(&entries).into_iter().zip(entries).filter(is_needed);
+            let read = read
+                .map(|(leaf, entry)| CheckedEntry::assume_checked(leaf, entry, network, &mut self.attestors));
             let entries = read.filter_map(Result::ok).collect();
             let requests = self.hold_new(from, entries).requests;
             self.consensus(Input::Proven(proven, requests));

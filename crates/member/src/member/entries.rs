@@ -90,11 +90,12 @@ impl<L: Ledger> Core<L> {
                 }
                 Ok(Some(_)) => held.logged.push(request),
                 Ok(None) => {
-                    if self.pool.insert(&entry, from, self.now.elapsed) {
-                        if !self.is_held_back(entry.leaf()) {
-                            held.requests.push((request, entry.bytes().0.len()));
+                    let bytes = entry.bytes().clone();
+                    if self.pool.insert(entry, from, self.now.elapsed) {
+                        if !self.is_held_back(&request.0) {
+                            held.requests.push((request, bytes.0.len()));
                         }
-                        held.new.push(entry.bytes().clone());
+                        held.new.push(bytes);
                     }
                 }
             }
@@ -123,14 +124,12 @@ impl<L: Ledger> Core<L> {
     pub(super) fn on_entries(&mut self, from: ReplicaId, entries: Vec<EntryBytes>) {
         let (is_member, now) = (self.history.council().contains(from), self.now.elapsed);
         let has_room = self.has_room_for(from);
-        let (mut unknown, mut left) = (Vec::new(), entries.len() as u64);
-        for entry in entries {
-            if !self.allowance(from).may_send_entry(now) {
-                self.counters.overflowed_entries += left;
-                break;
-            }
-            left -= 1;
-            let leaf = jurat_log::leaf_hash(&entry.0);
+        let allowance = self.allowance(from);
+        let allowed = entries.iter().take_while(|_| allowance.may_send_entry(now)).count();
+        self.counters.overflowed_entries += (entries.len() - allowed) as u64;
+        let (leaves, mut unknown) =
+            (jurat_log::leaf_hashes(&entries[..allowed]), Vec::with_capacity(allowed));
+        for (entry, leaf) in entries.into_iter().zip(leaves) {
             if self.pool.get(&leaf).is_some() {
                 self.counters.repeated_entries += 1;
                 continue;

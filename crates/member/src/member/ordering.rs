@@ -135,13 +135,10 @@ impl<L: Ledger> Core<L> {
         let appended = self.ledger.append(sequence.0, time, executed.to_record(), logged)?;
         self.unstored.insert(sequence, executed);
         self.effects.refused.extend(refused);
+        let registry = self.registry.digest();
         if !leaves.is_empty() {
-            let stamp = BatchStamp {
-                epoch: self.history.council().epoch().0,
-                sequence: sequence.0,
-                time,
-                registry: self.registry.digest(),
-            };
+            let stamp =
+                BatchStamp { epoch: self.history.council().epoch().0, sequence: sequence.0, time, registry };
             self.stamp = Some(stamp);
             let at = OrderedTime(time.0);
             let Appended { size, root } = appended;
@@ -149,7 +146,7 @@ impl<L: Ledger> Core<L> {
             self.cosign(appended.size, appended.root, stamp)?;
             self.effects.executed.push((leaves, appended.size));
         }
-        let state = state_digest(appended.size, &appended.root, &self.registry.digest());
+        let state = state_digest(appended.size, &appended.root, &registry);
         let change = change.map(|(change, authorised)| {
             self.note_ending(sequence, &change, appended.size, appended.root);
             authorised
