@@ -7,6 +7,7 @@ mod member_queues;
 mod pace;
 
 use std::{
+    panic::resume_unwind,
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering},
@@ -17,17 +18,22 @@ use std::{
 use jurat_crypto::NetworkId;
 use jurat_member::{CheckedEntry, CouncilHistory, EntryBytes, EntryRefusal, Event, check_entries_with};
 use jurat_pbft::ReplicaId;
-use tokio::sync::{Semaphore, mpsc, oneshot, watch};
+use tokio::{
+    sync::{Semaphore, mpsc, oneshot, watch},
+    task::JoinSet,
+};
 
 use crate::{RegistryView, attestors, driver::Request};
 use member_queues::MemberQueues;
+pub(crate) use pace::Demand;
 use pace::Pace;
 
 /// Number of entries at which a batch is full. A larger one would only delay its first entries.
 const BATCH: usize = 512;
 /// Size in bytes up to which a single entry is checked in less time than it takes to wake a worker.
 const SMALL_ENTRY: usize = 1024;
-/// Time after a refusal for which all entries go to workers, so that invalid ones can't occupy the driver's thread.
+/// Time after a refusal for which all entries go to workers, and none wait for a running check. So invalid entries
+/// can neither occupy the driver's thread nor delay valid ones.
 const DISTRUST: Duration = Duration::from_secs(1);
 /// Maximum number of waiting requests of clients.
 const QUEUE: usize = 4096;
@@ -104,9 +110,14 @@ impl Checker {
         }
     }
 
-    /// Sets the number of entries that the council can order without those that wait here.
-    pub(crate) fn set_busy(&self, entries: usize) {
-        self.pace.set_busy(entries);
+    /// Counts the entries of a batch whose results the core has received.
+    pub(crate) fn finish(&self, entries: usize) {
+        self.pace.finish(entries);
+    }
+
+    /// Records the council's need for the entries that wait here.
+    pub(crate) fn set_demand(&self, demand: Demand) {
+        self.pace.set_demand(demand);
     }
 }
 
@@ -121,21 +132,26 @@ impl Queues {
     /// Checks batches on up to `workers` threads, until the future is dropped.
     pub(crate) async fn serve(mut self, workers: usize) {
         let free = Arc::new(Semaphore::new(workers));
-        let mut refused_at: Option<Instant> = None;
+        let (mut running, mut refused_at) = (JoinSet::new(), None);
         // Wait for a free worker first, and then take all jobs that have arrived by then.
         while let Ok(worker) = free.clone().acquire_owned().await {
             self.checker.pace.wait().await;
+            while let Some(ended) = running.try_join_next() {
+                // Workers are never cancelled while their set is held here.
+                refused_at = refused_at.max(ended.unwrap_or_else(|error| resume_unwind(error.into_panic())));
+            }
+            let is_trusted = refused_at.is_none_or(|at: Instant| at.elapsed() > DISTRUST);
             let (jobs, context) = (self.take(), self.context.clone());
             let is_small = matches!(&jobs[..], [job] if matches!(&job.entries[..], [entry] if entry.0.len() <= SMALL_ENTRY));
-            if is_small && refused_at.is_none_or(|at| at.elapsed() > DISTRUST) {
-                let checked = context.check(jobs);
-                refused_at = checked.has_refusal.then(Instant::now);
-                context.deliver(checked).await;
+            let awaited = if is_trusted { count(&jobs) } else { 0 };
+            self.checker.pace.begin(awaited);
+            if is_small && is_trusted {
+                refused_at = context.deliver(context.check(jobs), awaited).await;
                 tokio::task::yield_now().await;
             } else {
-                tokio::task::spawn_blocking(move || {
-                    tokio::runtime::Handle::current().block_on(context.deliver(context.check(jobs)));
-                    drop(worker);
+                running.spawn_blocking(move || {
+                    let _worker = worker;
+                    tokio::runtime::Handle::current().block_on(context.deliver(context.check(jobs), awaited))
                 });
             }
         }
@@ -147,12 +163,16 @@ impl Queues {
         let of_member =
             || members.pop().map(|(member, entries)| Job { entries, asker: Asker::Member(member) });
         let jobs = share(|| self.clients.try_recv().ok(), of_member);
-        let count: usize = jobs.iter().map(|job| job.entries.len()).sum();
-        pace.remove(count);
-        stats.checked.fetch_add(count as u64, Ordering::Relaxed);
+        pace.remove(count(&jobs));
+        stats.checked.fetch_add(count(&jobs) as u64, Ordering::Relaxed);
         stats.batches.fetch_add(1, Ordering::Relaxed);
         jobs
     }
+}
+
+/// Returns the number of entries in some jobs.
+fn count(jobs: &[Job]) -> usize {
+    jobs.iter().map(|job| job.entries.len()).sum()
 }
 
 /// Takes a batch from two queues. Each may fill half of it, however large the other's jobs are, and any space that
@@ -160,7 +180,7 @@ impl Queues {
 fn share(mut clients: impl FnMut() -> Option<Job>, mut members: impl FnMut() -> Option<Job>) -> Vec<Job> {
     let (mut jobs, mut of_members) = (Vec::new(), Vec::new());
     fill(&mut jobs, BATCH / 2, &mut clients);
-    let of_clients: usize = jobs.iter().map(|job| job.entries.len()).sum();
+    let of_clients = count(&jobs);
     fill(&mut of_members, of_clients.max(BATCH / 2), &mut members);
     jobs.append(&mut of_members);
     fill(&mut jobs, BATCH, members);
@@ -170,7 +190,7 @@ fn share(mut clients: impl FnMut() -> Option<Job>, mut members: impl FnMut() -> 
 
 /// Adds jobs until they have `limit` entries.
 fn fill(jobs: &mut Vec<Job>, limit: usize, mut next: impl FnMut() -> Option<Job>) {
-    let mut count: usize = jobs.iter().map(|job| job.entries.len()).sum();
+    let mut count = count(jobs);
     while count < limit
         && let Some(job) = next()
     {
@@ -234,14 +254,17 @@ impl Context {
         checked
     }
 
-    /// Passes results on. Clients come last, so that their request for a sync follows their entries.
-    async fn deliver(&self, Checked { events, submitted, answers, .. }: Checked) {
-        if self.requests.send(Request::Checked(events, submitted)).await.is_ok() {
+    /// Passes results on. Clients come last, so that their request for a sync follows their entries. `awaited` is the
+    /// number of entries that the pace counts as being checked. Returns the time if any entry was refused.
+    async fn deliver(&self, checked: Checked, awaited: usize) -> Option<Instant> {
+        let Checked { has_refusal, events, submitted, answers } = checked;
+        if self.requests.send(Request::Checked(events, submitted, awaited)).await.is_ok() {
             for (client, verdicts) in answers {
                 // The client may have disconnected.
                 let _ = client.send(verdicts);
             }
         }
+        has_refusal.then(Instant::now)
     }
 }
 

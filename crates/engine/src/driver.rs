@@ -15,7 +15,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tracing::{info, warn};
 
 use super::{
-    checker::Checker,
+    checker::{Checker, Demand},
     clock::Clock,
     evidence::Accusation,
     flush_pace::{self, FlushPace},
@@ -37,8 +37,9 @@ const STATUS_INTERVAL: u64 = 20;
 pub(crate) enum Request {
     /// Submit these entries. The sender is notified once they and all earlier ones are durable on this node.
     Submit(Vec<jurat_member::CheckedEntry>, Option<oneshot::Sender<()>>),
-    /// Accept a batch from the checker: the verdicts on members' entries, and the entries of clients.
-    Checked(Vec<Event>, Vec<jurat_member::CheckedEntry>),
+    /// Accept a batch from the checker: the verdicts on members' entries, the entries of clients, and the number of
+    /// entries to [finish](Checker::finish).
+    Checked(Vec<Event>, Vec<jurat_member::CheckedEntry>, usize),
     /// Date the log's tree once more.
     Date(DateRequest),
 }
@@ -149,13 +150,7 @@ impl Driver {
                         pace.end(now.elapsed);
                         let sequence = Sequence(head.sequence.unwrap_or(0));
                         self.core.step(now, Event::Stored(sequence));
-                        if self.journal_stats.should_rotate() {
-                            // The effects of this step have to be in the journal before the records that
-                            // replace them are computed.
-                            let effects = self.core.take_effects();
-                            self.apply_effects(effects, &mut acks)?;
-                            let _ = self.journal.send(Job::Rotate(self.core.live_records()));
-                        }
+                        self.shorten_journal(&mut acks)?;
                     }
                 }
                 came_back = self.back.try_recv().ok();
@@ -177,14 +172,15 @@ impl Driver {
                 }
             }
             // Submissions make one event, so that they share a frame and a proposal.
-            let (mut checked, mut submitted) = (Vec::new(), Vec::new());
+            let (mut checked, mut submitted, mut finished) = (Vec::new(), Vec::new(), 0);
             for request in requests.drain(..) {
                 acks.extend(match request {
                     Request::Submit(entries, ack) => {
                         submitted.extend(entries);
                         ack
                     }
-                    Request::Checked(events, entries) => {
+                    Request::Checked(events, entries, count) => {
+                        finished += count;
                         checked.extend(events);
                         submitted.extend(entries);
                         None
@@ -205,6 +201,7 @@ impl Driver {
             if self.core.next_deadline() <= now.elapsed {
                 self.core.step(now, Event::Tick);
             }
+            self.checker.finish(finished);
             let effects = self.core.take_effects();
             self.apply_effects(effects, &mut acks)?;
             if now.elapsed >= next_store {
@@ -214,6 +211,10 @@ impl Driver {
                 if !storing && pace.is_due(now.elapsed, unflushed) {
                     pace.begin(now.elapsed);
                     storing = self.store()?;
+                    if !storing {
+                        // Dates for witnesses and view changes fill the journal of an idle log, too.
+                        self.shorten_journal(&mut acks)?;
+                    }
                 }
             }
             told = now.elapsed >= next_status;
@@ -258,6 +259,17 @@ impl Driver {
         }
     }
 
+    /// Replaces the journal by the records that are still needed, if it has grown enough.
+    fn shorten_journal(&mut self, acks: &mut Vec<oneshot::Sender<()>>) -> Result<(), Stopped> {
+        if self.journal_stats.take_rotation() {
+            // All effects so far have to be in the journal before the records that replace them are computed.
+            let effects = self.core.take_effects();
+            self.apply_effects(effects, acks)?;
+            let _ = self.journal.send(Job::Rotate(self.core.live_records()));
+        }
+        Ok(())
+    }
+
     /// Plans a flush of the log. Returns false if there is nothing to store.
     fn store(&mut self) -> Result<bool, Stopped> {
         let state = self.core.state(self.core.ledger().stored_operations());
@@ -271,18 +283,16 @@ impl Driver {
         }
     }
 
-    /// Returns the number of entries with which the council is busy, or 0 if unchecked ones are needed now.
-    fn entries_in_progress(&self, has_executed: bool) -> usize {
+    /// Returns the council's need for entries that wait to be checked.
+    fn demand(&self, has_executed: bool) -> Demand {
         let (replica, view) = (self.core.replica(), self.core.view());
-        if replica.wants_bodies() {
-            return 0;
-        }
         // Backups pass on their clients' entries while a batch is cosigned, in time for the next proposal.
         if replica.primary() != replica.id() {
-            return if has_executed { 0 } else { view.waiting_entries };
+            return Demand { busy: view.waiting_entries, is_urgent: has_executed || replica.wants_bodies() };
         }
         let uncertified = view.head.0.value().saturating_sub(view.certified.value());
-        view.waiting_entries.saturating_add(usize::try_from(uncertified).unwrap_or(usize::MAX))
+        let busy = view.waiting_entries.saturating_add(usize::try_from(uncertified).unwrap_or(usize::MAX));
+        Demand { busy, is_urgent: replica.wants_bodies() }
     }
 
     fn apply_effects(
@@ -324,7 +334,7 @@ impl Driver {
         for (to, frame) in frames {
             self.peers.send(to, &frame);
         }
-        self.checker.set_busy(self.entries_in_progress(!executed.is_empty()));
+        self.checker.set_demand(self.demand(!executed.is_empty()));
         for (member, entries) in check {
             self.checker.check_for(member, &entries);
         }

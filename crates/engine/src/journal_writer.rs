@@ -45,7 +45,7 @@ pub enum Released<A = oneshot::Sender<()>> {
     Flush(FlushPlan),
 }
 
-/// Size in bytes above which the journal is shortened.
+/// Growth in bytes above which the journal is shortened.
 const ROTATE_BYTES: u64 = 16 << 20;
 
 /// Maximum number of bytes appended before a sync, well below the journal's limit.
@@ -74,14 +74,15 @@ pub struct JournalStats {
     pub syncs: AtomicU64,
     /// Number of records.
     pub records: AtomicU64,
-    /// Number of bytes since the journal was last shortened.
+    /// Number of bytes by which the journal has grown since it was last shortened.
     pub bytes: AtomicU64,
 }
 
 impl JournalStats {
-    /// Returns true if the journal has grown enough to be shortened.
-    pub(crate) fn should_rotate(&self) -> bool {
-        self.bytes.load(Relaxed) > ROTATE_BYTES
+    /// Returns true if the journal has grown enough to be shortened. It does so only once, so that rotations don't
+    /// pile up behind a slow one.
+    pub(crate) fn take_rotation(&self) -> bool {
+        self.bytes.fetch_update(Relaxed, Relaxed, |bytes| (bytes > ROTATE_BYTES).then_some(0)).is_ok()
     }
 }
 
@@ -90,6 +91,8 @@ pub(crate) fn spawn(
     mut journal: Journal,
     hooks: JournalHooks,
 ) -> std::io::Result<(mpsc::Sender<Job>, thread::JoinHandle<()>)> {
+    // A start doesn't shorten the journal.
+    hooks.stats.bytes.store(journal.bytes(), Relaxed);
     let (sender, receiver) = mpsc::channel();
     let thread = thread::Builder::new().name("journal".into()).spawn(move || {
         while let Ok(job) = receiver.recv() {
@@ -147,7 +150,10 @@ pub fn write_jobs<A>(
     let mut unsynced = 0;
     let sync = |journal: &mut Journal| {
         stats.syncs.fetch_add(1, Relaxed);
-        journal.sync().map(|_| ()).map_err(|error| error.to_string())
+        let before = journal.bytes();
+        journal.sync().map_err(|error| error.to_string())?;
+        stats.bytes.fetch_add(journal.bytes() - before, Relaxed);
+        Ok::<_, String>(())
     };
     for job in jobs {
         match job {
@@ -155,7 +161,6 @@ pub fn write_jobs<A>(
                 for record in &records {
                     let bytes = codec::encode(record);
                     stats.records.fetch_add(1, Relaxed);
-                    stats.bytes.fetch_add(bytes.len() as u64, Relaxed);
                     unsynced += bytes.len();
                     if unsynced > MAX_UNSYNCED {
                         sync(journal)?;
@@ -169,9 +174,8 @@ pub fn write_jobs<A>(
             Job::Rotate(records) => {
                 // A rotation is durable by itself, and so are all records that it replaces.
                 let records: Vec<Vec<u8>> = records.iter().map(codec::encode).collect();
-                let bytes: usize = records.iter().map(Vec::len).sum();
                 journal.rotate(records.iter().map(Vec::as_slice)).map_err(|error| error.to_string())?;
-                stats.bytes.store(bytes as u64, Relaxed);
+                stats.bytes.store(0, Relaxed);
                 unsynced = 0;
             }
         }
@@ -185,6 +189,14 @@ pub fn write_jobs<A>(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_rotation_is_due_once() {
+        let stats = JournalStats { bytes: ROTATE_BYTES.into(), ..JournalStats::default() };
+        assert!(!stats.take_rotation());
+        stats.bytes.fetch_add(1, Relaxed);
+        assert_eq!([stats.take_rotation(), stats.take_rotation()], [true, false]);
+    }
 
     #[test]
     fn records_are_delayed_only_while_nothing_waits_for_them() {

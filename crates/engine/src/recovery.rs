@@ -10,11 +10,16 @@ use crate::{Clock, StoredLedger};
 
 /// Returns the records of a journal that was just opened, oldest first.
 pub fn journal_records(recovered: &Recovered) -> Result<Vec<Record>, DecodeError> {
+    tell_torn_tail(recovered);
+    recovered.records.iter().map(|bytes| codec::decode(bytes)).collect()
+}
+
+/// Logs a warning if opening the journal has dropped an unfinished write.
+pub fn tell_torn_tail(recovered: &Recovered) {
     if let Some(torn) = &recovered.torn_tail {
         // The write was never synced, so nobody was told that it succeeded.
         warn!(path = %torn.path.display(), offset = torn.offset, "dropped an unfinished write at the journal's end");
     }
-    recovered.records.iter().map(|bytes| codec::decode(bytes)).collect()
 }
 
 /// Restores a member from the state that was stored with its log, and from its journal's records.

@@ -102,7 +102,7 @@ impl BulletinStore {
     /// The file must not be open. A missing file passes.
     pub fn check_file(data: &Path) -> Result<(), BulletinStoreError> {
         let path = data.join(FILE);
-        integrity::check(&path)?.map_err(|source| BulletinStoreError::Database { path, source })
+        integrity::check(&path)?.map_err(|error| failed(&path, error))
     }
 
     /// Like [`read_mail`](Self::read_mail) for the data directory at this path, without changing the file.
@@ -118,7 +118,7 @@ impl BulletinStore {
             }
             Ok(())
         });
-        read?.map_err(|source| BulletinStoreError::Database { path, source })
+        read?.map_err(|error| failed(&path, error))
     }
 
     /// Returns true if the file in the data directory at this path lacks changes to the mail that it once had.
@@ -155,7 +155,7 @@ impl BulletinStore {
         let Some(lock) = dir.vfs().try_lock(&path)? else { return Err(BulletinStoreError::InUse { path }) };
         let database = match open_redb(dir.vfs().open(&path)?, CACHE_BYTES) {
             Ok(database) => database,
-            Err(source) => return Err(BulletinStoreError::Database { path, source }),
+            Err(error) => return Err(failed(&path, error)),
         };
         let (vfs, mark) = (dir.vfs(), dir.join(MARK));
         let mark =
@@ -228,7 +228,15 @@ impl BulletinStore {
     }
 
     fn done<T>(&self, result: Result<T, redb::Error>) -> Result<T, BulletinStoreError> {
-        result.map_err(|source| BulletinStoreError::Database { path: self.path.clone(), source })
+        result.map_err(|error| failed(&self.path, error))
+    }
+}
+
+/// Converts an error of the database. After a full or failing disk, nobody should be advised to move the file away.
+fn failed(path: &Path, error: redb::Error) -> BulletinStoreError {
+    match crate::error::disk_failure(path, error) {
+        Ok(disk) => disk.into(),
+        Err(source) => BulletinStoreError::Database { path: path.into(), source },
     }
 }
 
@@ -266,6 +274,17 @@ mod tests {
         let mut all = Vec::new();
         open(fs).unwrap().read(|name, posting| all.push((*name, posting.to_vec()))).unwrap();
         all
+    }
+
+    #[test]
+    fn a_full_disk_is_not_taken_for_a_damaged_file() {
+        let fs = MemFs::new();
+        let store = open(&fs).unwrap();
+        fs.set_faults(|_| Some(Fault::DiskFull));
+        for _ in 0..2 {
+            let failed = change(&store, &[([1; 68], b"a")], &[]);
+            assert!(matches!(failed, Err(BulletinStoreError::Disk(_))), "{failed:?}");
+        }
     }
 
     #[test]

@@ -35,6 +35,20 @@ impl DiskError {
     }
 }
 
+/// Returns the failure of the disk that caused a database's error. Any other error says that the file is damaged, and so
+/// does a read beyond its end.
+pub(crate) fn disk_failure(path: &Path, error: redb::Error) -> Result<DiskError, redb::Error> {
+    match error {
+        redb::Error::Io(error) if error.kind() != io::ErrorKind::UnexpectedEof => {
+            error.downcast().map_err(redb::Error::Io)
+        }
+        redb::Error::PreviousIo => {
+            Ok(DiskError::new("use", path, io::Error::other("the disk has failed before")))
+        }
+        error => Err(error),
+    }
+}
+
 impl From<DiskError> for io::Error {
     /// Keeps the kind of the error; the text contains the path and the operation.
     fn from(error: DiskError) -> Self {

@@ -74,6 +74,43 @@ pub struct Recovered {
     pub torn_tail: Option<TornTail>,
 }
 
+/// Result of [`Journal::read`]. Nothing may be done on the strength of its records before it is resumed.
+#[derive(Debug)]
+pub struct FoundJournal {
+    dir: DataDir,
+    lock: Lock,
+    /// Id of the newest segment, or 0 if there is none.
+    id: u64,
+    records: Vec<Vec<u8>>,
+    torn_tail: Option<TornTail>,
+}
+
+impl FoundJournal {
+    /// Returns the records, oldest first.
+    pub fn records(&self) -> &[Vec<u8>] {
+        &self.records
+    }
+
+    /// Writes the records to a new segment, which makes them durable.
+    pub fn resume(self) -> Result<Recovered, JournalError> {
+        let Self { dir, lock, id, records, torn_tail } = self;
+        let mut journal = Journal {
+            mark: MarkFile::open(&dir)?,
+            dir,
+            _lock: lock,
+            id,
+            file: None,
+            number: 0,
+            end: 0,
+            allocated: 0,
+            unsynced: Vec::new(),
+            appended: Position(0),
+        };
+        journal.install(&Segment::new(id + 1, records.iter().map(Vec::as_slice))?)?;
+        Ok(Recovered { journal, records, torn_tail })
+    }
+}
+
 /// The end of a journal that was being written when the power failed. It was never acknowledged, and has been
 /// removed.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -91,6 +128,12 @@ impl Journal {
     /// only in the operating system's cache after a failed sync of an earlier process. After an error the old
     /// segment is unchanged.
     pub fn open(dir: &DataDir) -> Result<Recovered, JournalError> {
+        Self::read(dir)?.resume()
+    }
+
+    /// Reads the journal like [`open`](Self::open), but doesn't rewrite it yet. A journal that is rewritten and then
+    /// refused would look newer than the one that should be put back.
+    pub fn read(dir: &DataDir) -> Result<FoundJournal, JournalError> {
         let folder = dir.join(FOLDER);
         dir.vfs().create_dir_all(&folder)?;
         sync_parent(&**dir.vfs(), &folder)?;
@@ -126,30 +169,24 @@ impl Journal {
             torn_tail = content.is_torn.then_some(TornTail { path, offset: end });
             records = content.records;
         }
-        let mut journal = Self {
-            dir: dir.clone(),
-            _lock: lock,
-            id: newest.unwrap_or(0),
-            file: None,
-            mark: MarkFile::open(dir)?,
-            number: 0,
-            end: 0,
-            allocated: 0,
-            unsynced: Vec::new(),
-            appended: Position(0),
-        };
-        journal.install(&Segment::new(journal.id + 1, records.iter().map(Vec::as_slice))?)?;
-        Ok(Recovered { journal, records, torn_tail })
+        Ok(FoundJournal { dir: dir.clone(), lock, id: newest.unwrap_or(0), records, torn_tail })
     }
 
     /// Opens the journal of a data directory that must have one. Creating a new journal would lose the node's
     /// promises.
     pub fn open_existing(dir: &DataDir) -> Result<Recovered, JournalError> {
-        if Self::is_begun(dir)? {
-            Self::open(dir)
-        } else {
-            Err(JournalError::Missing { path: dir.join(FOLDER) })
-        }
+        Self::check_begun(dir)?;
+        Self::open(dir)
+    }
+
+    /// Returns an error if a data directory has no journal.
+    pub fn check_begun(dir: &DataDir) -> Result<(), JournalError> {
+        if Self::is_begun(dir)? { Ok(()) } else { Err(JournalError::Missing { path: dir.join(FOLDER) }) }
+    }
+
+    /// Returns the size of the synced part of the segment, in bytes. Each sync takes at least 4 KiB.
+    pub const fn bytes(&self) -> u64 {
+        self.end
     }
 
     /// Returns true if a data directory has a journal, in any state.
@@ -246,7 +283,9 @@ impl Journal {
         (self.id, self.number) = (segment.id, segment.groups);
         self.end = segment.bytes.len() as u64;
         self.allocated = self.end;
-        self.file = Some(file);
+        // Opened again, so that errors name the segment and not its place in the staging directory.
+        drop(file);
+        self.file = Some(vfs.open(&path)?);
         Ok(())
     }
 }

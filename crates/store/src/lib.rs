@@ -20,8 +20,8 @@ pub use error::DiskError;
 pub use evidence_dir::EvidenceDir;
 pub use evidence_files::Kept;
 pub use journal::{
-    Journal, JournalError, MAX_RECORD_BYTES, MAX_SEGMENT_BYTES, MAX_UNSYNCED_BYTES, Position, Recovered,
-    TornTail,
+    FoundJournal, Journal, JournalError, MAX_RECORD_BYTES, MAX_SEGMENT_BYTES, MAX_UNSYNCED_BYTES, Position,
+    Recovered, TornTail,
 };
 pub use log_store::{
     Batch, BatchOrigin, Damage, Finding, FlushPlan, FsckReport, LogEntry, LogError, LogHead, LogReader,

@@ -214,7 +214,7 @@ impl LogStore {
     /// The log must not be open. A missing index passes.
     pub fn check_index(data: &Path) -> Result<(), LogError> {
         let path = data.join(index::FILE);
-        crate::integrity::check(&path)?.map_err(|error| LogError::Index { path, source: Box::new(error) })
+        crate::integrity::check(&path)?.map_err(|error| index::failed(&path, error))
     }
 
     /// Returns the log's size by the index and by the published checkpoint, if the index in the data directory at this

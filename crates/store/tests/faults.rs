@@ -220,6 +220,8 @@ fn a_fault_at_any_step_breaks_no_promise(fault: Fault) {
         // The database does not report errors while it is closed, and need not.
         let in_index = step.path.extension().is_some_and(|extension| extension == "redb");
         assert!(result.is_err() || in_index, "{step:?} failed unnoticed");
+        let said = result.err().map(|error| error.to_string()).unwrap_or_default();
+        assert!(!said.contains("is lost"), "a failing disk loses nothing, but {step:?} says: {said}");
         for (outcome, fs) in outcomes_of(fault, &fs, at) {
             if let Err(broken) =
                 all_whole(&fs, Path::new("/data/log/tile")).and_then(|()| check(&fs, &promised))
@@ -334,7 +336,7 @@ fn a_fault_while_recovering_breaks_no_promise() {
 fn lost_syncs_are_noticed() {
     let kinds = [
         (Operation::Sync, "/data/staging/tile"),
-        (Operation::Sync, "/data/staging/journal"),
+        (Operation::Sync, "/data/journal"),
         (Operation::Sync, "/data/index.redb"),
         (Operation::SyncDir, "/data/log/tile/0"),
         (Operation::SyncDir, "/data/log"),

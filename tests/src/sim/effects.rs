@@ -164,12 +164,16 @@ impl World {
         let Some(sequence) = running.finish_flush() else { return self.disk_failed(p) };
         let life = self.processes[p].life;
         self.step(p, Event::Stored(sequence), Vec::new());
-        let plant = self.setting.plan.plant.filter(|plant| plant.is_in(self.processes[p].member));
-        if self.processes[p].life != life {
-            return;
+        if self.processes[p].life == life {
+            self.shorten_journal(p);
         }
+    }
+
+    /// Replaces a journal that has grown enough. Nodes do this after a flush, or if there is nothing to flush.
+    pub(super) fn shorten_journal(&mut self, p: usize) {
+        let plant = self.setting.plan.plant.filter(|plant| plant.is_in(self.processes[p].member));
         let Some(running) = &mut self.processes[p].running else { return };
-        if running.journal_bytes() > self.setting.plan.rotate_bytes {
+        if !running.is_storing() && running.journal_bytes() > self.setting.plan.rotate_bytes {
             let records = running.core.live_records();
             let records = if plant == Some(Plant::EmptyRotation) { Vec::new() } else { records };
             running.queue(Job::Rotate(records));

@@ -308,6 +308,10 @@ impl Running {
         Some(Sequence(head.sequence.unwrap_or(0)))
     }
 
+    pub(super) const fn is_storing(&self) -> bool {
+        self.storing
+    }
+
     pub(super) fn journal_bytes(&self) -> u64 {
         self.stats.bytes.load(Ordering::Relaxed)
     }

@@ -438,6 +438,7 @@ impl World {
                 if matches!(planned, Some(Err(_))) {
                     return self.disk_failed(p);
                 }
+                self.shorten_journal(p);
                 self.begin_writing(p);
                 self.after(self.setting.plan.store_interval, Happening::Node(p, life, Inner::Store));
             }

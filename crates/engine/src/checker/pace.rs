@@ -4,7 +4,7 @@
 //! entries are being ordered, new ones would have to wait anyway, so they gather here and share all of that.
 
 use std::{
-    sync::atomic::{AtomicBool, AtomicIsize, Ordering::SeqCst},
+    sync::atomic::{AtomicBool, AtomicIsize, AtomicUsize, Ordering::SeqCst},
     time::Duration,
 };
 
@@ -17,13 +17,27 @@ const GROWTH: usize = 4;
 /// Maximum wait for a full batch. Smaller batches wait less, so a distant council with few entries loses little.
 const MAX_WAIT: Duration = Duration::from_millis(50);
 
+/// The council's need for entries that are not checked yet.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Demand {
+    /// Number of entries that the council can order without them.
+    pub(crate) busy: usize,
+    /// True if they are needed at once.
+    pub(crate) is_urgent: bool,
+}
+
 /// Decides when the queued entries are worth a batch.
 #[derive(Debug, Default)]
 pub(super) struct Pace {
     /// Number of queued entries. It is negative for a moment if entries are taken before they are counted.
     queued: AtomicIsize,
-    /// Number of entries that are worth waiting for.
-    wanted: AtomicIsize,
+    /// Number of entries with which the council is busy.
+    busy: AtomicUsize,
+    /// Number of entries that have left the queues, and have not reached the council yet. Without them, a straggler
+    /// would overtake a large batch, and be proposed alone.
+    checking: AtomicUsize,
+    /// True if the council needs queued entries at once.
+    is_urgent: AtomicBool,
     /// True if a batch became due, even if the council has been busy again since.
     is_due: AtomicBool,
     changed: Notify,
@@ -43,17 +57,38 @@ impl Pace {
         self.queued.fetch_sub(entries.cast_signed(), SeqCst);
     }
 
-    /// Sets the number of entries with which the council is busy.
-    pub(super) fn set_busy(&self, entries: usize) {
-        self.wanted.store(entries.saturating_mul(GROWTH).min(BATCH).cast_signed(), SeqCst);
+    /// Counts entries whose check is worth waiting for.
+    pub(super) fn begin(&self, entries: usize) {
+        self.checking.fetch_add(entries, SeqCst);
+    }
+
+    /// Counts entries that the council has received from the workers.
+    pub(super) fn finish(&self, entries: usize) {
+        self.checking.fetch_sub(entries, SeqCst);
+    }
+
+    /// Records the council's need for queued entries.
+    pub(super) fn set_demand(&self, Demand { busy, is_urgent }: Demand) {
+        self.busy.store(busy, SeqCst);
+        self.is_urgent.store(is_urgent, SeqCst);
         if self.is_enough() {
             self.is_due.store(true, SeqCst);
             self.changed.notify_one();
         }
     }
 
+    /// Returns the number of entries that are worth waiting for.
+    fn wanted(&self) -> usize {
+        let checking = self.checking.load(SeqCst);
+        // The entries that are being checked may be the needed ones.
+        if checking == 0 && self.is_urgent.load(SeqCst) {
+            return 0;
+        }
+        self.busy.load(SeqCst).saturating_add(checking).saturating_mul(GROWTH).min(BATCH)
+    }
+
     fn is_enough(&self) -> bool {
-        self.is_due.load(SeqCst) || self.queued.load(SeqCst) >= self.wanted.load(SeqCst).max(1)
+        self.is_due.load(SeqCst) || self.queued.load(SeqCst) >= self.wanted().max(1).cast_signed()
     }
 
     /// Waits until a batch is due.
@@ -66,7 +101,7 @@ impl Pace {
                 self.changed.notified().await;
             }
         };
-        let micros = MAX_WAIT.as_micros() * self.wanted.load(SeqCst).unsigned_abs() as u128 / BATCH as u128;
+        let micros = MAX_WAIT.as_micros() * self.wanted() as u128 / BATCH as u128;
         let _ = timeout(u64::try_from(micros).map_or(MAX_WAIT, Duration::from_micros), enough).await;
     }
 }
@@ -75,20 +110,40 @@ impl Pace {
 mod tests {
     use super::*;
 
+    fn busy(busy: usize) -> Demand {
+        Demand { busy, is_urgent: false }
+    }
+
     #[tokio::test]
     async fn entries_wait_only_for_a_busy_council_and_not_for_ever() {
         let pace = Pace::default();
         assert!(!pace.is_enough());
         pace.add(1);
         assert!(pace.is_enough(), "an idle council needs the entry at once");
-        pace.set_busy(usize::MAX);
+        pace.set_demand(busy(usize::MAX));
         assert!(!pace.is_enough());
         pace.wait().await;
         pace.add(BATCH - 1);
         assert!(pace.is_enough(), "a full batch never waits");
         pace.remove(BATCH - 1);
-        pace.set_busy(0);
-        pace.set_busy(9);
+        pace.set_demand(busy(0));
+        pace.set_demand(busy(9));
         assert!(pace.is_enough());
+    }
+
+    #[tokio::test]
+    async fn a_straggler_waits_for_the_batch_that_is_being_checked() {
+        for is_urgent in [false, true] {
+            let pace = Pace::default();
+            pace.add(101);
+            pace.remove(100);
+            pace.begin(100);
+            pace.set_demand(Demand { busy: 0, is_urgent });
+            assert!(!pace.is_enough());
+            pace.wait().await;
+            pace.finish(100);
+            pace.set_demand(Demand { busy: 100, is_urgent });
+            assert_eq!(pace.is_enough(), is_urgent);
+        }
     }
 }

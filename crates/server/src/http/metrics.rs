@@ -91,7 +91,7 @@ impl Collector for NodeMetrics {
             ),
             (
                 "journal_bytes",
-                "Bytes in the journal since it was shortened",
+                "Bytes added to the journal since it was shortened",
                 shared.member.journal_stats.bytes.load(Relaxed),
             ),
             (

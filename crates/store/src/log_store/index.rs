@@ -29,7 +29,7 @@ pub(super) use self::{
     subject_map::{LatestSubjects, SubjectFlush},
 };
 use super::{BatchOrigin, Damage, LogError, LogHead, memory::Frozen};
-use crate::{DataDir, Lock, VfsFile};
+use crate::{DataDir, Lock, VfsFile, error::disk_failure};
 
 pub(super) const FILE: &str = "index.redb";
 
@@ -323,8 +323,15 @@ fn write(
     Ok(transaction.commit()?)
 }
 
-fn failed(path: &Path, error: impl Error + Send + Sync + 'static) -> LogError {
-    LogError::Index { path: path.to_owned(), source: Box::new(error) }
+/// Converts an error of the index. A full or failing disk must not be reported as a lost index.
+pub(super) fn failed(path: &Path, error: impl Error + Send + Sync + 'static) -> LogError {
+    let error: Box<dyn Error + Send + Sync> = Box::new(error);
+    let source = match error.downcast().map(|error| disk_failure(path, *error)) {
+        Ok(Ok(disk)) => return disk.into(),
+        Ok(Err(error)) => Box::new(error),
+        Err(other) => other,
+    };
+    LogError::Index { path: path.to_owned(), source }
 }
 
 /// Opens a redb file. The library panics at some kinds of damage, which are converted to errors.

@@ -47,7 +47,7 @@ impl Plan {
             duplication: if rough { dice.pick(&[0, 1, 50]) } else { 0 },
             sync: dice.pick(&[0..=1, 1..=4, 5..=40]),
             store_interval: dice.pick(&[200, 1_000, 3_000]),
-            rotate_bytes: dice.pick(&[1, 10_000, 100_000]),
+            rotate_bytes: dice.pick(&[1, 100_000, 1_000_000]),
             skews: (0..members).map(|_| within_skew(dice)).collect(),
             traitors: BTreeMap::new(),
             plots: Vec::new(),
