@@ -3,7 +3,7 @@
 mod checks;
 mod damage;
 
-pub(crate) use damage::{IF_IT_HAS_RUN, hidden_damage};
+pub(crate) use damage::{IF_IT_HAS_RUN, denied_access, hidden_damage, other_owner};
 
 use std::path::PathBuf;
 

@@ -15,7 +15,13 @@ use tracing_subscriber::{
     Layer as _, filter::Targets, fmt, layer::SubscriberExt as _, util::SubscriberInitExt as _,
 };
 
-use super::{Failure, doctor::hidden_damage, names, output::Output, passphrase::PassphraseArguments};
+use super::{
+    Failure,
+    doctor::{denied_access, hidden_damage, other_owner},
+    names,
+    output::Output,
+    passphrase::PassphraseArguments,
+};
 
 /// Run a node until SIGTERM or Ctrl-C
 #[derive(Debug, Args)]
@@ -212,7 +218,13 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Output::new(false).print(&format!("ok: configuration, key, genesis; {data}"));
         return Ok(());
     }
-    until_stopped(arguments.stop_with_stdin, |stopped| jurat_server::run(config, files, stopped, |_| {}))
+    until_stopped(arguments.stop_with_stdin, |stopped| {
+        jurat_server::run(config.clone(), files, stopped, |_| {})
+    })
+    .map_err(|failure| match denied_access(&config) {
+        Some(denied) => failure.map(|message| format!("{message}; {denied}")),
+        None => failure,
+    })
 }
 
 /// Checks a member's files. Returns the data directory, if there is one.
@@ -221,15 +233,16 @@ fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, Failure>
         return Err(Failure::Unreachable(damage));
     }
     let losses = jurat_server::losses(config);
-    if !losses.iter().any(|loss| matches!(loss, Loss::Mark(_) | Loss::Index(_))) {
+    let shows_loss = losses.iter().any(|loss| matches!(loss, Loss::Mark(_) | Loss::Index(_)));
+    if !shows_loss && other_owner(config).is_none() {
         return jurat_server::check(config, files).map_err(Failure::unreachable);
     }
     for loss in losses {
         Output::new(false).complain(&format!("warning: {loss}"));
     }
-    // Opening the data on the real disk would write a new mark and checkpoint, which hides the loss.
-    jurat_server::examine(config, files).map_err(Failure::unreachable)?;
-    Ok(Some(config.data.clone()))
+    // Opening the data on the real disk would write a new mark and checkpoint, which hides a loss, and leaves files that
+    // belong to whoever checks.
+    Ok(jurat_server::examine(config, files).map_err(Failure::unreachable)?.map(|_| config.data.clone()))
 }
 
 /// Runs a future until a signal comes.

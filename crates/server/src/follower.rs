@@ -20,7 +20,7 @@ use jurat_engine::{FollowingStatus, Receipts};
 use jurat_http::{Bodies, HttpStats};
 use jurat_log::{Origin, TreeSize};
 use jurat_member::Member;
-use jurat_store::{DataDir, LogError, LogStore, MirroredLog, StdFs};
+use jurat_store::{DataDir, DataDirError, LogError, LogStore, MirroredLog, ScratchFs, StdFs};
 use tokio::sync::{oneshot, watch};
 use tracing::info;
 
@@ -93,15 +93,7 @@ async fn serve_follower(
     let origin = log.origin().clone();
     let dir = open_data(&config, &origin, &seed)?;
     let http_listener = listen("HTTP", config.http.listen, "--http-listen")?;
-    let (store, _) = LogStore::open(&dir).map_err(|error| match error {
-        // A follower's index can be rebuilt, unlike a member's.
-        LogError::NoIndex { path } | LogError::Index { path, .. } => RunError::Stopped(format!(
-            "the index {} is missing or damaged: remove {}, which is rebuilt from the copy of the log",
-            path.display(),
-            config.data.display()
-        )),
-        error => error.into(),
-    })?;
+    let store = open_log(&dir)?;
     let reader = store.reader();
     let rules = Rules::new(&log, &mirrors).map_err(RunError::Stopped)?;
     let witness = follower_witness(&origin, &config.name, &seed).map_err(RunError::Stopped)?;
@@ -173,6 +165,11 @@ pub fn check_follower(config: &Config) -> Result<String, RunError> {
     config.checkpoint_policy()?;
     let log = followed(config, &mirrors)?;
     Rules::new(&log, &mirrors).map_err(RunError::Stopped)?;
+    match DataDir::open_existing(Arc::new(ScratchFs::default()), &config.data, network_of(log.origin())) {
+        Ok(None) | Err(DataDirError::InUse { .. }) => {}
+        Ok(Some(dir)) => drop(open_log(&dir)?),
+        Err(error) => return Err(error.into()),
+    }
     Ok(log.origin().to_string())
 }
 
@@ -189,12 +186,29 @@ fn followed(config: &Config, mirrors: &Mirrors) -> Result<MirroredLog, RunError>
 
 /// Opens the index of the copy, which belongs to this node alone.
 fn open_data(config: &Config, origin: &Origin, seed: &Seed) -> Result<DataDir, RunError> {
-    // A follower that has only the log's policy does not know the genesis. The log's name stands for the
-    // network.
-    let network = NetworkId(Digest::of(origin.as_str().as_bytes()));
     let own = Member::of_seed(config.name.clone(), origin, seed)
         .map_err(|error| RunError::Stopped(error.to_string()))?;
-    Ok(DataDir::open_for(Arc::new(StdFs), &config.data, network, &own.link)?)
+    Ok(DataDir::open_for(Arc::new(StdFs), &config.data, network_of(origin), &own.link)?)
+}
+
+/// Returns the network of a follower's data. A follower that has only the log's policy does not know the genesis, so
+/// the log's name stands for the network.
+fn network_of(origin: &Origin) -> NetworkId {
+    NetworkId(Digest::of(origin.as_str().as_bytes()))
+}
+
+/// Opens the follower's log, after verifying the checksums of its index.
+fn open_log(dir: &DataDir) -> Result<LogStore, RunError> {
+    match LogStore::check_index(dir.path()).and_then(|()| LogStore::open(dir)) {
+        Ok((store, _)) => Ok(store),
+        // A follower's index can be rebuilt, unlike a member's.
+        Err(LogError::NoIndex { path } | LogError::Index { path, .. }) => Err(RunError::Stopped(format!(
+            "the index {} is missing or damaged: remove {}, which is rebuilt from the copy of the log",
+            path.display(),
+            dir.path().display()
+        ))),
+        Err(error) => Err(error.into()),
+    }
 }
 
 impl Following {

@@ -7,7 +7,7 @@ use jurat_crypto::KeyUse;
 use jurat_engine::{Clock, Cosigners, Engine, Setup, Timeouts};
 use jurat_http::{HttpStats, OwnCouncil};
 use jurat_log::TreeSize;
-use jurat_store::StdFs;
+use jurat_store::{BulletinStore, LogStore, StdFs};
 use tokio::sync::{oneshot, watch};
 use tracing::{info, warn};
 
@@ -15,9 +15,8 @@ use crate::{
     Config, Listening, NodeFiles, RunError,
     bulletins::{self, Bulletins},
     http::{self, LogView, Shared},
-    losses,
     mirror::Mirrors,
-    on_disk::{open_data, recover, rehearse},
+    on_disk::{open_data, recover, rehearse, tell_losses},
     outside_witnesses::{OutsideWitnesses, Witnessed},
     owner_socket,
     publisher::{Place, Publisher},
@@ -57,11 +56,12 @@ async fn serve_member(
     let dialer = reach_proxy(&config.outgoing).await?;
     let place = Place::of(&config, &outgoing)?;
     // Before touching the disk, check that the data belongs to this node and that the node can be reached.
-    rehearse(&config, &files)?;
+    rehearse(&config, &files).inspect_err(|_| tell_losses(&config))?;
     let dir = open_data(Arc::new(StdFs), &config, &files)?;
-    for loss in losses(&config) {
-        warn!("{loss}");
-    }
+    // Ordinary reads trust the databases. One changed bit could make this member log an entry twice, or lose a letter.
+    LogStore::check_index(&config.data)?;
+    BulletinStore::check_file(&config.data)?;
+    tell_losses(&config);
     let links = config.links()?.clone();
     let announced = config.announced()?;
     config.check_ports()?;

@@ -1,11 +1,15 @@
 //! A member's data directory: it is opened and recovered at the start, or only checked.
 
-use std::{path::PathBuf, sync::Arc};
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use jurat_client::outgoing::Outgoing;
-use jurat_engine::{Clock, StoredLedger, journal_records};
+use jurat_engine::{Clock, StoredLedger, tell_torn_tail};
 use jurat_member::{Core, CouncilHistory, Record, RecoverError, State};
-use jurat_store::{DataDir, Journal, LogStore, ScratchFs, StdFs, Vfs};
+use jurat_store::{DataDir, FoundJournal, Journal, LogStore, ScratchFs, StdFs, Vfs};
 use tracing::warn;
 
 use crate::{Config, NodeFiles, RunError, add_council_proofs, bulletins, losses, old_data, publisher::Place};
@@ -26,18 +30,43 @@ pub struct OnDisk {
 impl OnDisk {
     /// Opens the log and the journal, and reads the input of [`Core::recover`].
     pub fn read(dir: &DataDir) -> Result<Self, RunError> {
+        let Found { ledger, state, journal, records } = Found::read(dir)?;
+        Ok(Self { ledger, state, journal: resume(journal)?, records })
+    }
+}
+
+/// The contents of a data directory whose journal is not rewritten yet.
+struct Found {
+    ledger: StoredLedger,
+    state: Option<State>,
+    journal: FoundJournal,
+    records: Vec<Record>,
+}
+
+impl Found {
+    fn read(dir: &DataDir) -> Result<Self, RunError> {
         // The log is created first. So if there is a journal but no index, the index was lost.
         let (store, state) =
             if Journal::is_begun(dir)? { LogStore::open_existing(dir) } else { LogStore::open(dir) }?;
         // Stored state was in a journal first, so the journal must exist.
-        let recovered = if state.is_empty() { Journal::open(dir) } else { Journal::open_existing(dir) }?;
-        let records = journal_records(&recovered).map_err(RunError::Record)?;
+        if !state.is_empty() {
+            Journal::check_begun(dir)?;
+        }
+        let journal = Journal::read(dir)?;
+        let records = journal.records().iter().map(|bytes| jurat_codec::decode(bytes));
+        let records = records.collect::<Result<_, _>>().map_err(RunError::Record)?;
         let state: Option<State> = match &*state {
             [] => None,
             bytes => Some(State::decode(bytes, store.snapshot()?.as_deref()).map_err(RunError::State)?),
         };
-        Ok(Self { ledger: StoredLedger::new(store)?, state, journal: recovered.journal, records })
+        Ok(Self { ledger: StoredLedger::new(store)?, state, journal, records })
     }
+}
+
+fn resume(journal: FoundJournal) -> Result<Journal, RunError> {
+    let recovered = journal.resume()?;
+    tell_torn_tail(&recovered);
+    Ok(recovered.journal)
 }
 
 /// Opens the data directory, which belongs to this node alone.
@@ -62,7 +91,11 @@ pub(crate) fn recover(
     clock: &Clock,
 ) -> Result<(Core<StoredLedger>, Journal), RunError> {
     let published = old_data::published_size(config, files);
-    let OnDisk { ledger, mut state, journal, records } = OnDisk::read(dir)?;
+    // These are created after the journal.
+    if ["bulletins.redb", "bulletins.mark", "owner"].iter().any(|name| config.data.join(name).exists()) {
+        Journal::check_begun(dir)?;
+    }
+    let Found { ledger, mut state, journal, records } = Found::read(dir)?;
     if let Some(state) = &state {
         old_data::check_journal(config, &state.position, &records)?;
     }
@@ -76,19 +109,25 @@ pub(crate) fn recover(
     old_data::check_recovered(config, &core, published)?;
     let further = |given: &&CouncilHistory| given.steps().len() > core.history().steps().len();
     config.check_addresses(files.council.as_ref().filter(further).unwrap_or(core.history()))?;
-    Ok((core, journal))
+    // Only now, so that no refusal changes the journal.
+    Ok((core, resume(journal)?))
 }
 
 /// Checks a node's files without starting it. It reads everything that [`run`](crate::run) would read, and
 /// creates nothing. Before the first start there is no data to check.
 pub fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, RunError> {
     // Opening the data rewrites some of the files that show a loss.
-    for loss in losses(config) {
-        warn!("{loss}");
-    }
+    tell_losses(config);
     rehearse(config, files)?;
     let checked = check_on(Arc::new(StdFs), config, files)?;
     Ok(checked.map(|_| config.data.clone()))
+}
+
+/// Logs a warning for each missing or old file that a node can do without.
+pub(crate) fn tell_losses(config: &Config) {
+    for loss in losses(config) {
+        warn!("{loss}");
+    }
 }
 
 /// Tries a start without writing, if there is a sign of old files. A real start would replace the checkpoint before
@@ -106,6 +145,16 @@ pub fn examine(config: &Config, files: &NodeFiles) -> Result<Option<Arc<CouncilH
     check_on(Arc::new(ScratchFs::default()), config, files)
 }
 
+/// Returns true if a data directory is missing or has no data, like the mount point of a volume that is not mounted.
+fn is_unused(data: &Path) -> bool {
+    let is_data = |entry: io::Result<fs::DirEntry>| {
+        entry.map_or(true, |entry| {
+            !["format", "lock", "lost+found", "staging"].iter().any(|name| entry.file_name() == *name)
+        })
+    };
+    fs::read_dir(data).map_or_else(|_| !data.exists(), |mut entries| !entries.any(is_data))
+}
+
 fn check_on(
     vfs: Arc<dyn Vfs>,
     config: &Config,
@@ -117,7 +166,10 @@ fn check_on(
     config.check_ports()?;
     config.owner_listen()?;
     Place::of(config, &Outgoing::new(&config.outgoing, config.mirror.timeout())?)?;
-    if !config.data.exists() && !config.data_aside(files.genesis.network()).exists() {
+    if is_unused(&config.data) {
+        if config.data.exists() || config.data_aside(files.genesis.network()).exists() {
+            open_data(Arc::new(ScratchFs::default()), config, files)?;
+        }
         let first = CouncilHistory::new(files.genesis.clone()).map_err(RecoverError::from)?;
         config.check_addresses(files.council.as_ref().unwrap_or(&first))?;
         return Ok(None);

@@ -9,7 +9,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_tests::{Attestor, Council, Finished, jurat, jurat_in, path, until_true};
+use jurat_crypto::Digest;
+use jurat_log::{STATEMENT_PAYLOAD_TYPE, Statement, Subject};
+use jurat_tests::{Attestor, Council, Finished, jurat, jurat_in, leaf_hash, path, until_true};
 
 /// Where the damage is done.
 const COPY: &str = "copy";
@@ -59,11 +61,15 @@ fn the_journal_of_another_member_is_refused() {
     let [own, other] = [0, 1].map(|member| council.members()[member].dir.clone());
     fs::copy(journal(&other), journal(&own)).unwrap();
     fs::copy(other.join("data/synced"), own.join("data/synced")).unwrap();
-    let refused = jurat(["run", path(&own), "--check"]);
-    assert!(
-        refused.code == Some(3) && refused.stderr.contains("the journal is that of node-2"),
-        "{refused:?}"
-    );
+    let foreign = files(&own.join("data/journal"));
+    for refused in [jurat(["run", path(&own), "--check"]), jurat(["run", path(&own)])] {
+        assert!(
+            refused.code == Some(3) && refused.stderr.contains("the journal is that of node-2"),
+            "{refused:?}"
+        );
+    }
+    // A rewritten journal would win against the node's own, once that is put back.
+    assert_same(&foreign, &files(&own.join("data/journal")));
 }
 
 #[test]
@@ -129,6 +135,32 @@ fn data_that_is_missing_or_damaged_is_refused() {
     // The index.
     let index = "data/index.redb";
     refused(&|dir| remove(dir, index), &["the index", index, "is missing", "must not be used again"]);
+    // One bit of a name: the node would not find that entry, and would log it again.
+    let name: Digest = leaf_hash(&ana.attest("file 4")).parse().unwrap();
+    let forget = |dir: &Path| {
+        let (mut bytes, prefix) =
+            (fs::read(dir.join(index)).unwrap(), *name.as_bytes().first_chunk().unwrap());
+        let forms = [prefix, u64::from_be_bytes(prefix).to_le_bytes()];
+        let places: Vec<_> = (0..bytes.len() - 8)
+            .filter(|at| forms.iter().any(|form| bytes[*at..].starts_with(form)))
+            .collect();
+        assert!(!places.is_empty());
+        for at in places {
+            bytes[at + 4] ^= 1;
+        }
+        write(dir, index, &bytes);
+    };
+    refused(&forget, &[index, "can't be used", "if the disk is well"]);
+    // Only the messages are left, which show that the node has run.
+    let strip = |dir: &Path| {
+        for name in [index, "data/synced"] {
+            remove(dir, name);
+        }
+        for name in ["data/log", "data/journal"] {
+            fs::remove_dir_all(dir.join(name)).unwrap();
+        }
+    };
+    refused(&strip, &["the journal", "is missing", "must not be used again"]);
     refused(&|dir| truncate(dir, index, 0), &[index, "can't be used", "if the disk is well"]);
     refused(&|dir| write(dir, index, &vec![7; 20_000]), &[index, "can't be used", "if the disk is well"]);
     refused(&|dir| truncate(dir, index, 5000), &[index, "can't be used", "if the disk is well"]);
@@ -209,7 +241,8 @@ fn files_from_before_the_last_signature_are_refused() {
         for name in names {
             fs::copy(old.join("data").join(name), dir.join("data").join(name)).unwrap();
         }
-        // No command may erase the evidence for the next one.
+        // No command may erase the evidence for the next one, or make the old journal look like the newest.
+        let put_back = files(&dir.join("data/journal"));
         jurat(["log", "fsck", path(&dir), "--repair"]);
         for refused in
             [jurat(["run", path(&dir), "--check"]), jurat(["run", path(&dir)]), jurat(["run", path(&dir)])]
@@ -218,15 +251,44 @@ fn files_from_before_the_last_signature_are_refused() {
         }
         assert!(jurat(["doctor", path(&dir)]).stdout.contains(evidence));
         assert_eq!(fs::read(dir.join("data/log/checkpoint")).unwrap(), published);
+        assert_same(&put_back, &files(&dir.join("data/journal")));
     }
     fs::remove_dir_all(dir.join("data")).unwrap();
-    for said in [
-        jurat(["run", path(&dir), "--check"]).stderr,
-        jurat(["log", "fsck", path(&dir)]).stderr,
-        jurat(["doctor", path(&dir)]).stdout,
-    ] {
-        assert!(said.contains("don't start it without its data"), "{said}");
+    // The directory is missing, and then it is the mount point of a volume that is not mounted.
+    for _ in 0..2 {
+        for said in [
+            jurat(["run", path(&dir), "--check"]).stderr,
+            jurat(["log", "fsck", path(&dir)]).stderr,
+            jurat(["doctor", path(&dir)]).stdout,
+        ] {
+            assert!(said.contains("don't start it without its data"), "{said}");
+        }
+        fs::create_dir_all(dir.join("data")).unwrap();
+        assert!(files(&dir.join("data")).is_empty());
     }
+}
+
+#[test]
+fn a_journal_is_shortened_although_the_log_does_not_grow() {
+    let (council, ana) = (Council::found(), Attestor::named("lab.example/ana"));
+    let (dir, padding) =
+        (council.members()[0].dir.clone(), format!(r#"{{"padding":"{}"}}"#, "x".repeat(60_000)));
+    council.run(0);
+    council.until_answers(0);
+    let first = journal(&dir);
+    // Without a quorum nothing is executed, so nothing is flushed.
+    for file in 0_u32..300 {
+        let subject = Subject::unnamed(&Digest::of(&file.to_be_bytes()));
+        let payload = Statement::compose(&[subject], "urn:test", Some(&padding), &ana.vkey()).unwrap();
+        let envelope = ana.sign(STATEMENT_PAYLOAD_TYPE, &payload).to_envelope();
+        let answer = council.http(0).post("/api/v1/attestations", "application/json", envelope.as_bytes());
+        assert_eq!(answer.unwrap().status, 202);
+    }
+    until_true("a new segment", || journal(&dir) != first);
+    council.kill(0);
+    (0..4).for_each(|member| council.run(member));
+    council.until_connected();
+    assert_eq!(council.until_same_log(300), 300);
 }
 
 #[test]

@@ -280,6 +280,22 @@ fn a_follower_serves_a_log_takes_submissions_and_outlives_the_council() {
     until_true("the doctor to say so", || follower.doctor().code == Some(1));
     // After a restart, the whole copy is available at once.
     follower.kill();
+    // Every command names a changed bit in the index.
+    let (dir, index) = (follower.path(), follower.path().join("data/index.redb"));
+    let sound = fs::read(&index).unwrap();
+    let mut damaged = sound.clone();
+    for at in (0..sound.len()).filter(|at| sound[*at..].starts_with(council.origin().as_bytes())) {
+        damaged[at] ^= 1;
+    }
+    fs::write(&index, damaged).unwrap();
+    for said in [
+        jurat(["run", path(&dir), "--check"]).stderr,
+        follower.doctor().stdout,
+        jurat(["run", path(&dir)]).stderr,
+    ] {
+        assert!(said.contains("index.redb is missing or damaged"), "{said}");
+    }
+    fs::write(&index, sound).unwrap();
     follower.start();
     assert_eq!(follower.status()["certified_size"], grown + 1);
     assert_reads(&follower, &reads);

@@ -1,4 +1,4 @@
-//! Damage that a start doesn't look for, because finding it means reading all data.
+//! Damage that a start doesn't look for, because finding it means reading all files.
 
 use std::{
     fs,
@@ -37,15 +37,8 @@ const USED: [(&str, bool); 11] = [
 /// Reads a stopped node's databases, tiles and bundles without changing them, and describes the first damage.
 /// Faults that keep the directory or the log from opening are left to the checks of a start.
 pub(crate) fn hidden_damage(config: &Config, files: &NodeFiles) -> Option<String> {
-    if let Ok(data) = fs::metadata(&config.data)
-        && let Some(path) = USED
-            .iter()
-            .find_map(|(name, is_written)| first_denied(&config.data.join(name), &data, *is_written))
-    {
-        let (path, data) = (path.display(), config.data.display());
-        return Some(format!(
-            "the node's user lacks access to {path}: that user must own everything in {data}, and be able to write there"
-        ));
+    if let Some(denied) = denied_access(config) {
+        return Some(denied);
     }
     let (scratch, network) = (Arc::new(ScratchFs::default()), files.genesis.network());
     let dir = DataDir::open_for(scratch, &config.data, network, &files.member.link).ok()?;
@@ -65,6 +58,25 @@ pub(crate) fn hidden_damage(config: &Config, files: &NodeFiles) -> Option<String
         0 => format!("{first}: {REPAIR_ADVICE}"),
         more => format!("{first} (and {more} more): {REPAIR_ADVICE}"),
     })
+}
+
+/// Describes the first file that the owner of the data directory can't use. It needs `chown`, not a repair.
+pub(crate) fn denied_access(config: &Config) -> Option<String> {
+    let data = fs::metadata(&config.data).ok()?;
+    let path = USED
+        .iter()
+        .find_map(|(name, is_written)| first_denied(&config.data.join(name), &data, *is_written))?;
+    let (path, data) = (path.display(), config.data.display());
+    Some(format!(
+        "the node's user lacks access to {path}: that user must own everything in {data}, and be able to write there"
+    ))
+}
+
+/// Returns the owner of the data directory if this process is root and the owner isn't. The owner could not use files
+/// that this process writes there.
+pub(crate) fn other_owner(config: &Config) -> Option<u32> {
+    let owner = fs::metadata(&config.data).ok()?.uid();
+    (owner != 0 && geteuid().is_root()).then_some(owner)
 }
 
 /// Returns the first file or directory at or below `path` that the owner of the data directory can't use.

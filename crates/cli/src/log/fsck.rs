@@ -17,7 +17,12 @@ use jurat_store::{DataDir, FsckReport, LogError, LogReader, LogStore, RepairRepo
 use serde::Serialize;
 
 use self::other_copy::OtherCopy;
-use crate::{Failure, doctor::IF_IT_HAS_RUN, names, output::Output};
+use crate::{
+    Failure,
+    doctor::{IF_IT_HAS_RUN, denied_access, other_owner},
+    names,
+    output::Output,
+};
 
 /// Check a stopped node's log from the entries up: hashes, tiles, index, root, checkpoints
 #[derive(Debug, Args)]
@@ -74,13 +79,19 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
                 ))
             })
     };
-    let owner = config.data.metadata().map_or(0, |data| std::os::unix::fs::MetadataExt::uid(&data));
-    if arguments.repair && owner != 0 && rustix::process::geteuid().is_root() {
+    if let Some(denied) = denied_access(&config) {
+        return Err(Failure::Unreachable(denied));
+    }
+    if let Some(owner) = other_owner(&config).filter(|_| arguments.repair) {
         return Err(Failure::Unreachable(format!(
             "the data belongs to user {owner}, who could not use files that root repairs: run this as that user"
         )));
     }
-    let mut dir = open(Arc::new(StdFs))?;
+    let mut dir = if other_owner(&config).is_some() {
+        open(Arc::new(ScratchFs::default()))
+    } else {
+        open(Arc::new(StdFs))
+    }?;
     let old_index = jurat_server::losses(&config).into_iter().find(|loss| matches!(loss, Loss::Index(_)));
     if let Some(loss) = &old_index {
         output.complain(&format!("warning: {loss}"));
@@ -89,6 +100,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let unrepaired = |left| RepairReport { repaired: 0, left, sources: Vec::new() };
     let RepairReport { repaired, left: mut checked, sources } =
         if let Err(error) = LogStore::check_index(&config.data) {
+            if matches!(error, LogError::Disk(_)) {
+                return Err(Failure::unreachable(error));
+            }
             // Nothing may be written to a damaged index, or repaired to match its root.
             drop(dir);
             dir = open(Arc::new(ScratchFs::default()))?;
