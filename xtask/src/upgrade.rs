@@ -25,7 +25,8 @@ pub(crate) fn build_first(target: &Path) -> Result<(Vec<Step>, String), String> 
         return Ok((Vec::new(), kept));
     }
     let step = |name: &str, line: String| Step::new(name, CommandLine::new(&line));
-    let manifest = format!("--manifest-path {source}/Cargo.toml");
+    // The program runs for seconds, so optimising it is not worth minutes. Its manifest still optimises cryptography.
+    let manifest = format!("--manifest-path {source}/Cargo.toml --config profile.dev.opt-level=0");
     let steps = vec![
         step("old source: folder", format!("mkdir -p {source}")),
         step("old source", format!("git archive --output {archive} {commit}")),
