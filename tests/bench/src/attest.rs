@@ -3,6 +3,8 @@
 //! Four node processes and one client process share this machine. The limit for comparison is the rate of
 //! signature checks on all cores, divided by four, because every member checks every entry.
 
+mod bare;
+
 use std::{
     sync::{
         Arc, Mutex,
@@ -54,9 +56,38 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         limit,
     );
     report.ratio("attestations, one a request, to the receipt", singles.rate, "/s", "the limit", limit);
-    for size in [64, 512] {
-        let what = format!("a fourth of the signature checks in batches of {size}");
-        report.ratio(what, limits::batched_checks_per_second(size) / 4.0, "/s", "the limit", limit);
+    // The batches are about as large as those that members get to check under each load.
+    let sample = envelopes.make(1).concat();
+    let answer = runtime
+        .block_on(async {
+            Connection::open(&addresses[0]).await?.post(PATH, "application/json", sample.as_bytes()).await
+        })?
+        .1;
+    for (lines, connections, size) in [(LINES, 16, 512), (1, 256, 64)] {
+        let checks = limits::batched_checks_per_second(size) / 4.0;
+        report.ratio(
+            format!("a fourth of the signature checks in batches of {size}"),
+            checks,
+            "/s",
+            "the limit",
+            limit,
+        );
+        let http = runtime.block_on(bare::rate(connections, lines, &sample, &answer))?;
+        report.ratio(
+            format!("{lines} a request: a server that only answers"),
+            http,
+            "/s",
+            "the limit",
+            limit,
+        );
+        let both = 1.0 / (1.0 / checks + 1.0 / http);
+        report.ratio(
+            format!("{lines} a request: those checks and that server together"),
+            both,
+            "/s",
+            "the limit",
+            limit,
+        );
     }
     let four_checks = 4.0 * limits::cores() as f64 * 1e6 / checks;
     report.ratio(
