@@ -19,43 +19,55 @@ use jurat_log::{Attestation, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
 use crate::{council::Council, http::Connection, limits, report::Report};
 
 pub const PATH: &str = "/api/v1/attestations?wait=receipt";
-/// Duration of each load.
-const SPAN: Duration = Duration::from_secs(10);
-/// Duration of each load in a quick run.
-const QUICK_SPAN: Duration = Duration::from_secs(3);
+/// Duration of a load in one turn.
+const TURN: Duration = Duration::from_secs(3);
+/// Number of turns, except in a quick run.
+const TURNS: u32 = 4;
 pub const LINES: usize = 100;
 
 pub fn run(report: &mut Report) -> Result<(), String> {
     let runtime =
         tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(|e| e.to_string())?;
-    let before = limits::signature_checks_per_second();
     let council = Council::start()?;
     let disk = limits::syncs_per_second(council.path()).map_err(|error| error.to_string())?;
     let delay = limits::message_delay().map_err(|error| error.to_string())?;
     let mut envelopes = Envelopes::new();
-    let (span, share) = if report.is_quick() { (QUICK_SPAN, 3) } else { (SPAN, 1) };
     let addresses = council.addresses();
 
     let light = runtime.block_on(one_after_the_other(&addresses[1], &envelopes.make(200)))?;
-    let batches = runtime.block_on(saturate(&addresses, 16, LINES, span, envelopes.make(250_000 / share)))?;
-    let cpu = council.cpu_seconds();
-    let singles = runtime.block_on(saturate(&addresses, 256, 1, span, envelopes.make(150_000 / share)))?;
-    let cpu_singles = council.cpu_seconds() - cpu;
-    let half =
-        runtime.block_on(at_rate(&addresses, singles.rate / 2.0, span, envelopes.make(75_000 / share)))?;
-    let after = limits::signature_checks_per_second();
+    // The speed of a shared machine drifts within seconds, so the loads and the limit take turns.
+    let (mut batches, mut singles, mut checks) = (0.0, 0.0, limits::signature_checks_per_second());
+    let (mut cpu_singles, mut done_singles) = (0.0, 0.0);
+    let turns = if report.is_quick() { 1 } else { TURNS };
+    for _ in 0..turns {
+        batches += runtime.block_on(saturate(&addresses, 16, LINES, TURN, envelopes.make(80_000)))?.rate;
+        checks += limits::signature_checks_per_second();
+        let (supply, cpu) = (envelopes.make(50_000), council.cpu_seconds());
+        let outcome = runtime.block_on(saturate(&addresses, 256, 1, TURN, supply))?;
+        cpu_singles += council.cpu_seconds() - cpu;
+        (singles, done_singles) = (singles + outcome.rate, done_singles + outcome.done);
+        checks += limits::signature_checks_per_second();
+    }
+    let (batches, singles) = (batches / f64::from(turns), singles / f64::from(turns));
+    let half = runtime.block_on(at_rate(
+        &addresses,
+        singles / 2.0,
+        TURN * turns,
+        envelopes.make(75_000 * turns as usize / 4),
+    ))?;
 
-    let checks = report.figure("signature checks, one by one, all cores", f64::midpoint(before, after), "/s");
+    let checks =
+        report.figure("signature checks, one by one, all cores", checks / f64::from(2 * turns + 1), "/s");
     let limit = report.figure("the limit: a fourth of that", checks / 4.0, "/s");
     report.figure("fdatasync of 4 KiB, one at a time", disk, "/s");
     report.ratio(
         format!("attestations, {LINES} a request, to the receipt"),
-        batches.rate,
+        batches,
         "/s",
         "the limit",
         limit,
     );
-    report.ratio("attestations, one a request, to the receipt", singles.rate, "/s", "the limit", limit);
+    report.ratio("attestations, one a request, to the receipt", singles, "/s", "the limit", limit);
     // The batches are about as large as those that members get to check under each load.
     let sample = envelopes.make(1).concat();
     let answer = runtime
@@ -92,7 +104,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     let four_checks = 4.0 * limits::cores() as f64 * 1e6 / checks;
     report.ratio(
         "processor time of the nodes for one of these",
-        cpu_singles * 1e6 / singles.done,
+        cpu_singles * 1e6 / done_singles,
         "µs",
         "four single signature checks",
         four_checks,
