@@ -1,5 +1,7 @@
 //! Batch verification of signatures, with exactly the verdicts of single verification.
 
+mod challenges;
+
 use alloc::{collections::BTreeMap, vec::Vec};
 use core::{fmt, ops::Range};
 
@@ -8,6 +10,7 @@ use curve25519_dalek::{
 };
 use rand_core::CryptoRng;
 
+use self::challenges::Challenges;
 use crate::{Digest, Signature, VerifyError, VerifyingKey, ed25519::Equation};
 
 /// Signatures to verify together, which costs about half as much as single verification from a few dozen
@@ -24,6 +27,8 @@ pub struct SignatureBatch {
     equations: Vec<(Equation, usize)>,
     /// Numbers of the signatures that have no equation, because they are malformed.
     malformed: Vec<usize>,
+    /// The last few signatures, which have neither an equation nor a verdict yet.
+    unhashed: Challenges,
     len: usize,
 }
 
@@ -40,18 +45,25 @@ impl SignatureBatch {
         Self { equations: Vec::with_capacity(signatures), ..Self::default() }
     }
 
-    /// Adds a signature. The message is hashed here and not stored.
+    /// Adds a signature. Only the last few messages are stored.
     pub fn push(&mut self, key: &VerifyingKey, message: &[u8], signature: &Signature) {
         self.len += 1;
-        let Ok(equation) = Equation::new(key, message, signature) else {
-            self.malformed.push(self.len - 1);
-            return;
-        };
         let position = *self.positions.entry(Digest::from_bytes(*key.as_bytes())).or_insert_with(|| {
             self.keys.push(key.point);
             self.keys.len() - 1
         });
-        self.equations.push((equation, position));
+        self.unhashed.push(key, message, signature, position);
+        if self.unhashed.is_full() {
+            self.hash();
+        }
+    }
+
+    /// Makes the equations of the signatures that have none yet.
+    fn hash(&mut self) {
+        self.unhashed.drain(|signature, hash, position| match Equation::with_hash(signature, hash) {
+            Ok(equation) => self.equations.push((equation, position)),
+            Err(VerifyError) => self.malformed.push(self.equations.len() + self.malformed.len()),
+        });
     }
 
     /// Returns the number of signatures added.
@@ -71,35 +83,39 @@ impl SignatureBatch {
     /// `rng` draws the random weights. It must be cryptographic and seeded from the operating system: anybody
     /// who can predict the weights could make invalid signatures cancel each other out.
     pub fn verify(self, rng: impl CryptoRng) -> Result<(), VerifyError> {
-        self.verify_weighted(&self.weights(rng))
+        let weights = self.weights(rng);
+        self.verify_weighted(&weights)
     }
 
     /// Like [`verify`](Self::verify), but returns the numbers of the invalid signatures in ascending order. The first
     /// signature has number 0. Finding a few takes about as long as verifying the batch.
     pub fn find_invalid(self, rng: impl CryptoRng) -> Vec<usize> {
-        self.find_weighted(&self.weights(rng))
+        let weights = self.weights(rng);
+        self.find_weighted(&weights)
     }
 
     fn weights(&self, mut rng: impl CryptoRng) -> Vec<[u8; 16]> {
-        let mut weights = alloc::vec![[0; 16]; self.equations.len()];
+        let mut weights = alloc::vec![[0; 16]; self.len];
         rng.fill_bytes(weights.as_flattened_mut());
         weights
     }
 
-    fn verify_weighted(&self, weights: &[[u8; 16]]) -> Result<(), VerifyError> {
+    fn verify_weighted(mut self, weights: &[[u8; 16]]) -> Result<(), VerifyError> {
+        self.hash();
         match self.equations.as_slice() {
             _ if !self.malformed.is_empty() => Err(VerifyError),
             [] => Ok(()),
             [(only, key)] => only.check(&self.keys[*key]),
-            _ => self.sum(0..weights.len(), weights).is_small_order().then_some(()).ok_or(VerifyError),
+            _ => self.sum(0..self.equations.len(), weights).is_small_order().then_some(()).ok_or(VerifyError),
         }
     }
 
-    fn find_weighted(&self, weights: &[[u8; 16]]) -> Vec<usize> {
+    fn find_weighted(mut self, weights: &[[u8; 16]]) -> Vec<usize> {
+        self.hash();
         let numbers: Vec<usize> =
             (0..self.len).filter(|number| self.malformed.binary_search(number).is_err()).collect();
         let fails = |at: &usize| self.equations[*at].0.check(&self.keys[self.equations[*at].1]).is_err();
-        let (mut invalid, all) = (self.malformed.clone(), 0..weights.len());
+        let (mut invalid, all) = (self.malformed.clone(), 0..self.equations.len());
         let mut parts = Vec::from([(all.clone(), (all.len() > 1).then(|| self.sum(all, weights)))]);
         // Halving is slower than single checks if most signatures are invalid, so it is limited.
         let mut budget = 2 * weights.len();

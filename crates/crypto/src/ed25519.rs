@@ -125,13 +125,18 @@ impl Equation {
         message: &[u8],
         signature: &Signature,
     ) -> Result<Self, VerifyError> {
+        let hash = Sha512::new().chain_update(signature.r).chain_update(key.bytes).chain_update(message);
+        Self::with_hash(signature, &hash.finalize().into())
+    }
+
+    /// Like [`new`](Self::new), with the SHA-512 digest of R, the key and the message.
+    pub(crate) fn with_hash(signature: &Signature, hash: &[u8; 64]) -> Result<Self, VerifyError> {
         if !is_canonical_point(&signature.r) {
             return Err(VerifyError);
         }
         let s = Scalar::from_canonical_bytes(signature.s).into_option().ok_or(VerifyError)?;
         let r = CompressedEdwardsY(signature.r).decompress().ok_or(VerifyError)?;
-        let hash = Sha512::new().chain_update(signature.r).chain_update(key.bytes).chain_update(message);
-        Ok(Self { r, s, k: Scalar::from_bytes_mod_order_wide(&hash.finalize().into()) })
+        Ok(Self { r, s, k: Scalar::from_bytes_mod_order_wide(hash) })
     }
 
     /// Checks the equation for the key that it was created with.

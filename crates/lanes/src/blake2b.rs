@@ -20,7 +20,7 @@ pub struct FourBlake2b {
 }
 
 /// The initial state without parameters (RFC 7693, section 2.6).
-const INITIAL: [u64; 8] = [
+pub(crate) const INITIAL: [u64; 8] = [
     0x6a09_e667_f3bc_c908,
     0xbb67_ae85_84ca_a73b,
     0x3c6e_f372_fe94_f82b,

@@ -11,10 +11,12 @@ mod groups;
 mod lanes;
 #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
 mod rounds;
+mod sha512;
 #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
 mod sha_streams;
 mod state;
 
 pub use blake2b::{FourBlake2b, ShortMessage};
 pub use lanes::Lanes;
+pub use sha512::{SHA512_LANES, sha512_of_each};
 pub use state::Block;

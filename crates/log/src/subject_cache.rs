@@ -91,7 +91,7 @@ impl SubjectCache {
     /// Reads the pages that a batch will change, and returns the number of bytes by which the cache grew. Each page
     /// is verified against the checksum in the page above it.
     pub fn load<S: SubjectPages>(&mut self, store: &mut S, batch: &SubjectBatch) -> Result<usize, S::Error> {
-        if batch.0.is_empty() {
+        if self.top.reach(&batch.0) {
             return Ok(0);
         }
         let was_stored = matches!(self.top.content, Content::Stored);
@@ -112,8 +112,9 @@ impl SubjectCache {
         self.load(store, batch)?;
         let (mut repeats, mut plan) = (Vec::new(), Plan::default());
         for keys in batch.0.chunks(KEYS_AT_ONCE) {
-            let root = self.top.add(SubjectRegion::WHOLE, keys, &mut repeats, &mut plan);
-            self.top.resolve(root, &plan.run());
+            if let Some(root) = self.top.add(SubjectRegion::WHOLE, keys, &mut repeats, &mut plan) {
+                plan.run(|hashes| self.top.resolve(root, hashes));
+            }
         }
         Ok(repeats)
     }

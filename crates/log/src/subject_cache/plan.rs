@@ -14,124 +14,110 @@ use crate::{
     subject_page::PageLeaf,
 };
 
-/// Offsets of the digests that a node's message may wait for: a leaf's chain, and an inner node's children.
-const CHAIN: usize = 1 + 32 + 8 + 8;
-const CHILDREN: [usize; 2] = [1 + 1 + 32, 1 + 1 + 32 + 32];
-
-/// The number of a node in a [`Plan`]. As bytes it needs no alignment, which would enlarge every cached hash.
+/// A hash in a [`Plan`].
 #[derive(Clone, Copy)]
-pub(super) struct Step([u8; size_of::<usize>()]);
+pub(super) struct Step {
+    number: u32,
+    /// Length of the longest chain of inner nodes that must be hashed for it.
+    height: u16,
+}
 
 impl Step {
-    const fn number(self) -> usize {
-        usize::from_ne_bytes(self.0)
-    }
+    /// A filler for places whose step is never read.
+    pub(super) const UNUSED: Self = Self { number: u32::MAX, height: 0 };
 }
 
-/// The hash of a node. It is `Planned` only while a batch is added.
-#[derive(Clone, Copy)]
-pub(super) enum Hash {
-    Known(Digest),
-    Planned(Step),
+struct Inner {
+    bit: u8,
+    prefix: Digest,
+    children: [u32; 2],
 }
 
-/// Nodes whose hashes are not computed yet. Children come before their parents.
+/// Nodes whose hashes are not computed yet, each with the number of its hash.
 #[derive(Default)]
 pub(super) struct Plan {
-    messages: Vec<[Block; 2]>,
-    /// The children that each node waits for.
-    children: Vec<[Option<Step>; 2]>,
-    /// Length of the longest chain of nodes that each node waits for.
-    heights: Vec<usize>,
-    /// Leaves that wait for their chain, and the bytes whose hash it is.
-    unchained: Vec<Step>,
-    chains: Vec<[u8; 41]>,
-}
-
-/// The hashes of a plan's nodes.
-pub(super) struct Hashes(Vec<Digest>);
-
-impl Hashes {
-    pub(super) fn of(&self, hash: Hash) -> Digest {
-        match hash {
-            Hash::Known(hash) => hash,
-            Hash::Planned(step) => self.0[step.number()],
-        }
-    }
-
-    /// Replaces the planned ones among some hashes.
-    pub(super) fn resolve(&self, hashes: &mut [Option<Hash>]) {
-        for hash in hashes.iter_mut().flatten().filter(|hash| matches!(hash, Hash::Planned(_))) {
-            *hash = Hash::Known(self.of(*hash));
-        }
-    }
+    hashes: Vec<Digest>,
+    /// Leaves of subjects with one entry. Their chains are not computed yet.
+    singles: Vec<(u32, Leaf)>,
+    repeated: Vec<(u32, Leaf)>,
+    /// Inner nodes by their height, from 1.
+    levels: Vec<Vec<(u32, Inner)>>,
 }
 
 impl Plan {
-    pub(super) fn leaf(&mut self, leaf: &PageLeaf) -> Hash {
-        let (count, chain) =
-            leaf.several.as_deref().map_or((1, EMPTY_CHAIN), |(count, _, chain)| (*count, *chain));
-        let step = self.push(Node::Leaf(Leaf { key: leaf.key, first: leaf.first, count, chain }), [None; 2]);
-        if leaf.several.is_none() {
-            self.unchained.push(step);
-            self.chains.push(chain_message(&EMPTY_CHAIN, leaf.first));
-        }
-        Hash::Planned(step)
-    }
-
-    pub(super) fn inner(&mut self, bit: u8, prefix: Digest, left: Hash, right: Hash) -> Hash {
-        let [(left, first), (right, second)] = [left, right].map(|child| match child {
-            Hash::Known(hash) => (hash, None),
-            Hash::Planned(step) => (EMPTY_ROOT, Some(step)),
-        });
-        Hash::Planned(self.push(Node::Inner { bit, prefix, left, right }, [first, second]))
+    /// Adds a hash that needs no work.
+    #[inline]
+    #[expect(
+        clippy::cast_possible_truncation,
+        reason = "a plan has few keys, and paths have at most 256 nodes"
+    )]
+    pub(super) fn known(&mut self, hash: &Digest) -> Step {
+        self.hashes.push(*hash);
+        Step { number: (self.hashes.len() - 1) as u32, height: 0 }
     }
 
     #[inline]
-    fn push(&mut self, node: Node, children: [Option<Step>; 2]) -> Step {
-        let [left, right] = children.map(|child| child.map_or(0, |step| self.heights[step.number()] + 1));
-        self.messages.push(padded(node.to_bytes().as_slice()));
-        self.children.push(children);
-        self.heights.push(left.max(right));
-        Step((self.messages.len() - 1).to_ne_bytes())
+    pub(super) fn leaf(&mut self, leaf: &PageLeaf) -> Step {
+        let step = self.known(&EMPTY_ROOT);
+        let (leaves, count, chain) = match leaf.several.as_deref() {
+            None => (&mut self.singles, 1, EMPTY_CHAIN),
+            Some(&(count, _, chain)) => (&mut self.repeated, count, chain),
+        };
+        leaves.push((step.number, Leaf { key: leaf.key, first: leaf.first, count, chain }));
+        step
     }
 
-    /// Computes all hashes, and empties the plan.
-    pub(super) fn run(&mut self) -> Hashes {
-        let Self { messages, children, heights, unchained, chains } = self;
-        for (step, chain) in unchained.drain(..).zip(hash_short_messages(chains.drain(..))) {
-            fill(&mut messages[step.number()], CHAIN, &chain);
+    #[inline]
+    pub(super) fn inner(&mut self, bit: u8, prefix: Digest, left: Step, right: Step) -> Step {
+        let (number, below) = (self.known(&EMPTY_ROOT).number, left.height.max(right.height));
+        // A child comes first, so no height is skipped.
+        if usize::from(below) == self.levels.len() {
+            self.levels.push(Vec::new());
         }
-        let mut levels: Vec<Vec<usize>> = Vec::new();
-        for (step, height) in heights.drain(..).enumerate() {
-            // A child comes first, so no height is skipped.
-            match levels.get_mut(height) {
-                Some(level) => level.push(step),
-                None => levels.push(Vec::from([step])),
-            }
+        self.levels[usize::from(below)]
+            .push((number, Inner { bit, prefix, children: [left.number, right.number] }));
+        Step { number, height: below + 1 }
+    }
+
+    /// Computes all hashes, and passes them to `store`. Afterwards the plan is empty.
+    pub(super) fn run(&mut self, store: impl FnOnce(&Hashes<'_>)) {
+        let Self { hashes, singles, repeated, levels } = self;
+        let chains =
+            hash_short_messages(singles.iter().map(|(_, leaf)| chain_message(&leaf.chain, leaf.first)));
+        singles.iter_mut().zip(chains).for_each(|((_, leaf), chain)| leaf.chain = chain);
+        singles.append(repeated);
+        compute(singles, hashes, |leaf, _| Node::Leaf(*leaf));
+        for level in levels {
+            compute(level, hashes, |&Inner { bit, prefix, children: [left, right] }, hashes| Node::Inner {
+                bit,
+                prefix,
+                left: hashes[left as usize],
+                right: hashes[right as usize],
+            });
         }
-        let (mut hashes, mut new) = (alloc::vec![EMPTY_ROOT; messages.len()], Vec::with_capacity(GROUP));
-        for level in &levels {
-            for &step in level {
-                for (child, offset) in children[step].iter().zip(CHILDREN) {
-                    if let Some(child) = child {
-                        fill(&mut messages[step], offset, &hashes[child.number()]);
-                    }
-                }
-            }
-            for steps in level.chunks(GROUP) {
-                let group: [_; GROUP] =
-                    core::array::from_fn(|lane| &messages[steps[lane.min(steps.len() - 1)]]);
-                hash_group(&group[..steps.len()], &mut new);
-                steps.iter().zip(new.drain(..)).for_each(|(step, hash)| hashes[*step] = hash);
-            }
-        }
-        messages.clear();
-        children.clear();
-        Hashes(hashes)
+        store(&Hashes(hashes));
+        hashes.clear();
     }
 }
 
-fn fill(message: &mut [Block; 2], offset: usize, hash: &Digest) {
-    message.as_flattened_mut()[offset..offset + 32].copy_from_slice(hash.as_bytes());
+/// Hashes and removes nodes that don't wait for each other.
+fn compute<T>(nodes: &mut Vec<(u32, T)>, hashes: &mut [Digest], node: impl Fn(&T, &[Digest]) -> Node) {
+    let (mut messages, mut new) = ([[[0; 64]; 2]; GROUP], Vec::new());
+    for group in nodes.chunks(GROUP) {
+        for (message, (_, planned)) in messages.iter_mut().zip(group) {
+            *message = padded(node(planned, hashes).to_bytes().as_slice());
+        }
+        hash_group::<[Block; 2]>(&messages[..group.len()], &mut new);
+        group.iter().zip(new.drain(..)).for_each(|((number, _), hash)| hashes[*number as usize] = hash);
+    }
+    nodes.clear();
+}
+
+/// The hashes of a plan's nodes.
+pub(super) struct Hashes<'a>(&'a [Digest]);
+
+impl Hashes<'_> {
+    pub(super) fn of(&self, step: Step) -> Digest {
+        self.0[step.number as usize]
+    }
 }

@@ -1,13 +1,13 @@
 //! A region of the subject map in memory, with the regions below it.
 
 use alloc::{boxed::Box, sync::Arc, vec::Vec};
-use core::mem;
+use core::{hint::black_box, mem};
 
 use jurat_crypto::Digest;
 
 use super::{
-    hashes::{InnerHashes, QuarterHashes},
-    plan::{Hash, Hashes, Plan},
+    hashes::{InnerHashes, QuarterHashes, bits},
+    plan::{Hashes, Plan, Step},
 };
 use crate::{
     EMPTY_ROOT, LeafIndex, SubjectPages, SubjectRegion,
@@ -48,13 +48,19 @@ pub(super) struct Links {
     /// The regions below, by their last digit.
     pub(super) below: [Region; 16],
     hashes: InnerHashes,
-    /// The regions below whose hashes are in a plan, by their last digit.
-    planned: Vec<(u8, Hash)>,
+    /// The regions below whose hashes are in a plan: one bit for each last digit.
+    planned: u16,
+    steps: [Step; 16],
 }
 
 impl Links {
     fn new() -> Box<Self> {
-        Box::new(Self { below: [Region::EMPTY; 16], hashes: InnerHashes::UNKNOWN, planned: Vec::new() })
+        Box::new(Self {
+            below: [Region::EMPTY; 16],
+            hashes: InnerHashes::UNKNOWN,
+            planned: 0,
+            steps: [Step::UNUSED; 16],
+        })
     }
 
     pub(super) fn to_page(&self) -> [Option<PageLink>; 16] {
@@ -62,13 +68,24 @@ impl Links {
         core::array::from_fn(|_| links.next().flatten())
     }
 
-    /// Returns the hash of the topmost node, after the regions with the bits in `changed` have changed.
-    fn hash(&mut self, at: SubjectRegion, changed: u16, plan: &mut Plan) -> Hash {
-        let below = |digit: u8| match self.planned.iter().find(|(planned, _)| *planned == digit) {
-            Some((_, hash)) => Some(*hash),
-            None => Some(Hash::Known(self.below[usize::from(digit)].link(digit)?.hash)),
+    /// Records the next hash of a region below.
+    fn plan(&mut self, digit: u8, step: Option<Step>) {
+        if let Some(step) = step {
+            self.planned |= 1 << digit;
+            self.steps[usize::from(digit)] = step;
+        }
+    }
+
+    /// Returns the hash of the topmost node, after the hashes of the changed regions were planned.
+    fn hash(&mut self, at: SubjectRegion, plan: &mut Plan) -> Option<Step> {
+        let below = |digit: u8, plan: &mut Plan| {
+            if self.planned >> digit & 1 == 1 {
+                return Some(self.steps[usize::from(digit)]);
+            }
+            let region = &self.below[usize::from(digit)];
+            region.last.map(|_| plan.known(&region.hash))
         };
-        self.hashes.update(at, changed, &below, plan)
+        self.hashes.update(at, self.planned, below, plan)
     }
 }
 
@@ -94,7 +111,7 @@ impl Region {
 
     /// Puts sorted leaves, at least one, on a page, or on pages of smaller regions if there are too many.
     /// Returns the region with its planned hash.
-    fn of_leaves(at: SubjectRegion, leaves: &[PageLeaf], plan: &mut Plan) -> (Self, Hash) {
+    fn of_leaves(at: SubjectRegion, leaves: &[PageLeaf], plan: &mut Plan) -> (Self, Option<Step>) {
         let (hash, content) = if leaves.len() <= MAX_LEAVES {
             let mut hashes = QuarterHashes::default();
             (hashes.update(at, u16::MAX, leaves, plan), Content::Leaves(leaves.to_vec(), hashes))
@@ -104,9 +121,9 @@ impl Region {
                 let digit = at.digit_of(&part[0].key);
                 let (region, hash) = Self::of_leaves(at.below(digit), part, plan);
                 links.below[usize::from(digit)] = region;
-                links.planned.push((digit, hash));
+                links.plan(digit, hash);
             }
-            (links.hash(at, u16::MAX, plan), Content::Links(links))
+            (links.hash(at, plan), Content::Links(links))
         };
         let region = Self {
             hash: EMPTY_ROOT,
@@ -117,6 +134,45 @@ impl Region {
             content,
         };
         (region, hash)
+    }
+
+    /// Returns true if all pages on the paths of these keys are in memory, and brings them into the processor's cache.
+    ///
+    /// In a long log, waiting for memory takes longer than hashing. The paths advance side by side here, so that the
+    /// processor waits for many of them at once.
+    pub(super) fn reach(&self, keys: &Keys) -> bool {
+        let mut paths: Vec<_> = keys.iter().map(|(key, _)| (self, key)).collect();
+        let (mut level, mut pages) = (SubjectRegion::WHOLE, Vec::with_capacity(keys.len()));
+        let (mut is_loaded, mut read) = (true, 0);
+        while !paths.is_empty() {
+            paths.retain_mut(|(region, key)| {
+                match &region.content {
+                    Content::Links(links) => {
+                        let digit = level.digit_of(key);
+                        *region = &links.below[usize::from(digit)];
+                        read ^= region.touch()
+                            ^ links.below[usize::from(digit ^ 1)].touch()
+                            ^ links.hashes.touch(digit);
+                        return true;
+                    }
+                    Content::Leaves(leaves, hashes) => pages.push((leaves, hashes)),
+                    Content::Stored => is_loaded = false,
+                    Content::Empty => {}
+                }
+                false
+            });
+            level = level.below(0);
+        }
+        for (leaves, hashes) in pages {
+            read = leaves.iter().fold(read ^ hashes.touch(), |read, leaf| read ^ leaf.key.as_bytes()[0]);
+        }
+        black_box(read);
+        is_loaded
+    }
+
+    /// Reads some of the region's bytes.
+    fn touch(&self) -> u8 {
+        self.hash.as_bytes()[0] ^ self.repeated ^ u8::from(self.last.is_some())
     }
 
     /// Returns the link to this region, or `None` if it is empty.
@@ -166,7 +222,7 @@ impl Region {
         keys: &Keys,
         repeats: &mut Vec<(Digest, LeafIndex)>,
         plan: &mut Plan,
-    ) -> Hash {
+    ) -> Option<Step> {
         let mut changed = 0;
         for (key, index) in keys {
             changed |= 1 << at.digit_of(key);
@@ -177,9 +233,9 @@ impl Region {
             Content::Links(links) => {
                 for (digit, part) in by_digit(at, keys) {
                     let hash = links.below[usize::from(digit)].add(at.below(digit), part, repeats, plan);
-                    links.planned.push((digit, hash));
+                    links.plan(digit, hash);
                 }
-                return links.hash(at, changed, plan);
+                return links.hash(at, plan);
             }
             Content::Leaves(leaves, hashes) => {
                 let before = repeats.len();
@@ -203,15 +259,15 @@ impl Region {
     }
 
     /// Stores the hashes that were planned for this region and those below it.
-    pub(super) fn resolve(&mut self, hash: Hash, hashes: &Hashes) {
-        self.hash = hashes.of(hash);
+    pub(super) fn resolve(&mut self, step: Step, hashes: &Hashes<'_>) {
+        self.hash = hashes.of(step);
         match &mut self.content {
             Content::Empty | Content::Stored => {}
             Content::Leaves(_, quarters) => quarters.resolve(hashes),
             Content::Links(links) => {
                 links.hashes.resolve(hashes);
-                for (digit, hash) in mem::take(&mut links.planned) {
-                    links.below[usize::from(digit)].resolve(hash, hashes);
+                for digit in bits(mem::take(&mut links.planned)) {
+                    links.below[digit].resolve(links.steps[digit], hashes);
                 }
             }
         }
