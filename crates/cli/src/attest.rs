@@ -1,42 +1,42 @@
 //! `jurat attest`
 
 mod envelopes;
+mod interruption;
 mod merge;
 mod pipeline;
 mod place;
 mod receipts;
+mod rounds;
 mod selection;
 mod threads;
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
-    fs,
+    collections::BTreeSet,
     path::{Path, PathBuf},
+    sync::OnceLock,
     time::Duration,
 };
 
 use clap::Args;
-use jurat_client::key_file;
 use jurat_crypto::{Digest, KeyName, SecretKey, SignatureType, SigningKey, Vkey};
 use jurat_log::{
     Attestation, Checkpoint, EndorsementError, Note, Policy, STATEMENT_PAYLOAD_TYPE, Statement, Subject,
-    TreeSize, validate_attestation,
+    TreeSize,
 };
 use serde::Serialize;
 
 use super::{
     Failure,
     client::Client,
-    files::{self, RECEIPT_SUFFIX, directory_of, receipt_path},
+    files::{self, directory_of},
     names,
     output::Output,
     passphrase::PassphraseArguments,
 };
 use pipeline::{lines_of, submit_all};
-use place::Place;
+use place::{Place, Sent};
 pub(super) use place::{add_signatures, check_receipt_place, write_receipt};
-use selection::Selection;
-use threads::{busy_threads, in_parallel};
+use rounds::Rounds;
 
 /// The default predicate type: the attestor vouches for these files.
 const DEFAULT_PREDICATE_TYPE: &str = "urn:jurat:attestation:v1";
@@ -53,7 +53,8 @@ const TIMEOUT: Duration = Duration::from_mins(1);
 #[command(after_help = "Example: jurat attest report.pdf --key ana.key --node http://127.0.0.1:8100\n\
     writes the receipt to report.pdf.jurat, which 'jurat verify' checks offline. A second attestor or log\n\
     gets report.pdf.KEYID.jurat. Attesting again changes a receipt only with --policy, and then keeps the\n\
-    cosignatures that were added to it.\n\n\
+    cosignatures that were added to it. After an interruption, run the command again. Only a command that\n\
+    is killed leaves temporary files, .jurat-*, which can be deleted.\n\n\
     PUBLIC FOR EVER: file names, digests, predicate, attestor. --no-names leaves the file names out.")]
 pub(super) struct Arguments {
     /// Files to attest; with -r also directories
@@ -98,19 +99,19 @@ pub(super) struct Arguments {
 struct Failures {
     output: Output,
     of_several: bool,
-    first: Option<Failure>,
+    first: OnceLock<Failure>,
 }
 
 impl Failures {
-    fn note(&mut self, failure: Failure) {
+    fn note(&self, failure: Failure) {
         if self.of_several {
             self.output.complain(failure.message());
         }
-        self.first.get_or_insert(failure);
+        self.first.get_or_init(|| failure);
     }
 
     fn outcome(self) -> Result<(), Failure> {
-        match self.first {
+        match self.first.into_inner() {
             None => Ok(()),
             Some(failure) if !self.of_several => Err(failure),
             Some(failure) => {
@@ -171,12 +172,11 @@ impl Attestor {
     }
 
     /// Attests one file with an in-toto statement about its SHA-256 digest.
-    fn attest(&self, file: &Path, claim: Claim<'_>) -> Result<Attestation, Failure> {
-        let digest = files::digest(file)?;
+    fn attest(&self, file: &Path, digest: &Digest, claim: Claim<'_>) -> Result<Attestation, Failure> {
         let subject = if claim.with_names {
-            Subject::file(file.file_name().unwrap_or(file.as_os_str()).to_string_lossy(), &digest)
+            Subject::file(file.file_name().unwrap_or(file.as_os_str()).to_string_lossy(), digest)
         } else {
-            Subject::unnamed(&digest)
+            Subject::unnamed(digest)
         };
         let refused = |error: &dyn std::fmt::Display| Failure::Usage(format!("{}: {error}", file.display()));
         let payload = Statement::compose(&[subject], claim.predicate_type, claim.predicate, &self.vkey())
@@ -188,21 +188,25 @@ impl Attestor {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let policy = arguments.policy.as_deref().map(files::read_policy).transpose()?;
-    let mut failures = Failures { output, of_several: false, first: None };
-    let mut prepared = match &arguments.dsse {
-        Some(path) => read_envelopes(path, arguments)?,
-        None => prepare(arguments, &mut failures)?,
-    };
-    failures.of_several |= prepared.len() > 1;
+    let mut failures = Failures { output, of_several: false, first: OnceLock::new() };
+    let mut rounds = Rounds::of(arguments, &mut failures)?;
+    failures.of_several |= rounds.left() > 1;
     if arguments.print_dsse {
-        for prepared in &prepared {
-            output.print(&prepared.attestation.to_envelope());
+        while rounds.left() > 0 {
+            for prepared in rounds.prepare(&failures)? {
+                output.print(&prepared.attestation.to_envelope());
+            }
         }
         return failures.outcome();
     }
     let node = arguments.node.as_deref().unwrap_or_default();
     let client = Client::new(node, TIMEOUT)?;
-    place::retain_writable(&mut prepared, |failure| failures.note(failure));
+    let (mut prepared, sent) =
+        (Vec::new(), if failures.of_several { Sent::OtherFiles } else { Sent::Nothing });
+    while prepared.is_empty() && rounds.left() > 0 {
+        prepared = rounds.prepare(&failures)?;
+        place::retain_writable(&mut prepared, sent, |failure| failures.note(failure));
+    }
     if arguments.dsse.is_none() && !arguments.no_names && !prepared.is_empty() && !have_receipts(&prepared) {
         output.complain(
             "what is attested is public for ever: the names and digests of the files, and who attests; \
@@ -212,7 +216,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     if let Some(policy) = policy.as_ref().filter(|_| !prepared.is_empty()) {
         check_log(&client, policy)?;
     }
-    submit_all(&client, &prepared, policy.as_ref(), &mut failures)?;
+    submit_all(&client, prepared, rounds, policy.as_ref(), &failures)?;
     failures.outcome()
 }
 
@@ -242,124 +246,7 @@ fn check_log(client: &Client, policy: &Policy) -> Result<(), Failure> {
 /// knows the consequences.
 fn have_receipts(prepared: &[Prepared]) -> bool {
     let directories: BTreeSet<&Path> = prepared.iter().map(|prepared| directory_of(&prepared.file)).collect();
-    let mut names = directories.into_iter().filter_map(|dir| fs::read_dir(dir).ok()).flatten().flatten();
-    names.any(|entry| entry.path().extension().is_some_and(|extension| extension == RECEIPT_SUFFIX))
-}
-
-/// Reads envelopes made elsewhere, and chooses the places of their receipts.
-fn read_envelopes(path: &Path, arguments: &Arguments) -> Result<Vec<Prepared>, Failure> {
-    let attestor = arguments.key.as_deref().map(envelopes::attestor).transpose()?;
-    let attestations = envelopes::read(path, attestor.as_ref())?;
-    if let [attestation] = attestations.as_slice() {
-        let place = arguments.out.as_deref().map_or_else(|| Place::beside(path), |out| place_of(out, path));
-        return Ok(vec![Prepared { file: path.into(), place, attestation: attestation.clone() }]);
-    }
-    let dir = arguments.out.as_deref().unwrap_or(directory_of(path));
-    make_directory(arguments.out.as_deref())?;
-    // The receipts of several statements about one file get names beside each other.
-    let mut taken = BTreeMap::new();
-    let prepared = attestations.into_iter().zip(1..).map(|(attestation, number)| {
-        let numbered = || format!("{}.{number}", path.file_name().unwrap_or_default().to_string_lossy());
-        let mut is_free = |name: &String, digest| *taken.entry(name.clone()).or_insert(digest) == digest;
-        let name = subject_name(&attestation).filter(|(name, digest)| is_free(name, *digest));
-        let name = name.map(|(name, _)| name);
-        let file = dir.join(name.unwrap_or_else(numbered));
-        Prepared { place: Place::beside(&file), file, attestation }
-    });
-    Ok(prepared.collect())
-}
-
-/// Returns the name and digest of a statement's only file, if a file here can have that name.
-fn subject_name(attestation: &Attestation) -> Option<(String, Option<Digest>)> {
-    let statement = validate_attestation(attestation).ok()?;
-    let [subject] = statement.subjects() else { return None };
-    let name = Path::new(subject.name()?).file_name()?.to_str()?;
-    let is_plain = !name.starts_with('.') && !name.chars().any(|c| c.is_control() || "/\\:".contains(c));
-    is_plain.then(|| (name.to_owned(), subject.sha256()))
-}
-
-/// Returns the place that `-o` gives for one receipt: a file, or a directory for `NAME.jurat`.
-fn place_of(out: &Path, file: &Path) -> Place {
-    if out.is_dir() {
-        Place::beside(&out.join(file.file_name().unwrap_or_default()))
-    } else {
-        Place::named(out)
-    }
-}
-
-fn make_directory(dir: Option<&Path>) -> Result<(), Failure> {
-    dir.map_or(Ok(()), fs::create_dir_all).map_err(|error| {
-        let dir = dir.unwrap_or(Path::new("")).display();
-        Failure::Unreachable(format!("-o names a directory for several receipts; can't make {dir}: {error}"))
-    })
-}
-
-fn prepare(arguments: &Arguments, failures: &mut Failures) -> Result<Vec<Prepared>, Failure> {
-    let key_path = arguments.key.as_deref().unwrap_or(Path::new(""));
-    let passphrase = arguments.passphrase.read_for(key_path)?;
-    let secret =
-        key_file::read(key_path, passphrase.as_ref().map(|p| p.as_slice())).map_err(Failure::unreachable)?;
-    let attestor = Attestor::from_secret(secret, key_path)?;
-    let selection = Selection::of(&arguments.files, arguments.recursive)?;
-    if let Some(left_out) = selection.describe_left_out() {
-        failures.output.complain(&left_out);
-    }
-    failures.of_several = selection.files.len() + selection.unreadable.len() > 1;
-    selection.unreadable.into_iter().for_each(|failure| failures.note(failure));
-    if selection.files.is_empty() && failures.first.is_none() {
-        return Err(Failure::Usage("no file to attest".into()));
-    }
-    let claim = Claim {
-        predicate_type: &arguments.predicate_type,
-        predicate: arguments.predicate.as_deref().map(|json| json.trim_start_matches('\u{feff}').trim()),
-        with_names: !arguments.no_names,
-    };
-    // A wrong predicate must not wait until all files are read.
-    if let Some(first) = selection.files.first() {
-        Statement::compose(
-            &[Subject::unnamed(&Digest::of(b""))],
-            claim.predicate_type,
-            claim.predicate,
-            &attestor.vkey(),
-        )
-        .map_err(|error| Failure::Usage(format!("{}: {error}", first.file.display())))?;
-    }
-    let many = selection.files.len() > 1 || arguments.files.iter().any(|file| file.is_dir());
-    let mut names = BTreeSet::new();
-    let mut placed = Vec::with_capacity(selection.files.len());
-    for selected in selection.files {
-        let file = selected.file;
-        let place = match &arguments.out {
-            None => Place::beside(&file),
-            Some(out) if many => {
-                let dir = out.join(&selected.below);
-                make_directory(Some(&dir))?;
-                let beside = dir.join(file.file_name().unwrap_or_default());
-                if !names.insert(beside.clone()) {
-                    let message =
-                        format!("two files would have the receipt {}", receipt_path(&beside).display());
-                    return Err(Failure::Usage(message));
-                }
-                Place::beside(&beside)
-            }
-            Some(out) => place_of(out, &file),
-        };
-        placed.push((file, place));
-    }
-    let sign = |(file, place): (PathBuf, Place)| {
-        let attestation = attestor.attest(&file, claim)?;
-        Ok(Prepared { attestation: place.said_before(&attestation).unwrap_or(attestation), file, place })
-    };
-    let mut prepared = Vec::with_capacity(placed.len());
-    for signed in in_parallel(busy_threads(), placed, |some| some.into_iter().map(sign).collect()) {
-        match signed {
-            Ok(signed) => prepared.push(signed),
-            // This file can't be read. Any other failure concerns all files.
-            Err(failure @ Failure::Unreachable(_)) => failures.note(failure),
-            Err(failure) => return Err(failure),
-        }
-    }
-    Ok(prepared)
+    directories.into_iter().any(|dir| place::has_receipts(dir).unwrap_or(false))
 }
 
 impl Failure {
@@ -384,11 +271,11 @@ pub(super) async fn attest_one(
     file: &Path,
 ) -> Result<Attested, Failure> {
     let claim = Claim { predicate_type: DEFAULT_PREDICATE_TYPE, predicate: None, with_names: true };
-    let attestation = attestor.attest(file, claim)?;
+    let attestation = attestor.attest(file, &files::digest(file)?, claim)?;
     let prepared = Prepared { file: file.into(), place: Place::beside(file), attestation };
     let body = prepared.attestation.to_envelope().into_bytes();
     let answer = client.post("/api/v1/attestations?wait=receipt", "application/json", body).await?;
     let mut outcomes =
-        receipts::keep_all(receipts::draft_all(&[prepared], &lines_of(&answer.success()?), None), None);
+        receipts::keep_all(receipts::draft_all(vec![prepared], &lines_of(&answer.success()?), None), None);
     outcomes.pop().unwrap_or_else(|| Err(Failure::Unreachable("the node gave no answer".into())))
 }

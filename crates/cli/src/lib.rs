@@ -151,6 +151,13 @@ impl Failure {
 /// Runs the command of this process's arguments.
 #[must_use]
 pub fn main() -> ExitCode {
+    // A damaged database gets a message of its own.
+    let print = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |panic| {
+        if !jurat_store::is_catching_damage() {
+            print(panic);
+        }
+    }));
     let defaults = Defaults::read().unwrap_or_else(|failure| {
         // A node must start, whatever its user's file contains.
         Output::new(false).complain(failure.message());

@@ -35,7 +35,7 @@ pub use journal_writer::{Job, JournalStats, Released, write_jobs};
 pub use ledger::StoredLedger;
 pub use link::{BulletinSink, Known, LinkCounters, Peer, Peers};
 pub use receipts::{Cosigners, NoReceipt, ReceiptAnswer, Receipts, verified};
-pub use recovery::{journal_records, recover, tell_torn_tail};
+pub use recovery::{recover, tell_torn_tail};
 pub use registry_view::{RegistryView, Seen};
 pub use status::{
     Detail, FollowingStatus, MemberStatus, OTHER_NETWORK_ADVICE, ProtocolStatus, PublishingStatus,

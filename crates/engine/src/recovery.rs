@@ -1,18 +1,11 @@
 //! Restoring a member from its log and its journal.
 
-use jurat_codec::{self as codec, DecodeError};
 use jurat_crypto::Seed;
 use jurat_member::{Core, Genesis, Keys, Limits, Record, RecoverError, State};
 use jurat_store::Recovered;
 use tracing::{info, warn};
 
 use crate::{Clock, StoredLedger};
-
-/// Returns the records of a journal that was just opened, oldest first.
-pub fn journal_records(recovered: &Recovered) -> Result<Vec<Record>, DecodeError> {
-    tell_torn_tail(recovered);
-    recovered.records.iter().map(|bytes| codec::decode(bytes)).collect()
-}
 
 /// Logs a warning if opening the journal has dropped an unfinished write.
 pub fn tell_torn_tail(recovered: &Recovered) {

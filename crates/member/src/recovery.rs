@@ -196,6 +196,12 @@ pub enum RecoverError {
          again: docs/operating.md, \"A lost or an old data directory\""
     )]
     ForeignJournal(crate::MemberName),
+    /// The journal contains a decision that no council of this network has made.
+    #[error(
+        "the journal is that of another network: put this node's own journal back. Without it the node's key must not \
+         be used again: docs/operating.md, \"A lost or an old data directory\""
+    )]
+    OtherNetwork,
     /// The stored data is contradictory.
     #[error(transparent)]
     Halt(#[from] Halt),
@@ -244,6 +250,17 @@ impl<L: Ledger> Core<L> {
         });
         if let Some(other) = authors.find(|seat| *seat.member.vote.key() != vote.verifying_key()) {
             return Err(RecoverError::ForeignJournal(other.member.name.clone()));
+        }
+        // The stored history has the councils of all sequences up to the next one, unless an epoch is ending.
+        let is_ending = position.as_ref().is_some_and(|position| position.ending.is_some());
+        let known = Sequence(executed.sequence.0.saturating_add((!is_ending).into()));
+        let decision = promises.iter().find_map(|record| match record {
+            jurat_pbft::Record::Decided(_, proof) if proof.sequence <= known => Some(proof),
+            _ => None,
+        });
+        if decision.is_some_and(|proof| !history.chain().councils().rev().any(|of| proof.verify(of).is_ok()))
+        {
+            return Err(RecoverError::OtherNetwork);
         }
         let registry = registry.map_or_else(|| history.genesis().registry(), Ok)?;
         let journaled: BTreeSet<Sequence> = promises.iter().filter_map(decided_sequence).collect();

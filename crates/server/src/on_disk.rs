@@ -109,7 +109,8 @@ pub(crate) fn recover(
     old_data::check_recovered(config, &core, published)?;
     let further = |given: &&CouncilHistory| given.steps().len() > core.history().steps().len();
     config.check_addresses(files.council.as_ref().filter(further).unwrap_or(core.history()))?;
-    // Only now, so that no refusal changes the journal.
+    bulletins::check(dir)?;
+    // Only now, so that no refusal of data changes the journal.
     Ok((core, resume(journal)?))
 }
 
@@ -176,6 +177,5 @@ fn check_on(
     }
     let dir = open_data(vfs, config, files)?;
     let (core, _) = recover(&dir, config, files, &clock)?;
-    bulletins::check(&dir)?;
     Ok(Some(core.history().clone()))
 }

@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use jurat_crypto::{NetworkId, Vkey};
+use jurat_crypto::{Digest, NetworkId, Vkey};
 
 use crate::{
     DiskError, Lock, Vfs,
@@ -44,6 +44,8 @@ pub struct DataDir(Arc<Inner>);
 struct Inner {
     vfs: Arc<dyn Vfs>,
     root: PathBuf,
+    /// Digest of the network and the node, if the directory was opened for one.
+    owner: Option<Digest>,
     _lock: Lock,
 }
 
@@ -97,7 +99,8 @@ impl DataDir {
         let lock = vfs.try_lock(&root.join(LOCK))?;
         let lock = lock.ok_or_else(|| DataDirError::InUse { path: root.to_owned() })?;
         let state = check(&*vfs, root, network, owner)?;
-        let dir = Self(Arc::new(Inner { vfs, root: root.to_owned(), _lock: lock }));
+        let digest = owner.map(|owner| Digest::of_parts(&[network.0.as_bytes(), owner.key().as_bytes()]));
+        let dir = Self(Arc::new(Inner { vfs, root: root.to_owned(), owner: digest, _lock: lock }));
         dir.empty_staging()?;
         if state == Found::Nothing {
             dir.initialise(network, owner)?;
@@ -114,6 +117,11 @@ impl DataDir {
     /// Path of the directory.
     pub fn path(&self) -> &Path {
         &self.0.root
+    }
+
+    /// Returns the digest of the network and the node, if the directory was opened for one.
+    pub(crate) fn owner_digest(&self) -> Option<Digest> {
+        self.0.owner
     }
 
     pub(crate) fn vfs(&self) -> &Arc<dyn Vfs> {

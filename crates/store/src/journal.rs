@@ -1,6 +1,7 @@
 //! The journal: records that must be durable before dependent actions.
 
 mod mark;
+mod owner;
 mod segment;
 
 use std::{
@@ -94,6 +95,7 @@ impl FoundJournal {
     /// Writes the records to a new segment, which makes them durable.
     pub fn resume(self) -> Result<Recovered, JournalError> {
         let Self { dir, lock, id, records, torn_tail } = self;
+        let next = id.max(owner::base(&dir)).saturating_add(1);
         let mut journal = Journal {
             mark: MarkFile::open(&dir)?,
             dir,
@@ -106,7 +108,7 @@ impl FoundJournal {
             unsynced: Vec::new(),
             appended: Position(0),
         };
-        journal.install(&Segment::new(id + 1, records.iter().map(Vec::as_slice))?)?;
+        journal.install(&Segment::new(next, records.iter().map(Vec::as_slice))?)?;
         Ok(Recovered { journal, records, torn_tail })
     }
 }
@@ -139,8 +141,14 @@ impl Journal {
         sync_parent(&**dir.vfs(), &folder)?;
         let lock = dir.vfs().try_lock(&folder.join("lock"))?.ok_or(JournalError::InUse)?;
         let names = dir.vfs().list(&folder)?;
-        let newest = names.iter().filter_map(|name| parse_name(name)).max();
-        let mark = Mark::read(&**dir.vfs(), dir.path())?;
+        let ids = || names.iter().filter_map(|name| parse_name(name));
+        if let Some(foreign) = ids().find(|id| owner::differ(*id, owner::base(dir))) {
+            return Err(JournalError::Foreign { path: segment_path(dir, foreign) });
+        }
+        let newest = ids().max();
+        // The mark of another node says nothing about this journal.
+        let mark = Mark::read(&**dir.vfs(), dir.path())?
+            .filter(|mark| !owner::differ(mark.segment, owner::base(dir)));
         if let Some(Mark { segment, .. }) = mark.filter(|mark| newest.is_none_or(|id| id < mark.segment)) {
             return Err(match newest {
                 None => JournalError::Missing { path: folder },
@@ -200,8 +208,9 @@ impl Journal {
     /// Returns the path of the mark of what was synced, if the data directory at `data` has a journal whose mark
     /// is missing or damaged. Opening the journal writes a new mark.
     pub fn lost_mark(vfs: &dyn Vfs, data: &Path) -> Option<PathBuf> {
-        let is_begun = vfs.list(&data.join(FOLDER)).ok()?.iter().any(|name| parse_name(name).is_some());
-        (is_begun && Mark::read(vfs, data).ok()?.is_none()).then(|| data.join(mark::FILE))
+        let newest = vfs.list(&data.join(FOLDER)).ok()?.iter().filter_map(|name| parse_name(name)).max()?;
+        let is_lost = Mark::read(vfs, data).ok()?.is_none_or(|mark| !owner::may_mark(mark.segment, newest));
+        is_lost.then(|| data.join(mark::FILE))
     }
 
     /// Appends a record. It is not durable before the next [`sync`](Self::sync).
@@ -404,5 +413,14 @@ pub enum JournalError {
         found: u64,
         /// Segment that was last in use.
         last: u64,
+    },
+    /// A segment was written by another node, or for another network. Nothing was changed.
+    #[error(
+        "journal segment {path:?} belongs to another node or network: move it away, and put this node's own journal \
+         back. Without that the node's key must not be used again: docs/operating.md, \"A lost or an old data directory\""
+    )]
+    Foreign {
+        /// The segment.
+        path: PathBuf,
     },
 }

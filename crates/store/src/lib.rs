@@ -19,6 +19,7 @@ pub use data_dir::{DataDir, DataDirError};
 pub use error::DiskError;
 pub use evidence_dir::EvidenceDir;
 pub use evidence_files::Kept;
+pub use integrity::{catch_damage, is_catching_damage};
 pub use journal::{
     FoundJournal, Journal, JournalError, MAX_RECORD_BYTES, MAX_SEGMENT_BYTES, MAX_UNSYNCED_BYTES, Position,
     Recovered, TornTail,

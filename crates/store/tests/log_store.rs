@@ -428,6 +428,24 @@ fn a_repair_from_a_longer_log_survives_a_power_cut_at_every_step() {
     }
 }
 
+#[test]
+fn partial_files_of_an_old_index_are_repaired_from_the_wider_ones() {
+    let (fs, model) = flushed();
+    let index = Path::new("/data/index.redb");
+    let old = fs.read(index, u64::MAX).unwrap();
+    let (mut longer, _) = open(&fs).unwrap();
+    longer.append(model.next_batch(300)).unwrap();
+    flush(&mut longer, b"").unwrap();
+    drop(longer);
+    fs.remove_file(index).unwrap();
+    fs.create(index).unwrap().write_at(0, &old).unwrap();
+    let dir = data_dir(fs.clone(), Path::new("/data")).unwrap();
+    assert_ne!(scrub(&dir).unwrap().findings, []);
+    let report = repair(&dir, &mut [] as &mut [Backup]).unwrap();
+    assert_eq!((report.left.findings, report.sources), (vec![], vec![]));
+    assert_eq!(scrub(&dir).unwrap().findings, []);
+}
+
 /// Uses the real disk, with enough entries to reveal anything that grows with the log.
 #[test]
 fn a_hundred_thousand_entries_on_a_real_disk() {

@@ -7,10 +7,13 @@ use std::{
     net::TcpListener,
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
+use jurat::core::Genesis;
 use jurat_crypto::Digest;
 use jurat_log::{STATEMENT_PAYLOAD_TYPE, Statement, Subject};
+use jurat_store::{DataDir, Journal, StdFs};
 use jurat_tests::{Attestor, Council, Finished, jurat, jurat_in, leaf_hash, path, until_true};
 
 /// Where the damage is done.
@@ -46,7 +49,39 @@ fn configurations_and_keys_that_do_not_fit_are_refused() {
 }
 
 #[test]
-fn the_journal_of_another_member_is_refused() {
+fn the_journal_of_another_member_or_network_is_refused() {
+    let councils = [Council::start(), Council::start()];
+    for council in &councils {
+        (0..4).for_each(|member| council.kill(member));
+    }
+    let own = &councils[0].members()[0].dir;
+    for other in [&councils[0].members()[1].dir, &councils[1].members()[0].dir] {
+        let swap = |dir: &Path| {
+            fs::remove_dir_all(dir.join("data/journal")).unwrap();
+            copy_dir(&other.join("data/journal"), &dir.join("data/journal"));
+            fs::copy(other.join("data/synced"), dir.join("data/synced")).unwrap();
+        };
+        let copy = councils[0].dir().join("swapped");
+        copy_dir(own, &copy);
+        swap(&copy);
+        let foreign = files(&copy.join("data/journal"));
+        let told = ["belongs to another node or network", "must not be used again"];
+        assert_says(&jurat(["run", path(&copy), "--check"]), &told);
+        assert_says(&jurat(["run", path(&copy)]), &told);
+        assert!(jurat(["doctor", path(&copy)]).stdout.contains(told[0]));
+        assert_same(&foreign, &files(&copy.join("data/journal")));
+        // The advice works, although the mark is still the other node's.
+        fs::remove_file(journal(&copy)).unwrap();
+        fs::copy(journal(own), copy.join("data/journal").join(journal(own).file_name().unwrap())).unwrap();
+        let checked = jurat(["run", path(&copy), "--check"]);
+        assert!(checked.success().stderr.contains("data/synced is damaged"), "{checked:?}");
+        fs::remove_dir_all(copy).unwrap();
+    }
+}
+
+/// The segments of format 1 need not name their owner.
+#[test]
+fn a_journal_without_an_owner_is_recognised_by_its_signatures() {
     let (council, ana) = (Council::start(), Attestor::named("lab.example/ana"));
     for file in 0..40 {
         let envelope = ana.attest(&format!("file {file}")).to_envelope();
@@ -59,8 +94,13 @@ fn the_journal_of_another_member_is_refused() {
     }
     (0..4).for_each(|member| council.kill(member));
     let [own, other] = [0, 1].map(|member| council.members()[member].dir.clone());
-    fs::copy(journal(&other), journal(&own)).unwrap();
-    fs::copy(other.join("data/synced"), own.join("data/synced")).unwrap();
+    let genesis: Genesis = serde_json::from_slice(&fs::read(own.join("genesis.json")).unwrap()).unwrap();
+    let open = |dir: &Path| {
+        Journal::open(&DataDir::open(Arc::new(StdFs), &dir.join("data"), genesis.network()).unwrap()).unwrap()
+    };
+    fs::remove_dir_all(own.join("data/journal")).unwrap();
+    remove(&own, "data/synced");
+    open(&own).journal.rotate(open(&other).records.iter().map(Vec::as_slice)).unwrap();
     let foreign = files(&own.join("data/journal"));
     for refused in [jurat(["run", path(&own), "--check"]), jurat(["run", path(&own)])] {
         assert!(
@@ -327,11 +367,13 @@ fn what_a_node_can_start_without_is_named() {
     write(&log, "policy", b"what");
     named(&["policy", "add the log again with its policy"]);
     // The operator must restore or discard a damaged file.
-    write(&dir, "data/bulletins.redb", &vec![7; 20_000]);
-    for command in ["run", "doctor"] {
+    let journal = files(&dir.join("data/journal"));
+    for (command, length) in [("run", 20_000), ("doctor", 20_000), ("run", 0), ("doctor", 0)] {
+        write(&dir, "data/bulletins.redb", &vec![7; length]);
         let refused = jurat([command, path(&dir)]);
         let said = refused.stdout.clone() + &refused.stderr;
         assert!(refused.code != Some(0) && said.contains("move it alone away"), "{refused:?}");
+        assert_same(&journal, &files(&dir.join("data/journal")));
     }
     remove(&dir, "data/bulletins.redb");
     // The node runs anyway.

@@ -1,8 +1,12 @@
 //! Output files: their existing content is never lost.
 
-use std::{ffi::OsStr, fs, os::unix::ffi::OsStrExt};
+use std::{ffi::OsStr, fs, os::unix::ffi::OsStrExt, process::Stdio};
 
-use jurat_tests::finish;
+use jurat_tests::{finish, until_true};
+use rustix::{
+    fs::{CWD, Mode, mkfifoat},
+    process::{Pid, Signal, kill_process},
+};
 
 use super::Solo;
 
@@ -195,4 +199,39 @@ fn names_that_are_no_text_work_wherever_a_file_is_named() {
     clear();
     run("mirror add", "{node} --policy council/policy").success();
     assert!(run("mirror list", "--json").success().json()["dir"].as_str().unwrap().contains("caf\u{fffd}"));
+}
+
+#[test]
+fn files_that_fail_in_a_later_round_stop_no_others() {
+    let solo = Solo::start();
+    let (dir, long) = (solo.path().join("many"), format!("2060{}", "x".repeat(248)));
+    fs::create_dir(&dir).unwrap();
+    for name in (0..2_100).map(|number| format!("{number:04}")).chain([long.clone()]) {
+        fs::write(dir.join(&name), &name).unwrap();
+    }
+    // An interruption leaves no drafts behind.
+    let line = "attest -r many --key ana.key --node {node}";
+    let names = || fs::read_dir(&dir).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    let mut interrupted = solo.command(line).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+    until_true("drafts", || names().count() > 2_110);
+    kill_process(Pid::from_child(&interrupted), Signal::INT).unwrap();
+    // Nobody reads its output, so it can't have finished.
+    let _unread = interrupted.stdout.take();
+    assert_eq!(interrupted.wait().unwrap().code(), Some(130));
+    assert!(names().all(|name| !name.starts_with(".jurat-")));
+
+    let attested = solo.run(line);
+    assert_eq!((attested.code, attested.stdout.lines().count()), (Some(3), 2_100), "{}", attested.stderr);
+    assert!(attested.stderr.contains(&long) && attested.stderr.contains("the files concerned were not sent"));
+    assert_eq!(fs::read_dir(&dir).unwrap().count(), 2 * 2_100 + 1);
+    solo.run(&format!("verify many/0000 many/2099 {P}")).success();
+    assert_eq!(solo.run(&format!("find many/{long} --node {{node}}")).code, Some(1));
+}
+
+#[test]
+fn a_pipe_in_the_place_of_a_receipt_is_never_opened() {
+    let solo = Solo::start();
+    mkfifoat(CWD, solo.path().join("report.txt.jurat"), Mode::RWXU).unwrap();
+    solo.run("attest report.txt --key ana.key --node {node}").success();
+    solo.run(&format!("verify report.txt {P}")).success();
 }

@@ -1,51 +1,106 @@
-//! Submission of many attestations. Requests, checks of their answers and syncs of receipts overlap.
+//! Submission of many attestations. Signing, requests, checks of their answers and syncs of receipts overlap.
 
-use std::{collections::VecDeque, panic::resume_unwind, sync::mpsc, thread};
+use std::{
+    iter::once,
+    mem::take,
+    panic::resume_unwind,
+    sync::{OnceLock, mpsc},
+    thread,
+};
 
 use hyper::body::Bytes;
 use jurat_client::time::parse_rfc3339;
 use jurat_log::Policy;
 use jurat_member::Limits;
 
-use super::{Attested, Failures, Prepared, receipts};
+use super::{
+    Attested, Failures, Prepared,
+    interruption::Interruption,
+    place::{Sent, retain_writable},
+    receipts,
+    rounds::Rounds,
+};
 use crate::{Failure, client::Client, names};
 
-/// Maximum number of attestations sent in one request.
-const LINES_AT_ONCE: usize = 2048;
+/// Maximum number of attestations sent in one request. Larger requests would keep a slow council busy for so long that
+/// its members send entries again.
+const LINES_AT_ONCE: usize = 512;
 /// Maximum size of the attestations sent in one request, in bytes.
-const BYTES_AT_ONCE: usize = 8 << 20;
+const BYTES_AT_ONCE: usize = 4 << 20;
 /// Maximum number of open requests. With one, the members would take turns instead of working together.
-const OPEN_REQUESTS: usize = 2;
+const OPEN_REQUESTS: usize = 4;
 
-/// Submits all attestations and writes their receipts.
+/// Submits the `first` attestations and those of all later rounds, and writes their receipts.
 pub(super) fn submit_all(
     client: &Client,
-    prepared: &[Prepared],
+    first: Vec<Prepared>,
+    mut rounds: Rounds<'_>,
     policy: Option<&Policy>,
-    failures: &mut Failures,
+    failures: &Failures,
 ) -> Result<(), Failure> {
-    let (output, runtime) = (failures.output, crate::runtime()?);
-    let (bar, mut last_time) = (output.progress(prepared.len() as u64, "attesting"), None);
-    let (mut rest, mut lacking, mut failed) = (prepared, prepared.len(), None);
-    // Sending to a thread fails only if it has panicked, which the scope reports.
+    let (output, runtime, all) = (failures.output, crate::runtime()?, first.len() + rounds.left());
+    let (bar, mut last_time) = (output.progress(all as u64, "attesting"), None);
+    let (mut lacking, failed) = (all, OnceLock::new());
+    let fail = |failure| drop(failed.set(failure));
+    let interruption = &Interruption::default();
+    if all > 1 {
+        interruption.watch(&runtime);
+    }
+    // Sending to a later stage fails only after a failure, or after a panic, which the scope reports.
     thread::scope(|scope| {
-        let (answers, answered) = mpsc::sync_channel::<(&[Prepared], Bytes)>(1);
-        let (drafts, drafted) = mpsc::sync_channel(0);
+        let (ready, readied) = mpsc::sync_channel(OPEN_REQUESTS);
+        // One more request is being sent, and one more is awaited.
+        let (requests, requested) = mpsc::sync_channel(OPEN_REQUESTS - 2);
+        let (answers, answered) = mpsc::sync_channel::<(Vec<Prepared>, Bytes)>(OPEN_REQUESTS);
+        let (drafts, drafted) = mpsc::sync_channel(OPEN_REQUESTS);
+        // Drafts must not wait for a slow reader of the output. The results are bounded by the number of files.
+        let (results, resulted) = mpsc::channel::<Vec<Result<Attested, Failure>>>();
+        let (runtime, failed, bar) = (&runtime, &failed, &bar);
         scope.spawn(move || {
-            for (chunk, answer) in answered {
-                let _ = drafts.send(receipts::draft_all(chunk, &lines_of(&answer), policy));
+            let mut round = first;
+            while into_chunks(round).into_iter().all(|chunk| ready.send(chunk).is_ok()) && rounds.left() > 0 {
+                round = match rounds.prepare(failures) {
+                    Ok(round) => round,
+                    Err(failure) => return fail(failure),
+                };
+                retain_writable(&mut round, Sent::OtherFiles, |failure| failures.note(failure));
             }
         });
-        scope.spawn(|| {
-            for drafts in drafted {
-                let outcomes = receipts::keep_all(drafts, policy);
+        scope.spawn(move || {
+            for (chunk, body) in readied.into_iter().take_while(|_| failed.get().is_none()) {
+                let (client, count) = (client.clone(), chunk.len());
+                let _ =
+                    requests.send((chunk, runtime.spawn(async move { submit(&client, count, body).await })));
+            }
+        });
+        scope.spawn(move || {
+            for (chunk, answer) in answered {
+                let _ = drafts.send((
+                    interruption.delay(runtime),
+                    receipts::draft_all(chunk, &lines_of(&answer), policy),
+                ));
+            }
+        });
+        let last_time = &mut last_time;
+        scope.spawn(move || {
+            while let Ok(first) = drafted.recv() {
+                // All drafts that are ready share one sync.
+                let ready = once(first).chain(drafted.try_iter().take(OPEN_REQUESTS));
+                let (delays, drafts): (Vec<_>, Vec<_>) = ready.unzip();
+                let outcomes = receipts::keep_all(drafts.into_iter().flatten().collect(), policy);
+                drop(delays);
+                let _ = results.send(outcomes);
+            }
+        });
+        scope.spawn(move || {
+            for outcomes in resulted {
                 bar.inc(outcomes.len() as u64);
                 bar.suspend(|| {
                     for outcome in outcomes {
                         match outcome {
                             Ok(attested) => {
                                 output.result(&attested, || describe(&attested));
-                                last_time = attested.batch_time;
+                                *last_time = attested.batch_time;
                             }
                             Err(failure) => failures.note(failure),
                         }
@@ -53,21 +108,13 @@ pub(super) fn submit_all(
                 });
             }
         });
-        let mut open = VecDeque::new();
-        loop {
-            while open.len() < OPEN_REQUESTS && !rest.is_empty() && failed.is_none() {
-                let ((chunk, body), client) = (take_chunk(rest), client.clone());
-                let count = chunk.len();
-                rest = &rest[count..];
-                open.push_back((chunk, runtime.spawn(async move { submit(&client, count, body).await })));
-            }
-            let Some((chunk, request)) = open.pop_front() else { break };
+        for (chunk, request) in requested {
             match runtime.block_on(request).unwrap_or_else(|error| resume_unwind(error.into_panic())) {
                 Ok(answer) => {
                     lacking -= chunk.len();
                     let _ = answers.send((chunk, answer));
                 }
-                Err(failure) => failed = failed.take().or(Some(failure)),
+                Err(failure) => fail(failure),
             }
         }
     });
@@ -81,7 +128,7 @@ pub(super) fn submit_all(
             ahead / 1000
         ));
     }
-    let (Some(failure), all) = (failed, prepared.len()) else { return Ok(()) };
+    let Some(failure) = failed.into_inner() else { return Ok(()) };
     let several = format!("; {lacking} of {all} files have no receipt yet: run the command again");
     Err(failure.map(|message| message + if all > 1 { several.as_str() } else { "" }))
 }
@@ -101,18 +148,20 @@ pub(super) fn lines_of(answer: &[u8]) -> Vec<&str> {
     lines.filter(|line| !line.is_empty()).collect()
 }
 
-fn take_chunk(rest: &[Prepared]) -> (&[Prepared], Vec<u8>) {
-    let (mut body, mut count) = (Vec::new(), 0);
-    for prepared in rest.iter().take(LINES_AT_ONCE) {
+/// Divides attestations among requests, and returns those of each with its body.
+fn into_chunks(round: Vec<Prepared>) -> Vec<(Vec<Prepared>, Vec<u8>)> {
+    let (mut chunks, mut chunk, mut body) = (Vec::new(), Vec::new(), Vec::new());
+    for prepared in round {
         let line = prepared.attestation.to_envelope();
-        if count > 0 && body.len() + line.len() > BYTES_AT_ONCE {
-            break;
+        if chunk.len() == LINES_AT_ONCE || body.len() + line.len() > BYTES_AT_ONCE {
+            chunks.push((take(&mut chunk), take(&mut body)));
         }
         body.extend_from_slice(line.as_bytes());
         body.push(b'\n');
-        count += 1;
+        chunk.push(prepared);
     }
-    (&rest[..count], body)
+    chunks.extend((!chunk.is_empty()).then_some((chunk, body)));
+    chunks
 }
 
 fn describe(attested: &Attested) -> String {

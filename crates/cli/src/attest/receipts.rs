@@ -26,8 +26,8 @@ struct Refused {
 }
 
 /// A receipt that was checked and written, but may not be on the disk yet.
-pub(super) struct Draft<'a> {
-    prepared: &'a Prepared,
+pub(super) struct Draft {
+    prepared: Prepared,
     line: LoggedReceipt,
     origin: Origin,
     /// `None` if there is already a file in its place.
@@ -35,12 +35,12 @@ pub(super) struct Draft<'a> {
 }
 
 /// Checks many receipts, and writes each beside its place.
-pub(super) fn draft_all<'a>(
-    chunk: &'a [Prepared],
+pub(super) fn draft_all(
+    chunk: Vec<Prepared>,
     lines: &[&str],
     policy: Option<&Policy>,
-) -> Vec<Result<Draft<'a>, Failure>> {
-    in_parallel(busy_threads(), chunk.iter().zip(lines).collect(), |answers| {
+) -> Vec<Result<Draft, Failure>> {
+    in_parallel(busy_threads(), chunk.into_iter().zip(lines).collect(), |answers| {
         let mut checker = ReceiptChecker::new(policy);
         answers.into_iter().map(|(prepared, line)| draft(prepared, line, &mut checker)).collect()
     })
@@ -48,7 +48,7 @@ pub(super) fn draft_all<'a>(
 
 /// Syncs drafts and puts them in their places. Returns the result of each.
 pub(super) fn keep_all(
-    drafts: Vec<Result<Draft<'_>, Failure>>,
+    drafts: Vec<Result<Draft, Failure>>,
     policy: Option<&Policy>,
 ) -> Vec<Result<Attested, Failure>> {
     // One sync for many files takes about as long as one for a single file.
@@ -63,11 +63,7 @@ pub(super) fn keep_all(
 }
 
 /// Checks that the answer is a receipt of the submitted attestation, and writes it.
-fn draft<'a>(
-    prepared: &'a Prepared,
-    line: &str,
-    checker: &mut ReceiptChecker<'_>,
-) -> Result<Draft<'a>, Failure> {
+fn draft(prepared: Prepared, line: &str, checker: &mut ReceiptChecker<'_>) -> Result<Draft, Failure> {
     let file = prepared.file.display();
     let line = LoggedReceipt::of_line(line).map_err(|error| match serde_json::from_str(line) {
         Ok(Refused { error }) => Failure::from(error).about(&file),
@@ -81,7 +77,7 @@ fn draft<'a>(
 }
 
 /// Puts a receipt in its place.
-fn keep(draft: Draft<'_>, is_synced: bool, policy: Option<&Policy>) -> Result<Attested, Failure> {
+fn keep(draft: Draft, is_synced: bool, policy: Option<&Policy>) -> Result<Attested, Failure> {
     let Draft { prepared, line, origin, text } = draft;
     let synced = match &text {
         Some(text) if !is_synced => files::sync(text).map_err(|error| files::unwritable(text, &error)),
@@ -92,7 +88,7 @@ fn keep(draft: Draft<'_>, is_synced: bool, policy: Option<&Policy>) -> Result<At
     let Kept { path: receipt, earlier: earlier_receipt } =
         kept.map_err(|failure| with_advice(failure, line.index))?;
     Ok(Attested {
-        file: prepared.file.clone(),
+        file: prepared.file,
         receipt,
         earlier_receipt,
         index: line.index,

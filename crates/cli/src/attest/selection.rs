@@ -5,6 +5,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use jurat_crypto::Digest;
+
 use crate::{
     Failure,
     files::{self, RECEIPT_SUFFIX},
@@ -12,7 +14,7 @@ use crate::{
 };
 
 /// Maximum size of a key file, in bytes. Larger files are not opened to look for a key.
-const MAX_KEY_BYTES: u64 = 4096;
+const MAX_KEY_BYTES: usize = 4096;
 /// Maximum number of skipped files that are listed by name.
 const NAMED: usize = 10;
 
@@ -22,6 +24,8 @@ pub(super) struct Selected {
     pub(super) file: PathBuf,
     /// The file's directory, relative to the one that the user named.
     pub(super) below: PathBuf,
+    /// The digest of a file that was read whole to look for a key.
+    pub(super) digest: Option<Digest>,
 }
 
 /// The files to attest, and the skipped ones.
@@ -42,7 +46,7 @@ impl Selection {
         let mut selection = Self::default();
         for path in paths {
             if !fs::metadata(path).map_err(|error| unreadable(path, &error))?.is_dir() {
-                selection.files.push(Selected { file: path.clone(), below: PathBuf::new() });
+                selection.files.push(Selected { file: path.clone(), below: PathBuf::new(), digest: None });
             } else if recursive {
                 selection.add_directory(path, Path::new(""));
             } else {
@@ -82,11 +86,14 @@ impl Selection {
             } else if path.extension().is_some_and(|extension| extension == RECEIPT_SUFFIX) {
                 self.receipts += 1;
                 continue;
-            } else if holds_secret(&path, &entry) {
-                "a secret key"
             } else {
-                self.files.push(Selected { file: path, below: below.into() });
-                continue;
+                let content = read_small(&path, &entry);
+                if !content.as_deref().is_some_and(is_secret) {
+                    let digest = content.as_deref().map(Digest::of);
+                    self.files.push(Selected { file: path, below: below.into(), digest });
+                    continue;
+                }
+                "a secret key"
             };
             self.left_out.push((path, reason));
         }
@@ -109,9 +116,10 @@ impl Selection {
     }
 }
 
-fn holds_secret(path: &Path, entry: &fs::DirEntry) -> bool {
-    let is_small = entry.metadata().is_ok_and(|metadata| metadata.len() <= MAX_KEY_BYTES);
-    is_small && files::read_content(path, 4096, "file").is_ok_and(|content| is_secret(&content))
+/// Reads a file that is small enough to be a key. An error is reported when the file is hashed.
+fn read_small(path: &Path, entry: &fs::DirEntry) -> Option<Vec<u8>> {
+    entry.metadata().ok().filter(|metadata| metadata.len() <= MAX_KEY_BYTES as u64)?;
+    files::read_content(path, MAX_KEY_BYTES, "file").ok()
 }
 
 fn unreadable(path: &Path, error: &std::io::Error) -> Failure {
@@ -136,6 +144,7 @@ mod tests {
         let files: Vec<_> =
             selection.files.iter().map(|file| (file.file.clone(), file.below.to_str().unwrap())).collect();
         assert_eq!(files, [(at("a"), ""), (at("b"), ""), (at("sub/c"), "sub")]);
+        assert_eq!(selection.files[0].digest, Some(Digest::of(b"a")));
         let said = selection.describe_left_out().unwrap();
         for part in
             [".hidden (hidden)", "ana.key (a secret key)", "link (a link)", ".git (hidden)", "1 receipt"]

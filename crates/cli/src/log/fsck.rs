@@ -2,11 +2,7 @@
 
 mod other_copy;
 
-use std::{
-    panic::{AssertUnwindSafe, catch_unwind},
-    path::PathBuf,
-    sync::Arc,
-};
+use std::{path::PathBuf, sync::Arc};
 
 use clap::Args;
 use jurat_crypto::Digest;
@@ -35,8 +31,8 @@ pub(crate) struct Arguments {
     /// Replace missing and damaged tiles and bundles; the damaged ones are kept in data/damaged
     #[arg(long)]
     repair: bool,
-    /// Another copy of the log: a member, a mirror or a backup; several are tried in order. Without one, only tiles
-    /// of hashes can be repaired
+    /// Another copy of the log: a member, a mirror or a backup; several are tried in order. Without one, only
+    /// what follows from the node's other files can be repaired
     #[arg(long, requires = "repair", num_args = 1.., value_name = "URL|DIR")]
     from: Vec<String>,
 }
@@ -98,29 +94,28 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
     let index = config.data.join("index.redb");
     let unrepaired = |left| RepairReport { repaired: 0, left, sources: Vec::new() };
-    let RepairReport { repaired, left: mut checked, sources } =
-        if let Err(error) = LogStore::check_index(&config.data) {
-            if matches!(error, LogError::Disk(_)) {
-                return Err(Failure::unreachable(error));
-            }
-            // Nothing may be written to a damaged index, or repaired to match its root.
-            drop(dir);
-            dir = open(Arc::new(ScratchFs::default()))?;
-            // The database panics at some kinds of damage.
-            let Ok(Ok(FsckReport { head, .. })) = catch_unwind(AssertUnwindSafe(|| jurat_store::scrub(&dir)))
-            else {
-                return Err(Failure::unreachable(error));
-            };
-            let findings = vec![jurat_store::Finding { path: index.clone(), problem: error.to_string() }];
-            unrepaired(FsckReport { head, findings, more: 0 })
-        } else if arguments.repair {
-            let runtime = crate::runtime()?;
-            let copies = arguments.from.iter().map(|from| OtherCopy::new(from, &config, &runtime));
-            jurat_store::repair(&dir, &mut copies.collect::<Result<Vec<_>, _>>()?)
-                .map_err(Failure::unreachable)?
-        } else {
-            unrepaired(jurat_store::scrub(&dir).map_err(Failure::unreachable)?)
+    let RepairReport { repaired, left: mut checked, sources } = if let Err(error) =
+        LogStore::check_index(&config.data)
+    {
+        if matches!(error, LogError::Disk(_)) {
+            return Err(Failure::unreachable(error));
+        }
+        // Nothing may be written to a damaged index, or repaired to match its root.
+        drop(dir);
+        dir = open(Arc::new(ScratchFs::default()))?;
+        let Some(Ok(FsckReport { head, .. })) = jurat_store::catch_damage(|| jurat_store::scrub(&dir)) else {
+            return Err(Failure::unreachable(error));
         };
+        let findings = vec![jurat_store::Finding { path: index.clone(), problem: error.to_string() }];
+        unrepaired(FsckReport { head, findings, more: 0 })
+    } else if arguments.repair {
+        let runtime = crate::runtime()?;
+        let copies = arguments.from.iter().map(|from| OtherCopy::new(from, &config, &runtime));
+        jurat_store::repair(&dir, &mut copies.collect::<Result<Vec<_>, _>>()?)
+            .map_err(Failure::unreachable)?
+    } else {
+        unrepaired(jurat_store::scrub(&dir).map_err(Failure::unreachable)?)
+    };
     // A damaged entry would make a sound index look wrong.
     if checked.findings.is_empty() {
         checked = jurat_store::fsck(&dir).map_err(Failure::unreachable)?;

@@ -6,6 +6,7 @@ use std::{
     ffi::{OsStr, OsString},
     fs,
     ops::Bound,
+    os::unix::fs::FileTypeExt as _,
     path::{Path, PathBuf},
 };
 
@@ -105,6 +106,8 @@ impl Collector {
             .collect();
         // Files in a directory that can't be listed may still be readable.
         receipts.extend(Some(receipt_path(file)).filter(|receipt| receipt.exists()));
+        // Opening a pipe would wait for its writer.
+        receipts.retain(|receipt| !receipt.metadata().is_ok_and(|there| there.file_type().is_fifo()));
         receipts
     }
 }

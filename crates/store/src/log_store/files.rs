@@ -24,6 +24,15 @@ pub(super) struct LogFiles {
     dir: DataDir,
 }
 
+impl jurat_log::Fetch for LogFiles {
+    type Error = std::convert::Infallible;
+
+    fn fetch(&mut self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Self::Error> {
+        // A file that can't be read is damage to be repaired, and no reason to give up on the other files.
+        Ok(self.dir.vfs().read(&self.root().join(path), limit as u64).ok())
+    }
+}
+
 impl LogFiles {
     pub(super) fn new(dir: &DataDir) -> Self {
         Self { dir: dir.clone() }

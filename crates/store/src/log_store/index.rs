@@ -11,7 +11,6 @@ mod upgrade;
 use std::{
     error::Error,
     io,
-    panic::{AssertUnwindSafe, catch_unwind},
     path::{Path, PathBuf},
     sync::{Arc, PoisonError, RwLock},
 };
@@ -337,9 +336,9 @@ pub(super) fn failed(path: &Path, error: impl Error + Send + Sync + 'static) -> 
 /// Opens a redb file. The library panics at some kinds of damage, which are converted to errors.
 pub(crate) fn open_redb(file: Box<dyn VfsFile>, cache: usize) -> Result<Database, redb::Error> {
     let open = || Database::builder().set_cache_size(cache).create_with_backend(RedbFile(file));
-    match catch_unwind(AssertUnwindSafe(open)) {
-        Ok(database) => Ok(database?),
-        Err(_) => Err(redb::Error::Corrupted("its parts don't fit together".into())),
+    match crate::catch_damage(open) {
+        Some(database) => Ok(database?),
+        None => Err(redb::Error::Corrupted("its parts don't fit together".into())),
     }
 }
 

@@ -35,11 +35,15 @@ pub fn scrub(dir: &DataDir) -> Result<FsckReport, LogError> {
 /// Damaged files are moved to `damaged/`. After a crash each file is as it was, missing or right, and another
 /// call does the rest.
 pub fn repair(dir: &DataDir, sources: &mut [impl Fetch]) -> Result<RepairReport, LogError> {
-    let mut copies = Copies::none();
+    // With an old index, the node has some of its partial files only as the beginning of wider ones.
+    let (mut own, mut copies) = (LogFiles::new(dir), Copies::none());
+    copies.add(&mut own);
     for source in sources {
         copies.add(source);
     }
-    walk(dir, copies, true)
+    let mut report = walk(dir, copies, true)?;
+    report.sources.remove(0);
+    Ok(report)
 }
 
 fn walk(dir: &DataDir, copies: Copies<'_>, repairs: bool) -> Result<RepairReport, LogError> {

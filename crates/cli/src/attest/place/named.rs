@@ -1,0 +1,82 @@
+//! Receipts of any kind of entry, at a place that the user named.
+
+use std::path::Path;
+
+use jurat_log::Receipt;
+
+use super::{
+    cant_write, read,
+    room::{ROOM_FOR_CHECKPOINT, check_room},
+};
+use crate::{
+    Failure,
+    attest::merge::{has_line, joined, note_of, origin_of},
+    files::{self, directory_of},
+    output::Output,
+};
+
+/// Checks, before anything is sent, that a receipt can be written to a place that the user named, and that
+/// there is room for it.
+pub(crate) fn check_receipt_place(path: &Path) -> Result<(), Failure> {
+    check_named(path)?;
+    // A link may lead to another disk, and the capacity of a device is unknown.
+    let place = path.canonicalize().unwrap_or_else(|_| path.to_owned());
+    if place.exists() && !place.is_file() {
+        return Ok(());
+    }
+    check_room(directory_of(&place), ROOM_FOR_CHECKPOINT).map_err(|error| {
+        let (path, error) = (path.display(), files::cause(&error));
+        Failure::Unreachable(format!("can't write the receipt {path}: {error}; nothing was sent"))
+    })
+}
+
+fn check_named(path: &Path) -> Result<(), Failure> {
+    files::check_place(path, "a receipt", |there| Receipt::parse(there).is_ok())
+}
+
+/// Writes a receipt of any kind of entry to a place that the user named. Cosignatures that were collected for
+/// the same checkpoint stay. A receipt of another entry is set aside, and so is one with cosignatures that the
+/// new one lacks.
+pub(crate) fn write_receipt(path: &Path, receipt: &str, output: Output) -> Result<(), Failure> {
+    let _lock = files::lock_directory_of(path);
+    if !path.exists() && files::write_new(path, receipt.as_bytes())? {
+        return Ok(());
+    }
+    check_named(path)?;
+    let known = if path.is_file() { read(path).map_err(|error| cant_write(path, &error))? } else { None };
+    let Some(known) = known.filter(|known| !known.is_empty()) else {
+        return files::write_whole(path, receipt.as_bytes());
+    };
+    let parts = |receipt: &str| {
+        let parsed = Receipt::parse(receipt.as_bytes()).ok()?;
+        Some(((parsed.index(), parsed.extra().to_vec(), origin_of(receipt)), note_of(receipt)?))
+    };
+    if let (Some((entry, before)), Some((new_entry, now))) = (parts(&known), parts(receipt))
+        && entry == new_entry
+    {
+        if before.text() == now.text() {
+            let joined = joined(receipt, &known);
+            return files::write_whole(path, joined.as_deref().unwrap_or(receipt).as_bytes());
+        }
+        if before.signatures().iter().all(|line| has_line(&now, line)) {
+            return files::write_whole(path, receipt.as_bytes());
+        }
+    }
+    files::copy_aside(path, output)?;
+    files::write_whole(path, receipt.as_bytes())
+}
+
+/// Adds the signatures of `cosigned` to the receipt at a path. Returns false if another command has replaced it by
+/// a receipt of another entry or checkpoint.
+pub(crate) fn add_signatures(path: &Path, cosigned: &str) -> Result<bool, Failure> {
+    let _lock = files::lock_directory_of(path);
+    let known = read(path).map_err(|error| cant_write(path, &error))?.unwrap_or_default();
+    let subject = |receipt: &str| {
+        Some((Receipt::parse(receipt.as_bytes()).ok()?.index(), note_of(receipt)?.text().clone()))
+    };
+    if subject(&known) != subject(cosigned) {
+        return Ok(false);
+    }
+    files::write_whole(path, joined(cosigned, &known).as_deref().unwrap_or(cosigned).as_bytes())
+        .map(|()| true)
+}
