@@ -110,7 +110,7 @@ fn symptom(plant: Plant) -> (Scenario, &'static str) {
         Plant::StolenKey => (Scenario::Calm, "evidence"),
         Plant::MovedReceipts => (Scenario::Calm, "receipts"),
         Plant::LostViewChanges => (Scenario::Traitors, "waiting"),
-        Plant::LostCosignatures => (Scenario::Calm, "liveness"),
+        Plant::LostCosignatures | Plant::EndlessChecks => (Scenario::Calm, "liveness"),
         Plant::StrangersLine => (Scenario::Calm, "lines"),
         Plant::FullLogs => (Scenario::Calm, "revival"),
         Plant::Echoes => (Scenario::Traitors, "traffic"),
@@ -121,6 +121,7 @@ fn symptom(plant: Plant) -> (Scenario, &'static str) {
         Plant::FormerCosigner => (Scenario::Membership, "lines"),
         Plant::ForgottenLetters | Plant::HastyFilings => (Scenario::Letters, "told"),
         Plant::ForgottenFilings => (Scenario::Letters, "once"),
+        Plant::ZeroWeights => (Scenario::Calm, "authentic"),
     }
 }
 

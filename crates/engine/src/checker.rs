@@ -101,13 +101,16 @@ impl Checker {
         verdicts.await.ok()
     }
 
-    /// Queues a member's entries for checking. Drops them if too many of this member's are waiting.
-    pub(crate) fn check_for(&self, member: ReplicaId, entries: &[EntryBytes]) {
-        if self.members.push(member, entries) {
+    /// Queues a member's entries for checking. Drops them and returns false if too many of this member's are
+    /// waiting.
+    pub(crate) fn check_for(&self, member: ReplicaId, entries: &[EntryBytes]) -> bool {
+        let is_queued = self.members.push(member, entries);
+        if is_queued {
             self.pace.add(entries.len());
         } else {
             self.stats.dropped.fetch_add(entries.len() as u64, Ordering::Relaxed);
         }
+        is_queued
     }
 
     /// Counts the entries of a batch whose results the core has received.

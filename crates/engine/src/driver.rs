@@ -336,7 +336,9 @@ impl Driver {
         }
         self.checker.set_demand(self.demand(!executed.is_empty()));
         for (member, entries) in check {
-            self.checker.check_for(member, &entries);
+            if !self.checker.check_for(member, &entries) {
+                self.core.drop_checks(member);
+            }
         }
         // Update the registry before anybody is notified of the result.
         self.registry.push(registry);

@@ -3,6 +3,7 @@
 mod accusation;
 mod allowance;
 mod bulletin_sender;
+mod checks;
 mod clocks;
 mod cosigning;
 mod council_change;

@@ -22,6 +22,7 @@ use jurat_trust::Registry;
 use super::{
     CouncilHistory, Effects, Event, Frame, Genesis, Halt, Ledger, Limits, ProtocolVersion,
     allowance::Allowance,
+    checks::Checks,
     clocks::Clocks,
     cosigning::{Cosigning, Mark},
     electorate::Electorate,
@@ -133,6 +134,9 @@ pub struct Core<L> {
     fetches: Vec<(u64, ReplicaId, Vec<Digest>)>,
     /// Number of entries that are being checked, if the runtime has dropped none.
     checking: usize,
+    checks: Checks,
+    /// Entries of decided batches that were requested together with many others, and the time to ask again.
+    requested: BTreeMap<Digest, u64>,
     /// Remaining allowance of each member.
     allowances: BTreeMap<ReplicaId, Allowance>,
     /// Changes of the council that wait to be ordered, by leaf hash.
@@ -179,6 +183,8 @@ impl<L: Ledger> Core<L> {
             stored: Sequence(0),
             fetches: Vec::new(),
             checking: 0,
+            requested: BTreeMap::new(),
+            checks: Checks::new(keys.pool_seed()),
             allowances: BTreeMap::new(),
             changes: BTreeMap::new(),
             learner: None,
@@ -234,6 +240,13 @@ impl<L: Ledger> Core<L> {
             }
             Event::Tick => self.consensus(Input::Tick),
         }
+    }
+
+    /// Records that some of a member's entries in [`Effects::check`] will never be checked. Without this, the member's
+    /// next copies of them are ignored for some seconds.
+    pub fn drop_checks(&mut self, member: ReplicaId) {
+        self.checks.forget(member);
+        self.checking = 0;
     }
 
     /// Returns all effects since the last call.
@@ -399,7 +412,7 @@ impl Keys {
         self.seed.signing_key(KeyUse::Vote)
     }
 
-    /// Returns a secret number for the pool's hash table. It is the same at every start, as a simulation needs it.
+    /// Returns a secret number for hash tables. It is the same at every start, as a simulation needs it.
     fn pool_seed(&self) -> u64 {
         let digest = Digest::of(&self.vote().sign(b"seed of the pool").to_bytes());
         u64::from_be_bytes(digest.as_bytes().as_chunks().0[0])

@@ -457,7 +457,7 @@ impl Replica {
         let checks = self.refused.checks;
         let done = act(self);
         if self.refused.checks > checks {
-            self.peers.mistakes.use_up(from, now, self.refused.checks - checks);
+            self.peers.mistakes.use_up(from, now, (self.refused.checks - checks) * peers::MS_PER_MISTAKE);
         }
         Some(done)
     }

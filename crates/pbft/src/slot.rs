@@ -173,6 +173,12 @@ impl Slot {
         self.missing.values().any(|missing| missing.contains(request))
     }
 
+    /// Returns true if the decided batch lacks this body. Another batch may have been proposed here.
+    pub(crate) fn decision_misses(&self, request: &RequestDigest) -> bool {
+        let missing = self.decided.as_ref().and_then(|proof| self.missing.get(&proof.batch));
+        missing.is_some_and(|missing| missing.contains(request))
+    }
+
     /// Records that a body of this size is available; returns true if it was the last missing one of a batch.
     pub(crate) fn take_body(&mut self, request: &RequestDigest, size: usize) -> bool {
         let (mut was_missing, mut is_last) = (false, false);
@@ -346,6 +352,19 @@ mod tests {
         slot.count(second);
         assert_eq!(slot.vote_of(Phase::Prepare, ReplicaId(1)), Some(&first));
         assert!(matches!(slot.offer(&vote(2, Phase::Prepare, &batch(2))), Offered::New));
+    }
+
+    /// Applications accept such bodies unchecked, so those of a mere proposal must not count.
+    #[test]
+    fn only_the_decided_batch_misses_bodies_for_a_decision() {
+        let mut slot = slot(ProposalState::Waiting, &[]);
+        let requests = [1, 2].map(|number| RequestDigest(jurat_crypto::Digest::of(&[number])));
+        slot.missing.insert(batch(1).digest(), [requests[0]].into());
+        slot.missing.insert(batch(2).digest(), [requests[1]].into());
+        assert_eq!(requests.map(|request| slot.decision_misses(&request)), [false, false]);
+        let (view, sequence) = (View(0), Sequence(1));
+        slot.decided = Some(CommitProof { view, sequence, batch: batch(2).digest(), commits: Vec::new() });
+        assert_eq!(requests.map(|request| slot.decision_misses(&request)), [false, true]);
     }
 
     #[test]

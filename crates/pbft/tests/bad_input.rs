@@ -805,7 +805,9 @@ fn a_member_whose_signatures_fail_is_heard_less() {
     assert_eq!(held, 0);
     assert!(refused[&Refusal::BadSignature] < 1_100 && refused[&Refusal::Overflow] > 1_900);
     assert_eq!(hear(1, &vote(1)).0, 1);
-    assert_eq!(hear(1_000, &vote(3)).0, 1);
+    let later = (2..1_002).map(|now| hear(now, &bad).1[&Refusal::BadSignature]).max().unwrap();
+    assert!((249..=251).contains(&(later - refused[&Refusal::BadSignature])));
+    assert_eq!(hear(2_000, &vote(3)).0, 1);
 }
 
 #[test]

@@ -1,19 +1,19 @@
 //! Difficult clients: thousands that are slow, a thousand that are busy, and one with very many files.
 
+mod files;
 mod flood;
 
 use std::{
-    fs, io,
+    io,
     time::{Duration, Instant},
 };
 
 use tokio::{io::AsyncWriteExt, net::TcpStream, runtime::Runtime, task::JoinSet, time::sleep};
 
 use crate::{
-    attest::{Envelopes, LINES, Outcome, PATH, check, saturate},
-    council::{Council, cpu_seconds_of_commands},
+    attest::{Envelopes, Outcome, PATH, check, saturate},
+    council::Council,
     http::Connection,
-    limits,
     report::Report,
 };
 
@@ -55,38 +55,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         Ok::<_, String>(())
     })?;
 
-    let files = if report.is_quick() { 10_000 } else { 100_000 };
-    let most = runtime.block_on(saturate(&addresses, 16, LINES, SPAN, envelopes.make(SUPPLY)))?.rate;
-    for number in 0..files {
-        let dir = council.path().join(format!("files/{}", number / 1000));
-        let written = fs::create_dir_all(&dir)
-            .and_then(|()| fs::write(dir.join(number.to_string()), number.to_string()));
-        written.map_err(|error| error.to_string())?;
-    }
-    council.command("keygen --name bench/files -o files.key")?;
-    let (start, before) = (Instant::now(), cpu_seconds_of_commands());
-    council.command(&format!("attest -r files --key files.key --node http://{node}"))?;
-    let rate = f64::from(files) / start.elapsed().as_secs_f64();
-    report.ratio(
-        "`attest -r`: files with their receipts on disk",
-        rate,
-        "/s",
-        "the council's highest rate",
-        most,
-    );
-    let each = (cpu_seconds_of_commands() - before) * 1e6 / f64::from(files);
-    let available = 1e6 * limits::cores() as f64 / most;
-    report.ratio(
-        "`attest -r`: its own processor time for a file",
-        each,
-        "µs",
-        "all cores at that rate",
-        available,
-    );
-    let least = limits::file_seconds(&council.path().join("files")).map_err(|error| error.to_string())?;
-    let shared = 1.0 / (1.0 / most + least / limits::cores() as f64);
-    report.figure("reading a file, signing, and creating another file", 1e6 * least, "µs");
-    report.ratio("`attest -r`: files", rate, "/s", "the council and that work on the same cores", shared);
+    files::run(report, &runtime, &council, &mut envelopes)?;
 
     council.stop(flood::FLOODER.into())?;
     runtime.block_on(async {

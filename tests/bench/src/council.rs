@@ -14,7 +14,7 @@ use tempfile::TempDir;
 
 use crate::http;
 
-/// Four nodes, stopped when dropped.
+/// Nodes, usually four, that are stopped when dropped.
 pub struct Council {
     nodes: Vec<Child>,
     pub members: Vec<Member>,
@@ -47,10 +47,14 @@ impl Member {
 
 impl Council {
     pub fn start() -> Result<Self, String> {
+        Self::of(4)
+    }
+
+    pub fn of(members: u8) -> Result<Self, String> {
         let binary = binary()?;
         let dir = tempfile::tempdir().map_err(|error| error.to_string())?;
         let founded = Command::new(&binary)
-            .args(["council", "new", "--json"])
+            .args(["council", "new", "--json", "--members", &members.to_string()])
             .arg(dir.path().join("council"))
             .output()
             .map_err(|error| error.to_string())?;

@@ -9,11 +9,14 @@ use jurat_pbft::Epoch;
 use super::{
     invariants::{Stepped, refused_to_start, stopped},
     plan::Crash,
-    plant::Plant,
+    plant::{Plant, Zeros},
     process::{Ack, Done},
     schedule::{Happening, Inner},
     world::World,
 };
+
+/// Maximum time for a check in every seventh history, in milliseconds. The entries may be requested again meanwhile.
+const SLOW_CHECK: u64 = 150;
 
 impl World {
     pub(super) fn carry_out(&mut self, p: usize, mut effects: Effects, acks: Vec<Ack>) {
@@ -77,10 +80,15 @@ impl World {
         }
         let life = self.processes[p].life;
         for (from, entries) in check {
-            let count = entries.len();
-            let entries = self.verified.entries(entries, self.setting.genesis.network(), self.dice.fork());
+            let (count, network) = (entries.len(), self.setting.genesis.network());
+            let entries = match plant {
+                Some(Plant::EndlessChecks) => continue,
+                Some(Plant::ZeroWeights) => self.verified.entries(entries, network, Zeros),
+                _ => self.verified.entries(entries, network, self.dice.fork()),
+            };
             let event = Event::Checked { from, refused: count - entries.len(), entries };
-            let at = self.soon(0..=3);
+            let longest = if self.setting.plan.seed % 7 == 3 { SLOW_CHECK } else { 3 };
+            let at = self.soon(0..=longest);
             self.at(at, Happening::Node(p, life, Inner::Step(event)));
         }
         if certified.is_some() {

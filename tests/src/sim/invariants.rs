@@ -1,6 +1,7 @@
 //! Invariants, which must hold after every step. Each has its own file, with its source.
 
 mod agreement;
+mod authentic;
 mod certified;
 mod clutter;
 mod consistency;
@@ -169,6 +170,7 @@ impl Invariants {
     pub(super) fn new() -> Self {
         Self(vec![
             Box::new(agreement::Agreement::default()),
+            Box::new(authentic::Authentic),
             Box::new(consistency::Consistency),
             Box::new(once::Once::default()),
             Box::new(conviction::Conviction::default()),
@@ -243,6 +245,7 @@ impl Invariants {
     }
 }
 
+pub(super) use authentic::forgery;
 pub(super) use histories::shown;
 pub(super) use liveness::Liveness;
 pub(super) use revival::Revival;

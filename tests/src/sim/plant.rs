@@ -70,11 +70,37 @@ pub enum Plant {
     ForgottenFilings,
     /// A node says that it has a letter before its disk does.
     HastyFilings,
+    /// Signatures are verified in batches whose weights are all zero.
+    ZeroWeights,
+    /// Entries from other members wait for a fuller batch of checks for ever.
+    EndlessChecks,
 }
+
+/// The source of weights of [`Plant::ZeroWeights`].
+pub(super) struct Zeros;
+
+impl rand::TryRng for Zeros {
+    type Error = std::convert::Infallible;
+
+    fn try_next_u32(&mut self) -> Result<u32, Self::Error> {
+        Ok(0)
+    }
+
+    fn try_next_u64(&mut self) -> Result<u64, Self::Error> {
+        Ok(0)
+    }
+
+    fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), Self::Error> {
+        bytes.fill(0);
+        Ok(())
+    }
+}
+
+impl rand::TryCryptoRng for Zeros {}
 
 impl Plant {
     /// All bugs.
-    pub const ALL: [Self; 25] = [
+    pub const ALL: [Self; 27] = [
         Self::LyingDisk,
         Self::ForgottenJournal,
         Self::HastyVotes,
@@ -100,6 +126,8 @@ impl Plant {
         Self::ForgottenLetters,
         Self::ForgottenFilings,
         Self::HastyFilings,
+        Self::ZeroWeights,
+        Self::EndlessChecks,
     ];
 
     /// Adds the bug to a plan.
@@ -109,6 +137,9 @@ impl Plant {
         if self == Self::TooManyTraitors {
             let traitors = (0..=max_faulty(plan.members)).map(|member| (member, Treason::Equivocation));
             plan.traitors = traitors.collect();
+        }
+        if self == Self::ZeroWeights {
+            plan.traitors = [(0, Treason::Garbage)].into();
         }
         plan
     }
@@ -127,7 +158,9 @@ impl Plant {
             | Self::Rereading
             | Self::ForgottenLetters
             | Self::ForgottenFilings
-            | Self::HastyFilings => true,
+            | Self::HastyFilings
+            | Self::ZeroWeights
+            | Self::EndlessChecks => true,
             _ => member.0 == 0,
         }
     }

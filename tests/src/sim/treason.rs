@@ -17,7 +17,7 @@ use jurat_pbft::{
     Statement, Status, View, ViewChange, Vote,
 };
 
-use super::{bytes::Bytes, dice::Dice, plan::Treason, process::Setting};
+use super::{bytes::Bytes, dice::Dice, invariants::forgery, plan::Treason, process::Setting};
 
 /// Maximum number of frames that a traitor remembers.
 const MEMORY: usize = 200;
@@ -288,7 +288,12 @@ impl Traitor {
                 return self.dice.bytes(count).into();
             }
             1 => Frame::Clock(self.dice.number()),
-            2 => Frame::Entries(vec![EntryBytes(self.dice.bytes(80).into())]),
+            // With two forgeries, the signatures are verified as a batch.
+            2 => Frame::Entries(vec![
+                EntryBytes(self.dice.bytes(80).into()),
+                forgery("one"),
+                forgery(&digest.to_string()),
+            ]),
             3 => Frame::FetchEntries(vec![digest; 3_000]),
             4 => Frame::FetchCheckpoint(number),
             5 => Frame::Checkpoint(format!("{}\n{number}\nnonsense\n", setting.genesis.origin())),

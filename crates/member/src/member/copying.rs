@@ -102,7 +102,7 @@ impl<L: Ledger> Core<L> {
             let read = read
                 .map(|(leaf, entry)| CheckedEntry::assume_checked(leaf, entry, network, &mut self.attestors));
             let entries = read.filter_map(Result::ok).collect();
-            let requests = self.hold_new(from, entries).requests;
+            let requests = self.hold_decided(from, entries).requests;
             self.consensus(Input::Proven(proven, requests));
         }
         self.consensus(Input::Answered(from, first));

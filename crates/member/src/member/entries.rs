@@ -1,6 +1,6 @@
 //! Incoming entries: they are stored, sent to the other members, and requested if missing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::Digest;
 use jurat_log::TILE_WIDTH;
@@ -17,6 +17,11 @@ pub(super) const FETCH_LIMIT: usize = 2048;
 const FETCH_BUNDLES: usize = 16;
 /// Maximum size of the entries sent in answer to one frame, in bytes.
 pub(super) const FETCH_ANSWER_BYTES: usize = 4 << 20;
+
+/// Number of entries from which the answer to a request may take longer than the replica waits before it asks again.
+const MANY: usize = 256;
+/// Time for such an answer, in milliseconds, if a quorum has committed the entries and so doesn't wait for this member.
+const PATIENCE_FOR_MANY: u64 = 1_000;
 
 /// Result of storing received entries.
 #[derive(Default)]
@@ -49,6 +54,9 @@ impl<L: Ledger> Core<L> {
     pub(super) fn on_checked(&mut self, from: ReplicaId, entries: Vec<CheckedEntry>, refused: usize) -> Held {
         self.counters.bad_entries += refused as u64;
         self.checking = self.checking.saturating_sub(entries.len() + refused);
+        for entry in &entries {
+            self.checks.end(from, entry.leaf());
+        }
         let entries = self.within_budget(from, entries);
         let entries = self.keep_possible_changes(from, entries);
         self.hold_new(from, entries)
@@ -78,8 +86,14 @@ impl<L: Ledger> Core<L> {
         }
     }
 
+    /// Like [`hold_new`](Self::hold_new), for entries of decided batches.
+    pub(super) fn hold_decided(&mut self, from: ReplicaId, entries: Vec<CheckedEntry>) -> Held {
+        self.note_decided_changes(&entries);
+        self.hold_new(from, entries)
+    }
+
     /// Stores new entries, with a record for the journal.
-    pub(super) fn hold_new(&mut self, from: ReplicaId, entries: Vec<CheckedEntry>) -> Held {
+    fn hold_new(&mut self, from: ReplicaId, entries: Vec<CheckedEntry>) -> Held {
         let mut held = Held::default();
         for entry in entries {
             let request = RequestDigest(*entry.leaf());
@@ -129,8 +143,19 @@ impl<L: Ledger> Core<L> {
         self.counters.overflowed_entries += (entries.len() - allowed) as u64;
         let (leaves, mut unknown) =
             (jurat_log::leaf_hashes(&entries[..allowed]), Vec::with_capacity(allowed));
+        let (network, mut decided, mut seen) = (self.genesis().network(), Vec::new(), BTreeSet::new());
         for (entry, leaf) in entries.into_iter().zip(leaves) {
-            if self.pool.get(&leaf).is_some() {
+            if self.pool.get(&leaf).is_some() || seen.contains(&leaf) {
+                self.counters.repeated_entries += 1;
+                continue;
+            }
+            if self.replica.is_wanted_for_decision(&RequestDigest(leaf)) {
+                // A quorum has committed the batch, and has therefore checked its entries.
+                decided.extend(CheckedEntry::assume_checked(leaf, entry, network, &mut self.attestors));
+                seen.insert(leaf);
+                continue;
+            }
+            if self.checks.has(from, &leaf) {
                 self.counters.repeated_entries += 1;
                 continue;
             }
@@ -145,6 +170,7 @@ impl<L: Ledger> Core<L> {
                         || wanted()
                         || (has_room && self.is_handed_over(from, bytes)) =>
                 {
+                    self.checks.begin(from, leaf, now);
                     unknown.push(entry);
                 }
                 Ok(_) | Err(_) => self.counters.overflowed_entries += 1,
@@ -154,6 +180,8 @@ impl<L: Ledger> Core<L> {
             self.checking = self.checking.saturating_add(unknown.len());
             self.effects.check.push((from, unknown));
         }
+        let held = self.hold_decided(from, decided);
+        self.offer(held);
     }
 
     /// Returns true if this entry may come from a node that is not a member. A former member hands over the
@@ -235,12 +263,27 @@ impl<L: Ledger> Core<L> {
         if self.fetches.is_empty() {
             return;
         }
-        let (now, grace) = (self.now.elapsed, self.fetch_grace());
+        let (now, grace, primary) = (self.now.elapsed, self.fetch_grace(), self.replica.primary());
         let (due, later): (Vec<_>, Vec<_>) =
             std::mem::take(&mut self.fetches).into_iter().partition(|(due, ..)| due + grace <= now);
         self.fetches = later;
         for (_, ask, mut missing) in due {
-            missing.retain(|leaf| self.replica.is_wanted(&RequestDigest(*leaf)));
+            missing.retain(|leaf| {
+                // A primary that makes its copy wait only delays its own proposal, which it can do anyway.
+                let is_coming = self.checks.has(ask, leaf) || self.checks.has(primary, leaf);
+                let request = RequestDigest(*leaf);
+                if is_coming {
+                    self.replica.is_wanted_for_decision(&request)
+                } else {
+                    self.replica.is_wanted(&request)
+                }
+            });
+            missing.retain(|leaf| self.requested.get(leaf).is_none_or(|until| *until <= now));
+            if missing.len() >= MANY {
+                let decided =
+                    missing.iter().filter(|leaf| self.replica.is_wanted_for_decision(&RequestDigest(**leaf)));
+                self.requested.extend(decided.map(|leaf| (*leaf, now + PATIENCE_FOR_MANY)));
+            }
             if !missing.is_empty() {
                 // The checks take too long, or were dropped.
                 self.checking = 0;

@@ -58,6 +58,8 @@ impl<L: Ledger> Core<L> {
         self.effects.frames.push((Recipient::All, Frame::Clock(self.now.wall.0)));
         self.compare_clocks();
         self.review_changes();
+        self.checks.sweep(self.now.elapsed);
+        self.requested.retain(|_, until| *until > self.now.elapsed);
         // A link may have dropped messages when it was full, so the primary may not know all waiting entries.
         let (primary, is_former) = (self.replica.primary(), self.standing() == Standing::Former);
         let has_primary = self.standing() == Standing::Member

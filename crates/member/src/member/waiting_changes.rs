@@ -107,6 +107,19 @@ impl<L: Ledger> Core<L> {
         entries
     }
 
+    /// Records the changes among the entries of decided batches. A batch that follows the end of its epoch is void, and
+    /// then its changes must be withdrawn like any other that can't be made.
+    pub(super) fn note_decided_changes(&mut self, entries: &[CheckedEntry]) {
+        let judged = self.time_of_judgement();
+        for entry in entries.iter().filter(|entry| entry.is_council_change()) {
+            self.changes.entry(*entry.leaf()).or_insert(WaitingChange {
+                possible: None,
+                judged,
+                is_offered: true,
+            });
+        }
+    }
+
     /// Returns the change that an entry asks for, if the council would make it now and it is new. The
     /// cheapest checks come first.
     fn possible_change(&mut self, from: ReplicaId, entry: &CheckedEntry) -> Option<(CouncilChange, Council)> {

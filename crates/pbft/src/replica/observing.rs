@@ -99,6 +99,12 @@ impl Replica {
         self.slots.values().any(|slot| slot.misses(digest))
     }
 
+    /// Like [`is_wanted`](Self::is_wanted), but only for batches that a quorum has committed.
+    #[must_use]
+    pub fn is_wanted_for_decision(&self, digest: &RequestDigest) -> bool {
+        self.slots.range(self.delivered.next()..).any(|(_, slot)| slot.decision_misses(digest))
+    }
+
     /// Returns true if a proposal or decision known here contains this request.
     #[must_use]
     pub fn is_named(&self, digest: &RequestDigest) -> bool {

@@ -11,9 +11,9 @@ const ANSWERS_AT_ONCE: u64 = 16 << 20;
 /// Decisions served to a member: refill per millisecond, and burst as a number of windows.
 const SERVED_PER_MS: u64 = 4;
 const SERVED_AT_ONCE: u64 = 4;
-/// Invalid signatures verified because of a member: refill per millisecond, and burst. Honest members send
+/// Invalid signatures verified because of a member: milliseconds for the refill of one, and burst. Honest members send
 /// some around a change of the council, for an epoch that is over or has not begun here.
-const MISTAKES_PER_MS: u64 = 1;
+pub(super) const MS_PER_MISTAKE: u64 = 4;
 const MISTAKES_AT_ONCE: u64 = 1024;
 /// Burst of a member's calls for a new view. On average, one is allowed per status interval.
 const CALLS_AT_ONCE: u64 = 8;
@@ -51,7 +51,7 @@ impl Peers {
             accused: BTreeSet::new(),
             answers: Allowance::new(ANSWERS_PER_MS, ANSWERS_AT_ONCE),
             served: Allowance::new(SERVED_PER_MS, SERVED_AT_ONCE.saturating_mul(config.window)),
-            mistakes: Allowance::new(MISTAKES_PER_MS, MISTAKES_AT_ONCE),
+            mistakes: Allowance::new(1, MISTAKES_AT_ONCE * MS_PER_MISTAKE),
             calls: Allowance::new(1, CALLS_AT_ONCE.saturating_mul(config.status_interval)),
         }
     }

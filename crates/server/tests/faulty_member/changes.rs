@@ -3,10 +3,13 @@
 use jurat_crypto::{Digest, KeyUse};
 use jurat_log::{Entry, OpaqueChange, Origin};
 use jurat_member::{
-    ChangeRefusal, CouncilChange, CouncilHistory, EntryBytes, EpochStep, Frame, HttpUrl, Member, MemberName,
-    MembershipChange, Newcomer, PeerAddress, StepError,
+    ChangeRefusal, CouncilChange, CouncilHistory, DecidedBatch, EntryBytes, EpochStep, Frame, HttpUrl,
+    Member, MemberName, MembershipChange, Newcomer, PeerAddress, StepError,
 };
-use jurat_pbft::{Epoch, ReplicaId};
+use jurat_pbft::{
+    Batch, BatchTime, CommitProof, Epoch, Message, Phase, Recipient, ReplicaId, RequestDigest, Sequence,
+    Statement as _, View, Vote,
+};
 use jurat_trust::ProposalId;
 
 use crate::{
@@ -108,6 +111,45 @@ fn a_former_member_changes_nothing_and_hands_over_no_changes() {
 
 fn genesis_history(members: u8) -> CouncilHistory {
     CouncilHistory::new(genesis(members)).unwrap()
+}
+
+/// A batch that is committed after the last one of its epoch is never executed.
+#[test]
+fn a_change_in_a_void_batch_is_dropped() {
+    for is_copied in [false, true] {
+        let mut net = Net::new(5);
+        let history = net.cores[0].history().clone();
+        let (council, entries) = (history.council(), vec![unwanted(&history, 0)]);
+        let batch = Batch {
+            time: BatchTime(net.wall()),
+            requests: vec![RequestDigest(jurat_log::leaf_hash(&entries[0].0))],
+        };
+        let (view, sequence) = (View(0), Sequence(2));
+        let vote = Vote { phase: Phase::Commit, view, sequence, batch: batch.digest() };
+        let commit = |member: u8| {
+            let mut body =
+                [&council.epoch().0.to_be_bytes()[..], council.digest().as_bytes(), &[0, member]].concat();
+            vote.layout(&mut body);
+            let key = seed(member + 1).signing_key(KeyUse::Vote);
+            (ReplicaId(member.into()), vote.domain().sign(&key, council.network(), &body))
+        };
+        let proof =
+            CommitProof { view, sequence, batch: vote.batch, commits: [0, 1, 3, 4].map(commit).into() };
+        let frames = if is_copied {
+            vec![Frame::Batches(vec![DecidedBatch { batch, proof, entries }])]
+        } else {
+            vec![Frame::Consensus(Message::Decided(batch, proof)), Frame::Entries(entries)]
+        };
+        for frame in &frames {
+            net.send(0, Recipient::One(ReplicaId(2)), frame);
+        }
+        net.run(1);
+        assert_eq!(net.cores[2].view().waiting_entries, 1);
+        net.submit_change(0, &signed(&history, leave(&history, 4), 4));
+        net.run(10_000);
+        let member = &net.cores[2];
+        assert_eq!((net.epoch(2), member.view().waiting_entries, member.replica().view()), (1, 0, View(0)));
+    }
 }
 
 /// The epoch of a change ends while only one member has it. The other members no longer accept it, and that

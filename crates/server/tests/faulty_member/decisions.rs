@@ -1,6 +1,6 @@
 //! Decisions that a member requests, or finds in its journal.
 
-use jurat_member::{Event, Frame, Record, Sealed, Standing};
+use jurat_member::{Event, Frame, Record, RecoverError, Sealed, Standing};
 use jurat_pbft::{BatchTime, Message, Now, Sequence};
 
 use crate::{
@@ -66,4 +66,14 @@ fn a_removed_member_executes_its_journal_after_a_crash() {
     let again = net.recovered(4, net.cores[4].live_records());
     assert_eq!((again.view().head, again.history().epoch().0), (net.cores[0].view().head, 1));
     assert_eq!(again.standing(), Standing::Former);
+}
+
+#[test]
+fn the_decisions_of_another_network_are_not_replayed() {
+    let (mut net, other) = (Net::new(1), Net::new(4));
+    net.submit(0, vec![commitment(1)]);
+    net.run(100);
+    let journal = net.cores[0].live_records();
+    assert_eq!(net.recovered(0, journal.clone()).view().head, net.cores[0].view().head);
+    assert!(matches!(other.recover(0, journal), Err(RecoverError::OtherNetwork)));
 }

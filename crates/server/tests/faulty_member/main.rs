@@ -4,6 +4,7 @@
 
 mod changes;
 mod checkpoints;
+mod checks;
 mod decisions;
 mod entries;
 mod learners;

@@ -6,7 +6,7 @@ use jurat_crypto::Digest;
 use jurat_log::PrivateCommitment;
 use jurat_member::{
     CheckedEntry, Core, CouncilChange, EntryBytes, Event, Frame, Genesis, Keys, Ledger as _, Limits,
-    Neighbour, Record, Sealed, check_entries, former_members,
+    Neighbour, Record, RecoverError, Sealed, check_entries, former_members,
 };
 use jurat_pbft::{BatchTime, Now, Recipient, ReplicaId};
 use jurat_server::{OnDisk, StoredLedger};
@@ -24,6 +24,9 @@ type Filter = Box<dyn FnMut(usize, usize, &Frame) -> bool>;
 pub(crate) struct Net {
     pub(crate) cores: Vec<Core<StoredLedger>>,
     pub(crate) filter: Filter,
+    /// The node that never finishes a check, and the number of entries that it has begun to check.
+    pub(crate) stuck: Option<usize>,
+    pub(crate) unchecked: usize,
     genesis: Genesis,
     limits: Limits,
     /// Nodes that have stopped.
@@ -61,6 +64,8 @@ impl Net {
         let mut net = Self {
             cores: Vec::new(),
             filter: Box::new(|_, _, _| true),
+            stuck: None,
+            unchecked: 0,
             genesis,
             limits,
             down: Vec::new(),
@@ -83,11 +88,19 @@ impl Net {
 
     /// Starts a node from a journal and an empty log.
     pub(crate) fn recovered(&self, node: usize, journal: Vec<Record>) -> Core<StoredLedger> {
+        self.recover(node, journal).expect("a node")
+    }
+
+    pub(crate) fn recover(
+        &self,
+        node: usize,
+        journal: Vec<Record>,
+    ) -> Result<Core<StoredLedger>, RecoverError> {
         let dir = DataDir::open(Arc::new(MemFs::new()), Path::new("/jurat"), self.genesis.network());
         let OnDisk { ledger, .. } = OnDisk::read(&dir.expect("a directory")).expect("an empty log");
         let keys = Keys { seed: seed(u8::try_from(node + 1).expect("few nodes")) };
         let (genesis, limits, now) = (self.genesis.clone(), self.limits, self.time());
-        Core::recover(genesis, limits, &keys, ledger, None, journal, now).expect("a node")
+        Core::recover(genesis, limits, &keys, ledger, None, journal, now)
     }
 
     pub(crate) fn connect(&mut self, one: usize, other: usize) {
@@ -178,6 +191,10 @@ impl Net {
             }
         }
         for (from, entries) in effects.check {
+            if self.stuck == Some(node) {
+                self.unchecked += entries.len();
+                continue;
+            }
             let checked = check(&self.genesis, entries);
             let entries: Vec<_> = checked.iter().flatten().cloned().collect();
             let refused = checked.len() - entries.len();

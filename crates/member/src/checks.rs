@@ -1,0 +1,80 @@
+//! Entries of other members that wait for their check.
+//!
+//! A busy member is slow to check entries, so they are sent and requested again. If it checked every copy, it would
+//! become slower still.
+
+use std::collections::BTreeMap;
+
+use foldhash::fast::FixedState;
+use hashbrown::HashMap;
+use jurat_crypto::Digest;
+use jurat_pbft::ReplicaId;
+
+/// Maximum number of remembered entries of one member. Further ones are checked as often as they arrive.
+const MAX_ENTRIES: usize = 50_000;
+/// Time for which an entry is remembered, in milliseconds. The check of an invalid one doesn't name it.
+const MAX_AGE: u64 = 5_000;
+
+/// The leaf hashes of each member's waiting entries, with the times of their arrival. Members are kept apart, because
+/// a faulty one can make its own entries wait.
+#[derive(Debug)]
+pub(super) struct Checks {
+    /// The order of these tables depends on the secret seed, so it must never show.
+    members: BTreeMap<ReplicaId, HashMap<Digest, u64, FixedState>>,
+    seed: u64,
+}
+
+impl Checks {
+    pub(super) const fn new(seed: u64) -> Self {
+        Self { members: BTreeMap::new(), seed }
+    }
+
+    /// Returns true if a member's copy of an entry waits for its check.
+    pub(super) fn has(&self, member: ReplicaId, leaf: &Digest) -> bool {
+        self.members.get(&member).is_some_and(|waiting| waiting.contains_key(leaf))
+    }
+
+    pub(super) fn begin(&mut self, member: ReplicaId, leaf: Digest, now: u64) {
+        let new = || HashMap::with_hasher(FixedState::with_seed(self.seed));
+        let waiting = self.members.entry(member).or_insert_with(new);
+        if waiting.len() < MAX_ENTRIES {
+            waiting.insert(leaf, now);
+        }
+    }
+
+    pub(super) fn end(&mut self, member: ReplicaId, leaf: &Digest) {
+        if let Some(waiting) = self.members.get_mut(&member) {
+            waiting.remove(leaf);
+        }
+    }
+
+    /// Forgets all entries of a member.
+    pub(super) fn forget(&mut self, member: ReplicaId) {
+        self.members.remove(&member);
+    }
+
+    /// Forgets old entries.
+    pub(super) fn sweep(&mut self, now: u64) {
+        self.members.retain(|_, waiting| {
+            waiting.retain(|_, since| now.saturating_sub(*since) < MAX_AGE);
+            !waiting.is_empty()
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entries_are_remembered_within_both_limits() {
+        let (mut checks, member) = (Checks::new(7), ReplicaId(1));
+        let leaf = |number: usize| Digest::of(&number.to_be_bytes());
+        (0..=MAX_ENTRIES).for_each(|number| checks.begin(member, leaf(number), 10));
+        checks.sweep(9 + MAX_AGE);
+        assert_eq!([0, MAX_ENTRIES].map(|number| checks.has(member, &leaf(number))), [true, false]);
+        assert!(!checks.has(ReplicaId(2), &leaf(0)));
+        checks.sweep(10 + MAX_AGE);
+        assert!(checks.members.is_empty());
+    }
+}

@@ -1,0 +1,66 @@
+//! A member whose checks of entries take long.
+
+use std::{cell::Cell, rc::Rc};
+
+use jurat_member::{Event, Frame};
+use jurat_pbft::Message;
+
+use crate::net::{Net, commitment, id};
+
+const ENTRIES: u64 = 50;
+
+/// Returns a council whose member 3 never finishes a check, after member 1 has received some entries.
+fn stuck() -> Net {
+    let mut net = Net::new(4);
+    net.stuck = Some(3);
+    net.submit(1, (0..ENTRIES).map(commitment).collect());
+    net
+}
+
+#[test]
+fn entries_of_a_decided_batch_need_no_check() {
+    let mut net = stuck();
+    net.run(500);
+    assert_eq!([net.size(0), net.size(3)], [ENTRIES; 2]);
+}
+
+/// It has the copy of the member that the client asked, and that of the primary.
+#[test]
+fn entries_of_a_proposal_wait_for_their_check_and_are_not_fetched_again_and_again() {
+    let mut net = stuck();
+    net.filter = Box::new(|_, _, frame| !matches!(frame, Frame::Consensus(Message::Vote(_))));
+    net.run(950);
+    assert_eq!((net.cores[3].view().waiting_entries, net.size(3)), (0, 0));
+    assert_eq!(net.unchecked as u64, 2 * ENTRIES);
+}
+
+/// Otherwise a faulty member could keep an entry out by sending it first, behind many others.
+#[test]
+fn a_waiting_copy_only_keeps_out_those_of_the_same_member() {
+    let mut net = Net::new(4);
+    let (now, core) = (net.time(), &mut net.cores[3]);
+    let checks = [(2, false), (2, false), (0, false), (1, false), (2, true)].map(|(from, was_dropped)| {
+        if was_dropped {
+            core.drop_checks(id(from));
+        }
+        core.step(now, Event::Frame(id(from), Frame::Entries(vec![commitment(1).bytes().clone()])));
+        core.take_effects().check.len()
+    });
+    assert_eq!(checks, [1, 0, 1, 1, 1]);
+}
+
+#[test]
+fn the_entries_of_a_large_decided_batch_are_requested_once_a_second() {
+    let (mut net, requests) = (Net::new(4), Rc::new(Cell::new(0)));
+    let counted = requests.clone();
+    net.filter = Box::new(move |from, to, frame| {
+        counted.set(counted.get() + usize::from(from == 3 && matches!(frame, Frame::FetchEntries(_))));
+        to != 3 || !matches!(frame, Frame::Entries(_))
+    });
+    net.submit(1, (0..300).map(commitment).collect());
+    net.run(1_800);
+    assert_eq!((requests.get(), net.size(0), net.size(3)), (2, 300, 0));
+    net.filter = Box::new(|_, _, _| true);
+    net.run(1_000);
+    assert_eq!(net.size(3), 300);
+}
