@@ -6,9 +6,9 @@ use jurat::{
     core::{Core, Genesis, Keys, Limits, Member, MemberName, Record},
     runtime::StoredLedger,
 };
-use jurat_crypto::Seed;
+use jurat_crypto::{KeyUse, Seed};
 use jurat_log::Origin;
-use jurat_pbft::{Batch, CommitProof, Now, Sequence, View};
+use jurat_pbft::{Batch, CommitProof, Council, Now, Phase, ReplicaId, Sequence, Statement as _, View, Vote};
 use jurat_store::{DataDir, LogStore, MemFs};
 
 /// Decisions that were not stored with the log when the member went down.
@@ -30,7 +30,11 @@ fn a_long_journal_is_executed_on_a_short_stack() {
         let dir = DataDir::open(Arc::new(MemFs::new()), Path::new("/data"), genesis.network()).unwrap();
         let ledger = StoredLedger::new(LogStore::open(&dir).unwrap().0).unwrap();
         let keys = Keys { seed: seeds[0].clone() };
-        let journal = (1..=DECISIONS).map(|sequence| Record::Consensus(decided(Sequence(sequence))));
+        let council = genesis.council().unwrap();
+        let journal = (1..=DECISIONS).map(|sequence| {
+            let signers = if sequence == 1 { &seeds[..3] } else { &[] };
+            Record::Consensus(decided(Sequence(sequence), &council, signers))
+        });
         let core = Core::recover(genesis, Limits::default(), &keys, ledger, None, journal, Now::default());
         let mut core = core.unwrap();
         // The journal had no checkpoints, so these votes are new and must not be sent without a record.
@@ -46,9 +50,16 @@ fn a_long_journal_is_executed_on_a_short_stack() {
     assert_eq!(recovered.unwrap().join().unwrap(), Sequence(DECISIONS));
 }
 
-/// A member trusts its own journal: the proofs in it were verified before they were written.
-fn decided(sequence: Sequence) -> jurat_pbft::Record {
+/// A member verifies only the first proof in its journal, to recognise that of another network.
+fn decided(sequence: Sequence, council: &Council, signers: &[Seed]) -> jurat_pbft::Record {
     let batch = Batch::null();
-    let proof = CommitProof { view: View(0), sequence, batch: batch.digest(), commits: Vec::new() };
-    jurat_pbft::Record::Decided(batch, proof)
+    let vote = Vote { phase: Phase::Commit, view: View(0), sequence, batch: batch.digest() };
+    let commit = |(id, seed): (u16, &Seed)| {
+        let mut body =
+            [&council.epoch().0.to_be_bytes()[..], council.digest().as_bytes(), &id.to_be_bytes()].concat();
+        vote.layout(&mut body);
+        (ReplicaId(id), vote.domain().sign(&seed.signing_key(KeyUse::Vote), council.network(), &body))
+    };
+    let commits = (0..).zip(signers).map(commit).collect();
+    jurat_pbft::Record::Decided(batch, CommitProof { view: vote.view, sequence, batch: vote.batch, commits })
 }
