@@ -12,7 +12,8 @@ use jurat_pbft::ReplicaId;
 
 /// Maximum number of remembered entries of one member. Further ones are checked as often as they arrive.
 const MAX_ENTRIES: usize = 50_000;
-/// Time for which an entry is remembered, in milliseconds. The check of an invalid one doesn't name it.
+/// Time for which an entry is remembered, in milliseconds. Invalid entries leave only by age, because a
+/// check returns only the valid ones.
 const MAX_AGE: u64 = 5_000;
 
 /// The leaf hashes of each member's waiting entries, with the times of their arrival. Members are kept apart, because

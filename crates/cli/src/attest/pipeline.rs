@@ -49,7 +49,7 @@ pub(super) fn submit_all(
     // Sending to a later stage fails only after a failure, or after a panic, which the scope reports.
     thread::scope(|scope| {
         let (ready, readied) = mpsc::sync_channel(OPEN_REQUESTS);
-        // One more request is being sent, and one more is awaited.
+        // The threads at both ends of this channel each hold one more open request.
         let (requests, requested) = mpsc::sync_channel(OPEN_REQUESTS - 2);
         let (answers, answered) = mpsc::sync_channel::<(Vec<Prepared>, Bytes)>(OPEN_REQUESTS);
         let (drafts, drafted) = mpsc::sync_channel(OPEN_REQUESTS);

@@ -31,8 +31,8 @@ pub(crate) struct Arguments {
     /// Replace missing and damaged tiles and bundles; the damaged ones are kept in data/damaged
     #[arg(long)]
     repair: bool,
-    /// Another copy of the log: a member, a mirror or a backup; several are tried in order. Without one, only
-    /// what follows from the node's other files can be repaired
+    /// Another copy of the log: a member, a mirror or a backup; several are tried in order. Without one, the node
+    /// can only rebuild files from its other files
     #[arg(long, requires = "repair", num_args = 1.., value_name = "URL|DIR")]
     from: Vec<String>,
 }

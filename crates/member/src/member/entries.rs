@@ -18,9 +18,9 @@ const FETCH_BUNDLES: usize = 16;
 /// Maximum size of the entries sent in answer to one frame, in bytes.
 pub(super) const FETCH_ANSWER_BYTES: usize = 4 << 20;
 
-/// Number of entries from which the answer to a request may take longer than the replica waits before it asks again.
+/// Minimum number of entries in a large request. Its answer may still be on the way when the replica asks again.
 const MANY: usize = 256;
-/// Time for such an answer, in milliseconds, if a quorum has committed the entries and so doesn't wait for this member.
+/// Time before a large request for decided entries is repeated, in milliseconds.
 const PATIENCE_FOR_MANY: u64 = 1_000;
 
 /// Result of storing received entries.

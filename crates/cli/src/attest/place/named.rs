@@ -35,8 +35,8 @@ fn check_named(path: &Path) -> Result<(), Failure> {
 }
 
 /// Writes a receipt of any kind of entry to a place that the user named. Cosignatures that were collected for
-/// the same checkpoint stay. A receipt of another entry is set aside, and so is one with cosignatures that the
-/// new one lacks.
+/// the same checkpoint stay. The old receipt is set aside if it is about another entry, or has cosignatures that
+/// the new one lacks.
 pub(crate) fn write_receipt(path: &Path, receipt: &str, output: Output) -> Result<(), Failure> {
     let _lock = files::lock_directory_of(path);
     if !path.exists() && files::write_new(path, receipt.as_bytes())? {
