@@ -33,7 +33,8 @@ use super::{
     output::Output,
     passphrase::PassphraseArguments,
 };
-use pipeline::{lines_of, submit_all};
+use interruption::Interruption;
+use pipeline::{check_places, lines_of, submit_all};
 use place::{Place, Sent};
 pub(super) use place::{add_signatures, check_receipt_place, write_receipt};
 use rounds::Rounds;
@@ -203,9 +204,13 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let client = Client::new(node, TIMEOUT)?;
     let (mut prepared, sent) =
         (Vec::new(), if failures.of_several { Sent::OtherFiles } else { Sent::Nothing });
+    let (runtime, interruption) = (super::runtime()?, Interruption::default());
+    if rounds.left() > 1 {
+        interruption.watch(&runtime);
+    }
     while prepared.is_empty() && rounds.left() > 0 {
         prepared = rounds.prepare(&failures)?;
-        place::retain_writable(&mut prepared, sent, |failure| failures.note(failure));
+        check_places(&mut prepared, sent, &failures, (&runtime, &interruption));
     }
     if arguments.dsse.is_none() && !arguments.no_names && !prepared.is_empty() && !have_receipts(&prepared) {
         output.complain(
@@ -216,7 +221,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     if let Some(policy) = policy.as_ref().filter(|_| !prepared.is_empty()) {
         check_log(&client, policy)?;
     }
-    submit_all(&client, prepared, rounds, policy.as_ref(), &failures)?;
+    submit_all(&client, prepared, rounds, policy.as_ref(), &failures, (&runtime, &interruption))?;
     failures.outcome()
 }
 

@@ -198,7 +198,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         let seed = config.read_seed(passphrase).map_err(Failure::unreachable)?;
         start_logging(&config.log)?;
         if arguments.check {
-            let log = jurat_server::check_follower(&config).map_err(Failure::unreachable)?;
+            let log = jurat_server::check_follower_with_key(&config, &seed).map_err(Failure::unreachable)?;
             Output::new(false).print(&format!("ok: configuration, key; follows {log}"));
             return Ok(());
         }

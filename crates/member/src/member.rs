@@ -135,8 +135,9 @@ pub struct Core<L> {
     /// Number of entries that are being checked, if the runtime has dropped none.
     checking: usize,
     checks: Checks,
-    /// Entries of decided batches that were requested together with many others, and the time to ask again.
-    requested: BTreeMap<Digest, u64>,
+    /// Entries of decided batches that were requested together with many others, with the time to ask again and the
+    /// member that was asked.
+    requested: BTreeMap<Digest, (u64, ReplicaId)>,
     /// Remaining allowance of each member.
     allowances: BTreeMap<ReplicaId, Allowance>,
     /// Changes of the council that wait to be ordered, by leaf hash.

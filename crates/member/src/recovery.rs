@@ -178,6 +178,10 @@ impl Executed {
     }
 }
 
+/// Advice for a foreign journal. A backup would lack the node's latest promises.
+const OWN_JOURNAL: &str = "put back the very journal with which this node last stopped, never a backup. Without it \
+    the node's key must not be used again: docs/operating.md, \"A lost or an old data directory\"";
+
 /// An error starting a member.
 #[derive(Debug, thiserror::Error)]
 pub enum RecoverError {
@@ -191,16 +195,10 @@ pub enum RecoverError {
     #[error("the journal holds an entry that this version can't read: {0}; start the version that wrote it")]
     Entry(#[from] EntryRefusal),
     /// The journal contains statements that another member signed as its own.
-    #[error(
-        "the journal is that of {0}: put this node's own journal back. Without it the node's key must not be used \
-         again: docs/operating.md, \"A lost or an old data directory\""
-    )]
+    #[error("the journal is that of {0}: {OWN_JOURNAL}")]
     ForeignJournal(crate::MemberName),
     /// The journal contains a decision that no council of this network has made.
-    #[error(
-        "the journal is that of another network: put this node's own journal back. Without it the node's key must not \
-         be used again: docs/operating.md, \"A lost or an old data directory\""
-    )]
+    #[error("the journal is that of another network: {OWN_JOURNAL}")]
     OtherNetwork,
     /// The stored data is contradictory.
     #[error(transparent)]

@@ -293,7 +293,7 @@ pub struct Replica {
 #[derive(Clone, Debug, Default)]
 struct Refused {
     by_reason: BTreeMap<Refusal, u64>,
-    /// Upper bound of the number of signatures that turned out to be invalid.
+    /// Upper bound of the number of signatures that turned out to be invalid while one message is handled.
     checks: u64,
 }
 
@@ -454,10 +454,12 @@ impl Replica {
             self.refuse(Refusal::Overflow);
             return None;
         }
-        let checks = self.refused.checks;
+        // An action may release other members' early messages, which count against their own senders.
+        let outer = core::mem::take(&mut self.refused.checks);
         let done = act(self);
-        if self.refused.checks > checks {
-            self.peers.mistakes.use_up(from, now, (self.refused.checks - checks) * peers::MS_PER_MISTAKE);
+        let checks = core::mem::replace(&mut self.refused.checks, outer);
+        if checks > 0 {
+            self.peers.mistakes.use_up(from, now, checks * peers::MS_PER_MISTAKE);
         }
         Some(done)
     }

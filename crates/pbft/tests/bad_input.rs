@@ -805,9 +805,30 @@ fn a_member_whose_signatures_fail_is_heard_less() {
     assert_eq!(held, 0);
     assert!(refused[&Refusal::BadSignature] < 1_100 && refused[&Refusal::Overflow] > 1_900);
     assert_eq!(hear(1, &vote(1)).0, 1);
-    let later = (2..1_002).map(|now| hear(now, &bad).1[&Refusal::BadSignature]).max().unwrap();
-    assert!((249..=251).contains(&(later - refused[&Refusal::BadSignature])));
-    assert_eq!(hear(2_000, &vote(3)).0, 1);
+    let later = (2..402).map(|now| hear(now, &bad).1[&Refusal::BadSignature]).max().unwrap();
+    assert!((99..=101).contains(&(later - refused[&Refusal::BadSignature])));
+    assert_eq!(hear(500, &vote(3)).0, 1);
+}
+
+/// A `NewView` releases the votes that came ahead of it, whoever sent them.
+#[test]
+fn early_forged_votes_do_not_count_against_the_new_primary() {
+    let (home, mut replica) = (council(4), fresh());
+    let commit = |signer| sign(&home, signer, vote(Phase::Commit, 1, 1, &batch(1, 0)));
+    let mut hear = |from, message| {
+        replica.step(at(1), Input::Message(id(from), message));
+        (replica.held(id(1)), refused(&replica))
+    };
+    let of_view_0 = flip(sign(&home, 1, vote(Phase::Commit, 0, 1, &batch(1, 0))), 9);
+    for _ in 0..1_020 {
+        hear(1, Message::Vote(of_view_0.clone()));
+    }
+    for bit in 0..10 {
+        hear(3, Message::Vote(flip(commit(3), bit)));
+    }
+    let (held, refused) = hear(1, Message::NewView(new_view(1, &[0, 1, 3], &[])));
+    assert_eq!(refused[&Refusal::BadSignature], 1_030);
+    assert_eq!(hear(1, Message::Vote(commit(1))).0, held + 1);
 }
 
 #[test]

@@ -159,13 +159,26 @@ async fn serve_follower(
 
 /// Checks a follower's files without starting it. Returns the origin of the followed log.
 pub fn check_follower(config: &Config) -> Result<String, RunError> {
+    check_files(config, None)
+}
+
+/// Like [`check_follower`], and also checks that the data directory belongs to the node with this seed.
+pub fn check_follower_with_key(config: &Config, seed: &Seed) -> Result<String, RunError> {
+    check_files(config, Some(seed))
+}
+
+fn check_files(config: &Config, seed: Option<&Seed>) -> Result<String, RunError> {
     let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
     Place::of(config, &outgoing)?;
     let mirrors = Mirrors::new(config.mirrors.clone(), &config.mirror, outgoing);
     config.checkpoint_policy()?;
     let log = followed(config, &mirrors)?;
     Rules::new(&log, &mirrors).map_err(RunError::Stopped)?;
-    match DataDir::open_existing(Arc::new(ScratchFs::default()), &config.data, network_of(log.origin())) {
+    let network = network_of(log.origin());
+    if let Some(seed) = seed {
+        DataDir::check_owner(&StdFs, &config.data, network, &own_key(config, log.origin(), seed)?)?;
+    }
+    match DataDir::open_existing(Arc::new(ScratchFs::default()), &config.data, network) {
         Ok(None) | Err(DataDirError::InUse { .. }) => {}
         Ok(Some(dir)) => drop(open_log(&dir)?),
         Err(error) => return Err(error.into()),
@@ -186,9 +199,13 @@ fn followed(config: &Config, mirrors: &Mirrors) -> Result<MirroredLog, RunError>
 
 /// Opens the index of the copy, which belongs to this node alone.
 fn open_data(config: &Config, origin: &Origin, seed: &Seed) -> Result<DataDir, RunError> {
-    let own = Member::of_seed(config.name.clone(), origin, seed)
-        .map_err(|error| RunError::Stopped(error.to_string()))?;
-    Ok(DataDir::open_for(Arc::new(StdFs), &config.data, network_of(origin), &own.link)?)
+    Ok(DataDir::open_for(Arc::new(StdFs), &config.data, network_of(origin), &own_key(config, origin, seed)?)?)
+}
+
+/// Returns the key that identifies the follower as the owner of its data.
+fn own_key(config: &Config, origin: &Origin, seed: &Seed) -> Result<jurat_crypto::Vkey, RunError> {
+    let own = Member::of_seed(config.name.clone(), origin, seed);
+    own.map(|own| own.link).map_err(|error| RunError::Stopped(error.to_string()))
 }
 
 /// Returns the network of a follower's data. A follower that has only the log's policy does not know the genesis, so

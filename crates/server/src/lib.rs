@@ -33,7 +33,7 @@ pub use config::{
 };
 pub use council_proofs::add_council_proofs;
 pub use error::RunError;
-pub use follower::{check_follower, run_follower};
+pub use follower::{check_follower, check_follower_with_key, run_follower};
 pub use jurat_client::outgoing::OutgoingConfig;
 use jurat_client::outgoing::{Outgoing, root_cause};
 pub use jurat_engine::{

@@ -87,6 +87,16 @@ impl DataDir {
         Self::open(vfs, root, network).map(Some)
     }
 
+    /// Checks that the node with this key may use the path as its data directory. Changes nothing.
+    pub fn check_owner(
+        vfs: &dyn Vfs,
+        root: &Path,
+        network: NetworkId,
+        owner: &Vkey,
+    ) -> Result<(), DataDirError> {
+        check(vfs, root, network, Some(owner)).map(drop)
+    }
+
     fn open_as(
         vfs: Arc<dyn Vfs>,
         root: &Path,

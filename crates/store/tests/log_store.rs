@@ -440,6 +440,10 @@ fn partial_files_of_an_old_index_are_repaired_from_the_wider_ones() {
     fs.remove_file(index).unwrap();
     fs.create(index).unwrap().write_at(0, &old).unwrap();
     let dir = data_dir(fs.clone(), Path::new("/data")).unwrap();
+    // One of the old files has survived, but is damaged.
+    let stale = Path::new("/data/log/tile/entries/002.p");
+    fs.create_dir_all(stale).unwrap();
+    fs.create(&stale.join("188")).unwrap().write_at(0, b"damaged").unwrap();
     assert_ne!(scrub(&dir).unwrap().findings, []);
     let report = repair(&dir, &mut [] as &mut [Backup]).unwrap();
     assert_eq!((report.left.findings, report.sources), (vec![], vec![]));

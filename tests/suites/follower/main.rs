@@ -221,9 +221,12 @@ fn a_follower_serves_a_log_takes_submissions_and_outlives_the_council() {
     let bytes = answer["receipt"].as_str().unwrap().as_bytes();
     verify_receipt(bytes, &Digest::of(b"through the follower"), &policy).unwrap();
     follower.until_size(311);
-    // The same receipt, now from the copy.
+    // The same receipt, now from the copy. The copy may come from a member that holds other cosignatures.
     let passed = follower.metric("jurat_passed_on_total{outcome=\"answered\"}");
-    assert_eq!(follower.submit("through the follower").1["receipt"], answer["receipt"]);
+    let copied = follower.submit("through the follower").1["receipt"].as_str().unwrap().to_owned();
+    verify_receipt(copied.as_bytes(), &Digest::of(b"through the follower"), &policy).unwrap();
+    let unsigned = |receipt: &str| receipt.rsplit_once("\n\n").unwrap().0.to_owned();
+    assert_eq!(unsigned(&copied), unsigned(answer["receipt"].as_str().unwrap()));
     assert_eq!(follower.metric("jurat_passed_on_total{outcome=\"answered\"}"), passed);
     let record = |file: &str| BASE64.encode(&Entry::Attestation(ana.attest(file)).encode());
     let body = json!({"records": [record("a record"), record("file 9"), "AAAA"]}).to_string();
@@ -385,6 +388,24 @@ fn a_fork_is_an_alarm_and_nothing_of_it_is_taken() {
     follower.kill();
     follower.start();
     until_true("the alarm", || follower.status()["alarms"].as_array().unwrap().len() == 1);
+}
+
+#[test]
+fn every_command_names_the_data_directory_of_another_follower() {
+    let council = Council::start();
+    let source = format!("http://{}", council.members()[0].http);
+    let [mut first, second] = [(); 2].map(|()| Follower::of(&council, &[&source]));
+    first.start();
+    first.kill();
+    let dir = second.path();
+    fs::rename(first.path().join("data"), dir.join("data")).unwrap();
+    for said in [
+        jurat(["run", path(&dir), "--check"]).stderr,
+        second.doctor().stdout,
+        jurat(["run", path(&dir)]).stderr,
+    ] {
+        assert!(said.contains("each node has its own"), "{said}");
+    }
 }
 
 #[test]

@@ -12,6 +12,7 @@ use hyper::body::Bytes;
 use jurat_client::time::parse_rfc3339;
 use jurat_log::Policy;
 use jurat_member::Limits;
+use tokio::runtime::Runtime;
 
 use super::{
     Attested, Failures, Prepared,
@@ -37,15 +38,12 @@ pub(super) fn submit_all(
     mut rounds: Rounds<'_>,
     policy: Option<&Policy>,
     failures: &Failures,
+    (runtime, interruption): (&Runtime, &Interruption),
 ) -> Result<(), Failure> {
-    let (output, runtime, all) = (failures.output, crate::runtime()?, first.len() + rounds.left());
+    let (output, all) = (failures.output, first.len() + rounds.left());
     let (bar, mut last_time) = (output.progress(all as u64, "attesting"), None);
-    let (mut lacking, failed) = (all, OnceLock::new());
+    let (mut kept, failed) = (0, OnceLock::new());
     let fail = |failure| drop(failed.set(failure));
-    let interruption = &Interruption::default();
-    if all > 1 {
-        interruption.watch(&runtime);
-    }
     // Sending to a later stage fails only after a failure, or after a panic, which the scope reports.
     thread::scope(|scope| {
         let (ready, readied) = mpsc::sync_channel(OPEN_REQUESTS);
@@ -55,7 +53,7 @@ pub(super) fn submit_all(
         let (drafts, drafted) = mpsc::sync_channel(OPEN_REQUESTS);
         // Drafts must not wait for a slow reader of the output. The results are bounded by the number of files.
         let (results, resulted) = mpsc::channel::<Vec<Result<Attested, Failure>>>();
-        let (runtime, failed, bar) = (&runtime, &failed, &bar);
+        let (failed, bar) = (&failed, &bar);
         scope.spawn(move || {
             let mut round = first;
             while into_chunks(round).into_iter().all(|chunk| ready.send(chunk).is_ok()) && rounds.left() > 0 {
@@ -63,7 +61,7 @@ pub(super) fn submit_all(
                     Ok(round) => round,
                     Err(failure) => return fail(failure),
                 };
-                retain_writable(&mut round, Sent::OtherFiles, |failure| failures.note(failure));
+                check_places(&mut round, Sent::OtherFiles, failures, (runtime, interruption));
             }
         });
         scope.spawn(move || {
@@ -81,7 +79,7 @@ pub(super) fn submit_all(
                 ));
             }
         });
-        let last_time = &mut last_time;
+        let (last_time, kept) = (&mut last_time, &mut kept);
         scope.spawn(move || {
             while let Ok(first) = drafted.recv() {
                 // All drafts that are ready share one sync.
@@ -101,6 +99,7 @@ pub(super) fn submit_all(
                             Ok(attested) => {
                                 output.result(&attested, || describe(&attested));
                                 *last_time = attested.batch_time;
+                                *kept += 1;
                             }
                             Err(failure) => failures.note(failure),
                         }
@@ -110,10 +109,7 @@ pub(super) fn submit_all(
         });
         for (chunk, request) in requested {
             match runtime.block_on(request).unwrap_or_else(|error| resume_unwind(error.into_panic())) {
-                Ok(answer) => {
-                    lacking -= chunk.len();
-                    let _ = answers.send((chunk, answer));
-                }
+                Ok(answer) => drop(answers.send((chunk, answer))),
                 Err(failure) => fail(failure),
             }
         }
@@ -129,8 +125,24 @@ pub(super) fn submit_all(
         ));
     }
     let Some(failure) = failed.into_inner() else { return Ok(()) };
-    let several = format!("; {lacking} of {all} files have no receipt yet: run the command again");
+    let several = format!("; {} of {all} files have no receipt yet: run the command again", all - kept);
     Err(failure.map(|message| message + if all > 1 { several.as_str() } else { "" }))
+}
+
+/// Leaves out the files whose receipts can't be written. An interruption waits for the trial files to be removed, but not
+/// for a slow reader of the messages.
+pub(super) fn check_places(
+    round: &mut Vec<Prepared>,
+    sent: Sent,
+    failures: &Failures,
+    (runtime, interruption): (&Runtime, &Interruption),
+) {
+    let (delay, mut failed) = (interruption.delay(runtime), Vec::new());
+    retain_writable(round, sent, |failure| failed.push(failure));
+    drop(delay);
+    for failure in failed {
+        failures.note(failure);
+    }
 }
 
 /// Submits attestations and returns the node's answer.

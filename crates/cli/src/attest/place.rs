@@ -173,6 +173,10 @@ impl Place {
                     }
                     return Ok(Kept { path, earlier: None });
                 }
+                Occupant::Earlier(hidden) if hidden.metadata().is_ok_and(|there| !there.is_file()) => {
+                    let error = io::Error::other("it is not a file, and the earlier receipt belongs there");
+                    return Err(cant_write(&hidden, &error));
+                }
                 Occupant::Earlier(hidden) => {
                     let receipt = with_earlier(&aside(&path, attestation, origin), receipt, policy)
                         .map_err(unwritable)?;

@@ -20,8 +20,6 @@ pub(super) const FETCH_ANSWER_BYTES: usize = 4 << 20;
 
 /// Minimum number of entries in a large request. Its answer may still be on the way when the replica asks again.
 const MANY: usize = 256;
-/// Time before a large request for decided entries is repeated, in milliseconds.
-const PATIENCE_FOR_MANY: u64 = 1_000;
 
 /// Result of storing received entries.
 #[derive(Default)]
@@ -278,12 +276,8 @@ impl<L: Ledger> Core<L> {
                     self.replica.is_wanted(&request)
                 }
             });
-            missing.retain(|leaf| self.requested.get(leaf).is_none_or(|until| *until <= now));
-            if missing.len() >= MANY {
-                let decided =
-                    missing.iter().filter(|leaf| self.replica.is_wanted_for_decision(&RequestDigest(**leaf)));
-                self.requested.extend(decided.map(|leaf| (*leaf, now + PATIENCE_FOR_MANY)));
-            }
+            missing.retain(|leaf| self.requested.get(leaf).is_none_or(|(until, _)| *until <= now));
+            let ask = if missing.len() >= MANY { self.note_large_request(&missing, ask) } else { ask };
             if !missing.is_empty() {
                 // The checks take too long, or were dropped.
                 self.checking = 0;
@@ -292,6 +286,22 @@ impl<L: Ledger> Core<L> {
                 self.effects.frames.push((Recipient::One(ask), Frame::FetchEntries(leaves.to_vec())));
             }
         }
+    }
+
+    /// Records a large request, and returns the member to ask. A repeated one goes to the next member in turn: most of
+    /// the replica's suggestions are skipped, and the remaining ones could all name the same silent member.
+    fn note_large_request(&mut self, missing: &[Digest], suggested: ReplicaId) -> ReplicaId {
+        let decided =
+            missing.iter().filter(|leaf| self.replica.is_wanted_for_decision(&RequestDigest(**leaf)));
+        let ask = decided.clone().find_map(|leaf| self.requested.get(leaf)).and_then(|(_, last)| {
+            let connected = self.history.council().members().filter(|id| self.replica.is_connected(*id));
+            connected.min_by_key(|id| (id <= last, *id))
+        });
+        // One lost answer must not make this member give up on the primary.
+        let until = self.now.elapsed + self.limits.consensus.view_change_timeout / 2;
+        let ask = ask.unwrap_or(suggested);
+        self.requested.extend(decided.map(|leaf| (*leaf, (until, ask))));
+        ask
     }
 
     /// Returns true if an unrequested entry from this member can be accepted.

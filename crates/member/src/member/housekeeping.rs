@@ -59,7 +59,8 @@ impl<L: Ledger> Core<L> {
         self.compare_clocks();
         self.review_changes();
         self.checks.sweep(self.now.elapsed);
-        self.requested.retain(|_, until| *until > self.now.elapsed);
+        self.requested
+            .retain(|leaf, _| self.replica.is_wanted_for_decision(&jurat_pbft::RequestDigest(*leaf)));
         // A link may have dropped messages when it was full, so the primary may not know all waiting entries.
         let (primary, is_former) = (self.replica.primary(), self.standing() == Standing::Former);
         let has_primary = self.standing() == Standing::Member

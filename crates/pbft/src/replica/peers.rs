@@ -11,8 +11,8 @@ const ANSWERS_AT_ONCE: u64 = 16 << 20;
 /// Decisions served to a member: refill per millisecond, and burst as a number of windows.
 const SERVED_PER_MS: u64 = 4;
 const SERVED_AT_ONCE: u64 = 4;
-/// Invalid signatures verified because of a member: milliseconds for the refill of one, and burst. Honest members send
-/// some around a change of the council, for an epoch that is over or has not begun here.
+/// Invalid signatures verified because of a member: milliseconds for the refill of one, and burst. Honest members
+/// send some around a change of the council, for an epoch that is over or has not begun here.
 pub(super) const MS_PER_MISTAKE: u64 = 4;
 const MISTAKES_AT_ONCE: u64 = 1024;
 /// Burst of a member's calls for a new view. On average, one is allowed per status interval.

@@ -1,6 +1,6 @@
 //! A member whose checks of entries take long.
 
-use std::{cell::Cell, rc::Rc};
+use std::{cell::RefCell, rc::Rc};
 
 use jurat_member::{Event, Frame};
 use jurat_pbft::Message;
@@ -49,18 +49,32 @@ fn a_waiting_copy_only_keeps_out_those_of_the_same_member() {
     assert_eq!(checks, [1, 0, 1, 1, 1]);
 }
 
-#[test]
-fn the_entries_of_a_large_decided_batch_are_requested_once_a_second() {
-    let (mut net, requests) = (Net::new(4), Rc::new(Cell::new(0)));
-    let counted = requests.clone();
+/// Returns the members that member 3 asks for the entries of a large batch, if its first requests stay unanswered, and
+/// whether it called for a new view.
+fn asked_in_vain(members: u8, unanswered: usize) -> (Vec<usize>, bool) {
+    let (mut net, requests) = (Net::new(members), Rc::new(RefCell::new(Vec::new())));
+    let asked = requests.clone();
     net.filter = Box::new(move |from, to, frame| {
-        counted.set(counted.get() + usize::from(from == 3 && matches!(frame, Frame::FetchEntries(_))));
-        to != 3 || !matches!(frame, Frame::Entries(_))
+        if from == 3 && matches!(frame, Frame::FetchEntries(_)) {
+            asked.borrow_mut().push(to);
+        }
+        to != 3 || !matches!(frame, Frame::Entries(_)) || asked.borrow().len() > unanswered
     });
     net.submit(1, (0..300).map(commitment).collect());
-    net.run(1_800);
-    assert_eq!((requests.get(), net.size(0), net.size(3)), (2, 300, 0));
-    net.filter = Box::new(|_, _, _| true);
-    net.run(1_000);
+    net.run(450);
+    assert_eq!((requests.borrow().len(), net.size(0), net.size(3)), (1, 300, 0));
+    net.run(800 * unanswered as u64);
     assert_eq!(net.size(3), 300);
+    (requests.take(), net.cores[3].replica().is_changing_view())
+}
+
+#[test]
+fn the_entries_of_a_large_decided_batch_are_requested_slowly_and_from_each_member_in_turn() {
+    assert_eq!(asked_in_vain(4, 3).0, [0, 1, 2, 0]);
+    assert_eq!(asked_in_vain(7, 6).0, [0, 1, 2, 4, 5, 6, 0]);
+}
+
+#[test]
+fn one_unanswered_request_causes_no_call_for_a_new_view() {
+    assert_eq!(asked_in_vain(4, 1), (vec![0, 1], false));
 }

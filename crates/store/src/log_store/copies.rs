@@ -8,7 +8,8 @@ use super::files::{LogFiles, MAX_BUNDLE_BYTES, encode_bundle};
 
 /// Other copies of the log, in the order in which they are asked.
 pub(super) struct Copies<'a> {
-    sources: Vec<Get<'a>>,
+    /// Each copy, and true if it is the damaged log itself, whose exact files are known to be wrong.
+    sources: Vec<(Get<'a>, bool)>,
     /// The first problem with each copy.
     pub(super) problems: Vec<Option<String>>,
     /// Number of failed requests in a row, for each copy.
@@ -26,8 +27,17 @@ impl<'a> Copies<'a> {
     }
 
     pub(super) fn add(&mut self, source: &'a mut impl Fetch) {
-        self.sources
-            .push(Box::new(|path, limit| source.fetch(path, limit).map_err(|error| error.to_string())));
+        self.push(source, false);
+    }
+
+    /// Adds the damaged log itself. With an old index, its partial files are also the beginning of wider ones.
+    pub(super) fn add_own(&mut self, files: &'a mut LogFiles) {
+        self.push(files, true);
+    }
+
+    fn push(&mut self, source: &'a mut impl Fetch, is_own: bool) {
+        let get = |path: &str, limit| source.fetch(path, limit).map_err(|error| error.to_string());
+        self.sources.push((Box::new(get), is_own));
         self.problems.push(None);
         self.failures.push(0);
     }
@@ -45,7 +55,8 @@ impl<'a> Copies<'a> {
         if self.failures[copy] == MAX_FAILURES {
             return None;
         }
-        let got = fetch(&mut self.sources[copy], coord);
+        let (get, is_own) = &mut self.sources[copy];
+        let got = fetch(get, coord, *is_own);
         self.failures[copy] = if got.is_ok() { 0 } else { self.failures[copy] + 1 };
         let got = got.and_then(|bytes| bytes.ok_or_else(|| format!("it has no complete {coord}")));
         got.map_err(|problem| self.blame(copy, problem)).ok()
@@ -53,9 +64,9 @@ impl<'a> Copies<'a> {
 }
 
 /// Fetches a file. A copy that is ahead may have a partial one only as the beginning of a wider one.
-fn fetch(get: &mut Get<'_>, coord: TileCoord) -> Result<Option<Vec<u8>>, String> {
+fn fetch(get: &mut Get<'_>, coord: TileCoord, only_wider: bool) -> Result<Option<Vec<u8>>, String> {
     let limit = usize::try_from(MAX_BUNDLE_BYTES).unwrap_or(usize::MAX);
-    let exact = get(&coord.path(), limit)?;
+    let exact = if only_wider { None } else { get(&coord.path(), limit)? };
     if exact.is_some() || coord.is_full() {
         return Ok(exact);
     }

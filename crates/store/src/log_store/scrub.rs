@@ -35,9 +35,8 @@ pub fn scrub(dir: &DataDir) -> Result<FsckReport, LogError> {
 /// Damaged files are moved to `damaged/`. After a crash each file is as it was, missing or right, and another
 /// call does the rest.
 pub fn repair(dir: &DataDir, sources: &mut [impl Fetch]) -> Result<RepairReport, LogError> {
-    // With an old index, the node has some of its partial files only as the beginning of wider ones.
     let (mut own, mut copies) = (LogFiles::new(dir), Copies::none());
-    copies.add(&mut own);
+    copies.add_own(&mut own);
     for source in sources {
         copies.add(source);
     }

@@ -201,6 +201,19 @@ fn the_receipt_of_earlier_content_is_kept_aside() {
 }
 
 #[test]
+fn the_receipt_of_earlier_content_is_never_put_into_a_device() {
+    let dir = tempfile::tempdir().unwrap();
+    let place = Place::beside(&dir.path().join("file"));
+    let (before, now) = (attestation(1, "text", "t"), attestation(1, "new text", "t"));
+    let path = place.put(&before, &receipt(&before, "log", &[10]), None, None).unwrap().path;
+    let origin = origin_of(&receipt(&before, "log", &[10]));
+    std::os::unix::fs::symlink("/dev/null", aside(&path, &before, origin.as_ref())).unwrap();
+    let failure = place.put(&now, &receipt(&now, "log", &[10]), None, None).err().unwrap();
+    assert!(failure.message().contains("it is not a file"), "{}", failure.message());
+    assert_eq!(fs::read_to_string(path).unwrap(), receipt(&before, "log", &[10]));
+}
+
+#[test]
 fn what_is_not_a_receipt_stays_and_a_named_place_must_be_free() {
     let dir = tempfile::tempdir().unwrap();
     let (file, said) = (dir.path().join("file"), attestation(1, "text", "t"));
