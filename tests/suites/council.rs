@@ -6,10 +6,11 @@
 use std::{
     fs,
     path::{Path, PathBuf},
+    sync::Arc,
     thread,
 };
 
-use jurat_tests::{Attestor, Council, Finished, jurat, jurat_in, leaf_hash, path, until};
+use jurat_tests::{Attestor, Council, Finished, Load, jurat, jurat_in, leaf_hash, path, until, until_true};
 use serde_json::Value;
 
 /// A key file of a fresh attestor, and its vkey.
@@ -315,4 +316,18 @@ fn all_nodes_serve_the_same_tiles() {
         };
         tiles.iter().find_map(|(path, bytes)| differs(path, bytes)).map_or(Ok(()), Err)
     });
+}
+
+/// Whether such waits are useful depends on the machine's speed, which the benchmarks measure.
+#[test]
+fn members_wait_for_returning_clients_and_every_receipt_holds() {
+    let council = Arc::new(Council::start());
+    let load = Load::start(&council, 24);
+    until_true("each member to have waited", || {
+        (0..4).all(|member| {
+            let waits = |kind| council.metric(member, &format!("jurat_{kind}_client_waits_total"));
+            waits("useful") + waits("vain") >= 4
+        })
+    });
+    load.stop().hold(&council);
 }

@@ -5,6 +5,7 @@
 
 mod member_queues;
 mod pace;
+mod returns;
 
 use std::{
     panic::resume_unwind,
@@ -27,6 +28,8 @@ use crate::{RegistryView, attestors, driver::Request};
 use member_queues::MemberQueues;
 pub(crate) use pace::Demand;
 use pace::Pace;
+pub(crate) use returns::Count;
+use returns::Outcome;
 
 /// Number of entries at which a batch is full. A larger one would only delay its first entries.
 const BATCH: usize = 512;
@@ -44,6 +47,15 @@ pub(crate) enum Verdicts {
     Submitted,
     /// No entry was passed on. These are their verdicts, in the same order.
     Returned(Vec<Result<CheckedEntry, EntryRefusal>>),
+}
+
+/// The state of the pace when a batch was taken from the queues.
+#[derive(Clone, Copy)]
+pub(crate) struct Paced {
+    /// Number of entries to [finish](Checker::finish).
+    pub(crate) awaited: usize,
+    /// The time until which more entries are expected for the same proposal.
+    pub(crate) more_until: Option<Instant>,
 }
 
 /// State shared by the workers.
@@ -82,6 +94,10 @@ pub struct CheckerStats {
     pub batches: AtomicU64,
     /// Number of members' entries that were dropped because too many were waiting.
     pub dropped: AtomicU64,
+    /// Number of waits for returning clients that put all of them into one batch.
+    pub useful_waits: AtomicU64,
+    /// Number of waits for returning clients that did not.
+    pub vain_waits: AtomicU64,
 }
 
 impl Checker {
@@ -97,7 +113,7 @@ impl Checker {
     pub(crate) async fn check(&self, entries: Vec<EntryBytes>) -> Option<Verdicts> {
         let ((asker, verdicts), count) = (oneshot::channel(), entries.len());
         self.clients.send(Job { entries, asker: Asker::Client(asker) }).await.ok()?;
-        self.pace.add(count);
+        self.pace.add(Count { all: count, own: count });
         verdicts.await.ok()
     }
 
@@ -106,7 +122,7 @@ impl Checker {
     pub(crate) fn check_for(&self, member: ReplicaId, entries: &[EntryBytes]) -> bool {
         let is_queued = self.members.push(member, entries);
         if is_queued {
-            self.pace.add(entries.len());
+            self.pace.add(Count { all: entries.len(), own: 0 });
         } else {
             self.stats.dropped.fetch_add(entries.len() as u64, Ordering::Relaxed);
         }
@@ -116,6 +132,21 @@ impl Checker {
     /// Counts the entries of a batch whose results the core has received.
     pub(crate) fn finish(&self, entries: usize) {
         self.pace.finish(entries);
+    }
+
+    /// Expects the clients of an executed batch to submit again.
+    pub(crate) fn expect(&self, sequence: jurat_pbft::Sequence, executed: Count) {
+        let counter = match self.pace.expect(sequence.0, executed) {
+            Some(Outcome::Useful) => &self.stats.useful_waits,
+            Some(Outcome::InVain) => &self.stats.vain_waits,
+            None => return,
+        };
+        counter.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Stops waiting for clients to submit again.
+    pub(crate) fn hurry(&self) {
+        self.pace.hurry();
     }
 
     /// Records the council's need for the entries that wait here.
@@ -144,32 +175,33 @@ impl Queues {
                 refused_at = refused_at.max(ended.unwrap_or_else(|error| resume_unwind(error.into_panic())));
             }
             let is_trusted = refused_at.is_none_or(|at: Instant| at.elapsed() > DISTRUST);
-            let (jobs, context) = (self.take(), self.context.clone());
+            let ((jobs, more_until), context) = (self.take(), self.context.clone());
             let is_small = matches!(&jobs[..], [job] if matches!(&job.entries[..], [entry] if entry.0.len() <= SMALL_ENTRY));
             let awaited = if is_trusted { count(&jobs) } else { 0 };
             self.checker.pace.begin(awaited);
+            let paced = Paced { awaited, more_until };
             if is_small && is_trusted {
-                refused_at = context.deliver(context.check(jobs), awaited).await;
+                refused_at = context.deliver(context.check(jobs), paced).await;
                 tokio::task::yield_now().await;
             } else {
                 running.spawn_blocking(move || {
                     let _worker = worker;
-                    tokio::runtime::Handle::current().block_on(context.deliver(context.check(jobs), awaited))
+                    tokio::runtime::Handle::current().block_on(context.deliver(context.check(jobs), paced))
                 });
             }
         }
     }
 
-    /// Returns the next batch of jobs.
-    fn take(&mut self) -> Vec<Job> {
+    /// Returns the next batch of jobs, and the time until which more are expected.
+    fn take(&mut self) -> (Vec<Job>, Option<Instant>) {
         let Checker { members, pace, stats, .. } = &self.checker;
         let of_member =
             || members.pop().map(|(member, entries)| Job { entries, asker: Asker::Member(member) });
         let jobs = share(|| self.clients.try_recv().ok(), of_member);
-        pace.remove(count(&jobs));
+        let more_until = pace.remove(count(&jobs));
         stats.checked.fetch_add(count(&jobs) as u64, Ordering::Relaxed);
         stats.batches.fetch_add(1, Ordering::Relaxed);
-        jobs
+        (jobs, more_until)
     }
 }
 
@@ -257,11 +289,11 @@ impl Context {
         checked
     }
 
-    /// Passes results on. Clients come last, so that their request for a sync follows their entries. `awaited` is the
-    /// number of entries that the pace counts as being checked. Returns the time if any entry was refused.
-    async fn deliver(&self, checked: Checked, awaited: usize) -> Option<Instant> {
+    /// Passes results on. Clients come last, so that their request for a sync follows their entries. Returns the time
+    /// if any entry was refused.
+    async fn deliver(&self, checked: Checked, paced: Paced) -> Option<Instant> {
         let Checked { has_refusal, events, submitted, answers } = checked;
-        if self.requests.send(Request::Checked(events, submitted, awaited)).await.is_ok() {
+        if self.requests.send(Request::Checked(events, submitted, paced)).await.is_ok() {
             for (client, verdicts) in answers {
                 // The client may have disconnected.
                 let _ = client.send(verdicts);

@@ -15,7 +15,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tracing::{info, warn};
 
 use super::{
-    checker::{Checker, Demand},
+    checker::{Checker, Count, Demand, Paced},
     clock::Clock,
     evidence::Accusation,
     flush_pace::{self, FlushPace},
@@ -37,9 +37,8 @@ const STATUS_INTERVAL: u64 = 20;
 pub(crate) enum Request {
     /// Submit these entries. The sender is notified once they and all earlier ones are durable on this node.
     Submit(Vec<jurat_member::CheckedEntry>, Option<oneshot::Sender<()>>),
-    /// Accept a batch from the checker: the verdicts on members' entries, the entries of clients, and the number of
-    /// entries to [finish](Checker::finish).
-    Checked(Vec<Event>, Vec<jurat_member::CheckedEntry>, usize),
+    /// Accept a batch from the checker: the verdicts on members' entries, and the entries of clients.
+    Checked(Vec<Event>, Vec<jurat_member::CheckedEntry>, Paced),
     /// Date the log's tree once more.
     Date(DateRequest),
 }
@@ -173,14 +172,17 @@ impl Driver {
             }
             // Submissions make one event, so that they share a frame and a proposal.
             let (mut checked, mut submitted, mut finished) = (Vec::new(), Vec::new(), 0);
+            let is_paced = requests.iter().any(|request| matches!(request, Request::Checked(..)));
             for request in requests.drain(..) {
                 acks.extend(match request {
                     Request::Submit(entries, ack) => {
                         submitted.extend(entries);
                         ack
                     }
-                    Request::Checked(events, entries, count) => {
-                        finished += count;
+                    Request::Checked(events, entries, Paced { awaited, more_until }) => {
+                        finished += awaited;
+                        let left = more_until.map(|until| until.saturating_duration_since(Instant::now()));
+                        self.core.defer_proposals(now, left.unwrap_or_default());
                         checked.extend(events);
                         submitted.extend(entries);
                         None
@@ -194,6 +196,10 @@ impl Driver {
             }
             if !submitted.is_empty() {
                 checked.push(Event::Submitted(submitted));
+            }
+            if is_paced {
+                // A deferred proposal is due even if the last entries were all refused.
+                checked.push(Event::Tick);
             }
             if !checked.is_empty() {
                 self.core.step_all(now, checked);
@@ -346,7 +352,11 @@ impl Driver {
             self.waiters.refused(leaf, reason);
         }
         for (leaves, size) in executed {
-            self.waiters.executed(&leaves, size);
+            let own = self.waiters.executed(&leaves, size);
+            self.checker.expect(self.core.replica().executed(), Count { all: leaves.len(), own });
+        }
+        if self.core.replica().wants_bodies() {
+            self.checker.hurry();
         }
         if let Some(size) = certified {
             self.waiters.certified(size);

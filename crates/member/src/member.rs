@@ -250,6 +250,13 @@ impl<L: Ledger> Core<L> {
         self.checking = 0;
     }
 
+    /// Lets entries wait this long for more before they are proposed, from the next step on: see
+    /// [`Replica::defer_proposals`].
+    pub fn defer_proposals(&mut self, now: Now, delay: std::time::Duration) {
+        self.replica
+            .defer_proposals(now, u64::try_from(delay.as_micros().div_ceil(1_000)).unwrap_or(u64::MAX));
+    }
+
     /// Returns all effects since the last call.
     pub fn take_effects(&mut self) -> Effects {
         std::mem::take(&mut self.effects)

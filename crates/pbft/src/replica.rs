@@ -257,6 +257,8 @@ pub struct Replica {
     next_proposal: Sequence,
     /// Time of this replica's last proposal as primary.
     last_proposal: u64,
+    /// Time until which only full batches are proposed.
+    deferred_until: u64,
     progress: Progress,
 
     /// Last sequence passed to the application, and the time at which it counts as ordered.
@@ -328,6 +330,7 @@ impl Replica {
             slots: BTreeMap::new(),
             next_proposal: council.base().next(),
             last_proposal: 0,
+            deferred_until: 0,
             progress: Progress::default(),
             delivered: council.base(),
             delivered_time: BatchTime(0),

@@ -49,6 +49,33 @@ fn prepares(ready: &Ready) -> usize {
     ready.sealed.iter().filter(|out| is_prepare(&out.message)).count()
 }
 
+#[test]
+fn a_deferred_proposal_waits_for_its_time_for_a_release_or_for_a_full_batch() {
+    let config = Config { max_batch_requests: 3, ..Config::default() };
+    let proposed = |primary: &mut Replica, now, input| {
+        primary.step(at(now), input);
+        primary.take_ready().sealed.iter().find_map(|out| match &out.message {
+            Message::PrePrepare(_, batch) => Some(batch.requests.len()),
+            _ => None,
+        })
+    };
+    let deferring = |delay| {
+        let mut primary = Replica::new(config, council(4), key(0)).unwrap();
+        primary.defer_proposals(at(0), delay);
+        assert_eq!([1, 2].map(|number| proposed(&mut primary, 0, held(number))), [None, None]);
+        primary
+    };
+    for (delay, due) in [(40, 40), (u64::MAX, config.view_change_timeout / 8)] {
+        let mut primary = deferring(delay);
+        assert_eq!(primary.next_deadline(), due);
+        assert_eq!([due - 1, due].map(|now| proposed(&mut primary, now, Input::Tick)), [None, Some(2)]);
+    }
+    assert_eq!(proposed(&mut deferring(40), 1, held(3)), Some(3));
+    let mut released = deferring(40);
+    released.defer_proposals(at(1), 0);
+    assert_eq!(proposed(&mut released, 1, Input::Tick), Some(2));
+}
+
 /// Each member that is ahead is asked for its own range while the other requests are still open.
 #[test]
 fn decisions_are_asked_of_all_who_are_ahead() {

@@ -50,6 +50,9 @@ impl World {
             self.trace
                 .note(self.now, || format!("member {member} executes {} entries: {size}", leaves.len()));
         }
+        if !executed.is_empty() && self.setting.plan.seed % 7 == 5 {
+            self.processes[p].defer_proposals(self.now);
+        }
         if let Some(halt) = halt {
             self.trace.note(self.now, || format!("member {member} stops: {halt}"));
             if is_honest && let Err(violation) = stopped(&self.facts(), member, &halt) {

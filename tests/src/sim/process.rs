@@ -249,6 +249,14 @@ impl Process {
         }
         Some(effects)
     }
+
+    /// Defers proposals for as long as a node waits for returning clients at most.
+    pub(super) fn defer_proposals(&mut self, now: u64) {
+        let clock = self.clock(now);
+        if let Some(running) = &mut self.running {
+            running.core.defer_proposals(clock, std::time::Duration::from_millis(75));
+        }
+    }
 }
 
 /// The result of finished work on the disk.

@@ -4,13 +4,22 @@
 //! entries are being ordered, new ones would have to wait anyway, so they gather here and share all of that.
 
 use std::{
-    sync::atomic::{AtomicBool, AtomicIsize, AtomicUsize, Ordering::SeqCst},
-    time::Duration,
+    sync::{
+        Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, AtomicIsize, AtomicUsize, Ordering::SeqCst},
+    },
+    time::{Duration, Instant},
 };
 
-use tokio::{sync::Notify, time::timeout};
+use tokio::{
+    sync::Notify,
+    time::{timeout, timeout_at},
+};
 
-use super::BATCH;
+use super::{
+    BATCH,
+    returns::{Count, Outcome, Returns},
+};
 
 /// Target size of a batch for each entry in progress.
 const GROWTH: usize = 4;
@@ -40,21 +49,53 @@ pub(super) struct Pace {
     is_urgent: AtomicBool,
     /// True if a batch became due, even if the council has been busy again since.
     is_due: AtomicBool,
+    returns: Mutex<Returns>,
     changed: Notify,
 }
 
 impl Pace {
     /// Counts entries after they were queued.
-    pub(super) fn add(&self, entries: usize) {
-        if self.queued.fetch_add(entries.cast_signed(), SeqCst) <= 0 || self.is_enough() {
+    pub(super) fn add(&self, entries: Count) {
+        let (mut returns, now) = (self.returns(), Instant::now());
+        let before = self.queued.fetch_add(entries.all.cast_signed(), SeqCst);
+        if returns.arrive(now, entries) {
+            self.is_due.store(true, SeqCst);
+        }
+        if before.saturating_add_unsigned(entries.all) >= BATCH.cast_signed() {
+            returns.give_up();
+        }
+        let is_waiting = returns.deadline(now).is_some();
+        drop(returns);
+        if before <= 0 || (!is_waiting && self.is_enough()) {
             self.changed.notify_one();
         }
     }
 
-    /// Counts entries that have left the queues.
-    pub(super) fn remove(&self, entries: usize) {
+    /// Expects the clients of an executed batch to return. Returns the outcome of the previous wait for clients.
+    pub(super) fn expect(&self, sequence: u64, executed: Count) -> Option<Outcome> {
+        let (mut returns, now) = (self.returns(), Instant::now());
+        let outcome = returns.expect(now, sequence, executed);
+        if self.queued.load(SeqCst) >= BATCH.cast_signed() {
+            returns.give_up();
+        }
+        outcome
+    }
+
+    /// Stops waiting for clients to return.
+    pub(super) fn hurry(&self) {
+        self.returns().give_up();
+        self.changed.notify_one();
+    }
+
+    fn returns(&self) -> MutexGuard<'_, Returns> {
+        self.returns.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Counts entries that have left the queues. If more are expected for their batch, returns the end of that wait.
+    pub(super) fn remove(&self, entries: usize) -> Option<Instant> {
         self.is_due.store(false, SeqCst);
         self.queued.fetch_sub(entries.cast_signed(), SeqCst);
+        self.returns().take(Instant::now())
     }
 
     /// Counts entries whose check is worth waiting for.
@@ -102,13 +143,23 @@ impl Pace {
             }
         };
         let micros = MAX_WAIT.as_micros() * self.wanted() as u128 / BATCH as u128;
-        let _ = timeout(u64::try_from(micros).map_or(MAX_WAIT, Duration::from_micros), enough).await;
+        let deadline = || self.returns().deadline(Instant::now());
+        if deadline().is_none() {
+            let _ = timeout(u64::try_from(micros).map_or(MAX_WAIT, Duration::from_micros), enough).await;
+        }
+        while let Some(deadline) = deadline() {
+            let _ = timeout_at(deadline.into(), self.changed.notified()).await;
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn count(all: usize) -> Count {
+        Count { all, own: 0 }
+    }
 
     fn busy(busy: usize) -> Demand {
         Demand { busy, is_urgent: false }
@@ -118,12 +169,12 @@ mod tests {
     async fn entries_wait_only_for_a_busy_council_and_not_for_ever() {
         let pace = Pace::default();
         assert!(!pace.is_enough());
-        pace.add(1);
+        pace.add(count(1));
         assert!(pace.is_enough(), "an idle council needs the entry at once");
         pace.set_demand(busy(usize::MAX));
         assert!(!pace.is_enough());
         pace.wait().await;
-        pace.add(BATCH - 1);
+        pace.add(count(BATCH - 1));
         assert!(pace.is_enough(), "a full batch never waits");
         pace.remove(BATCH - 1);
         pace.set_demand(busy(0));
@@ -135,7 +186,7 @@ mod tests {
     async fn a_straggler_waits_for_the_batch_that_is_being_checked() {
         for is_urgent in [false, true] {
             let pace = Pace::default();
-            pace.add(101);
+            pace.add(count(101));
             pace.remove(100);
             pace.begin(100);
             pace.set_demand(Demand { busy: 0, is_urgent });

@@ -4,8 +4,8 @@ use alloc::{collections::BTreeSet, vec::Vec};
 
 use super::{Decision, Refusal, Replica, Wanted};
 use crate::{
-    Batch, BatchDigest, BatchTime, Evidence, Message, Phase, Recipient, Record, ReplicaId, RequestDigest,
-    Sequence, Signed, Vote,
+    Batch, BatchDigest, BatchTime, Evidence, Message, Now, Phase, Recipient, Record, ReplicaId,
+    RequestDigest, Sequence, Signed, Vote,
     requests::Removed,
     slot::{Offered, Proposal, ProposalState},
 };
@@ -51,17 +51,29 @@ impl Replica {
             && self.time_before(self.next_proposal).is_some()
     }
 
-    /// Returns true if a batch should be proposed now. If none is in flight, this is immediately; otherwise,
-    /// once the batch is full or the delay has passed.
+    /// Proposes only full batches for the next `delay` milliseconds, because the application expects more requests. This
+    /// replaces an earlier delay, and takes effect at the next [`step`](Self::step).
+    ///
+    /// The delay is cut to an eighth of the timeout. A primary that defers again and again is replaced like any that is slow.
+    pub fn defer_proposals(&mut self, now: Now, delay: u64) {
+        self.deferred_until = now.elapsed.saturating_add(delay.min(self.config.view_change_timeout / 8));
+    }
+
+    /// Returns the time for a batch that is not full. Unless it is deferred, it waits only while another is in flight.
+    fn partial_batch_time(&self) -> u64 {
+        let paced = if self.in_flight() == 0 { 0 } else { self.last_proposal + self.config.batch_delay };
+        paced.max(self.deferred_until)
+    }
+
+    /// Returns true if a batch should be proposed now.
     fn batch_is_due(&self) -> bool {
-        self.in_flight() == 0
-            || self.requests.unproposed() >= self.config.max_batch_requests
+        self.requests.unproposed() >= self.config.max_batch_requests
             || self.requests.unproposed_bytes() >= self.config.max_batch_bytes
-            || self.last_proposal + self.config.batch_delay <= self.now.elapsed
+            || self.partial_batch_time() <= self.now.elapsed
     }
 
     pub(super) fn batch_deadline(&self) -> Option<u64> {
-        (self.can_propose() && !self.batch_is_due()).then(|| self.last_proposal + self.config.batch_delay)
+        (self.can_propose() && !self.batch_is_due()).then(|| self.partial_batch_time())
     }
 
     pub(super) fn propose(&mut self) {

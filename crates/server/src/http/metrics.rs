@@ -165,6 +165,16 @@ impl Collector for NodeMetrics {
                 shared.member.checker_stats.batches.load(Relaxed),
             ),
             (
+                "useful_client_waits",
+                "Waits for returning clients that put them into one batch",
+                shared.member.checker_stats.useful_waits.load(Relaxed),
+            ),
+            (
+                "vain_client_waits",
+                "Waits for returning clients that were in vain",
+                shared.member.checker_stats.vain_waits.load(Relaxed),
+            ),
+            (
                 "dropped_checks",
                 "Entries of members dropped before a check",
                 shared.member.checker_stats.dropped.load(Relaxed),
