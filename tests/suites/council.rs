@@ -326,7 +326,7 @@ fn members_wait_for_returning_clients_and_every_receipt_holds() {
     until_true("each member to have waited", || {
         (0..4).all(|member| {
             let waits = |kind| council.metric(member, &format!("jurat_{kind}_client_waits_total"));
-            waits("useful") + waits("vain") >= 4
+            waits("useful") + waits("failed") >= 4
         })
     });
     load.stop().hold(&council);

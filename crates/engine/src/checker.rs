@@ -96,8 +96,8 @@ pub struct CheckerStats {
     pub dropped: AtomicU64,
     /// Number of waits for returning clients that put all of them into one batch.
     pub useful_waits: AtomicU64,
-    /// Number of waits for returning clients that did not.
-    pub vain_waits: AtomicU64,
+    /// Number of waits that did not merge the clients into one batch.
+    pub failed_waits: AtomicU64,
 }
 
 impl Checker {
@@ -138,7 +138,7 @@ impl Checker {
     pub(crate) fn expect(&self, sequence: jurat_pbft::Sequence, executed: Count) {
         let counter = match self.pace.expect(sequence.0, executed) {
             Some(Outcome::Useful) => &self.stats.useful_waits,
-            Some(Outcome::InVain) => &self.stats.vain_waits,
+            Some(Outcome::Failed) => &self.stats.failed_waits,
             None => return,
         };
         counter.fetch_add(1, Ordering::Relaxed);
@@ -166,10 +166,14 @@ impl Queues {
     /// Checks batches on up to `workers` threads, until the future is dropped.
     pub(crate) async fn serve(mut self, workers: usize) {
         let free = Arc::new(Semaphore::new(workers));
-        let (mut running, mut refused_at) = (JoinSet::new(), None);
+        let (mut running, mut refused_at, mut deferred) = (JoinSet::new(), None, None);
         // Wait for a free worker first, and then take all jobs that have arrived by then.
         while let Ok(worker) = free.clone().acquire_owned().await {
             self.checker.pace.wait().await;
+            if let Some(until) = deferred {
+                // These entries release a deferred proposal, so they must not overtake the ones that deferred it.
+                self.checker.pace.wait_for_checks(until).await;
+            }
             while let Some(ended) = running.try_join_next() {
                 // Workers are never cancelled while their set is held here.
                 refused_at = refused_at.max(ended.unwrap_or_else(|error| resume_unwind(error.into_panic())));
@@ -180,6 +184,7 @@ impl Queues {
             let awaited = if is_trusted { count(&jobs) } else { 0 };
             self.checker.pace.begin(awaited);
             let paced = Paced { awaited, more_until };
+            deferred = more_until;
             if is_small && is_trusted {
                 refused_at = context.deliver(context.check(jobs), paced).await;
                 tokio::task::yield_now().await;

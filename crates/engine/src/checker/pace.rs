@@ -105,7 +105,9 @@ impl Pace {
 
     /// Counts entries that the council has received from the workers.
     pub(super) fn finish(&self, entries: usize) {
-        self.checking.fetch_sub(entries, SeqCst);
+        if self.checking.fetch_sub(entries, SeqCst) == entries && entries > 0 {
+            self.changed.notify_one();
+        }
     }
 
     /// Records the council's need for queued entries.
@@ -147,9 +149,19 @@ impl Pace {
         if deadline().is_none() {
             let _ = timeout(u64::try_from(micros).map_or(MAX_WAIT, Duration::from_micros), enough).await;
         }
-        while let Some(deadline) = deadline() {
-            let _ = timeout_at(deadline.into(), self.changed.notified()).await;
+        // A later batch may begin another wait, which must not hold these entries again.
+        if let Some(until) = deadline() {
+            self.wait_while(until, || deadline().is_some()).await;
         }
+    }
+
+    /// Waits until the council has received the entries that are being checked, or until this time.
+    pub(super) async fn wait_for_checks(&self, until: Instant) {
+        self.wait_while(until, || self.checking.load(SeqCst) > 0).await;
+    }
+
+    async fn wait_while(&self, until: Instant, holds: impl Fn() -> bool) {
+        while holds() && timeout_at(until.into(), self.changed.notified()).await.is_ok() {}
     }
 }
 
@@ -180,6 +192,34 @@ mod tests {
         pace.set_demand(busy(0));
         pace.set_demand(busy(9));
         assert!(pace.is_enough());
+    }
+
+    #[tokio::test]
+    async fn a_wait_for_clients_ends_by_itself_with_a_full_queue_or_on_demand() {
+        let waiting = || {
+            let pace = Pace::default();
+            pace.expect(0, count(BATCH / 2));
+            pace.add(count(1));
+            pace
+        };
+        let (patient, full, hurried) = (waiting(), waiting(), waiting());
+        patient.wait().await;
+        full.add(count(BATCH));
+        hurried.hurry();
+        for pace in [patient, full, hurried] {
+            assert_eq!(pace.remove(1), None);
+            assert_eq!(pace.expect(1, count(1)), Some(Outcome::Failed));
+        }
+    }
+
+    #[tokio::test]
+    async fn the_end_of_a_check_is_noticed() {
+        let pace = Pace::default();
+        pace.begin(7);
+        pace.wait_for_checks(Instant::now()).await;
+        let waited = pace.wait_for_checks(Instant::now() + Duration::from_hours(24));
+        let both = async { tokio::join!(biased; waited, async { pace.finish(7) }) };
+        assert!(timeout(Duration::from_mins(1), both).await.is_ok());
     }
 
     #[tokio::test]

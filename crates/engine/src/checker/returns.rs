@@ -16,7 +16,7 @@ const PATIENCE: Duration = Duration::from_millis(10);
 const PATIENCE_PER_ENTRY: Duration = Duration::from_micros(250);
 /// Maximum wait after any batch.
 const MAX_PATIENCE: Duration = Duration::from_millis(75);
-/// Number of waits in a row that may be in vain. Merging two groups takes two.
+/// Number of waits in a row that may fail. Merging two groups takes two.
 const TRIES: u32 = 2;
 /// Highest level of doubt. At level n, members begin to try only after one in 2^n batches.
 const MAX_DOUBT: u32 = 6;
@@ -28,7 +28,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 pub(crate) struct Count {
     /// Entries of all members' clients.
     pub(crate) all: usize,
-    /// Those of them that are from this member's clients.
+    /// Entries of this member's clients.
     pub(crate) own: usize,
 }
 
@@ -37,7 +37,7 @@ pub(crate) struct Count {
 pub(super) enum Outcome {
     /// The clients returned in time, and hardly any entries followed theirs.
     Useful,
-    InVain,
+    Failed,
 }
 
 /// Decides whether queued entries wait for more.
@@ -45,7 +45,7 @@ pub(super) enum Outcome {
 pub(super) struct Returns {
     state: State,
     last_batch: Option<Instant>,
-    /// Number of waits that may still be in vain before the members pause.
+    /// Number of waits that may still fail before the members pause.
     tries: u32,
     doubt: u32,
 }
@@ -55,8 +55,13 @@ enum State {
     #[default]
     Idle,
     Waiting(Wait),
-    /// All awaited entries have arrived, and this many others since.
-    Complete(usize),
+    /// All awaited entries have arrived.
+    Complete {
+        at: Instant,
+        waited: Duration,
+        /// Number of further entries.
+        late: usize,
+    },
     Missed,
 }
 
@@ -73,7 +78,7 @@ impl Returns {
     /// Expects as many new entries as a batch has executed. Returns the outcome of the previous wait, once it is known.
     pub(super) fn expect(&mut self, now: Instant, sequence: u64, executed: Count) -> Option<Outcome> {
         self.expire(now);
-        let outcome = self.judge(executed.all);
+        let outcome = self.judge(now, executed.all);
         if self.last_batch.replace(now).is_none_or(|last| now - last > PAUSE) {
             self.doubt = 0;
         }
@@ -94,16 +99,19 @@ impl Returns {
     }
 
     /// Learns from a wait that has ended, given the size of the batch that followed it.
-    fn judge(&mut self, batch: usize) -> Option<Outcome> {
+    fn judge(&mut self, now: Instant, batch: usize) -> Option<Outcome> {
         let outcome = match self.state {
             State::Idle | State::Waiting(_) => return None,
             // Independent clients also fill a batch, given time. Unlike returning ones, they don't stop then.
-            State::Complete(late) if late <= batch / 8 => Outcome::Useful,
-            State::Complete(_) | State::Missed => Outcome::InVain,
+            // A slow client must not set the pace of the others.
+            State::Complete { at, waited, late } if late <= batch / 8 && waited / 2 <= now - at => {
+                Outcome::Useful
+            }
+            State::Complete { .. } | State::Missed => Outcome::Failed,
         };
         self.state = State::Idle;
         if outcome == Outcome::Useful {
-            // One more, for the stall that splits the clients again.
+            // Allow one extra failure, since a stall can split the clients again.
             (self.tries, self.doubt) = (TRIES + 1, self.doubt.saturating_sub(1));
         } else {
             self.tries = self.tries.saturating_sub(1);
@@ -116,15 +124,16 @@ impl Returns {
     pub(super) fn arrive(&mut self, now: Instant, entries: Count) -> bool {
         self.expire(now);
         match &mut self.state {
-            State::Waiting(Wait { awaited, .. }) if awaited.all <= entries.all => {
-                self.state = State::Complete(0)
+            State::Waiting(Wait { since, awaited, .. }) if awaited.all <= entries.all => {
+                self.state =
+                    State::Complete { at: now, waited: now - *since, late: entries.all - awaited.all };
             }
             State::Waiting(Wait { awaited, has_own, .. }) => {
                 *awaited =
                     Count { all: awaited.all - entries.all, own: awaited.own.saturating_sub(entries.own) };
                 *has_own |= entries.own > 0;
             }
-            State::Complete(late) => {
+            State::Complete { late, .. } => {
                 *late = late.saturating_add(entries.all);
                 return false;
             }
@@ -211,7 +220,7 @@ mod tests {
         }
         assert_eq!(returns.deadline(now + 74 * MS), Some(now + MAX_PATIENCE));
         assert_eq!(returns.deadline(now + MAX_PATIENCE), None);
-        assert_eq!(returns.expect(now + MAX_PATIENCE, 70, count(1, 0)), Some(Outcome::InVain));
+        assert_eq!(returns.expect(now + MAX_PATIENCE, 70, count(1, 0)), Some(Outcome::Failed));
     }
 
     #[test]
@@ -229,6 +238,18 @@ mod tests {
             let mut returns = Returns::default();
             waits(&mut returns, 0..640, do_return, late);
             assert_eq!(waits(&mut returns, 640..1_280, do_return, late), expected, "{do_return}, {late}");
+        }
+    }
+
+    #[test]
+    fn a_wait_fails_if_more_entries_come_or_if_it_takes_far_longer_than_the_batch() {
+        for (entries, after, outcome) in
+            [(300, 40, Outcome::Useful), (300, 41, Outcome::Failed), (400, 1, Outcome::Failed)]
+        {
+            let (mut returns, now) = (Returns::default(), Instant::now());
+            returns.expect(now, 1, count(300, 0));
+            assert!(returns.arrive(now + MS * after, count(entries, 0)));
+            assert_eq!(returns.expect(now + MS * 61, 2, count(entries, 0)), Some(outcome), "{after} ms");
         }
     }
 

@@ -52,7 +52,7 @@ impl Replica {
     }
 
     /// Proposes only full batches for the next `delay` milliseconds, because the application expects more requests. This
-    /// replaces an earlier delay, and takes effect at the next [`step`](Self::step).
+    /// replaces an earlier delay, and takes effect at the next [`step`](Self::step): call that at once after shortening one.
     ///
     /// The delay is cut to an eighth of the timeout. A primary that defers again and again is replaced like any that is slow.
     pub fn defer_proposals(&mut self, now: Now, delay: u64) {

@@ -170,9 +170,9 @@ impl Collector for NodeMetrics {
                 shared.member.checker_stats.useful_waits.load(Relaxed),
             ),
             (
-                "vain_client_waits",
-                "Waits for returning clients that were in vain",
-                shared.member.checker_stats.vain_waits.load(Relaxed),
+                "failed_client_waits",
+                "Waits for returning clients that did not put them into one batch",
+                shared.member.checker_stats.failed_waits.load(Relaxed),
             ),
             (
                 "dropped_checks",
