@@ -254,7 +254,7 @@ impl Process {
     pub(super) fn defer_proposals(&mut self, now: u64) {
         let clock = self.clock(now);
         if let Some(running) = &mut self.running {
-            running.core.defer_proposals(clock, std::time::Duration::from_millis(75));
+            running.core.defer_proposals(clock, std::time::Duration::from_millis(113));
         }
     }
 }

@@ -91,7 +91,8 @@ impl Pace {
         self.returns.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Counts entries that have left the queues. If more are expected for their batch, returns the end of that wait.
+    /// Counts entries that have left the queues. If more are expected for their batch, returns the time
+    /// until which its proposal may be deferred.
     pub(super) fn remove(&self, entries: usize) -> Option<Instant> {
         self.is_due.store(false, SeqCst);
         self.queued.fetch_sub(entries.cast_signed(), SeqCst);

@@ -104,7 +104,7 @@ impl Returns {
             State::Idle | State::Waiting(_) => return None,
             // Independent clients also fill a batch, given time. Unlike returning ones, they don't stop then.
             // A slow client must not set the pace of the others.
-            State::Complete { at, waited, late } if late <= batch / 8 && waited / 2 <= now - at => {
+            State::Complete { at, waited, late } if late <= batch / 8 && waited / 3 <= now - at => {
                 Outcome::Useful
             }
             State::Complete { .. } | State::Missed => Outcome::Failed,
@@ -142,12 +142,13 @@ impl Returns {
         self.deadline(now).is_none()
     }
 
-    /// Records that entries were taken from the queues. Returns the end of the wait, if more are expected.
+    /// Records that entries were taken from the queues. If more are expected, returns the time by which those
+    /// should be checked too.
     pub(super) fn take(&mut self, now: Instant) -> Option<Instant> {
         self.expire(now);
         let State::Waiting(wait) = &mut self.state else { return None };
         wait.has_own = false;
-        Some(wait.until)
+        Some(wait.until + (wait.until - wait.since) / 2)
     }
 
     /// Ends the wait, if there is one.
@@ -206,7 +207,10 @@ mod tests {
         assert!(!returns.arrive(now, count(9, 9)) && !returns.arrive(now, count(10, 0)));
         assert_eq!(returns.deadline(now), until);
         assert!(returns.arrive(now, count(1, 1)));
-        assert_eq!((returns.deadline(now), returns.take(now), returns.deadline(now)), (None, until, until));
+        assert_eq!(
+            (returns.deadline(now), returns.take(now), returns.deadline(now)),
+            (None, Some(now + 30 * MS), until)
+        );
         assert!(!returns.arrive(now, count(19, 0)) && returns.arrive(now, count(1, 0)));
         assert_eq!((returns.deadline(now), returns.take(now)), (None, None));
         assert_eq!(returns.expect(now, 2, count(40, 10)), Some(Outcome::Useful));
@@ -244,7 +248,7 @@ mod tests {
     #[test]
     fn a_wait_fails_if_more_entries_come_or_if_it_takes_far_longer_than_the_batch() {
         for (entries, after, outcome) in
-            [(300, 40, Outcome::Useful), (300, 41, Outcome::Failed), (400, 1, Outcome::Failed)]
+            [(300, 45, Outcome::Useful), (300, 46, Outcome::Failed), (400, 1, Outcome::Failed)]
         {
             let (mut returns, now) = (Returns::default(), Instant::now());
             returns.expect(now, 1, count(300, 0));
