@@ -90,15 +90,30 @@ pub fn holds(bytes: &[u8], text: &str) -> bool {
     parts.into_iter().any(|part| memchr::memmem::find(bytes, part.as_bytes()).is_some())
 }
 
-/// Calls a function with every file below a directory.
-pub fn files(dir: &Path, look: &mut impl FnMut(&Path, &[u8])) {
-    for entry in fs::read_dir(dir).expect("a directory") {
-        let path = entry.expect("an entry").path();
-        let kind = fs::symlink_metadata(&path).expect("a file").file_type();
-        if kind.is_dir() {
-            files(&path, look);
-        } else if kind.is_file() {
-            look(&path, &fs::read(&path).expect("a file"));
+/// Calls a function with everything below a directory, except what a running node removes meanwhile.
+pub fn walk(dir: &Path, look: &mut impl FnMut(&Path, &fs::Metadata)) {
+    for entry in unless_gone(fs::read_dir(dir)).into_iter().flatten() {
+        let Some(path) = unless_gone(entry).map(|entry| entry.path()) else { continue };
+        let Some(metadata) = unless_gone(fs::symlink_metadata(&path)) else { continue };
+        look(&path, &metadata);
+        if metadata.is_dir() {
+            walk(&path, look);
         }
     }
+}
+
+/// Like [`walk`], with the content of each file.
+pub fn files(dir: &Path, look: &mut impl FnMut(&Path, &[u8])) {
+    walk(dir, &mut |path, metadata| {
+        if metadata.is_file()
+            && let Some(bytes) = unless_gone(fs::read(path))
+        {
+            look(path, &bytes);
+        }
+    });
+}
+
+fn unless_gone<T>(result: std::io::Result<T>) -> Option<T> {
+    let is_gone = result.as_ref().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound);
+    (!is_gone).then(|| result.expect("a readable file"))
 }

@@ -40,14 +40,7 @@ fn the_secret_of_a_prekey_goes_when_it_is_due_while_the_node_runs() {
 
 /// Calls `look` with each file and directory below one.
 fn each(dir: &Path, look: &mut impl FnMut(&Path, u32)) {
-    for entry in fs::read_dir(dir).unwrap() {
-        let path = entry.unwrap().path();
-        let metadata = fs::symlink_metadata(&path).unwrap();
-        look(&path, metadata.permissions().mode() & 0o777);
-        if metadata.is_dir() {
-            each(&path, look);
-        }
-    }
+    jurat_tests::wire::walk(dir, &mut |path, metadata| look(path, metadata.permissions().mode() & 0o777));
 }
 
 #[test]

@@ -10,7 +10,7 @@ use std::{
 use data_encoding::BASE64;
 use jurat_tests::{
     Council, PATIENCE, until, until_true,
-    wire::{files, holds, overheard},
+    wire::{files, holds, overheard, walk},
 };
 
 use super::{
@@ -40,9 +40,10 @@ fn nothing_is_on_any_disk(council: &Council) {
         });
         let private = member.dir.join("data/owner");
         assert_eq!(fs::metadata(&private).unwrap().permissions().mode() & 0o777, 0o700);
-        for secret in fs::read_dir(private.join("prekeys")).unwrap() {
-            assert_eq!(secret.unwrap().metadata().unwrap().permissions().mode() & 0o777, 0o600);
-        }
+        assert!(private.join("prekeys").is_dir());
+        walk(&private.join("prekeys"), &mut |_, secret| {
+            assert_eq!(secret.permissions().mode() & 0o777, 0o600)
+        });
     }
     assert!(looked >= 32 && found >= 4, "{looked} files, {found} with what is public");
     assert!((0..4).all(|member| !holds_a_part_of_it(council.log(member).as_bytes())));

@@ -25,10 +25,10 @@ fn nothing_is_on_any_disk(council: &Council) {
         for dir in ["data/owner", "data/owner/prekeys", "data/owner/storage-keys"] {
             let dir = member.dir.join(dir);
             assert_eq!(fs::metadata(&dir).unwrap().permissions().mode() & 0o777, 0o700);
-            for file in fs::read_dir(dir).unwrap().map(Result::unwrap) {
-                let metadata = file.metadata().unwrap();
-                assert!(!metadata.is_file() || metadata.permissions().mode() & 0o777 == 0o600);
-            }
+            jurat_tests::wire::walk(&dir, &mut |file, metadata| {
+                let is_own_file = metadata.is_file() && file.parent() == Some(&dir);
+                assert!(!is_own_file || metadata.permissions().mode() & 0o777 == 0o600);
+            });
         }
     }
     assert!(looked >= 32, "{looked} files");
