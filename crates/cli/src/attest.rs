@@ -55,7 +55,8 @@ const TIMEOUT: Duration = Duration::from_mins(1);
     writes the receipt to report.pdf.jurat, which 'jurat verify' checks offline. A second attestor or log\n\
     gets report.pdf.KEYID.jurat. Attesting again changes a receipt only with --policy, and then keeps the\n\
     cosignatures that were added to it. After an interruption, run the command again. Only a command that\n\
-    is killed leaves temporary files, .jurat-*, which can be deleted.\n\n\
+    is killed, is interrupted twice or loses its terminal leaves temporary files, .jurat-*, which can be\n\
+    deleted.\n\n\
     PUBLIC FOR EVER: file names, digests, predicate, attestor. --no-names leaves the file names out.")]
 pub(super) struct Arguments {
     /// Files to attest; with -r also directories

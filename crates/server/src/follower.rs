@@ -176,12 +176,13 @@ fn check_files(config: &Config, seed: Option<&Seed>) -> Result<String, RunError>
     Rules::new(&log, &mirrors).map_err(RunError::Stopped)?;
     let network = network_of(log.origin());
     if let Some(seed) = seed {
-        DataDir::check_owner(&StdFs, &config.data, network, &own_key(config, log.origin(), seed)?)?;
+        let own = own_key(config, log.origin(), seed)?;
+        DataDir::check_owner(&StdFs, &config.data, network, &own).map_err(|error| unusable(config, error))?;
     }
     match DataDir::open_existing(Arc::new(ScratchFs::default()), &config.data, network) {
         Ok(None) | Err(DataDirError::InUse { .. }) => {}
         Ok(Some(dir)) => drop(open_log(&dir)?),
-        Err(error) => return Err(error.into()),
+        Err(error) => return Err(unusable(config, error)),
     }
     Ok(log.origin().to_string())
 }
@@ -199,7 +200,23 @@ fn followed(config: &Config, mirrors: &Mirrors) -> Result<MirroredLog, RunError>
 
 /// Opens the index of the copy, which belongs to this node alone.
 fn open_data(config: &Config, origin: &Origin, seed: &Seed) -> Result<DataDir, RunError> {
-    Ok(DataDir::open_for(Arc::new(StdFs), &config.data, network_of(origin), &own_key(config, origin, seed)?)?)
+    let own = own_key(config, origin, seed)?;
+    DataDir::open_for(Arc::new(StdFs), &config.data, network_of(origin), &own)
+        .map_err(|error| unusable(config, error))
+}
+
+/// Replaces the advice for members, whose data can't be rebuilt. The directory may be a member's, so it must stay.
+fn unusable(config: &Config, error: DataDirError) -> RunError {
+    let fault = match &error {
+        DataDirError::Marker { .. } => "has a missing or damaged file `format`".into(),
+        DataDirError::OtherNode { found, .. } => format!("belongs to {found}, and each node has its own"),
+        DataDirError::OtherNetwork { .. } => "belongs to a node of another log, or to a member".into(),
+        _ => return error.into(),
+    };
+    RunError::Stopped(format!(
+        "data directory {} {fault}: name this follower's own, or an empty one, which is filled from the copy of the log",
+        config.data.display()
+    ))
 }
 
 /// Returns the key that identifies the follower as the owner of its data.

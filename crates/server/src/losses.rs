@@ -44,7 +44,7 @@ pub fn losses(config: &Config) -> Vec<Loss> {
                  upgrade from a version without this file. If files were copied, restored or damaged, don't run the \
                  node: docs/operating.md, \"A lost or an old data directory\"",
                 mark.display(),
-                if mark.exists() { "damaged" } else { "missing" }
+                if mark.exists() { "damaged or belongs to another journal" } else { "missing" }
             ))
         }));
         losses.extend(LogStore::outdated_index(data).map(|(indexed, published)| {

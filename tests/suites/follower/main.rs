@@ -404,7 +404,7 @@ fn every_command_names_the_data_directory_of_another_follower() {
         second.doctor().stdout,
         jurat(["run", path(&dir)]).stderr,
     ] {
-        assert!(said.contains("each node has its own"), "{said}");
+        assert!(said.contains("each node has its own: name this follower's own, or an empty one"), "{said}");
     }
 }
 

@@ -125,7 +125,8 @@ pub(super) fn submit_all(
         ));
     }
     let Some(failure) = failed.into_inner() else { return Ok(()) };
-    let several = format!("; {} of {all} files have no receipt yet: run the command again", all - kept);
+    let several =
+        format!("; {} of {all} files got no receipt in this run: run the command again", all - kept);
     Err(failure.map(|message| message + if all > 1 { several.as_str() } else { "" }))
 }
 

@@ -104,7 +104,9 @@ fn data(
 ) -> (Vec<Finding>, Option<Arc<CouncilHistory>>) {
     let lost = losses(config).into_iter().map(|loss| match loss {
         Loss::Messages(loss) => Finding::warning("data", loss, "the node starts without it"),
-        Loss::Mark(loss) => Finding::warning("data", loss, "the node starts, and writes the file again"),
+        Loss::Mark(loss) => {
+            Finding::warning("data", loss, "this alone doesn't stop the node, which writes the file again")
+        }
         Loss::Index(loss) => Finding::warning(
             "data",
             loss,
