@@ -153,7 +153,7 @@ fn ci(arguments: &[String]) -> Result<Vec<Step>, String> {
     steps.extend(install(&[DEBOOTSTRAP]));
     let made = package_dir().display().to_string();
     steps.push(step("installation", &format!("packaging/try.sh {made}")));
-    steps.extend(fuzz_steps(None, CI_FUZZ_SECONDS, "--dev")?);
+    steps.extend(fuzz_steps(None, CI_FUZZ_SECONDS)?);
     steps.extend(chaos(&["--smoke".into()])?);
     Ok(steps)
 }
@@ -278,12 +278,12 @@ fn fuzz(arguments: &[String]) -> Result<Vec<Step>, String> {
             return Err("one target at a time".into());
         }
     }
-    fuzz_steps(target, seconds, "--release")
+    fuzz_steps(target, seconds)
 }
 
 /// One build, followed by a run of each target. New inputs found by the fuzzer go to a directory that is not
 /// committed.
-fn fuzz_steps(target: Option<&str>, seconds: u32, profile: &str) -> Result<Vec<Step>, String> {
+fn fuzz_steps(target: Option<&str>, seconds: u32) -> Result<Vec<Step>, String> {
     let mut targets = fuzz_targets()?;
     if let Some(target) = target {
         targets.retain(|known| known == target);
@@ -292,14 +292,13 @@ fn fuzz_steps(target: Option<&str>, seconds: u32, profile: &str) -> Result<Vec<S
             return Err(format!("there is no fuzz target {target:?}; there are {known}"));
         }
     }
-    let options = format!("{profile} --fuzz-dir tests/fuzz --sanitizer none");
     let mut steps = install(&[CXX, CARGO_FUZZ]);
-    steps.push(step("fuzz build", &format!("cargo fuzz build {options}")));
+    steps.push(step("fuzz build", "cargo fuzz build --fuzz-dir tests/fuzz --sanitizer none"));
     for target in targets {
         let found = format!("tests/fuzz/target/found/{target}");
         fs::create_dir_all(root().join(&found)).map_err(|error| format!("can't make {found}: {error}"))?;
         let line = format!(
-            "cargo fuzz run {options} {target} {found} tests/fuzz/corpus/{target} \
+            "cargo fuzz run --fuzz-dir tests/fuzz --sanitizer none {target} {found} tests/fuzz/corpus/{target} \
              -- -max_total_time={seconds} -timeout=10 -rss_limit_mb=1024 -verbosity=0"
         );
         steps.push(step(&format!("fuzz {target}"), &line).on_one_core());

@@ -87,7 +87,8 @@ impl Gate {
         seal(&rest)
     }
 
-    /// Decodes a stored state.
+    /// Decodes a stored state. Its digest detects damage, but not forgery, and openmls may panic on a forged state. So
+    /// keep states where nobody else can write them, or encrypt and authenticate them, as a node does.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, StateError> {
         let mut reader = Reader(unseal(bytes)?);
         if reader.u8() == Some(1) {
