@@ -42,7 +42,7 @@ fn nothing_is_on_any_disk(council: &Council) {
         assert_eq!(fs::metadata(&private).unwrap().permissions().mode() & 0o777, 0o700);
         assert!(private.join("prekeys").is_dir());
         walk(&private.join("prekeys"), &mut |_, secret| {
-            assert_eq!(secret.permissions().mode() & 0o777, 0o600)
+            assert_eq!(secret.permissions().mode() & 0o777, 0o600);
         });
     }
     assert!(looked >= 32 && found >= 4, "{looked} files, {found} with what is public");
