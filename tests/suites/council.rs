@@ -318,7 +318,7 @@ fn all_nodes_serve_the_same_tiles() {
     });
 }
 
-/// Whether such waits are useful depends on the machine's speed, which the benchmarks measure.
+/// The success of a wait for returning clients depends on the machine's speed, so only the benchmarks measure it.
 #[test]
 fn members_wait_for_returning_clients_and_every_receipt_holds() {
     let council = Arc::new(Council::start());

@@ -5,7 +5,7 @@
 
 mod member_queues;
 mod pace;
-mod returns;
+mod returning_clients;
 
 use std::{
     panic::resume_unwind,
@@ -28,8 +28,8 @@ use crate::{RegistryView, attestors, driver::Request};
 use member_queues::MemberQueues;
 pub(crate) use pace::Demand;
 use pace::Pace;
-pub(crate) use returns::Count;
-use returns::Outcome;
+pub(crate) use returning_clients::Count;
+use returning_clients::Outcome;
 
 /// Number of entries at which a batch is full. A larger one would only delay its first entries.
 const BATCH: usize = 512;
@@ -49,7 +49,7 @@ pub(crate) enum Verdicts {
     Returned(Vec<Result<CheckedEntry, EntryRefusal>>),
 }
 
-/// The state of the pace when a batch was taken from the queues.
+/// Scheduling details of a batch of checks, which the driver needs with its verdicts.
 #[derive(Clone, Copy)]
 pub(crate) struct Paced {
     /// Number of entries to [finish](Checker::finish).

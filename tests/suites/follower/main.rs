@@ -221,7 +221,7 @@ fn a_follower_serves_a_log_takes_submissions_and_outlives_the_council() {
     let bytes = answer["receipt"].as_str().unwrap().as_bytes();
     verify_receipt(bytes, &Digest::of(b"through the follower"), &policy).unwrap();
     follower.until_size(311);
-    // The same receipt, now from the copy. The copy may come from a member that holds other cosignatures.
+    // The follower answers a repeated submission from its copy, whose source may hold other cosignatures.
     let passed = follower.metric("jurat_passed_on_total{outcome=\"answered\"}");
     let copied = follower.submit("through the follower").1["receipt"].as_str().unwrap().to_owned();
     verify_receipt(copied.as_bytes(), &Digest::of(b"through the follower"), &policy).unwrap();

@@ -18,7 +18,7 @@ use tokio::{
 
 use super::{
     BATCH,
-    returns::{Count, Outcome, Returns},
+    returning_clients::{Count, Outcome, Returns},
 };
 
 /// Target size of a batch for each entry in progress.

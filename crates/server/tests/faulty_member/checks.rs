@@ -49,8 +49,8 @@ fn a_waiting_copy_only_keeps_out_those_of_the_same_member() {
     assert_eq!(checks, [1, 0, 1, 1, 1]);
 }
 
-/// Returns the members that member 3 asks for the entries of a large batch, if its first requests stay unanswered, and
-/// whether it called for a new view.
+/// Leaves member 3's first requests for the entries of a large batch unanswered. Returns the members that it asked, and
+/// true if it called for a new view.
 fn asked_in_vain(members: u8, unanswered: usize) -> (Vec<usize>, bool) {
     let (mut net, requests) = (Net::new(members), Rc::new(RefCell::new(Vec::new())));
     let asked = requests.clone();
