@@ -10,7 +10,9 @@ use std::{
     time::Instant,
 };
 
-use jurat_tests::{Attestor, Council, Http, Node, Place, Ports, jurat, parse_openmetrics, path, until};
+use jurat_tests::{
+    Attestor, Council, Http, Node, Place, Ports, Relay, jurat, parse_openmetrics, path, until,
+};
 
 /// The path for submitting attestations.
 const SUBMIT: &str = "/api/v1/attestations";
@@ -289,6 +291,22 @@ fn a_newcomer_counts_once_it_has_caught_up() {
     scene.until_newcomer_is_member();
     scene.attest(&node);
     scene.assert_receipts_hold();
+}
+
+/// The node refuses a change for an epoch that has ended, even if that very change ended it.
+#[test]
+fn a_change_that_is_executed_while_it_is_submitted_succeeds() {
+    let scene = Scene::new(4);
+    let change = scene.request(&["join"], &[0, 1, 2]);
+    let (same, node) = (change.clone(), scene.council.url(0));
+    let relay = Relay::interrupting(scene.council.members()[0].http, move |request| {
+        if request.starts_with("POST ") {
+            jurat(["council", "submit", &same, "--node", &node]).success();
+        }
+    });
+    let submitted = jurat(["council", "submit", &change, "--node", &relay.url, "--json"]).success().json();
+    assert_eq!(submitted["epoch"], 1);
+    assert!(relay.asked().contains(&"POST /api/v1/council/changes".to_owned()));
 }
 
 /// Operators replace a running member, and then make every possible mistake.

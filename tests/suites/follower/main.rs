@@ -5,7 +5,6 @@
 
 mod liars;
 mod peers;
-mod relay;
 mod subjects;
 
 use std::{
@@ -19,14 +18,12 @@ use data_encoding::BASE64;
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Cosignature, Entry, Note, verify_receipt, verify_subject};
 use jurat_tests::{
-    Attestor, Council, Federation, Finished, Http, Node, Ports, TILED_ORIGIN, TiledLog, jurat, leaf_hash,
-    parse_openmetrics, path, tiled_policy, until, until_true,
+    Attestor, Council, Federation, Finished, Http, Node, Ports, Relay, TILED_ORIGIN, TiledLog, jurat,
+    leaf_hash, parse_openmetrics, path, tiled_policy, until, until_true,
 };
 use jurat_trust::Act;
 use serde_json::{Value, json};
 use tempfile::TempDir;
-
-use relay::Relay;
 
 /// A follower, and its process if it runs.
 pub(crate) struct Follower {

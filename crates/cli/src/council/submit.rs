@@ -63,7 +63,14 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             change.follow(&history).map_err(|refusal| refused(&refusal, &change, &history))?;
             let body = serde_json::to_vec(&Submission { change: BASE64.encode(&change.encode()) });
             let body = body.map_err(Failure::unreachable)?;
-            client.post("/api/v1/council/changes", "application/json", body).await?.success()?;
+            let answer = client.post("/api/v1/council/changes", "application/json", body).await?;
+            if let Err(refusal) = answer.success() {
+                // A node also refuses this very change if it was executed since the history was fetched.
+                history = source::fetch(&client).await.unwrap_or(history);
+                if !is_executed(&change, &history)? {
+                    return Err(refusal.into());
+                }
+            }
             let until = Instant::now() + timeout;
             while !is_executed(&change, &history)? {
                 if Instant::now() >= until {

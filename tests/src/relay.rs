@@ -8,22 +8,30 @@ use std::{
 };
 
 /// Passes connections on to a node, and notes the request lines.
-pub(crate) struct Relay {
-    pub(crate) url: String,
+#[derive(Debug)]
+pub struct Relay {
+    /// The URL under which clients reach the node through the relay.
+    pub url: String,
     asked: Arc<Mutex<Vec<String>>>,
 }
 
 impl Relay {
-    pub(crate) fn before(node: SocketAddr) -> Self {
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let url = format!("http://{}", listener.local_addr().unwrap());
+    /// Starts a relay.
+    pub fn before(node: SocketAddr) -> Self {
+        Self::interrupting(node, |_| {})
+    }
+
+    /// Starts a relay that holds each request back until `meanwhile` has returned for its method and path.
+    pub fn interrupting(node: SocketAddr, meanwhile: impl Fn(&str) + Clone + Send + 'static) -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let url = format!("http://{}", listener.local_addr().expect("an address"));
         let asked: Arc<Mutex<Vec<String>>> = Arc::default();
         let noted = asked.clone();
         thread::spawn(move || {
             for client in listener.incoming().flatten() {
                 let Ok(server) = TcpStream::connect(node) else { continue };
-                let (back, answers, noted) =
-                    (client.try_clone().unwrap(), server.try_clone().unwrap(), noted.clone());
+                let (Ok(back), Ok(answers)) = (client.try_clone(), server.try_clone()) else { continue };
+                let (noted, meanwhile) = (noted.clone(), meanwhile.clone());
                 thread::spawn(move || pass(answers, back, |_| {}));
                 thread::spawn(move || {
                     let mut seen = Vec::new();
@@ -33,7 +41,8 @@ impl Relay {
                             let line = String::from_utf8_lossy(&seen[..end]).into_owned();
                             seen.drain(..=end);
                             if let Some(request) = line.trim_end().strip_suffix(" HTTP/1.1") {
-                                noted.lock().unwrap().push(request.into());
+                                noted.lock().expect("no thread panicked").push(request.into());
+                                meanwhile(request);
                             }
                         }
                     });
@@ -44,14 +53,14 @@ impl Relay {
     }
 
     /// All requests but those for the checkpoint, by which a follower keeps up.
-    pub(crate) fn asked(&self) -> Vec<String> {
-        let asked = self.asked.lock().unwrap();
+    pub fn asked(&self) -> Vec<String> {
+        let asked = self.asked.lock().expect("no thread panicked");
         asked.iter().filter(|request| *request != "GET /checkpoint").cloned().collect()
     }
 
     /// Number of requests for the checkpoint.
-    pub(crate) fn rounds(&self) -> usize {
-        let asked = self.asked.lock().unwrap();
+    pub fn rounds(&self) -> usize {
+        let asked = self.asked.lock().expect("no thread panicked");
         asked.iter().filter(|request| *request == "GET /checkpoint").count()
     }
 }
