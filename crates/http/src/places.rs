@@ -65,7 +65,7 @@ impl Places {
     }
 
     /// Takes a place for a connection from this address. Returns `None` if all places belong to clients that
-    /// wait for the node.
+    /// wait for the node. The new client does so too, until the node begins to [wait](Place::wait) for its request.
     pub(crate) fn take(&self, address: IpAddr) -> Option<Place> {
         let mut table = self.lock();
         let displaces = table.taken.len() >= self.0.limit;
@@ -74,7 +74,7 @@ impl Places {
             table.remove(slowest)?.displaced.notify_one();
         }
         let (id, displaced) = (table.next_event(), Arc::new(Notify::new()));
-        let taken = Taken { address: owner_of(address), idle_since: Some(id), displaced: displaced.clone() };
+        let taken = Taken { address: owner_of(address), idle_since: None, displaced: displaced.clone() };
         table.add(id, taken);
         drop(table);
         Some(Place { places: self.clone(), id, displaced, displaces })
@@ -100,9 +100,7 @@ impl Table {
     }
 
     fn add(&mut self, id: u64, taken: Taken) {
-        let holder = self.holders.entry(taken.address).or_default();
-        holder.places += 1;
-        holder.idle.extend(taken.idle_since.map(|since| (since, id)));
+        self.holders.entry(taken.address).or_default().places += 1;
         self.taken.insert(id, taken);
     }
 
@@ -189,7 +187,7 @@ mod tests {
     #[tokio::test]
     async fn the_slowest_of_the_greediest_address_gives_way() {
         let places = Places::new(4);
-        let take = |from| places.take(address(from)).unwrap();
+        let take = |from| places.take(address(from)).inspect(Place::wait).unwrap();
         let (patient, first, second, third) = (take(1), take(2), take(2), take(2));
         // The first connection was served in between, so the second has been idle for longer.
         first.serve();
@@ -205,7 +203,9 @@ mod tests {
     async fn clients_that_wait_for_the_node_keep_their_places() {
         let places = Places::new(2);
         let served = [places.take(address(1)).unwrap(), places.take(address(1)).unwrap()];
-        served.iter().for_each(Place::serve);
+        // The second has not been read yet.
+        served[0].wait();
+        served[0].serve();
         assert!(places.take(address(2)).is_none());
         drop(served);
         assert!(!places.take(address(2)).unwrap().displaces);

@@ -45,6 +45,9 @@ const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 const SPARE_CONNECTIONS: usize = 32;
 /// Paths that such connections may request.
 const ALWAYS_SERVED: [&str; 4] = ["/healthz", "/readyz", "/status", "/metrics"];
+/// Maximum number of accepted connections that the node has not begun to read. Further ones stay in the kernel's
+/// queue, so that a flood can't displace a client whose request has already arrived. More could take all spare places.
+const UNREAD_CONNECTIONS: usize = SPARE_CONNECTIONS;
 /// Time for requests under way to complete when the node stops.
 const DRAIN: Duration = Duration::from_secs(2);
 
@@ -88,7 +91,10 @@ async fn accept(
     stats: Arc<HttpStats>,
     mut stop: watch::Receiver<bool>,
 ) {
-    let places = Places::new(room_for_connections(max_connections));
+    let limit = room_for_connections(max_connections);
+    let places = Places::new(limit);
+    // Unread connections can't be displaced, so they may take only a part of the places.
+    let unread = Arc::new(Semaphore::new((limit / 8).clamp(1, UNREAD_CONNECTIONS)));
     let spare = Places::new(SPARE_CONNECTIONS);
     let tile_turns =
         Arc::new(Semaphore::new(std::thread::available_parallelism().map_or(1, std::num::NonZero::get)));
@@ -97,8 +103,8 @@ async fn accept(
     let mut builder = http1::Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT);
     loop {
-        let accepted = tokio::select! {
-            accepted = listener.accept() => accepted,
+        let (unread, accepted) = tokio::select! {
+            next = async { (unread.clone().acquire_owned().await, listener.accept().await) } => next,
             _ = stop.changed() => break,
         };
         let (stream, address) = match accepted {
@@ -125,9 +131,14 @@ async fn accept(
             tile_turns: tile_turns.clone(),
         });
         let hyper_service = service_fn(move |request| client.clone().answer(request));
-        let stream = TokioIo::new(Written::new(stream));
-        let connection = graceful.watch(builder.serve_connection(stream, hyper_service));
+        let (builder, watcher) = (builder.clone(), graceful.watcher());
         tokio::spawn(async move {
+            // A new socket is writable at once, and the same event tells the runtime whether data has arrived.
+            let _ = stream.writable().await;
+            place.wait();
+            drop(unread);
+            let stream = TokioIo::new(Written::new(stream));
+            let connection = watcher.watch(builder.serve_connection(stream, hyper_service));
             tokio::select! {
                 ended = connection => {
                     if let Err(error) = ended {
@@ -192,4 +203,29 @@ fn too_many_connections() -> Response {
     let mut answer = problem.retry_after(1).into_response();
     answer.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
     answer
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+
+    use tokio::io::AsyncReadExt;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_flood_does_not_displace_a_request_that_has_arrived() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let connect = || std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+        let mut client = connect();
+        client.write_all(b"GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").unwrap();
+        let _flood: Vec<_> = (0..100).map(|_| connect()).collect();
+        let (router, (_stop, stopped)) = (Router::new().fallback(async || "served"), watch::channel(false));
+        tokio::spawn(serve(listener, router, 32, Arc::default(), stopped));
+
+        client.set_nonblocking(true).unwrap();
+        let mut answer = String::new();
+        tokio::net::TcpStream::from_std(client).unwrap().read_to_string(&mut answer).await.unwrap();
+        assert!(answer.ends_with("served"), "{answer}");
+    }
 }
