@@ -49,7 +49,7 @@ pub struct Seed {
 /// A fuzz target: code that handles bytes from outside.
 #[derive(Clone, Copy, Debug)]
 pub struct Target {
-    /// The target's name: that of its program, and of its folder in the corpus.
+    /// The target's name, which is also that of its folder in the corpus.
     pub name: &'static str,
     /// The body, which panics if something is wrong. It returns `None` for a refused input.
     pub body: fn(&[u8]) -> Option<()>,
@@ -276,13 +276,6 @@ impl Target {
             input.len()
         );
     }
-}
-
-/// Runs the target of this name.
-pub fn run(name: &str, input: &[u8]) {
-    let target =
-        TARGETS.iter().find(|target| target.name == name).expect("the program has its target's name");
-    target.run(input);
 }
 
 #[cfg(test)]

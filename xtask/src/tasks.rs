@@ -7,7 +7,7 @@ use crate::{
     root,
     steps::Step,
     test_programs, tidy,
-    tools::{CARGO_DENY, CARGO_FUZZ, CHROMIUM, CXX, DEBOOTSTRAP, IPROUTE, NODE_JS, PROMTOOL, TOR, Tool},
+    tools::{CARGO_FUZZ, CHROMIUM, CXX, DEBOOTSTRAP, IPROUTE, NODE_JS, PROMTOOL, TOR, Tool, cargo_deny},
     upgrade::build_first,
 };
 
@@ -135,10 +135,10 @@ fn test(arguments: &[String]) -> Result<Vec<Step>, String> {
 
 fn ci(arguments: &[String]) -> Result<Vec<Step>, String> {
     none(arguments)?;
-    let mut steps = install(&[CARGO_DENY]);
+    let (mut steps, deny) = cargo_deny();
     // Advisories change independently of the project, and checking them needs the network. So `cargo deny
     // check advisories` is left to people and nightly jobs.
-    steps.push(step("dependency policy", "cargo deny --all-features check bans licenses sources"));
+    steps.push(step("dependency policy", &format!("{deny} --all-features check bans licenses sources")));
     steps.push(step("crates", &format!("packaging/crates.sh {}", target_dir().display())));
     // The benchmarks are a workspace of their own, which no other step builds.
     steps.push(step("benchmarks", "cargo clippy --manifest-path tests/bench/Cargo.toml -- --deny warnings"));
@@ -293,26 +293,31 @@ fn fuzz_steps(target: Option<&str>, seconds: u32) -> Result<Vec<Step>, String> {
         }
     }
     let mut steps = install(&[CXX, CARGO_FUZZ]);
-    steps.push(step("fuzz build", "cargo fuzz build --fuzz-dir tests/fuzz --sanitizer none"));
+    // With cargo-fuzz's single unit, the last and largest crates are compiled on one core.
+    let options = "--fuzz-dir tests/fuzz --sanitizer none --codegen-units 16";
+    steps.push(step("fuzz build", &format!("cargo fuzz build {options}")));
     for target in targets {
         let found = format!("tests/fuzz/target/found/{target}");
         fs::create_dir_all(root().join(&found)).map_err(|error| format!("can't make {found}: {error}"))?;
         let line = format!(
-            "cargo fuzz run --fuzz-dir tests/fuzz --sanitizer none {target} {found} tests/fuzz/corpus/{target} \
+            "cargo fuzz run {options} fuzz {found} tests/fuzz/corpus/{target} \
              -- -max_total_time={seconds} -timeout=10 -rss_limit_mb=1024 -verbosity=0"
         );
-        steps.push(step(&format!("fuzz {target}"), &line).on_one_core());
+        let line = CommandLine::new(&line).env("JURAT_FUZZ_TARGET", &target);
+        steps.push(Step::new(format!("fuzz {target}"), line).on_one_core());
     }
     Ok(steps)
 }
 
 fn fuzz_targets() -> Result<Vec<String>, String> {
-    let folder = root().join("tests/fuzz/fuzz_targets");
+    let folder = root().join("tests/fuzz/corpus");
     let entries =
         fs::read_dir(&folder).map_err(|error| format!("can't list {}: {error}", folder.display()))?;
     let paths = entries.filter_map(Result::ok).map(|entry| entry.path());
-    let mut names: Vec<String> =
-        paths.filter_map(|path| Some(path.file_stem()?.to_str()?.to_owned())).collect();
+    let mut names: Vec<String> = paths
+        .filter(|path| path.is_dir())
+        .filter_map(|path| Some(path.file_stem()?.to_str()?.to_owned()))
+        .collect();
     names.sort_unstable();
     Ok(names)
 }
@@ -428,6 +433,6 @@ mod tests {
         let lines: Vec<String> = steps.iter().map(|step| step.line.to_string()).collect();
         let [.., build, run] = lines.as_slice() else { panic!("{lines:?}") };
         assert!(build.starts_with("cargo fuzz build"), "{build}");
-        assert!(run.contains(" note ") && run.contains("-max_total_time=7 "), "{run}");
+        assert!(run.starts_with("JURAT_FUZZ_TARGET=note ") && run.contains("-max_total_time=7 "), "{run}");
     }
 }

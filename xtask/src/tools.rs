@@ -10,12 +10,15 @@ pub(crate) struct Tool {
 }
 
 /// Checks the licences, sources and duplicates of dependencies.
-pub(crate) const CARGO_DENY: Tool =
+const CARGO_DENY: Tool =
     Tool { name: "cargo-deny", probe: "cargo deny --version", install: "cargo install --locked cargo-deny" };
 
-/// Builds and runs fuzz targets.
-pub(crate) const CARGO_FUZZ: Tool =
-    Tool { name: "cargo-fuzz", probe: "cargo fuzz --version", install: "cargo install --locked cargo-fuzz" };
+/// Builds and runs fuzz targets. It only starts other programs, so it needs no optimisation.
+pub(crate) const CARGO_FUZZ: Tool = Tool {
+    name: "cargo-fuzz",
+    probe: "cargo fuzz --version",
+    install: "cargo install --locked --debug cargo-fuzz",
+};
 
 /// Compiles the fuzzing engine, which is written in C++.
 pub(crate) const CXX: Tool =
@@ -59,6 +62,17 @@ pub(crate) const PROMTOOL: Tool = Tool {
     probe: "promtool --version",
     install: "apt-get install --yes --no-install-recommends prometheus",
 };
+
+/// Returns the steps that install cargo-deny if it is missing, and the command that runs it. Compiling it takes
+/// minutes, so conda-forge's build is preferred where micromamba is present.
+pub(crate) fn cargo_deny() -> (Vec<Step>, &'static str) {
+    let compile = CARGO_DENY.install_if_missing();
+    if compile.is_empty() || !CommandLine::new("micromamba --version").succeeds() {
+        return (compile, "cargo deny");
+    }
+    let download = "micromamba create --yes --prefix ./target/tools --channel conda-forge cargo-deny";
+    (vec![Step::new("install cargo-deny", CommandLine::new(download))], "target/tools/bin/cargo-deny")
+}
 
 impl Tool {
     /// Returns the steps that install the tool, or none if it is present.

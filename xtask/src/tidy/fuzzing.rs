@@ -2,32 +2,21 @@
 
 use std::collections::BTreeSet;
 
-use super::{Finding, Repository, manifest::target_names};
+use super::{Finding, Repository};
 
 const BODIES: &str = "tests/src/fuzzing.rs";
-const MANIFEST: &str = "tests/fuzz/Cargo.toml";
 
-/// Each target has a body in the table of targets, a program, an entry in the manifest and seeds.
+/// Each target has a body in the table of targets, and seeds.
 pub(super) fn targets_are_complete(repository: &Repository) -> Vec<Finding> {
     let bodies = repository.text(BODIES).unwrap_or_default();
     // Ignore the targets that tests in this file create.
     let table = bodies.split("#[cfg(test)]").next().unwrap_or_default();
     let listed: BTreeSet<&str> =
         table.split("name: \"").skip(1).filter_map(|rest| rest.split('"').next()).collect();
-    let programs: BTreeSet<&str> = repository
-        .below("tests/fuzz/fuzz_targets")
-        .filter_map(|(path, _)| path.strip_suffix(".rs"))
-        .collect();
-    let entries: BTreeSet<&str> =
-        target_names(repository.text(MANIFEST).unwrap_or_default(), "bin").into_iter().collect();
     let seeded: BTreeSet<&str> = repository.folders("tests/fuzz/corpus").into_iter().collect();
 
-    let places = [
-        (BODIES, "in the table TARGETS", &listed),
-        ("tests/fuzz/fuzz_targets", "a program", &programs),
-        (MANIFEST, "a [[bin]]", &entries),
-        ("tests/fuzz/corpus", "a folder with seeds", &seeded),
-    ];
+    let places =
+        [(BODIES, "a row in TARGETS", &listed), ("tests/fuzz/corpus", "a folder with seeds", &seeded)];
     let all: BTreeSet<&str> = places.iter().flat_map(|(_, _, names)| names.iter().copied()).collect();
     let mut findings = Vec::new();
     for (path, part, names) in places {
@@ -104,8 +93,6 @@ mod tests {
     fn a_target_without_one_of_its_parts_is_found() {
         let whole = [
             (BODIES, "Target { name: \"note\", body: note }\n#[cfg(test)]\nTarget { name: \"planted\" }"),
-            ("tests/fuzz/fuzz_targets/note.rs", ""),
-            (MANIFEST, "[[bin]]\nname = \"note\"\n"),
             ("tests/fuzz/corpus/note/signed", ""),
         ];
         assert_eq!(targets_are_complete(&Repository::of(whole)), []);

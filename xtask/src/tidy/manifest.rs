@@ -32,17 +32,6 @@ pub(super) fn dependencies(manifest: &str) -> Vec<Dependency<'_>> {
     found
 }
 
-/// Returns the names of all `[[bin]]` or `[[test]]` targets.
-pub(super) fn target_names<'a>(manifest: &'a str, table: &str) -> Vec<&'a str> {
-    let header = format!("[[{table}]]");
-    let parts = manifest.split("[[").skip(1);
-    let bodies = parts.filter_map(|part| part.strip_prefix(&header[2..]));
-    bodies
-        .filter_map(|body| body.lines().find_map(|line| line.strip_prefix("name = ")))
-        .map(|name| name.trim_matches('"'))
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -65,9 +54,6 @@ version = "1"
 [[bin]]
 name = "note"
 path = "note.rs"
-
-[[test]]
-name = "other"
 "#;
 
     #[test]
@@ -75,11 +61,5 @@ name = "other"
         let names: Vec<_> = dependencies(MANIFEST).iter().map(|found| (found.name, found.line)).collect();
         assert_eq!(names, [("serde", 7), ("rand", 8), ("libc", 11), ("toml", 13)]);
         assert_eq!(dependencies(MANIFEST)[0].value, ".workspace = true");
-    }
-
-    #[test]
-    fn targets_are_found_by_kind() {
-        assert_eq!(target_names(MANIFEST, "bin"), ["note"]);
-        assert_eq!(target_names(MANIFEST, "test"), ["other"]);
     }
 }

@@ -1,5 +1,0 @@
-//! Fuzzes `node_config` in `jurat_tests::fuzzing::TARGETS`.
-
-#![no_main]
-
-libfuzzer_sys::fuzz_target!(|input: &[u8]| jurat_tests::fuzzing::run("node_config", input));
