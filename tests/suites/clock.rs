@@ -22,7 +22,9 @@ use jurat_crypto::{NetworkId, Seed};
 use jurat_log::{Cosignature, Entry, Note, NoteSignature, Origin};
 use jurat_pbft::{BatchTime, Now, Recipient, ReplicaId};
 use jurat_store::{DataDir, LogStore, MemFs};
-use jurat_tests::{Attestor, Calendar, Council, Http, Place, jurat, noise::Initiator, path, until_true};
+use jurat_tests::{
+    Attestor, Calendar, Council, Http, Place, jurat, noise::Initiator, path, until, until_true,
+};
 
 const MINUTES_10: i64 = 600_000;
 const SECONDS_20: i64 = 20_000;
@@ -262,8 +264,12 @@ fn a_council_that_was_ahead_starts_with_the_right_time() {
     // Two quorums have members in common.
     let dates = before.1.iter().filter_map(|(member, date)| Some((date, after.1.get(member)?)));
     assert!(dates.clone().count() > 1 && dates.clone().all(|(before, after)| after >= before), "{dates:?}");
-    let ready = council.http(0).get("/readyz").unwrap();
-    assert!(ready.status == 200 && ready.text().starts_with("ready\n") && ready.text().contains(SAID));
+    // A node is not ready while the view changes, which any slow batch can cause.
+    let ready = until("the node to be ready", || {
+        let ready = council.http(0).get("/readyz").unwrap();
+        if ready.status == 200 { Ok(ready) } else { Err(ready.text().to_owned()) }
+    });
+    assert!(ready.text().starts_with("ready\n") && ready.text().contains(SAID));
     let status = jurat(["status", "--node", &council.url(0)]);
     assert!(status.success().stdout.contains(SAID), "{status:?}");
     let doctor = jurat(["doctor", path(&council.members()[0].dir)]);

@@ -215,15 +215,23 @@ fn a_node_that_dies_ends_the_demonstration() {
 fn an_interrupted_demonstration_cleans_up() {
     // Interrupt it at different stages: with none, some and all nodes running.
     for running in [0, 1, 4] {
-        let stage = Stage::new();
-        let mut command = stage.demo(&[]);
-        command.stdout(Stdio::null()).stderr(Stdio::null());
-        let mut demo = Process(command.spawn().unwrap());
-        until_true("nodes to run", || stage.nodes().len() >= running);
-        // Before its handlers are in place a signal just ends it, and there is nothing yet to clean.
-        until_true("its directory", || !names(&stage.temporary()).is_empty() || !demo.is_running());
-        demo.signal(Signal::INT);
-        let code = demo.wait().code();
+        // A demonstration is short. One that succeeds before the signal reaches it is repeated.
+        let (stage, code) = until("a demonstration to be interrupted", || {
+            let stage = Stage::new();
+            let mut command = stage.demo(&[]);
+            command.stdout(Stdio::null()).stderr(Stdio::null());
+            let mut demo = Process(command.spawn().unwrap());
+            until_true("nodes to run", || stage.nodes().len() >= running || !demo.is_running());
+            // Before its handlers are in place a signal just ends it, and there is nothing yet to clean.
+            until_true("its directory", || !names(&stage.temporary()).is_empty() || !demo.is_running());
+            if demo.is_running() {
+                demo.signal(Signal::INT);
+            } else {
+                assert_eq!(demo.wait().code(), Some(0), "it failed without a signal");
+            }
+            let code = demo.wait().code();
+            if code == Some(0) { Err("it ran to its end".into()) } else { Ok((stage, code)) }
+        });
         assert!(matches!(code, Some(3)), "{code:?}");
         stage.assert_nothing_is_left();
     }

@@ -108,7 +108,8 @@ fn a_member_that_contradicts_itself_is_convicted_by_a_file() {
     liar.until_kept();
     let [prepare] = liar.files().try_into().unwrap();
     assert_eq!(prepare.file_name().unwrap(), "epoch-0-view-0-sequence-9-prepare.evidence");
-    assert!(council.log(NODE).contains("a member contradicted itself"));
+    // The line is written after the evidence is counted.
+    until_true("the node to report it", || council.log(NODE).contains("a member contradicted itself"));
 
     // After a restart, the same contradiction is already known. One in another slot is new.
     council.stop(NODE);

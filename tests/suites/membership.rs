@@ -26,6 +26,8 @@ use serde_json::Value;
 /// The newcomer's place.
 const NEW: usize = 4;
 const CHANGES: &str = "/api/v1/council/changes?wait=receipt";
+/// Number of clients of a load. Half of them wait for receipts.
+const CLIENTS: usize = 10;
 
 fn history(council: &Council, member: usize) -> CouncilHistory {
     let answer = council.http(member).get("/api/v1/council").unwrap();
@@ -76,6 +78,16 @@ fn until_is(council: &Council, member: usize, role: &str, epoch: u64) {
     });
 }
 
+/// Waits for the receipt of a file that is first submitted after this call. Other answers come even while
+/// nothing is ordered.
+fn until_new_receipt(load: &Load) {
+    // The first receipt of each client may be for an earlier file, so some client has to get two.
+    for _ in 0..=CLIENTS / 2 {
+        let since = Instant::now();
+        until_true("a receipt", || !load.serving_since(since).is_empty());
+    }
+}
+
 /// Asserts that a node which is not a member refuses a submission.
 #[track_caller]
 fn assert_takes_nothing(council: &Council, member: usize) {
@@ -106,8 +118,9 @@ fn policy_of(history: &CouncilHistory, receipt: &str) -> (Epoch, Policy) {
 #[expect(clippy::print_stderr, reason = "how long the council was silent is worth knowing")]
 fn members_join_and_leave_under_load_and_every_receipt_holds() {
     let council = Arc::new(founders_and_newcomer());
-    let load = Load::start(&council, 10);
+    let load = Load::start(&council, CLIENTS);
     load.until_more(100);
+    until_new_receipt(&load);
 
     // A node that wants to join waits, and accepts no submissions.
     council.give_history(NEW, &history(&council, 1).to_json());
@@ -125,7 +138,10 @@ fn members_join_and_leave_under_load_and_every_receipt_holds() {
     council.run(2);
     until_is(&council, NEW, "member", 1);
     until_is(&council, 2, "member", 1);
+    // This member gets the next change, and would refuse it in the epoch before.
+    until_is(&council, 3, "member", 1);
     load.until_more(100);
+    until_new_receipt(&load);
     eprintln!("longest silence while a member joined: {:?}", load.longest_silence(started, Instant::now()));
 
     let started = Instant::now();
@@ -136,6 +152,7 @@ fn members_join_and_leave_under_load_and_every_receipt_holds() {
     until_is(&council, 0, "former member", 2);
     assert_takes_nothing(&council, 0);
     load.until_more(100);
+    until_new_receipt(&load);
     eprintln!("longest silence while a member left: {:?}", load.longest_silence(started, Instant::now()));
     for member in [1, 2, 3, NEW] {
         until_is(&council, member, "member", 2);
@@ -266,6 +283,8 @@ fn approved_proposals_bring_a_member_in_and_out() {
     }
     let remove = propose(&council, 4, &founders, &Action::CouncilRemove(paper.id().clone()));
     approve(2, remove, &founders);
+    // The change goes to another member than the approvals, which must have executed them.
+    council.until_same_log(1);
     let leaves = by(1, MembershipChange::Remove(ReplicaId(4)), remove);
     let answer = submit(&council, 2, &leaves);
     assert_eq!(answer.status, 200, "{}", answer.text());
@@ -288,6 +307,7 @@ fn approved_proposals_bring_a_member_in_and_out() {
     council.kill(0);
     council.run(0);
     until_is(&council, 0, "member", 2);
+    until_is(&council, 3, "member", 2);
     assert_eq!(history(&council, 0).council(), history(&council, 3).council());
     assert_proofs_are_made_again(&council, 0);
 }
@@ -366,6 +386,8 @@ fn operators_change_the_council_with_commands() {
     let leave = at("leave.change");
     let leaves = ["council", "leave", "--member", "node-1", "--council", &node, "-o", path(&leave)];
     jurat(leaves).success();
+    // Each signer asks its own node for the epoch.
+    (1..4).for_each(|member| until_is(&council, member, "member", 1));
     let members = council.members();
     for dir in [&members[1].dir, &members[2].dir, &members[3].dir, &paper] {
         sign(path(&leave), dir);

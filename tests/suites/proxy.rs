@@ -148,6 +148,8 @@ fn a_council_and_its_mirror_meet_through_the_proxy_alone() {
     let target = "/api/v1/attestations?wait=receipt";
     let answer = council.http(0).post(target, "application/json", envelope.as_bytes()).unwrap();
     assert_eq!(answer.status, 200, "{}", answer.text());
+    // The mirror reads from another member, which may certify the entry later.
+    council.until_same_log(1);
 
     // Mirroring uses the proxy too. The first node mirrors a log whose host name leads nowhere.
     let dir = tempfile::tempdir().unwrap();
@@ -175,9 +177,12 @@ fn a_council_and_its_mirror_meet_through_the_proxy_alone() {
         assert!(asked.contains(&name), "{name} not in {asked:?}");
     }
     for (i, member) in council.members().iter().enumerate() {
-        let (to, others) = opened(council.pid(i), &[member.peer, member.http]);
-        assert!(to.iter().all(|to| *to == proxy.address), "{}: {to:?}", member.name);
-        assert_eq!(others, 0, "{} has sockets that are not TCP", member.name);
+        // The system's tables are not read at one moment, so they can lack a socket while connections close.
+        until(&format!("{} to have no sockets that are not TCP", member.name), || {
+            let (to, others) = opened(council.pid(i), &[member.peer, member.http]);
+            assert!(to.iter().all(|to| *to == proxy.address), "{}: {to:?}", member.name);
+            if others == 0 { Ok(()) } else { Err(format!("{others} such sockets")) }
+        });
     }
     let (to, _) = opened(council.pid(0), &[council.members()[0].peer, council.members()[0].http]);
     assert_eq!(to, [proxy.address].into(), "the first member dials the others");

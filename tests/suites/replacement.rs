@@ -11,7 +11,7 @@ use std::{
 };
 
 use jurat_tests::{
-    Attestor, Council, Http, Node, Place, Ports, Relay, jurat, parse_openmetrics, path, until,
+    Attestor, Council, Http, Node, Place, Ports, Relay, jurat, parse_openmetrics, path, until, until_true,
 };
 
 /// The path for submitting attestations.
@@ -70,13 +70,13 @@ impl Scene {
         Node::start(&[], &self.newcomer(), &self.council.dir().join("paper.log"), |_| {})
     }
 
-    /// Waits until the newcomer is a member that has the log of the others.
+    /// Waits until the newcomer is a member that has the log of the others, and links to a quorum.
     fn until_newcomer_is_member(&self) {
         until("paper to be a member that has caught up", || {
             let status = jurat(["status", "--node", &self.newcomer_url(), "--json"]);
             let theirs = self.council.status(0).ok_or("no answer")?;
             let own = if status.code == Some(0) { status.json() } else { return Err(status.stderr) };
-            let is = own["role"] == "member" && own["root"] == theirs["root"];
+            let is = own["role"] == "member" && own["root"] == theirs["root"] && own["has_quorum"] == true;
             if is { Ok(()) } else { Err(format!("{own}\n{theirs}")) }
         });
     }
@@ -185,12 +185,15 @@ fn replace_a_dead_member(members: usize) {
     }
     let _newcomer = scene.start_newcomer();
     (0..dead - 1).for_each(|member| scene.council.run(member));
-    scene.council.until_answers(0);
+    // A node without a quorum lets a submission wait only a few seconds, and the quorum needs all of these.
+    scene.council.until_connected();
+    scene.until_newcomer_is_member();
     scene.attest(&nodes[0]);
     let through_newcomer = scene.newcomer_url();
     scene.attest(&through_newcomer);
     scene.assert_receipts_hold();
-    let size = scene.council.status(0).unwrap()["log_size"].as_u64().unwrap();
+    // The mirror's source may certify the last entry later than the newcomer.
+    let size = scene.council.until_same_log(scene.attested.len() as u64);
     assert_eq!(sync(&mirror, 1), size);
     let reader = format!("http://127.0.0.1:{reader_port}");
     until("the follower to have the log", || {
@@ -277,13 +280,19 @@ fn a_newcomer_counts_once_it_has_caught_up() {
     let node = scene.council.url(0);
     scene.attest(&node);
     scene.council.kill(3);
+    // A member that still counts on the fourth would not hold the change back.
+    until_true("the others to miss the fourth", || {
+        (0..3).all(|member| scene.council.status(member).unwrap()["members"][3]["connected"] == false)
+    });
     let change = scene.request(&["join"], &[0, 1, 2]);
     let submit =
         |seconds| jurat(["council", "submit", &change, "--node", &node, "--timeout", seconds, "--json"]);
     let waits = submit("1");
     assert_eq!(waits.code, Some(3), "{waits:?}");
     assert!(waits.stderr.contains("start it with 'jurat run'"), "{waits:?}");
-    assert_eq!(scene.council.status(1).unwrap()["learner"]["name"], "paper");
+    until_true("another member to know the newcomer", || {
+        scene.council.status(1).unwrap()["learner"]["name"] == "paper"
+    });
     scene.attest(&node);
     let _newcomer = scene.start_newcomer();
     scene.attest(&node);
@@ -349,5 +358,5 @@ fn mistakes_are_told_and_change_nothing() {
     scene.until_left(3);
     let _newcomer = scene.start_newcomer();
     scene.until_newcomer_is_member();
-    assert_eq!(scene.council.status(0).unwrap()["epoch"], 1);
+    until_true("the status to show the epoch", || scene.council.status(0).unwrap()["epoch"] == 1);
 }

@@ -279,6 +279,8 @@ fn receipts_are_cosigned_by_others() {
             (file.clone(), council.dir().join(format!("{i}.txt.jurat")))
         })
         .collect();
+    // Proofs come from the first member, which may certify the others' receipts later.
+    council.until_same_log(6);
     let holds = |file: &std::path::Path, policy: &std::path::Path| {
         jurat(["verify", path(file), "--policy", path(policy)]).code
     };
@@ -368,6 +370,8 @@ fn a_council_cosigns_its_own_receipts_for_the_time_of_quantum_computers() {
         (file, council.dir().join(format!("{i}.txt.jurat")))
     };
     let (first, second) = (attest(0), attest(1));
+    // A member cosigns only what it knows to be certified.
+    council.until_same_log(2);
     let (log, urls) = (council.url(0), [0, 1, 2].map(|i| council.url(i)));
     let ask = |receipt: &std::path::Path| {
         let mut given = vec!["witness", "ask", path(receipt), "--log", &log, "--policy", path(&strict)];
@@ -427,6 +431,7 @@ fn one_history_is_cosigned_whatever_happens() {
     jurat(["witness", "trust", &dir, &histories[0].vkey().to_string()]).success();
     let done = AtomicBool::new(false);
     let http = council.http(0);
+    let latest = format!("/witness/{}/checkpoint", Digest::of(b"log.example/torn"));
     let push = |log: &OtherLog| {
         let (mut cosigned, mut last) = (Vec::new(), 0);
         while !done.load(Ordering::Relaxed) && last < LEAVES {
@@ -454,12 +459,14 @@ fn one_history_is_cosigned_whatever_happens() {
             council.run(0);
             council.until_answers(0);
         }
+        // Each run of the node may have been too short for a single request.
+        until_true("a cosigned checkpoint", || http.get(&latest).is_ok_and(|answer| answer.status == 200));
         done.store(true, Ordering::Relaxed);
         clients.into_iter().map(|client| client.join().unwrap()).collect::<Vec<_>>()
     });
     let beyond_the_fork = |clients: &[Vec<u64>]| clients.iter().flatten().any(|size| *size > 5);
     assert!(!(beyond_the_fork(&cosigned[..2]) && beyond_the_fork(&cosigned[2..])), "{cosigned:?}");
-    let shown = http.get(&format!("/witness/{}/checkpoint", Digest::of(b"log.example/torn"))).unwrap();
+    let shown = http.get(&latest).unwrap();
     let shown = Checkpoint::parse(Note::parse(&shown.body).unwrap().text()).unwrap();
     let most = cosigned.iter().flatten().max().copied().unwrap_or(0);
     assert!(shown.size().value() >= most, "{} is remembered, {most} was cosigned", shown.size());

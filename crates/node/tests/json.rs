@@ -214,6 +214,11 @@ fn source(dir: &Path, node: &str) -> [(&'static str, Vec<Value>); 4] {
 fn leaf(dir: &Path, node: &str, inbox: &[Value]) -> (&'static str, Vec<Value>) {
     let ordered = inbox.iter().find_map(|letter| letter.get("ordered")).unwrap();
     let index = &ordered["index"];
+    // A message is shown once its commitment is executed, but a proof needs a checkpoint.
+    let started = Instant::now();
+    while status_of_running(dir, node)["certified_size"].as_u64() <= index.as_u64() {
+        assert!(started.elapsed() < PATIENCE, "entry {index} is not certified");
+    }
     jurat(dir, &format!("log prove {index} --log {node} --policy council/policy -o letter.jurat --json"));
     let verify = |leaf: &str| {
         jurat(dir, &format!("verify --leaf {leaf} --receipt letter.jurat --policy council/policy --json"))

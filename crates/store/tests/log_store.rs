@@ -429,6 +429,31 @@ fn a_repair_from_a_longer_log_survives_a_power_cut_at_every_step() {
 }
 
 #[test]
+fn files_that_the_disk_cannot_read_are_named_and_replaced() {
+    let (whole, _) = flushed();
+    let mut sources = [Backup(whole.after_kill())];
+    let without = |path: &Path| {
+        let fs = whole.after_kill();
+        assert!(fs.make_unreadable(path));
+        data_dir(fs, Path::new("/data")).unwrap()
+    };
+    for name in ["0/001", "entries/001", "0/002.p/188", "1/000.p/2", "entries/002.p/188"] {
+        let path = Path::new("/data/log/tile").join(name);
+        let dir = without(&path);
+        let findings = scrub(&dir).unwrap().findings;
+        let is_named =
+            matches!(&findings[..], [only] if only.path == path && only.problem.contains("bad sector"));
+        assert!(is_named, "{name}: {findings:?}");
+        assert!(matches!(fsck(&dir), Err(LogError::Disk(_))), "{name}");
+        assert_eq!(repair(&dir, &mut sources).unwrap().repaired, 1, "{name}");
+        assert_eq!(fsck(&dir).unwrap().findings, [], "{name}");
+    }
+    // A failing disk is not a damaged index, for which the node's key would be given up.
+    let refused = repair(&without(Path::new("/data/index.redb")), &mut sources);
+    assert!(matches!(refused, Err(LogError::Disk(_))), "{refused:?}");
+}
+
+#[test]
 fn partial_files_of_an_old_index_are_repaired_from_the_wider_ones() {
     let (fs, model) = flushed();
     let index = Path::new("/data/index.redb");

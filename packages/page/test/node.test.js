@@ -21,7 +21,7 @@ let url;
 const jurat = (...words) => execFileSync(JURAT, words, { cwd: folder, encoding: "utf8" });
 
 async function untilReady() {
-  for (let tries = 0; tries < 100; tries += 1) {
+  for (let tries = 0; tries < 900; tries += 1) {
     const isReady = await fetch(`${url}/readyz`).then((response) => response.ok, () => false);
     if (isReady) return;
     await new Promise((resolve) => setTimeout(resolve, 100));

@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_tests::{Calendar, Council, MessageWriter, jurat, path, until, until_true};
+use jurat_tests::{Calendar, Council, MessageWriter, command, jurat, path, until, until_true};
 use serde_json::Value;
 
 use super::{
@@ -29,6 +29,8 @@ fn the_secret_of_a_prekey_goes_when_it_is_due_while_the_node_runs() {
     let until_second: u64 = secret.file_name().unwrap().to_str().unwrap().parse().unwrap();
     // A node with a wrong calendar would stop if other members were running.
     (0..4).for_each(|member| council.kill(member));
+    // The first use of a calendar compiles its library, which must not take from the time that is left.
+    Calendar { ahead: 0 }.give(&mut command());
     // Half a minute before it is due.
     let calendar = Calendar::showing(until_second + LATE - 30);
     council.run_with(0, |command| calendar.give(command));

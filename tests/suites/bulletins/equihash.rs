@@ -2,7 +2,9 @@
 
 use jurat_bulletin::{Effort, MAX_CONTENT_BYTES, Posting, Rules, WorkRules};
 use jurat_crypto::{Digest, EquihashSolution, NetworkId, WorkFunction};
-use jurat_tests::{Council, jurat, path, stamped_posting, topic, unix_seconds as now, until_true};
+use jurat_tests::{
+    Council, Eavesdropper, jurat, path, stamped_posting, topic, unix_seconds as now, until_true,
+};
 use serde_json::{Value, json};
 
 use super::{founded_with, hostile, post, read, refused, rules as tapehash, until_read};
@@ -134,17 +136,17 @@ fn a_network_of_tapehash_takes_no_solutions() {
 fn a_member_that_passes_on_bulletins_without_solutions_is_cut_off() {
     let council = council();
     (0..3).for_each(|member| council.run(member));
-    council.until_answers(0);
+    council.until_connected();
     let rules = rules(&council);
-    let mut link = hostile::link(&council);
+    let link = Eavesdropper::at(&council, 0, 3);
     let good = stamped(&rules, b"good");
-    hostile::send(&mut link, hostile::body(&good.encode()));
+    link.say(&hostile::body(&good.encode()));
     for member in 0..3 {
         until_read(&council, member, "weather", &["good"]);
     }
     for i in 0..40 {
         let posting = stamped_posting(&tapehash(&council), topic("weather"), now(), &[i], 7);
-        hostile::send(&mut link, hostile::body(&posting));
+        link.say(&hostile::body(&posting));
     }
     until_true("the end of patience", || {
         council.metric(0, "jurat_bulletin_messages_dropped_total{reason=\"cut_off\"}") >= 1

@@ -1,18 +1,11 @@
 //! Bulletins that are refused, over HTTP and over a link.
 
-use std::net::TcpStream;
-
-use jurat::{
-    codec,
-    core::{BulletinMessage, EntryBytes, Frame},
-};
+use jurat::core::{BulletinMessage, EntryBytes};
 use jurat_bulletin::{Bulletin, Effort, MAX_CONTENT_BYTES, Posting, Rules, UnixSeconds};
 use jurat_crypto::{Digest, NetworkId};
 use jurat_gossip::{SpreadId, SpreadMessage};
 use jurat_tests::{
-    Council,
-    noise::{Initiator, Link},
-    stamped_posting as stamped, topic, unix_seconds as now, until_true,
+    Council, Eavesdropper, stamped_posting as stamped, topic, unix_seconds as now, until_true,
 };
 
 use super::{post, posted, read, refused, rules, until_read};
@@ -87,16 +80,6 @@ fn every_nonce_counts() {
     }
 }
 
-/// A link with the key of a member that was stopped.
-pub(super) fn link(council: &Council) -> Link {
-    let stream = TcpStream::connect(council.members()[0].peer).unwrap();
-    Initiator::new(council.seed(3), council.network()).dial(stream).unwrap()
-}
-
-pub(super) fn send(link: &mut Link, message: BulletinMessage) {
-    link.send_frame(&codec::encode(&Frame::Bulletins(message))).unwrap();
-}
-
 /// A posting in a body that is spread.
 fn wrapped(posting: &[u8]) -> Vec<u8> {
     [&[1], posting].concat()
@@ -112,28 +95,28 @@ fn a_member_that_passes_on_bad_bulletins_reaches_nobody_and_is_cut_off() {
     let council = Council::start();
     council.kill(3);
     let rules = rules(&council);
-    let mut link = link(&council);
+    let link = Eavesdropper::at(&council, 0, 3);
     let dropped = |reason: &str| {
         council.metric(0, &format!("jurat_bulletin_messages_dropped_total{{reason=\"{reason}\"}}"))
     };
     // First send garbage of every kind. The node keeps running.
     let nonsense = [vec![], vec![1], vec![1, 9], vec![0xff; 70_000]];
     for bytes in nonsense {
-        send(&mut link, BulletinMessage::Ask(EntryBytes(bytes.clone().into())));
-        send(&mut link, BulletinMessage::Answer(EntryBytes(bytes.clone().into())));
-        send(&mut link, body(&bytes));
+        link.say(&BulletinMessage::Ask(EntryBytes(bytes.clone().into())));
+        link.say(&BulletinMessage::Answer(EntryBytes(bytes.clone().into())));
+        link.say(&body(&bytes));
     }
     let unasked = vec![EntryBytes(wrapped(&stamped(&rules, topic("weather"), now(), b"unasked", 7)).into())];
-    send(&mut link, BulletinMessage::Postings { covered: 1, postings: unasked });
+    link.say(&BulletinMessage::Postings { covered: 1, postings: unasked });
     let lost = SpreadId::of(b"never sent");
-    send(&mut link, BulletinMessage::Spread(SpreadMessage::Announce(vec![(lost, 1); 300])));
-    send(&mut link, BulletinMessage::Spread(SpreadMessage::Graft { id: Some(lost), eager: false }));
-    send(&mut link, body(&stamped(&rules, topic("weather"), now(), b"good", 7)));
+    link.say(&BulletinMessage::Spread(SpreadMessage::Announce(vec![(lost, 1); 300])));
+    link.say(&BulletinMessage::Spread(SpreadMessage::Graft { id: Some(lost), eager: false }));
+    link.say(&body(&stamped(&rules, topic("weather"), now(), b"good", 7)));
     for member in 0..3 {
         until_read(&council, member, "weather", &["good"]);
     }
     for i in 0..40 {
-        send(&mut link, body(&without_work(&rules, format!("bad {i}").as_bytes())));
+        link.say(&body(&without_work(&rules, format!("bad {i}").as_bytes())));
     }
     until_true("the end of patience", || dropped("cut_off") >= 1 && dropped("over_quota") >= 1);
     assert!(refused(&council, 0, "no_work") >= 20);

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::{
     letters::{inbox, sent},
-    rules,
+    rules, until_compared,
 };
 
 /// Signs whatever it is given, as no honest node would.
@@ -37,6 +37,8 @@ fn a_member_that_passes_on_bad_letters_finds_them_counted_and_nothing_stored() {
     sent(&council, 0, 1, "so that all know the prekeys");
     until_true("it to be filed", || inbox(&council, 1).len() == 1);
     until_true("it to be dropped", || council.metric(0, "jurat_mail_spooled") == 0);
+    // Prekeys and key packages that come late would go to the disk.
+    until_compared(&council, 0);
     council.kill(3);
     council.kill(1);
     let hostile = Eavesdropper::at(&council, 0, 3);

@@ -15,7 +15,7 @@ use jurat_tests::{
 use rand::{SeedableRng, rngs::StdRng};
 use serde_json::Value;
 
-use super::{post, read, refused, rules};
+use super::{post, read, refused, rules, until_compared};
 
 pub(super) const SECRET: &str = "quince marmalade under the third flagstone";
 
@@ -54,6 +54,15 @@ pub(super) fn until_arrived(council: &Council, member: usize, from: usize, text:
     assert_eq!(letter["content"], BASE64.encode(text.as_bytes()));
 }
 
+/// Waits until no running node keeps a letter for another. A recipient that is killed earlier may never tell
+/// the others to drop it.
+#[track_caller]
+pub(super) fn until_nothing_waits(council: &Council) {
+    until_true("everybody to have dropped what was delivered", || {
+        council.running().into_iter().all(|member| council.metric(member, "jurat_mail_spooled") == 0)
+    });
+}
+
 #[test]
 fn a_message_arrives_once_and_is_shown_until_it_is_read() {
     let council = Council::start();
@@ -88,8 +97,8 @@ fn a_message_to_who_is_down_arrives_when_it_is_back_though_its_sender_is_gone() 
     sent(&council, 0, 3, "so that all know the prekeys");
     until_true("it to be filed", || inbox(&council, 3).len() == 1);
     jurat(["dm", "inbox", dir(&council, 3)]).success();
+    until_nothing_waits(&council);
     council.kill(3);
-    until_true("the link to be gone", || council.metric(0, "jurat_mail_spooled") == 0);
     sent(&council, 0, 3, SECRET);
     let more: Vec<String> = (0..20).map(|i| format!("and {i}")).collect();
     for text in &more {
@@ -196,7 +205,9 @@ fn who_asks_over_http_does_not_even_learn_that_a_message_waits() {
     let council = Council::start();
     sent(&council, 3, 0, "so that all know the prekeys");
     sent(&council, 0, 3, "so that all know the prekeys");
-    until_true("it to be filed", || council.metric(0, "jurat_mail_spooled") == 0);
+    until_nothing_waits(&council);
+    // The first comparisons change the public metrics.
+    until_compared(&council, 1);
     council.kill(3);
     let description = council.http(0).get("/openapi.json").unwrap().json();
     let changes = ["/status", "/metrics", "/api/v1/events"];
@@ -220,10 +231,10 @@ fn who_asks_over_http_does_not_even_learn_that_a_message_waits() {
         paths.iter().map(|path| (path, answer(path))).collect::<Vec<_>>()
     };
     let metrics = || council.http(1).get("/metrics").unwrap().text().to_owned();
-    // Times and traffic change by themselves.
+    // Times and traffic change by themselves, and signs of life count as hasty when they pile up during a pause.
     let told = |metrics: &str| {
         let lines = metrics.lines().filter(|line| line.starts_with("jurat_bulletin"));
-        lines.map(str::to_owned).collect::<Vec<_>>()
+        lines.filter(|line| !line.contains("hasty_summary")).map(str::to_owned).collect::<Vec<_>>()
     };
     let (before, metrics_before) = (ask(), metrics());
     sent(&council, 0, 3, SECRET);

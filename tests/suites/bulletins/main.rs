@@ -19,7 +19,7 @@ mod saying_again;
 use std::fs;
 
 use jurat_bulletin::Rules;
-use jurat_tests::{Answer, Council, stamped_posting, topic, unix_seconds, until};
+use jurat_tests::{Answer, Council, stamped_posting, topic, unix_seconds, until, until_true};
 use serde_json::Value;
 
 const POST: &str = "/api/v1/bulletins";
@@ -71,6 +71,15 @@ fn until_read(council: &Council, member: usize, name: &str, contents: &[&str]) {
         let mut read = read(council, member, name);
         read.sort();
         if read == contents { Ok(()) } else { Err(format!("{read:?}")) }
+    });
+}
+
+/// Waits until a node has compared its bulletins with each other member. By then it has their prekeys and key
+/// packages too, which come first on a link.
+#[track_caller]
+fn until_compared(council: &Council, member: usize) {
+    until_true("a comparison with each other member", || {
+        council.metric(member, "jurat_bulletin_reconciliations_total") >= 3
     });
 }
 

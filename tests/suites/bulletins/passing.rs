@@ -1,8 +1,8 @@
 //! Bulletins spread between nodes and survive restarts.
 
-use jurat_tests::{Council, topic, until_true};
+use jurat_tests::{Council, topic};
 
-use super::{posted, read, until_read};
+use super::{posted, read, until_compared, until_read};
 
 #[test]
 fn what_is_posted_at_one_node_is_read_at_all() {
@@ -34,9 +34,7 @@ fn a_node_that_was_down_gets_what_it_missed_once_and_keeps_it() {
     council.run(3);
     council.until_answers(3);
     until_read(&council, 3, "weather", &["a", "b", "c"]);
-    until_true("a comparison with each other member", || {
-        council.metric(3, "jurat_bulletin_reconciliations_total") >= 3
-    });
+    until_compared(&council, 3);
     assert_eq!(council.metric(3, "jurat_bulletins_from_members_total"), 2, "each was taken once");
     // The node has stored these bulletins itself.
     (0..4).for_each(|member| council.kill(member));

@@ -10,7 +10,7 @@ use jurat_tests::{Council, Eavesdropper, jurat, stamped_posting, topic, unix_sec
 
 use super::{
     hostile::body,
-    letters::{SECRET, dir, inbox, send_with, sent},
+    letters::{SECRET, dir, inbox, send_with, sent, until_nothing_waits},
     posted, refused, rules, until_read,
 };
 
@@ -31,13 +31,6 @@ fn until_known(council: &Council, from: usize, to: usize) {
 fn sent_ordered(council: &Council, from: usize, to: usize, text: &str) {
     let sent = send_with(council, from, to, text, &["--ordered"]);
     sent.success();
-}
-
-#[track_caller]
-fn until_nothing_waits(council: &Council) {
-    until_true("everybody to have dropped what was delivered", || {
-        council.running().into_iter().all(|member| council.metric(member, "jurat_mail_spooled") == 0)
-    });
 }
 
 /// Replays all recorded messages to all members, twice. A final bulletin on each link shows when they were processed.
@@ -81,6 +74,12 @@ fn what_is_said_again_happens_once() {
     let hostile = [0, 1, 2].map(|node| Eavesdropper::at(&council, node, HOSTILE));
     until_true("links", || {
         (0..3).all(|node| council.status(node).unwrap()["members"][HOSTILE]["connected"] == true)
+    });
+    // A node sends bodies unasked only to its neighbours, which are those that get its summaries.
+    until_true("node 1 to take the eavesdropper for a neighbour", || {
+        hostile[0].bulletins().iter().any(|message| {
+            matches!(message, BulletinMessage::Spread(SpreadMessage::Summary { probe: false, .. }))
+        })
     });
     posted(&council, 0, "weather", "snow");
     for member in 0..3 {

@@ -204,6 +204,14 @@ fn data_that_is_missing_or_damaged_is_refused() {
     refused(&|dir| truncate(dir, index, 0), &[index, "can't be used", "if the disk is well"]);
     refused(&|dir| write(dir, index, &vec![7; 20_000]), &[index, "can't be used", "if the disk is well"]);
     refused(&|dir| truncate(dir, index, 5000), &[index, "can't be used", "if the disk is well"]);
+    // One bit in the database of bulletins and messages, which ordinary reads would not notice.
+    let bulletins = "data/bulletins.redb";
+    let rename_table = |dir: &Path| {
+        let bytes = fs::read(dir.join(bulletins)).unwrap();
+        let places = bytes.windows(8).enumerate().filter(|(_, text)| *text == b"postings");
+        places.for_each(|(at, _)| flip(&dir.join(bulletins), at + 7));
+    };
+    refused(&rename_table, &[bulletins, "can't be read", "if the disk is well"]);
     // The marker that names the directory's owner.
     let unmarked = ["data/format", "is missing or damaged", "Don't start with another directory"];
     refused(&|dir| remove(dir, "data/format"), &unmarked);
@@ -380,6 +388,44 @@ fn what_a_node_can_start_without_is_named() {
     council.run(0);
     council.until_connected();
     assert!(council.log(0).contains("bulletins.redb is missing"));
+}
+
+/// A restore by root leaves files that the node's user can't use. They need `chown`, not a repair.
+#[test]
+fn files_of_another_owner_are_named() {
+    const NODE_USER: u32 = 65_534;
+    let council = Council::found();
+    council.run(0);
+    council.until_answers(0);
+    assert!(council.stop(0).success());
+    let dir = &council.members()[0].dir;
+    // Only root can give files away. Anybody else gets the same refusal from permissions.
+    let is_root = rustix::process::geteuid().is_root();
+    if is_root {
+        let owner = format!("{NODE_USER}:{NODE_USER}");
+        assert!(
+            std::process::Command::new("chown").args(["-R", &owner, path(dir)]).status().unwrap().success()
+        );
+    }
+    for name in ["index.redb", "bulletins.redb", "synced", "journal", "owner/prekeys"] {
+        let file = dir.join("data").join(name);
+        let permissions = fs::metadata(&file).unwrap().permissions();
+        let give_to = |user, mode| {
+            if is_root {
+                std::os::unix::fs::chown(&file, Some(user), Some(user))
+            } else {
+                fs::set_permissions(&file, mode)
+            }
+        };
+        give_to(0, fs::Permissions::from_mode(0o400)).unwrap();
+        let told = ["lacks access to", path(&file), "must own everything"];
+        assert_says(&jurat(["run", path(dir), "--check"]), &told);
+        assert_says(&jurat(["log", "fsck", path(dir)]), &told);
+        let doctor = jurat(["doctor", path(dir), "--json"]);
+        assert!(told.iter().all(|told| doctor.stdout.contains(told)), "{doctor:?}");
+        give_to(NODE_USER, permissions).unwrap();
+        jurat(["run", path(dir), "--check"]).success();
+    }
 }
 
 #[test]

@@ -22,6 +22,8 @@ fn without_a_quorum_submissions_wait_and_are_ordered_when_it_is_back() {
         council.http(member).post(WAIT, JSON, ana.attest(file).to_envelope().as_bytes()).unwrap()
     };
     assert_eq!(submit(0, "before").status, 200);
+    // The second member is asked for this receipt when it has no quorum, and must have it by then.
+    council.until_same_log(1);
 
     council.kill(2);
     council.kill(3);

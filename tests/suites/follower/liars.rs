@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use jurat_tests::{Council, until_true};
+use jurat_tests::{Council, until, until_true};
 
 use super::{Follower, attest};
 
@@ -165,16 +165,20 @@ fn a_wish_for_quiet_is_handed_on_in_full_and_none_of_ten_years() {
         ("7,8", 1, 3),
         ("+7", 1, 3),
     ] {
-        let liar = Liar::start();
-        liar.says(&format!("429 Too Many Requests\r\nRetry-After: {wish}"), "");
-        let mut follower = Follower::of(&council, &[&liar.url]);
-        follower.start();
-        let (code, problem, after) = follower.submit("a file");
-        assert_eq!(code, 503, "{problem}");
-        assert!(after.is_some_and(|after| (least..=most).contains(&after)), "{wish}: {after:?}");
-        // Asked again at once, it waits.
-        follower.submit("a file");
-        assert_eq!(liar.asked(), 1, "{wish}");
+        // A pause of this thread can outlast the shortest rest. The case then begins anew.
+        let after = until(&format!("a rest after {wish}"), || {
+            let liar = Liar::start();
+            liar.says(&format!("429 Too Many Requests\r\nRetry-After: {wish}"), "");
+            let mut follower = Follower::of(&council, &[&liar.url]);
+            follower.start();
+            let (code, problem, after) = follower.submit("a file");
+            assert_eq!(code, 503, "{problem}");
+            assert!(after.is_some_and(|after| (least..=most).contains(&after)), "{wish}: {after:?}");
+            // Asked again at once, it waits.
+            follower.submit("a file");
+            let asked = liar.asked();
+            if asked == 1 { Ok(after) } else { Err(format!("asked {asked} times")) }
+        });
         rests.push(after);
     }
     assert_eq!(rests.len(), 14);

@@ -118,6 +118,11 @@ fn strangers_found_a_council_that_attests_and_verifies() {
     archive.receive(&ruling.with_extension("txt.jurat"));
     archive.run("verify ruling.txt --policy node/policy").success();
     let network = accepted[0]["network"].as_str().unwrap();
+    // The other three are a quorum, so the lab's node may still be starting.
+    until("the lab's node to answer", || {
+        let status = lab.run(&format!("status --node {}", lab.url()));
+        if status.code == Some(0) { Ok(()) } else { Err(status.stderr) }
+    });
     archive.run(&format!("verify ruling.txt --council {} --network {network}", lab.url())).success();
     let shown = archive.run(&format!("council show {} --json", lab.url())).success().json();
     assert_eq!(shown["words"], accepted[0]["words"]);

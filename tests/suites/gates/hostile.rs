@@ -33,6 +33,11 @@ fn what_is_said_again_changed_or_made_up_changes_nothing() {
     until_true("links", || {
         (0..3).all(|node| council.status(node).unwrap()["members"][HOSTILE]["connected"] == true)
     });
+    // A node sends bodies unasked only to its neighbours, which are those that get its summaries.
+    let is_summary = |message: &BulletinMessage| {
+        matches!(message, BulletinMessage::Spread(SpreadMessage::Summary { probe: false, .. }))
+    };
+    until_true("neighbours", || hostile.iter().all(|node| node.bulletins().iter().any(is_summary)));
     post(&council, 0, "closed above 2000 m");
     gate(&council, 1, &["rotate", NAME]).success();
     until_epoch(&council, 2, &[0, 1, 2]);

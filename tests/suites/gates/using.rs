@@ -36,12 +36,14 @@ fn members_read_what_is_said_while_they_are_in_and_nothing_else() {
     let members = gate(&council, 3, &["members", NAME]).success().json();
     assert_eq!(members["members"].as_array().unwrap().len(), 4);
 
+    // A removed member opens nothing more, not even an earlier post that its removal has overtaken.
+    let said = [("node-1", "closed above 2000 m"), ("node-2", "who says so?"), ("node-4", "I am new")];
+    until_posts(&council, 2, &said);
     gate(&council, 0, &["remove", NAME, "node-3"]).success();
     until_epoch(&council, 3, &[0, 1, 3]);
     post(&council, 1, "now among us");
     until_posts(&council, 3, &[("node-2", "now among us")]);
     until_true("node 3 to know it", || seen(&council, 2).unwrap()["state"] == "removed");
-    let said = [("node-1", "closed above 2000 m"), ("node-2", "who says so?"), ("node-4", "I am new")];
     until_posts(&council, 2, &said);
     assert_eq!(gate(&council, 2, &["post", NAME, "--text", "x"]).code, Some(1));
 

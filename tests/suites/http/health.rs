@@ -47,7 +47,9 @@ fn a_node_tells_how_it_does() {
     council.kill(3);
     until("a node without a quorum", || {
         let answer = http.get("/readyz").map_err(|error| error.to_string())?;
-        if answer.status == 503 { Ok(()) } else { Err(answer.text().to_owned()) }
+        // A view change makes a node unready too, before it has noticed that both members are gone.
+        let lacks_quorum = answer.status == 503 && answer.text().contains("no quorum");
+        if lacks_quorum { Ok(()) } else { Err(answer.text().to_owned()) }
     });
     let answer = http.get("/readyz").unwrap();
     let problem = assert_problem(&answer, 503);

@@ -11,7 +11,7 @@ use std::{
 };
 
 use data_encoding::BASE64;
-use jurat_tests::{Attestor, Council, Process, jurat, path, until, until_true};
+use jurat_tests::{Attestor, Council, Ports, Process, jurat, path, until, until_true};
 use tempfile::TempDir;
 
 use super::{attest, skipped};
@@ -31,6 +31,9 @@ struct TorNetwork {
     /// The configuration lines by which all instances find each other.
     common: String,
     processes: Vec<Process>,
+    /// Ports that the system chooses may be chosen twice, or be taken before a Tor listens on them.
+    ports: Ports,
+    used_ports: u16,
 }
 
 impl TorNetwork {
@@ -39,7 +42,8 @@ impl TorNetwork {
         fs::write(dir.path().join("empty"), "").unwrap();
         let mut common =
             "TestingTorNetwork 1\nAddress 127.0.0.1\nAssumeReachable 1\nShutdownWaitLength 0\n".to_owned();
-        let mut network = Self { dir, common: String::new(), processes: Vec::new() };
+        let ports = Ports::reserve();
+        let mut network = Self { dir, common: String::new(), processes: Vec::new(), ports, used_ports: 0 };
         let authorities: Vec<_> =
             (0..AUTHORITIES).map(|i| network.authority(&format!("authority{i}"))).collect();
         common.extend(authorities.iter().map(|(_, _, line)| line.as_str()));
@@ -48,20 +52,24 @@ impl TorNetwork {
             network.run(&name, &lines);
         }
         for i in 0..RELAYS {
-            network.run(
-                &format!("relay{i}"),
-                &format!("SocksPort 0\nOrPort 127.0.0.1:{}\nExitRelay 0\n", free()),
-            );
+            let lines = format!("SocksPort 0\nOrPort 127.0.0.1:{}\nExitRelay 0\n", network.free());
+            network.run(&format!("relay{i}"), &lines);
         }
         network
     }
 
+    /// Returns a port that nobody else uses.
+    const fn free(&mut self) -> u16 {
+        self.used_ports += 1;
+        self.ports.base() + self.used_ports
+    }
+
     /// Makes an authority's keys: its name, its configuration, and the line by which others know it.
-    fn authority(&self, name: &str) -> (String, String, String) {
+    fn authority(&mut self, name: &str) -> (String, String, String) {
         let dir = self.dir.path().join(name);
         let keys = dir.join("keys");
         fs::create_dir_all(&keys).unwrap();
-        let (or_port, dir_port) = (free(), free());
+        let (or_port, dir_port) = (self.free(), self.free());
         let certificate = keys.join("authority_certificate");
         let mut make = Command::new("tor-gencert");
         make.args(["--create-identity-key", "--passphrase-fd", "0", "-m", "12"])
@@ -131,14 +139,10 @@ impl TorNetwork {
 
     /// Starts a Tor that accepts connections. Returns its address.
     fn proxy(&mut self) -> SocketAddr {
-        let address = SocketAddr::from(([127, 0, 0, 1], free()));
+        let address = SocketAddr::from(([127, 0, 0, 1], self.free()));
         self.run("asking", &format!("SocksPort {address}\n"));
         address
     }
-}
-
-fn free() -> u16 {
-    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
 }
 
 /// Whether a name can be reached through a SOCKS5 proxy.
@@ -155,6 +159,15 @@ fn reaches(proxy: SocketAddr, name: &str) -> Result<(), String> {
     });
     asked.map_err(|error| error.to_string())?;
     if answer[3] == 0 { Ok(()) } else { Err(format!("{name}: {answer:?}")) }
+}
+
+/// Waits until an onion service can be reached. Each announces itself in its own time.
+fn until_reached(proxy: SocketAddr, name: &str) {
+    let started = Instant::now();
+    while let Err(error) = reaches(proxy, name) {
+        assert!(started.elapsed() < TOR_PATIENCE, "an onion service is not reached: {error}");
+        thread::sleep(Duration::from_millis(200));
+    }
 }
 
 #[test]
@@ -176,11 +189,7 @@ fn a_council_a_mirror_and_who_writes_meet_over_onion_services_of_a_real_tor() {
     let mut tor = TorNetwork::start();
     let names = tor.offer(&addresses);
     let proxy = tor.proxy();
-    let started = Instant::now();
-    while let Err(error) = reaches(proxy, &names[5]) {
-        assert!(started.elapsed() < TOR_PATIENCE, "no onion service is reached: {error}");
-        thread::sleep(Duration::from_millis(200));
-    }
+    until_reached(proxy, &names[5]);
 
     for i in 0..4 {
         council.run_with(i, |command| {
@@ -191,6 +200,8 @@ fn a_council_a_mirror_and_who_writes_meet_over_onion_services_of_a_real_tor() {
         });
     }
     council.until_connected();
+    until_reached(proxy, &names[4]);
+    until_reached(proxy, &names[6]);
     attest(&council, 0, &Attestor::named("lab.example/ana"), 20);
     assert_eq!(council.until_same_log(20), 20);
 

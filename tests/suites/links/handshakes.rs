@@ -7,7 +7,10 @@ use std::{
 };
 
 use jurat_crypto::{Digest, NetworkId};
-use jurat_tests::noise::{Initiator, read_message};
+use jurat_tests::{
+    noise::{Initiator, read_message},
+    until_true,
+};
 
 use super::{
     MOMENT, NODE, STOPPED, assert_whole, attest, connect, council_of_three, count, counted, network,
@@ -141,7 +144,8 @@ fn connections_that_stay_silent_are_closed() {
     for stream in idle.iter().chain(&half) {
         assert_eq!(until_closed(stream), b"");
     }
-    assert!(count(&council, "bad_handshake") >= 30);
+    // Displaced connections don't count here, and the node may not have seen the end of the others yet.
+    until_true("the failed handshakes to be counted", || count(&council, "bad_handshake") >= 30);
     // A byte now and then does not hold a connection for longer.
     let dripping = thread::spawn({
         let mut stream = connect(&council);

@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use jurat_tests::{Attestor, Council, Node, Ports, jurat, path, until, until_true};
+use jurat_tests::{Attestor, Council, Http, Node, Ports, jurat, path, until, until_true};
 use serde_json::Value;
 
 use super::{Mirror, attest, hex};
@@ -84,8 +84,12 @@ fn a_source_that_is_slow_to_tell_of_a_council_holds_nobody_up_for_long() {
     // The next round begins once this one has given up on the source.
     attest(&council, 5..9);
     until_epoch(&mirror, 0, 9);
-    let source = mirror.shown()["sources"][0].clone();
-    assert!(source["last_error"].as_str().unwrap().contains("did not come within 6 s"), "{source}");
+    // In a round in which the liar's thread pauses, it is given up for another reason.
+    until("the history to be given up", || {
+        let source = mirror.shown()["sources"][0].clone();
+        let error = source["last_error"].as_str().unwrap();
+        if error.contains("did not come within 6 s") { Ok(()) } else { Err(source.to_string()) }
+    });
 }
 
 #[test]
@@ -127,6 +131,12 @@ fn a_mirror_goes_along_with_a_council_that_changes() {
     // The size at which an epoch ends belongs to that epoch: the next one begins with the next entry.
     until_receipt(&council, "after one joined");
     until_epoch(&mirror, 1, 22);
+    // Each signer asks its own node for the council, and a receipt does not need all of them.
+    for signer in [council.http(2), council.http(3), Http::new(http.parse().unwrap())] {
+        until_true("each signer to be in epoch 1", || {
+            signer.get("/status").is_ok_and(|status| status.json()["epoch"] == 1)
+        });
+    }
     let leave = council.dir().join("leave.change");
     let leaves = ["council", "leave", "--member", "node-1", "--council", &node, "-o", path(&leave)];
     jurat(leaves).success();

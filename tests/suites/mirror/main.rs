@@ -238,7 +238,11 @@ fn sources_that_misbehave_are_named_and_stop_nobody() {
         let mut mirror = Mirror::new();
         let (honest, liar) = (Site::start(log.clone(), Trick::Gzip), Site::start(log.clone(), trick));
         mirror.add(&tiled_policy(mirror.path()), &[&liar.url, &honest.url]).success();
+        // The honest source waits, since it could deliver the whole log before the liar has shown its checkpoint.
+        let held = honest.log.lock().unwrap();
         mirror.start();
+        until_true("the liar to be asked for entries", || liar.bundles.asked.load(Ordering::Relaxed) > 0);
+        drop(held);
         mirror.until_size(5_000);
         log.assert_copied(&mirror.copy(TILED_ORIGIN), 5_000);
         let failures =
@@ -262,13 +266,16 @@ fn a_mirror_that_is_killed_goes_on_where_it_was() {
     mirror.add(&tiled_policy(mirror.path()), &[&site.url]).success();
     let copy = mirror.copy(TILED_ORIGIN);
     let mut stored = 0;
-    for _ in 0..3 {
+    for held_from in [40, 80, 120] {
+        // However late the kill comes, work is left for the next run.
+        site.bundles.held_from.store(held_from, Ordering::Relaxed);
         mirror.start();
         until_true("more files", || log.assert_true(&copy) > stored + 20);
         mirror.kill();
         assert!(!copy.join("checkpoint").exists(), "too fast to be killed in between");
         stored = log.assert_true(&copy);
     }
+    site.bundles.held_from.store(usize::MAX, Ordering::Relaxed);
     let before = site.requests.load(Ordering::Relaxed);
     mirror.start();
     mirror.until_size(40_000);

@@ -4,7 +4,7 @@ use std::{
     io::{BufRead, BufReader, Write},
     net::{TcpListener, TcpStream},
     sync::{
-        Arc, Mutex,
+        Arc, LazyLock, Mutex,
         atomic::{AtomicBool, AtomicUsize, Ordering},
     },
     thread,
@@ -14,6 +14,9 @@ use std::{
 use flate2::{Compression, write::GzEncoder};
 
 use jurat_tests::TiledLog;
+
+/// The answer of [`Trick::Bomb`]. On a busy machine, compressing it takes longer than a mirror waits.
+static BOMB: LazyLock<Vec<u8>> = LazyLock::new(|| gzip(&vec![0; 64 << 20]));
 
 /// The server's treatment of entry bundles. Everything else is served correctly.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -37,32 +40,50 @@ pub(crate) enum Trick {
     Busy,
 }
 
+/// A server's requests for entry bundles.
+pub(crate) struct Bundles {
+    /// Their number so far.
+    pub(crate) asked: AtomicUsize,
+    /// Requests for bundles from this index on wait until it is raised.
+    pub(crate) held_from: AtomicUsize,
+}
+
 /// A server, until the value is dropped.
 pub(crate) struct Site {
     pub(crate) log: Arc<Mutex<TiledLog>>,
     pub(crate) url: String,
     pub(crate) requests: Arc<AtomicUsize>,
+    pub(crate) bundles: Arc<Bundles>,
     closed: Arc<AtomicBool>,
 }
 
 impl Site {
     pub(crate) fn start(log: TiledLog, trick: Trick) -> Self {
+        if trick == Trick::Bomb {
+            LazyLock::force(&BOMB);
+        }
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let site = Self {
             log: Arc::new(Mutex::new(log)),
             url: format!("http://{}/prefix", listener.local_addr().unwrap()),
             requests: Arc::default(),
+            bundles: Arc::new(Bundles {
+                asked: AtomicUsize::new(0),
+                held_from: AtomicUsize::new(usize::MAX),
+            }),
             closed: Arc::default(),
         };
         let (log, requests, closed) = (site.log.clone(), site.requests.clone(), site.closed.clone());
+        let bundles = site.bundles.clone();
         thread::spawn(move || {
             for stream in listener.incoming() {
                 if closed.load(Ordering::Relaxed) {
                     return;
                 }
                 let (log, requests, closed) = (log.clone(), requests.clone(), closed.clone());
+                let bundles = bundles.clone();
                 thread::spawn(move || {
-                    let _ = serve(&stream.unwrap(), trick, &log, &requests, &closed);
+                    let _ = serve(&stream.unwrap(), trick, &log, &requests, &bundles, &closed);
                 });
             }
         });
@@ -82,6 +103,7 @@ fn serve(
     trick: Trick,
     log: &Mutex<TiledLog>,
     requests: &AtomicUsize,
+    bundles: &Bundles,
     closed: &AtomicBool,
 ) -> std::io::Result<()> {
     let mut lines = BufReader::new(stream).lines();
@@ -95,14 +117,21 @@ fn serve(
             stream.write_all(b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n")?;
             continue;
         };
-        let is_entries = path.starts_with("tile/entries/");
-        let trick = if is_entries { trick } else { Trick::Honest };
+        // The logs here have fewer than a thousand bundles, so three digits are the index.
+        let bundle = path.strip_prefix("tile/entries/").map(|name| name[..3].parse::<usize>().unwrap());
+        if let Some(index) = bundle {
+            bundles.asked.fetch_add(1, Ordering::Relaxed);
+            while index >= bundles.held_from.load(Ordering::Relaxed) && !closed.load(Ordering::Relaxed) {
+                thread::sleep(Duration::from_millis(50));
+            }
+        }
+        let trick = if bundle.is_some() { trick } else { Trick::Honest };
         let mut head = String::new();
         match trick {
             Trick::Honest | Trick::Drip => {}
             Trick::Slow(millis) => thread::sleep(Duration::from_millis(millis)),
             Trick::Gzip => (head, body) = ("Content-Encoding: gzip\r\n".into(), gzip(&body)),
-            Trick::Bomb => (head, body) = ("Content-Encoding: gzip\r\n".into(), gzip(&vec![0; 64 << 20])),
+            Trick::Bomb => (head, body) = ("Content-Encoding: gzip\r\n".into(), BOMB.clone()),
             Trick::Flood => body = vec![0; 20 << 20],
             Trick::Flip => body[9] ^= 1,
             Trick::Stall => loop {

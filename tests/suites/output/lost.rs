@@ -3,7 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File},
-    io::Read,
+    io::{Read, Write},
     net::SocketAddr,
     path::{Path, PathBuf},
     process::{ChildStdin, Command, Stdio},
@@ -48,8 +48,10 @@ fn no_command_is_left_out_by_mistake() {
 /// A pipe that nobody reads.
 fn closed_pipe() -> ChildStdin {
     let mut reader = Process(Command::new("true").stdin(Stdio::piped()).spawn().unwrap());
-    let pipe = reader.0.stdin.take().unwrap();
+    let mut pipe = reader.0.stdin.take().unwrap();
     reader.wait();
+    // A process that another test is starting holds the reading end until it runs its program.
+    until_true("the pipe to be closed", || pipe.write_all(&[0]).is_err());
     pipe
 }
 
@@ -154,7 +156,10 @@ fn commands_in_a_council_end_with_3_and_lose_nothing() {
         cut_off(run(&format!("{closed} --json")), closed_pipe()).unwrap();
     };
     finish(run("gate create node-1 snow")).success();
-    both("gate invite node-1 snow node-2", "gate invite node-1 snow node-3");
+    // An invitation is refused until the guest's keys have arrived.
+    let invite = |guest: &str| run(&format!("gate invite node-1 snow {guest}"));
+    until("key packages", || cut_off(invite("node-2"), full_device()).map_err(|(_, said)| said));
+    until("key packages", || cut_off(invite("node-3 --json"), closed_pipe()).map_err(|(_, said)| said));
     finish(run("gate post node-1 snow --text hello")).success();
     for reader in ["node-2", "node-3"] {
         let read = |more: &str| finish(run(&format!("gate read {reader}{more}"))).stdout;
@@ -176,6 +181,10 @@ fn commands_in_a_council_end_with_3_and_lose_nothing() {
     let submit = |change: &str| run(&format!("council submit {change} --node {{node}} --json"));
     cut_off(submit("joins/node-5.change"), full_device()).unwrap();
     finish(run("council leave --member node-5 --council {node} -o leaves")).success();
+    // Each member signs by the history that its own node has.
+    until_true("all to be in the new epoch", || {
+        (0..4).all(|member| council.status(member).is_some_and(|status| status["epoch"] == 1))
+    });
     sign("leaves");
     cut_off(submit("leaves"), closed_pipe()).unwrap();
 }

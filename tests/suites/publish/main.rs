@@ -126,6 +126,7 @@ fn a_published_directory_serves_readers_when_every_node_is_gone() {
     assert!(!public.join("tile/entries/000.p").exists(), "a partial tile outlives the full one");
     assert_eq!(council.metric(0, "jurat_published_size"), 700);
     assert!(council.metric(0, "jurat_published_files_total") > 10);
+    council.until_same_log(700);
     let tiles = council.same_tiles(700);
     for member in council.running() {
         council.kill(member);

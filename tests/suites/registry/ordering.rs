@@ -51,7 +51,10 @@ fn operations_take_effect_on_all_members_or_are_refused_at_once() {
     // Submit each through a different member.
     let receipt = taken(&operate(council.http(0), &lab.registration()));
     taken(&operate(council.http(1), &press.registration()));
+    // A member judges by what it has executed, and a receipt needs only three of the four.
+    council.until_same_log(4);
     taken(&operate(council.http(2), &founder.trusts(5, &lab)));
+    council.until_same_log(6);
     // Submitted again, it is the same entry. Another member's receipt may also have the signature of a late member.
     let again = taken(&operate(council.http(3), &lab.registration()));
     assert_eq!(again["index"], receipt["index"]);
@@ -114,6 +117,8 @@ fn of_two_that_exclude_each_other_one_is_refused_when_it_is_its_turn() {
     let [lab, press] = ["fed:lab", "fed:press"].map(|name| Federation::named(&council, name));
     taken(&operate(council.http(0), &lab.registration()));
     taken(&operate(council.http(0), &press.registration()));
+    // A member that lags would refuse trust in a federation that it doesn't know yet.
+    council.until_same_log(4);
     let (mut lost, mut refused_in_order) = (0, Vec::new());
     for sequence in 1..=20 {
         let both = [founder.trusts(sequence, &lab), founder.trusts(sequence, &press)];
@@ -213,7 +218,10 @@ fn an_attestation_by_a_revoked_key_is_refused() {
         let url = "/api/v1/attestations?wait=receipt";
         council.http(2).post(url, "application/json", envelope.as_bytes()).unwrap()
     };
-    let receipt = taken(&attest("before.txt"))["receipt"].as_str().unwrap().to_owned();
+    let attested = taken(&attest("before.txt"));
+    // The registry is read from another member, which may lag.
+    council.until_same_log(attested["log_size"].as_u64().unwrap());
+    let receipt = attested["receipt"].as_str().unwrap().to_owned();
     let file = council.dir().join("before.txt");
     fs::write(&file, "before.txt").unwrap();
     fs::write(council.dir().join("before.txt.jurat"), receipt).unwrap();
@@ -227,7 +235,8 @@ fn an_attestation_by_a_revoked_key_is_refused() {
         operate(council.http(0), &lab.asks(sequence, revoke))
     };
     refused(&revoke(2, OrderedTime(u64::MAX)), 422, "is longer than");
-    let soon = SystemTime::now().duration_since(UNIX_EPOCH).unwrap() + Duration::from_secs(2);
+    // The revocation must be ordered before its grace ends, even if that takes a view change.
+    let soon = SystemTime::now().duration_since(UNIX_EPOCH).unwrap() + Duration::from_secs(10);
     taken(&revoke(2, OrderedTime(u64::try_from(soon.as_millis()).unwrap())));
     let mut tries = 0;
     until_true("the grace to be over", || {

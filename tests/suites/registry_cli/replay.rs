@@ -27,6 +27,8 @@ fn the_log_alone_gives_the_registry_that_the_council_certified() {
         "trust establish fed:court --as fed:lab --relationship trusted --key lab.key --receipt early.jurat",
     );
     let early = early["log_size"].as_u64().unwrap();
+    // A member that lags may skip the checkpoint of this size, which is asked for below.
+    council.until_same_log(early);
     office.ask("trust record fed:court went-well --as fed:lab --key lab.key");
     let last = office.ask("trust record fed:court failed --as fed:lab --key lab.key");
     let last = last["log_size"].as_u64().unwrap();

@@ -97,8 +97,12 @@ mod tests {
     async fn who_sends_too_much_waits_for_all_of_it() {
         let inflow = Inflow::default();
         assert!(!inflow.pay_for(256 << 20).await);
-        let start = Instant::now();
-        assert!(inflow.pay_for(8 << 20).await);
-        assert!(start.elapsed() >= Duration::from_millis(50));
+        // The budget refills while this thread pauses, so the first frames may pass at once.
+        let mut frames = 1_u32;
+        while !inflow.pay_for(8 << 20).await {
+            frames += 1;
+            assert!(frames < 10_000, "nobody waits");
+        }
+        assert!(inflow.start.elapsed() >= Duration::from_millis(50) * frames);
     }
 }

@@ -87,12 +87,23 @@ impl MemFs {
         state.inodes.get_mut(&id).is_some_and(|inode| inode.damage(offset, data))
     }
 
+    /// Makes all reads of a file fail, like a bad sector. A file that replaces it can be read. Returns false if there
+    /// is no such file.
+    #[must_use]
+    pub fn make_unreadable(&self, path: &Path) -> bool {
+        let mut state = lock(&self.state);
+        let Ok(id) = state.names.file(path) else { return false };
+        state.unreadable.insert(id);
+        true
+    }
+
     fn fork(&self, lose: impl FnOnce(&mut State)) -> Self {
         let state = lock(&self.state);
         let mut next = State {
             inodes: state.inodes.clone(),
             next_inode: state.next_inode,
             names: state.names.clone(),
+            unreadable: state.unreadable.clone(),
             ..State::default()
         };
         drop(state);
@@ -136,7 +147,7 @@ impl Vfs for MemFs {
 
     fn read(&self, path: &Path, max: u64) -> Result<Vec<u8>, DiskError> {
         let state = lock(&self.state);
-        let content = state.names.file(path).and_then(|id| state.content(id));
+        let content = state.names.file(path).and_then(|id| state.read(id));
         match content {
             Ok(content) if content.len() as u64 <= max => Ok(content.to_vec()),
             Ok(_) => Err(DiskError::new("read", path, io::ErrorKind::FileTooLarge.into())),
@@ -261,7 +272,7 @@ impl VfsFile for MemFile {
         let state = lock(&self.state);
         let mut read = || {
             let range = byte_range(offset, buffer.len()).ok_or(io::ErrorKind::UnexpectedEof)?;
-            let content = state.content(self.inode)?.get(range).ok_or(io::ErrorKind::UnexpectedEof)?;
+            let content = state.read(self.inode)?.get(range).ok_or(io::ErrorKind::UnexpectedEof)?;
             buffer.copy_from_slice(content);
             Ok(())
         };
@@ -313,6 +324,7 @@ struct State {
     inodes: BTreeMap<InodeId, Inode>,
     next_inode: u64,
     names: Names,
+    unreadable: BTreeSet<InodeId>,
     locks: BTreeSet<PathBuf>,
     steps: Steps,
 }
@@ -332,6 +344,10 @@ impl State {
 
     fn inode(&mut self, id: InodeId) -> io::Result<&mut Inode> {
         self.inodes.get_mut(&id).ok_or_else(|| io::ErrorKind::NotFound.into())
+    }
+
+    fn read(&self, id: InodeId) -> io::Result<&[u8]> {
+        if self.unreadable.contains(&id) { Err(io::Error::other("bad sector")) } else { self.content(id) }
     }
 
     fn content(&self, id: InodeId) -> io::Result<&[u8]> {
