@@ -285,12 +285,16 @@ fn log_filter(level: &str) -> Result<Targets, Failure> {
     targets.map_err(|error| Failure::Usage(format!("log level {level:?}: {error}")))
 }
 
-pub(super) async fn wait_for_stop(stop: watch::Sender<bool>, with_stdin: bool) {
-    tokio::select! {
-        () = interrupted() => {}
-        () = stdin_ends(), if with_stdin => {}
+pub(super) fn wait_for_stop(stop: watch::Sender<bool>, with_stdin: bool) -> impl Future<Output = ()> {
+    // The node may answer requests before the task of this future first runs.
+    let interrupted = interrupted();
+    async move {
+        tokio::select! {
+            () = interrupted => {}
+            () = stdin_ends(), if with_stdin => {}
+        }
+        let _ = stop.send(true);
     }
-    let _ = stop.send(true);
 }
 
 /// Waits for SIGTERM or SIGINT. They are caught from this call on, not only once the future is awaited.

@@ -44,9 +44,19 @@ struct Holder {
 #[derive(Debug)]
 struct Taken {
     address: IpAddr,
-    /// The event since which the node waits for the client; `None` while the client waits for the node.
-    idle_since: Option<u64>,
+    state: State,
     displaced: Arc<Notify>,
+}
+
+/// The side of a connection that waits for the other.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum State {
+    /// The node has not looked for a request yet.
+    Unread,
+    /// The client waits for the node.
+    Served,
+    /// The node has waited for the client since this event.
+    Idle(u64),
 }
 
 /// The place of one connection. Dropping it frees the place.
@@ -65,7 +75,7 @@ impl Places {
     }
 
     /// Takes a place for a connection from this address. Returns `None` if all places belong to clients that
-    /// wait for the node. The new client does so too, until the node begins to [wait](Place::wait) for its request.
+    /// wait for the node. The new client keeps its place at least until the [first read](Place::end_first_read).
     pub(crate) fn take(&self, address: IpAddr) -> Option<Place> {
         let mut table = self.lock();
         let displaces = table.taken.len() >= self.0.limit;
@@ -74,7 +84,7 @@ impl Places {
             table.remove(slowest)?.displaced.notify_one();
         }
         let (id, displaced) = (table.next_event(), Arc::new(Notify::new()));
-        let taken = Taken { address: owner_of(address), idle_since: None, displaced: displaced.clone() };
+        let taken = Taken { address: owner_of(address), state: State::Unread, displaced: displaced.clone() };
         table.add(id, taken);
         drop(table);
         Some(Place { places: self.clone(), id, displaced, displaces })
@@ -108,7 +118,7 @@ impl Table {
         let taken = self.taken.remove(&id)?;
         if let Some(holder) = self.holders.get_mut(&taken.address) {
             holder.places -= 1;
-            if let Some(since) = taken.idle_since {
+            if let State::Idle(since) = taken.state {
                 holder.idle.remove(&(since, id));
             }
             if holder.places == 0 {
@@ -118,15 +128,22 @@ impl Table {
         Some(taken)
     }
 
-    /// Records the event since which a connection keeps the node waiting, or that it doesn't.
-    fn set_idle(&mut self, id: u64, idle_since: Option<u64>) {
+    fn set_served(&mut self, id: u64) {
         let Some(taken) = self.taken.get_mut(&id) else { return };
-        let before = std::mem::replace(&mut taken.idle_since, idle_since);
+        if let State::Idle(since) = std::mem::replace(&mut taken.state, State::Served)
+            && let Some(holder) = self.holders.get_mut(&taken.address)
+        {
+            holder.idle.remove(&(since, id));
+        }
+    }
+
+    /// Records that a connection keeps the node waiting from now on, if it is in one of these states.
+    fn set_idle(&mut self, id: u64, from: &[State]) {
+        let now = self.next_event();
+        let Some(taken) = self.taken.get_mut(&id).filter(|taken| from.contains(&taken.state)) else { return };
+        taken.state = State::Idle(now);
         if let Some(holder) = self.holders.get_mut(&taken.address) {
-            if let Some(since) = before {
-                holder.idle.remove(&(since, id));
-            }
-            holder.idle.extend(idle_since.map(|since| (since, id)));
+            holder.idle.insert((now, id));
         }
     }
 }
@@ -139,17 +156,17 @@ impl Place {
 
     /// Records that the client waits for the node from now on. It then keeps its place.
     pub(crate) fn serve(&self) {
-        self.places.lock().set_idle(self.id, None);
+        self.places.lock().set_served(self.id);
     }
 
     /// Records that the node waits for the client from now on, unless it already does.
     pub(crate) fn wait(&self) {
-        let mut table = self.places.lock();
-        let now = table.next_event();
-        let is_served = table.taken.get(&self.id).is_some_and(|taken| taken.idle_since.is_none());
-        if is_served {
-            table.set_idle(self.id, Some(now));
-        }
+        self.places.lock().set_idle(self.id, &[State::Unread, State::Served]);
+    }
+
+    /// Records that the node has read what had arrived. Unless that was a whole request, it waits for the client.
+    pub(crate) fn end_first_read(&self) {
+        self.places.lock().set_idle(self.id, &[State::Unread]);
     }
 }
 
@@ -187,7 +204,7 @@ mod tests {
     #[tokio::test]
     async fn the_slowest_of_the_greediest_address_gives_way() {
         let places = Places::new(4);
-        let take = |from| places.take(address(from)).inspect(Place::wait).unwrap();
+        let take = |from| places.take(address(from)).inspect(Place::end_first_read).unwrap();
         let (patient, first, second, third) = (take(1), take(2), take(2), take(2));
         // The first connection was served in between, so the second has been idle for longer.
         first.serve();
@@ -203,9 +220,9 @@ mod tests {
     async fn clients_that_wait_for_the_node_keep_their_places() {
         let places = Places::new(2);
         let served = [places.take(address(1)).unwrap(), places.take(address(1)).unwrap()];
-        // The second has not been read yet.
-        served[0].wait();
+        // The first read of one connection finds a request, and the other has not been read yet.
         served[0].serve();
+        served[0].end_first_read();
         assert!(places.take(address(2)).is_none());
         drop(served);
         assert!(!places.take(address(2)).unwrap().displaces);

@@ -2,7 +2,9 @@
 
 use std::{
     convert::Infallible,
+    future::poll_fn,
     net::IpAddr,
+    pin::pin,
     sync::{Arc, atomic::Ordering},
     time::Duration,
 };
@@ -45,7 +47,7 @@ const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 const SPARE_CONNECTIONS: usize = 32;
 /// Paths that such connections may request.
 const ALWAYS_SERVED: [&str; 4] = ["/healthz", "/readyz", "/status", "/metrics"];
-/// Maximum number of accepted connections that the node has not begun to read. Further ones stay in the kernel's
+/// Maximum number of accepted connections that the node has not read yet. Further ones stay in the kernel's
 /// queue, so that a flood can't displace a client whose request has already arrived. More could take all spare places.
 const UNREAD_CONNECTIONS: usize = SPARE_CONNECTIONS;
 /// Time for requests under way to complete when the node stops.
@@ -135,10 +137,16 @@ async fn accept(
         tokio::spawn(async move {
             // A new socket is writable at once, and the same event tells the runtime whether data has arrived.
             let _ = stream.writable().await;
-            place.wait();
-            drop(unread);
             let stream = TokioIo::new(Written::new(stream));
-            let connection = watcher.watch(builder.serve_connection(stream, hyper_service));
+            let mut connection = pin!(watcher.watch(builder.serve_connection(stream, hyper_service)));
+            let mut unread = Some(unread);
+            let connection = poll_fn(|context| {
+                let polled = connection.as_mut().poll(context);
+                if let Some(_permit) = unread.take() {
+                    place.end_first_read();
+                }
+                polled
+            });
             tokio::select! {
                 ended = connection => {
                     if let Err(error) = ended {

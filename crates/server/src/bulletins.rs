@@ -419,6 +419,8 @@ impl Keeper {
             if let Some(price) = price {
                 exchange.board_mut().ask_at_least(price);
             }
+            // The very first jobs may already need a prekey.
+            self.publish_prekey(&mut exchange, now);
             for job in jobs {
                 match job {
                     Job::Post(posting, trust, asker) => {
@@ -447,7 +449,6 @@ impl Keeper {
                     Job::Unsubscribe(id) => self.streams.close(exchange.board_mut(), id),
                 }
             }
-            self.publish_prekey(&mut exchange, now);
             self.erase_prekeys(now);
             let more = self.follow_log(&mut exchange, now);
             let renewed = self.storage_keys.renew(&mut exchange, now);

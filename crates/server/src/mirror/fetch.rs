@@ -150,10 +150,16 @@ impl Getter {
             Some(b"gzip") => {
                 // Data that can't be compressed gets slightly larger.
                 let body = self.read_body(url, answer.into_body(), limit + limit / 512 + 1024).await?;
-                let mut content = Vec::new();
-                let decoder = GzDecoder::new(&body[..]);
-                decoder.take(limit as u64 + 1).read_to_end(&mut content).map_err(|error| failure(&error))?;
-                within(content, limit, url).map(Some)
+                // A few kilobytes can unpack to the whole limit, which must not hold up the node's other tasks.
+                let unpacked = tokio::task::spawn_blocking(move || {
+                    let mut content = Vec::new();
+                    GzDecoder::new(&body[..])
+                        .take(limit as u64 + 1)
+                        .read_to_end(&mut content)
+                        .map(|_| content)
+                });
+                let content = unpacked.await.map_err(|error| failure(&error))?;
+                within(content.map_err(|error| failure(&error))?, limit, url).map(Some)
             }
             Some(other) => {
                 let coding = String::from_utf8_lossy(other);

@@ -12,8 +12,9 @@ use jurat_gossip::{
 use jurat_log::UnixMillis;
 use jurat_store::{DiskError, MirrorDir, MirroredLog};
 
-/// Number of attempts to lock a file that is in use, and the delay between them.
-const LOOKS: u32 = 50;
+/// Number of attempts to lock a file that is in use, and the delay between them. The holder syncs the file, which
+/// may take seconds on a busy disk.
+const LOOKS: u32 = 250;
 const LOOK: Duration = Duration::from_millis(20);
 /// A success is recorded only if this many milliseconds have passed since the last recorded one.
 const SUCCESS_WORTH_WRITING: u64 = 60_000;
