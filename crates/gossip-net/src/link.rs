@@ -14,7 +14,7 @@ use jurat_link::{Identity, Receiver, Role, Sender, shake_hands};
 use tokio::{
     io::{AsyncRead, AsyncWrite},
     net::TcpStream,
-    sync::mpsc,
+    sync::{mpsc, oneshot},
     time::{sleep, timeout},
 };
 use tracing::debug;
@@ -27,7 +27,7 @@ const HANDSHAKE: Duration = Duration::from_secs(5);
 const SILENCE: Duration = Duration::from_secs(20);
 /// Time without a frame to send after which an empty one shows that this node is alive.
 const KEEPALIVE: Duration = Duration::from_secs(5);
-/// Time limit for a write.
+/// Maximum time for which a neighbour may accept no bytes.
 const STALL: Duration = Duration::from_secs(20);
 /// Maximum size of a frame, in bytes: an answer with bulletins has up to 1 MiB and one more bulletin.
 pub(crate) const MAX_FRAME: usize = 2 << 20;
@@ -60,8 +60,9 @@ pub(crate) struct Up {
     pub(crate) outbox: Outbox,
 }
 
-/// Frames to a neighbour. Dropping it closes the link once they are sent.
+/// Frames to a neighbour. Dropping it closes the link once they are sent, or after [`STALL`].
 pub(crate) struct Outbox {
+    _open: oneshot::Sender<()>,
     frames: mpsc::UnboundedSender<Vec<u8>>,
     queued: Arc<AtomicUsize>,
 }
@@ -99,13 +100,15 @@ pub(crate) async fn run(
     let (read, write) = stream.into_split();
     let (frames, waiting) = mpsc::unbounded_channel();
     let queued = Arc::new(AtomicUsize::new(0));
-    let outbox = Outbox { frames, queued: queued.clone() };
+    let (open, closed) = oneshot::channel();
+    let outbox = Outbox { _open: open, frames, queued: queued.clone() };
     if events.send(LinkEvent::Up(Up { link, node, dialled, outbox })).await.is_err() {
         return;
     }
     let reason = tokio::select! {
-        reason = receive(session.receiver(read, MAX_FRAME), link, node, &events) => reason,
-        reason = send(session.sender(write), waiting, &queued) => reason,
+        reason = receive(session.receiver(read, MAX_FRAME).with_patience(SILENCE), link, node, &events) => reason,
+        reason = send(session.sender(write).with_patience(STALL), waiting, &queued) => reason,
+        () = async { drop(closed.await); sleep(STALL).await } => "its last frames took too long",
     };
     debug!(?node, reason, "link down");
     let _ = events.send(LinkEvent::Down { link, node }).await;
@@ -123,10 +126,10 @@ async fn receive<R: AsyncRead + Unpin>(
 ) -> &'static str {
     let (start, mut budget) = (Instant::now(), Budget::new(INFLOW.0, INFLOW.1, 0));
     loop {
-        let frame = match timeout(SILENCE, receiver.receive()).await {
-            Ok(Ok(frame)) => frame,
-            Ok(Err(_)) => return "the connection ended, or something else than frames came",
-            Err(_) => return "nothing came for too long",
+        let frame = match receiver.receive().await {
+            Ok(frame) => frame,
+            Err(error) if error.is_timeout() => return "nothing came for too long",
+            Err(_) => return "the connection ended, or something else than frames came",
         };
         if frame.is_empty() {
             continue;
@@ -161,10 +164,10 @@ async fn send<W: AsyncWrite + Unpin>(
             sender.push(&frame);
             next = if bytes < WRITE { frames.try_recv().ok() } else { None };
         }
-        match timeout(STALL, sender.flush()).await {
-            Ok(Ok(())) => queued.fetch_sub(bytes, Ordering::Relaxed),
-            Ok(Err(_)) => return "the connection ended",
-            Err(_) => return "the other end takes nothing",
+        match sender.flush().await {
+            Ok(()) => queued.fetch_sub(bytes, Ordering::Relaxed),
+            Err(error) if error.is_timeout() => return "the other end takes nothing",
+            Err(_) => return "the connection ended",
         };
     }
 }

@@ -4,7 +4,7 @@
 //! split into Noise messages of at most 65 535 bytes, each preceded by its length in two bytes, big-endian.
 //! Small frames share a message, large ones span several.
 
-use std::sync::Arc;
+use std::{io, sync::Arc, time::Duration};
 
 use snow::StatelessTransportState;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
@@ -18,9 +18,9 @@ const SPARE_MESSAGES: usize = 1024;
 /// Reasons for which a channel ends.
 #[derive(Debug, thiserror::Error)]
 pub enum ChannelError {
-    /// The connection broke or was closed.
+    /// The connection broke, was closed, or made no progress within its time limit.
     #[error("the connection ended: {0}")]
-    Io(#[from] std::io::Error),
+    Io(#[from] io::Error),
     /// Received bytes were not encrypted by the other end, or were truncated, repeated or reordered.
     #[error("a message does not decrypt")]
     Forged,
@@ -34,6 +34,13 @@ pub enum ChannelError {
     },
 }
 
+impl ChannelError {
+    /// Returns true if the connection made no progress within its time limit.
+    pub fn is_timeout(&self) -> bool {
+        matches!(self, Self::Io(error) if error.kind() == io::ErrorKind::TimedOut)
+    }
+}
+
 /// The keys of a link, for creating its sender and receiver.
 #[derive(Clone, Debug)]
 pub struct Session(Arc<StatelessTransportState>);
@@ -45,14 +52,30 @@ impl Session {
 
     /// Creates the sending half. Create only one, or its messages won't be accepted.
     pub fn sender<W: AsyncWrite + Unpin>(&self, stream: W) -> Sender<W> {
-        Sender { stream, session: self.clone(), nonce: 0, plain: Vec::new(), wire: Vec::new() }
+        Sender {
+            stream,
+            session: self.clone(),
+            patience: None,
+            nonce: 0,
+            plain: Vec::new(),
+            wire: Vec::new(),
+        }
     }
 
     /// Creates the receiving half, for frames of at most `most` bytes.
     pub fn receiver<R: AsyncRead + Unpin>(&self, stream: R, most: usize) -> Receiver<R> {
         let stream = BufReader::with_capacity(MAX_MESSAGE + 2, stream);
         let message = vec![0; MAX_MESSAGE];
-        Receiver { stream, session: self.clone(), most, nonce: 0, message, plain: Vec::new(), taken: 0 }
+        Receiver {
+            stream,
+            session: self.clone(),
+            most,
+            patience: None,
+            nonce: 0,
+            message,
+            plain: Vec::new(),
+            taken: 0,
+        }
     }
 }
 
@@ -62,6 +85,7 @@ pub struct Receiver<R> {
     stream: BufReader<R>,
     session: Session,
     most: usize,
+    patience: Option<Duration>,
     nonce: u64,
     message: Vec<u8>,
     /// Plaintext, of which the first `taken` bytes were already returned. It grows only with received bytes.
@@ -70,6 +94,13 @@ pub struct Receiver<R> {
 }
 
 impl<R: AsyncRead + Unpin> Receiver<R> {
+    /// Limits the time for which no bytes may arrive. A whole frame may take longer, so that slow lines work.
+    #[must_use]
+    pub const fn with_patience(mut self, patience: Duration) -> Self {
+        self.patience = Some(patience);
+        self
+    }
+
     /// Returns the next frame. The link can't be used any more after an error, or if the future is dropped
     /// before it is ready.
     pub async fn receive(&mut self) -> Result<Vec<u8>, ChannelError> {
@@ -88,7 +119,7 @@ impl<R: AsyncRead + Unpin> Receiver<R> {
             }
             self.read_message().await?;
         }
-        Err(std::io::Error::new(std::io::ErrorKind::InvalidData, "a frame takes too many messages").into())
+        Err(io::Error::new(io::ErrorKind::InvalidData, "a frame takes too many messages").into())
     }
 
     /// Returns the number of encrypted messages received so far.
@@ -97,9 +128,14 @@ impl<R: AsyncRead + Unpin> Receiver<R> {
     }
 
     async fn read_message(&mut self) -> Result<(), ChannelError> {
-        let length = usize::from(self.stream.read_u16().await?);
-        let message = &mut self.message[..length];
-        self.stream.read_exact(message).await?;
+        let length = usize::from(within(self.patience, self.stream.read_u16()).await?);
+        let (message, mut filled) = (&mut self.message[..length], 0);
+        while filled < length {
+            match within(self.patience, self.stream.read(&mut message[filled..])).await? {
+                0 => return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into()),
+                read => filled += read,
+            }
+        }
         if self.taken > 0 {
             self.plain.drain(..self.taken);
             self.taken = 0;
@@ -122,12 +158,20 @@ impl<R: AsyncRead + Unpin> Receiver<R> {
 pub struct Sender<W> {
     stream: W,
     session: Session,
+    patience: Option<Duration>,
     nonce: u64,
     plain: Vec<u8>,
     wire: Vec<u8>,
 }
 
 impl<W: AsyncWrite + Unpin> Sender<W> {
+    /// Limits the time for which the other end may accept no bytes. A whole flush may take longer.
+    #[must_use]
+    pub const fn with_patience(mut self, patience: Duration) -> Self {
+        self.patience = Some(patience);
+        self
+    }
+
     /// Adds a frame to the next flush.
     pub fn push(&mut self, frame: &[u8]) {
         let length = u32::try_from(frame.len()).unwrap_or(u32::MAX);
@@ -148,9 +192,22 @@ impl<W: AsyncWrite + Unpin> Sender<W> {
             self.nonce += 1;
         }
         self.plain.clear();
-        self.stream.write_all(&self.wire).await?;
-        self.stream.flush().await?;
-        Ok(())
+        let mut rest = &self.wire[..];
+        while !rest.is_empty() {
+            match within(self.patience, self.stream.write(rest)).await? {
+                0 => return Err(io::Error::from(io::ErrorKind::WriteZero).into()),
+                written => rest = &rest[written..],
+            }
+        }
+        Ok(within(self.patience, self.stream.flush()).await?)
+    }
+}
+
+/// Waits for one read or write, with a time limit if there is one.
+async fn within<T>(patience: Option<Duration>, step: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    match patience {
+        Some(patience) => tokio::time::timeout(patience, step).await?,
+        None => step.await,
     }
 }
 
@@ -200,6 +257,33 @@ mod tests {
         }
         sending.await.unwrap();
         assert!(matches!(receiver.receive().await, Err(ChannelError::Io(_))));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_line_is_not_a_dead_one() {
+        const PATIENCE: Duration = Duration::from_secs(5);
+        let (sender, receiver) = channel().await;
+        let ((here, mut from), (mut to, there)) = (duplex(1000), duplex(1000));
+        let mut sender = sender.session.sender(here).with_patience(PATIENCE);
+        let mut receiver = receiver.session.receiver(there, LIMIT).with_patience(PATIENCE);
+        let line = tokio::spawn(async move {
+            let mut bytes = [0; 1000];
+            for _ in 0..200 {
+                let read = from.read(&mut bytes).await.unwrap();
+                tokio::time::sleep(PATIENCE / 2).await;
+                to.write_all(&bytes[..read]).await.unwrap();
+            }
+            // The line stays open, but carries nothing more.
+            (from, to)
+        });
+        let frame = vec![7; 150_000];
+        sender.push(&frame);
+        let (sent, received) = tokio::join!(sender.flush(), receiver.receive());
+        assert!(sent.is_ok() && received.unwrap() == frame);
+        sender.push(&frame);
+        let (sent, received) = tokio::join!(sender.flush(), receiver.receive());
+        assert!(sent.unwrap_err().is_timeout() && received.unwrap_err().is_timeout());
+        assert!(line.is_finished());
     }
 
     #[tokio::test]

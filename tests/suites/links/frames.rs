@@ -1,6 +1,6 @@
 //! A member's key in the wrong hands: links that are real, and frames that no member sends.
 
-use std::{io::Write, net::Shutdown};
+use std::{io::Write, net::Shutdown, thread, time::Duration};
 
 use jurat::{
     codec,
@@ -45,6 +45,22 @@ fn frames_that_no_member_sends_end_the_link() {
         });
     }
     assert_whole(&council);
+}
+
+/// A slow line needs longer for a frame than a link may be silent. Here the frame is garbage, which the node can only
+/// notice if it reads to the end.
+#[test]
+fn a_frame_that_arrives_slowly_is_read_to_its_end() {
+    let council = council_of_three();
+    counted(&council, "undecodable", 1, || {
+        let mut link = link(&council);
+        let message = link.encrypt(&[700_u32.to_be_bytes().as_slice(), &[0xff; 700]].concat());
+        for piece in message.chunks(10) {
+            thread::sleep(Duration::from_millis(100));
+            link.stream.write_all(piece).unwrap();
+        }
+        until_closed(&link.stream);
+    });
 }
 
 /// Replacements for the next message with a frame.

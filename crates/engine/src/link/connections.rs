@@ -50,9 +50,9 @@ pub(super) struct Patience {
     /// Time without a link after which the member with the higher id connects, too.
     pub(super) out_of_turn: Duration,
     handshake: Duration,
-    /// Maximum time without a frame from a member. Each member sends its clock twice a second.
+    /// Maximum time without any bytes from a member. Each member sends its clock twice a second.
     silence: Duration,
-    /// Maximum time for one write.
+    /// Maximum time for which a member may accept no bytes.
     stall: Duration,
 }
 
@@ -215,6 +215,9 @@ impl Links {
     ) -> Option<(Session, ReplicaId)> {
         // Votes are small and must not be delayed.
         let _ = stream.set_nodelay(true);
+        // Otherwise the kernel takes megabytes for a slow line, which votes can't overtake and the outbox can't see.
+        #[cfg(target_os = "linux")]
+        let _ = socket2::SockRef::from(&*stream).set_tcp_notsent_lowat(128 << 10);
         let handshake = async {
             let secured = shake_hands(stream, role, &self.identity).await;
             let is_elsewhere = matches!(secured, Err(HandshakeError::Elsewhere));
@@ -323,8 +326,10 @@ impl Links {
             outbox.push(Parcel::new(&frame));
         }
         let ended = tokio::select! {
-            ended = self.receive(receiver, member, version, &peer.inflow) => ended,
-            ended = send(sender, outbox, link, self.patience.stall) => ended,
+            ended = self.receive(receiver.with_patience(self.patience.silence), member, version, &peer) => ended,
+            ended = send(sender.with_patience(self.patience.stall), outbox, link) => ended,
+            // A member could otherwise keep many links in the middle of a frame, each with its buffers.
+            () = outbox.replaced(link) => "a newer link took over",
             () = self.peers.gone(member, &peer.link_key) => "it left the council some time ago",
         };
         if self.may_tell() {
@@ -353,6 +358,7 @@ impl Links {
     /// Counts the reason for which a channel ended, and returns its description.
     fn count(&self, error: &ChannelError) -> &'static str {
         let (counter, reason) = match error {
+            error if error.is_timeout() => (&self.counters.silent, "nothing came for too long"),
             ChannelError::Io(_) => (&self.counters.broken, "the connection ended"),
             ChannelError::Forged => (&self.counters.forged, "a message did not decrypt"),
             ChannelError::Oversized { .. } => (&self.counters.oversized, "a frame beyond the limit"),
@@ -366,17 +372,13 @@ impl Links {
         mut receiver: Receiver,
         member: ReplicaId,
         version: ProtocolVersion,
-        inflow: &Inflow,
+        Peer { inflow, outbox, .. }: &Peer,
     ) -> &'static str {
         loop {
             let messages = receiver.messages();
-            let bytes = match timeout(self.patience.silence, receiver.receive()).await {
-                Ok(Ok(bytes)) => bytes,
-                Err(_) => {
-                    self.counters.silent.add();
-                    return "nothing came for too long";
-                }
-                Ok(Err(error)) => return self.count(&error),
+            let bytes = match receiver.receive().await {
+                Ok(bytes) => bytes,
+                Err(error) => return self.count(&error),
             };
             if inflow.pay_for(Inflow::price(bytes.len(), receiver.messages() - messages)).await {
                 self.counters.throttled.add();
@@ -399,6 +401,12 @@ impl Links {
                     self.hear_addresses(member, told).await;
                     continue;
                 }
+                // A member on a slow line asks again while its answer is under way. More answers would only delay
+                // the ones that it needs next.
+                Frame::FetchEntries(_) | Frame::FetchBatches(..) if !outbox.admit_request() => {
+                    self.counters.still_answering.add();
+                    continue;
+                }
                 frame => frame,
             };
             let room = inflow.room_for(bytes.len()).await;
@@ -409,7 +417,7 @@ impl Links {
     }
 }
 
-async fn send(mut sender: Sender, outbox: &Outbox, link: u64, stall: Duration) -> &'static str {
+async fn send(mut sender: Sender, outbox: &Outbox, link: u64) -> &'static str {
     loop {
         let frames = outbox.take(link, WRITE_BYTES).await;
         if frames.is_empty() {
@@ -418,10 +426,10 @@ async fn send(mut sender: Sender, outbox: &Outbox, link: u64, stall: Duration) -
         for frame in frames {
             sender.push(&frame);
         }
-        match timeout(stall, sender.flush()).await {
-            Ok(Ok(())) => {}
-            Ok(Err(_)) => return "the connection ended",
-            Err(_) => return "the other end takes nothing",
+        match sender.flush().await {
+            Ok(()) => {}
+            Err(error) if error.is_timeout() => return "the other end takes nothing",
+            Err(_) => return "the connection ended",
         }
     }
 }

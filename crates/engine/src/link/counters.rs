@@ -31,6 +31,8 @@ pub struct LinkCounters {
     pub(crate) throttled: Count,
     /// Frames that were dropped because the member had used up its share of time.
     pub(crate) too_costly: Count,
+    /// Number of requests that were dropped because earlier answers to that member were still being sent.
+    pub(crate) still_answering: Count,
     /// Bytes of received frames, without those for bulletins, messages and gates.
     pub(crate) received_bytes: Count,
 }
@@ -60,7 +62,7 @@ impl LinkCounters {
     }
 
     /// Returns all counters of events with their names, for metrics.
-    pub fn all(&self) -> [(&'static str, u64); 13] {
+    pub fn all(&self) -> [(&'static str, u64); 14] {
         [
             ("established", self.established.value()),
             ("bad_handshake", self.bad_handshakes.value()),
@@ -75,6 +77,7 @@ impl LinkCounters {
             ("broken", self.broken.value()),
             ("throttled", self.throttled.value()),
             ("too_costly", self.too_costly.value()),
+            ("still_answering", self.still_answering.value()),
         ]
     }
 }

@@ -3,12 +3,16 @@
 use std::{
     collections::VecDeque,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
 };
 
 use jurat_codec as codec;
 use jurat_member::{Frame, ProtocolVersion};
 use jurat_pbft::Message;
-use tokio::sync::Notify;
+use tokio::{
+    sync::{Notify, watch},
+    time::Instant,
+};
 
 /// The queue for a frame. Votes overtake entries, or a flood of entries would starve consensus.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,6 +31,8 @@ pub(crate) struct Parcel {
     lane: Lane,
     /// The first version of the protocol that has this kind of frame.
     since: ProtocolVersion,
+    /// True if the frame has entries or decisions for one member alone, as an answer does.
+    may_be_answer: bool,
     bytes: Arc<[u8]>,
 }
 
@@ -37,7 +43,12 @@ impl Parcel {
             Frame::Bulletins(_) | Frame::Addresses(_) => Lane::Bulletins,
             _ => Lane::Urgent,
         };
-        Self { lane, since: frame.since(), bytes: codec::encode(frame).into() }
+        Self { lane, since: frame.since(), may_be_answer: false, bytes: codec::encode(frame).into() }
+    }
+
+    /// Marks a frame that goes to a single member.
+    pub(crate) fn for_one(self) -> Self {
+        Self { may_be_answer: self.lane == Lane::Bulk, ..self }
     }
 }
 
@@ -47,11 +58,18 @@ const URGENT_BYTES: usize = 20 << 20;
 const BULK_BYTES: usize = 24 << 20;
 const BULLETINS_BYTES: usize = 8 << 20;
 
+/// Time after which answers that are not written yet show a slow line. On a fast one, requests may overlap.
+const LATE: Duration = Duration::from_millis(250);
+/// Time after a request within which its answer is queued. Later entries were not requested.
+const ANSWER_TIME: Duration = Duration::from_secs(1);
+
 /// A bounded queue for one member. It is open only while there is a link.
 #[derive(Debug, Default)]
 pub(crate) struct Outbox {
     state: Mutex<State>,
     changed: Notify,
+    /// The link that was opened last.
+    newest: watch::Sender<u64>,
 }
 
 #[derive(Debug, Default)]
@@ -61,6 +79,10 @@ struct State {
     urgent: Queue,
     bulk: Queue,
     bulletins: Queue,
+    /// Time of the member's last admitted request.
+    asked_at: Option<Instant>,
+    /// Answers that are not written yet, each with its number in `bulk` and the time at which it was queued.
+    answers: VecDeque<(usize, Instant)>,
     dropped: u64,
 }
 
@@ -74,6 +96,8 @@ impl State {
 struct Queue {
     frames: VecDeque<Arc<[u8]>>,
     bytes: usize,
+    /// Number of frames that have left the queue.
+    popped: usize,
 }
 
 impl Queue {
@@ -89,6 +113,7 @@ impl Queue {
     fn pop(&mut self) -> Option<Arc<[u8]>> {
         let frame = self.frames.pop_front()?;
         self.bytes -= frame.len();
+        self.popped += 1;
         Some(frame)
     }
 }
@@ -99,7 +124,7 @@ impl Outbox {
     }
 
     /// Queues a frame if there is room, and if the link's version of the protocol has this kind of frame.
-    pub(crate) fn push(&self, Parcel { lane, since, bytes }: Parcel) {
+    pub(crate) fn push(&self, Parcel { lane, since, may_be_answer, bytes }: Parcel) {
         let mut state = self.state();
         if state.link.is_none_or(|(_, version)| version < since) {
             return;
@@ -111,9 +136,28 @@ impl Outbox {
         };
         if !fits {
             state.dropped += 1;
+        } else if may_be_answer && state.asked_at.is_some_and(|at| at.elapsed() < ANSWER_TIME) {
+            let number = state.bulk.popped + state.bulk.frames.len();
+            state.answers.push_back((number, Instant::now()));
         }
         drop(state);
         self.changed.notify_one();
+    }
+
+    /// Records a request of the member, unless an earlier answer is late. Returns true if it is to be answered.
+    pub(super) fn admit_request(&self) -> bool {
+        let mut state = self.state();
+        let is_admitted = state.answers.front().is_none_or(|(_, queued)| queued.elapsed() <= LATE);
+        if is_admitted {
+            state.asked_at = Some(Instant::now());
+        }
+        is_admitted
+    }
+
+    /// Waits until a newer link has replaced this one.
+    pub(super) async fn replaced(&self, link: u64) {
+        // The sender lives as long as the outbox.
+        let _ = self.newest.subscribe().wait_for(|newest| *newest != link).await;
     }
 
     /// Returns true if there is a link.
@@ -126,6 +170,7 @@ impl Outbox {
         let mut state = self.state();
         let dropped = state.dropped;
         *state = State { link: Some((link, version)), dropped, ..State::default() };
+        self.newest.send_replace(link);
         drop(state);
         self.changed.notify_waiters();
     }
@@ -142,7 +187,7 @@ impl Outbox {
     }
 
     /// Waits for the next frames for a link, up to about `bytes`. Returns none if another link has replaced
-    /// it.
+    /// it. The link must have written the frames that it took before.
     pub(super) async fn take(&self, link: u64, bytes: usize) -> Vec<Arc<[u8]>> {
         loop {
             let changed = self.changed.notified();
@@ -153,6 +198,8 @@ impl Outbox {
                 if !state.is_of(link) {
                     return Vec::new();
                 }
+                let written = state.answers.partition_point(|(number, _)| *number <= state.bulk.popped);
+                state.answers.drain(..written);
                 let (mut frames, mut taken) = (Vec::new(), 0);
                 while taken < bytes {
                     let State { urgent, bulk, bulletins, .. } = &mut *state;
@@ -184,7 +231,7 @@ mod tests {
     fn parcel(lane: Lane, size: usize, first: u8) -> Parcel {
         let mut bytes = vec![0; size];
         bytes[0] = first;
-        Parcel { lane, since: OLD, bytes: bytes.into() }
+        Parcel { lane, since: OLD, may_be_answer: false, bytes: bytes.into() }
     }
 
     fn firsts(frames: &[Arc<[u8]>]) -> Vec<u8> {
@@ -218,6 +265,26 @@ mod tests {
         assert_eq!(firsts(&outbox.take(1, 1).await), [5]);
     }
 
+    #[tokio::test(start_paused = true)]
+    async fn requests_are_refused_until_late_answers_are_written() {
+        let outbox = Outbox::default();
+        outbox.open(1, OLD);
+        assert!(outbox.admit_request());
+        outbox.push(parcel(Lane::Bulk, 1, 1));
+        outbox.push(parcel(Lane::Urgent, 1, 2).for_one());
+        tokio::time::sleep(2 * LATE).await;
+        outbox.push(parcel(Lane::Bulk, 1, 3).for_one());
+        assert!(outbox.admit_request());
+        tokio::time::sleep(2 * ANSWER_TIME).await;
+        // Nobody asked for this one.
+        outbox.push(parcel(Lane::Bulk, 1, 4).for_one());
+        tokio::time::sleep(2 * LATE).await;
+        for (first, is_admitted) in [(2, false), (1, false), (3, false), (4, true)] {
+            assert_eq!(firsts(&outbox.take(1, 1).await), [first]);
+            assert_eq!(outbox.admit_request(), is_admitted, "while {first} is written");
+        }
+    }
+
     #[tokio::test]
     async fn a_new_link_takes_over() {
         let outbox = Arc::new(Outbox::default());
@@ -227,7 +294,11 @@ mod tests {
             async move { outbox.take(1, 100).await }
         });
         tokio::task::yield_now().await;
+        let is_replaced =
+            async |link| tokio::time::timeout(Duration::ZERO, outbox.replaced(link)).await.is_ok();
+        assert!(!is_replaced(1).await);
         outbox.open(2, OLD);
+        assert!(is_replaced(1).await && !is_replaced(2).await);
         assert!(old.await.unwrap().is_empty());
         assert!(!outbox.close(1), "the old link's end is not the new one's");
         outbox.push(parcel(Lane::Bulk, 1, 6));

@@ -166,7 +166,7 @@ impl Peers {
             }
             Recipient::One(member) => {
                 if let Some(peer) = self.peer(member) {
-                    peer.outbox.push(parcel);
+                    peer.outbox.push(parcel.for_one());
                 }
             }
         }
