@@ -9,6 +9,7 @@ use std::{fmt, net::SocketAddr, time::Duration};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::{Method, Request, Response, StatusCode, Uri, body::Bytes, body::Incoming, header};
 use jurat_log::Attestation;
+use tokio::time::{Instant, timeout_at};
 
 use crate::{
     outgoing::{Outgoing, OutgoingConfig, root_cause},
@@ -21,6 +22,8 @@ pub use receipt::{LoggedReceipt, ReceiptChecker};
 
 /// Maximum size of an answer in bytes.
 const MAX_ANSWER: usize = 256 << 20;
+/// Number of bytes of a long answer that must arrive within each further time limit.
+const LEAST_PROGRESS: usize = 64 << 10;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A client of one node over HTTP. Clones share their connections.
@@ -84,6 +87,29 @@ impl Client {
     /// Sends a POST request to a path of the node's interface.
     pub async fn post(&self, path: &str, content_type: &str, body: Vec<u8>) -> Result<Answer, ClientError> {
         self.ask(Method::POST, path, Some((content_type, body))).await
+    }
+
+    /// Like [`post`](Self::post), for long answers and slow lines. The time limit starts anew when the answer begins, and
+    /// with every 64 KiB of it.
+    pub async fn post_patiently(
+        &self,
+        path: &str,
+        content_type: &str,
+        body: Vec<u8>,
+    ) -> Result<Answer, ClientError> {
+        let answer = self.within_timeout(self.send(Method::POST, path, Some((content_type, body)))).await?;
+        let (status, mut frames) = (answer.status(), Limited::new(answer.into_body(), MAX_ANSWER));
+        let (mut body, mut deadline) = (Vec::new(), Instant::now() + self.timeout);
+        let stalled = |_| self.unreachable("its answer began, but then came too slowly".into());
+        while let Some(frame) = timeout_at(deadline, frames.frame()).await.map_err(stalled)? {
+            let frame = frame.map_err(|error| self.unreachable(error.to_string()))?;
+            let before = body.len();
+            body.extend_from_slice(frame.data_ref().map_or(&[][..], |bytes| bytes));
+            if body.len() / LEAST_PROGRESS > before / LEAST_PROGRESS {
+                deadline = Instant::now() + self.timeout;
+            }
+        }
+        Ok(Answer { status, body: body.into() })
     }
 
     /// Returns the lines of a streamed answer, such as that of `/api/v1/events`.
@@ -171,5 +197,44 @@ impl Answer {
             price: None,
             status: self.status.as_u16(),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::{
+        io::{AsyncReadExt as _, AsyncWriteExt as _},
+        net::TcpListener,
+    };
+
+    use super::*;
+
+    /// Returns the length of an answer that comes in ten pieces, which together take longer than the time limit.
+    async fn answered_in_pieces_of(bytes: usize) -> Result<usize, ClientError> {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        tokio::spawn(async move {
+            let (mut stream, _) = listener.accept().await?;
+            stream.read_u8().await?;
+            stream
+                .write_all(format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n", 10 * bytes).as_bytes())
+                .await?;
+            for _ in 0..10 {
+                tokio::time::sleep(Duration::from_millis(500)).await;
+                stream.write_all(&vec![0; bytes]).await?;
+            }
+            // Closing with unread bytes would reset the connection.
+            stream.read_to_end(&mut Vec::new()).await
+        });
+        let client = Client::new(&url, Duration::from_secs(4))?;
+        Ok(client.post_patiently("/", "text/plain", Vec::new()).await?.body.len())
+    }
+
+    #[tokio::test]
+    async fn a_long_answer_gets_time_as_long_as_it_makes_progress() {
+        let (steady, dripping) =
+            tokio::join!(answered_in_pieces_of(LEAST_PROGRESS), answered_in_pieces_of(1));
+        assert_eq!(steady.unwrap(), 10 * LEAST_PROGRESS);
+        assert!(dripping.unwrap_err().to_string().contains("too slowly"));
     }
 }

@@ -140,6 +140,9 @@ impl Driver {
             events.extend(std::iter::from_fn(|| self.events.try_recv().ok()).take(EVENTS_AT_ONCE));
             requests.extend(std::iter::from_fn(|| self.requests.try_recv().ok()).take(EVENTS_AT_ONCE));
             let now = self.clock.now();
+            if now.elapsed >= next_status {
+                self.core.set_slow_links(self.peers.all().on_slow_links());
+            }
             while let Some(back) = came_back {
                 match back {
                     Back::Event(event) => self.core.step(now, event),

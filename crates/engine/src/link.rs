@@ -9,6 +9,7 @@
 
 mod addresses;
 mod admission;
+mod congestion;
 mod connections;
 mod counters;
 mod dialling;

@@ -138,6 +138,8 @@ pub struct Core<L> {
     /// Entries of decided batches that were requested together with many others, with the time to ask again and the
     /// member that was asked.
     requested: BTreeMap<Digest, (u64, ReplicaId)>,
+    /// Members whose links can't keep up.
+    slow_links: Vec<ReplicaId>,
     /// Remaining allowance of each member.
     allowances: BTreeMap<ReplicaId, Allowance>,
     /// Changes of the council that wait to be ordered, by leaf hash.
@@ -185,6 +187,7 @@ impl<L: Ledger> Core<L> {
             fetches: Vec::new(),
             checking: 0,
             requested: BTreeMap::new(),
+            slow_links: Vec::new(),
             checks: Checks::new(keys.pool_seed()),
             allowances: BTreeMap::new(),
             changes: BTreeMap::new(),
@@ -255,6 +258,12 @@ impl<L: Ledger> Core<L> {
     pub fn defer_proposals(&mut self, now: Now, delay: std::time::Duration) {
         self.replica
             .defer_proposals(now, u64::try_from(delay.as_micros().div_ceil(1_000)).unwrap_or(u64::MAX));
+    }
+
+    /// Names the members whose links can't keep up. Overdue entries are not sent to them again, because the originals
+    /// are probably still under way.
+    pub fn set_slow_links(&mut self, members: impl IntoIterator<Item = ReplicaId>) {
+        self.slow_links = members.into_iter().collect();
     }
 
     /// Returns all effects since the last call.

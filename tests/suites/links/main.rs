@@ -5,6 +5,8 @@
 
 mod frames;
 mod handshakes;
+#[cfg(target_os = "linux")]
+mod slow_line;
 mod versions;
 
 use std::{

@@ -148,7 +148,8 @@ pub(super) fn check_places(
 
 /// Submits attestations and returns the node's answer.
 async fn submit(client: &Client, count: usize, body: Vec<u8>) -> Result<Bytes, Failure> {
-    let answer = client.post("/api/v1/attestations?wait=receipt", "application/x-ndjson", body).await?;
+    let answer =
+        client.post_patiently("/api/v1/attestations?wait=receipt", "application/x-ndjson", body).await?;
     let answer = answer.success()?;
     match lines_of(&answer).len() {
         lines if lines == count => Ok(answer),

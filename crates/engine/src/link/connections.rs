@@ -35,8 +35,8 @@ use crate::driver::QueuedEvent;
 /// Name of the protocol in the handshake.
 const LABEL: &str = "jurat/v1/link";
 
-/// Approximate number of bytes in one write.
-const WRITE_BYTES: usize = 256 * 1024;
+/// Approximate number of bytes in one write. A vote can't overtake them, and they take a second at 512 kbit/s.
+const WRITE_BYTES: usize = 64 * 1024;
 
 /// Lines about connections in the node's own log: per second, and at once. Repeated connections must not fill
 /// the disk with them. The counters include all events.
@@ -217,7 +217,7 @@ impl Links {
         let _ = stream.set_nodelay(true);
         // Otherwise the kernel takes megabytes for a slow line, which votes can't overtake and the outbox can't see.
         #[cfg(target_os = "linux")]
-        let _ = socket2::SockRef::from(&*stream).set_tcp_notsent_lowat(128 << 10);
+        let _ = socket2::SockRef::from(&*stream).set_tcp_notsent_lowat(32 << 10);
         let handshake = async {
             let secured = shake_hands(stream, role, &self.identity).await;
             let is_elsewhere = matches!(secured, Err(HandshakeError::Elsewhere));

@@ -14,6 +14,8 @@ use tokio::{
     time::Instant,
 };
 
+use super::congestion::Congestion;
+
 /// The queue for a frame. Votes overtake entries, or a flood of entries would starve consensus.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Lane {
@@ -79,6 +81,8 @@ struct State {
     urgent: Queue,
     bulk: Queue,
     bulletins: Queue,
+    /// The load of `urgent` and `bulk`.
+    congestion: Congestion,
     /// Time of the member's last admitted request.
     asked_at: Option<Instant>,
     /// Answers that are not written yet, each with its number in `bulk` and the time at which it was queued.
@@ -130,6 +134,7 @@ impl Outbox {
             return;
         }
         let fits = match lane {
+            Lane::Urgent | Lane::Bulk if !state.congestion.admit(&bytes) => false,
             Lane::Urgent => state.urgent.push(bytes, URGENT_BYTES),
             Lane::Bulk => state.bulk.push(bytes, BULK_BYTES),
             Lane::Bulletins => state.bulletins.push(bytes, BULLETINS_BYTES),
@@ -158,6 +163,11 @@ impl Outbox {
     pub(super) async fn replaced(&self, link: u64) {
         // The sender lives as long as the outbox.
         let _ = self.newest.subscribe().wait_for(|newest| *newest != link).await;
+    }
+
+    /// Returns true if the link can't keep up with its frames, or recently couldn't.
+    pub(super) fn is_slow(&self) -> bool {
+        self.state().congestion.is_slow()
     }
 
     /// Returns true if there is a link.
@@ -200,6 +210,9 @@ impl Outbox {
                 }
                 let written = state.answers.partition_point(|(number, _)| *number <= state.bulk.popped);
                 state.answers.drain(..written);
+                if state.urgent.frames.is_empty() && state.bulk.frames.is_empty() {
+                    state.congestion.drain();
+                }
                 let (mut frames, mut taken) = (Vec::new(), 0);
                 while taken < bytes {
                     let State { urgent, bulk, bulletins, .. } = &mut *state;
@@ -216,7 +229,7 @@ impl Outbox {
         }
     }
 
-    /// Returns the number of frames that were dropped because the queue was full.
+    /// Returns the number of frames that were dropped because the queue was full, or as copies on a slow link.
     pub(crate) fn dropped(&self) -> u64 {
         self.state().dropped
     }

@@ -35,7 +35,8 @@ pub struct Peer {
 }
 
 impl Peer {
-    /// Returns the number of frames for the node that were dropped because its queue was full.
+    /// Returns the number of frames for the node that were dropped because its queue was full, or as copies on a
+    /// slow link.
     pub fn dropped_frames(&self) -> u64 {
         self.outbox.dropped()
     }
@@ -57,6 +58,11 @@ impl Known {
     /// Returns all peers.
     pub fn iter(&self) -> impl Iterator<Item = (ReplicaId, &Arc<Peer>)> {
         self.peers.iter().map(|(id, peer)| (*id, peer))
+    }
+
+    /// Returns the peers whose links can't keep up.
+    pub(crate) fn on_slow_links(&self) -> impl Iterator<Item = ReplicaId> {
+        self.iter().filter(|(_, peer)| peer.outbox.is_slow()).map(|(id, _)| id)
     }
 
     /// Returns this node's own id, if it has one.

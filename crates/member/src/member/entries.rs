@@ -9,8 +9,8 @@ use jurat_pbft::{Input, Recipient, ReplicaId, RequestDigest, Wanted};
 use super::{Core, Standing};
 use crate::{CheckedEntry, EntryBytes, Frame, Ledger, Limits, recovery::entry_records};
 
-/// Approximate size of the entries in one frame, in bytes.
-const ENTRIES_FRAME_BYTES: usize = 256 * 1024;
+/// Approximate size of the entries in one frame, in bytes. On a slow line, votes wait for the end of a frame.
+const ENTRIES_FRAME_BYTES: usize = 64 * 1024;
 /// Maximum number of entries requested in one frame.
 pub(super) const FETCH_LIMIT: usize = 2048;
 /// Maximum number of bundles read in answer to one frame. The entries of a batch lie in at most nine.

@@ -6,7 +6,7 @@ use super::{
     Core, Standing,
     entries::{FETCH_ANSWER_BYTES, FETCH_LIMIT},
 };
-use crate::{ClockTrouble, Frame, Halt, Ledger};
+use crate::{ClockTrouble, EntryBytes, Frame, Halt, Ledger};
 
 /// Multiple of [`Limits::overdue`](crate::Limits::overdue) after which a member without a view sends an entry to
 /// all others. Most view changes are over sooner.
@@ -50,6 +50,20 @@ impl<L: Ledger> Core<L> {
         i64::try_from(self.limits.max_clock_offset).unwrap_or(i64::MAX)
     }
 
+    /// Sends overdue entries again, except over slow links.
+    fn spread_again(&mut self, to: Recipient, entries: Vec<EntryBytes>) {
+        match to {
+            Recipient::One(member) if self.slow_links.contains(&member) => {}
+            Recipient::All if !self.slow_links.is_empty() => {
+                let members = self.history.council().members().filter(|id| self.replica.is_connected(*id));
+                for member in members.collect::<Vec<_>>() {
+                    self.spread_again(Recipient::One(member), entries.clone());
+                }
+            }
+            _ => self.spread(to, entries),
+        }
+    }
+
     pub(super) fn keep_house(&mut self) {
         if self.now.elapsed < self.next_housekeeping {
             return;
@@ -70,7 +84,7 @@ impl<L: Ledger> Core<L> {
             let before = self.now.elapsed.saturating_sub(self.limits.overdue);
             let overdue = self.pool.overdue(before, self.now.elapsed, FETCH_LIMIT, FETCH_ANSWER_BYTES);
             // A former member does not know the current primary, so it sends its waiting entries to all.
-            self.spread(if is_former { Recipient::All } else { Recipient::One(primary) }, overdue);
+            self.spread_again(if is_former { Recipient::All } else { Recipient::One(primary) }, overdue);
         } else if self.replica.is_changing_view() {
             // This member may be alone with its call. The others join it only if they wait for its entries too.
             let age = self.limits.overdue.saturating_mul(OVERDUE_WITHOUT_VIEW);
@@ -80,7 +94,7 @@ impl<L: Ledger> Core<L> {
                 FETCH_LIMIT,
                 BYTES_WITHOUT_VIEW,
             );
-            self.spread(Recipient::All, overdue);
+            self.spread_again(Recipient::All, overdue);
         }
         if let Some(size) = self.cosigning.pending_sizes().next_back() {
             let last = self.cosigning.own_pending(self.replica.id()).next_back().cloned();
