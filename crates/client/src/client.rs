@@ -89,8 +89,8 @@ impl Client {
         self.ask(Method::POST, path, Some((content_type, body))).await
     }
 
-    /// Like [`post`](Self::post), for long answers and slow lines. The time limit starts anew when the answer begins, and
-    /// with every 64 KiB of it.
+    /// Like [`post`](Self::post), for long answers. The time limit covers sending the request and waiting. It starts anew
+    /// when the answer begins, and with every 64 KiB of it.
     pub async fn post_patiently(
         &self,
         path: &str,

@@ -260,8 +260,8 @@ impl<L: Ledger> Core<L> {
             .defer_proposals(now, u64::try_from(delay.as_micros().div_ceil(1_000)).unwrap_or(u64::MAX));
     }
 
-    /// Names the members whose links can't keep up. Overdue entries are not sent to them again, because the originals
-    /// are probably still under way.
+    /// Names the members whose links can't keep up. An overdue entry is sent to them only once, because it is probably
+    /// still under way after that.
     pub fn set_slow_links(&mut self, members: impl IntoIterator<Item = ReplicaId>) {
         self.slow_links = members.into_iter().collect();
     }

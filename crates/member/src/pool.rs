@@ -24,6 +24,8 @@ struct Waiting {
     entry: CheckedEntry,
     from: ReplicaId,
     since: u64,
+    /// Members to which the entry was sent because it was overdue.
+    sent_to: Vec<ReplicaId>,
 }
 
 impl Pool {
@@ -39,7 +41,7 @@ impl Pool {
         self.bytes += bytes;
         let share = self.shares.entry(from).or_default();
         *share = (share.0 + 1, share.1 + bytes);
-        vacant.insert(Waiting { entry, from, since: now });
+        vacant.insert(Waiting { entry, from, since: now, sent_to: Vec::new() });
         true
     }
 
@@ -94,7 +96,7 @@ impl Pool {
         now: u64,
         limit: usize,
         mut bytes: usize,
-    ) -> Vec<EntryBytes> {
+    ) -> Vec<(Digest, EntryBytes)> {
         let mut overdue: Vec<_> =
             self.entries.values_mut().filter(|waiting| waiting.since < before).collect();
         overdue.sort_unstable_by_key(|waiting| (waiting.since, *waiting.entry.leaf()));
@@ -104,9 +106,20 @@ impl Pool {
             .map_while(|waiting| {
                 bytes = bytes.checked_sub(waiting.entry.bytes().0.len())?;
                 waiting.since = now;
-                Some(waiting.entry.bytes().clone())
+                Some((*waiting.entry.leaf(), waiting.entry.bytes().clone()))
             })
             .collect()
+    }
+
+    /// Records that an overdue entry is sent to a member. Returns true if it has not crossed their link yet. The entries
+    /// of this node's clients, whose sender is `own`, went to all members at once.
+    pub(super) fn note_sent(&mut self, leaf: &Digest, to: ReplicaId, own: ReplicaId) -> bool {
+        let Some(Waiting { from, sent_to, .. }) = self.entries.get_mut(leaf) else { return false };
+        let is_first = ![own, to].contains(from) && !sent_to.contains(&to);
+        if is_first {
+            sent_to.push(to);
+        }
+        is_first
     }
 }
 
@@ -126,8 +139,8 @@ mod tests {
         for (now, entry) in (0..).zip(&entries) {
             pool.insert(entry.clone(), ReplicaId(0), now);
         }
-        let bytes = entries.map(|entry| entry.bytes().clone());
-        assert_eq!(pool.overdue(10, 10, 9, 3 * bytes[0].0.len() - 1), bytes[..2]);
+        let bytes = entries.map(|entry| (*entry.leaf(), entry.bytes().clone()));
+        assert_eq!(pool.overdue(10, 10, 9, 3 * bytes[0].1.0.len() - 1), bytes[..2]);
         assert_eq!(pool.overdue(10, 10, 1, usize::MAX), bytes[2..3]);
         assert_eq!(pool.overdue(10, 10, 9, usize::MAX), bytes[3..]);
     }

@@ -13,9 +13,11 @@ use tokio::time::Instant;
 
 /// Time for which frames must wait without a break for the link to be slow.
 const BUSY: Duration = Duration::from_millis(500);
-/// Time for which a link stays slow after that, and minimum time between two copies of a frame on it. Copies must
-/// pass eventually, because the member may have dropped the original.
+/// Time for which a link stays slow after that, and time between two copies of a frame while the link is behind.
+/// Copies must pass eventually, because the member may have dropped the original.
 const REST: Duration = Duration::from_secs(5);
+/// Time after the last write for which copies are still left out, because the kernel may hold the original.
+const LINGER: Duration = Duration::from_secs(1);
 /// Size in bytes below which copies cost too little to be left out. Votes are smaller.
 const SMALL: usize = 512;
 /// Maximum number of frames that are remembered.
@@ -35,7 +37,11 @@ pub(super) struct Congestion {
 
 impl Congestion {
     pub(super) fn is_slow(&self) -> bool {
-        self.is_behind() || self.drained_at.is_some_and(|at| at.elapsed() < REST)
+        self.was_behind(REST)
+    }
+
+    fn was_behind(&self, within: Duration) -> bool {
+        self.is_behind() || self.drained_at.is_some_and(|at| at.elapsed() < within)
     }
 
     fn is_behind(&self) -> bool {
@@ -46,7 +52,7 @@ impl Congestion {
     pub(super) fn admit(&mut self, frame: &[u8]) -> bool {
         if frame.len() >= SMALL && self.is_slow() {
             let hash = self.hasher.hash_one(frame);
-            if self.recent.get(&hash).is_some_and(|at| at.elapsed() < REST) {
+            if self.was_behind(LINGER) && self.recent.get(&hash).is_some_and(|at| at.elapsed() < REST) {
                 return false;
             }
             if self.recent.len() >= MAX_RECENT {
@@ -97,6 +103,9 @@ mod tests {
         // The kernel still holds the last frames.
         link.drain();
         assert!(!link.admit(frames[0]));
+        sleep(LINGER).await;
+        assert!(link.admit(frames[0]) && link.is_slow());
+        link.drain();
         sleep(REST).await;
         assert!(!link.is_slow());
     }

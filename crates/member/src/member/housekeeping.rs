@@ -1,5 +1,6 @@
 //! Periodic tasks: compares clocks, and sends overdue messages again.
 
+use jurat_crypto::Digest;
 use jurat_pbft::{Recipient, ReplicaId};
 
 use super::{
@@ -50,17 +51,20 @@ impl<L: Ledger> Core<L> {
         i64::try_from(self.limits.max_clock_offset).unwrap_or(i64::MAX)
     }
 
-    /// Sends overdue entries again, except over slow links.
-    fn spread_again(&mut self, to: Recipient, entries: Vec<EntryBytes>) {
-        match to {
-            Recipient::One(member) if self.slow_links.contains(&member) => {}
-            Recipient::All if !self.slow_links.is_empty() => {
-                let members = self.history.council().members().filter(|id| self.replica.is_connected(*id));
-                for member in members.collect::<Vec<_>>() {
-                    self.spread_again(Recipient::One(member), entries.clone());
-                }
-            }
-            _ => self.spread(to, entries),
+    /// Sends overdue entries. A slow link carries each only once, but it must do that: a faulty member may have given
+    /// them to the backups alone, so that they would depose an honest primary.
+    fn spread_overdue(&mut self, to: Recipient, overdue: &[(Digest, EntryBytes)]) {
+        let is_meant = |id: &ReplicaId| match to {
+            Recipient::One(member) => *id == member,
+            Recipient::All => self.replica.is_connected(*id),
+        };
+        let members: Vec<_> = self.history.council().members().filter(is_meant).collect();
+        for member in members {
+            let (own, is_slow) = (self.replica.id(), self.slow_links.contains(&member));
+            let needed =
+                overdue.iter().filter(|(leaf, _)| self.pool.note_sent(leaf, member, own) || !is_slow);
+            let entries = needed.map(|(_, entry)| entry.clone()).collect();
+            self.spread(Recipient::One(member), entries);
         }
     }
 
@@ -84,7 +88,7 @@ impl<L: Ledger> Core<L> {
             let before = self.now.elapsed.saturating_sub(self.limits.overdue);
             let overdue = self.pool.overdue(before, self.now.elapsed, FETCH_LIMIT, FETCH_ANSWER_BYTES);
             // A former member does not know the current primary, so it sends its waiting entries to all.
-            self.spread_again(if is_former { Recipient::All } else { Recipient::One(primary) }, overdue);
+            self.spread_overdue(if is_former { Recipient::All } else { Recipient::One(primary) }, &overdue);
         } else if self.replica.is_changing_view() {
             // This member may be alone with its call. The others join it only if they wait for its entries too.
             let age = self.limits.overdue.saturating_mul(OVERDUE_WITHOUT_VIEW);
@@ -94,7 +98,7 @@ impl<L: Ledger> Core<L> {
                 FETCH_LIMIT,
                 BYTES_WITHOUT_VIEW,
             );
-            self.spread_again(Recipient::All, overdue);
+            self.spread_overdue(Recipient::All, &overdue);
         }
         if let Some(size) = self.cosigning.pending_sizes().next_back() {
             let last = self.cosigning.own_pending(self.replica.id()).next_back().cloned();

@@ -283,20 +283,23 @@ fn receipts_stop_waiting_for_a_member_that_never_cosigns() {
 }
 
 #[test]
-fn overdue_entries_are_not_sent_again_over_a_slow_link() {
-    let (mut net, copies) = (Net::new(4), Rc::new(Cell::new(0)));
-    let counted = copies.clone();
-    // No entry arrives, so the member first asks the primary to order it, and then all to change the view.
-    net.filter = Box::new(move |_, to, frame| {
-        let is_entries = matches!(frame, Frame::Entries(_));
-        counted.set(counted.get() + usize::from(is_entries && to == 0));
-        !is_entries
-    });
-    net.cores[1].set_slow_links([id(0)]);
-    net.submit(1, vec![commitment(1)]);
-    net.run(10_000);
-    assert_eq!(copies.get(), 1);
-    net.cores[1].set_slow_links([]);
-    net.run(5_000);
-    assert!(copies.get() > 1);
+fn a_slow_link_carries_an_overdue_entry_once() {
+    // The entry is from the member's own client, or from a faulty member that leaves out the primary.
+    for source in [1, 2] {
+        let (mut net, copies) = (Net::new(4), Rc::new(Cell::new(0)));
+        let counted = copies.clone();
+        // Nobody else gets it, so the member first asks the primary to order it, and then all to change the view.
+        net.filter = Box::new(move |from, to, frame| {
+            let is_entries = matches!(frame, Frame::Entries(_));
+            counted.set(counted.get() + usize::from(is_entries && (from, to) == (1, 0)));
+            !is_entries || to == 1
+        });
+        net.cores[1].set_slow_links([id(0)]);
+        net.submit(source, vec![commitment(1)]);
+        net.run(10_000);
+        assert_eq!(copies.get(), 1, "from {source}");
+        net.cores[1].set_slow_links([]);
+        net.run(5_000);
+        assert!(copies.get() > 1, "from {source}");
+    }
 }
