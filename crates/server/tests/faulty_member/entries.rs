@@ -285,7 +285,7 @@ fn receipts_stop_waiting_for_a_member_that_never_cosigns() {
 #[test]
 fn a_slow_link_carries_an_overdue_entry_once() {
     // The entry is from the member's own client, or from a faulty member that leaves out the primary.
-    for source in [1, 2] {
+    for is_own in [true, false] {
         let (mut net, copies) = (Net::new(4), Rc::new(Cell::new(0)));
         let counted = copies.clone();
         // Nobody else gets it, so the member first asks the primary to order it, and then all to change the view.
@@ -295,11 +295,15 @@ fn a_slow_link_carries_an_overdue_entry_once() {
             !is_entries || to == 1
         });
         net.cores[1].set_slow_links([id(0)]);
-        net.submit(source, vec![commitment(1)]);
+        if is_own {
+            net.submit(1, vec![commitment(1)]);
+        } else {
+            net.send(2, Recipient::One(id(1)), &Frame::Entries(vec![commitment(1).bytes().clone()]));
+        }
         net.run(10_000);
-        assert_eq!(copies.get(), 1, "from {source}");
+        assert_eq!(copies.get(), 1, "own: {is_own}");
         net.cores[1].set_slow_links([]);
         net.run(5_000);
-        assert!(copies.get() > 1, "from {source}");
+        assert!(copies.get() > 1, "own: {is_own}");
     }
 }
