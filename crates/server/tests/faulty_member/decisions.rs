@@ -40,7 +40,9 @@ fn a_compacted_journal_has_the_decision_that_waits_for_execution() {
         net.run(100);
     }
     let now = Now { elapsed: 1_000, wall: BatchTime(START + 1_000) };
-    let last = net.cores[0].replica().executed();
+    // The entries of each backup reach the primary in two frames, which make two batches.
+    let last = Sequence(6);
+    assert_eq!(net.cores[0].replica().executed(), last);
     net.cores[0].step(now, Event::Frame(id(3), Frame::FetchBatches(Sequence(1), last)));
     let answer = net.cores[0].take_effects().sealed.into_iter().find_map(|sealed| match sealed {
         Sealed::Send(_, frame @ Frame::Batches(_)) => Some(frame),
@@ -48,13 +50,12 @@ fn a_compacted_journal_has_the_decision_that_waits_for_execution() {
     });
     let late = &mut net.cores[3];
     late.step(now, Event::Frame(id(0), answer.unwrap()));
-    let executed = late.replica().executed();
-    assert!(executed < last, "one step executes only some thousand entries");
+    assert_eq!(late.replica().executed(), Sequence(4), "one step executes only some thousand entries");
     let decided = late.live_records().into_iter().filter_map(|record| match record {
         Record::Consensus(jurat_pbft::Record::Decided(_, proof)) => Some(proof.sequence.0),
         _ => None,
     });
-    assert_eq!(decided.collect::<Vec<_>>(), (1..=executed.0 + 1).collect::<Vec<_>>());
+    assert_eq!(decided.collect::<Vec<_>>(), [1, 2, 3, 4, 5]);
 }
 
 #[test]
