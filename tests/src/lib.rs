@@ -1,6 +1,6 @@
 //! Shared code of the suites: harnesses for real processes, and the bodies of the fuzz targets.
 //!
-//! The suites themselves are in `suites/`, and the fuzz targets that call the bodies in `fuzz/`.
+//! The suites themselves are in `suites/`, and the fuzzer that calls the bodies in `fuzz/`.
 
 #![expect(clippy::expect_used, clippy::panic, reason = "a harness fails a test by panicking")]
 

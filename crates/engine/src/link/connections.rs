@@ -215,7 +215,7 @@ impl Links {
     ) -> Option<(Session, ReplicaId)> {
         // Votes are small and must not be delayed.
         let _ = stream.set_nodelay(true);
-        // Otherwise the kernel takes megabytes for a slow line, which votes can't overtake and the outbox can't see.
+        // Without a limit, the kernel queues megabytes on a slow line, which votes can't overtake and the outbox can't see.
         #[cfg(target_os = "linux")]
         let _ = socket2::SockRef::from(&*stream).set_tcp_notsent_lowat(32 << 10);
         let handshake = async {
@@ -328,7 +328,7 @@ impl Links {
         let ended = tokio::select! {
             ended = self.receive(receiver.with_patience(self.patience.silence), member, version, &peer) => ended,
             ended = send(sender.with_patience(self.patience.stall), outbox, link) => ended,
-            // A member could otherwise keep many links in the middle of a frame, each with its buffers.
+            // A replaced link ends at once, so that a member can't hold the buffers of many links with unfinished frames.
             () = outbox.replaced(link) => "a newer link took over",
             () = self.peers.gone(member, &peer.link_key) => "it left the council some time ago",
         };
