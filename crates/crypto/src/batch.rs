@@ -1,33 +1,36 @@
 //! Batch verification of signatures, with exactly the verdicts of single verification.
 
+mod arithmetic;
 mod challenges;
+mod factor;
+mod sums;
 
 use alloc::{collections::BTreeMap, vec::Vec};
-use core::{fmt, ops::Range};
+use core::fmt;
 
-use curve25519_dalek::{
-    EdwardsPoint, Scalar, constants::ED25519_BASEPOINT_POINT, traits::VartimeMultiscalarMul,
-};
 use rand_core::CryptoRng;
 
-use self::challenges::Challenges;
+use self::{
+    arithmetic::{Dalek, in_lanes},
+    challenges::Challenges,
+    sums::Sums,
+};
 use crate::{Digest, Signature, VerifyError, VerifyingKey, ed25519::Equation};
 
-/// Signatures to verify together, which costs about half as much as single verification from a few dozen
+/// Signatures to verify together, which costs at most half as much as single verification from a few dozen
 /// signatures on.
 ///
-/// The verdicts never contradict those of single verification, because both use the cofactored equation.
+/// The verdicts never contradict those of single verification, because both use the cofactored equation. The
+/// arithmetic in vector lanes only ever accepts signatures; every refusal comes from `curve25519-dalek`.
 #[derive(Default)]
 pub struct SignatureBatch {
     /// Distinct keys. All signatures by one key share a single multiplication by it.
-    keys: Vec<EdwardsPoint>,
+    keys: Vec<VerifyingKey>,
     /// Position of each key in `keys`. As a `Digest`, its bytes are compared faster.
     positions: BTreeMap<Digest, usize>,
     /// Equations, each with the position of its key.
     equations: Vec<(Equation, usize)>,
-    /// Numbers of the signatures that have no equation, because they are malformed.
-    malformed: Vec<usize>,
-    /// The last few signatures, which have neither an equation nor a verdict yet.
+    /// The last few signatures, which have no equation yet.
     unhashed: Challenges,
     len: usize,
 }
@@ -49,7 +52,7 @@ impl SignatureBatch {
     pub fn push(&mut self, key: &VerifyingKey, message: &[u8], signature: &Signature) {
         self.len += 1;
         let position = *self.positions.entry(Digest::from_bytes(*key.as_bytes())).or_insert_with(|| {
-            self.keys.push(key.point);
+            self.keys.push(*key);
             self.keys.len() - 1
         });
         self.unhashed.push(key, message, signature, position);
@@ -60,9 +63,8 @@ impl SignatureBatch {
 
     /// Makes the equations of the signatures that have none yet.
     fn hash(&mut self) {
-        self.unhashed.drain(|signature, hash, position| match Equation::with_hash(signature, hash) {
-            Ok(equation) => self.equations.push((equation, position)),
-            Err(VerifyError) => self.malformed.push(self.equations.len() + self.malformed.len()),
+        self.unhashed.drain(|signature, hash, position| {
+            self.equations.push((Equation::new(*signature, hash), position))
         });
     }
 
@@ -82,8 +84,12 @@ impl SignatureBatch {
     ///
     /// `rng` draws the random weights. It must be cryptographic and seeded from the operating system: anybody
     /// who can predict the weights could make invalid signatures cancel each other out.
-    pub fn verify(self, rng: impl CryptoRng) -> Result<(), VerifyError> {
+    pub fn verify(mut self, rng: impl CryptoRng) -> Result<(), VerifyError> {
         let weights = self.weights(rng);
+        self.hash();
+        if in_lanes(self.len).and_then(|lanes| Sums::of(lanes, &self, &weights)).is_some_and(Sums::hold) {
+            return Ok(());
+        }
         self.verify_weighted(&weights)
     }
 
@@ -100,65 +106,38 @@ impl SignatureBatch {
         weights
     }
 
+    /// Verifies all signatures with the arithmetic of `curve25519-dalek`.
     fn verify_weighted(mut self, weights: &[[u8; 16]]) -> Result<(), VerifyError> {
         self.hash();
-        match self.equations.as_slice() {
-            _ if !self.malformed.is_empty() => Err(VerifyError),
-            [] => Ok(()),
-            [(only, key)] => only.check(&self.keys[*key]),
-            _ => self.sum(0..self.equations.len(), weights).is_small_order().then_some(()).ok_or(VerifyError),
+        if self.len < 2 {
+            return (0..self.len).try_for_each(|number| self.check(number));
         }
+        Sums::of(Dalek, &self, weights).is_some_and(Sums::hold).then_some(()).ok_or(VerifyError)
     }
 
     fn find_weighted(mut self, weights: &[[u8; 16]]) -> Vec<usize> {
         self.hash();
-        let numbers: Vec<usize> =
-            (0..self.len).filter(|number| self.malformed.binary_search(number).is_err()).collect();
-        let fails = |at: &usize| self.equations[*at].0.check(&self.keys[self.equations[*at].1]).is_err();
-        let (mut invalid, all) = (self.malformed.clone(), 0..self.equations.len());
-        let mut parts = Vec::from([(all.clone(), (all.len() > 1).then(|| self.sum(all, weights)))]);
-        // Halving is slower than single checks if most signatures are invalid, so it is limited.
-        let mut budget = 2 * weights.len();
-        while let Some((part, sum)) = parts.pop() {
-            match sum {
-                Some(sum) if sum.is_small_order() => {}
-                Some(sum) if part.len() > 4 && budget >= part.len() / 2 => {
-                    let middle = part.start + part.len() / 2;
-                    let first = self.sum(part.start..middle, weights);
-                    budget -= part.len() / 2;
-                    parts.extend([(part.start..middle, Some(first)), (middle..part.end, Some(sum - first))]);
-                }
-                _ => invalid.extend(part.filter(fails).map(|at| numbers[at])),
-            }
-        }
-        invalid.sort_unstable();
+        let suspects = match in_lanes(self.len) {
+            Some(lanes) => Sums::of(lanes, &self, weights).map(Sums::suspects),
+            None if self.len < 2 => None,
+            None => Sums::of(Dalek, &self, weights).map(Sums::suspects),
+        };
+        let mut invalid = suspects.unwrap_or_else(|| (0..self.len).collect());
+        invalid.retain(|number| self.check(*number).is_err());
         invalid
     }
 
-    /// Returns the sum of z (R + k A - S B) over some equations, where z is the equation's weight. It has small order
-    /// if all hold; otherwise at most one of the 2^128 weights of an invalid one makes it so.
-    fn sum(&self, part: Range<usize>, weights: &[[u8; 16]]) -> EdwardsPoint {
-        let (mut of_keys, mut of_base) = (alloc::vec![None; self.keys.len()], Scalar::ZERO);
-        let mut terms = Vec::with_capacity(2 * part.len() + 1);
-        for ((Equation { r, s, k }, key), weight) in self.equations[part.clone()].iter().zip(&weights[part]) {
-            let weight = Scalar::from(u128::from_le_bytes(*weight));
-            of_base -= weight * s;
-            *of_keys[*key].get_or_insert(Scalar::ZERO) += weight * k;
-            terms.push((weight, r));
-        }
-        terms.extend(of_keys.into_iter().zip(&self.keys).filter_map(|(factor, key)| Some((factor?, key))));
-        terms.push((of_base, &ED25519_BASEPOINT_POINT));
-        EdwardsPoint::vartime_multiscalar_mul(
-            terms.iter().map(|term| &term.0),
-            terms.iter().map(|term| term.1),
-        )
+    /// Verifies one signature by itself.
+    fn check(&self, number: usize) -> Result<(), VerifyError> {
+        let (equation, key) = &self.equations[number];
+        equation.check(&self.keys[*key])
     }
 }
 
 /// Checks a few signatures together, where there is no source of entropy. Six cost as much as three checked singly.
 ///
 /// The weights are drawn from all keys, messages and signatures: a change in any of them changes every weight, so bad
-/// signatures can't be chosen to cancel out.
+/// signatures can't be chosen to cancel out. A forger knows these weights, so only `curve25519-dalek` computes with them.
 pub fn verify_together(signed: &[(VerifyingKey, Vec<u8>, Signature)]) -> Result<(), VerifyError> {
     let mut batch = SignatureBatch::new();
     let mut seed = Digest::of(b"weights of a batch");
@@ -267,7 +246,11 @@ mod tests {
     /// With equal weights, the two errors would add up to zero.
     #[test]
     fn errors_do_not_cancel_out() {
-        let mut items = signed(2);
+        [2, 40].into_iter().for_each(assert_errors_do_not_cancel_out);
+    }
+
+    fn assert_errors_do_not_cancel_out(count: u8) {
+        let mut items = signed(count);
         for ((.., signature), error) in items.iter_mut().zip([Scalar::ONE, -Scalar::ONE]) {
             let mut bytes = signature.to_bytes();
             let s = Scalar::from_bytes_mod_order(*bytes.last_chunk().unwrap()) + error;
@@ -279,10 +262,78 @@ mod tests {
         for (key, message, signature) in &items {
             batch.push(key, message, signature);
         }
-        assert_eq!(batch.verify_weighted(&[[7; 16]; 2]), Ok(()));
+        assert_eq!(batch.verify_weighted(&vec![[7; 16]; items.len()]), Ok(()));
+    }
+
+    /// Signs with any parts of small order in key and nonce. A `flaw` below 512 flips that bit; 512 to 514 leave the
+    /// equation true, but give R or S another encoding.
+    fn odd_signature(
+        secret: u8,
+        nonce: Option<[u8; 32]>,
+        torsion: (usize, usize),
+        flaw: Option<usize>,
+    ) -> (VerifyingKey, Vec<u8>, Signature) {
+        use sha2::{Digest, Sha512};
+        let encode = |scalar, i: usize| (EdwardsPoint::mul_base(scalar) + EIGHT_TORSION[i]).compress().0;
+        let (secret, message) =
+            (Scalar::from_bytes_mod_order([secret; 32]), vec![secret; usize::from(secret)]);
+        let nonce = Scalar::from_bytes_mod_order(nonce.unwrap_or_default());
+        let (nonce, r) = match flaw {
+            // The neutral element with y = p + 1, and with x = -0.
+            Some(512) => (Scalar::ZERO, core::array::from_fn(|i| [0xee, 0xff, 0x7f][i.div_ceil(30)])),
+            Some(513) => (Scalar::ZERO, core::array::from_fn(|i| [1, 0, 0x80][i.div_ceil(30)])),
+            _ => (nonce, encode(&nonce, torsion.1)),
+        };
+        let key = encode(&secret, torsion.0);
+        let hash = Sha512::new().chain_update(r).chain_update(key).chain_update(&message).finalize();
+        let s = (nonce + Scalar::from_bytes_mod_order_wide(&hash.into()) * secret).to_bytes();
+        let mut bytes = Signature { r, s }.to_bytes();
+        match flaw {
+            Some(bit @ ..512) => bytes[bit / 8] ^= 1 << (bit % 8),
+            Some(514) => {
+                // The order is one more than the scalar -1.
+                let mut carry = 1;
+                for (byte, order) in bytes[32..].iter_mut().zip((-Scalar::ONE).to_bytes()) {
+                    [*byte, carry] = (u16::from(*byte) + u16::from(order) + u16::from(carry)).to_le_bytes();
+                }
+            }
+            _ => {}
+        }
+        (VerifyingKey::from_bytes(key).unwrap(), message, Signature::from_bytes(bytes))
+    }
+
+    /// The arithmetic in lanes needs this test of its own: single checks would hide it if it refused valid signatures.
+    fn assert_suspects(arithmetic: impl arithmetic::Arithmetic, batch: &SignatureBatch, invalid: &[usize]) {
+        let weights = batch.weights(rand::rng());
+        let sums = || Sums::of(arithmetic, batch, &weights).unwrap();
+        let suspects = sums().suspects();
+        assert_eq!(sums().hold(), invalid.is_empty());
+        assert!(invalid.iter().all(|number| suspects.contains(number)));
+        assert!(invalid.len() > 2 || suspects.len() <= 4 * invalid.len(), "{suspects:?} for {invalid:?}");
     }
 
     proptest! {
+        #[test]
+        fn both_arithmetics_give_the_verdicts_of_single_checks(
+            signatures in prop::collection::vec((1_u8..200, any::<Option<[u8; 32]>>(), (0_usize..8, 0_usize..8)), 2..50),
+            flaws in prop::collection::vec((any::<prop::sample::Index>(), prop_oneof![0_usize..512, 512_usize..515]), 0..4),
+        ) {
+            let flaws: BTreeMap<_, _> = flaws.iter().map(|(at, flaw)| (at.index(signatures.len()), *flaw)).collect();
+            let mut batch = SignatureBatch::new();
+            for (number, (secret, nonce, torsion)) in signatures.into_iter().enumerate() {
+                let (key, message, signature) = odd_signature(secret, nonce, torsion, flaws.get(&number).copied());
+                prop_assert_eq!(key.verify(&message, &signature).is_err(), flaws.contains_key(&number));
+                batch.push(&key, &message, &signature);
+            }
+            batch.hash();
+            let invalid: Vec<_> = flaws.into_keys().collect();
+            assert_suspects(Dalek, &batch, &invalid);
+            if let Some(lanes) = in_lanes(usize::MAX) {
+                assert_suspects(lanes, &batch, &invalid);
+            }
+            prop_assert_eq!(batch.find_invalid(rand::rng()), invalid);
+        }
+
         #[test]
         fn one_bad_signature_fails_the_batch(count in 1_u8..24, victim: prop::sample::Index, bit in 0_usize..512) {
             let mut items = signed(count);

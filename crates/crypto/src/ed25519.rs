@@ -107,41 +107,31 @@ impl VerifyingKey {
 
     /// Verifies `signature` over `message` by the cofactored equation of ZIP 215; R and S must be canonical.
     pub fn verify(&self, message: &[u8], signature: &Signature) -> Result<(), VerifyError> {
-        Equation::new(self, message, signature)?.check(&self.point)
+        let hash = Sha512::new().chain_update(signature.r).chain_update(self.bytes).chain_update(message);
+        Equation::new(*signature, &hash.finalize().into()).check(self)
     }
 }
 
 /// The terms that a signature and its message contribute to the verification equation.
 pub(crate) struct Equation {
-    pub(crate) r: EdwardsPoint,
-    pub(crate) s: Scalar,
+    pub(crate) signature: Signature,
     pub(crate) k: Scalar,
 }
 
 impl Equation {
-    /// Decodes R and S, which must be canonical, and computes the challenge (RFC 8032, section 5.1.7).
-    pub(crate) fn new(
-        key: &VerifyingKey,
-        message: &[u8],
-        signature: &Signature,
-    ) -> Result<Self, VerifyError> {
-        let hash = Sha512::new().chain_update(signature.r).chain_update(key.bytes).chain_update(message);
-        Self::with_hash(signature, &hash.finalize().into())
+    /// Computes the challenge from the SHA-512 digest of R, the key and the message (RFC 8032, section 5.1.7).
+    pub(crate) fn new(signature: Signature, hash: &[u8; 64]) -> Self {
+        Self { signature, k: Scalar::from_bytes_mod_order_wide(hash) }
     }
 
-    /// Like [`new`](Self::new), with the SHA-512 digest of R, the key and the message.
-    pub(crate) fn with_hash(signature: &Signature, hash: &[u8; 64]) -> Result<Self, VerifyError> {
-        if !is_canonical_point(&signature.r) {
+    /// Checks the signature's encoding, and the equation for the key that it was created with.
+    pub(crate) fn check(&self, key: &VerifyingKey) -> Result<(), VerifyError> {
+        if !self.signature.is_canonical() {
             return Err(VerifyError);
         }
-        let s = Scalar::from_canonical_bytes(signature.s).into_option().ok_or(VerifyError)?;
-        let r = CompressedEdwardsY(signature.r).decompress().ok_or(VerifyError)?;
-        Ok(Self { r, s, k: Scalar::from_bytes_mod_order_wide(hash) })
-    }
-
-    /// Checks the equation for the key that it was created with.
-    pub(crate) fn check(&self, key: &EdwardsPoint) -> Result<(), VerifyError> {
-        let difference = EdwardsPoint::vartime_double_scalar_mul_basepoint(&self.k, &-key, &self.s) - self.r;
+        let r = CompressedEdwardsY(self.signature.r).decompress().ok_or(VerifyError)?;
+        let s = Scalar::from_bytes_mod_order(self.signature.s);
+        let difference = EdwardsPoint::vartime_double_scalar_mul_basepoint(&self.k, &-key.point, &s) - r;
         if difference.is_small_order() { Ok(()) } else { Err(VerifyError) }
     }
 }
@@ -195,11 +185,18 @@ impl fmt::Debug for VerifyingKey {
 /// An Ed25519 signature, not yet verified.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Signature {
-    r: [u8; 32],
-    s: [u8; 32],
+    pub(crate) r: [u8; 32],
+    pub(crate) s: [u8; 32],
 }
 
 impl Signature {
+    /// Returns true if R and S are canonically encoded. R may still be no point on the curve.
+    pub(crate) fn is_canonical(&self) -> bool {
+        // The order of the base point is a little above 2^252.
+        is_canonical_point(&self.r)
+            && (self.s[31] < 0x10 || Scalar::from_canonical_bytes(self.s).is_some().into())
+    }
+
     /// Creates a signature from its 64 bytes, R || S.
     #[must_use]
     pub fn from_bytes(bytes: [u8; 64]) -> Self {

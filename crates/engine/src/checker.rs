@@ -1,7 +1,7 @@
 //! Verification of entries on worker threads, in batches of waiting ones.
 //!
-//! Verifying a signature costs more than everything else that happens to an entry, and in a batch about half
-//! as much. So entries that arrive while the workers are busy are verified together.
+//! Verifying a signature costs more than everything else that happens to an entry, and in a large batch a
+//! fraction of that. So entries that arrive while the workers are busy are verified together.
 
 mod member_queues;
 mod pace;

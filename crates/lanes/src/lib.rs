@@ -7,6 +7,8 @@ mod avx2;
 #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
 mod avx512;
 mod blake2b;
+#[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
+mod curve;
 mod groups;
 mod lanes;
 #[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
@@ -17,6 +19,8 @@ mod sha_streams;
 mod state;
 
 pub use blake2b::{FourBlake2b, ShortMessage};
+#[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
+pub use curve::{Curve, CurvePoint, CurveSum};
 pub use lanes::Lanes;
 pub use sha512::{SHA512_LANES, sha512_of_each};
 pub use state::Block;

@@ -1,0 +1,89 @@
+//! Randomly weighted sums of a batch's equations, and the search for those that spoil them.
+
+use alloc::vec::Vec;
+
+use curve25519_dalek::{
+    Scalar,
+    constants::{ED25519_BASEPOINT_COMPRESSED, ED25519_BASEPOINT_POINT},
+};
+
+use super::{SignatureBatch, arithmetic::Arithmetic, factor::Factor};
+
+/// A batch with its points decoded.
+pub(super) struct Sums<'a, A: Arithmetic> {
+    arithmetic: A,
+    batch: &'a SignatureBatch,
+    weights: &'a [[u8; 16]],
+    /// The number and R of each signature that is well formed.
+    nonces: Vec<(usize, A::Point)>,
+    /// Numbers of the other signatures.
+    malformed: Vec<usize>,
+    /// The batch's keys, followed by the base point.
+    keys: Vec<A::Point>,
+}
+
+impl<'a, A: Arithmetic> Sums<'a, A> {
+    /// Decodes a batch. Returns `None` if the arithmetic takes a valid key for no point, which would be its defect.
+    pub(super) fn of(arithmetic: A, batch: &'a SignatureBatch, weights: &'a [[u8; 16]]) -> Option<Self> {
+        let base = (ED25519_BASEPOINT_COMPRESSED.0, ED25519_BASEPOINT_POINT);
+        let keys: Vec<_> = batch.keys.iter().map(|key| (*key.as_bytes(), key.point)).chain([base]).collect();
+        let keys = arithmetic.convert(&keys).into_iter().collect::<Option<_>>()?;
+        let encodings: Vec<_> = batch.equations.iter().map(|(equation, _)| equation.signature.r).collect();
+        let (mut nonces, mut malformed) = (Vec::with_capacity(encodings.len()), Vec::new());
+        for (number, point) in arithmetic.decode(&encodings).into_iter().enumerate() {
+            match point {
+                Some(point) if batch.equations[number].0.signature.is_canonical() => {
+                    nonces.push((number, point))
+                }
+                _ => malformed.push(number),
+            }
+        }
+        Some(Self { arithmetic, batch, weights, nonces, malformed, keys })
+    }
+
+    /// Returns true if all signatures are well formed, and their sum holds.
+    pub(super) fn hold(self) -> bool {
+        self.malformed.is_empty() && self.arithmetic.is_small_order(&self.sum(&self.nonces))
+    }
+
+    /// Returns the numbers of the signatures that are in no sum that holds. Sums that fail are halved.
+    pub(super) fn suspects(self) -> Vec<usize> {
+        let mut suspects = self.malformed.clone();
+        let mut parts = Vec::from([(&self.nonces[..], self.sum(&self.nonces))]);
+        // Halving is slower than single checks if most signatures are invalid, so it is limited.
+        let mut budget = 2 * self.nonces.len();
+        while let Some((part, sum)) = parts.pop() {
+            if self.arithmetic.is_small_order(&sum) {
+                continue;
+            }
+            let (first, second) = part.split_at(part.len() / 2);
+            if part.len() > 4 && budget >= first.len() {
+                budget -= first.len();
+                let of_first = self.sum(first);
+                let of_second = self.arithmetic.difference(&sum, &of_first);
+                parts.extend([(first, of_first), (second, of_second)]);
+            } else {
+                suspects.extend(part.iter().map(|(number, _)| number));
+            }
+        }
+        suspects.sort_unstable();
+        suspects
+    }
+
+    /// Returns the sum of z (R + k A - S B) over some equations, where z is the equation's weight. It has small order
+    /// if all hold; otherwise at most one of the 2^128 weights of an invalid one makes it so.
+    fn sum(&self, part: &[(usize, A::Point)]) -> A::Sum {
+        let (mut of_keys, mut of_base) = (alloc::vec![None; self.batch.keys.len()], Factor::default());
+        let mut terms = Vec::with_capacity(part.len() + part.len().min(of_keys.len()) + 1);
+        for (number, nonce) in part {
+            let ((equation, key), weight) = (&self.batch.equations[*number], &self.weights[*number]);
+            of_base.add(weight, &equation.signature.s);
+            of_keys[*key].get_or_insert_with(Factor::default).add(weight, equation.k.as_bytes());
+            terms.push((nonce, Scalar::from(u128::from_le_bytes(*weight))));
+        }
+        let factors = of_keys.into_iter().map(|factor| factor.map(Factor::reduced));
+        let factors = factors.chain([Some(-of_base.reduced())]);
+        terms.extend(self.keys.iter().zip(factors).filter_map(|(key, factor)| Some((key, factor?))));
+        self.arithmetic.sum(&terms)
+    }
+}

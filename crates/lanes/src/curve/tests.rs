@@ -1,0 +1,220 @@
+//! Comparisons with `curve25519-dalek` and with integer arithmetic. They pass idly on processors without AVX2 and FMA.
+
+use core::array::from_fn;
+
+use curve25519_dalek::{
+    EdwardsPoint, Scalar,
+    constants::{ED25519_BASEPOINT_POINT, EIGHT_TORSION},
+    edwards::CompressedEdwardsY,
+    traits::Identity,
+};
+use proptest::prelude::*;
+
+use super::{
+    field::{Field, Sum, remainder},
+    *,
+};
+
+/// The largest size of a limb in a `Field`.
+const LARGEST: i64 = (1 << 50) + (1 << 12);
+const MASK: i64 = (1 << 51) - 1;
+
+type Limbs = [i64; LIMBS];
+
+/// Limbs that are mostly at their bounds, or halfway between two roundings.
+fn limbs() -> impl Strategy<Value = Limbs> {
+    let edge = prop::sample::select(vec![0, 1, 3, 1 << 25, 1 << 49, (1 << 50) - 1, 1 << 50, LARGEST]);
+    let size = prop_oneof![3 => edge, 1 => 0..=LARGEST];
+    let mixed = prop::array::uniform5(
+        (size, any::<bool>()).prop_map(|(size, minus)| if minus { -size } else { size }),
+    );
+    prop_oneof![6 => mixed, 1 => Just([LARGEST; LIMBS]), 1 => Just([-LARGEST; LIMBS])]
+}
+
+/// Returns the remainder of a product, by integer arithmetic.
+fn product(a: Limbs, b: Limbs) -> Limbs {
+    let mut wide = [0_i128; LIMBS];
+    for (i, j) in (0..LIMBS * LIMBS).map(|pair| (pair / LIMBS, pair % LIMBS)) {
+        wide[(i + j) % LIMBS] += i128::from(a[i]) * i128::from(b[j]) * if i + j < LIMBS { 1 } else { 19 };
+    }
+    // Adding 19 tells whether the number is at least the prime.
+    let carry = |mut wide: [i128; LIMBS]| {
+        while let Some(i) = wide.iter().position(|limb| limb >> 51 != 0) {
+            wide[(i + 1) % LIMBS] += (wide[i] >> 51) * if i + 1 < LIMBS { 1 } else { 19 };
+            wide[i] &= i128::from(MASK);
+        }
+        wide
+    };
+    let wide = carry(wide).map(|limb| i64::try_from(limb).unwrap());
+    if wide[1..] == [MASK; 4] && wide[0] >= MASK - 18 { [wide[0] - (MASK - 18), 0, 0, 0, 0] } else { wide }
+}
+
+#[target_feature(enable = "avx2,fma")]
+#[expect(clippy::cast_precision_loss, reason = "limbs have 51 bits")]
+fn assert_exact(a: Limbs, b: Limbs, c: Limbs) {
+    let [x, y, z] = [a, b, c].map(|limbs| Field::splat(&limbs.map(|limb| limb as f64)));
+    let (widest, of_widest) = (y.twice_plus(z), from_fn(|i| 2 * b[i] + c[i]));
+    for (found, expected) in [
+        (x.times(widest), product(a, of_widest)),
+        (x.times(y.minus(z)), product(a, from_fn(|i| b[i] - c[i]))),
+        (x.squared(), product(a, a)),
+        (widest.carried(), product(of_widest, [1, 0, 0, 0, 0])),
+    ] {
+        assert_eq!(Sum::from(found).remainders(), [expected; 4]);
+        assert!(
+            found
+                .lanes()
+                .as_flattened()
+                .iter()
+                .all(|limb| limb.abs() <= LARGEST as f64 && limb.fract() == 0.0)
+        );
+    }
+}
+
+#[expect(unsafe_code, reason = "the called function is compiled for processors with AVX2 and FMA")]
+fn check_field(a: Limbs, b: Limbs, c: Limbs) {
+    if Curve::detect().is_some() {
+        // SAFETY: the processor has AVX2 and FMA.
+        unsafe { assert_exact(a, b, c) }
+    }
+}
+
+#[test]
+fn products_are_exact_with_all_limbs_at_their_bounds() {
+    let signed = |signs: usize| from_fn(|i| if signs >> i & 1 == 0 { LARGEST } else { -LARGEST });
+    for signs in 0..1 << (2 * LIMBS) {
+        check_field(signed(signs), signed(signs >> LIMBS), signed(signs >> LIMBS));
+    }
+}
+
+#[test]
+fn remainders_are_right_around_multiples_of_the_prime() {
+    for (multiple, offset) in (-3..=3).flat_map(|multiple| (-60..=60).map(move |offset| (multiple, offset))) {
+        let limbs = [offset - 19 * multiple, 0, 0, 0, multiple << 51];
+        let expected =
+            if offset < 0 { [MASK - 18 + offset, MASK, MASK, MASK, MASK] } else { [offset, 0, 0, 0, 0] };
+        assert_eq!(remainder(limbs), expected, "{multiple} p + {offset}");
+    }
+}
+
+fn decoded(curve: Curve, point: &EdwardsPoint) -> CurvePoint {
+    curve.decode(&[point.compress().0; Curve::AT_ONCE])[0].unwrap()
+}
+
+/// Returns true if a sum is exactly this point, including its part of small order.
+#[expect(unsafe_code, reason = "the called functions are compiled for processors with AVX2 and FMA")]
+fn equals(curve: Curve, sum: &CurveSum, point: &EdwardsPoint) -> bool {
+    let difference = curve.difference(sum, &curve.sum(&[(&decoded(curve, point), Scalar::ONE.to_bytes())]));
+    // SAFETY: `curve` proves that the processor has AVX2 and FMA.
+    unsafe { Points::gather([&difference; 4]).are_neutral() == [true; 4] }
+}
+
+/// Multiplies by all 256 bits of a factor, which a `Scalar` would reduce.
+fn multiple(point: &EdwardsPoint, factor: &[u8; 32]) -> EdwardsPoint {
+    let halves =
+        factor.as_chunks().0.iter().rev().map(|half| point * Scalar::from(u128::from_le_bytes(*half)));
+    halves.fold(EdwardsPoint::identity(), |upper, lower| {
+        upper * (Scalar::from(u128::MAX) + Scalar::ONE) + lower
+    })
+}
+
+fn assert_sum(terms: &[(EdwardsPoint, [u8; 32])]) {
+    let Some(curve) = Curve::detect() else { return };
+    let points: Vec<_> = terms.iter().map(|(point, _)| decoded(curve, point)).collect();
+    let sum = curve.sum(&points.iter().zip(terms.iter().map(|(_, factor)| *factor)).collect::<Vec<_>>());
+    let expected: EdwardsPoint = terms.iter().map(|(point, factor)| multiple(point, factor)).sum();
+    assert!(equals(curve, &sum, &expected));
+    assert!(!equals(curve, &sum, &(expected + EIGHT_TORSION[4])));
+    assert_eq!(curve.is_small_order(&sum), expected.is_small_order());
+}
+
+/// Points with any part of small order, which are often equal or opposite.
+fn point() -> impl Strategy<Value = EdwardsPoint> {
+    let log = prop_oneof![
+        any::<[u8; 32]>().prop_map(Scalar::from_bytes_mod_order),
+        (0..3_u8).prop_map(|n| Scalar::from(n) - Scalar::ONE)
+    ];
+    (log, 0..8_usize).prop_map(|(log, torsion)| EdwardsPoint::mul_base(&log) + EIGHT_TORSION[torsion])
+}
+
+fn factor() -> impl Strategy<Value = [u8; 32]> {
+    let bytes = prop_oneof![any::<[u8; 32]>(), Just([0xff; 32]), Just([0x88; 32])];
+    (bytes, prop_oneof![Just(16), 0..=32_usize]).prop_map(|(mut bytes, length)| {
+        bytes[length..].fill(0);
+        bytes
+    })
+}
+
+#[test]
+fn every_bit_of_a_factor_counts() {
+    for bit in 0..256 {
+        assert_sum(&[(ED25519_BASEPOINT_POINT, from_fn(|i| u8::from(i == bit / 8) << (bit % 8)))]);
+    }
+}
+
+/// The width of the digits depends on the numbers of short and long factors.
+#[test]
+fn sums_are_right_with_digits_of_every_width() {
+    let hash = |number: usize| <[u8; 32]>::from(<sha2::Sha256 as sha2::Digest>::digest(number.to_be_bytes()));
+    for (short, long) in [(0, 0), (3, 0), (16, 2), (30, 30), (64, 70), (0, 200), (520, 3), (10, 520)] {
+        let term = |number| {
+            let factor = from_fn(|i| if number < short && i >= 16 { 0 } else { hash(number)[i] });
+            (EdwardsPoint::mul_base(&Scalar::from_bytes_mod_order(hash(!number))), factor)
+        };
+        assert_sum(&(0..short + long).map(term).collect::<Vec<_>>());
+    }
+}
+
+#[test]
+fn exactly_eight_points_have_small_order() {
+    for torsion in EIGHT_TORSION {
+        assert_sum(&[(torsion, Scalar::ONE.to_bytes())]);
+        assert_sum(&[(torsion + ED25519_BASEPOINT_POINT, Scalar::ONE.to_bytes())]);
+    }
+}
+
+fn assert_decoding(encodings: &[[u8; 32]; Curve::AT_ONCE]) {
+    let Some(curve) = Curve::detect() else { return };
+    for (encoding, point) in encodings.iter().zip(curve.decode(encodings)) {
+        let expected = CompressedEdwardsY(*encoding).decompress();
+        assert_eq!(point.is_some(), expected.is_some(), "{encoding:?}");
+        if let (Some(point), Some(expected)) = (point, expected) {
+            // The base point reveals a wrong sign, which would otherwise be the same on both sides.
+            let (base, one) = (ED25519_BASEPOINT_POINT, Scalar::ONE.to_bytes());
+            let sum = curve.sum(&[(&point, one), (&decoded(curve, &base), one)]);
+            assert!(equals(curve, &sum, &(expected + base)), "{encoding:?}");
+        }
+    }
+}
+
+/// These include 0, 1 and -1, and all values of y that are not canonical.
+#[test]
+fn encodings_around_zero_and_the_prime_are_decoded() {
+    for low in 0..40 {
+        assert_decoding(&from_fn(|lane| {
+            let mut bytes = [if lane % 2 == 0 { 0 } else { 0xff }; 32];
+            bytes[0] ^= low;
+            bytes[31] ^= if (lane + usize::from(low)) % 4 < 2 { 0 } else { 0x80 };
+            bytes
+        }));
+    }
+}
+
+proptest! {
+    #[test]
+    fn products_are_exact_and_keep_the_bounds(triples in prop::collection::vec((limbs(), limbs(), limbs()), 50)) {
+        for (a, b, c) in triples {
+            check_field(a, b, c);
+        }
+    }
+
+    #[test]
+    fn any_bytes_are_decoded_as_dalek_does(encodings: [[u8; 32]; Curve::AT_ONCE]) {
+        assert_decoding(&encodings);
+    }
+
+    #[test]
+    fn any_sum_is_that_of_dalek(terms in prop::collection::vec((point(), factor()), 0..12)) {
+        assert_sum(&terms);
+    }
+}
