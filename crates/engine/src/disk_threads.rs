@@ -36,6 +36,7 @@ pub(crate) fn start_disk_threads(
     let (stored_later, queue) = std_mpsc::channel();
     let stored = back.clone();
     let store_thread = std::thread::Builder::new().name("store".into()).spawn(move || {
+        give_way();
         while let Ok(job) = queue.recv() {
             match job {
                 StoreJob::Flush(plan) => write_flush(&stored, plan),
@@ -59,6 +60,13 @@ pub(crate) fn start_disk_threads(
     Ok(DiskThreads { jobs, stored_later, journal_thread, store_thread })
 }
 
+/// Lowers this thread's priority, so that a flush delays votes and receipts less. It keeps a third of the usual share of
+/// a busy processor. Systems other than Linux have one priority for all threads of a process.
+fn give_way() {
+    #[cfg(target_os = "linux")]
+    let _ = rustix::process::nice(5);
+}
+
 /// Applies an effect that was released by the journal.
 fn release(peers: &Peers, back: &mpsc::UnboundedSender<Back>, sealed: Sealed) {
     match sealed {
@@ -80,4 +88,18 @@ fn write_flush(back: &mpsc::UnboundedSender<Back>, plan: jurat_store::FlushPlan)
         }
     };
     let _ = back.send(told);
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    #[test]
+    fn only_the_thread_that_gives_way_loses_priority() {
+        let niceness = || rustix::process::getpriority_process(None).unwrap();
+        let before = niceness();
+        let lowered = std::thread::spawn(move || {
+            super::give_way();
+            niceness()
+        });
+        assert_eq!([lowered.join().unwrap(), niceness()], [(before + 5).min(19), before]);
+    }
 }

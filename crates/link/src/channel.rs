@@ -104,6 +104,11 @@ impl<R: AsyncRead + Unpin> Receiver<R> {
     /// Returns the next frame. The link can't be used any more after an error, or if the future is dropped
     /// before it is ready.
     pub async fn receive(&mut self) -> Result<Vec<u8>, ChannelError> {
+        self.receive_in_place().await.map(<[u8]>::to_vec)
+    }
+
+    /// Like [`receive`](Self::receive), without copying the frame.
+    pub async fn receive_in_place(&mut self) -> Result<&[u8], ChannelError> {
         for _ in 0..self.most / MAX_PLAINTEXT + SPARE_MESSAGES {
             let rest = &self.plain[self.taken..];
             if let Some((length, body)) = rest.split_first_chunk() {
@@ -111,10 +116,9 @@ impl<R: AsyncRead + Unpin> Receiver<R> {
                 if actual > self.most {
                     return Err(ChannelError::Oversized { most: self.most, actual });
                 }
-                if let Some(frame) = body.get(..actual) {
-                    let frame = frame.to_vec();
+                if actual <= body.len() {
                     self.taken += 4 + actual;
-                    return Ok(frame);
+                    return Ok(&self.plain[self.taken - actual..self.taken]);
                 }
             }
             self.read_message().await?;

@@ -173,7 +173,7 @@ impl fmt::Display for Receipt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{HEADER}")?;
         if !self.extra.is_empty() {
-            writeln!(f, "{EXTRA}{}", BASE64.encode(&self.extra))?;
+            writeln!(f, "{EXTRA}{}", BASE64.encode_display(&self.extra))?;
         }
         writeln!(f, "{INDEX}{}", self.index)?;
         for hash in self.proof.hashes() {

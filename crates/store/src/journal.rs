@@ -56,6 +56,8 @@ pub struct Journal {
     allocated: u64,
     /// Payload of the next group.
     unsynced: Vec<u8>,
+    /// Empty space for the next write. Fresh memory would cost a page fault for each block.
+    group: Vec<u8>,
     appended: Position,
 }
 
@@ -106,6 +108,7 @@ impl FoundJournal {
             end: 0,
             allocated: 0,
             unsynced: Vec::new(),
+            group: Vec::new(),
             appended: Position(0),
         };
         journal.install(&Segment::new(next, records.iter().map(Vec::as_slice))?)?;
@@ -240,14 +243,16 @@ impl Journal {
         // The file is put back at the end, so that a journal whose disk failed has none.
         let file = self.file.take().ok_or(JournalError::Stopped)?;
         if !self.unsynced.is_empty() {
-            let mut group = Vec::with_capacity(segment::group_len(self.unsynced.len()));
-            segment::push_group(&mut group, self.id, self.number, &self.unsynced);
+            let group = &mut self.group;
+            segment::push_group(group, self.id, self.number, &self.unsynced);
             let end = self.end + group.len() as u64;
             if end > self.allocated {
                 group.resize(group.len() + PREALLOCATED, 0);
                 self.allocated = end + PREALLOCATED as u64;
             }
-            file.write_at(self.end, &group)?;
+            file.write_at(self.end, group)?;
+            group.clear();
+            group.shrink_to(2 * PREALLOCATED);
             file.sync()?;
             self.mark.write(Mark { segment: self.id, end })?;
             self.number += 1;

@@ -376,25 +376,24 @@ impl Links {
     ) -> &'static str {
         loop {
             let messages = receiver.messages();
-            let bytes = match receiver.receive().await {
-                Ok(bytes) => bytes,
+            let (size, decoded) = match receiver.receive_in_place().await {
+                Ok(bytes) => (bytes.len(), codec::decode::<Frame>(bytes).ok()),
                 Err(error) => return self.count(&error),
             };
-            if inflow.pay_for(Inflow::price(bytes.len(), receiver.messages() - messages)).await {
+            if inflow.pay_for(Inflow::price(size, receiver.messages() - messages)).await {
                 self.counters.throttled.add();
             }
-            let decoded = codec::decode::<Frame>(&bytes).ok();
             let Some(frame) = decoded.filter(|frame| frame.since() <= version) else {
                 self.counters.undecodable.add();
                 return "a frame that can't be decoded";
             };
             // Anyone may read this counter. With messages, it would show when one arrived, and its size.
             if !matches!(frame, Frame::Bulletins(_)) {
-                self.counters.received_bytes.add_all(bytes.len());
+                self.counters.received_bytes.add_all(size);
             }
             let frame = match frame {
                 Frame::Bulletins(message) => {
-                    self.bulletins.heard(member, message, bytes.len());
+                    self.bulletins.heard(member, message, size);
                     continue;
                 }
                 Frame::Addresses(told) => {
@@ -409,7 +408,7 @@ impl Links {
                 }
                 frame => frame,
             };
-            let room = inflow.room_for(bytes.len()).await;
+            let room = inflow.room_for(size).await;
             if self.events.send((Event::Frame(member, frame), room)).await.is_err() {
                 return "the node stops";
             }

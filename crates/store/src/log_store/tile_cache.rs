@@ -6,6 +6,8 @@ use jurat_log::{ExpandedTile, TileCoord};
 
 /// Maximum number of cached tiles, about 17 KB each.
 const CAPACITY: usize = 1024;
+/// Number of most recently used tiles that keep their order. The proofs of a batch use the same few again and again.
+const RECENT: u64 = 16;
 
 /// Cached tiles. A new one replaces the least recently used.
 #[derive(Default)]
@@ -19,10 +21,12 @@ pub(super) struct TileCache {
 impl TileCache {
     pub(super) fn find(&mut self, coord: TileCoord) -> Option<Arc<ExpandedTile>> {
         let (last, tile) = self.tiles.get_mut(&coord)?;
-        self.used.remove(last);
-        self.clock += 1;
-        *last = self.clock;
-        self.used.insert(self.clock, coord);
+        if self.clock - *last >= RECENT {
+            self.used.remove(last);
+            self.clock += 1;
+            *last = self.clock;
+            self.used.insert(self.clock, coord);
+        }
         Some(Arc::clone(tile))
     }
 
