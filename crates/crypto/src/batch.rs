@@ -21,7 +21,7 @@ use crate::{Digest, Signature, VerifyError, VerifyingKey, ed25519::Equation};
 /// signatures on.
 ///
 /// The verdicts never contradict those of single verification, because both use the cofactored equation. The
-/// arithmetic in vector lanes only ever accepts signatures; every refusal comes from `curve25519-dalek`.
+/// curve arithmetic in vector lanes only ever accepts signatures; every refusal comes from `curve25519-dalek`.
 #[derive(Default)]
 pub struct SignatureBatch {
     /// Distinct keys. All signatures by one key share a single multiplication by it.
@@ -309,7 +309,22 @@ mod tests {
         let suspects = sums().suspects();
         assert_eq!(sums().hold(), invalid.is_empty());
         assert!(invalid.iter().all(|number| suspects.contains(number)));
-        assert!(invalid.len() > 2 || suspects.len() <= 4 * invalid.len(), "{suspects:?} for {invalid:?}");
+        assert_eq!(suspects.is_empty(), invalid.is_empty());
+    }
+
+    #[test]
+    fn few_forgeries_leave_few_signatures_to_single_checks() {
+        let (mut batch, forged) = (SignatureBatch::new(), [7, 131]);
+        for (number, (key, message, signature)) in signed(255).into_iter().enumerate() {
+            batch.push(&key, if forged.contains(&number) { b"other" } else { &message }, &signature);
+        }
+        batch.hash();
+        let weights = batch.weights(rand::rng());
+        let of_lanes =
+            in_lanes(batch.len).and_then(|lanes| Sums::of(lanes, &batch, &weights)).map(Sums::suspects);
+        for suspects in Sums::of(Dalek, &batch, &weights).map(Sums::suspects).into_iter().chain(of_lanes) {
+            assert_eq!(suspects, [7, 8, 9, 10, 131, 132, 133, 134]);
+        }
     }
 
     proptest! {

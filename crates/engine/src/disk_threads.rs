@@ -17,6 +17,10 @@ use crate::{
     journal_writer,
 };
 
+/// Niceness that the store thread adds to the node's. It keeps a third of the usual share of a busy processor; with less,
+/// the driver would wait too long for the locks that a flush holds.
+const STORE_NICENESS: i32 = 5;
+
 /// The threads that write to the disk, and the senders of their jobs.
 pub(crate) struct DiskThreads {
     pub(crate) jobs: std_mpsc::Sender<journal_writer::Job>,
@@ -60,11 +64,12 @@ pub(crate) fn start_disk_threads(
     Ok(DiskThreads { jobs, stored_later, journal_thread, store_thread })
 }
 
-/// Lowers this thread's priority, so that a flush delays votes and receipts less. It keeps a third of the usual share of
-/// a busy processor. Systems other than Linux have one priority for all threads of a process.
+/// Lowers this thread's priority, so that a flush delays votes and receipts less. Systems other than Linux have one
+/// priority for all threads of a process.
 fn give_way() {
-    #[cfg(target_os = "linux")]
-    let _ = rustix::process::nice(5);
+    if cfg!(target_os = "linux") {
+        let _ = rustix::process::nice(STORE_NICENESS);
+    }
 }
 
 /// Applies an effect that was released by the journal.
@@ -100,6 +105,6 @@ mod tests {
             super::give_way();
             niceness()
         });
-        assert_eq!([lowered.join().unwrap(), niceness()], [(before + 5).min(19), before]);
+        assert_eq!([lowered.join().unwrap(), niceness()], [(before + super::STORE_NICENESS).min(19), before]);
     }
 }

@@ -20,6 +20,7 @@ pub struct FourBlake2b {
 }
 
 /// The initial state without parameters (RFC 7693, section 2.6).
+#[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
 pub(crate) const INITIAL: [u64; 8] = [
     0x6a09_e667_f3bc_c908,
     0xbb67_ae85_84ca_a73b,

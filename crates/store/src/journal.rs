@@ -40,7 +40,7 @@ const PREALLOCATED: usize = 1 << 20;
 /// successful sync proves nothing. Therefore every later call fails with [`JournalError::Stopped`]. The
 /// replica must stop, and open the journal again to find out what was written.
 ///
-/// Memory use: the records that are not synced yet.
+/// Memory use: the records that are not synced yet, and up to 2 MiB for writing them.
 pub struct Journal {
     dir: DataDir,
     _lock: Lock,

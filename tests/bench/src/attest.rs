@@ -37,13 +37,14 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     let light = runtime.block_on(one_after_the_other(&addresses[1], &envelopes.make(200)))?;
     // The speed of a shared machine drifts within seconds, so the loads and the limit take turns.
     let (mut batches, mut singles, mut checks) = (0.0, 0.0, limits::signature_checks_per_second());
-    let (mut cpu_singles, mut done_singles) = (0.0, 0.0);
+    let (mut cpu_singles, mut done_singles, mut idle) = (0.0, 0.0, 0.0);
     let turns = if report.is_quick() { 1 } else { TURNS };
     for _ in 0..turns {
         batches += runtime.block_on(saturate(&addresses, 16, LINES, TURN, envelopes.make(80_000)))?.rate;
         checks += limits::signature_checks_per_second();
-        let (supply, cpu) = (envelopes.make(50_000), council.cpu_seconds());
+        let (supply, cpu, idle_before) = (envelopes.make(50_000), council.cpu_seconds(), limits::idle_seconds());
         let outcome = runtime.block_on(saturate(&addresses, 256, 1, TURN, supply))?;
+        idle += (limits::idle_seconds() - idle_before) * outcome.rate / outcome.done / f64::from(turns);
         cpu_singles += council.cpu_seconds() - cpu;
         (singles, done_singles) = (singles + outcome.rate, done_singles + outcome.done);
         checks += limits::signature_checks_per_second();
@@ -68,6 +69,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         limit,
     );
     report.ratio("attestations, one a request, to the receipt", singles, "/s", "the limit", limit);
+    report.figure("one a request: idle time of the cores", 100.0 * idle, "%");
     // The batches are about as large as those that members get to check under each load.
     let sample = envelopes.make(1).concat();
     let answer = runtime

@@ -20,6 +20,14 @@ pub fn cores() -> usize {
     thread::available_parallelism().map_or(1, std::num::NonZero::get)
 }
 
+/// Seconds for which the cores have been idle or waited for the disk, on average. It is not a number without `/proc`.
+pub fn idle_seconds() -> f64 {
+    let stat = fs::read_to_string("/proc/stat").unwrap_or_default();
+    let ticks = |field| stat.split_whitespace().nth(field).and_then(|ticks| ticks.parse().ok()).unwrap_or(f64::NAN);
+    let all = stat.lines().filter(|line| line.starts_with("cpu")).count().saturating_sub(1);
+    (ticks(4) + ticks(5)) / 100.0 / all as f64
+}
+
 /// Repeats work on all cores, and returns the repetitions a second.
 fn per_second(work: impl Fn() + Sync) -> f64 {
     let repeat = || {

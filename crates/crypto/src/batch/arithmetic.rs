@@ -9,6 +9,8 @@ pub(super) trait Arithmetic: Copy {
     type Point;
     type Sum;
 
+    /// Returns the approximate time of a sum over some signatures, in tenths of a single check.
+    fn cost(signatures: usize) -> usize;
     /// Returns each encoding's point, if the curve has one.
     fn decode(self, encodings: &[[u8; 32]]) -> Vec<Option<Self::Point>>;
     /// Converts points that are already decoded, given with their encodings.
@@ -25,6 +27,10 @@ pub(super) struct Dalek;
 impl Arithmetic for Dalek {
     type Point = EdwardsPoint;
     type Sum = EdwardsPoint;
+
+    fn cost(signatures: usize) -> usize {
+        5 + 3 * signatures / 2
+    }
 
     fn decode(self, encodings: &[[u8; 32]]) -> Vec<Option<EdwardsPoint>> {
         encodings.iter().map(|bytes| CompressedEdwardsY(*bytes).decompress()).collect()
@@ -53,7 +59,9 @@ impl Arithmetic for Dalek {
 /// Returns the arithmetic in vector lanes, if the processor has it and it is faster for so many signatures.
 #[cfg(all(feature = "lanes", target_arch = "x86_64", target_feature = "sse2"))]
 pub(super) fn in_lanes(signatures: usize) -> Option<impl Arithmetic> {
-    jurat_lanes::Curve::detect().filter(|_| signatures >= 16)
+    /// Number of signatures that make up for the higher fixed cost of a sum in lanes.
+    const MIN_SIGNATURES: usize = 24;
+    jurat_lanes::Curve::detect().filter(|_| signatures >= MIN_SIGNATURES)
 }
 
 /// Returns `None`, because this build has no arithmetic in vector lanes.
@@ -66,6 +74,10 @@ pub(super) fn in_lanes(_signatures: usize) -> Option<impl Arithmetic> {
 impl Arithmetic for jurat_lanes::Curve {
     type Point = jurat_lanes::CurvePoint;
     type Sum = jurat_lanes::CurveSum;
+
+    fn cost(signatures: usize) -> usize {
+        35 + signatures / 2
+    }
 
     fn decode(self, encodings: &[[u8; 32]]) -> Vec<Option<Self::Point>> {
         let mut points = Vec::with_capacity(encodings.len());

@@ -28,14 +28,15 @@ impl<'a, A: Arithmetic> Sums<'a, A> {
         let base = (ED25519_BASEPOINT_COMPRESSED.0, ED25519_BASEPOINT_POINT);
         let keys: Vec<_> = batch.keys.iter().map(|key| (*key.as_bytes(), key.point)).chain([base]).collect();
         let keys = arithmetic.convert(&keys).into_iter().collect::<Option<_>>()?;
-        let encodings: Vec<_> = batch.equations.iter().map(|(equation, _)| equation.signature.r).collect();
-        let (mut nonces, mut malformed) = (Vec::with_capacity(encodings.len()), Vec::new());
-        for (number, point) in arithmetic.decode(&encodings).into_iter().enumerate() {
+        let signature = |number: &usize| &batch.equations[*number].0.signature;
+        let (canonical, mut malformed): (Vec<_>, Vec<_>) =
+            (0..batch.equations.len()).partition(|number| signature(number).is_canonical());
+        let encodings: Vec<_> = canonical.iter().map(|number| signature(number).r).collect();
+        let mut nonces = Vec::with_capacity(encodings.len());
+        for (number, point) in canonical.into_iter().zip(arithmetic.decode(&encodings)) {
             match point {
-                Some(point) if batch.equations[number].0.signature.is_canonical() => {
-                    nonces.push((number, point))
-                }
-                _ => malformed.push(number),
+                Some(point) => nonces.push((number, point)),
+                None => malformed.push(number),
             }
         }
         Some(Self { arithmetic, batch, weights, nonces, malformed, keys })
@@ -49,16 +50,18 @@ impl<'a, A: Arithmetic> Sums<'a, A> {
     /// Returns the numbers of the signatures that are in no sum that holds. Sums that fail are halved.
     pub(super) fn suspects(self) -> Vec<usize> {
         let mut suspects = self.malformed.clone();
-        let mut parts = Vec::from([(&self.nonces[..], self.sum(&self.nonces))]);
-        // Halving is slower than single checks if most signatures are invalid, so it is limited.
-        let mut budget = 2 * self.nonces.len();
+        let all = (!self.nonces.is_empty()).then(|| (&self.nonces[..], self.sum(&self.nonces)));
+        // Halving is wasted if most signatures are invalid, so it may take only three tenths of their single checks.
+        let (mut parts, mut budget) = (Vec::from_iter(all), 3 * self.nonces.len());
         while let Some((part, sum)) = parts.pop() {
             if self.arithmetic.is_small_order(&sum) {
                 continue;
             }
             let (first, second) = part.split_at(part.len() / 2);
-            if part.len() > 4 && budget >= first.len() {
-                budget -= first.len();
+            if part.len() > 4
+                && let Some(left) = budget.checked_sub(A::cost(first.len()))
+            {
+                budget = left;
                 let of_first = self.sum(first);
                 let of_second = self.arithmetic.difference(&sum, &of_first);
                 parts.extend([(first, of_first), (second, of_second)]);

@@ -7,13 +7,14 @@ use core::array::from_fn;
 
 use super::{CurvePoint, CurveSum, field::Choice, points::Points};
 
-/// Maximum number of bits in a digit. Further buckets would not fit the fastest cache.
+/// Maximum number of bits in a digit. Its buckets take 41 KiB of the stack, and further ones pay only from a
+/// thousand points on.
 const MAX_WIDTH: usize = 7;
 /// A bucket for each size of a digit in each lane. Nothing reads those for 0.
 type Buckets = [[CurveSum; 4]; (1 << (MAX_WIDTH - 1)) + 1];
 
-/// The upper and the lower part of the factors: its first bit, and a quarter of its length. The lower part holds 128 bits
-/// and a sign.
+/// The upper and the lower part of the factors, each as the number of its first bit and a quarter of its length. The lower
+/// part has 132 bits, because the signed digits of a factor below 2^128 need 129.
 const PARTS: [(usize, usize); 2] = [(132, 32), (0, 33)];
 
 #[target_feature(enable = "avx2,fma")]

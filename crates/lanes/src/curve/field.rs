@@ -175,8 +175,8 @@ impl Sum {
 
 /// Reduces signed limbs of up to 62 bits modulo the prime.
 pub(super) fn remainder(mut limbs: [i64; LIMBS]) -> [i64; LIMBS] {
-    // The first pass leaves a number at most 2^16 outside of 0..2^255, and the second one inside. The third carries.
-    for _ in 0..3 {
+    // The first pass leaves a number at most 2^16 outside of 0..2^255, and the second one inside.
+    for _ in 0..2 {
         let mut carry = 0;
         for limb in &mut limbs {
             (*limb, carry) = ((*limb + carry) & MASK, (*limb + carry) >> 51);

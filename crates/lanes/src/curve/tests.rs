@@ -1,6 +1,6 @@
 //! Comparisons with `curve25519-dalek` and with integer arithmetic. They pass idly on processors without AVX2 and FMA.
 
-use core::array::from_fn;
+use core::{arch::x86_64::_mm256_set_pd, array::from_fn};
 
 use curve25519_dalek::{
     EdwardsPoint, Scalar,
@@ -49,10 +49,18 @@ fn product(a: Limbs, b: Limbs) -> Limbs {
     if wide[1..] == [MASK; 4] && wide[0] >= MASK - 18 { [wide[0] - (MASK - 18), 0, 0, 0, 0] } else { wide }
 }
 
-#[target_feature(enable = "avx2,fma")]
 #[expect(clippy::cast_precision_loss, reason = "limbs have 51 bits")]
+const fn double(limb: i64) -> f64 {
+    limb as f64
+}
+
+fn is_bounded(limbs: &[f64]) -> bool {
+    limbs.iter().all(|limb| limb.abs() <= double(LARGEST) && limb.fract() == 0.0)
+}
+
+#[target_feature(enable = "avx2,fma")]
 fn assert_exact(a: Limbs, b: Limbs, c: Limbs) {
-    let [x, y, z] = [a, b, c].map(|limbs| Field::splat(&limbs.map(|limb| limb as f64)));
+    let [x, y, z] = [a, b, c].map(|limbs| Field::splat(&limbs.map(double)));
     let (widest, of_widest) = (y.twice_plus(z), from_fn(|i| 2 * b[i] + c[i]));
     for (found, expected) in [
         (x.times(widest), product(a, of_widest)),
@@ -61,13 +69,7 @@ fn assert_exact(a: Limbs, b: Limbs, c: Limbs) {
         (widest.carried(), product(of_widest, [1, 0, 0, 0, 0])),
     ] {
         assert_eq!(Sum::from(found).remainders(), [expected; 4]);
-        assert!(
-            found
-                .lanes()
-                .as_flattened()
-                .iter()
-                .all(|limb| limb.abs() <= LARGEST as f64 && limb.fract() == 0.0)
-        );
+        assert!(is_bounded(found.lanes().as_flattened()));
     }
 }
 
@@ -87,8 +89,46 @@ fn products_are_exact_with_all_limbs_at_their_bounds() {
     }
 }
 
+/// These limbs make both the multiples and the rests of all products as large as possible.
+#[test]
+fn the_largest_columns_are_carried() {
+    for sign in [1, -1] {
+        check_field([(1 << 50) - 1; LIMBS], [sign * ((1 << 50) + 1); LIMBS], [sign << 50; LIMBS]);
+    }
+}
+
+#[target_feature(enable = "avx2,fma")]
+fn assert_odd_coordinates(curve: Curve) {
+    assert!(!curve.is_small_order(&CurveSum(Field::from_bit(false).0)), "zeros are no point");
+    for place in 0..LIMBS {
+        let number = Field::splat(&from_fn(|i| f64::from(u8::from(i == place))));
+        assert_eq!(Sum::from(number).are_zero(), [false; 4]);
+    }
+    // Two ways to write the same coordinates must give the same sum.
+    let size = double(LARGEST);
+    let large = Field([_mm256_set_pd(size, size, size, -size); LIMBS]);
+    let [first, second] = [large, Sum::from(large).carried()].map(|coordinates| {
+        let points = Points::gather([&CurveSum(coordinates.0); 4]);
+        Sum::from(Field(points.plus(&points).scatter()[0].0)).remainders()
+    });
+    assert_eq!(first, second);
+}
+
+#[test]
+#[expect(unsafe_code, reason = "the called function is compiled for processors with AVX2 and FMA")]
+fn coordinates_that_random_points_never_have_are_handled() {
+    if let Some(curve) = Curve::detect() {
+        // SAFETY: the processor has AVX2 and FMA.
+        unsafe { assert_odd_coordinates(curve) }
+    }
+}
+
 #[test]
 fn remainders_are_right_around_multiples_of_the_prime() {
+    for place in 1..LIMBS {
+        let below = from_fn(|i| MASK - i64::from(i == place));
+        assert_eq!(remainder(below), below);
+    }
     for (multiple, offset) in (-3..=3).flat_map(|multiple| (-60..=60).map(move |offset| (multiple, offset))) {
         let limbs = [offset - 19 * multiple, 0, 0, 0, multiple << 51];
         let expected =
@@ -179,7 +219,8 @@ fn assert_decoding(encodings: &[[u8; 32]; Curve::AT_ONCE]) {
         let expected = CompressedEdwardsY(*encoding).decompress();
         assert_eq!(point.is_some(), expected.is_some(), "{encoding:?}");
         if let (Some(point), Some(expected)) = (point, expected) {
-            // The base point reveals a wrong sign, which would otherwise be the same on both sides.
+            assert!(is_bounded([point.y_plus_x, point.y_minus_x, point.xy_2d].as_flattened()));
+            // Without another point, a wrong sign would be the same on both sides.
             let (base, one) = (ED25519_BASEPOINT_POINT, Scalar::ONE.to_bytes());
             let sum = curve.sum(&[(&point, one), (&decoded(curve, &base), one)]);
             assert!(equals(curve, &sum, &(expected + base)), "{encoding:?}");
