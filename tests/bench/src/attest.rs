@@ -42,20 +42,18 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     for _ in 0..turns {
         batches += runtime.block_on(saturate(&addresses, 16, LINES, TURN, envelopes.make(80_000)))?.rate;
         checks += limits::signature_checks_per_second();
-        let (supply, cpu, idle_before) = (envelopes.make(50_000), council.cpu_seconds(), limits::idle_seconds());
+        let (supply, cpu, idle_before) =
+            (envelopes.make(50_000), council.cpu_seconds(), limits::idle_seconds());
         let outcome = runtime.block_on(saturate(&addresses, 256, 1, TURN, supply))?;
-        idle += (limits::idle_seconds() - idle_before) * outcome.rate / outcome.done / f64::from(turns);
+        idle += outcome.idle_percent(idle_before) / f64::from(turns);
         cpu_singles += council.cpu_seconds() - cpu;
         (singles, done_singles) = (singles + outcome.rate, done_singles + outcome.done);
         checks += limits::signature_checks_per_second();
     }
     let (batches, singles) = (batches / f64::from(turns), singles / f64::from(turns));
-    let half = runtime.block_on(at_rate(
-        &addresses,
-        singles / 2.0,
-        TURN * turns,
-        envelopes.make(75_000 * turns as usize / 4),
-    ))?;
+    let (supply, idle_before) = (envelopes.make(30_000 * turns as usize), limits::idle_seconds());
+    let half = runtime.block_on(at_rate(&addresses, singles / 2.0, TURN * turns, supply))?;
+    let idle_half = half.idle_percent(idle_before);
 
     let checks =
         report.figure("signature checks, one by one, all cores", checks / f64::from(2 * turns + 1), "/s");
@@ -69,7 +67,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         limit,
     );
     report.ratio("attestations, one a request, to the receipt", singles, "/s", "the limit", limit);
-    report.figure("one a request: idle time of the cores", 100.0 * idle, "%");
+    report.figure("one a request: idle time of the cores", idle, "%");
     // The batches are about as large as those that members get to check under each load.
     let sample = envelopes.make(1).concat();
     let answer = runtime
@@ -133,6 +131,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     );
     report.figure("light load: 99th percentile", light.percentile(99.0), "ms");
     report.figure("half load: attestations", half.rate, "/s");
+    report.figure("half load: idle time of the cores", idle_half, "%");
     let half_median = half.percentile(50.0);
     report.ratio(
         "half load: median time to receipt",
@@ -203,6 +202,12 @@ pub struct Outcome {
 }
 
 impl Outcome {
+    /// Returns the share of the cores' time that was idle during a load that has just ended, given their idle seconds
+    /// before it.
+    fn idle_percent(&self, before: f64) -> f64 {
+        100.0 * (limits::idle_seconds() - before) * self.rate / self.done
+    }
+
     pub fn percentile(&self, percent: f64) -> f64 {
         let last = self.times.len().saturating_sub(1);
         let at = (last as f64 * percent / 100.0).round() as usize;

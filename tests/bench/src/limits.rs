@@ -23,7 +23,8 @@ pub fn cores() -> usize {
 /// Seconds for which the cores have been idle or waited for the disk, on average. It is not a number without `/proc`.
 pub fn idle_seconds() -> f64 {
     let stat = fs::read_to_string("/proc/stat").unwrap_or_default();
-    let ticks = |field| stat.split_whitespace().nth(field).and_then(|ticks| ticks.parse().ok()).unwrap_or(f64::NAN);
+    let ticks =
+        |field| stat.split_whitespace().nth(field).and_then(|ticks| ticks.parse().ok()).unwrap_or(f64::NAN);
     let all = stat.lines().filter(|line| line.starts_with("cpu")).count().saturating_sub(1);
     (ticks(4) + ticks(5)) / 100.0 / all as f64
 }
