@@ -18,8 +18,9 @@ const PATIENCE_PER_ENTRY: Duration = Duration::from_micros(250);
 const MAX_PATIENCE: Duration = Duration::from_millis(75);
 /// Number of waits in a row that may fail. Merging two groups takes two.
 const TRIES: u32 = 2;
-/// Highest level of doubt. At level n, members begin to try only after one in 2^n batches.
-const MAX_DOUBT: u32 = 6;
+/// Highest level of doubt. At level n, members begin to try only after one in 2^n batches. A failed wait
+/// makes a large batch, from which a busy council recovers only after several more.
+const MAX_DOUBT: u32 = 8;
 /// Time without batches after which the clients are probably different ones.
 const PAUSE: Duration = Duration::from_secs(1);
 
@@ -103,8 +104,8 @@ impl Returns {
         let outcome = match self.state {
             State::Idle | State::Waiting(_) => return None,
             // Independent clients also fill a batch, given time. Unlike returning ones, they don't stop then.
-            // A slow client must not set the pace of the others.
-            State::Complete { at, waited, late } if late <= batch / 8 && waited / 3 <= now - at => {
+            // Slow clients must not set the pace of the others, nor independent ones that have run out of connections.
+            State::Complete { at, waited, late } if late <= batch / 8 && waited * 2 / 5 <= now - at => {
                 Outcome::Useful
             }
             State::Complete { .. } | State::Missed => Outcome::Failed,
@@ -238,7 +239,7 @@ mod tests {
 
     #[test]
     fn only_returning_clients_are_awaited_after_every_batch() {
-        for (do_return, late, expected) in [(true, 0, 640), (true, 5, 640), (true, 6, 20), (false, 0, 20)] {
+        for (do_return, late, expected) in [(true, 0, 640), (true, 5, 640), (true, 6, 4), (false, 0, 4)] {
             let mut returns = Returns::default();
             waits(&mut returns, 0..640, do_return, late);
             assert_eq!(waits(&mut returns, 640..1_280, do_return, late), expected, "{do_return}, {late}");
@@ -248,7 +249,7 @@ mod tests {
     #[test]
     fn a_wait_fails_if_more_entries_come_or_if_it_takes_far_longer_than_the_batch() {
         for (entries, after, outcome) in
-            [(300, 45, Outcome::Useful), (300, 46, Outcome::Failed), (400, 1, Outcome::Failed)]
+            [(300, 43, Outcome::Useful), (300, 44, Outcome::Failed), (400, 1, Outcome::Failed)]
         {
             let (mut returns, now) = (Returns::default(), Instant::now());
             returns.expect(now, 1, count(300, 0));
@@ -261,8 +262,8 @@ mod tests {
     fn new_clients_get_their_chance() {
         let mut returns = Returns::default();
         waits(&mut returns, 0..650, false, 0);
-        assert_eq!(waits(&mut returns, 650..750, true, 0), 750 - 704);
-        waits(&mut returns, 750..1_290, false, 0);
+        assert_eq!(waits(&mut returns, 650..800, true, 0), 800 - 768);
+        waits(&mut returns, 800..1_290, false, 0);
         returns.expect(returns.last_batch.unwrap() + 2 * PAUSE, 1_290, count(1, 0));
         assert_eq!(waits(&mut returns, 1_291..1_300, true, 0), 9);
     }
