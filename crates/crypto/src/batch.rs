@@ -64,7 +64,7 @@ impl SignatureBatch {
     /// Makes the equations of the signatures that have none yet.
     fn hash(&mut self) {
         self.unhashed.drain(|signature, hash, position| {
-            self.equations.push((Equation::new(*signature, hash), position))
+            self.equations.push((Equation::new(*signature, hash), position));
         });
     }
 

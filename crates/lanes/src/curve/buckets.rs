@@ -19,6 +19,7 @@ const PARTS: [(usize, usize); 2] = [(132, 32), (0, 33)];
 
 #[target_feature(enable = "avx2,fma")]
 pub(super) fn sum(terms: &[(&CurvePoint, [u8; 32])]) -> CurveSum {
+    #[expect(clippy::large_stack_arrays, reason = "this crate has no heap")]
     let mut buckets: Buckets = [Points::neutral().scatter(); _];
     let long = terms.iter().filter(|(_, factor)| factor[16..] != [0; 16]).count();
     let mut total = Points::neutral();
@@ -83,7 +84,7 @@ fn digits(factor: &[u8; 32], first: usize, width: usize) -> [isize; 4] {
     let word =
         |i: usize| factor.as_chunks().0.get(i).map_or(0, |bytes| u128::from(u64::from_le_bytes(*bytes)));
     let from = |bit: usize| (word(bit / 64) | word(bit / 64 + 1) << 64) >> (bit % 64);
-    #[expect(clippy::cast_possible_truncation, reason = "four digits and the bit below them have 29 bits")]
+    // Four digits and the bit below them have at most 29 bits.
     let bits = first.checked_sub(1).map_or_else(|| from(0) << 1, from) as isize;
     from_fn(|place| {
         let bits = bits >> (place * width);

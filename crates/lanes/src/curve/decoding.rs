@@ -19,7 +19,7 @@ const I: [u64; 4] =
 pub(super) fn decode(encodings: &[[u8; 32]; Curve::AT_ONCE]) -> [Option<CurvePoint>; Curve::AT_ONCE] {
     let halves = encodings.as_chunks().0;
     let (first, second) = (Squares::of(&halves[0]), Squares::of(&halves[1]));
-    let powers = to_the_p_minus_5_over_8([first.u.times(first.v), second.u.times(second.v)]);
+    let powers = to_the_p_minus_5_over_8(&[first.u.times(first.v), second.u.times(second.v)]);
     let points = [first.points(powers[0]), second.points(powers[1])];
     from_fn(|i| points[i / 4][i % 4])
 }
@@ -66,23 +66,24 @@ impl Squares {
 
 /// Raises numbers to the power of 2^252 - 3. In `ones_n`, the exponent is n ones in binary.
 #[target_feature(enable = "avx2,fma")]
-fn to_the_p_minus_5_over_8(ones_1: [Field; 2]) -> [Field; 2] {
+#[expect(clippy::similar_names, reason = "the names count bits")]
+fn to_the_p_minus_5_over_8(ones_1: &[Field; 2]) -> [Field; 2] {
     let ones_2 = append(ones_1, 1, ones_1);
-    let ones_4 = append(ones_2, 2, ones_2);
-    let ones_5 = append(ones_4, 1, ones_1);
-    let ones_10 = append(ones_5, 5, ones_5);
-    let ones_20 = append(ones_10, 10, ones_10);
-    let ones_25 = append(ones_20, 5, ones_5);
-    let ones_50 = append(ones_25, 25, ones_25);
-    let ones_100 = append(ones_50, 50, ones_50);
-    let ones_200 = append(ones_100, 100, ones_100);
-    let ones_250 = append(ones_200, 50, ones_50);
-    append(ones_250, 2, ones_1)
+    let ones_4 = append(&ones_2, 2, &ones_2);
+    let ones_5 = append(&ones_4, 1, ones_1);
+    let ones_10 = append(&ones_5, 5, &ones_5);
+    let ones_20 = append(&ones_10, 10, &ones_10);
+    let ones_25 = append(&ones_20, 5, &ones_5);
+    let ones_50 = append(&ones_25, 25, &ones_25);
+    let ones_100 = append(&ones_50, 50, &ones_50);
+    let ones_200 = append(&ones_100, 100, &ones_100);
+    let ones_250 = append(&ones_200, 50, &ones_50);
+    append(&ones_250, 2, ones_1)
 }
 
 /// Shifts the exponent of a power by some bits, and adds the exponent of another.
 #[target_feature(enable = "avx2,fma")]
-fn append([mut a, mut b]: [Field; 2], bits: usize, other: [Field; 2]) -> [Field; 2] {
+fn append(&[mut a, mut b]: &[Field; 2], bits: usize, other: &[Field; 2]) -> [Field; 2] {
     for _ in 0..bits {
         (a, b) = (a.squared(), b.squared());
     }
