@@ -104,8 +104,8 @@ impl Returns {
         let outcome = match self.state {
             State::Idle | State::Waiting(_) => return None,
             // Independent clients also fill a batch, given time. Unlike returning ones, they don't stop then.
-            // Slow clients must not set the pace of the others, nor independent ones that have run out of connections.
-            State::Complete { at, waited, late } if late <= batch / 8 && waited * 2 / 5 <= now - at => {
+            // A slow client must not set the pace of the others.
+            State::Complete { at, waited, late } if late <= batch / 8 && waited / 3 <= now - at => {
                 Outcome::Useful
             }
             State::Complete { .. } | State::Missed => Outcome::Failed,
@@ -249,7 +249,7 @@ mod tests {
     #[test]
     fn a_wait_fails_if_more_entries_come_or_if_it_takes_far_longer_than_the_batch() {
         for (entries, after, outcome) in
-            [(300, 43, Outcome::Useful), (300, 44, Outcome::Failed), (400, 1, Outcome::Failed)]
+            [(300, 45, Outcome::Useful), (300, 46, Outcome::Failed), (400, 1, Outcome::Failed)]
         {
             let (mut returns, now) = (Returns::default(), Instant::now());
             returns.expect(now, 1, count(300, 0));
