@@ -17,8 +17,8 @@ use crate::{
     journal_writer,
 };
 
-/// Niceness that the store thread adds to the node's. It keeps a third of the usual share of a busy processor; with less,
-/// the driver would wait too long for the locks that a flush holds.
+/// Niceness that the store thread adds to the node's. It keeps a third of the usual share of a busy processor, because
+/// a flush holds locks that the driver needs.
 const STORE_NICENESS: i32 = 5;
 
 /// The threads that write to the disk, and the senders of their jobs.
