@@ -5,7 +5,7 @@ use core::arch::x86_64::{
     _mm256_slli_epi64, _mm256_srli_epi64, _mm256_xor_si256,
 };
 
-use super::blocks::{CONSTANTS, block_of, blocks_of};
+use super::blocks::{CONSTANTS, blocks_of, words_of};
 // `BLAKE2b` took its initial state from SHA-512.
 use crate::blake2b::INITIAL;
 
@@ -22,13 +22,8 @@ pub(super) fn is_faster(messages: &[&[u8]]) -> bool {
 pub(super) fn hash(messages: &[&[u8]], digests: &mut [[u8; 64]]) {
     let mut state = INITIAL.map(|word| _mm256_set1_epi64x(word.cast_signed()));
     for number in 0..messages.iter().map(|message| blocks_of(message)).max().unwrap_or(0) {
-        let (mut words, mut active) = ([[0; LANES]; 16], [0; LANES]);
-        for (lane, message) in (0..LANES).zip(messages).filter(|(_, message)| number < blocks_of(message)) {
-            active[lane] = -1;
-            for (word, bytes) in words.iter_mut().zip(block_of(message, number).as_chunks().0) {
-                word[lane] = i64::from_be_bytes(*bytes);
-            }
-        }
+        let (words, active) = words_of(messages, number);
+        let active = core::array::from_fn(|lane| -i64::from(active >> lane & 1));
         let change = rounds(&state, &words);
         for (word, change) in state.iter_mut().zip(change) {
             *word = _mm256_add_epi64(*word, _mm256_and_si256(change, vector_of(active)));

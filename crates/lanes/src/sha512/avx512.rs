@@ -8,7 +8,7 @@ use core::arch::x86_64::{
 
 use super::{
     SHA512_LANES as LANES,
-    blocks::{CONSTANTS, block_of, blocks_of},
+    blocks::{CONSTANTS, blocks_of, words_of},
 };
 // `BLAKE2b` took its initial state from SHA-512.
 use crate::blake2b::INITIAL;
@@ -24,13 +24,7 @@ pub(super) fn is_faster(messages: &[&[u8]]) -> bool {
 pub(super) fn hash(messages: &[&[u8]], digests: &mut [[u8; 64]]) {
     let mut state = INITIAL.map(|word| _mm512_set1_epi64(word.cast_signed()));
     for number in 0..messages.iter().map(|message| blocks_of(message)).max().unwrap_or(0) {
-        let (mut words, mut active) = ([[0; LANES]; 16], 0);
-        for (lane, message) in (0..LANES).zip(messages).filter(|(_, message)| number < blocks_of(message)) {
-            active |= 1 << lane;
-            for (word, bytes) in words.iter_mut().zip(block_of(message, number).as_chunks().0) {
-                word[lane] = i64::from_be_bytes(*bytes);
-            }
-        }
+        let (words, active) = words_of(messages, number);
         let change = rounds(&state, &words);
         for (word, change) in state.iter_mut().zip(change) {
             *word = _mm512_mask_add_epi64(*word, active, *word, change);

@@ -32,8 +32,21 @@ pub(super) const fn blocks_of(message: &[u8]) -> usize {
     (message.len() + 17).div_ceil(BLOCK)
 }
 
+/// Returns the words of one block of at most eight messages, and a bit for each message that has such a block.
+#[inline]
+pub(super) fn words_of<const LANES: usize>(messages: &[&[u8]], number: usize) -> ([[i64; LANES]; 16], u8) {
+    let (mut words, mut active) = ([[0; LANES]; 16], 0);
+    for (lane, message) in (0..LANES).zip(messages).filter(|(_, message)| number < blocks_of(message)) {
+        active |= 1 << lane;
+        for (word, bytes) in words.iter_mut().zip(block_of(message, number).as_chunks().0) {
+            word[lane] = i64::from_be_bytes(*bytes);
+        }
+    }
+    (words, active)
+}
+
 /// Returns a block of the padded message (FIPS 180-4, section 5.1.2).
-pub(super) fn block_of(message: &[u8], number: usize) -> [u8; BLOCK] {
+fn block_of(message: &[u8], number: usize) -> [u8; BLOCK] {
     let mut block = [0; BLOCK];
     if let Some(rest) = message.get(number * BLOCK..) {
         if let Some(whole) = rest.first_chunk() {
