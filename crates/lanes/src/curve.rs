@@ -49,8 +49,8 @@ impl Curve {
         unsafe { decoding::decode(encodings) }
     }
 
-    /// Returns the sum of the points, each multiplied by its factor in little-endian order. In a large sum, factors below 2^128 take
-    /// half the time of others.
+    /// Returns the sum of the points, each multiplied by its factor in little-endian order. In a large sum, factors below
+    /// 2^128 take half the time of others.
     pub fn sum(self, terms: &[(&CurvePoint, [u8; 32])]) -> CurveSum {
         // SAFETY: `self` proves that the processor has AVX2 and FMA.
         unsafe { buckets::sum(terms) }

@@ -23,7 +23,7 @@ pub(super) struct Sums<'a, A: Arithmetic> {
 }
 
 impl<'a, A: Arithmetic> Sums<'a, A> {
-    /// Decodes a batch. Returns `None` if the arithmetic takes a valid key for no point, which would be its defect.
+    /// Decodes a batch. Returns `None` if a key can't be decoded, which only a defect in the arithmetic could cause.
     pub(super) fn of(arithmetic: A, batch: &'a SignatureBatch, weights: &'a [[u8; 16]]) -> Option<Self> {
         let base = (ED25519_BASEPOINT_COMPRESSED.0, ED25519_BASEPOINT_POINT);
         let keys: Vec<_> = batch.keys.iter().map(|key| (*key.as_bytes(), key.point)).chain([base]).collect();
