@@ -8,10 +8,11 @@ mod field;
 mod points;
 #[cfg(test)]
 mod tests;
+mod total;
 
 use core::{arch::x86_64::__m256d, fmt};
 
-use self::{field::LIMBS, points::Points};
+use self::{field::LIMBS, points::Points, total::Total};
 
 cpufeatures::new!(has_fma, "avx2", "fma");
 
@@ -49,8 +50,8 @@ impl Curve {
         unsafe { decoding::decode(encodings) }
     }
 
-    /// Returns the sum of the points, each multiplied by its factor in little-endian order. In a large sum, factors below
-    /// 2^128 take half the time of others.
+    /// Returns the sum of the points, each multiplied by its factor in little-endian order. Factors below 2^128 take
+    /// half the time of others.
     pub fn sum(self, terms: &[(&CurvePoint, [u8; 32])]) -> CurveSum {
         // SAFETY: `self` proves that the processor has AVX2 and FMA.
         unsafe { buckets::sum(terms) }
@@ -65,7 +66,7 @@ impl Curve {
     /// Returns true if eight times the sum is the neutral element.
     pub fn is_small_order(self, sum: &CurveSum) -> bool {
         // SAFETY: `self` proves that the processor has AVX2 and FMA.
-        unsafe { Points::gather([sum; 4]).doubled(3).are_neutral()[0] }
+        unsafe { Points::gather([&Total::of(sum).doubled(3).to_sum(); 4]).are_neutral()[0] }
     }
 }
 

@@ -5,7 +5,7 @@
 
 use core::array::from_fn;
 
-use super::{CurvePoint, CurveSum, field::Choice, points::Points};
+use super::{CurvePoint, CurveSum, field::Choice, points::Points, total::Total};
 
 /// Maximum number of bits in a digit. Its buckets take 41 KiB of the stack, and further ones pay only from a
 /// thousand points on.
@@ -22,19 +22,21 @@ pub(super) fn sum(terms: &[(&CurvePoint, [u8; 32])]) -> CurveSum {
     #[expect(clippy::large_stack_arrays, reason = "this crate has no heap")]
     let mut buckets: Buckets = [Points::neutral().scatter(); _];
     let long = terms.iter().filter(|(_, factor)| factor[16..] != [0; 16]).count();
-    let mut total = Points::neutral();
-    for ((first, quarter), count) in PARTS.into_iter().zip([long, terms.len()]) {
+    let mut total = Total::neutral();
+    for ((first, quarter), count) in
+        PARTS.into_iter().zip([long, terms.len()]).filter(|(_, count)| *count > 0)
+    {
         let (mut left, passes) = (quarter, passes(quarter, count));
         for passes_left in (1..=passes).rev() {
             let width = left / passes_left;
             left -= width;
             let places = four_places(terms, first + 4 * left, width, &mut buckets);
-            for place in places.scatter().iter().rev() {
-                total = total.doubled(width).plus(&Points::gather([place; 4]));
+            for place in places.addends().iter().rev() {
+                total = total.doubled(width).plus(place);
             }
         }
     }
-    total.scatter()[0]
+    total.to_sum()
 }
 
 /// Returns the cheapest number of digits for some bits of `count` factors. A point takes 7 multiplications for each

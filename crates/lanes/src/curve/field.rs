@@ -5,12 +5,12 @@
 //! rounding, and the types [`Field`] and [`Sum`] keep limbs within the bounds that [`Columns::add`] needs.
 
 use core::{
+    arch::asm,
     arch::x86_64::{
         __m256d, __m256i, _mm_cvtsd_f64, _mm_unpackhi_pd, _mm256_add_epi64, _mm256_add_pd, _mm256_and_si256,
         _mm256_blendv_pd, _mm256_castpd_si256, _mm256_castsi256_pd, _mm256_extractf128_pd, _mm256_fmadd_pd,
-        _mm256_mul_epu32, _mm256_or_si256, _mm256_set_pd, _mm256_set1_epi64x, _mm256_set1_pd,
-        _mm256_setzero_si256, _mm256_slli_epi64, _mm256_srli_epi64, _mm256_sub_epi64, _mm256_sub_pd,
-        _mm256_xor_pd,
+        _mm256_mul_epu32, _mm256_or_si256, _mm256_permute4x64_pd, _mm256_set_pd, _mm256_set1_epi64x,
+        _mm256_set1_pd, _mm256_slli_epi64, _mm256_srli_epi64, _mm256_sub_pd, _mm256_xor_pd,
     },
     array::from_fn,
 };
@@ -119,6 +119,19 @@ impl Field {
         Self(from_fn(|i| _mm256_xor_pd(self.0[i], _mm256_set1_pd(-0.0))))
     }
 
+    #[target_feature(enable = "avx2,fma")]
+    #[inline]
+    pub(super) fn negated_in(self, chosen: Choice) -> Self {
+        Self(from_fn(|i| _mm256_xor_pd(self.0[i], chosen.0)))
+    }
+
+    /// Fills the lanes from those that an [`order`] names.
+    #[target_feature(enable = "avx2,fma")]
+    #[inline]
+    pub(super) fn mixed<const ORDER: i32>(self) -> Self {
+        Self(from_fn(|i| _mm256_permute4x64_pd::<ORDER>(self.0[i])))
+    }
+
     /// Takes the lanes of `other` that are chosen.
     #[target_feature(enable = "avx2,fma")]
     #[inline]
@@ -129,7 +142,14 @@ impl Field {
     #[target_feature(enable = "avx2,fma")]
     #[inline]
     pub(super) fn times(self, other: impl Into<Sum>) -> Self {
-        let (mut columns, a, Sum(b)) = (Columns::new(), self.0, other.into());
+        Self::product(&self.0, &other.into().0)
+    }
+
+    // Inlined copies would compete for registers, and for the processor's cache of decoded instructions.
+    #[target_feature(enable = "avx2,fma")]
+    #[inline(never)]
+    fn product(a: &[__m256d; LIMBS], b: &[__m256d; LIMBS]) -> Self {
+        let mut columns = Columns::EMPTY;
         each_pair!(|i, j| columns.add(i + j, a[i], b[j]));
         columns.carried()
     }
@@ -137,7 +157,7 @@ impl Field {
     #[target_feature(enable = "avx2,fma")]
     #[inline]
     pub(super) fn squared(self) -> Self {
-        let (mut columns, a, Sum(twice)) = (Columns::new(), self.0, self.plus(self));
+        let (mut columns, a, Sum(twice)) = (Columns::EMPTY, self.0, self.plus(self));
         each_pair!(|i, j| if i <= j {
             columns.add(i + j, a[i], if i == j { a[j] } else { twice[j] });
         });
@@ -189,7 +209,12 @@ pub(super) fn remainder(mut limbs: [i64; LIMBS]) -> [i64; LIMBS] {
     }
 }
 
-/// A set of lanes.
+/// Names the source of each lane.
+pub(super) const fn order(a: i32, b: i32, c: i32, d: i32) -> i32 {
+    a | b << 2 | c << 4 | d << 6
+}
+
+/// A set of lanes, which have only their sign bit set.
 #[derive(Clone, Copy)]
 pub(super) struct Choice(__m256d);
 
@@ -202,15 +227,15 @@ impl Choice {
     }
 }
 
-/// The ten columns of a product, as signed integers.
-struct Columns([__m256i; 2 * LIMBS]);
+/// The ten columns of a product, as signed integers that wrap around.
+struct Columns {
+    sums: [Option<__m256i>; 2 * LIMBS],
+    /// The value of each column for a product of zero. The compiler computes these.
+    zeros: [u64; 2 * LIMBS],
+}
 
 impl Columns {
-    #[target_feature(enable = "avx2,fma")]
-    #[inline]
-    fn new() -> Self {
-        Self([_mm256_setzero_si256(); 2 * LIMBS])
-    }
+    const EMPTY: Self = Self { sums: [None; 2 * LIMBS], zeros: [0; 2 * LIMBS] };
 
     /// Adds the product of a limb of a [`Field`] and one of a [`Sum`], which is below 2^102 in size.
     ///
@@ -221,9 +246,12 @@ impl Columns {
     fn add(&mut self, column: usize, a: __m256d, b: __m256d) {
         let high = _mm256_fmadd_pd(a, b, _mm256_set1_pd(HIGH));
         let low = _mm256_fmadd_pd(a, b, _mm256_sub_pd(_mm256_set1_pd(HIGH + LOW), high));
-        let count = |part, zero| _mm256_sub_epi64(_mm256_castpd_si256(part), _mm256_castpd_si256(zero));
-        self.0[column] = _mm256_add_epi64(self.0[column], count(low, _mm256_set1_pd(LOW)));
-        self.0[column + 1] = _mm256_add_epi64(self.0[column + 1], count(high, _mm256_set1_pd(HIGH)));
+        for (column, part, zero) in [(column, low, LOW), (column + 1, high, HIGH)] {
+            let part = _mm256_castpd_si256(part);
+            self.sums[column] =
+                Some(pinned(self.sums[column].map_or(part, |sum| _mm256_add_epi64(sum, part))));
+            self.zeros[column] = self.zeros[column].wrapping_add(zero.to_bits());
+        }
     }
 
     /// Reduces the columns to limbs.
@@ -236,9 +264,13 @@ impl Columns {
         let (add, int) = (|a, b| _mm256_add_epi64(a, b), |value| _mm256_set1_epi64x(value));
         // AVX2 can't shift signed numbers, so 128 times the base is added. Another half centres the rests on zero.
         let raised: [_; LIMBS] = from_fn(|i| {
-            let upper = self.0[i + LIMBS];
-            let nineteen = add(add(upper, _mm256_slli_epi64::<1>(upper)), _mm256_slli_epi64::<4>(upper));
-            add(add(self.0[i], nineteen), int((128 << 51) + (1 << 50)))
+            let [lower, upper] = [i, i + LIMBS].map(|column| self.sums[column].unwrap_or_else(|| int(0)));
+            let zero = self.zeros[i].wrapping_add(self.zeros[i + LIMBS].wrapping_mul(19)).cast_signed();
+            let eighteen = add(pinned(add(upper, upper)), _mm256_slli_epi64::<4>(upper));
+            add(
+                add(pinned(add(lower, upper)), eighteen),
+                int(((128_i64 << 51) + (1 << 50)).wrapping_sub(zero)),
+            )
         });
         Field(from_fn(|i| {
             let carry = _mm256_srli_epi64::<51>(raised[(i + 4) % LIMBS]);
@@ -250,4 +282,15 @@ impl Columns {
             _mm256_sub_pd(_mm256_castsi256_pd(limb), _mm256_set1_pd(2.5 * BASE + excess))
         }))
     }
+}
+
+/// Returns a vector unchanged, and keeps the compiler from moving additions across this step. It would put all those of
+/// a product at the end, and let their terms wait on the stack.
+#[target_feature(enable = "avx2,fma")]
+#[inline]
+#[expect(unsafe_code, reason = "`black_box` would store the vector")]
+fn pinned(mut vector: __m256i) -> __m256i {
+    // SAFETY: the assembly is a comment, so it changes nothing.
+    unsafe { asm!("/* {0} */", inout(ymm_reg) vector, options(nomem, nostack, preserves_flags)) };
+    vector
 }

@@ -11,6 +11,7 @@ use core::{
 use super::{
     CurvePoint, CurveSum,
     field::{Choice, Field, LIMBS, Sum},
+    total::Addend,
 };
 
 /// Twice the constant d of the curve.
@@ -73,7 +74,7 @@ impl Points {
         Self::finish_sum(
             difference.or(sum, minus).times(self.y.minus(self.x)),
             sum.or(difference, minus).times(self.y.plus(self.x)),
-            product.or(product.negated(), minus).times(self.t),
+            product.negated_in(minus).times(self.t),
             self.z,
         )
     }
@@ -83,24 +84,17 @@ impl Points {
     #[inline]
     fn finish_sum(a: Field, b: Field, c: Field, half_d: Field) -> Self {
         let (e, g) = (b.minus(a).carried(), half_d.twice_plus(c).carried());
-        Self::finish(e, half_d.twice_plus(c.negated()), g, b.plus(a))
-    }
-
-    #[target_feature(enable = "avx2,fma")]
-    #[inline]
-    fn finish(e: Field, f: Sum, g: Field, h: Sum) -> Self {
+        let (f, h) = (half_d.twice_plus(c.negated()), b.plus(a));
         Self { x: e.times(f), y: g.times(h), z: g.times(f), t: e.times(h) }
     }
 
-    /// Multiplies the points by 2 to the power of `times`.
+    /// Returns the point in each lane, ready to be added to a total.
     #[target_feature(enable = "avx2,fma")]
-    pub(super) fn doubled(mut self, times: usize) -> Self {
-        for _ in 0..times {
-            let (a, b) = (self.x.squared(), self.y.squared());
-            let (e, g) = (self.x.negated().times(self.y.plus(self.y)), a.minus(b).carried());
-            self = Self::finish(e, self.z.squared().twice_plus(g), g, a.plus(b));
-        }
-        self
+    pub(super) fn addends(&self) -> [Addend; 4] {
+        let Self { x, y, z, t } = *self;
+        let [difference, sum, twice_z] = [y.minus(x).carried(), y.plus(x).carried(), z.plus(z).carried()];
+        let product = t.times(Field::from_words([TWICE_D; 4]));
+        transposed([&difference.0, &sum.0, &twice_z.0, &product.0]).map(|limbs| Addend(Field(limbs)))
     }
 
     /// Returns true for the lanes with the neutral element. Coordinates that are all zero are no point, and don't count.

@@ -109,9 +109,16 @@ fn assert_odd_coordinates(curve: Curve) {
     let large = Field([_mm256_set_pd(size, size, size, -size); LIMBS]);
     let [first, second] = [large, Sum::from(large).carried()].map(|coordinates| {
         let points = Points::gather([&CurveSum(coordinates.0); 4]);
-        Sum::from(Field(points.plus(&points).scatter()[0].0)).remainders()
+        let total = Total::of(&CurveSum(coordinates.0));
+        let sums = [
+            points.plus(&points).scatter()[0],
+            total.plus(&points.addends()[0]).to_sum(),
+            total.doubled(1).to_sum(),
+        ];
+        sums.map(|sum| Sum::from(Field(sum.0)).remainders())
     });
     assert_eq!(first, second);
+    assert_eq!(first[0], first[1], "both layouts use the same formula");
 }
 
 #[test]
