@@ -3,6 +3,7 @@
 mod arithmetic;
 mod challenges;
 mod factor;
+mod frequent;
 mod sums;
 
 use alloc::{collections::BTreeMap, vec::Vec};
@@ -10,12 +11,16 @@ use core::fmt;
 
 use rand_core::CryptoRng;
 
+pub(crate) use self::{arithmetic::Lanes, frequent::FrequentKeys};
 use self::{
     arithmetic::{Dalek, in_lanes},
     challenges::Challenges,
     sums::Sums,
 };
-use crate::{Digest, Signature, VerifyError, VerifyingKey, ed25519::Equation};
+use crate::{Digest, KeyCache, Signature, VerifyError, VerifyingKey, ed25519::Equation};
+
+/// Number of signatures that make up for the higher fixed cost of a sum in lanes.
+const MIN_IN_LANES: usize = 4;
 
 /// Signatures to verify together, which costs at most half as much as single verification from a few dozen
 /// signatures on.
@@ -87,7 +92,8 @@ impl SignatureBatch {
     pub fn verify(mut self, rng: impl CryptoRng) -> Result<(), VerifyError> {
         let weights = self.weights(rng);
         self.hash();
-        if in_lanes(self.len).and_then(|lanes| Sums::of(lanes, &self, &weights)).is_some_and(Sums::hold) {
+        let sums = |lanes| Sums::of(lanes, &self, &weights, &mut FrequentKeys::new());
+        if self.lanes().and_then(sums).is_some_and(Sums::hold) {
             return Ok(());
         }
         self.verify_weighted(&weights)
@@ -96,8 +102,18 @@ impl SignatureBatch {
     /// Like [`verify`](Self::verify), but returns the numbers of the invalid signatures in ascending order. The first
     /// signature has number 0. Finding a few takes about as long as verifying the batch.
     pub fn find_invalid(self, rng: impl CryptoRng) -> Vec<usize> {
+        self.find_invalid_with(rng, &mut KeyCache::new())
+    }
+
+    /// Like [`find_invalid`](Self::find_invalid), and faster if the keys were in many earlier batches with this cache.
+    pub fn find_invalid_with(self, rng: impl CryptoRng, keys: &mut KeyCache) -> Vec<usize> {
         let weights = self.weights(rng);
-        self.find_weighted(&weights)
+        self.find_weighted(&weights, &mut keys.frequent)
+    }
+
+    /// Returns the arithmetic in vector lanes, if the processor has it and it is faster for this batch.
+    fn lanes(&self) -> Option<Lanes> {
+        in_lanes().filter(|_| self.len >= MIN_IN_LANES)
     }
 
     fn weights(&self, mut rng: impl CryptoRng) -> Vec<[u8; 16]> {
@@ -112,15 +128,18 @@ impl SignatureBatch {
         if self.len < 2 {
             return (0..self.len).try_for_each(|number| self.check(number));
         }
-        Sums::of(Dalek, &self, weights).is_some_and(Sums::hold).then_some(()).ok_or(VerifyError)
+        Sums::of(Dalek, &self, weights, &mut FrequentKeys::new())
+            .is_some_and(Sums::hold)
+            .then_some(())
+            .ok_or(VerifyError)
     }
 
-    fn find_weighted(mut self, weights: &[[u8; 16]]) -> Vec<usize> {
+    fn find_weighted(mut self, weights: &[[u8; 16]], frequent: &mut FrequentKeys<Lanes>) -> Vec<usize> {
         self.hash();
-        let suspects = match in_lanes(self.len) {
-            Some(lanes) => Sums::of(lanes, &self, weights).map(Sums::suspects),
+        let suspects = match self.lanes() {
+            Some(lanes) => Sums::of(lanes, &self, weights, frequent).map(Sums::suspects),
             None if self.len < 2 => None,
-            None => Sums::of(Dalek, &self, weights).map(Sums::suspects),
+            None => Sums::of(Dalek, &self, weights, &mut FrequentKeys::new()).map(Sums::suspects),
         };
         let mut invalid = suspects.unwrap_or_else(|| (0..self.len).collect());
         invalid.retain(|number| self.check(*number).is_err());
@@ -162,7 +181,11 @@ impl fmt::Debug for SignatureBatch {
 
 #[cfg(test)]
 mod tests {
-    use curve25519_dalek::{constants::EIGHT_TORSION, edwards::EdwardsPoint, scalar::Scalar};
+    use curve25519_dalek::{
+        constants::{ED25519_BASEPOINT_COMPRESSED, ED25519_BASEPOINT_POINT, EIGHT_TORSION},
+        edwards::EdwardsPoint,
+        scalar::Scalar,
+    };
     use proptest::prelude::*;
     use rand::{SeedableRng, rngs::StdRng};
 
@@ -305,11 +328,18 @@ mod tests {
     /// The arithmetic in lanes needs this test of its own: single checks would hide it if it refused valid signatures.
     fn assert_suspects(arithmetic: impl arithmetic::Arithmetic, batch: &SignatureBatch, invalid: &[usize]) {
         let weights = batch.weights(rand::rng());
-        let sums = || Sums::of(arithmetic, batch, &weights).unwrap();
-        let suspects = sums().suspects();
-        assert_eq!(sums().hold(), invalid.is_empty());
-        assert!(invalid.iter().all(|number| suspects.contains(number)));
-        assert_eq!(suspects.is_empty(), invalid.is_empty());
+        // No key is frequent, every second one, or all with the base point.
+        let base = (ED25519_BASEPOINT_COMPRESSED.0, ED25519_BASEPOINT_POINT);
+        let keys: Vec<_> = batch.keys.iter().map(|key| (*key.as_bytes(), key.point)).chain([base]).collect();
+        for often in [Vec::new(), keys.iter().step_by(2).copied().collect(), keys] {
+            let frequent = &mut FrequentKeys::new();
+            (0..frequent::BATCHES).for_each(|_| drop(frequent.count(arithmetic, &often)));
+            let mut sums = || Sums::of(arithmetic, batch, &weights, frequent).unwrap();
+            let suspects = sums().suspects();
+            assert_eq!(sums().hold(), invalid.is_empty());
+            assert!(invalid.iter().all(|number| suspects.contains(number)));
+            assert_eq!(suspects.is_empty(), invalid.is_empty());
+        }
     }
 
     #[test]
@@ -320,9 +350,15 @@ mod tests {
         }
         batch.hash();
         let weights = batch.weights(rand::rng());
-        let of_lanes =
-            in_lanes(batch.len).and_then(|lanes| Sums::of(lanes, &batch, &weights)).map(Sums::suspects);
-        for suspects in Sums::of(Dalek, &batch, &weights).map(Sums::suspects).into_iter().chain(of_lanes) {
+        let of_lanes = batch
+            .lanes()
+            .and_then(|lanes| Sums::of(lanes, &batch, &weights, &mut FrequentKeys::new()))
+            .map(Sums::suspects);
+        for suspects in Sums::of(Dalek, &batch, &weights, &mut FrequentKeys::new())
+            .map(Sums::suspects)
+            .into_iter()
+            .chain(of_lanes)
+        {
             assert_eq!(suspects, [7, 8, 9, 10, 131, 132, 133, 134]);
         }
     }
@@ -343,7 +379,7 @@ mod tests {
             batch.hash();
             let invalid: Vec<_> = flaws.into_keys().collect();
             assert_suspects(Dalek, &batch, &invalid);
-            if let Some(lanes) = in_lanes(usize::MAX) {
+            if let Some(lanes) = in_lanes() {
                 assert_suspects(lanes, &batch, &invalid);
             }
             prop_assert_eq!(batch.find_invalid(rand::rng()), invalid);

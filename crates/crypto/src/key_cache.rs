@@ -6,7 +6,10 @@ use alloc::{
     string::ToString,
 };
 
-use crate::{Digest, KeyError, KeyName, SignatureType, VerifyingKey, Vkey};
+use crate::{
+    Digest, KeyError, KeyName, SignatureType, VerifyingKey, Vkey,
+    batch::{FrequentKeys, Lanes},
+};
 
 /// Maximum number of keys in a cache, less than 1 KiB each. A full cache is emptied.
 const MAX_KEYS: usize = 512;
@@ -14,9 +17,13 @@ const MAX_KEYS: usize = 512;
 /// Recently parsed public keys.
 ///
 /// Parsing a key takes a square root, which costs a third as much as a signature in a batch, and most entries
-/// of a log are signed by few keys. The cache never changes a result.
+/// of a log are signed by few keys. Keys that occur in many [batches](crate::SignatureBatch::find_invalid_with) are also
+/// prepared for shorter sums. The cache never changes a result.
 #[derive(Debug, Default)]
-pub struct KeyCache(BTreeMap<Digest, Box<Known>>);
+pub struct KeyCache {
+    parsed: BTreeMap<Digest, Box<Known>>,
+    pub(crate) frequent: FrequentKeys<Lanes>,
+}
 
 #[derive(Debug)]
 struct Known {
@@ -29,7 +36,7 @@ impl KeyCache {
     /// Creates an empty cache.
     #[must_use]
     pub const fn new() -> Self {
-        Self(BTreeMap::new())
+        Self { parsed: BTreeMap::new(), frequent: FrequentKeys::new() }
     }
 
     /// Parses a key as [`VerifyingKey::from_bytes`] does.
@@ -51,7 +58,7 @@ impl KeyCache {
     pub fn digest_of(&mut self, vkey: &Vkey) -> Digest {
         let hash = || Digest::of(vkey.to_string().as_bytes());
         match self
-            .0
+            .parsed
             .get_mut(&Digest::from_bytes(*vkey.key().as_bytes()))
             .and_then(|known| known.named.as_mut())
         {
@@ -62,10 +69,10 @@ impl KeyCache {
 
     fn known(&mut self, bytes: [u8; 32]) -> Result<&mut Known, KeyError> {
         let place = Digest::from_bytes(bytes);
-        if self.0.len() == MAX_KEYS && !self.0.contains_key(&place) {
-            self.0.clear();
+        if self.parsed.len() == MAX_KEYS && !self.parsed.contains_key(&place) {
+            self.parsed.clear();
         }
-        Ok(match self.0.entry(place) {
+        Ok(match self.parsed.entry(place) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(free) => {
                 free.insert(Box::new(Known { key: VerifyingKey::from_bytes(bytes)?, named: None }))
@@ -101,7 +108,7 @@ mod tests {
             let bytes = *Digest::of(&(i / 2).to_be_bytes()).as_bytes();
             let point = |key: VerifyingKey| key.point;
             assert_eq!(cache.parse(bytes).map(point), VerifyingKey::from_bytes(bytes).map(point));
-            assert!(cache.0.len() <= MAX_KEYS);
+            assert!(cache.parsed.len() <= MAX_KEYS);
         }
     }
 }

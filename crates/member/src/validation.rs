@@ -258,7 +258,7 @@ pub fn check_entries_with(
     };
     let mut verdicts: Vec<Result<CheckedEntry, _>> =
         jurat_log::leaf_hashes(&entries).into_iter().zip(entries).enumerate().map(add).collect();
-    for number in batch.find_invalid(rng) {
+    for number in batch.find_invalid_with(rng, keys) {
         let place = places[number];
         if let Ok(entry) = &verdicts[place] {
             let within = number - places.partition_point(|other| *other < place);

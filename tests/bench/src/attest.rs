@@ -121,7 +121,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     // Each member signs two votes and the checkpoint twice. It verifies the entry and four votes one by one, and six
     // signatures on the checkpoint together.
     let signatures = 4e3
-        * (4.0 / limits::signatures_per_second() + 5.0 / checks + 6.0 / limits::batched_checks_per_second(6));
+        * (4.0 / limits::signatures_per_second() + 5.0 / checks + 6.0 / limits::joint_checks_per_second(6));
     report.ratio(
         "the signatures of one batch alone, on all cores",
         signatures,

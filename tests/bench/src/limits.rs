@@ -1,6 +1,7 @@
 //! Physical limits of this machine, which no program can beat by much.
 
 use std::{
+    cell::RefCell,
     fs::{self, File},
     hint::black_box,
     io::{Read as _, Write as _},
@@ -11,7 +12,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_crypto::{SignatureBatch, SigningKey};
+use jurat_crypto::{KeyCache, Signature, SignatureBatch, SigningKey, VerifyingKey, verify_together};
 
 /// Duration of each measurement.
 const SPAN: Duration = Duration::from_secs(2);
@@ -52,20 +53,33 @@ pub fn signature_checks_per_second() -> f64 {
     100.0 * per_second(|| (0..100).for_each(|_| assert!(key.verify(&message, &signature).is_ok())))
 }
 
-/// Signature checks a second on all cores, in batches of this size by up to 64 keys.
-pub fn batched_checks_per_second(size: u16) -> f64 {
+/// Returns signed messages by up to 64 keys.
+fn signed(count: u16) -> Vec<(VerifyingKey, Vec<u8>, Signature)> {
     let sign = |i: u16| {
         let (key, message) =
             (SigningKey::from_seed(&[i.to_le_bytes()[0] % 64; 32]), i.to_le_bytes().repeat(128));
-        (key.verifying_key(), key.sign(&message), message)
+        let signature = key.sign(&message);
+        (key.verifying_key(), message, signature)
     };
-    let signed: Vec<_> = (0..size).map(sign).collect();
+    (0..count).map(sign).collect()
+}
+
+/// Signature checks a second on all cores, in batches of this size, as members check entries.
+pub fn batched_checks_per_second(size: u16) -> f64 {
+    thread_local!(static KEYS: RefCell<KeyCache> = RefCell::default());
+    let signed = signed(size);
     f64::from(size)
         * per_second(|| {
             let mut batch = SignatureBatch::new();
-            signed.iter().for_each(|(key, signature, message)| batch.push(key, message, signature));
-            assert!(batch.verify(rand::rng()).is_ok());
+            signed.iter().for_each(|(key, message, signature)| batch.push(key, message, signature));
+            assert!(KEYS.with_borrow_mut(|keys| batch.find_invalid_with(rand::rng(), keys)).is_empty());
         })
+}
+
+/// Signature checks a second on all cores, this many together, as members check those on a checkpoint.
+pub fn joint_checks_per_second(count: u16) -> f64 {
+    let signed = signed(count);
+    f64::from(count) * per_second(|| assert!(verify_together(&signed).is_ok()))
 }
 
 /// Signatures made a second, on all cores together.

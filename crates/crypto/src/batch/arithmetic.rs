@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 use curve25519_dalek::{EdwardsPoint, Scalar, edwards::CompressedEdwardsY, traits::VartimeMultiscalarMul};
 
 /// The operations on points that a batch needs.
-pub(super) trait Arithmetic: Copy {
-    type Point;
+pub(crate) trait Arithmetic: Copy {
+    type Point: Copy;
     type Sum;
 
     /// Returns the approximate time of a sum over some signatures, in tenths of a single check.
@@ -22,7 +22,7 @@ pub(super) trait Arithmetic: Copy {
 
 /// The arithmetic of `curve25519-dalek`, which runs everywhere.
 #[derive(Clone, Copy)]
-pub(super) struct Dalek;
+pub(crate) struct Dalek;
 
 impl Arithmetic for Dalek {
     type Point = EdwardsPoint;
@@ -56,18 +56,24 @@ impl Arithmetic for Dalek {
     }
 }
 
-/// Returns the arithmetic in vector lanes, if the processor has it and it is faster for so many signatures.
+/// The arithmetic in vector lanes.
 #[cfg(all(feature = "lanes", target_arch = "x86_64", target_feature = "sse2"))]
-pub(super) fn in_lanes(signatures: usize) -> Option<impl Arithmetic> {
-    /// Number of signatures that make up for the higher fixed cost of a sum in lanes.
-    const MIN_SIGNATURES: usize = 24;
-    jurat_lanes::Curve::detect().filter(|_| signatures >= MIN_SIGNATURES)
+pub(crate) type Lanes = jurat_lanes::Curve;
+
+/// Stands in for the arithmetic in vector lanes, which this build lacks.
+#[cfg(not(all(feature = "lanes", target_arch = "x86_64", target_feature = "sse2")))]
+pub(crate) type Lanes = Dalek;
+
+/// Returns the arithmetic in vector lanes, if the processor has it.
+#[cfg(all(feature = "lanes", target_arch = "x86_64", target_feature = "sse2"))]
+pub(super) fn in_lanes() -> Option<Lanes> {
+    Lanes::detect()
 }
 
 /// Returns `None`, because this build has no arithmetic in vector lanes.
 #[cfg(not(all(feature = "lanes", target_arch = "x86_64", target_feature = "sse2")))]
-pub(super) fn in_lanes(_signatures: usize) -> Option<impl Arithmetic> {
-    None::<Dalek>
+pub(super) const fn in_lanes() -> Option<Lanes> {
+    None
 }
 
 #[cfg(all(feature = "lanes", target_arch = "x86_64", target_feature = "sse2"))]
@@ -76,7 +82,7 @@ impl Arithmetic for jurat_lanes::Curve {
     type Sum = jurat_lanes::CurveSum;
 
     fn cost(signatures: usize) -> usize {
-        35 + signatures / 2
+        20 + 3 * signatures / 4
     }
 
     fn decode(self, encodings: &[[u8; 32]]) -> Vec<Option<Self::Point>> {

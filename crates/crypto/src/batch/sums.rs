@@ -7,7 +7,12 @@ use curve25519_dalek::{
     constants::{ED25519_BASEPOINT_COMPRESSED, ED25519_BASEPOINT_POINT},
 };
 
-use super::{SignatureBatch, arithmetic::Arithmetic, factor::Factor};
+use super::{
+    SignatureBatch,
+    arithmetic::Arithmetic,
+    factor::Factor,
+    frequent::{FrequentKeys, Halves},
+};
 
 /// A batch with its points decoded.
 pub(super) struct Sums<'a, A: Arithmetic> {
@@ -19,15 +24,34 @@ pub(super) struct Sums<'a, A: Arithmetic> {
     /// Numbers of the other signatures.
     malformed: Vec<usize>,
     /// The batch's keys, followed by the base point.
-    keys: Vec<A::Point>,
+    keys: Vec<Key<A>>,
+}
+
+enum Key<A: Arithmetic> {
+    Rare(A::Point),
+    Frequent(Halves<A>),
 }
 
 impl<'a, A: Arithmetic> Sums<'a, A> {
     /// Decodes a batch. Returns `None` if a key can't be decoded, which only a defect in the arithmetic could cause.
-    pub(super) fn of(arithmetic: A, batch: &'a SignatureBatch, weights: &'a [[u8; 16]]) -> Option<Self> {
+    pub(super) fn of(
+        arithmetic: A,
+        batch: &'a SignatureBatch,
+        weights: &'a [[u8; 16]],
+        frequent: &mut FrequentKeys<A>,
+    ) -> Option<Self> {
         let base = (ED25519_BASEPOINT_COMPRESSED.0, ED25519_BASEPOINT_POINT);
         let keys: Vec<_> = batch.keys.iter().map(|key| (*key.as_bytes(), key.point)).chain([base]).collect();
-        let keys = arithmetic.convert(&keys).into_iter().collect::<Option<_>>()?;
+        let halves = frequent.count(arithmetic, &keys);
+        let rare: Vec<_> = keys
+            .into_iter()
+            .zip(&halves)
+            .filter(|(_, halves)| halves.is_none())
+            .map(|(key, _)| key)
+            .collect();
+        let mut rare = arithmetic.convert(&rare).into_iter();
+        let key = |halves: Option<_>| halves.map(Key::Frequent).or_else(|| rare.next()?.map(Key::Rare));
+        let keys = halves.into_iter().map(key).collect::<Option<_>>()?;
         let signature = |number: &usize| &batch.equations[*number].0.signature;
         let (canonical, mut malformed): (Vec<_>, Vec<_>) =
             (0..batch.equations.len()).partition(|number| signature(number).is_canonical());
@@ -77,7 +101,7 @@ impl<'a, A: Arithmetic> Sums<'a, A> {
     /// if all hold; otherwise at most one of the 2^128 weights of an invalid one makes it so.
     fn sum(&self, part: &[(usize, A::Point)]) -> A::Sum {
         let (mut of_keys, mut of_base) = (alloc::vec![None; self.batch.keys.len()], Factor::default());
-        let mut terms = Vec::with_capacity(part.len() + part.len().min(of_keys.len()) + 1);
+        let mut terms = Vec::with_capacity(part.len() + 2 * (part.len().min(of_keys.len()) + 1));
         for (number, nonce) in part {
             let ((equation, key), weight) = (&self.batch.equations[*number], &self.weights[*number]);
             of_base.add(weight, &equation.signature.s);
@@ -86,7 +110,17 @@ impl<'a, A: Arithmetic> Sums<'a, A> {
         }
         let factors = of_keys.into_iter().map(|factor| factor.map(Factor::reduced));
         let factors = factors.chain([Some(-of_base.reduced())]);
-        terms.extend(self.keys.iter().zip(factors).filter_map(|(key, factor)| Some((key, factor?))));
+        for (key, factor) in self.keys.iter().zip(factors).filter_map(|(key, factor)| Some((key, factor?))) {
+            match key {
+                Key::Rare(point) => terms.push((point, factor)),
+                Key::Frequent(halves) => {
+                    let factors = factor.as_bytes().as_chunks().0.iter();
+                    terms.extend(
+                        halves.iter().zip(factors.map(|half| Scalar::from(u128::from_le_bytes(*half)))),
+                    );
+                }
+            }
+        }
         self.arithmetic.sum(&terms)
     }
 }
