@@ -29,6 +29,9 @@ const FOLDER: &str = "journal";
 /// slow down large groups.
 const PREALLOCATED: usize = 1 << 20;
 
+/// Size in bytes at which a group of a new segment ends. Its records are gathered in a buffer, which stays this small.
+const SEALED_GROUP: usize = 1 << 18;
+
 /// A durable log of records that can be replaced by a new one.
 ///
 /// Records are appended in memory; [`sync`](Self::sync) writes all of them as one group and makes them
@@ -324,13 +327,14 @@ struct Segment {
 
 impl Segment {
     fn new<'a>(id: u64, records: impl IntoIterator<Item = &'a [u8]>) -> Result<Self, JournalError> {
-        let (mut groups, mut bytes) = (1, Vec::new());
+        // The header takes the first block, once the length is known.
+        let (mut groups, mut bytes) = (1, vec![0; segment::BLOCK]);
         let mut payload = Vec::new();
         for record in records {
             if record.len() > MAX_RECORD_BYTES {
                 return Err(JournalError::RecordTooLong { len: record.len() });
             }
-            if payload.len() + record.len() + 4 > MAX_UNSYNCED_BYTES {
+            if payload.len() >= SEALED_GROUP {
                 segment::push_group(&mut bytes, id, groups, &payload);
                 groups += 1;
                 payload.clear();
@@ -341,14 +345,14 @@ impl Segment {
             segment::push_group(&mut bytes, id, groups, &payload);
             groups += 1;
         }
-        let sealed = (segment::BLOCK + bytes.len()) as u64;
+        let sealed = bytes.len() as u64;
         if sealed > MAX_SEGMENT_BYTES {
             return Err(JournalError::NotRotated);
         }
-        let mut whole = Vec::with_capacity(segment::BLOCK + bytes.len());
-        segment::push_header(&mut whole, id, sealed);
-        whole.append(&mut bytes);
-        Ok(Self { id, groups, bytes: whole })
+        let mut header = Vec::new();
+        segment::push_header(&mut header, id, sealed);
+        bytes.splice(..segment::BLOCK, header);
+        Ok(Self { id, groups, bytes })
     }
 }
 

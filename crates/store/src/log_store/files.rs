@@ -228,8 +228,10 @@ impl FileWriter<'_> {
 }
 
 /// Encodes the bundle of these entries.
-pub(super) fn encode_bundle<'a>(entries: impl Iterator<Item = &'a [u8]>) -> Result<Vec<u8>, LogError> {
-    let mut bundle = Vec::new();
+pub(super) fn encode_bundle<'a>(
+    entries: impl Iterator<Item = &'a [u8]> + Clone,
+) -> Result<Vec<u8>, LogError> {
+    let mut bundle = Vec::with_capacity(entries.clone().map(|entry| size_of::<u16>() + entry.len()).sum());
     for entry in entries {
         push_entry(&mut bundle, entry).map_err(too_long)?;
     }

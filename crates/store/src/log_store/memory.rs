@@ -77,12 +77,13 @@ impl Generation {
         (self.start.size.value()..).map_while(|index| LeafIndex::new(index).ok()).zip(&self.entries)
     }
 
-    fn new(start: LogHead) -> Self {
+    /// Creates an empty generation with room for some entries, so that its tables are rarely copied as they grow.
+    fn new(start: LogHead, room: usize) -> Self {
         Self {
             start,
             end: start,
-            entries: Vec::new(),
-            leaves: Rows::default(),
+            entries: Vec::with_capacity(room),
+            leaves: Rows::with_capacity(room),
             lists: Lists::new(),
             subject_roots: BTreeMap::new(),
             full_tiles: BTreeMap::new(),
@@ -97,7 +98,7 @@ impl Generation {
 impl Memory {
     /// Creates the state after opening a log, when everything is on disk.
     pub(super) fn new(flushed: LogHead, edge: RightEdge, open_bundle: Vec<LogEntry>) -> Self {
-        let growing = Generation::new(flushed);
+        let growing = Generation::new(flushed, 0);
         Self { edge, flushed, open_bundle, frozen: None, growing, flush: Flush::Idle }
     }
 
@@ -166,7 +167,7 @@ impl Memory {
             if self.growing.sequences.is_empty() && self.growing.checkpoints.is_empty() {
                 return None;
             }
-            let next = Generation::new(self.growing.end);
+            let next = Generation::new(self.growing.end, self.growing.entries.len());
             self.frozen = Some(Arc::new(Frozen {
                 generation: std::mem::replace(&mut self.growing, next),
                 open_bundle: self.open_bundle.clone(),

@@ -16,11 +16,15 @@ pub(super) struct Rows(HashMap<Digest, LeafIndex, FixedState>);
 
 impl Default for Rows {
     fn default() -> Self {
-        Self(HashMap::with_hasher(FixedState::with_seed(RandomState::new().hash_one(()))))
+        Self::with_capacity(0)
     }
 }
 
 impl Rows {
+    pub(super) fn with_capacity(rows: usize) -> Self {
+        Self(HashMap::with_capacity_and_hasher(rows, FixedState::with_seed(RandomState::new().hash_one(()))))
+    }
+
     pub(super) fn insert(&mut self, name: Digest, index: LeafIndex) {
         self.0.insert(name, index);
     }
