@@ -5,6 +5,7 @@
 
 mod member_queues;
 mod pace;
+mod reply;
 mod returning_clients;
 
 use std::{
@@ -17,10 +18,10 @@ use std::{
 };
 
 use jurat_crypto::NetworkId;
-use jurat_member::{CheckedEntry, CouncilHistory, EntryBytes, EntryRefusal, Event, check_entries_with};
+use jurat_member::{CheckedEntry, CouncilHistory, EntryBytes, Event, check_entries_with};
 use jurat_pbft::ReplicaId;
 use tokio::{
-    sync::{Semaphore, mpsc, oneshot, watch},
+    sync::{Semaphore, mpsc, watch},
     task::JoinSet,
 };
 
@@ -28,6 +29,8 @@ use crate::{RegistryView, attestors, driver::Request};
 use member_queues::MemberQueues;
 pub(crate) use pace::Demand;
 use pace::Pace;
+use reply::Reply;
+pub(crate) use reply::Verdicts;
 pub(crate) use returning_clients::Count;
 use returning_clients::Outcome;
 
@@ -40,14 +43,6 @@ const SMALL_ENTRY: usize = 1024;
 const DISTRUST: Duration = Duration::from_secs(1);
 /// Maximum number of waiting requests of clients.
 const QUEUE: usize = 4096;
-
-/// The result of checking a client's entries.
-pub(crate) enum Verdicts {
-    /// All entries are acceptable, and were passed to the driver.
-    Submitted,
-    /// No entry was passed on. These are their verdicts, in the same order.
-    Returned(Vec<Result<CheckedEntry, EntryRefusal>>),
-}
 
 /// Scheduling details of a batch of checks, which the driver needs with its verdicts.
 #[derive(Clone, Copy)]
@@ -64,6 +59,8 @@ pub(crate) struct Context {
     pub(crate) registry: Arc<RegistryView>,
     pub(crate) history: watch::Receiver<Arc<CouncilHistory>>,
     pub(crate) requests: mpsc::Sender<Request>,
+    /// Number of clients' entries that were passed to the driver.
+    pub(crate) accepted: Arc<AtomicU64>,
 }
 
 struct Job {
@@ -72,7 +69,7 @@ struct Job {
 }
 
 enum Asker {
-    Client(oneshot::Sender<Verdicts>),
+    Client(Reply),
     Member(ReplicaId),
 }
 
@@ -110,11 +107,13 @@ impl Checker {
     }
 
     /// Checks a client's entries, at least one. Returns `None` if the node is stopping.
-    pub(crate) async fn check(&self, entries: Vec<EntryBytes>) -> Option<Verdicts> {
-        let ((asker, verdicts), count) = (oneshot::channel(), entries.len());
-        self.clients.send(Job { entries, asker: Asker::Client(asker) }).await.ok()?;
+    ///
+    /// Unless the entries are returned, this also waits for `later`, so that the client's task is woken only once.
+    pub(crate) async fn check(&self, entries: Vec<EntryBytes>, later: impl Future) -> Option<Verdicts> {
+        let ((reply, awaited), count) = (Reply::channel(), entries.len());
+        self.clients.send(Job { entries, asker: Asker::Client(reply) }).await.ok()?;
         self.pace.add(Count { all: count, own: count });
-        verdicts.await.ok()
+        awaited.receive(later).await
     }
 
     /// Queues a member's entries for checking. Drops them and returns false if too many of this member's are
@@ -245,7 +244,7 @@ struct Checked {
     has_refusal: bool,
     events: Vec<Event>,
     submitted: Vec<CheckedEntry>,
-    answers: Vec<(oneshot::Sender<Verdicts>, Verdicts)>,
+    answers: Vec<(Reply, Verdicts)>,
 }
 
 impl Context {
@@ -298,10 +297,10 @@ impl Context {
     /// if any entry was refused.
     async fn deliver(&self, checked: Checked, paced: Paced) -> Option<Instant> {
         let Checked { has_refusal, events, submitted, answers } = checked;
+        self.accepted.fetch_add(submitted.len() as u64, Ordering::Relaxed);
         if self.requests.send(Request::Checked(events, submitted, paced)).await.is_ok() {
             for (client, verdicts) in answers {
-                // The client may have disconnected.
-                let _ = client.send(verdicts);
+                client.send(verdicts);
             }
         }
         has_refusal.then(Instant::now)

@@ -72,6 +72,7 @@ impl Engine {
         setup: Setup,
     ) -> io::Result<Self> {
         let Setup { name, seed, clock, council, addresses, announced, dialer } = setup;
+        keep_freed_memory();
         let network = core.genesis().network();
         let own_key = seed.signing_key(KeyUse::Link).verifying_key();
         let peers = Arc::new(Peers::new(own_key, addresses, council, core.history()));
@@ -83,11 +84,13 @@ impl Engine {
         let addresses = Arc::new(Addresses::open(dir, history.clone(), seed.clone(), announced));
         let (reader, keeper) = (core.ledger().reader().clone(), EvidenceKeeper::new(dir));
         let registry = Arc::new(RegistryView::new(&core));
+        let accepted = Arc::new(AtomicU64::default());
         let (checker, queues) = Checker::new(checker::Context {
             network,
             registry: registry.clone(),
             history: history.clone(),
             requests: requests.clone(),
+            accepted: accepted.clone(),
         });
         let handle = Arc::new(Handle {
             receipts: Receipts::new(reader.clone(), history.clone()),
@@ -96,7 +99,7 @@ impl Engine {
             history,
             peers: peers.clone(),
             clock,
-            accepted: AtomicU64::default(),
+            accepted,
             checker_stats: checker.stats.clone(),
             journal_stats: Arc::default(),
             evidence_stats: keeper.stats().clone(),
@@ -184,4 +187,10 @@ impl Engine {
             outcome
         })
     }
+}
+
+/// Makes the allocator of glibc reuse the memory of batches and answers. It otherwise returns that to the system, and
+/// each page costs a fault again. Freeing one large block raises its thresholds: see `M_MMAP_THRESHOLD` in mallopt(3).
+fn keep_freed_memory() {
+    drop(std::hint::black_box(Vec::<u8>::with_capacity(8 << 20)));
 }

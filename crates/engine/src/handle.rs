@@ -34,7 +34,7 @@ pub struct Handle {
     /// The member's clock.
     pub clock: Clock,
     /// Number of submitted entries that passed all checks.
-    pub accepted: AtomicU64,
+    pub accepted: Arc<AtomicU64>,
     /// Counters of checked entries.
     pub checker_stats: Arc<CheckerStats>,
     /// Counters of the journal.

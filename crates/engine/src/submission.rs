@@ -6,7 +6,7 @@ use jurat_crypto::Digest;
 use jurat_member::{CheckedEntry, EntryBytes, EntryRefusal, OrderRefusal};
 use jurat_trust::{OrderedTime, Registry};
 use tokio::{
-    sync::oneshot,
+    sync::oneshot::{self, error::TryRecvError},
     time::{Instant, sleep_until, timeout_at},
 };
 
@@ -71,6 +71,18 @@ struct Deadlines {
     next_look: Instant,
 }
 
+impl Deadlines {
+    /// Waits until `done` has been notified, or the next look is due.
+    async fn wait_for(&self, done: &mut oneshot::Receiver<()>) {
+        if !done.is_terminated()
+            && done.try_recv() == Err(TryRecvError::Empty)
+            && Instant::now() < self.next_look
+        {
+            let _ = timeout_at(self.next_look, done).await;
+        }
+    }
+}
+
 impl Handle {
     /// Checks and submits entries, and returns an outcome for each. With `wait` it returns once the entries are
     /// certified, and without once they are durable on this node.
@@ -99,9 +111,6 @@ impl Handle {
                 }
             });
         }
-        if !new.is_empty() {
-            self.pass_on(new, &places, &mut taken).await?;
-        }
         let now = Instant::now();
         let mut deadlines = wait.map(|Timeouts { receipt, no_quorum }| Deadlines {
             receipt: now + receipt,
@@ -109,6 +118,9 @@ impl Handle {
             no_quorum_since: None,
             next_look: now + LOOK_AGAIN.min(receipt).min(no_quorum),
         });
+        if !new.is_empty() {
+            self.pass_on(new, &places, &mut taken, deadlines.as_ref()).await?;
+        }
         let mut outcomes = Vec::with_capacity(taken.len());
         for taken in taken {
             outcomes.push(match (taken, &mut deadlines) {
@@ -132,6 +144,7 @@ impl Handle {
         new: Vec<EntryBytes>,
         places: &[usize],
         taken: &mut [Taken],
+        deadlines: Option<&Deadlines>,
     ) -> Result<(), SubmitError> {
         let detail = self.detail();
         if let Some(reason) = detail.no_member() {
@@ -140,8 +153,13 @@ impl Handle {
         if !detail.accepts_entries {
             return Err(SubmitError::Overloaded);
         }
-        let Verdicts::Returned(verdicts) = self.checker.check(new).await.ok_or(Stopping)? else {
-            self.accepted.fetch_add(places.len() as u64, Ordering::Relaxed);
+        let first = places.first().and_then(|place| taken.get_mut(*place));
+        let certified = async {
+            if let (Some(Taken::Waiting(_, done)), Some(deadlines)) = (first, deadlines) {
+                deadlines.wait_for(done).await;
+            }
+        };
+        let Verdicts::Returned(verdicts) = self.checker.check(new, certified).await.ok_or(Stopping)? else {
             return Ok(());
         };
         let mut good = Vec::with_capacity(verdicts.len());
@@ -189,13 +207,7 @@ impl Handle {
         deadlines: &mut Deadlines,
     ) -> Result<Outcome, SubmitError> {
         loop {
-            if Instant::now() < deadlines.next_look {
-                if done.is_terminated() {
-                    sleep_until(deadlines.next_look).await;
-                } else {
-                    let _ = timeout_at(deadlines.next_look, &mut done).await;
-                }
-            }
+            deadlines.wait_for(&mut done).await;
             if let Some(receipt) = self.receipts.receipt_of(&leaf)? {
                 return Ok(Outcome::Certified(leaf, receipt));
             }
@@ -215,6 +227,9 @@ impl Handle {
                 return Ok(Outcome::Late(leaf, detail.why_late()));
             }
             deadlines.next_look = (now + LOOK_AGAIN).min(deadlines.receipt);
+            if done.is_terminated() {
+                sleep_until(deadlines.next_look).await;
+            }
         }
     }
 }

@@ -33,15 +33,18 @@ async fn submit(destination: Arc<dyn Destination>, request: Request) -> Result<R
     let (body, _room) = destination.bodies().read(&parts.headers, body).await?;
     let content_type = parts.headers.get(header::CONTENT_TYPE);
     let is_ndjson = content_type.is_some_and(|value| value.as_bytes().starts_with(b"application/x-ndjson"));
-    let envelopes = if is_ndjson { envelopes_in(&body)? } else { vec![body] };
+    // The header is a part of the connection's buffer, which would otherwise stay in memory until the answer.
+    drop(parts);
+    let envelopes = if is_ndjson { envelopes_in(body)? } else { vec![body] };
     let answers = destination.submit(parse_all(envelopes).await, wait).await?;
     Ok(if is_ndjson { ndjson_response(answers) } else { single_response(answers) })
 }
 
 /// Returns the lines of a body that are not blank.
-fn envelopes_in(body: &Bytes) -> Result<Vec<Bytes>, Problem> {
+#[expect(clippy::needless_pass_by_value, reason = "the body is freed with its last line")]
+fn envelopes_in(body: Bytes) -> Result<Vec<Bytes>, Problem> {
     let mut start = 0;
-    let mut lines = memchr::memchr_iter(b'\n', body)
+    let mut lines = memchr::memchr_iter(b'\n', &body)
         .chain([body.len()])
         .map(|end| &body[std::mem::replace(&mut start, end + 1)..end])
         .filter(|line| !line.iter().all(u8::is_ascii_whitespace));
