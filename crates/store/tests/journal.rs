@@ -238,6 +238,19 @@ fn the_limits_are_refused_without_harm() {
 }
 
 #[test]
+fn a_new_segment_keeps_records_that_take_several_groups() {
+    let fs = MemFs::new();
+    let mut journal = open(&fs).unwrap().journal;
+    let mut records: Vec<_> = (0..20).map(|i| vec![i; 10_000 * usize::from(i)]).collect();
+    journal.rotate(records.iter().map(Vec::as_slice)).unwrap();
+    records.push(b"later".to_vec());
+    journal.append(b"later").unwrap();
+    journal.sync().unwrap();
+    drop(journal);
+    assert!(open(&fs).unwrap().records == records);
+}
+
+#[test]
 fn a_journal_that_must_be_there_is_not_begun_anew() {
     let fs = MemFs::new();
     let network = NetworkId(Digest::of(b"test"));
