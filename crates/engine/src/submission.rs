@@ -6,7 +6,7 @@ use jurat_crypto::Digest;
 use jurat_member::{CheckedEntry, EntryBytes, EntryRefusal, OrderRefusal};
 use jurat_trust::{OrderedTime, Registry};
 use tokio::{
-    sync::oneshot::{self, error::TryRecvError},
+    sync::oneshot,
     time::{Instant, sleep_until, timeout_at},
 };
 
@@ -74,10 +74,7 @@ struct Deadlines {
 impl Deadlines {
     /// Waits until `done` has been notified, or the next look is due.
     async fn wait_for(&self, done: &mut oneshot::Receiver<()>) {
-        if !done.is_terminated()
-            && done.try_recv() == Err(TryRecvError::Empty)
-            && Instant::now() < self.next_look
-        {
+        if !done.is_terminated() && Instant::now() < self.next_look {
             let _ = timeout_at(self.next_look, done).await;
         }
     }
@@ -120,6 +117,10 @@ impl Handle {
         });
         if !new.is_empty() {
             self.pass_on(new, &places, &mut taken, deadlines.as_ref()).await?;
+        }
+        if let Some(deadlines) = &mut deadlines {
+            // A long wait for the check must not use up the council's time.
+            deadlines.receipt += deadlines.next_look.elapsed();
         }
         let mut outcomes = Vec::with_capacity(taken.len());
         for taken in taken {
