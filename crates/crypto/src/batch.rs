@@ -105,7 +105,7 @@ impl SignatureBatch {
         self.find_invalid_with(rng, &mut KeyCache::new())
     }
 
-    /// Like [`find_invalid`](Self::find_invalid), and faster if the keys were in many earlier batches with this cache.
+    /// Like [`find_invalid`](Self::find_invalid), and with vector lanes faster for keys that this cache has often seen.
     pub fn find_invalid_with(self, rng: impl CryptoRng, keys: &mut KeyCache) -> Vec<usize> {
         let weights = self.weights(rng);
         self.find_weighted(&weights, &mut keys.frequent)
@@ -333,8 +333,9 @@ mod tests {
         let keys: Vec<_> = batch.keys.iter().map(|key| (*key.as_bytes(), key.point)).chain([base]).collect();
         for often in [Vec::new(), keys.iter().step_by(2).copied().collect(), keys] {
             let frequent = &mut FrequentKeys::new();
-            (0..frequent::BATCHES).for_each(|_| drop(frequent.count(arithmetic, &often)));
+            while frequent.count(arithmetic, &often).iter().any(Option::is_none) {}
             let mut sums = || Sums::of(arithmetic, batch, &weights, frequent).unwrap();
+            assert!(sums().frequent_keys() >= often.len());
             let suspects = sums().suspects();
             assert_eq!(sums().hold(), invalid.is_empty());
             assert!(invalid.iter().all(|number| suspects.contains(number)));

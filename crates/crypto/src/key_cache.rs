@@ -11,7 +11,7 @@ use crate::{
     batch::{FrequentKeys, Lanes},
 };
 
-/// Maximum number of keys in a cache, less than 1 KiB each. A full cache is emptied.
+/// Maximum number of parsed keys, less than 1 KiB each. All are forgotten when there is no room.
 const MAX_KEYS: usize = 512;
 
 /// Recently parsed public keys.

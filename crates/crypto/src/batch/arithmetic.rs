@@ -1,4 +1,4 @@
-//! Two implementations of the curve's arithmetic: `curve25519-dalek`, and a faster one for large batches.
+//! Two implementations of the curve's arithmetic: `curve25519-dalek`, and a faster one in vector lanes.
 
 use alloc::vec::Vec;
 

@@ -66,6 +66,11 @@ impl<'a, A: Arithmetic> Sums<'a, A> {
         Some(Self { arithmetic, batch, weights, nonces, malformed, keys })
     }
 
+    #[cfg(test)]
+    pub(super) fn frequent_keys(&self) -> usize {
+        self.keys.iter().filter(|key| matches!(key, Key::Frequent(_))).count()
+    }
+
     /// Returns true if all signatures are well formed, and their sum holds.
     pub(super) fn hold(self) -> bool {
         self.malformed.is_empty() && self.arithmetic.is_small_order(&self.sum(&self.nonces))

@@ -119,6 +119,12 @@ fn assert_odd_coordinates(curve: Curve) {
     });
     assert_eq!(first, second);
     assert_eq!(first[0], first[1], "both layouts use the same formula");
+    // With these limbs in Y, Z and T, both factors of the sum's Y are as large as possible.
+    let limbs = [-(1 << 50) - 1, -(1 << 50), -(1 << 50), 0, 0];
+    let point = CurveSum(limbs.map(double).map(|limb| _mm256_set_pd(limb, limb, limb, 0.0)));
+    let sum = Total::of(&point).plus(&total::Addend(Field::from_bit(true))).to_sum();
+    let twice = limbs.map(|limb| 2 * limb);
+    assert_eq!(Sum::from(Field(sum.0)).remainders()[1], product(twice, twice));
 }
 
 #[test]

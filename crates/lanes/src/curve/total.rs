@@ -1,6 +1,6 @@
 //! One point with a coordinate in each lane, for steps that must follow each other.
 //!
-//! The formulas are those of [`Points`], whose four products at each stage take one multiplication here.
+//! The formulas are those of RFC 8032, section 5.1.4. The four products at each of their stages take one multiplication.
 
 use super::{
     CurveSum,
@@ -16,7 +16,7 @@ pub(super) struct Total(Field);
 #[derive(Clone, Copy)]
 pub(super) struct Addend(pub(super) Field);
 
-/// The lanes of the RFC's E and G, which are multiplied by F, H, F and H to give X, Y, Z and T.
+/// The lanes of E in the RFC's E, G, G and E, which are multiplied by F, H, F and H to give X, Y, Z and T.
 const OUTER: [bool; 4] = [true, false, false, true];
 
 impl Total {
