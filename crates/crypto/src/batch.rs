@@ -92,7 +92,7 @@ impl SignatureBatch {
     pub fn verify(mut self, rng: impl CryptoRng) -> Result<(), VerifyError> {
         let weights = self.weights(rng);
         self.hash();
-        let sums = |lanes| Sums::of(lanes, &self, &weights, &mut FrequentKeys::new());
+        let sums = |lanes| Sums::of(lanes, &self, &weights);
         if self.lanes().and_then(sums).is_some_and(Sums::hold) {
             return Ok(());
         }
@@ -128,18 +128,15 @@ impl SignatureBatch {
         if self.len < 2 {
             return (0..self.len).try_for_each(|number| self.check(number));
         }
-        Sums::of(Dalek, &self, weights, &mut FrequentKeys::new())
-            .is_some_and(Sums::hold)
-            .then_some(())
-            .ok_or(VerifyError)
+        Sums::of(Dalek, &self, weights).is_some_and(Sums::hold).then_some(()).ok_or(VerifyError)
     }
 
     fn find_weighted(mut self, weights: &[[u8; 16]], frequent: &mut FrequentKeys<Lanes>) -> Vec<usize> {
         self.hash();
         let suspects = match self.lanes() {
-            Some(lanes) => Sums::of(lanes, &self, weights, frequent).map(Sums::suspects),
+            Some(lanes) => Sums::with_frequent(lanes, &self, weights, frequent).map(Sums::suspects),
             None if self.len < 2 => None,
-            None => Sums::of(Dalek, &self, weights, &mut FrequentKeys::new()).map(Sums::suspects),
+            None => Sums::of(Dalek, &self, weights).map(Sums::suspects),
         };
         let mut invalid = suspects.unwrap_or_else(|| (0..self.len).collect());
         invalid.retain(|number| self.check(*number).is_err());
@@ -181,11 +178,7 @@ impl fmt::Debug for SignatureBatch {
 
 #[cfg(test)]
 mod tests {
-    use curve25519_dalek::{
-        constants::{ED25519_BASEPOINT_COMPRESSED, ED25519_BASEPOINT_POINT, EIGHT_TORSION},
-        edwards::EdwardsPoint,
-        scalar::Scalar,
-    };
+    use curve25519_dalek::{constants::EIGHT_TORSION, edwards::EdwardsPoint, scalar::Scalar};
     use proptest::prelude::*;
     use rand::{SeedableRng, rngs::StdRng};
 
@@ -329,12 +322,11 @@ mod tests {
     fn assert_suspects(arithmetic: impl arithmetic::Arithmetic, batch: &SignatureBatch, invalid: &[usize]) {
         let weights = batch.weights(rand::rng());
         // No key is frequent, every second one, or all with the base point.
-        let base = (ED25519_BASEPOINT_COMPRESSED.0, ED25519_BASEPOINT_POINT);
-        let keys: Vec<_> = batch.keys.iter().map(|key| (*key.as_bytes(), key.point)).chain([base]).collect();
+        let keys = sums::keys_and_base(batch);
         for often in [Vec::new(), keys.iter().step_by(2).copied().collect(), keys] {
             let frequent = &mut FrequentKeys::new();
-            while frequent.count(arithmetic, &often).iter().any(Option::is_none) {}
-            let mut sums = || Sums::of(arithmetic, batch, &weights, frequent).unwrap();
+            assert!((0..100).any(|_| frequent.count(arithmetic, &often).iter().all(Option::is_some)));
+            let mut sums = || Sums::with_frequent(arithmetic, batch, &weights, frequent).unwrap();
             assert!(sums().frequent_keys() >= often.len());
             let suspects = sums().suspects();
             assert_eq!(sums().hold(), invalid.is_empty());
@@ -351,15 +343,8 @@ mod tests {
         }
         batch.hash();
         let weights = batch.weights(rand::rng());
-        let of_lanes = batch
-            .lanes()
-            .and_then(|lanes| Sums::of(lanes, &batch, &weights, &mut FrequentKeys::new()))
-            .map(Sums::suspects);
-        for suspects in Sums::of(Dalek, &batch, &weights, &mut FrequentKeys::new())
-            .map(Sums::suspects)
-            .into_iter()
-            .chain(of_lanes)
-        {
+        let of_lanes = batch.lanes().and_then(|lanes| Sums::of(lanes, &batch, &weights)).map(Sums::suspects);
+        for suspects in Sums::of(Dalek, &batch, &weights).map(Sums::suspects).into_iter().chain(of_lanes) {
             assert_eq!(suspects, [7, 8, 9, 10, 131, 132, 133, 134]);
         }
     }

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use curve25519_dalek::{
-    Scalar,
+    EdwardsPoint, Scalar,
     constants::{ED25519_BASEPOINT_COMPRESSED, ED25519_BASEPOINT_POINT},
 };
 
@@ -34,14 +34,18 @@ enum Key<A: Arithmetic> {
 
 impl<'a, A: Arithmetic> Sums<'a, A> {
     /// Decodes a batch. Returns `None` if a key can't be decoded, which only a defect in the arithmetic could cause.
-    pub(super) fn of(
+    pub(super) fn of(arithmetic: A, batch: &'a SignatureBatch, weights: &'a [[u8; 16]]) -> Option<Self> {
+        Self::with_frequent(arithmetic, batch, weights, &mut FrequentKeys::new())
+    }
+
+    /// Like [`of`](Self::of), and counts the batch's keys in `frequent`.
+    pub(super) fn with_frequent(
         arithmetic: A,
         batch: &'a SignatureBatch,
         weights: &'a [[u8; 16]],
         frequent: &mut FrequentKeys<A>,
     ) -> Option<Self> {
-        let base = (ED25519_BASEPOINT_COMPRESSED.0, ED25519_BASEPOINT_POINT);
-        let keys: Vec<_> = batch.keys.iter().map(|key| (*key.as_bytes(), key.point)).chain([base]).collect();
+        let keys = keys_and_base(batch);
         let halves = frequent.count(arithmetic, &keys);
         let rare: Vec<_> = keys
             .into_iter()
@@ -128,4 +132,10 @@ impl<'a, A: Arithmetic> Sums<'a, A> {
         }
         self.arithmetic.sum(&terms)
     }
+}
+
+/// Returns a batch's keys and then the base point, each with its encoding.
+pub(super) fn keys_and_base(batch: &SignatureBatch) -> Vec<([u8; 32], EdwardsPoint)> {
+    let base = (ED25519_BASEPOINT_COMPRESSED.0, ED25519_BASEPOINT_POINT);
+    batch.keys.iter().map(|key| (*key.as_bytes(), key.point)).chain([base]).collect()
 }

@@ -51,7 +51,7 @@ impl Squares {
         let (is_root, is_turned) = (found.minus(u).are_zero(), found.plus(u).are_zero());
         let x = x.or(x.times(Field::from_words([I; 4])), Choice::of(is_turned));
         let remainders = Sum::from(x).remainders();
-        let x = x.or(x.negated(), Choice::of(from_fn(|lane| (remainders[lane][0] & 1 == 1) != is_odd[lane])));
+        let x = x.negated_in(Choice::of(from_fn(|lane| (remainders[lane][0] & 1 == 1) != is_odd[lane])));
         let (sums, differences) = (y.plus(x).carried().lanes(), y.minus(x).carried().lanes());
         let products = x.times(y).times(Field::from_words([TWICE_D; 4])).lanes();
         from_fn(|lane| {

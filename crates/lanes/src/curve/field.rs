@@ -284,8 +284,8 @@ impl Columns {
     }
 }
 
-/// Returns a vector unchanged, and keeps the compiler from moving additions across this step. It would put all those of
-/// a product at the end, and let their terms wait on the stack.
+/// Returns a vector unchanged, and keeps the compiler from moving additions across this step. The compiler would
+/// otherwise put all additions of a product at its end, and let their terms wait on the stack.
 #[target_feature(enable = "avx2,fma")]
 #[inline]
 #[expect(unsafe_code, reason = "`black_box` would store the vector")]
