@@ -13,7 +13,7 @@ use std::{
 
 use jurat_codec as codec;
 use jurat_member::{Record, Sealed};
-use jurat_store::{FlushPlan, Journal};
+use jurat_store::{FlushPlan, Journal, JournalError};
 use tokio::sync::oneshot;
 use tracing::{debug, error};
 
@@ -54,6 +54,8 @@ const MAX_UNSYNCED: usize = 32 << 20;
 /// Maximum delay of records for which nothing waits. Entries from other members are such records: they share
 /// the sync of the vote that follows them.
 const MAX_DELAY: Duration = Duration::from_millis(20);
+/// Time without jobs after which the journal makes room. The syncs of one batch follow each other more closely.
+const IDLE: Duration = Duration::from_millis(4);
 
 /// Callbacks by which the journal thread reports to the rest of the node.
 pub(crate) struct JournalHooks {
@@ -95,19 +97,39 @@ pub(crate) fn spawn(
     hooks.stats.bytes.store(journal.bytes(), Relaxed);
     let (sender, receiver) = mpsc::channel();
     let thread = thread::Builder::new().name("journal".into()).spawn(move || {
-        while let Ok(job) = receiver.recv() {
-            match write_jobs(&mut journal, &hooks.stats, gather(job, &receiver, MAX_DELAY)) {
-                Ok(released) => released.into_iter().for_each(|released| hooks.dispatch(released)),
-                Err(message) => {
-                    error!(error = message, "the journal can't be written: this node stops");
-                    (hooks.failed)(message);
-                    return;
-                }
+        let mut work = || {
+            while let Some(job) =
+                next_job(&mut journal, &receiver, IDLE).map_err(|error| error.to_string())?
+            {
+                let released = write_jobs(&mut journal, &hooks.stats, gather(job, &receiver, MAX_DELAY))?;
+                released.into_iter().for_each(|released| hooks.dispatch(released));
+            }
+            Ok::<_, String>(())
+        };
+        match work() {
+            Ok(()) => debug!("journal closed"),
+            Err(message) => {
+                error!(error = message, "the journal can't be written: this node stops");
+                (hooks.failed)(message);
             }
         }
-        debug!("journal closed");
     })?;
     Ok((sender, thread))
+}
+
+/// Waits for a job, and makes room in the journal whenever none has come for `idle`. Returns `None` if no more can come.
+fn next_job<J>(
+    journal: &mut Journal,
+    receiver: &mpsc::Receiver<J>,
+    idle: Duration,
+) -> Result<Option<J>, JournalError> {
+    while journal.wants_room() {
+        match receiver.recv_timeout(idle) {
+            Err(mpsc::RecvTimeoutError::Timeout) => journal.make_room()?,
+            received => return Ok(received.ok()),
+        }
+    }
+    Ok(receiver.recv().ok())
 }
 
 /// Returns the jobs that share the next sync: all that have arrived by the time that something waits for one of
@@ -188,7 +210,29 @@ pub fn write_jobs<A>(
 
 #[cfg(test)]
 mod tests {
+    use jurat_crypto::{Digest, NetworkId};
+    use jurat_store::{DataDir, MemFs};
+
     use super::*;
+
+    #[test]
+    fn room_is_made_only_while_no_job_comes() {
+        let dir = DataDir::open(Arc::new(MemFs::new()), "/data".as_ref(), NetworkId(Digest::of(b"test")));
+        let (mut journal, (sender, receiver)) =
+            (Journal::open(&dir.unwrap()).unwrap().journal, mpsc::channel());
+        sender.send(0).unwrap();
+        assert_eq!(next_job(&mut journal, &receiver, Duration::ZERO).unwrap(), Some(0));
+        assert!(journal.wants_room());
+        thread::scope(|scope| {
+            scope.spawn(move || {
+                (1..3_000).try_for_each(|job| sender.send(job).map(|()| thread::sleep(MAX_DELAY)))
+            });
+            while journal.wants_room() {
+                assert!(next_job(&mut journal, &receiver, Duration::ZERO).unwrap().is_some());
+            }
+            drop(receiver);
+        });
+    }
 
     #[test]
     fn a_rotation_is_due_once() {

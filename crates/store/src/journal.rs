@@ -28,6 +28,8 @@ const FOLDER: &str = "journal";
 /// blocks and a new length: 1.8 times for groups of 4 KiB on ext4. Larger steps have no further benefit, and
 /// slow down large groups.
 const PREALLOCATED: usize = 1 << 20;
+/// Number of zeros that one call of [`Journal::make_room`] writes. A record that arrives meanwhile has to wait.
+const ROOM_STEP: usize = 1 << 18;
 
 /// Size in bytes at which a group of a new segment ends. Its records are gathered in a buffer, which stays this small.
 const SEALED_GROUP: usize = 1 << 18;
@@ -55,6 +57,8 @@ pub struct Journal {
     number: u64,
     /// Offset of the next group.
     end: u64,
+    /// Length that the file must have, in bytes. It follows from the groups alone, so a cut file can be recognised.
+    least_len: u64,
     /// Length of the file, in bytes.
     allocated: u64,
     /// Payload of the next group.
@@ -109,6 +113,7 @@ impl FoundJournal {
             file: None,
             number: 0,
             end: 0,
+            least_len: 0,
             allocated: 0,
             unsynced: Vec::new(),
             group: Vec::new(),
@@ -249,9 +254,12 @@ impl Journal {
             let group = &mut self.group;
             segment::push_group(group, self.id, self.number, &self.unsynced);
             let end = self.end + group.len() as u64;
-            if end > self.allocated {
+            if end > self.least_len {
+                self.least_len = end + PREALLOCATED as u64;
+            }
+            if self.least_len > self.allocated {
                 group.resize(group.len() + PREALLOCATED, 0);
-                self.allocated = end + PREALLOCATED as u64;
+                self.allocated = self.least_len;
             }
             file.write_at(self.end, group)?;
             group.clear();
@@ -264,6 +272,28 @@ impl Journal {
         }
         self.file = Some(file);
         Ok(self.appended)
+    }
+
+    /// Returns true if a [`sync`](Self::sync) may soon have to extend the file, which takes many times as long.
+    pub const fn wants_room(&self) -> bool {
+        let wanted = self.end + (PREALLOCATED + 2 * ROOM_STEP) as u64;
+        self.allocated < wanted && wanted <= MAX_SEGMENT_BYTES
+    }
+
+    /// Extends the file by a few zeros if it [wants room](Self::wants_room), so that no sync has to. Call this while
+    /// nothing waits for the journal. Appended records are not written.
+    pub fn make_room(&mut self) -> Result<(), JournalError> {
+        // The file is put back at the end, as in `sync`.
+        let file = self.file.take().ok_or(JournalError::Stopped)?;
+        if self.wants_room() {
+            self.group.resize(ROOM_STEP, 0);
+            file.write_at(self.allocated, &self.group)?;
+            self.group.clear();
+            file.sync()?;
+            self.allocated += ROOM_STEP as u64;
+        }
+        self.file = Some(file);
+        Ok(())
     }
 
     /// Starts a new segment with `records` durably, and deletes the old one.
@@ -299,7 +329,7 @@ impl Journal {
         }
         (self.id, self.number) = (segment.id, segment.groups);
         self.end = segment.bytes.len() as u64;
-        self.allocated = self.end;
+        (self.least_len, self.allocated) = (self.end, self.end);
         // Opened again, so that errors name the segment and not its place in the staging directory.
         drop(file);
         self.file = Some(vfs.open(&path)?);

@@ -54,6 +54,7 @@ fn script(fs: &MemFs, promised: &mut Promised) -> Result<(), Box<dyn Error>> {
         promised.append(&mut journal, &[round; 20])?;
         promised.sync(&mut journal)?;
         promised.append(&mut journal, &[round; 6000])?;
+        journal.make_room()?;
         promised.append(&mut journal, b"")?;
         promised.sync(&mut journal)?;
         promised.append(&mut journal, b"superseded before it was synced")?;
@@ -141,6 +142,7 @@ fn a_failed_journal_stays_stopped() {
         assert!(matches!(journal.sync(), Err(JournalError::Stopped)));
         assert!(matches!(journal.append(b"second"), Err(JournalError::Stopped)));
         assert!(matches!(journal.rotate([]), Err(JournalError::Stopped)));
+        assert!(matches!(journal.make_room(), Err(JournalError::Stopped)));
     }
 }
 
@@ -216,6 +218,42 @@ fn a_journal_that_was_shortened_or_replaced_is_refused() {
 }
 
 #[test]
+fn no_sync_extends_a_journal_with_room() {
+    let (fs, segment) = (MemFs::new(), Path::new("/data/journal/00000000000000000001"));
+    let len = |fs: &MemFs| fs.file_len(segment).unwrap().unwrap();
+    let mut journal = open(&fs).unwrap().journal;
+    for round in 0..9 {
+        (0..9).for_each(|_| journal.make_room().unwrap());
+        let with_room = len(&fs.after_power_cut(Survivors::Nothing));
+        assert!(!journal.wants_room() && with_room < journal.bytes() + (2 << 20));
+        journal.append(&vec![round; 500_000]).unwrap();
+        journal.sync().unwrap();
+        assert_eq!(len(&fs), with_room);
+    }
+}
+
+/// Without its mark, a journal is judged by its length, which must not depend on when room was made.
+#[test]
+fn a_journal_with_some_room_does_not_look_shortened() {
+    for steps in 0..7 {
+        let fs = MemFs::new();
+        let mut journal = open(&fs).unwrap().journal;
+        for round in 0..6 {
+            (0..steps).for_each(|_| journal.make_room().unwrap());
+            journal.append(&vec![round; 700_000]).unwrap();
+            journal.sync().unwrap();
+            journal.append(b"shows that the previous group was synced").unwrap();
+            journal.sync().unwrap();
+            let torn = fs.after_power_cut(Survivors::Nothing);
+            assert!(torn.damage(Path::new("/data/journal/00000000000000000001"), journal.bytes(), b"X"));
+            drop(torn.remove_file(Path::new("/data/synced")));
+            let recovered = open(&torn).unwrap();
+            assert!(recovered.torn_tail.is_some() && recovered.records.len() == 2 * usize::from(round) + 2);
+        }
+    }
+}
+
+#[test]
 fn the_limits_are_refused_without_harm() {
     let fs = MemFs::new();
     let mut journal = open(&fs).unwrap().journal;
@@ -269,6 +307,7 @@ fn a_journal_that_must_be_there_is_not_begun_anew() {
 enum Op {
     Append(Vec<u8>),
     Sync,
+    MakeRoom,
     Rotate(usize),
     Kill,
     Cut(Survivors),
@@ -279,6 +318,7 @@ fn op() -> impl Strategy<Value = Op> {
     prop_oneof![
         4 => prop::collection::vec(any::<u8>(), 0..5000).prop_map(Op::Append),
         3 => Just(Op::Sync),
+        2 => Just(Op::MakeRoom),
         1 => (0..5_usize).prop_map(Op::Rotate),
         1 => Just(Op::Kill),
         1 => seed.prop_map(|seed| Op::Cut(Survivors::Prefix { seed })),
@@ -296,6 +336,7 @@ proptest! {
             match op {
                 Op::Append(record) => promised.append(&mut journal, &record).unwrap(),
                 Op::Sync => promised.sync(&mut journal).unwrap(),
+                Op::MakeRoom => journal.make_room().unwrap(),
                 Op::Rotate(keep) => promised.rotate(&mut journal, keep).unwrap(),
                 Op::Kill | Op::Cut(_) => {
                     fs = match op {
