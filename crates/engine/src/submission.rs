@@ -72,6 +72,17 @@ struct Deadlines {
 }
 
 impl Deadlines {
+    fn new(Timeouts { receipt, no_quorum }: Timeouts) -> Self {
+        let now = Instant::now();
+        let next_look = now + LOOK_AGAIN.min(receipt).min(no_quorum);
+        Self { receipt: now + receipt, no_quorum, no_quorum_since: None, next_look }
+    }
+
+    /// Records that the entries were passed on. A long wait for their check must not use up the council's time.
+    fn checked(&mut self) {
+        self.receipt += self.next_look.elapsed();
+    }
+
     /// Waits until `done` has been notified, or the next look is due.
     async fn wait_for(&self, done: &mut oneshot::Receiver<()>) {
         if !done.is_terminated() && Instant::now() < self.next_look {
@@ -108,19 +119,12 @@ impl Handle {
                 }
             });
         }
-        let now = Instant::now();
-        let mut deadlines = wait.map(|Timeouts { receipt, no_quorum }| Deadlines {
-            receipt: now + receipt,
-            no_quorum,
-            no_quorum_since: None,
-            next_look: now + LOOK_AGAIN.min(receipt).min(no_quorum),
-        });
+        let mut deadlines = wait.map(Deadlines::new);
         if !new.is_empty() {
             self.pass_on(new, &places, &mut taken, deadlines.as_ref()).await?;
         }
         if let Some(deadlines) = &mut deadlines {
-            // A long wait for the check must not use up the council's time.
-            deadlines.receipt += deadlines.next_look.elapsed();
+            deadlines.checked();
         }
         let mut outcomes = Vec::with_capacity(taken.len());
         for taken in taken {
@@ -231,6 +235,22 @@ impl Handle {
             if done.is_terminated() {
                 sleep_until(deadlines.next_look).await;
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_check_leaves_the_council_its_time() {
+        let receipt = Duration::from_secs(5);
+        for (check, left) in [(Duration::ZERO, receipt), (10 * receipt, receipt.saturating_sub(LOOK_AGAIN))] {
+            let mut deadlines = Deadlines::new(Timeouts { receipt, no_quorum: receipt });
+            tokio::time::advance(check).await;
+            deadlines.checked();
+            assert_eq!(deadlines.receipt - Instant::now(), left);
         }
     }
 }
