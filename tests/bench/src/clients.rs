@@ -21,6 +21,8 @@ use crate::{
 const SPAN: Duration = Duration::from_secs(4);
 /// Number of attestations that are signed for each load.
 const SUPPLY: usize = 80_000;
+/// Number of turns of the busy clients, except in a quick run.
+const TURNS: u32 = 3;
 
 pub fn run(report: &mut Report) -> Result<(), String> {
     let runtime = Runtime::new().map_err(|error| error.to_string())?;
@@ -38,20 +40,21 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         report.figure("memory of the node with this crowd", council.memory()[1], "MiB");
         drop(crowd);
 
-        let usual = saturate(&addresses, 256, 1, SPAN, envelopes.make(SUPPLY)).await?.rate;
-        let many = saturate(&addresses, 1000, 1, SPAN, envelopes.make(SUPPLY)).await?.rate;
+        // The speed of a shared machine drifts within seconds, so the loads take turns.
+        let (mut usual, mut many, mut beside) = (0.0, 0.0, 0.0);
+        let turns = if report.is_quick() { 1 } else { TURNS };
+        for _ in 0..turns {
+            many += saturate(&addresses, 1000, 1, SPAN, envelopes.make(SUPPLY)).await?.rate;
+            usual += saturate(&addresses, 256, 1, SPAN, envelopes.make(SUPPLY)).await?.rate;
+            let (others, _) = tokio::try_join!(
+                saturate(&addresses, 256, 1, SPAN, envelopes.make(SUPPLY)),
+                connecting_anew(node, envelopes.make(2000))
+            )?;
+            beside += others.rate;
+        }
+        let [usual, many, beside] = [usual, many, beside].map(|sum| sum / f64::from(turns));
         report.ratio("attestations of 1000 clients", many, "/s", "256 clients", usual);
-        let (others, _) = tokio::try_join!(
-            saturate(&addresses, 256, 1, SPAN, envelopes.make(SUPPLY)),
-            connecting_anew(node, envelopes.make(2000))
-        )?;
-        report.ratio(
-            "256 clients beside one that connects for each entry",
-            others.rate,
-            "/s",
-            "alone",
-            usual,
-        );
+        report.ratio("256 clients beside one that connects for each entry", beside, "/s", "alone", usual);
         Ok::<_, String>(())
     })?;
 
