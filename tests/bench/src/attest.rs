@@ -36,38 +36,35 @@ pub fn run(report: &mut Report) -> Result<(), String> {
 
     let light = runtime.block_on(one_after_the_other(&addresses[1], &envelopes.make(200)))?;
     // The speed of a shared machine drifts within seconds, so the loads and the limit take turns.
-    let (mut batches, mut singles, mut checks) = (0.0, 0.0, limits::signature_checks_per_second());
-    let (mut cpu_singles, mut done_singles, mut idle) = (0.0, 0.0, 0.0);
+    let (mut batches, mut singles, mut checks) = (Turns::default(), Turns::default(), 0.0);
     let turns = if report.is_quick() { 1 } else { TURNS };
+    council.wait_until_stored(addresses.len())?;
     for _ in 0..turns {
-        batches += runtime.block_on(saturate(&addresses, 16, LINES, TURN, envelopes.make(80_000)))?.rate;
-        checks += limits::signature_checks_per_second();
-        let (supply, cpu, idle_before) =
-            (envelopes.make(50_000), council.cpu_seconds(), limits::idle_seconds());
-        let outcome = runtime.block_on(saturate(&addresses, 256, 1, TURN, supply))?;
-        idle += outcome.idle_percent(idle_before) / f64::from(turns);
-        cpu_singles += council.cpu_seconds() - cpu;
-        (singles, done_singles) = (singles + outcome.rate, done_singles + outcome.done);
-        checks += limits::signature_checks_per_second();
+        for (total, connections, lines, supply) in
+            [(&mut batches, 16, LINES, 80_000), (&mut singles, 256, 1, 50_000)]
+        {
+            let supply = envelopes.make(supply);
+            checks += limits::signature_checks_per_second() / f64::from(2 * turns);
+            total
+                .add(&council, || runtime.block_on(saturate(&addresses, connections, lines, TURN, supply)))?;
+        }
     }
-    let (batches, singles) = (batches / f64::from(turns), singles / f64::from(turns));
     let (supply, idle_before) = (envelopes.make(30_000 * turns as usize), limits::idle_seconds());
-    let half = runtime.block_on(at_rate(&addresses, singles / 2.0, TURN * turns, supply))?;
+    let half = runtime.block_on(at_rate(&addresses, singles.rate() / 2.0, TURN * turns, supply))?;
     let idle_half = half.idle_percent(idle_before);
 
-    let checks =
-        report.figure("signature checks, one by one, all cores", checks / f64::from(2 * turns + 1), "/s");
+    let checks = report.figure("signature checks, one by one, all cores", checks, "/s");
     let limit = report.figure("the limit: a fourth of that", checks / 4.0, "/s");
     report.figure("fdatasync of 4 KiB, one at a time", disk, "/s");
     report.ratio(
         format!("attestations, {LINES} a request, to the receipt"),
-        batches,
+        batches.rate(),
         "/s",
         "the limit",
         limit,
     );
-    report.ratio("attestations, one a request, to the receipt", singles, "/s", "the limit", limit);
-    report.figure("one a request: idle time of the cores", idle, "%");
+    report.ratio("attestations, one a request, to the receipt", singles.rate(), "/s", "the limit", limit);
+    report.figure("one a request: idle time of the cores", 100.0 * singles.idle / singles.seconds, "%");
     // The batches are about as large as those that members get to check under each load.
     let sample = envelopes.make(1).concat();
     let answer = runtime
@@ -104,7 +101,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     let four_checks = 4.0 * limits::cores() as f64 * 1e6 / checks;
     report.ratio(
         "processor time of the nodes for one of these",
-        cpu_singles * 1e6 / done_singles,
+        singles.cpu * 1e6 / singles.done,
         "µs",
         "four single signature checks",
         four_checks,
@@ -142,6 +139,42 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     );
     report.ratio("half load: 99th percentile", half.percentile(99.0), "ms", "its median", half_median);
     Ok(())
+}
+
+/// Totals of the turns of one load. Times are in seconds.
+#[derive(Default)]
+struct Turns {
+    /// Number of receipts.
+    done: f64,
+    seconds: f64,
+    /// Average idle time of a core.
+    idle: f64,
+    /// Processor time of the nodes.
+    cpu: f64,
+}
+
+impl Turns {
+    /// Runs a load. The storing that it leaves behind prolongs the turn, as if it took all cores.
+    fn add(
+        &mut self,
+        council: &Council,
+        load: impl FnOnce() -> Result<Outcome, String>,
+    ) -> Result<(), String> {
+        let (at_start, idle) = (council.cpu_seconds(), limits::idle_seconds());
+        let Outcome { rate, done, .. } = load()?;
+        let at_end = council.cpu_seconds();
+        self.idle += limits::idle_seconds() - idle;
+        council.wait_until_stored(council.members.len())?;
+        let when_stored = council.cpu_seconds();
+        self.done += done;
+        self.seconds += done / rate + (when_stored - at_end) / limits::cores() as f64;
+        self.cpu += when_stored - at_start;
+        Ok(())
+    }
+
+    fn rate(&self) -> f64 {
+        self.done / self.seconds
+    }
 }
 
 /// Envelopes of statements of about 256 bytes, each different.

@@ -14,6 +14,9 @@ use tempfile::TempDir;
 
 use crate::http;
 
+/// Time after which a node counts as stuck.
+const PATIENCE: Duration = Duration::from_mins(5);
+
 /// Nodes, usually four, that are stopped when dropped.
 pub struct Council {
     nodes: Vec<Child>,
@@ -80,6 +83,25 @@ impl Council {
             }
         }
         Ok(())
+    }
+
+    /// Waits until the first `members` have stored their logs, and all have shortened their journals. Nodes put this work
+    /// off for seconds, and it must count for its own entries.
+    pub fn wait_until_stored(&self, members: usize) -> Result<(), String> {
+        let stored = |member: usize| {
+            let checkpoint =
+                std::fs::read_to_string(self.members[member].dir.join("data/log/checkpoint")).ok()?;
+            checkpoint.lines().nth(1)?.parse().ok()
+        };
+        // Asked only once, because answers cost the nodes time.
+        let sizes = (0..members).map(|member| self.metric(member, "jurat_log_size").ok_or("no metrics"));
+        let size = sizes.collect::<Result<Vec<_>, _>>()?.into_iter().fold(0.0, f64::max);
+        wait("a flush", || (0..members).all(|member| stored(member).unwrap_or(0.0) >= size))?;
+        wait("the work after a flush", || {
+            let before = self.cpu_seconds();
+            sleep(Duration::from_millis(200));
+            self.cpu_seconds() - before < 0.025
+        })
     }
 
     /// The HTTP addresses of the members.
@@ -184,6 +206,18 @@ impl Drop for Council {
             }
         }
     }
+}
+
+/// Waits until a condition holds, and fails if that takes minutes.
+pub fn wait(what: &str, is_done: impl Fn() -> bool) -> Result<(), String> {
+    let start = Instant::now();
+    while !is_done() {
+        if start.elapsed() > PATIENCE {
+            return Err(format!("{what} takes too long"));
+        }
+        sleep(Duration::from_millis(100));
+    }
+    Ok(())
 }
 
 fn run(dir: &Path) -> Result<Child, String> {

@@ -1,17 +1,12 @@
 //! The cost of a growing log, measured at running nodes: processor time, disk, memory, start and catching up.
 
-use std::{
-    fs,
-    path::Path,
-    thread::sleep,
-    time::{Duration, Instant},
-};
+use std::{fs, path::Path, time::Instant};
 
 use tokio::runtime::Runtime;
 
 use crate::{
     attest::{Envelopes, LINES, saturate_all},
-    council::Council,
+    council::{Council, wait},
     plot::{Line, plot},
     report::Report,
 };
@@ -22,8 +17,8 @@ const CHUNK: usize = 100_000;
 /// Number of times that the long log is compared with a new one.
 const TURNS: u8 = 4;
 const CONNECTIONS: usize = 16;
-/// Time after which a newcomer counts as stuck.
-const PATIENCE: Duration = Duration::from_mins(5);
+/// Number of members that are never replaced.
+const FOUNDERS: usize = 3;
 
 pub fn run(report: &mut Report) -> Result<(), String> {
     let runtime = Runtime::new().map_err(|error| error.to_string())?;
@@ -45,7 +40,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
             runtime.block_on(saturate_all(&council.addresses(), CONNECTIONS, LINES, chunk))?;
         }
         let memory = council.memory().into_iter().fold(0.0, f64::max);
-        wait_for_flushes(&council)?;
+        council.wait_until_stored(FOUNDERS)?;
         let cpu = (council.cpu_seconds() - cpu) / 4.0;
         let start = council.restart(2)?;
         let (restarted, data) = (council.memory()[2], council.members[2].dir().join("data"));
@@ -63,7 +58,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         let received = council.metric(3, "jurat_received_bytes_total").ok_or("no metrics")? / 1e6;
         let bundles = bytes_in(&data.join("log/tile/entries")) / 1e6;
         report.ratio(format!("{size}: received by the newcomer"), received, "MB", "the entries", bundles);
-        wait_for_flushes(&council)?;
+        council.wait_until_stored(FOUNDERS)?;
     }
     let [cpu, copying, disk, memory, restarted] = &lines;
     let panels =
@@ -92,7 +87,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
 fn cost(runtime: &Runtime, council: &Council, envelopes: Vec<String>) -> Result<f64, String> {
     let (count, before) = (envelopes.len() as f64, council.cpu_seconds());
     runtime.block_on(saturate_all(&council.addresses(), CONNECTIONS, LINES, envelopes))?;
-    wait_for_flushes(council)?;
+    council.wait_until_stored(FOUNDERS)?;
     Ok((council.cpu_seconds() - before) * 1e6 / 4.0 / count)
 }
 
@@ -103,27 +98,6 @@ fn catch_up(council: &Council) -> Result<f64, String> {
     let took = start.elapsed().as_secs_f64();
     council.wait_until_ready()?;
     Ok(took)
-}
-
-/// Waits until the founders that stay have stored their logs, so that this work counts for its own entries.
-fn wait_for_flushes(council: &Council) -> Result<(), String> {
-    let stored = |member: usize| {
-        let checkpoint =
-            fs::read_to_string(council.members[member].dir().join("data/log/checkpoint")).ok()?;
-        checkpoint.lines().nth(1)?.parse().ok()
-    };
-    wait("a flush", || (0..3).all(|member| stored(member) >= council.metric(member, "jurat_log_size")))
-}
-
-fn wait(what: &str, is_done: impl Fn() -> bool) -> Result<(), String> {
-    let start = Instant::now();
-    while !is_done() {
-        if start.elapsed() > PATIENCE {
-            return Err(format!("{what} takes too long"));
-        }
-        sleep(Duration::from_millis(100));
-    }
-    Ok(())
 }
 
 /// Returns the length of a file, or the sum of the lengths below a directory.
