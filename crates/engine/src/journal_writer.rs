@@ -15,7 +15,7 @@ use jurat_codec as codec;
 use jurat_member::{Record, Sealed};
 use jurat_store::{FlushPlan, Journal, JournalError};
 use tokio::sync::oneshot;
-use tracing::{debug, error};
+use tracing::{debug, error, warn};
 
 /// A job for the journal. Jobs are done in order. An `A` notifies a client that its entries are durable.
 #[derive(Debug)]
@@ -125,7 +125,10 @@ fn next_job<J>(
 ) -> Result<Option<J>, JournalError> {
     while journal.wants_room() {
         match receiver.recv_timeout(idle) {
-            Err(mpsc::RecvTimeoutError::Timeout) => journal.make_room()?,
+            Err(mpsc::RecvTimeoutError::Timeout) => match journal.make_room() {
+                Err(error @ JournalError::NoRoom(_)) => warn!(%error, "this node stops if its disk is full"),
+                made => made?,
+            },
             received => return Ok(received.ok()),
         }
     }
@@ -211,27 +214,27 @@ pub fn write_jobs<A>(
 #[cfg(test)]
 mod tests {
     use jurat_crypto::{Digest, NetworkId};
-    use jurat_store::{DataDir, MemFs};
+    use jurat_store::{DataDir, Fault, MemFs, Operation};
 
     use super::*;
 
     #[test]
-    fn room_is_made_only_while_no_job_comes() {
-        let dir = DataDir::open(Arc::new(MemFs::new()), "/data".as_ref(), NetworkId(Digest::of(b"test")));
-        let (mut journal, (sender, receiver)) =
-            (Journal::open(&dir.unwrap()).unwrap().journal, mpsc::channel());
-        sender.send(0).unwrap();
-        assert_eq!(next_job(&mut journal, &receiver, Duration::ZERO).unwrap(), Some(0));
-        assert!(journal.wants_room());
-        thread::scope(|scope| {
-            scope.spawn(move || {
+    fn room_is_made_only_while_no_job_comes_and_the_disk_has_space() {
+        for fault in [None, Some(Fault::DiskFull)] {
+            let (fs, (sender, receiver)) = (MemFs::new(), mpsc::channel());
+            let dir = DataDir::open(Arc::new(fs.clone()), "/data".as_ref(), NetworkId(Digest::of(b"test")));
+            let mut journal = Journal::open(&dir.unwrap()).unwrap().journal;
+            fs.set_faults(move |step| fault.filter(|_| step.operation == Operation::Write));
+            sender.send(0).unwrap();
+            assert_eq!(next_job(&mut journal, &receiver, Duration::ZERO).unwrap(), Some(0));
+            assert!(journal.wants_room());
+            thread::spawn(move || {
                 (1..3_000).try_for_each(|job| sender.send(job).map(|()| thread::sleep(MAX_DELAY)))
             });
             while journal.wants_room() {
                 assert!(next_job(&mut journal, &receiver, Duration::ZERO).unwrap().is_some());
             }
-            drop(receiver);
-        });
+        }
     }
 
     #[test]

@@ -41,7 +41,7 @@ const SEALED_GROUP: usize = 1 << 18;
 /// still needed. There is only one file at a time, called a *segment*. A mark outside the journal records how
 /// far the journal was synced, so that a shortened or outdated journal is refused.
 ///
-/// **A failed write or sync ends the journal.** The content of the disk is then unknown, and a later
+/// **A failed write of records, or a failed sync, ends the journal.** The content of the disk is then unknown, and a later
 /// successful sync proves nothing. Therefore every later call fails with [`JournalError::Stopped`]. The
 /// replica must stop, and open the journal again to find out what was written.
 ///
@@ -61,6 +61,8 @@ pub struct Journal {
     least_len: u64,
     /// Length of the file, in bytes.
     allocated: u64,
+    /// True if making room has failed since a sync or a rotation last extended the journal.
+    is_cramped: bool,
     /// Payload of the next group.
     unsynced: Vec<u8>,
     /// Empty space for the next write. Fresh memory would cost a page fault for each block.
@@ -115,6 +117,7 @@ impl FoundJournal {
             end: 0,
             least_len: 0,
             allocated: 0,
+            is_cramped: false,
             unsynced: Vec::new(),
             group: Vec::new(),
             appended: Position(0),
@@ -259,7 +262,7 @@ impl Journal {
             }
             if self.least_len > self.allocated {
                 group.resize(group.len() + PREALLOCATED, 0);
-                self.allocated = self.least_len;
+                (self.allocated, self.is_cramped) = (self.least_len, false);
             }
             file.write_at(self.end, group)?;
             group.clear();
@@ -277,7 +280,7 @@ impl Journal {
     /// Returns true if a [`sync`](Self::sync) may soon have to extend the file, which takes many times as long.
     pub const fn wants_room(&self) -> bool {
         let wanted = self.end + (PREALLOCATED + 2 * ROOM_STEP) as u64;
-        self.allocated < wanted && wanted <= MAX_SEGMENT_BYTES
+        self.allocated < wanted && wanted <= MAX_SEGMENT_BYTES && !self.is_cramped
     }
 
     /// Extends the file by a few zeros if it [wants room](Self::wants_room), so that no sync has to. Call this while
@@ -285,15 +288,22 @@ impl Journal {
     pub fn make_room(&mut self) -> Result<(), JournalError> {
         // The file is put back at the end, as in `sync`.
         let file = self.file.take().ok_or(JournalError::Stopped)?;
+        let mut written = Ok(());
         if self.wants_room() {
             self.group.resize(ROOM_STEP, 0);
-            file.write_at(self.allocated, &self.group)?;
+            written = file.write_at(self.allocated, &self.group);
             self.group.clear();
-            file.sync()?;
-            self.allocated += ROOM_STEP as u64;
+            if written.is_ok() {
+                file.sync()?;
+                self.allocated += ROOM_STEP as u64;
+            } else {
+                // Some of the zeros may have taken the last free blocks of the disk.
+                file.set_len(self.allocated)?;
+                self.is_cramped = true;
+            }
         }
         self.file = Some(file);
-        Ok(())
+        written.map_err(JournalError::NoRoom)
     }
 
     /// Starts a new segment with `records` durably, and deletes the old one.
@@ -329,7 +339,7 @@ impl Journal {
         }
         (self.id, self.number) = (segment.id, segment.groups);
         self.end = segment.bytes.len() as u64;
-        (self.least_len, self.allocated) = (self.end, self.end);
+        (self.least_len, self.allocated, self.is_cramped) = (self.end, self.end, false);
         // Opened again, so that errors name the segment and not its place in the staging directory.
         drop(file);
         self.file = Some(vfs.open(&path)?);
@@ -397,6 +407,9 @@ pub enum JournalError {
     /// found when it is opened again.
     #[error("the journal failed and has stopped: {0}")]
     Disk(#[from] DiskError),
+    /// The file could not be extended ahead of time. Nothing was changed, and the journal goes on.
+    #[error("the journal can't reserve more space: {0}")]
+    NoRoom(DiskError),
     /// The journal is already open in this process.
     #[error("the journal is open already: a data directory has one journal")]
     InUse,

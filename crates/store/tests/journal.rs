@@ -232,6 +232,22 @@ fn no_sync_extends_a_journal_with_room() {
     }
 }
 
+#[test]
+fn a_journal_that_can_not_make_room_uses_what_it_has() {
+    let (fs, segment) = (MemFs::new(), Path::new("/data/journal/00000000000000000001"));
+    let mut journal = open(&fs).unwrap().journal;
+    journal.make_room().unwrap();
+    let before = fs.file_len(segment).unwrap();
+    fs.set_faults(|step| (step.operation == Operation::Write).then_some(Fault::DiskFull));
+    assert!(matches!(journal.make_room(), Err(JournalError::NoRoom(_))));
+    assert!(!journal.wants_room() && fs.file_len(segment).unwrap() == before);
+    fs.set_faults(|_| None);
+    journal.append(b"record").unwrap();
+    journal.sync().unwrap();
+    assert!(journal.wants_room());
+    assert_eq!(open(&fs.after_power_cut(Survivors::Nothing)).unwrap().records, [b"record"]);
+}
+
 /// Without its mark, a journal is judged by its length, which must not depend on when room was made.
 #[test]
 fn a_journal_with_some_room_does_not_look_shortened() {
