@@ -16,7 +16,7 @@ use std::{
 use jurat_crypto::{Digest, KeyName, SignatureType, SigningKey, Vkey};
 use jurat_log::{Attestation, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
 
-use crate::{council::Council, http::Connection, limits, report::Report};
+use crate::{council::Council, http::Connection, limits, report::Report, turns::Turns};
 
 pub const PATH: &str = "/api/v1/attestations?wait=receipt";
 /// Duration of a load in one turn.
@@ -45,13 +45,15 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         {
             let supply = envelopes.make(supply);
             checks += limits::signature_checks_per_second() / f64::from(2 * turns);
-            total
-                .add(&council, || runtime.block_on(saturate(&addresses, connections, lines, TURN, supply)))?;
+            total.add(&council, addresses.len(), || {
+                runtime.block_on(saturate(&addresses, connections, lines, TURN, supply))
+            })?;
         }
     }
     let (supply, idle_before) = (envelopes.make(30_000 * turns as usize), limits::idle_seconds());
     let half = runtime.block_on(at_rate(&addresses, singles.rate() / 2.0, TURN * turns, supply))?;
     let idle_half = half.idle_percent(idle_before);
+    council.wait_until_stored(addresses.len())?;
 
     let checks = report.figure("signature checks, one by one, all cores", checks, "/s");
     let limit = report.figure("the limit: a fourth of that", checks / 4.0, "/s");
@@ -64,7 +66,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         limit,
     );
     report.ratio("attestations, one a request, to the receipt", singles.rate(), "/s", "the limit", limit);
-    report.figure("one a request: idle time of the cores", 100.0 * singles.idle / singles.seconds, "%");
+    report.figure("one a request: idle time of the cores", singles.idle_percent(), "%");
     // The batches are about as large as those that members get to check under each load.
     let sample = envelopes.make(1).concat();
     let answer = runtime
@@ -101,7 +103,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     let four_checks = 4.0 * limits::cores() as f64 * 1e6 / checks;
     report.ratio(
         "processor time of the nodes for one of these",
-        singles.cpu * 1e6 / singles.done,
+        singles.cpu_micros(),
         "µs",
         "four single signature checks",
         four_checks,
@@ -139,42 +141,6 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     );
     report.ratio("half load: 99th percentile", half.percentile(99.0), "ms", "its median", half_median);
     Ok(())
-}
-
-/// Totals of the turns of one load. Times are in seconds.
-#[derive(Default)]
-struct Turns {
-    /// Number of receipts.
-    done: f64,
-    seconds: f64,
-    /// Average idle time of a core.
-    idle: f64,
-    /// Processor time of the nodes.
-    cpu: f64,
-}
-
-impl Turns {
-    /// Runs a load. The storing that it leaves behind prolongs the turn, as if it took all cores.
-    fn add(
-        &mut self,
-        council: &Council,
-        load: impl FnOnce() -> Result<Outcome, String>,
-    ) -> Result<(), String> {
-        let (at_start, idle) = (council.cpu_seconds(), limits::idle_seconds());
-        let Outcome { rate, done, .. } = load()?;
-        let at_end = council.cpu_seconds();
-        self.idle += limits::idle_seconds() - idle;
-        council.wait_until_stored(council.members.len())?;
-        let when_stored = council.cpu_seconds();
-        self.done += done;
-        self.seconds += done / rate + (when_stored - at_end) / limits::cores() as f64;
-        self.cpu += when_stored - at_start;
-        Ok(())
-    }
-
-    fn rate(&self) -> f64 {
-        self.done / self.seconds
-    }
 }
 
 /// Envelopes of statements of about 256 bytes, each different.
@@ -229,7 +195,7 @@ pub struct Outcome {
     /// Receipts a second.
     pub rate: f64,
     /// Number of receipts.
-    done: f64,
+    pub done: f64,
     /// Milliseconds until each answer, sorted.
     times: Vec<f64>,
 }

@@ -15,14 +15,15 @@ use crate::{
     council::Council,
     http::Connection,
     report::Report,
+    turns::Turns,
 };
 
 /// Duration of each load.
 const SPAN: Duration = Duration::from_secs(4);
 /// Number of attestations that are signed for each load.
 const SUPPLY: usize = 80_000;
-/// Number of turns of the busy clients, except in a quick run.
-const TURNS: u32 = 3;
+/// Number of turns of each load, except in a quick run.
+const TURNS: u32 = 2;
 
 pub fn run(report: &mut Report) -> Result<(), String> {
     let runtime = Runtime::new().map_err(|error| error.to_string())?;
@@ -39,43 +40,44 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         report.figure(format!("{what}: 99th percentile"), crowded.percentile(99.0), "ms");
         report.figure("memory of the node with this crowd", council.memory()[1], "MiB");
         drop(crowd);
-
-        // The speed of a shared machine drifts within seconds, so the loads take turns.
-        let (mut usual, mut many, mut beside) = (0.0, 0.0, 0.0);
-        let turns = if report.is_quick() { 1 } else { TURNS };
-        for _ in 0..turns {
-            many += saturate(&addresses, 1000, 1, SPAN, envelopes.make(SUPPLY)).await?.rate;
-            usual += saturate(&addresses, 256, 1, SPAN, envelopes.make(SUPPLY)).await?.rate;
-            let (others, _) = tokio::try_join!(
-                saturate(&addresses, 256, 1, SPAN, envelopes.make(SUPPLY)),
-                connecting_anew(node, envelopes.make(2000))
-            )?;
-            beside += others.rate;
-        }
-        let [usual, many, beside] = [usual, many, beside].map(|sum| sum / f64::from(turns));
-        report.ratio("attestations of 1000 clients", many, "/s", "256 clients", usual);
-        report.ratio("256 clients beside one that connects for each entry", beside, "/s", "alone", usual);
         Ok::<_, String>(())
     })?;
+
+    // The speed of a shared machine drifts within seconds, so the loads take turns.
+    let [mut usual, mut many, mut beside, mut calm, mut flooded] = std::array::from_fn(|_| Turns::default());
+    let turns = if report.is_quick() { 1 } else { TURNS };
+    council.wait_until_stored(4)?;
+    for _ in 0..turns {
+        for (total, clients, connecting) in
+            [(&mut many, 1000, 0), (&mut usual, 256, 0), (&mut beside, 256, 2000)]
+        {
+            let load = saturate(&addresses, clients, 1, SPAN, envelopes.make(SUPPLY));
+            let anew = connecting_anew(node, envelopes.make(connecting));
+            total.add(&council, 4, || runtime.block_on(async { Ok(tokio::try_join!(load, anew)?.0) }))?;
+        }
+    }
+    report.ratio("attestations of 1000 clients", many.rate(), "/s", "256 clients", usual.rate());
+    let what = "256 clients beside one that connects for each entry";
+    report.ratio(what, beside.rate(), "/s", "alone", usual.rate());
 
     files::run(report, &runtime, &council, &mut envelopes)?;
 
     council.stop(flood::FLOODER.into())?;
-    runtime.block_on(async {
-        let (mut calm, mut flooded) = (0.0, 0.0);
-        for _ in 0..2 {
-            calm += saturate(&addresses[..3], 256, 1, SPAN, envelopes.make(SUPPLY)).await?.rate / 2.0;
-            let supply = envelopes.make(SUPPLY);
+    for _ in 0..turns {
+        let [first, second] =
+            [(); 2].map(|()| saturate(&addresses[..3], 256, 1, SPAN, envelopes.make(SUPPLY)));
+        calm.add(&council, 3, || runtime.block_on(first))?;
+        let beside_flood = async {
             let mut flood = flood::start(&council).await.map_err(|error| error.to_string())?;
-            flooded += saturate(&addresses[..3], 256, 1, SPAN, supply).await?.rate / 2.0;
-            if flood.try_join_next().is_some() {
-                return Err("the flood ended early".into());
-            }
-        }
-        report.ratio("256 clients while a member floods with votes", flooded, "/s", "while it is down", calm);
-        report.figure("memory of a node after the flood", council.memory()[0], "MiB");
-        Ok(())
-    })
+            let outcome = second.await?;
+            flood.try_join_next().map_or(Ok(outcome), |_| Err("the flood ended early".into()))
+        };
+        flooded.add(&council, 3, || runtime.block_on(beside_flood))?;
+    }
+    let what = "256 clients while a member floods with votes";
+    report.ratio(what, flooded.rate(), "/s", "while it is down", calm.rate());
+    report.figure("memory of a node after the flood", council.memory()[0], "MiB");
+    Ok(())
 }
 
 /// Submits one attestation after the other for at most [`SPAN`], each on a new connection.

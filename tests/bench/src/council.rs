@@ -12,7 +12,7 @@ use std::{
 use serde::Deserialize;
 use tempfile::TempDir;
 
-use crate::http;
+use crate::{http, limits};
 
 /// Time after which a node counts as stuck.
 const PATIENCE: Duration = Duration::from_mins(5);
@@ -21,6 +21,8 @@ const PATIENCE: Duration = Duration::from_mins(5);
 pub struct Council {
     nodes: Vec<Child>,
     pub members: Vec<Member>,
+    /// Number of cores on which the nodes may run.
+    pub cores: usize,
     dir: TempDir,
 }
 
@@ -62,7 +64,7 @@ impl Council {
             .output()
             .map_err(|error| error.to_string())?;
         let founded: Founded = serde_json::from_slice(&founded.stdout).map_err(|error| error.to_string())?;
-        let mut council = Self { nodes: Vec::new(), members: founded.members, dir };
+        let mut council = Self { nodes: Vec::new(), members: founded.members, cores: limits::cores(), dir };
         for member in &council.members {
             council.nodes.push(run(&member.dir)?);
         }
@@ -85,8 +87,7 @@ impl Council {
         Ok(())
     }
 
-    /// Waits until the first `members` have stored their logs, and all have shortened their journals. Nodes put this work
-    /// off for seconds, and it must count for its own entries.
+    /// Waits until the first `members` have stored their logs, and the nodes have hardly used the processor for a moment.
     pub fn wait_until_stored(&self, members: usize) -> Result<(), String> {
         let stored = |member: usize| {
             let checkpoint =

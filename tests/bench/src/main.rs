@@ -17,6 +17,7 @@ mod publish;
 mod report;
 mod scale;
 mod trust;
+mod turns;
 
 use std::process::ExitCode;
 

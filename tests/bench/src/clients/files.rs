@@ -11,6 +11,7 @@ use crate::{
     council::{Council, cpu_seconds_of_commands},
     limits,
     report::Report,
+    turns::Turns,
 };
 
 pub fn run(
@@ -21,9 +22,10 @@ pub fn run(
 ) -> Result<(), String> {
     let files = if report.is_quick() { 10_000 } else { 100_000 };
     let mut highest = |council: &Council| {
-        runtime
-            .block_on(saturate(&council.addresses(), 16, LINES, SPAN, envelopes.make(SUPPLY)))
-            .map(|load| load.rate)
+        let (addresses, mut turn) = (council.addresses(), Turns::default());
+        council.wait_until_stored(addresses.len())?;
+        let load = saturate(&addresses, 16, LINES, SPAN, envelopes.make(SUPPLY));
+        turn.add(council, addresses.len(), || runtime.block_on(load)).map(|()| turn.rate())
     };
     let (most, node) = (highest(council)?, council.members[1].address());
     for number in 0..files {
@@ -45,6 +47,7 @@ pub fn run(
     );
     let each = (cpu_seconds_of_commands() - before) * 1e6 / f64::from(files);
     report.figure("`attest -r`: its own processor time for a file", each, "µs");
+    council.wait_until_stored(council.members.len())?;
     let least = limits::file_seconds(council.path()).map_err(|error| error.to_string())?;
     let shared = 1.0 / (1.0 / most + least / limits::cores() as f64);
     report.figure("reading a file, signing, and creating another file", 1e6 * least, "µs");
