@@ -101,8 +101,9 @@ pub(crate) fn spawn(
             while let Some(job) =
                 next_job(&mut journal, &receiver, IDLE).map_err(|error| error.to_string())?
             {
-                let released = write_jobs(&mut journal, &hooks.stats, gather(job, &receiver, MAX_DELAY))?;
-                released.into_iter().for_each(|released| hooks.dispatch(released));
+                for released in write_jobs(&mut journal, &hooks.stats, gather(job, &receiver, MAX_DELAY))? {
+                    hooks.dispatch(released);
+                }
             }
             Ok::<_, String>(())
         };
