@@ -126,10 +126,11 @@ fn next_job<J>(
 ) -> Result<Option<J>, JournalError> {
     while journal.wants_room() {
         match receiver.recv_timeout(idle) {
-            Err(mpsc::RecvTimeoutError::Timeout) => match journal.make_room() {
-                Err(error @ JournalError::NoRoom(_)) => warn!(%error, "this node stops if its disk is full"),
-                made => made?,
-            },
+            Err(mpsc::RecvTimeoutError::Timeout) => {
+                if let Err(error) = journal.make_room()? {
+                    warn!(%error, "the journal can't reserve more space: this node stops if its disk is full");
+                }
+            }
             received => return Ok(received.ok()),
         }
     }

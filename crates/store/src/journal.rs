@@ -285,7 +285,9 @@ impl Journal {
 
     /// Extends the file by a few zeros if it [wants room](Self::wants_room), so that no sync has to. Call this while
     /// nothing waits for the journal. Appended records are not written.
-    pub fn make_room(&mut self) -> Result<(), JournalError> {
+    ///
+    /// After an inner error, such as a full disk, nothing was changed and the journal goes on.
+    pub fn make_room(&mut self) -> Result<Result<(), DiskError>, JournalError> {
         // The file is put back at the end, as in `sync`.
         let file = self.file.take().ok_or(JournalError::Stopped)?;
         let mut written = Ok(());
@@ -303,7 +305,7 @@ impl Journal {
             }
         }
         self.file = Some(file);
-        written.map_err(JournalError::NoRoom)
+        Ok(written)
     }
 
     /// Starts a new segment with `records` durably, and deletes the old one.
@@ -407,9 +409,6 @@ pub enum JournalError {
     /// found when it is opened again.
     #[error("the journal failed and has stopped: {0}")]
     Disk(#[from] DiskError),
-    /// The file could not be extended ahead of time. Nothing was changed, and the journal goes on.
-    #[error("the journal can't reserve more space: {0}")]
-    NoRoom(DiskError),
     /// The journal is already open in this process.
     #[error("the journal is open already: a data directory has one journal")]
     InUse,

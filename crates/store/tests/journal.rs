@@ -54,7 +54,7 @@ fn script(fs: &MemFs, promised: &mut Promised) -> Result<(), Box<dyn Error>> {
         promised.append(&mut journal, &[round; 20])?;
         promised.sync(&mut journal)?;
         promised.append(&mut journal, &[round; 6000])?;
-        journal.make_room()?;
+        journal.make_room()??;
         promised.append(&mut journal, b"")?;
         promised.sync(&mut journal)?;
         promised.append(&mut journal, b"superseded before it was synced")?;
@@ -223,7 +223,7 @@ fn no_sync_extends_a_journal_with_room() {
     let len = |fs: &MemFs| fs.file_len(segment).unwrap().unwrap();
     let mut journal = open(&fs).unwrap().journal;
     for round in 0..9 {
-        (0..9).for_each(|_| journal.make_room().unwrap());
+        (0..9).for_each(|_| journal.make_room().unwrap().unwrap());
         let with_room = len(&fs.after_power_cut(Survivors::Nothing));
         assert!(!journal.wants_room() && with_room < journal.bytes() + (2 << 20));
         journal.append(&vec![round; 500_000]).unwrap();
@@ -236,10 +236,10 @@ fn no_sync_extends_a_journal_with_room() {
 fn a_journal_that_can_not_make_room_uses_what_it_has() {
     let (fs, segment) = (MemFs::new(), Path::new("/data/journal/00000000000000000001"));
     let mut journal = open(&fs).unwrap().journal;
-    journal.make_room().unwrap();
+    journal.make_room().unwrap().unwrap();
     let before = fs.file_len(segment).unwrap();
     fs.set_faults(|step| (step.operation == Operation::Write).then_some(Fault::DiskFull));
-    assert!(matches!(journal.make_room(), Err(JournalError::NoRoom(_))));
+    assert!(matches!(journal.make_room(), Ok(Err(_))));
     assert!(!journal.wants_room() && fs.file_len(segment).unwrap() == before);
     fs.set_faults(|_| None);
     journal.append(b"record").unwrap();
@@ -255,7 +255,7 @@ fn a_journal_with_some_room_does_not_look_shortened() {
         let fs = MemFs::new();
         let mut journal = open(&fs).unwrap().journal;
         for round in 0..6 {
-            (0..steps).for_each(|_| journal.make_room().unwrap());
+            (0..steps).for_each(|_| journal.make_room().unwrap().unwrap());
             journal.append(&vec![round; 700_000]).unwrap();
             journal.sync().unwrap();
             journal.append(b"shows that the previous group was synced").unwrap();
@@ -352,7 +352,7 @@ proptest! {
             match op {
                 Op::Append(record) => promised.append(&mut journal, &record).unwrap(),
                 Op::Sync => promised.sync(&mut journal).unwrap(),
-                Op::MakeRoom => journal.make_room().unwrap(),
+                Op::MakeRoom => journal.make_room().unwrap().unwrap(),
                 Op::Rotate(keep) => promised.rotate(&mut journal, keep).unwrap(),
                 Op::Kill | Op::Cut(_) => {
                     fs = match op {
