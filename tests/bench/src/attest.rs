@@ -50,10 +50,9 @@ pub fn run(report: &mut Report) -> Result<(), String> {
             })?;
         }
     }
-    let (supply, idle_before) = (envelopes.make(30_000 * turns as usize), limits::idle_seconds());
-    let half = runtime.block_on(at_rate(&addresses, singles.rate() / 2.0, TURN * turns, supply))?;
-    let idle_half = half.idle_percent(idle_before);
-    council.wait_until_stored(addresses.len())?;
+    let (supply, mut at_half) = (envelopes.make(30_000 * turns as usize), Turns::default());
+    let load = at_rate(&addresses, singles.rate() / 2.0, TURN * turns, supply);
+    let half = at_half.add(&council, addresses.len(), || runtime.block_on(load))?;
 
     let checks = report.figure("signature checks, one by one, all cores", checks, "/s");
     let limit = report.figure("the limit: a fourth of that", checks / 4.0, "/s");
@@ -130,7 +129,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     );
     report.figure("light load: 99th percentile", light.percentile(99.0), "ms");
     report.figure("half load: attestations", half.rate, "/s");
-    report.figure("half load: idle time of the cores", idle_half, "%");
+    report.figure("half load: idle time of the cores", at_half.idle_percent(), "%");
     let half_median = half.percentile(50.0);
     report.ratio(
         "half load: median time to receipt",
@@ -201,12 +200,6 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// Returns the share of the cores' time that was idle during a load that has just ended, given their idle seconds
-    /// before it.
-    fn idle_percent(&self, before: f64) -> f64 {
-        100.0 * (limits::idle_seconds() - before) * self.rate / self.done
-    }
-
     pub fn percentile(&self, percent: f64) -> f64 {
         let last = self.times.len().saturating_sub(1);
         let at = (last as f64 * percent / 100.0).round() as usize;

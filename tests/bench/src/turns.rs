@@ -27,9 +27,9 @@ impl Turns {
         council: &Council,
         members: usize,
         load: impl FnOnce() -> Result<Outcome, String>,
-    ) -> Result<(), String> {
+    ) -> Result<Outcome, String> {
         let (at_start, idle) = (council.cpu_seconds(), limits::idle_seconds());
-        let Outcome { rate, done, .. } = load()?;
+        let outcome @ Outcome { rate, done, .. } = load()?;
         let at_end = council.cpu_seconds();
         self.idle += limits::idle_seconds() - idle;
         council.wait_until_stored(members)?;
@@ -38,7 +38,7 @@ impl Turns {
         let when_stored = council.cpu_seconds();
         self.storing += (when_stored - at_end) / council.cores as f64;
         self.cpu += when_stored - at_start;
-        Ok(())
+        Ok(outcome)
     }
 
     /// Returns the receipts a second.

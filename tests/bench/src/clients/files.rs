@@ -25,7 +25,7 @@ pub fn run(
         let (addresses, mut turn) = (council.addresses(), Turns::default());
         council.wait_until_stored(addresses.len())?;
         let load = saturate(&addresses, 16, LINES, SPAN, envelopes.make(SUPPLY));
-        turn.add(council, addresses.len(), || runtime.block_on(load)).map(|()| turn.rate())
+        turn.add(council, addresses.len(), || runtime.block_on(load)).map(|_| turn.rate())
     };
     let (most, node) = (highest(council)?, council.members[1].address());
     for number in 0..files {
