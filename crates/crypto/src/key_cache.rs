@@ -3,15 +3,15 @@
 use alloc::{
     boxed::Box,
     collections::{BTreeMap, btree_map::Entry},
-    string::ToString,
+    string::{String, ToString},
 };
 
 use crate::{
-    Digest, KeyError, KeyName, SignatureType, VerifyingKey, Vkey,
+    Digest, KeyError, KeyName, KeyNameError, SignatureType, VerifyingKey, Vkey,
     batch::{FrequentKeys, Lanes},
 };
 
-/// Maximum number of parsed keys, less than 1 KiB each. All are forgotten when there is no room.
+/// Maximum number of parsed keys, about 1 KiB each at most. All are forgotten when there is no room.
 const MAX_KEYS: usize = 512;
 
 /// Recently parsed public keys.
@@ -28,8 +28,36 @@ pub struct KeyCache {
 #[derive(Debug)]
 struct Known {
     key: VerifyingKey,
-    /// The key with its last name, and the digest of that vkey once it is needed.
-    named: Option<(Vkey, Option<Digest>)>,
+    /// The key with its last name.
+    named: Option<CachedVkey>,
+}
+
+/// A vkey in a [`KeyCache`], with the forms in which entries and searches need it.
+#[derive(Debug)]
+pub struct CachedVkey {
+    vkey: Vkey,
+    text: String,
+    digest: Digest,
+}
+
+impl CachedVkey {
+    /// Returns the vkey.
+    #[must_use]
+    pub const fn vkey(&self) -> &Vkey {
+        &self.vkey
+    }
+
+    /// Returns the vkey as it is displayed.
+    #[must_use]
+    pub fn text(&self) -> &str {
+        &self.text
+    }
+
+    /// Returns the SHA-256 digest of the vkey's text.
+    #[must_use]
+    pub const fn digest(&self) -> &Digest {
+        &self.digest
+    }
 }
 
 impl KeyCache {
@@ -44,27 +72,23 @@ impl KeyCache {
         Ok(self.known(bytes)?.key)
     }
 
-    /// Parses a key, and names it as [`Vkey::new`] does.
-    pub fn named(&mut self, name: KeyName, kind: SignatureType, bytes: [u8; 32]) -> Result<Vkey, KeyError> {
+    /// Parses a name and a key, and joins them as [`Vkey::new`] does.
+    pub fn named<E: From<KeyNameError> + From<KeyError>>(
+        &mut self,
+        name: &str,
+        kind: SignatureType,
+        bytes: [u8; 32],
+    ) -> Result<&CachedVkey, E> {
         let Known { key, named } = self.known(bytes)?;
-        let copy = match named {
-            Some((vkey, _)) => vkey.copy_if_named(name, kind),
-            None => Err(name),
-        };
-        Ok(copy.unwrap_or_else(|name| named.insert((Vkey::new(name, kind, *key), None)).0.clone()))
-    }
-
-    /// Returns the SHA-256 digest of a vkey's text.
-    pub fn digest_of(&mut self, vkey: &Vkey) -> Digest {
-        let hash = || Digest::of(vkey.to_string().as_bytes());
-        match self
-            .parsed
-            .get_mut(&Digest::from_bytes(*vkey.key().as_bytes()))
-            .and_then(|known| known.named.as_mut())
-        {
-            Some((known, digest)) if known == vkey => *digest.get_or_insert_with(hash),
-            _ => hash(),
-        }
+        named.take_if(|known| known.vkey.name().as_str() != name || known.vkey.kind() != kind);
+        Ok(match named {
+            Some(known) => known,
+            None => {
+                let vkey = Vkey::new(KeyName::new(name)?, kind, *key);
+                let text = vkey.to_string();
+                named.insert(CachedVkey { vkey, digest: Digest::of(text.as_bytes()), text })
+            }
+        })
     }
 
     fn known(&mut self, bytes: [u8; 32]) -> Result<&mut Known, KeyError> {
@@ -84,7 +108,7 @@ impl KeyCache {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Digest;
+    use crate::VkeyError;
 
     #[test]
     fn a_key_may_change_its_name_and_type() {
@@ -93,10 +117,17 @@ mod tests {
         let vkeys = [("a", plain), ("a", plain), ("b", plain), ("b", cosigner), ("a", plain)]
             .map(|(name, kind)| Vkey::new(KeyName::new(name).unwrap(), kind, key));
         for vkey in &vkeys {
-            assert_eq!(cache.named(vkey.name().clone(), vkey.kind(), *key.as_bytes()).as_ref(), Ok(vkey));
-            for any in &vkeys {
-                assert_eq!(cache.digest_of(any), Digest::of(any.to_string().as_bytes()));
-            }
+            let cached =
+                cache.named::<VkeyError>(vkey.name().as_str(), vkey.kind(), *key.as_bytes()).unwrap();
+            let text = vkey.to_string();
+            assert_eq!(
+                (cached.vkey(), cached.text(), *cached.digest()),
+                (vkey, &*text, Digest::of(text.as_bytes()))
+            );
+        }
+        for _ in 0..2 {
+            let refusal = cache.named::<VkeyError>("a b", plain, *key.as_bytes()).unwrap_err();
+            assert_eq!(refusal, VkeyError::Name(KeyNameError::Forbidden(' ')));
         }
     }
 

@@ -36,7 +36,7 @@ pub use hashcash::{
     NoncePlaceError, NonceSearch, NonceWidth, ParseLinearDifficultyError, ProofOfWork, SolutionError, Stamp,
     TapeHash, TapeHashError, TapeSize, WorkFunction, ZeroBits, ZeroBitsError, leading_zero_bits,
 };
-pub use key_cache::KeyCache;
+pub use key_cache::{CachedVkey, KeyCache};
 #[cfg(feature = "key-files")]
 pub use key_file::{KeyFileError, PassphraseCost, SecretKey};
 #[cfg(feature = "ml-dsa")]

@@ -44,6 +44,11 @@ impl KeyName {
     /// Validates a name.
     pub fn new(name: impl Into<String>) -> Result<Self, KeyNameError> {
         let name = name.into();
+        Self::check(&name).map(|()| Self(name))
+    }
+
+    /// Validates a name without copying it.
+    pub fn check(name: &str) -> Result<(), KeyNameError> {
         if name.is_empty() {
             return Err(KeyNameError::Empty);
         }
@@ -52,7 +57,7 @@ impl KeyName {
         }
         match name.chars().find(|c| c.is_whitespace() || c.is_control() || *c == '+') {
             Some(c) => Err(KeyNameError::Forbidden(c)),
-            None => Ok(Self(name)),
+            None => Ok(()),
         }
     }
 
@@ -173,11 +178,6 @@ impl Vkey {
         Self { name, kind, key, id }
     }
 
-    /// Returns a copy that reuses the memory of `name`, if it has this name and type.
-    pub(crate) fn copy_if_named(&self, name: KeyName, kind: SignatureType) -> Result<Self, KeyName> {
-        if self.name == name && self.kind == kind { Ok(Self { name, ..*self }) } else { Err(name) }
-    }
-
     /// Returns the key's name.
     #[must_use]
     pub const fn name(&self) -> &KeyName {
@@ -256,7 +256,8 @@ impl Vkey {
         let SplitVkey { name, id: stated, kind, key } = split_vkey(text)?;
         let kind = SignatureType::try_from(kind)?;
         let wrong = VkeyError::Length { needed: 32, actual: key.len() };
-        let vkey = keys.named(name, kind, key.as_slice().try_into().map_err(|_| wrong)?)?;
+        let key = key.as_slice().try_into().map_err(|_| wrong)?;
+        let vkey = keys.named::<VkeyError>(name.as_str(), kind, key)?.vkey().clone();
         if vkey.id == stated { Ok(vkey) } else { Err(VkeyError::WrongId { stated, derived: vkey.id }) }
     }
 }

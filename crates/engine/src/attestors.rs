@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 
 use jurat_crypto::KeyCache;
-use jurat_log::{Attestation, Entry, EnvelopeError};
+use jurat_log::{Attestation, EnvelopeError};
 use jurat_member::EntryBytes;
 
 thread_local! {
@@ -17,6 +17,5 @@ pub(crate) fn with_keys<T>(parse: impl FnOnce(&mut KeyCache) -> T) -> T {
 
 /// Converts a DSSE envelope to an entry. The signature is verified when the entry is submitted.
 pub fn entry_of_envelope(envelope: &[u8]) -> Result<EntryBytes, EnvelopeError> {
-    let attestation = with_keys(|keys| Attestation::from_envelope_with(envelope, keys))?;
-    Ok(EntryBytes(Entry::Attestation(attestation).encode().into()))
+    Ok(EntryBytes(with_keys(|keys| Attestation::entry_of_envelope(envelope, keys))?.into()))
 }

@@ -14,6 +14,7 @@ mod handle;
 mod journal_writer;
 mod ledger;
 mod link;
+mod proven_entry;
 mod receipts;
 mod recovery;
 mod registry_view;
@@ -34,7 +35,8 @@ pub use handle::{Handle, Stopping};
 pub use journal_writer::{Job, JournalStats, Released, write_jobs};
 pub use ledger::StoredLedger;
 pub use link::{BulletinSink, Known, LinkCounters, Peer, Peers};
-pub use receipts::{Cosigners, NoReceipt, ReceiptAnswer, Receipts, verified};
+pub use proven_entry::{ProvenEntry, ReceiptAnswer};
+pub use receipts::{Cosigners, NoReceipt, Receipts, verified};
 pub use recovery::{recover, tell_torn_tail};
 pub use registry_view::{RegistryView, Seen};
 pub use status::{

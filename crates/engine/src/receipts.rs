@@ -1,38 +1,14 @@
 //! Creation of receipts from the stored log.
 
-use std::{
-    fmt::Write as _,
-    sync::{Arc, Mutex, PoisonError},
-};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use jurat_crypto::Digest;
-use jurat_log::{
-    BatchStamp, Checkpoint, Entry, InclusionProof, LeafIndex, Note, Policy, Receipt, TreeSize, UnixMillis,
-};
+use jurat_log::{BatchStamp, Checkpoint, LeafIndex, Note, Policy, Receipt, TreeSize, UnixMillis};
 use jurat_member::CouncilHistory;
 use jurat_store::{LogError, LogReader};
-use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-/// A receipt with details for programs.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct ReceiptAnswer {
-    /// True if the log has the entry as refused, which makes it void.
-    #[serde(skip)]
-    pub is_refused: bool,
-    /// Index of the entry in the log.
-    pub index: u64,
-    /// The entry's leaf hash, in hex.
-    pub leaf_hash: String,
-    /// Size of the log in the checkpoint.
-    pub log_size: u64,
-    /// Time at which the council ordered the entry's batch, in RFC 3339.
-    pub batch_time: Option<String>,
-    /// Names of the cosigners of the checkpoint.
-    pub cosigners: Vec<String>,
-    /// The receipt itself, in the format of a receipt file.
-    pub receipt: String,
-}
+use crate::proven_entry::{Certified, ProvenEntry, ReceiptAnswer};
 
 /// An error creating a receipt.
 #[derive(Debug, thiserror::Error)]
@@ -43,14 +19,6 @@ pub enum NoReceipt {
     /// The stored data is damaged.
     #[error("the stored log is damaged: {0}")]
     Damaged(&'static str),
-}
-
-/// A certified checkpoint, parsed once for all entries of its batch.
-struct Certified {
-    size: TreeSize,
-    note: String,
-    batch_time: Option<String>,
-    cosigners: Vec<String>,
 }
 
 /// The keys whose cosignatures are named in answers.
@@ -85,9 +53,12 @@ impl Cosigners {
             }
         }
     }
-}
 
-impl Cosigners {
+    fn certified(&self, size: TreeSize, note: &Note, checkpoint: &Checkpoint) -> Arc<Certified> {
+        let batch_time = self.batch_time(note, checkpoint).map(|time| jurat_client::time::rfc3339(time.0));
+        Arc::new(Certified::new(size, note.to_string(), batch_time, self.of(note, size)))
+    }
+
     /// Returns the time at which a checkpoint's batch was ordered, if the log's members agreed on it. Under a
     /// policy that requires other signatures, a single member could have written the time.
     pub fn batch_time(&self, note: &Note, checkpoint: &Checkpoint) -> Option<UnixMillis> {
@@ -123,32 +94,34 @@ impl Receipts {
     /// Returns the receipt of the entry at an index. It uses the first certified checkpoint that covers the
     /// entry, so it is always the same. Returns `None` if there is no such checkpoint yet.
     pub fn receipt(&self, index: LeafIndex) -> Result<Option<ReceiptAnswer>, NoReceipt> {
-        self.receipt_at(index, None)
-    }
-
-    /// `name` is the entry's leaf hash as it was submitted, if that is known.
-    fn receipt_at(
-        &self,
-        index: LeafIndex,
-        name: Option<&Digest>,
-    ) -> Result<Option<ReceiptAnswer>, NoReceipt> {
-        let Some(certified) = self.certified(index)? else { return Ok(None) };
-        let bytes = self.reader.entry(index)?;
-        let entry = crate::attestors::with_keys(|keys| Entry::decode_with(&bytes, keys))
-            .map_err(|_| NoReceipt::Damaged("an entry can't be read"))?;
-        let proof = self.reader.inclusion_proof(index, certified.size)?;
-        let leaf = name.filter(|_| !matches!(entry, Entry::Refused(_))).copied();
-        let leaf = leaf.unwrap_or_else(|| jurat_log::leaf_hash(&bytes));
-        Ok(Some(certified.answer(&leaf, &entry, index, proof)))
+        Ok(self.prove(index, None)?.as_ref().map(ProvenEntry::to_answer))
     }
 
     /// Returns the receipt of the entry that was submitted with this leaf hash, if it is in the log and
     /// certified.
     pub fn receipt_of(&self, leaf: &Digest) -> Result<Option<ReceiptAnswer>, NoReceipt> {
-        match self.reader.index_of(leaf)? {
-            Some(index) => self.receipt_at(index, Some(leaf)),
-            None => Ok(None),
-        }
+        Ok(self.prove_leaf(leaf)?.as_ref().map(ProvenEntry::to_answer))
+    }
+
+    /// Returns the parts of the [receipt of a leaf hash](Self::receipt_of).
+    pub(crate) fn prove_leaf(&self, leaf: &Digest) -> Result<Option<ProvenEntry>, NoReceipt> {
+        self.reader.index_of(leaf)?.map_or(Ok(None), |index| self.prove(index, Some(leaf)))
+    }
+
+    /// Returns the parts of the [receipt at an index](Self::receipt). `name` is the entry's leaf hash as it was
+    /// submitted, if that is known.
+    pub(crate) fn prove(
+        &self,
+        index: LeafIndex,
+        name: Option<&Digest>,
+    ) -> Result<Option<ProvenEntry>, NoReceipt> {
+        let Some(certified) = self.certified(index)? else { return Ok(None) };
+        let bytes = self.reader.entry(index)?;
+        let proof = self.reader.inclusion_proof(index, certified.size)?;
+        let leaf = name.filter(|_| !jurat_log::is_refused(&bytes)).copied();
+        let leaf = leaf.unwrap_or_else(|| jurat_log::leaf_hash(&bytes));
+        let proven = ProvenEntry::new(leaf, &bytes, index, proof, certified);
+        proven.map(Some).map_err(|_| NoReceipt::Damaged("an entry can't be read"))
     }
 
     fn certified(&self, index: LeafIndex) -> Result<Option<Arc<Certified>>, NoReceipt> {
@@ -170,35 +143,9 @@ impl Receipts {
         let note =
             Note::parse(text.as_bytes()).map_err(|_| NoReceipt::Damaged("a checkpoint can't be read"))?;
         let checkpoint = Checkpoint::parse(note.text()).map_err(damaged)?;
-        let certified = Arc::new(Certified::new(size, &note, &checkpoint, &self.cosigners));
+        let certified = self.cosigners.certified(size, &note, &checkpoint);
         *last = Some((index, certified.clone()));
         Ok(Some(certified))
-    }
-}
-
-impl Certified {
-    fn new(size: TreeSize, note: &Note, checkpoint: &Checkpoint, cosigners: &Cosigners) -> Self {
-        let batch_time = cosigners.batch_time(note, checkpoint);
-        let batch_time = batch_time.map(|time| jurat_client::time::rfc3339(time.0));
-        let cosigners = cosigners.of(note, size);
-        Self { size, note: note.to_string(), batch_time, cosigners }
-    }
-
-    fn answer(&self, leaf: &Digest, entry: &Entry, index: LeafIndex, proof: InclusionProof) -> ReceiptAnswer {
-        let receipt = Receipt::of_entry(entry, index, proof, &self.note);
-        let room = 64 + receipt.extra().len() * 4 / 3 + 45 * receipt.proof().hashes().len() + self.note.len();
-        let mut text = String::with_capacity(room);
-        // Writing to a string can't fail.
-        let _ = write!(text, "{receipt}");
-        ReceiptAnswer {
-            is_refused: matches!(entry, Entry::Refused(_)),
-            index: index.value(),
-            leaf_hash: leaf.to_string(),
-            log_size: self.size.value(),
-            batch_time: self.batch_time.clone(),
-            cosigners: self.cosigners.clone(),
-            receipt: text,
-        }
     }
 }
 
@@ -213,13 +160,13 @@ pub fn verified(
     let told = Receipt::parse(told.receipt.as_bytes()).map_err(|error| error.to_string())?;
     let note = Note::parse(told.checkpoint().as_bytes()).map_err(|error| error.to_string())?;
     let checkpoint = judge(&note)?;
-    let entry = Entry::decode(bytes).map_err(|error| error.to_string())?;
     let (size, leaf) = (checkpoint.size(), jurat_log::leaf_hash(bytes));
     told.proof()
         .verify(told.index(), size, &leaf, checkpoint.root())
         .map_err(|error| format!("the entry is not in the checkpoint's tree: {error}"))?;
-    let certified = Certified::new(size, &note, &checkpoint, cosigners);
-    Ok(certified.answer(&leaf, &entry, told.index(), told.proof().clone()))
+    let certified = cosigners.certified(size, &note, &checkpoint);
+    let proven = ProvenEntry::new(leaf, bytes, told.index(), told.proof().clone(), certified);
+    Ok(proven.map_err(|error| error.to_string())?.to_answer())
 }
 
 #[cfg(test)]

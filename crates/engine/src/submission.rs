@@ -10,7 +10,7 @@ use tokio::{
     time::{Instant, sleep_until, timeout_at},
 };
 
-use crate::{Handle, NoReceipt, ReceiptAnswer, Stopping, checker::Verdicts, driver::Request, unix_millis};
+use crate::{Handle, NoReceipt, ProvenEntry, Stopping, checker::Verdicts, driver::Request, unix_millis};
 
 /// Interval at which a waiting client checks whether the council still has its quorum.
 const LOOK_AGAIN: Duration = Duration::from_millis(250);
@@ -27,8 +27,8 @@ pub struct Timeouts {
 /// The result of submitting one entry. Digests are leaf hashes of the entry as it was submitted.
 #[derive(Debug)]
 pub enum Outcome {
-    /// The entry is in the certified log, possibly [as refused](ReceiptAnswer::is_refused).
-    Certified(Digest, ReceiptAnswer),
+    /// The entry is in the certified log, possibly [as refused](ProvenEntry::is_refused).
+    Certified(Digest, ProvenEntry),
     /// The entry is durable on this node. The client did not wait for more.
     Accepted(Digest),
     /// The entry is durable on this node, but was not certified in time, for the given reason.
@@ -107,7 +107,7 @@ impl Handle {
             taken.push(match self.reader.index_of(&leaf).map_err(NoReceipt::from)? {
                 Some(index) => {
                     let certified = self.waiters.wait_for_size(index.size_through());
-                    match self.receipts.receipt(index)? {
+                    match self.receipts.prove(index, Some(&leaf))? {
                         Some(receipt) => Taken::Done(Outcome::Certified(leaf, receipt)),
                         None => Taken::Waiting(leaf, certified),
                     }
@@ -213,7 +213,7 @@ impl Handle {
     ) -> Result<Outcome, SubmitError> {
         loop {
             deadlines.wait_for(&mut done).await;
-            if let Some(receipt) = self.receipts.receipt_of(&leaf)? {
+            if let Some(receipt) = self.receipts.prove_leaf(&leaf)? {
                 return Ok(Outcome::Certified(leaf, receipt));
             }
             if self.requests.is_closed() {

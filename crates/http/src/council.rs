@@ -25,10 +25,10 @@ impl OwnCouncil {
 
     fn answer(&self, outcome: Outcome, wait: Option<Wait>) -> Answer {
         match outcome {
-            Outcome::Certified(leaf, receipt) if receipt.is_refused => Answer::Refused {
-                error: refusals::of_logged(self.member.why_refused(&leaf).as_ref(), receipt),
+            Outcome::Certified(leaf, receipt) if receipt.is_refused() => Answer::Refused {
+                error: refusals::of_logged(self.member.why_refused(&leaf).as_ref(), receipt.to_answer()),
             },
-            Outcome::Certified(_, receipt) if wait.is_some() => Answer::Receipt(receipt),
+            Outcome::Certified(_, receipt) if wait.is_some() => Answer::Proven(receipt),
             Outcome::Certified(leaf, _) | Outcome::Accepted(leaf) => {
                 Answer::Accepted { leaf_hash: leaf.to_string() }
             }

@@ -1,10 +1,6 @@
 //! Attestations: payloads signed by an attestor, as DSSE prescribes.
 
-use alloc::{
-    boxed::Box,
-    string::{String, ToString},
-    vec::Vec,
-};
+use alloc::{boxed::Box, string::String, vec::Vec};
 
 use jurat_crypto::{KeyName, Signature, SignatureType, SigningKey, VerifyError, Vkey};
 
@@ -53,20 +49,7 @@ impl Attestation {
         signature: Signature,
     ) -> Result<Self, AttestationError> {
         let payload_type = payload_type.into();
-        if attestor.kind() != SignatureType::Ed25519 {
-            return Err(AttestationError::KeyType(Box::new(attestor)));
-        }
-        if payload_type.is_empty() || payload_type.len() > MAX_NAMED_BYTES {
-            return Err(AttestationError::PayloadTypeLength(payload_type.len()));
-        }
-        if let Some(control) = payload_type.chars().find(|c| c.is_control()) {
-            return Err(AttestationError::PayloadTypeControl(control));
-        }
-        let length =
-            ATTESTATION_OVERHEAD + attestor.name().as_str().len() + payload_type.len() + payload.len();
-        if length > MAX_ENTRY_BYTES {
-            return Err(AttestationError::TooLong(length));
-        }
+        check_parts(&attestor, &payload_type, &payload)?;
         Ok(Self { attestor, signature, payload_type, payload })
     }
 
@@ -121,12 +104,48 @@ impl Attestation {
     }
 }
 
+/// Checks that the parts of an attestation fit into an entry.
+pub(crate) fn check_parts(
+    attestor: &Vkey,
+    payload_type: &str,
+    payload: &[u8],
+) -> Result<(), AttestationError> {
+    if attestor.kind() != SignatureType::Ed25519 {
+        return Err(AttestationError::KeyType(Box::new(attestor.clone())));
+    }
+    if payload_type.is_empty() || payload_type.len() > MAX_NAMED_BYTES {
+        return Err(AttestationError::PayloadTypeLength(payload_type.len()));
+    }
+    if let Some(control) = payload_type.chars().find(|c| c.is_control()) {
+        return Err(AttestationError::PayloadTypeControl(control));
+    }
+    let length = ATTESTATION_OVERHEAD + attestor.name().as_str().len() + payload_type.len() + payload.len();
+    if length > MAX_ENTRY_BYTES {
+        return Err(AttestationError::TooLong(length));
+    }
+    Ok(())
+}
+
 /// The pre-authentication encoding (PAE) of the [DSSE
 /// protocol](https://github.com/secure-systems-lab/dsse/blob/master/protocol.md). It contains the lengths of
 /// both parts, so that no two pairs have the same encoding.
 fn pre_authentication_encoding(payload_type: &str, payload: &[u8]) -> Vec<u8> {
-    let [type_length, length] = [payload_type.len(), payload.len()].map(|length| length.to_string());
-    [b"DSSEv1", type_length.as_bytes(), payload_type.as_bytes(), length.as_bytes(), payload].join(&b' ')
+    let mut message = Vec::new();
+    write_signed_message(payload_type, payload, &mut message);
+    message
+}
+
+/// Writes the [pre-authentication encoding](pre_authentication_encoding) over the content of `message`.
+pub(crate) fn write_signed_message(payload_type: &str, payload: &[u8], message: &mut Vec<u8>) {
+    message.clear();
+    message.reserve(32 + payload_type.len() + payload.len());
+    message.extend_from_slice(b"DSSEv1");
+    for part in [payload_type.as_bytes(), payload] {
+        message.extend([b' ']);
+        message.extend_from_slice(itoa::Buffer::new().format(part.len()).as_bytes());
+        message.extend([b' ']);
+        message.extend_from_slice(part);
+    }
 }
 
 #[cfg(test)]

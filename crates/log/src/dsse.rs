@@ -9,17 +9,20 @@
 //! order, with unknown fields, and with either base64 alphabet, as DSSE demands. There is exactly one
 //! signature. Its keyid, free-form in DSSE, is the attestor's vkey string.
 
-use alloc::string::{String, ToString};
+use alloc::{
+    string::{String, ToString},
+    vec::Vec,
+};
 use core::str;
 
 use data_encoding::{BASE64, BASE64URL};
-use jurat_crypto::{KeyCache, Signature, Vkey, VkeyError};
+use jurat_crypto::{KeyCache, Signature, SignatureType, Vkey, VkeyError};
 use serde_json::Value;
 
 use crate::{
-    Attestation, AttestationError, JsonError,
+    Attestation, AttestationError, AttestationView, Entry, JsonError,
     json::{Object, is_plain, plain_string},
-    text::decode_base64,
+    text::{decode_array, decode_base64},
 };
 
 /// Maximum size of an envelope, in bytes: the largest payload in base64, and 40 KiB for keys, types and
@@ -58,18 +61,25 @@ pub enum EnvelopeError {
 impl Attestation {
     /// Parses an envelope without verifying the signature.
     pub fn from_envelope(bytes: &[u8]) -> Result<Self, EnvelopeError> {
-        Self::from_envelope_with(bytes, &mut KeyCache::new())
+        let keys = &mut KeyCache::new();
+        let text = envelope_text(bytes)?;
+        match read_compact(text, keys, |view| view.to_attestation()) {
+            Some(attestation) => Ok(attestation?),
+            None => Self::read_any_envelope(text, keys),
+        }
     }
 
-    /// Like [`from_envelope`](Self::from_envelope), and faster if the attestor's key is in the cache.
-    pub fn from_envelope_with(bytes: &[u8], keys: &mut KeyCache) -> Result<Self, EnvelopeError> {
-        if bytes.len() > MAX_ENVELOPE_BYTES {
-            return Err(EnvelopeError::TooLarge(bytes.len()));
+    /// Returns the [encoded entry](Entry::encode) of what [`from_envelope`](Self::from_envelope) would return. This is
+    /// faster if the attestor's key is in the cache.
+    pub fn entry_of_envelope(bytes: &[u8], keys: &mut KeyCache) -> Result<Vec<u8>, EnvelopeError> {
+        let text = envelope_text(bytes)?;
+        match read_compact(text, keys, |view| view.encode()) {
+            Some(entry) => Ok(entry),
+            None => Ok(Entry::Attestation(Self::read_any_envelope(text, keys)?).encode()),
         }
-        let text = str::from_utf8(bytes).map_err(|_| EnvelopeError::NotUtf8)?;
-        if let Some(attestation) = read_compact(text, keys) {
-            return Ok(attestation);
-        }
+    }
+
+    fn read_any_envelope(text: &str, keys: &mut KeyCache) -> Result<Self, EnvelopeError> {
         let envelope = Object::parse("the envelope", text)?;
         let payload = decode("payload", &envelope.string("payload")?)?;
         let payload_type = envelope.string("payloadType")?;
@@ -87,19 +97,34 @@ impl Attestation {
     /// Writes the envelope. An attestation always gives the same bytes.
     #[must_use]
     pub fn to_envelope(&self) -> String {
-        let key = self.attestor().to_string();
-        let mut text =
-            String::with_capacity(self.payload().len() * 4 / 3 + self.payload_type().len() + key.len() + 160);
-        text.push_str(r#"{"payload":""#);
-        BASE64.encode_append(self.payload(), &mut text);
-        text.push_str(r#"","payloadType":"#);
-        push_string(&mut text, self.payload_type());
-        text.push_str(r#","signatures":[{"keyid":"#);
-        push_string(&mut text, &key);
-        text.push_str(r#","sig":""#);
-        BASE64.encode_append(&self.signature().to_bytes(), &mut text);
-        text + r#""}]}"#
+        write_envelope(&self.attestor().to_string(), self.payload_type(), self.payload(), self.signature())
     }
+}
+
+fn envelope_text(bytes: &[u8]) -> Result<&str, EnvelopeError> {
+    if bytes.len() > MAX_ENVELOPE_BYTES {
+        return Err(EnvelopeError::TooLarge(bytes.len()));
+    }
+    str::from_utf8(bytes).map_err(|_| EnvelopeError::NotUtf8)
+}
+
+/// Writes an envelope. `attestor` is the text of a vkey.
+pub(crate) fn write_envelope(
+    attestor: &str,
+    payload_type: &str,
+    payload: &[u8],
+    signature: &Signature,
+) -> String {
+    let mut text = String::with_capacity(payload.len() * 4 / 3 + payload_type.len() + attestor.len() + 160);
+    text.push_str(r#"{"payload":""#);
+    BASE64.encode_append(payload, &mut text);
+    text.push_str(r#"","payloadType":"#);
+    push_string(&mut text, payload_type);
+    text.push_str(r#","signatures":[{"keyid":"#);
+    push_string(&mut text, attestor);
+    text.push_str(r#","sig":""#);
+    BASE64.encode_append(&signature.to_bytes(), &mut text);
+    text + r#""}]}"#
 }
 
 fn push_string(json: &mut String, text: &str) {
@@ -110,24 +135,31 @@ fn push_string(json: &mut String, text: &str) {
     }
 }
 
-/// Reads a valid envelope in the layout of [`Attestation::to_envelope`]. Returns `None` for everything else, so that
-/// only the general parser ever refuses an envelope.
-fn read_compact(text: &str, keys: &mut KeyCache) -> Option<Attestation> {
+/// Passes a valid envelope in the layout of [`Attestation::to_envelope`] to `convert`. Returns `None` for everything
+/// else, so that only the general parser ever refuses an envelope.
+fn read_compact<T>(
+    text: &str,
+    keys: &mut KeyCache,
+    convert: impl FnOnce(AttestationView<'_>) -> T,
+) -> Option<T> {
     let (payload, rest) = plain_string(text.strip_prefix(r#"{"payload":"#)?)?;
     let (payload_type, rest) = plain_string(rest.strip_prefix(r#","payloadType":"#)?)?;
-    let (attestor, rest) = plain_string(rest.strip_prefix(r#","signatures":[{"keyid":"#)?)?;
+    let (vkey, rest) = plain_string(rest.strip_prefix(r#","signatures":[{"keyid":"#)?)?;
     let (signature, "}]}") = plain_string(rest.strip_prefix(r#","sig":"#)?)? else { return None };
-    let signature = Signature::from_bytes(decode_base64(&BASE64, signature)?.try_into().ok()?);
-    Attestation::new(
-        Vkey::parse_with(attestor, keys).ok()?,
-        payload_type,
-        decode_base64(&BASE64, payload)?,
-        signature,
-    )
-    .ok()
+    let signature = Signature::from_bytes(decode_array(signature)?);
+    // The comparison of the whole text covers the key's id and type.
+    let (name, rest) = vkey.split_once('+')?;
+    let [_, key @ ..] = decode_array::<33>(rest.split_once('+')?.1)?;
+    let attestor = keys
+        .named::<VkeyError>(name, SignatureType::Ed25519, key)
+        .ok()
+        .filter(|known| known.text() == vkey)?;
+    AttestationView::new(attestor, payload_type, &decode_base64(&BASE64, payload)?, signature)
+        .ok()
+        .map(convert)
 }
 
-fn decode(field: &'static str, text: &str) -> Result<alloc::vec::Vec<u8>, EnvelopeError> {
+fn decode(field: &'static str, text: &str) -> Result<Vec<u8>, EnvelopeError> {
     let decoded = decode_base64(&BASE64, text).or_else(|| decode_base64(&BASE64URL, text));
     decoded.ok_or(EnvelopeError::Base64(field))
 }
@@ -146,14 +178,16 @@ mod tests {
         let escaped = sign("a\"", "\\");
         assert_eq!(Attestation::from_envelope(escaped.to_envelope().as_bytes()), Ok(escaped));
         let text = sign("ana", "t").to_envelope();
-        assert_eq!(read_compact(&text, keys), Some(sign("ana", "t")));
+        assert_eq!(read_compact(&text, keys, |view| view.to_envelope()).as_ref(), Some(&text));
         for at in 0..text.len() {
             for piece in ["", " ", "\n", "\\", "\\/", "\"", "=", "-", "A", "}", r#","payload":"""#] {
                 for rest in [at, at + 1] {
                     // Only the general parser accepts a space at the start.
                     let changed = [" ", &text[..at], piece, &text[rest..]].concat().into_bytes();
-                    let general = Attestation::from_envelope_with(&changed, keys);
-                    assert_eq!(Attestation::from_envelope_with(&changed[1..], keys), general);
+                    let general = Attestation::from_envelope(&changed);
+                    assert_eq!(Attestation::from_envelope(&changed[1..]), general);
+                    let entry = general.map(|attestation| Entry::Attestation(attestation).encode());
+                    assert_eq!(Attestation::entry_of_envelope(&changed[1..], keys), entry);
                 }
             }
         }

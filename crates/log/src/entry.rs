@@ -27,11 +27,11 @@
 //! prevents anyone from having it ordered again, gives it a different leaf from an entry that counts, and
 //! lets readers of the log judge it as the council did.
 
-use alloc::{borrow::Cow, string::String, vec::Vec};
+use alloc::{borrow::Cow, vec::Vec};
 
-use jurat_crypto::{Digest, KeyCache, KeyError, KeyName, KeyNameError, Signature, SignatureType};
+use jurat_crypto::{Digest, KeyCache, KeyError, KeyName, KeyNameError, Signature, SignatureType, Vkey};
 
-use crate::{Attestation, AttestationError, MAX_ENTRY_BYTES, UnixMillis, leaf_hash};
+use crate::{Attestation, AttestationError, AttestationView, MAX_ENTRY_BYTES, UnixMillis, leaf_hash};
 
 const VERSION: u8 = 1;
 const ATTESTATION: u8 = 1;
@@ -301,30 +301,58 @@ pub fn submitted_form(entry: &[u8]) -> Cow<'_, [u8]> {
     Cow::Owned(bytes)
 }
 
+impl<'a> AttestationView<'a> {
+    /// Reads an entry that [`Entry::decode`] would return as an [`Entry::Attestation`]. Returns `None` for all other
+    /// bytes.
+    pub fn of_entry(entry: &'a [u8], keys: &'a mut KeyCache) -> Option<Self> {
+        view_attestation(entry.strip_prefix(&[VERSION, ATTESTATION])?, keys).ok()
+    }
+
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        encode_parts(self.attestor(), self.payload_type, self.payload, &self.signature)
+    }
+}
+
 fn encode_attestation(attestation: &Attestation) -> Vec<u8> {
-    let attestor = attestation.attestor();
-    let named = attestor.name().as_str().len() + attestation.payload_type().len();
-    let mut bytes = Vec::with_capacity(ATTESTATION_OVERHEAD + named + attestation.payload().len());
+    encode_parts(
+        attestation.attestor(),
+        attestation.payload_type(),
+        attestation.payload(),
+        attestation.signature(),
+    )
+}
+
+fn encode_parts(attestor: &Vkey, payload_type: &str, payload: &[u8], signature: &Signature) -> Vec<u8> {
+    let named = attestor.name().as_str().len() + payload_type.len();
+    let mut bytes = Vec::with_capacity(ATTESTATION_OVERHEAD + named + payload.len());
     bytes.extend([VERSION, ATTESTATION]);
     push_short(&mut bytes, attestor.name().as_str());
     bytes.push(attestor.kind().byte());
     bytes.extend_from_slice(attestor.key().as_bytes());
-    bytes.extend_from_slice(&attestation.signature().to_bytes());
-    push_short(&mut bytes, attestation.payload_type());
-    bytes.extend_from_slice(attestation.payload());
+    bytes.extend_from_slice(&signature.to_bytes());
+    push_short(&mut bytes, payload_type);
+    bytes.extend_from_slice(payload);
     bytes
 }
 
-fn decode_attestation(mut rest: &[u8], keys: &mut KeyCache) -> Result<Attestation, EntryError> {
-    let name = KeyName::new(take_short(&mut rest, "attestor's name")?)?;
+fn decode_attestation(rest: &[u8], keys: &mut KeyCache) -> Result<Attestation, EntryError> {
+    Ok(view_attestation(rest, keys)?.to_attestation()?)
+}
+
+fn view_attestation<'a>(
+    mut rest: &'a [u8],
+    keys: &'a mut KeyCache,
+) -> Result<AttestationView<'a>, EntryError> {
+    let name = take_short(&mut rest, "attestor's name")?;
+    KeyName::check(name)?;
     let [key_type] = *take::<1>(&mut rest, "key type")?;
     if key_type != SignatureType::Ed25519.byte() {
         return Err(EntryError::KeyType(key_type));
     }
-    let attestor = keys.named(name, SignatureType::Ed25519, *take(&mut rest, "key")?)?;
+    let attestor = keys.named::<EntryError>(name, SignatureType::Ed25519, *take(&mut rest, "key")?)?;
     let signature = Signature::from_bytes(*take(&mut rest, "signature")?);
     let payload_type = take_short(&mut rest, "payload type")?;
-    Ok(Attestation::new(attestor, payload_type, rest.to_vec(), signature)?)
+    Ok(AttestationView::new(attestor, payload_type, rest, signature)?)
 }
 
 fn decode_commitment(mut rest: &[u8]) -> Result<PrivateCommitment, EntryError> {
@@ -351,11 +379,11 @@ fn take<'a, const N: usize>(rest: &mut &'a [u8], part: &'static str) -> Result<&
     Ok(taken)
 }
 
-fn take_short(rest: &mut &[u8], part: &'static str) -> Result<String, EntryError> {
+fn take_short<'a>(rest: &mut &'a [u8], part: &'static str) -> Result<&'a str, EntryError> {
     let [length] = *take::<1>(rest, part)?;
     let (taken, after) = rest.split_at_checked(usize::from(length)).ok_or(EntryError::Truncated(part))?;
     *rest = after;
-    String::from_utf8(taken.to_vec()).map_err(|_| EntryError::NotUtf8(part))
+    str::from_utf8(taken).map_err(|_| EntryError::NotUtf8(part))
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "names and payload types have at most 255 bytes")]

@@ -5,6 +5,7 @@ extern crate alloc;
 
 mod add_checkpoint;
 mod attestation;
+mod attestation_view;
 mod batch_stamp;
 mod bundle;
 mod checkpoint;
@@ -58,6 +59,7 @@ mod witness_answer;
 
 pub use add_checkpoint::{AddCheckpoint, AddCheckpointError, MAX_ADD_CHECKPOINT_BYTES};
 pub use attestation::{Attestation, AttestationError};
+pub use attestation_view::AttestationView;
 pub use batch_stamp::{BatchStamp, BatchStampError};
 pub use bundle::{BundleError, EntryTooLong, MAX_ENTRY_BYTES, push_entry, split_bundle};
 pub use checkpoint::{Checkpoint, CheckpointError, MAX_EXTENSION_BYTES, Origin};

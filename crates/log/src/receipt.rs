@@ -94,15 +94,27 @@ impl Receipt {
         Self { extra: Vec::new(), index, proof, checkpoint: checkpoint.to_string() }
     }
 
-    /// Creates the receipt of any entry. `checkpoint` is a note as it is displayed, so that the entries of a
-    /// batch can share the work of writing it.
-    #[must_use]
-    pub fn of_entry(entry: &crate::Entry, index: LeafIndex, proof: InclusionProof, checkpoint: &str) -> Self {
-        let extra = match entry {
-            crate::Entry::Attestation(attestation) => attestation.to_envelope().into_bytes(),
-            _ => Vec::new(),
-        };
-        Self { extra, index, proof, checkpoint: checkpoint.into() }
+    /// Appends the lines of a receipt that precede its checkpoint, so that the receipts of a batch can share the work
+    /// of writing that. Each line ends with `line_end`; no other character needs an escape in JSON.
+    pub fn write_head(
+        text: &mut String,
+        extra: &[u8],
+        index: LeafIndex,
+        proof: &InclusionProof,
+        line_end: &str,
+    ) {
+        text.extend([HEADER, line_end]);
+        if !extra.is_empty() {
+            text.push_str(EXTRA);
+            BASE64.encode_append(extra, text);
+            text.push_str(line_end);
+        }
+        text.extend([INDEX, itoa::Buffer::new().format(index.value()), line_end]);
+        for hash in proof.hashes() {
+            BASE64.encode_append(hash.as_bytes(), text);
+            text.push_str(line_end);
+        }
+        text.push_str(line_end);
     }
 
     /// Parses a receipt strictly: an accepted receipt is written again with the same bytes.
@@ -171,14 +183,8 @@ impl Receipt {
 /// Writes the receipt's file.
 impl fmt::Display for Receipt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{HEADER}")?;
-        if !self.extra.is_empty() {
-            writeln!(f, "{EXTRA}{}", BASE64.encode_display(&self.extra))?;
-        }
-        writeln!(f, "{INDEX}{}", self.index)?;
-        for hash in self.proof.hashes() {
-            writeln!(f, "{}", BASE64.encode_mut_str(hash.as_bytes(), &mut [0; 44]))?;
-        }
-        write!(f, "\n{}", self.checkpoint)
+        let mut head = String::new();
+        Self::write_head(&mut head, &self.extra, self.index, &self.proof, "\n");
+        write!(f, "{head}{}", self.checkpoint)
     }
 }

@@ -3,11 +3,11 @@
 use alloc::vec::Vec;
 use core::str;
 
-use jurat_crypto::{Digest, KeyCache};
+use jurat_crypto::Digest;
 use serde::de::IgnoredAny;
 
 use crate::{
-    Attestation, MAX_STATEMENT_NESTING, STATEMENT_PAYLOAD_TYPE, SearchTerm, StatementError,
+    Attestation, AttestationView, MAX_STATEMENT_NESTING, STATEMENT_PAYLOAD_TYPE, SearchTerm, StatementError,
     json::{check_nesting, plain_string},
     validate_attestation,
 };
@@ -25,12 +25,8 @@ impl StatementOutline {
     /// Checks an attestation with exactly the verdict of [`validate_attestation`]. This is several times as fast for
     /// statements in the layout of [`Statement::compose`](crate::Statement::compose).
     pub fn of(attestation: &Attestation) -> Result<Self, StatementError> {
-        Self::of_with(attestation, &mut KeyCache::new())
-    }
-
-    /// Like [`of`](Self::of), but faster if the attestor is in the cache.
-    pub fn of_with(attestation: &Attestation, keys: &mut KeyCache) -> Result<Self, StatementError> {
-        if let Some(terms) = terms_of_composed(attestation, keys) {
+        let attestor = SearchTerm::attestor(attestation.attestor());
+        if let Some(terms) = terms_of_composed(attestation.payload_type(), attestation.payload(), attestor) {
             return Ok(Self { terms, findable: Ok(()) });
         }
         let statement = validate_attestation(attestation)?;
@@ -41,10 +37,19 @@ impl StatementOutline {
     }
 }
 
+impl AttestationView<'_> {
+    /// Returns the terms of a valid and findable statement in the layout of
+    /// [`Statement::compose`](crate::Statement::compose). For `None`, [`StatementOutline::of`] has the verdict.
+    #[must_use]
+    pub fn terms_if_composed(&self) -> Option<Vec<SearchTerm>> {
+        terms_of_composed(self.payload_type, self.payload, SearchTerm::Attestor(*self.attestor.digest()))
+    }
+}
+
 /// Reads a valid statement without spaces, escapes or further fields outside its predicate. Returns `None` for
 /// everything else, so that only the general parser ever refuses a statement.
-fn terms_of_composed(attestation: &Attestation, keys: &mut KeyCache) -> Option<Vec<SearchTerm>> {
-    let text = str::from_utf8(attestation.payload()).ok()?;
+fn terms_of_composed(payload_type: &str, payload: &[u8], attestor: SearchTerm) -> Option<Vec<SearchTerm>> {
+    let text = str::from_utf8(payload).ok()?;
     let mut rest = text.strip_prefix(r#"{"_type":"https://in-toto.io/Statement/v1","subject":[{"#)?;
     let mut terms = Vec::with_capacity(2);
     loop {
@@ -59,13 +64,13 @@ fn terms_of_composed(attestation: &Attestation, keys: &mut KeyCache) -> Option<V
     }
     let (predicate_type, rest) = plain_string(rest.strip_prefix(r#"],"predicateType":"#)?)?;
     let predicate = rest.strip_prefix(r#","predicate":"#)?.strip_suffix('}')?;
-    let is_valid = attestation.payload_type() == STATEMENT_PAYLOAD_TYPE
+    let is_valid = payload_type == STATEMENT_PAYLOAD_TYPE
         && !predicate_type.is_empty()
         && !predicate_type.chars().any(char::is_control)
         && predicate.starts_with('{')
         && check_nesting("", predicate, MAX_STATEMENT_NESTING - 1).is_ok()
         && serde_json::from_str::<IgnoredAny>(predicate).is_ok();
-    terms.push(SearchTerm::Attestor(keys.digest_of(attestation.attestor())));
+    terms.push(attestor);
     terms.sort_unstable();
     terms.dedup();
     is_valid.then_some(terms)
@@ -75,10 +80,10 @@ fn terms_of_composed(attestation: &Attestation, keys: &mut KeyCache) -> Option<V
 mod tests {
     use alloc::format;
 
-    use jurat_crypto::{KeyName, Signature, SignatureType, SigningKey, Vkey};
+    use jurat_crypto::{KeyCache, KeyName, Signature, SignatureType, SigningKey, Vkey};
 
     use super::*;
-    use crate::{Statement, Subject};
+    use crate::{Entry, Statement, Subject};
 
     fn attestor() -> Vkey {
         Vkey::new(
@@ -102,7 +107,13 @@ mod tests {
             findable: statement.check_findable(),
         });
         assert_eq!(StatementOutline::of(&attestation), general, "{}", attestation.payload().escape_ascii());
-        terms_of_composed(&attestation, &mut KeyCache::new()).is_some()
+        let (entry, keys) = (Entry::Attestation(attestation).encode(), &mut KeyCache::new());
+        let terms = AttestationView::of_entry(&entry, keys).unwrap().terms_if_composed();
+        terms
+            .inspect(|terms| {
+                assert_eq!(general, Ok(StatementOutline { terms: terms.clone(), findable: Ok(()) }));
+            })
+            .is_some()
     }
 
     /// Members with different verdicts on one entry would stop the council.

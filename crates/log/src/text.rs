@@ -2,7 +2,7 @@
 
 use alloc::{string::String, vec::Vec};
 
-use data_encoding::{BASE64, Encoding};
+use data_encoding::{BASE64, BASE64_NOPAD, Encoding};
 use jurat_crypto::Digest;
 
 /// Parses an unsigned decimal number without leading zeros.
@@ -20,11 +20,15 @@ pub(crate) fn decode_base64(alphabet: &Encoding, text: &str) -> Option<Vec<u8>> 
 
 /// Parses a hash of 32 bytes in padded standard base64 with zero trailing bits.
 pub(crate) fn parse_hash(text: &str) -> Option<Digest> {
-    // 32 bytes take 44 characters; longer texts are refused before decoding.
-    if text.len() != 44 {
-        return None;
-    }
-    decode_base64(&BASE64, text)?.try_into().map(Digest::from_bytes).ok()
+    decode_array(text).map(Digest::from_bytes)
+}
+
+/// Decodes exactly `N` bytes from padded standard base64 with zero trailing bits.
+pub(crate) fn decode_array<const N: usize>(text: &str) -> Option<[u8; N]> {
+    let (digits, padding) = text.as_bytes().split_at_checked(BASE64_NOPAD.encode_len(N))?;
+    let mut bytes = [0; N];
+    let is_padded = text.len() == BASE64.encode_len(N) && padding.iter().all(|byte| *byte == b'=');
+    (is_padded && BASE64_NOPAD.decode_mut(digits, &mut bytes).is_ok()).then_some(bytes)
 }
 
 /// Writes a hash for [`parse_hash`].

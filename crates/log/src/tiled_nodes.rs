@@ -1,6 +1,6 @@
 //! Tree nodes read from tiles, for proofs.
 
-use alloc::sync::Arc;
+use alloc::{sync::Arc, vec::Vec};
 
 use jurat_crypto::Digest;
 
@@ -50,15 +50,19 @@ impl<F> TiledNodes<F> {
     }
 }
 
-impl<F, E> Nodes for TiledNodes<F>
+impl<F, E> TiledNodes<F>
 where
     F: Fn(TileCoord) -> Result<Arc<ExpandedTile>, E>,
     E: core::error::Error + 'static,
 {
-    type Error = TiledNodesError<E>;
-
+    /// Returns a node. `last` is the tile of the previous node, which is read only if this one is in another.
     #[expect(clippy::cast_possible_truncation, reason = "a remainder of at most 255")]
-    fn node(&self, height: u8, index: u64) -> Result<Digest, Self::Error> {
+    fn node_after(
+        &self,
+        last: &mut Option<Arc<ExpandedTile>>,
+        height: u8,
+        index: u64,
+    ) -> Result<Digest, TiledNodesError<E>> {
         let outside = || TiledNodesError::OutsideTree { height, index, size: self.size };
         let (level, height_within) = (height / TILE_HEIGHT, height % TILE_HEIGHT);
         let per_tile = TILE_WIDTH as u64 >> height_within;
@@ -68,11 +72,34 @@ where
         if (index_within + 1) << height_within > asked.width() {
             return Err(outside());
         }
-        let tile = (self.read)(asked).map_err(|error| TiledNodesError::Read(asked, error))?;
+        let tile = match last {
+            Some(tile) if tile.coord().full() == asked.full() => tile,
+            _ => last.insert((self.read)(asked).map_err(|error| TiledNodesError::Read(asked, error))?),
+        };
         let got = tile.coord();
         if got.full() != asked.full() {
             return Err(TiledNodesError::WrongTile { asked, got });
         }
         tile.node(height_within, index_within).ok_or(TiledNodesError::WrongTile { asked, got })
+    }
+}
+
+impl<F, E> Nodes for TiledNodes<F>
+where
+    F: Fn(TileCoord) -> Result<Arc<ExpandedTile>, E>,
+    E: core::error::Error + 'static,
+{
+    type Error = TiledNodesError<E>;
+
+    fn node(&self, height: u8, index: u64) -> Result<Digest, Self::Error> {
+        self.node_after(&mut None, height, index)
+    }
+
+    fn siblings(&self, height: u8, index: u64, top: u8, path: &mut Vec<Digest>) -> Result<(), Self::Error> {
+        let mut last = None;
+        for above in height..top {
+            path.push(self.node_after(&mut last, above, index >> (above - height) ^ 1)?);
+        }
+        Ok(())
     }
 }

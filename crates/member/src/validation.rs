@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use jurat_crypto::{Digest, KeyCache, NetworkId, SignatureBatch};
 use jurat_log::{
-    Attestation, Entry, EntryError, OrderedTime, PrivateCommitment, SearchTerm, StatementError,
+    AttestationView, Entry, EntryError, OrderedTime, PrivateCommitment, SearchTerm, StatementError,
     StatementOutline, UnixMillis,
 };
-use jurat_trust::{CheckedOperation, KeyBytes, OperationSignature, SignedOperation};
+use jurat_trust::{CheckedOperation, KeyBytes, SignedOperation};
 use rand_core::CryptoRng;
 
 use super::{CouncilChange, EntryBytes, LayoutError};
@@ -51,7 +51,7 @@ impl CheckedEntry {
         network: NetworkId,
         keys: &mut KeyCache,
     ) -> Result<Self, EntryRefusal> {
-        read(leaf, bytes, network, keys).map(|(entry, _)| entry)
+        read(leaf, bytes, network, keys, None)
     }
 
     /// Creates the entry of a private commitment, which needs no checks.
@@ -158,76 +158,67 @@ pub enum EntryRefusal {
     MadeInOrder,
 }
 
-/// The signatures that must be verified for an entry.
-#[expect(clippy::large_enum_variant, reason = "nearly all entries are of the largest kind")]
-enum Signatures {
-    Attestor(Attestation),
-    Signers(Vec<u8>, Vec<OperationSignature>),
-    /// Nothing to verify: a private commitment has no signatures, and those of a council change are verified
-    /// when it is executed.
-    None,
+/// The signatures of entries, which are verified together.
+struct Signatures {
+    batch: SignatureBatch,
+    /// For each signature, the key that a refusal names; `None` for an attestor's.
+    signers: Vec<Option<KeyBytes>>,
+    /// Space for the message of an attestation.
+    message: Vec<u8>,
 }
 
-impl Signatures {
-    fn add_to(&self, batch: &mut SignatureBatch) {
-        match self {
-            Self::Attestor(attestation) => {
-                let message = attestation.signed_message();
-                batch.push(attestation.attestor().key(), &message, attestation.signature());
-            }
-            Self::Signers(message, signatures) => {
-                for signed in signatures {
-                    batch.push(&signed.key, message, &signed.signature);
-                }
-            }
-            Self::None => {}
-        }
-    }
-
-    /// Returns the refusal for an invalid signature, by its number among these.
-    fn refusal(&self, number: usize) -> EntryRefusal {
-        match self {
-            Self::Signers(_, signatures) => {
-                EntryRefusal::OperationSignature(KeyBytes::from(&signatures[number].key))
-            }
-            Self::Attestor(_) | Self::None => EntryRefusal::Signature,
-        }
-    }
-}
-
-/// Checks everything except the signatures, and returns them.
+/// Checks everything except the signatures, and adds them to `signatures` if the entry passes. A private commitment has
+/// none, and those of a council change are verified when it is executed.
 fn read(
     leaf: Digest,
     bytes: EntryBytes,
     network: NetworkId,
     keys: &mut KeyCache,
-) -> Result<(CheckedEntry, Signatures), EntryRefusal> {
-    let (terms, content, signatures) = match Entry::decode_with(&bytes.0, keys)? {
+    signatures: Option<&mut Signatures>,
+) -> Result<CheckedEntry, EntryRefusal> {
+    if let Some(attestation) = AttestationView::of_entry(&bytes.0, keys)
+        && let Some(terms) = attestation.terms_if_composed()
+    {
+        let key = attestation.attestor().key();
+        if let Some(signatures) = signatures {
+            attestation.write_signed_message(&mut signatures.message);
+            signatures.batch.push(key, &signatures.message, attestation.signature());
+            signatures.signers.push(None);
+        }
+        let content = Content::Attestation(key.into());
+        return Ok(CheckedEntry::new(leaf, bytes, terms, content));
+    }
+    let content = match Entry::decode_with(&bytes.0, keys)? {
         Entry::Attestation(attestation) => {
-            let StatementOutline { terms, findable } = StatementOutline::of_with(&attestation, keys)?;
-            let content = Content::Attestation(attestation.attestor().key().into());
-            let unfindable = findable.err().map(Arc::new);
-            let entry = CheckedEntry { unfindable, ..CheckedEntry::new(leaf, bytes, terms, content) };
-            return Ok((entry, Signatures::Attestor(attestation)));
+            let StatementOutline { terms, findable } = StatementOutline::of(&attestation)?;
+            let key = attestation.attestor().key();
+            if let Some(Signatures { batch, signers, .. }) = signatures {
+                batch.push(key, &attestation.signed_message(), attestation.signature());
+                signers.push(None);
+            }
+            let entry = CheckedEntry::new(leaf, bytes, terms, Content::Attestation(key.into()));
+            return Ok(CheckedEntry { unfindable: findable.err().map(Arc::new), ..entry });
         }
         Entry::RegistryOperation(operation) => {
             let operation = SignedOperation::decode(operation.as_bytes())?;
-            let signatures =
-                Signatures::Signers(operation.checks(network).message, operation.signatures().to_vec());
+            if let Some(Signatures { batch, signers, .. }) = signatures {
+                let message = operation.checks(network).message;
+                for signed in operation.signatures() {
+                    batch.push(&signed.key, &message, &signed.signature);
+                    signers.push(Some(KeyBytes::from(&signed.key)));
+                }
+            }
             // The operation is not used before its signatures are verified.
-            let content = Content::Operation(Arc::new(operation.assume_checked(network)));
-            (Vec::new(), content, signatures)
+            Content::Operation(Arc::new(operation.assume_checked(network)))
         }
-        Entry::PrivateCommitment(private) => {
-            return Ok((CheckedEntry::commitment(private), Signatures::None));
-        }
+        Entry::PrivateCommitment(private) => return Ok(CheckedEntry::commitment(private)),
         Entry::CouncilChange(change) => {
             CouncilChange::decode(change.as_bytes())?;
-            (Vec::new(), Content::CouncilChange, Signatures::None)
+            Content::CouncilChange
         }
         Entry::OrderedTime(_) | Entry::Refused(_) => return Err(EntryRefusal::MadeInOrder),
     };
-    Ok((CheckedEntry::new(leaf, bytes, terms, content), signatures))
+    Ok(CheckedEntry::new(leaf, bytes, Vec::new(), content))
 }
 
 /// Checks entries of a network's log and verifies their signatures as one batch. `rng` must meet the
@@ -247,24 +238,25 @@ pub fn check_entries_with(
     rng: impl CryptoRng,
     keys: &mut KeyCache,
 ) -> Vec<Result<CheckedEntry, EntryRefusal>> {
-    let mut batch = SignatureBatch::with_capacity(entries.len());
+    let mut signatures = Signatures {
+        batch: SignatureBatch::with_capacity(entries.len()),
+        signers: Vec::with_capacity(entries.len()),
+        message: Vec::new(),
+    };
     // The place of the entry that each signature belongs to.
     let mut places = Vec::with_capacity(entries.len());
     let add = |(place, (leaf, bytes))| {
-        let (entry, signatures) = read(leaf, bytes, network, keys)?;
-        signatures.add_to(&mut batch);
-        places.resize(batch.len(), place);
-        Ok(entry)
+        let verdict = read(leaf, bytes, network, keys, Some(&mut signatures));
+        places.resize(signatures.batch.len(), place);
+        verdict
     };
-    let mut verdicts: Vec<Result<CheckedEntry, _>> =
+    let mut verdicts: Vec<_> =
         jurat_log::leaf_hashes(&entries).into_iter().zip(entries).enumerate().map(add).collect();
-    for number in batch.find_invalid_with(rng, keys) {
-        let place = places[number];
-        if let Ok(entry) = &verdicts[place] {
-            let within = number - places.partition_point(|other| *other < place);
-            verdicts[place] = read(entry.leaf, entry.bytes.clone(), network, keys)
-                .and_then(|(_, signed)| Err(signed.refusal(within)));
-        }
+    // Backwards, so that an entry is refused for its first invalid signature.
+    for number in signatures.batch.find_invalid_with(rng, keys).into_iter().rev() {
+        let signer = signatures.signers[number];
+        verdicts[places[number]] =
+            Err(signer.map_or(EntryRefusal::Signature, EntryRefusal::OperationSignature));
     }
     verdicts
 }

@@ -4,17 +4,20 @@ use data_encoding::BASE64URL;
 use jurat::core::{CheckedEntry, EntryBytes, EntryRefusal, check_entries};
 use jurat_crypto::{Digest, KeyCache, Signature, Vkey};
 use jurat_log::{
-    Attestation, Entry, MAX_COUNCIL_CHANGE_BYTES, MAX_ENTRY_BYTES, MAX_OPERATION_ENTRY_BYTES, OpaqueChange,
-    OpaqueOperation, OrderedTime, PrivateCommitment, STATEMENT_PAYLOAD_TYPE, SearchTerm, Statement,
-    StatementOutline, Subject, UnixMillis, is_refused, leaf_hash, refused_form, submitted_form,
-    validate_attestation,
+    Attestation, AttestationView, Entry, MAX_COUNCIL_CHANGE_BYTES, MAX_ENTRY_BYTES,
+    MAX_OPERATION_ENTRY_BYTES, OpaqueChange, OpaqueOperation, OrderedTime, PrivateCommitment,
+    STATEMENT_PAYLOAD_TYPE, SearchTerm, Statement, StatementOutline, Subject, UnixMillis, is_refused,
+    leaf_hash, refused_form, submitted_form, validate_attestation,
 };
 use rand::{SeedableRng, rngs::StdRng};
 
 use super::{Seed, fixtures, seed};
 
 pub(super) fn entry(input: &[u8]) -> Option<()> {
-    let entry = Entry::decode(input).ok()?;
+    let decoded = Entry::decode(input);
+    let is_viewed = AttestationView::of_entry(input, &mut KeyCache::new()).is_some();
+    assert_eq!(is_viewed, matches!(decoded, Ok(Entry::Attestation(_))));
+    let entry = decoded.ok()?;
     assert_eq!(entry.encode(), input);
     assert_eq!(entry.leaf_hash(), leaf_hash(input));
     match entry {
@@ -78,7 +81,10 @@ fn round_trip(attestation: &Attestation) {
     let (keys, attestor) = (&mut KeyCache::new(), attestation.attestor());
     assert_eq!(Vkey::parse_with(&attestor.to_string(), keys).as_ref(), Ok(attestor));
     assert_eq!(Entry::decode_with(&bytes, keys), Ok(entry));
-    assert_eq!(Attestation::from_envelope_with(envelope.as_bytes(), keys).as_ref(), Ok(attestation));
+    assert_eq!(Attestation::entry_of_envelope(envelope.as_bytes(), keys).as_ref(), Ok(&bytes));
+    let (view, mut message) = (AttestationView::of_entry(&bytes, keys).expect("an attestation"), vec![1]);
+    view.write_signed_message(&mut message);
+    assert_eq!((view.to_envelope(), message), (envelope, attestation.signed_message()));
 }
 
 pub(super) fn envelope_seeds() -> Vec<Seed> {

@@ -141,7 +141,7 @@ impl Following {
     /// Checks the council's answer about an entry, and replaces it if it can't be verified.
     fn checked(&self, answer: Option<Answer>, sent: &Sent) -> Answer {
         let held = match answer {
-            None => Err("it makes no sense".into()),
+            None | Some(Answer::Proven(_)) => Err("it makes no sense".into()),
             Some(Answer::Receipt(told)) => self.verified(&told, &sent.bytes.0).map(Answer::Receipt),
             Some(Answer::Accepted { leaf_hash }) if leaf_hash == sent.leaf.to_string() => {
                 Ok(Answer::Accepted { leaf_hash })
