@@ -305,7 +305,7 @@ impl BulletinExchange {
 
     /// Returns the work for the caller, and clears it.
     pub fn take_effects(&mut self) -> BulletinEffects {
-        self.effects.mail.extend(self.mail.take_changes(&mut self.entropy));
+        self.effects.mail.extend(self.mail.take_sealed_changes(&mut self.entropy));
         self.effects.gates.extend(self.gates.take_changes(&mut self.entropy));
         self.effects.order.extend(self.gates.take_order());
         std::mem::take(&mut self.effects)

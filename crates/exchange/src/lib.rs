@@ -15,7 +15,7 @@ pub use gates::{
 };
 pub use ledger_error::LedgerError;
 pub use mail::{
-    Arrival, INBOX_LIFE, Incoming, MAX_FILE_NAME_BYTES, MAX_INBOX_BYTES_OF_ONE, MAX_INBOX_OF_ONE,
+    Arrival, INBOX_LIFE, Incoming, LetterHead, MAX_FILE_NAME_BYTES, MAX_INBOX_BYTES_OF_ONE, MAX_INBOX_OF_ONE,
     MAX_MESSAGE_BYTES, MAX_READ_BYTES, MAX_SENT, MAX_SHARED_BYTES, MAX_UNREAD_MESSAGES, MailChange,
     MailCounts, MailExchange, MailRefusal, MailRow, NoWriter, NotReceived, NotSent, NotShared, Outgoing,
     PREKEY_LIFE, READ_LIFE, SENT_LIFE, SentLetter, SentState, SentView, WaitingLetter, Writer,

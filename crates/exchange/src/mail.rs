@@ -16,8 +16,10 @@ mod rows;
 mod sending;
 mod sent;
 mod shares;
+mod single_letters;
 mod spool;
 mod understanding;
+mod unsealed;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -34,9 +36,10 @@ use self::{
     sent::SentLetters,
     shares::Shares,
     spool::Spool,
+    unsealed::Unsealed,
 };
 pub use self::{
-    inbox::{MAX_READ_BYTES, READ_LIFE, WaitingLetter, Writer},
+    inbox::{LetterHead, MAX_READ_BYTES, READ_LIFE, Writer},
     messages::{MAX_UNREAD_MESSAGES, NoWriter, NotReceived},
     parts::{Incoming, MAX_FILE_NAME_BYTES, MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, NotShared, Outgoing},
     refusal::MailRefusal,
@@ -44,6 +47,7 @@ pub use self::{
     sending::SentLetter,
     sent::{MAX_SENT, SENT_LIFE, SentState, SentView},
     shares::{MAX_INBOX_BYTES_OF_ONE, MAX_INBOX_OF_ONE},
+    single_letters::WaitingLetter,
 };
 pub(crate) use self::{sent::read_mark, understanding::understands_parts};
 use super::{
@@ -95,6 +99,9 @@ pub enum NotSent {
     /// The resulting event does not pass the checks.
     #[error(transparent)]
     Private(#[from] PrivateRefusal),
+    /// There is no room for a [single letter](MailExchange::send).
+    #[error(transparent)]
+    Mail(#[from] jurat_bulletin::MailRefusal),
 }
 
 /// Counters since the start.
@@ -158,6 +165,7 @@ pub struct MailExchange {
     /// Time for which read letters are kept, in seconds.
     read_life: u32,
     rows: SealedRows,
+    unsealed: Unsealed,
     changes: Vec<PlainRow<MailRow>>,
 }
 
@@ -202,6 +210,7 @@ impl MailExchange {
             woken: UnixSeconds(0),
             read_life: READ_LIFE,
             rows: SealedRows::default(),
+            unsealed: Unsealed::default(),
             changes: Vec::new(),
         }
     }
@@ -219,7 +228,7 @@ impl MailExchange {
     /// Handles a letter that came over the link of a member. A letter to another member is accepted from its
     /// author only. Nobody else has to spread it, and someone who could would fill the author's share with
     /// letters that were delivered long ago.
-    pub fn arrive(&mut self, from: &VerifyingKey, bytes: &[u8], now: UnixSeconds) -> Arrival {
+    pub fn arrive_from(&mut self, from: &VerifyingKey, bytes: &[u8], now: UnixSeconds) -> Arrival {
         let id = Digest::of(bytes);
         if self.filed.contains(&id) {
             return Arrival::Filed(id);
@@ -268,13 +277,13 @@ impl MailExchange {
         if !self.unread_shares.has_room(author, 1, bytes.len()) {
             return Err(MailRefusal::InboxFull);
         }
-        self.file_once(&event, now);
+        self.file_once(&event, bytes, now);
         Ok(Arrival::Filed(id))
     }
 
     /// Files a letter to this node, and remembers it for as long as it may come again. A letter that does not
     /// open is recorded in the same way, and its sender gets the same answer.
-    fn file_once(&mut self, event: &PrivateEvent, now: UnixSeconds) {
+    fn file_once(&mut self, event: &PrivateEvent, bytes: &[u8], now: UnixSeconds) {
         let until = UnixSeconds(event.time.0.saturating_add(INBOX_LIFE + EARLY));
         let filing = Filing { author: *event.author.as_bytes(), sequence: event.sequence, until };
         self.store(MailRow::Filed(event.commitment), filing.encode());
@@ -282,6 +291,7 @@ impl MailExchange {
             self.remove(MailRow::Filed(forgotten));
         }
         self.file(event.commitment, event, now);
+        self.store_unless_sealed(MailRow::Letter, event.commitment, bytes);
     }
 
     /// Checks an event except for its time. Also returns true if it is mail to this node. This changes nothing.

@@ -39,6 +39,14 @@ impl<R> PlainRow<R> {
     pub(crate) fn open(name: R, value: Vec<u8>) -> Self {
         Self { name, value: Some(Zeroizing::new(value)) }
     }
+
+    /// Returns the row as it is stored, unless it is secret.
+    pub(crate) fn unless_secret(self) -> Option<(R, Option<Vec<u8>>)>
+    where
+        R: RowName,
+    {
+        self.name.seal_label().is_none().then(|| (self.name, self.value.map(|value| value.to_vec())))
+    }
 }
 
 /// A key that seals rows on this node's disk, and its number. Later keys have higher numbers.
@@ -79,6 +87,10 @@ impl SealedRows {
         self.keys.insert(key.number, key.key);
         self.is_used = true;
         self.is_spent = self.keys.len() > 1;
+    }
+
+    pub(crate) fn has_key(&self) -> bool {
+        !self.keys.is_empty()
     }
 
     /// Forgets all keys but the last.

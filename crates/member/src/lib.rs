@@ -58,7 +58,7 @@ pub use jurat_codec::EntryBytes;
 pub use jurat_exchange::{
     AnswerLetter, Arrival, BulletinEffects, BulletinExchange, BulletinMessage, ExchangeCounts, GateChange,
     GateCounts, GateExchange, GateNote, GateRow, GateState, GateView, INBOX_LIFE, ITEM_LIFE, Incoming,
-    ItemRefusal, LedgerError, MAX_ANSWER_BYTES, MAX_FILE_NAME_BYTES, MAX_GATES, MAX_INBOX_OF_ONE,
+    ItemRefusal, LedgerError, LetterHead, MAX_ANSWER_BYTES, MAX_FILE_NAME_BYTES, MAX_GATES, MAX_INBOX_OF_ONE,
     MAX_ITEM_BYTES_OF_ONE, MAX_ITEMS_OF_ONE, MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, MAX_UNREAD,
     MAX_UNREAD_BYTES, MAX_UNREAD_MESSAGES, MailChange, MailCounts, MailExchange, MailRow, NotAnswered,
     NotDone, NotReceived, NotSent, NotShared, Outcome, Outgoing, PREKEY_LIFE, PersistedPosting, READ_LIFE,

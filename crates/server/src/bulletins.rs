@@ -343,7 +343,7 @@ fn restore_mail(
         None => {}
     })?;
     exchange.restore_storage_keys(&keys);
-    let letters = exchange.restore_mail(clock.now(), mail);
+    let letters = exchange.restore_mail_rows(clock.now(), mail);
     let unreadable = exchange.restore_gates(clock.now(), keys, gates);
     if letters + unreadable > 0 {
         error!(

@@ -304,7 +304,7 @@ impl World {
         me.restore_secret(SealingKey::from_bytes(&[50; 32]), PREKEY_UNTIL);
         self.postings.retain(|_, posting| me.restore(self.now, posting).is_ok());
         me.restore_storage_keys(&[storage_key()]);
-        assert_eq!(me.restore_mail(self.now, self.mail.clone().into_iter().collect()), 0);
+        assert_eq!(me.restore_mail_rows(self.now, self.mail.clone().into_iter().collect()), 0);
         assert_eq!(me.mail().unread(), self.me.mail().unread(), "letters are lost, or come back");
         let unreadable =
             me.restore_gates(self.now, vec![storage_key()], self.gates.clone().into_iter().collect());

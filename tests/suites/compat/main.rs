@@ -6,5 +6,6 @@ mod archive;
 mod council;
 mod examples;
 mod items;
+mod mail;
 mod offer;
 mod pbft_restart;

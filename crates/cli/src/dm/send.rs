@@ -46,7 +46,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         (_, Some(path)) => files::read_content(path, MAX_MESSAGE_BYTES, "message")?,
         _ => files::read_standard_input(MAX_MESSAGE_BYTES, "message")?,
     };
-    let request = OwnerRequest::Send {
+    let request = OwnerRequest::SendMessage {
         to: arguments.to.clone().unwrap_or_default(),
         content: BASE64.encode(&content),
         ordered: arguments.ordered,

@@ -39,7 +39,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         (_, Some(path)) => files::read_content(path, MAX_SHARED_BYTES, "post")?,
         _ => files::read_standard_input(MAX_SHARED_BYTES, "post")?,
     };
-    let request = GateRequest::Post {
+    let request = GateRequest::PostMessage {
         gate: arguments.gate.clone(),
         content: BASE64.encode(&content),
         file: arguments.file.as_deref().and_then(files::name_of),

@@ -25,8 +25,14 @@ impl BulletinExchange {
     }
 
     /// Restores stored mail, once the council is set. Returns the number of unreadable rows.
-    pub fn restore_mail(&mut self, now: Now, rows: Vec<(MailRow, Vec<u8>)>) -> usize {
-        self.mail.restore(unix_seconds(now), rows)
+    pub fn restore_mail_rows(&mut self, now: Now, rows: Vec<(MailRow, Vec<u8>)>) -> usize {
+        self.mail.restore_rows(unix_seconds(now), rows)
+    }
+
+    /// Like [`restore_mail_rows`](Self::restore_mail_rows), but the storage keys may also come later, with
+    /// [`restore_gates`](Self::restore_gates).
+    pub fn restore_mail(&mut self, now: Now, rows: Vec<(MailRow, Vec<u8>)>) {
+        self.mail.restore(unix_seconds(now), rows);
     }
 
     /// Restores the secret of a prekey that is used until `until`.
@@ -55,7 +61,8 @@ impl BulletinExchange {
         ordered: bool,
         now: Now,
     ) -> Result<SentLetter, NotSent> {
-        self.send_message(to, &Outgoing { content, ordered, ..Outgoing::default() }, now)
+        let sent = self.mail.send(to, content, ordered, now.wall.0, &mut self.entropy)?;
+        Ok(self.spread_letters(sent, now))
     }
 
     /// Seals a message to a member, in as many letters as needed, and sends them to all members.
@@ -65,11 +72,15 @@ impl BulletinExchange {
         message: &Outgoing<'_>,
         now: Now,
     ) -> Result<SentLetter, NotSent> {
-        let sent = self.mail.send(to, message, now.wall.0, &mut self.entropy)?;
+        let sent = self.mail.send_message(to, message, now.wall.0, &mut self.entropy)?;
+        Ok(self.spread_letters(sent, now))
+    }
+
+    fn spread_letters(&mut self, sent: SentLetter, now: Now) -> SentLetter {
         self.offers.add(&sent.events);
         self.offer_letters(now);
         self.effects.order.extend(sent.order);
-        Ok(sent)
+        sent
     }
 
     /// Sets the maximum number of unread messages from outside; at 0, none are accepted.
@@ -140,14 +151,14 @@ impl BulletinExchange {
     }
 
     pub(super) fn mail_arrives(&mut self, from: &VerifyingKey, letter: &[u8], now: Now) {
-        if let Arrival::Filed(id) = self.mail.arrive(from, letter, unix_seconds(now)) {
+        if let Arrival::Filed(id) = self.mail.arrive_from(from, letter, unix_seconds(now)) {
             self.send_to_all(&BulletinMessage::Filed(id));
         }
     }
 
     /// Handles a member's notice that it has filed or read a letter, or that it understands messages in parts.
     pub(super) fn letter_was_filed(&mut self, from: ReplicaId, key: &VerifyingKey, id: &Digest, now: Now) {
-        self.mail.filed_by(key, id, unix_seconds(now));
+        self.mail.take_notice(key, id, unix_seconds(now));
         self.offers.was_taken(from, now.elapsed);
     }
 

@@ -26,9 +26,9 @@ pub const MAX_READ_BYTES: usize = 64 << 20;
 /// Time for which letters wait for the rest of their message, in seconds: as long as anything can be delivered.
 const PARTS_LIFE: u32 = PREKEY_LIFE + INBOX_LIFE;
 
-/// A message to this node's reader.
+/// A message to this node's reader, without its content.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct WaitingLetter {
+pub struct LetterHead {
     /// The id of the message.
     pub id: Digest,
     /// The sender's key; for a member, its link key.
@@ -204,7 +204,7 @@ impl MailExchange {
     pub fn letters(
         &self,
         place_of: impl Fn(&PrivateCommitment) -> Result<Option<LeafIndex>, LedgerError>,
-    ) -> Result<Vec<WaitingLetter>, LedgerError> {
+    ) -> Result<Vec<LetterHead>, LedgerError> {
         let letters = self.in_order().into_iter().map(|(id, _)| self.waiting_letter(id, &place_of));
         letters.filter_map(Result::transpose).collect()
     }
@@ -214,7 +214,7 @@ impl MailExchange {
         &self,
         id: &Digest,
         place_of: impl Fn(&PrivateCommitment) -> Result<Option<LeafIndex>, LedgerError>,
-    ) -> Result<Option<WaitingLetter>, LedgerError> {
+    ) -> Result<Option<LetterHead>, LedgerError> {
         let Some((filed, (head, parts))) = self.inbox.get(id).zip(self.letters_of(id)) else {
             return Ok(None);
         };
@@ -226,7 +226,7 @@ impl MailExchange {
             },
         };
         let Filed { writer, from, time, read, .. } = *filed;
-        Ok(Some(WaitingLetter {
+        Ok(Some(LetterHead {
             id: *id,
             from,
             writer,
@@ -350,6 +350,7 @@ impl MailExchange {
     pub(super) fn drop_letter(&mut self, id: &Digest) {
         let Some(filed) = self.inbox.remove(id) else { return };
         self.remove(MailRow::Kept(*id));
+        self.remove_unsealed(id);
         if filed.writer == Writer::Member && filed.read.is_none() {
             self.unread_shares.subtract(filed.from.as_bytes(), filed.content.len());
         }

@@ -163,16 +163,17 @@ impl MailExchange {
         let earlier = self.inbox.values().filter(|other| other.from == filed.from);
         filed.sequence = earlier.map(|other| other.sequence.saturating_add(1)).max().unwrap_or_default();
         self.keep(id, filed);
+        self.store_unless_sealed(MailRow::Message, id, bytes);
         self.bound_unfinished();
         Ok(id)
     }
 
-    /// Restores a message in the format of earlier versions, and stores it in today's.
-    pub(super) fn restore_message(&mut self, now: UnixSeconds, bytes: &[u8]) {
-        if let Ok(received) = self.messages.restore(now, bytes, self.ring.keys()) {
-            let arrived = received.time;
-            self.keep(received.id, Filed::message(received, arrived));
-        }
+    /// Restores a message that is stored as it came. Returns true if the row is still needed.
+    pub(super) fn restore_message(&mut self, now: UnixSeconds, bytes: &[u8]) -> bool {
+        let Ok(received) = self.messages.restore(now, bytes, self.ring.keys()) else { return false };
+        let (id, arrived) = (received.id, received.time);
+        self.keep(id, Filed::message(received, arrived));
+        self.keep_unless_sealed(MailRow::Message, id)
     }
 
     /// Restores the memory of a message that came. Returns false if it can't come again.

@@ -12,14 +12,14 @@ use crate::sealed_rows::{PlainRow, RowName, StorageKey};
 /// The name of a row that a member's node stores for mail.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum MailRow {
-    /// A letter waiting for another member, by the event's digest. Earlier versions also stored letters to this
-    /// node in this way.
+    /// A letter as it came, by the event's digest: one to another member, or one to this node that no storage key
+    /// seals yet.
     Letter(Digest),
     /// The memory that this node has filed a letter, for as long as the letter could come again.
     Filed(Digest),
     /// The latest prekey of a member, by its link key.
     Prekey([u8; 32]),
-    /// A message from a non-member, as earlier versions stored it.
+    /// A message from a non-member as it came, while no storage key seals it.
     Message(Digest),
     /// The memory that a message from a non-member came, for as long as it could come again.
     Received(Digest),
@@ -53,14 +53,14 @@ impl RowName for MailRow {
 pub type MailChange = (MailRow, Option<Vec<u8>>);
 
 impl MailExchange {
-    /// Restores the keys that seal letters. Call this before [`restore`](Self::restore).
+    /// Restores the keys that seal letters. Call this before [`restore_rows`](Self::restore_rows).
     pub fn restore_storage_keys(&mut self, keys: &[StorageKey]) {
         keys.iter().cloned().for_each(|key| self.rows.restore(key));
     }
 
     /// Restores the stored rows, once the members are set. Expired rows are removed, and unreadable ones stay
     /// on the disk. Returns the number of unreadable rows.
-    pub fn restore(&mut self, now: UnixSeconds, mut rows: Vec<(MailRow, Vec<u8>)>) -> usize {
+    pub fn restore_rows(&mut self, now: UnixSeconds, mut rows: Vec<(MailRow, Vec<u8>)>) -> usize {
         // Messages come before the memory of them, or they would be replays; letters come before their marks.
         rows.sort_by(|(row, _), (other, _)| row.cmp(other));
         let mut unreadable = 0;
@@ -76,10 +76,7 @@ impl MailExchange {
                 }
                 MailRow::Prekey(owner) => self.restore_prekey(owner, &value),
                 MailRow::Letter(id) => self.restore_letter(now, *id, &value),
-                MailRow::Message(_) => {
-                    self.restore_message(now, &value);
-                    false
-                }
+                MailRow::Message(_) => self.restore_message(now, &value),
                 MailRow::Received(id) => self.restore_received(now, *id, &value),
                 MailRow::Kept(id) => {
                     unreadable += usize::from(!self.restore_kept(*id, &value));
@@ -101,8 +98,7 @@ impl MailExchange {
         unreadable
     }
 
-    /// Restores a letter to another member. A letter to this node is stored again, in today's format. Returns true
-    /// if the row is still needed.
+    /// Restores a letter that is stored as it came. Returns true if the row is still needed.
     fn restore_letter(&mut self, now: UnixSeconds, id: Digest, bytes: &[u8]) -> bool {
         let Ok((event, own)) = self.judge(bytes) else { return false };
         if event.time.0.saturating_add(INBOX_LIFE) < now.0 {
@@ -110,7 +106,7 @@ impl MailExchange {
         }
         if own {
             self.file(id, &event, event.time);
-            return false;
+            return self.keep_unless_sealed(MailRow::Letter, id);
         }
         self.spool(&event, bytes).is_ok()
     }
@@ -126,8 +122,7 @@ impl MailExchange {
     pub fn use_storage_key(&mut self, key: StorageKey) {
         self.rows.add(key);
         self.rows.keep_last();
-        let rows: Vec<_> = self.kept_rows().chain(self.sent_rows()).collect();
-        self.changes.extend(rows);
+        self.seal_all();
     }
 
     pub(super) fn store(&mut self, row: MailRow, value: Vec<u8>) {
@@ -139,7 +134,7 @@ impl MailExchange {
     }
 
     /// Returns the changes to store, and clears them.
-    pub fn take_changes(&mut self, entropy: &mut StdRng) -> Vec<MailChange> {
+    pub fn take_sealed_changes(&mut self, entropy: &mut StdRng) -> Vec<MailChange> {
         let changes = mem::take(&mut self.changes);
         changes.into_iter().filter_map(|change| self.rows.seal(change, entropy)).collect()
     }

@@ -19,6 +19,8 @@ const OVERHEAD: usize = 4 * 1024;
 pub struct SentLetter {
     /// The id of the letter: the digest of its first event.
     pub id: Digest,
+    /// The bytes of the first event.
+    pub event: Vec<u8>,
     /// The events that carry the letter, to be sent to all members. Those to this node itself are already
     /// filed.
     pub events: Vec<Digest>,
@@ -30,7 +32,7 @@ pub struct SentLetter {
 
 impl MailExchange {
     /// Seals a message to a member and spools it.
-    pub fn send(
+    pub fn send_message(
         &mut self,
         to: &VerifyingKey,
         message: &Outgoing<'_>,
@@ -55,7 +57,7 @@ impl MailExchange {
         if !own && !self.spooled.has_room(&self.key.verifying_key(), message.parts(), bytes) {
             return Err(NotSent::Full);
         }
-        let (mut events, mut order) = (Vec::<Digest>::new(), None);
+        let (mut events, mut order, mut first) = (Vec::<Digest>::new(), None, None);
         for index in 0..message.parts() {
             let content = message.part(index, events.first());
             let salted = message.ordered && index == 0;
@@ -71,9 +73,10 @@ impl MailExchange {
             let event = sign_private(&self.key, self.rules.network, self.sequence, now, &payload)?;
             let (checked, _) = self.judge(&event)?;
             events.push(checked.commitment);
+            first.get_or_insert_with(|| (checked.commitment, event.clone()));
             order = order.or_else(|| entry_of(&checked));
             if own {
-                self.file_once(&checked, now);
+                self.file_once(&checked, &event, now);
             } else {
                 // This can't fail, since there is room.
                 let _ = self.spool(&checked, &event);
@@ -81,7 +84,7 @@ impl MailExchange {
             }
         }
         // There is at least one part.
-        let id = events.first().copied().ok_or(NotSent::NoPrekey)?;
+        let (id, event) = first.ok_or(NotSent::NoPrekey)?;
         let waiting = if own { Vec::new() } else { events.iter().map(|event| *event.as_bytes()).collect() };
         let (delivered, length) = (own.then_some(now.0), length as u64);
         self.note_sent(
@@ -97,7 +100,7 @@ impl MailExchange {
                 read: None,
             },
         );
-        Ok(SentLetter { id, events, until, order })
+        Ok(SentLetter { id, event, events, until, order })
     }
 
     /// Returns the key for sealing a letter, and the last second in which its owner can open it: the current

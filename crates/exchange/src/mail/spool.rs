@@ -16,7 +16,7 @@ const MAX_FILED_ELSEWHERE: usize = 64;
 
 #[derive(Debug)]
 pub(super) struct Spooled {
-    author: [u8; 32],
+    pub(super) author: [u8; 32],
     pub(super) recipient: [u8; 32],
     /// A number that orders the author's letters as they were written.
     sequence: u64,
@@ -92,7 +92,7 @@ impl MailExchange {
 
     /// Handles a member's notice, sent over its own link, that it has a letter, has read it, or understands
     /// messages in parts.
-    pub fn filed_by(&mut self, recipient: &VerifyingKey, id: &Digest, now: UnixSeconds) {
+    pub fn take_notice(&mut self, recipient: &VerifyingKey, id: &Digest, now: UnixSeconds) {
         if self.has_said(recipient, id) || self.was_read_by(recipient, id, now) {
             return;
         }

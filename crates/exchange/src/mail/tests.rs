@@ -45,16 +45,16 @@ impl Member {
     /// Receives a letter from its author.
     fn arrive(&mut self, letter: &[u8], now: UnixSeconds) -> Arrival {
         let author = letter.first_chunk().and_then(|author| VerifyingKey::from_bytes(*author).ok());
-        self.mail.arrive(&author.unwrap_or(self.key), letter, now)
+        self.mail.arrive_from(&author.unwrap_or(self.key), letter, now)
     }
 
     /// Receives another member's notice that it has a letter.
     fn filed_by(&mut self, recipient: &VerifyingKey, id: &Digest) {
-        self.mail.filed_by(recipient, id, UnixSeconds(NOW));
+        self.mail.take_notice(recipient, id, UnixSeconds(NOW));
     }
 
     fn take_changes(&mut self) -> Vec<MailChange> {
-        self.mail.take_changes(&mut StdRng::seed_from_u64(5))
+        self.mail.take_sealed_changes(&mut StdRng::seed_from_u64(5))
     }
 }
 
@@ -99,19 +99,19 @@ fn send_as(
     let mut entropy = StdRng::seed_from_u64(u64::from(second));
     let message = Outgoing { content: content.as_bytes(), ordered, ..Outgoing::default() };
     let SentLetter { id, order, .. } =
-        from.mail.send(to, &message, u64::from(second) * 1000, &mut entropy)?;
+        from.mail.send_message(to, &message, u64::from(second) * 1000, &mut entropy)?;
     Ok(Written { id, event: from.mail.letter(&id).unwrap_or_default().to_vec(), order })
 }
 
 /// Returns the unread letters, with nothing in the log.
-fn inbox(member: &Member) -> Vec<WaitingLetter> {
+fn inbox(member: &Member) -> Vec<LetterHead> {
     let mut letters = member.mail.letters(in_log(&[])).unwrap();
     letters.retain(|letter| letter.read.is_none());
     letters
 }
 
 fn read(member: &Member) -> Vec<String> {
-    let content = |letter: WaitingLetter| {
+    let content = |letter: LetterHead| {
         let content = member.mail.content(&letter.id).unwrap();
         assert_eq!(letter.length, content.len());
         String::from_utf8(content.to_vec()).unwrap()
@@ -171,7 +171,7 @@ fn what_is_stored_is_there_after_a_restart_and_nothing_of_it_is_readable() {
         again.set_members(true, [&ann_key, &ben_key, &eve_key].into_iter());
         std::mem::swap(&mut again.ring, &mut member.mail.ring);
         again.restore_storage_keys(&[storage_key(NOW)]);
-        assert_eq!(again.restore(UnixSeconds(NOW + 60), rows), 0);
+        assert_eq!(again.restore_rows(UnixSeconds(NOW + 60), rows), 0);
         member.mail = again;
         assert_eq!(member.take_changes(), [], "nothing is over");
     }
@@ -282,7 +282,7 @@ fn a_letter_that_asks_for_it_is_shown_once_its_own_commitment_is_in_the_log() {
         eve.take_changes().into_iter().filter_map(|(row, value)| Some((row, value?))).collect();
     let mut restored = MailExchange::new(eve.mail.rules, eve.mail.key.clone());
     restored.set_members(true, [&ann.key, &ben.key, &eve.key].into_iter());
-    restored.restore(UnixSeconds(NOW + 60), rows);
+    restored.restore_rows(UnixSeconds(NOW + 60), rows);
     assert_eq!(restored.orders().collect::<Vec<_>>(), [order]);
     restored.wake(UnixSeconds(NOW + INBOX_LIFE + 1));
     assert!(ben.mail.has_read(&sent.id, UnixSeconds(NOW)));

@@ -57,8 +57,17 @@ pub enum GateRequest {
         /// The change's id, from the answer to the proposal.
         change: String,
     },
-    /// Post to a gate.
+    /// Post what is neither a file nor a reply. The node reads it as [`PostMessage`](Self::PostMessage).
+    #[serde(skip_deserializing)]
     Post {
+        /// The gate.
+        gate: String,
+        /// The post's content, in base64.
+        content: String,
+    },
+    /// Post to a gate.
+    #[serde(rename = "post")]
+    PostMessage {
         /// The gate.
         gate: String,
         /// The post's content, in base64.
@@ -267,7 +276,11 @@ impl Keeper {
                     Outcome::Lost => OutcomeJson::Lost,
                 })
             }
-            GateRequest::Post { gate, content, file, reply_to } => {
+            GateRequest::Post { gate, content } => {
+                let request = GateRequest::PostMessage { gate, content, file: None, reply_to: None };
+                self.answer_about_gates(request, exchange, now)?
+            }
+            GateRequest::PostMessage { gate, content, file, reply_to } => {
                 let content = BASE64.decode(content.as_bytes()).map(Zeroizing::new);
                 let content = content.map_err(|_| "the content is not base64".to_owned())?;
                 let gate = find(exchange, &gate)?;

@@ -5,7 +5,7 @@ use jurat_bulletin::UnixSeconds;
 use jurat_client::time::{parse_rfc3339, rfc3339_seconds};
 use jurat_crypto::{Digest, ParseDigestError};
 use jurat_log::{Entry, PrivateCommitment};
-use jurat_member::{BulletinExchange, Outgoing, SentState, SentView, WaitingLetter, Writer};
+use jurat_member::{BulletinExchange, LetterHead, Outgoing, SentState, SentView, Writer};
 use jurat_pbft::Now;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -218,7 +218,7 @@ impl Keeper {
         Ok(letter)
     }
 
-    fn head(&self, letter: &WaitingLetter) -> LetterJson {
+    fn head(&self, letter: &LetterHead) -> LetterJson {
         let time = |second: u32| rfc3339_seconds(second.into());
         LetterJson {
             id: letter.id.to_string(),

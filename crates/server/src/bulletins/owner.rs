@@ -50,8 +50,19 @@ const LOOK_AGAIN: Duration = Duration::from_secs(5);
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "snake_case", deny_unknown_fields)]
 pub enum OwnerRequest {
-    /// Send a message.
+    /// Send a message that is neither a file nor a reply. The node reads it as [`SendMessage`](Self::SendMessage).
+    #[serde(skip_deserializing)]
     Send {
+        /// Name of the recipient.
+        to: String,
+        /// The content, in base64.
+        content: String,
+        /// True if the council has to order a commitment to the message.
+        ordered: bool,
+    },
+    /// Send a message.
+    #[serde(rename = "send")]
+    SendMessage {
         /// Name of the recipient; empty for the sender of the message to which this one replies.
         #[serde(default)]
         to: String,

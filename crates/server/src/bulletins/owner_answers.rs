@@ -21,7 +21,11 @@ impl Keeper {
         now: Now,
     ) -> OwnerAnswer {
         let answered = match request {
-            OwnerRequest::Send { to, content, ordered, file, reply_to } => {
+            OwnerRequest::Send { to, content, ordered } => {
+                let message = ToSend { to, content, ordered, file: None, reply_to: None };
+                self.send_message(exchange, message, now).map(OwnerAnswer::Sent)
+            }
+            OwnerRequest::SendMessage { to, content, ordered, file, reply_to } => {
                 let message = ToSend { to, content, ordered, file, reply_to };
                 self.send_message(exchange, message, now).map(OwnerAnswer::Sent)
             }

@@ -190,7 +190,7 @@ async fn send(
     body: Bytes,
 ) -> Result<Response, Problem> {
     let content = BASE64.encode(&body);
-    let answer = ask(&bulletins, OwnerRequest::Send { to, content, ordered, file, reply_to }).await?;
+    let answer = ask(&bulletins, OwnerRequest::SendMessage { to, content, ordered, file, reply_to }).await?;
     let OwnerAnswer::Sent(sent) = answer else { return Ok(StatusCode::NO_CONTENT.into_response()) };
     Ok((StatusCode::CREATED, Json(sent)).into_response())
 }
@@ -251,7 +251,7 @@ async fn say(
     Query(Posted { file, reply_to }): Query<Posted>,
     body: Bytes,
 ) -> Result<Response, Problem> {
-    let request = GateRequest::Post { gate, content: BASE64.encode(&body), file, reply_to };
+    let request = GateRequest::PostMessage { gate, content: BASE64.encode(&body), file, reply_to };
     match ask_gates(&bulletins, request).await? {
         GateAnswer::Posted(posted) => Ok((StatusCode::CREATED, Json(posted)).into_response()),
         _ => Ok(StatusCode::CREATED.into_response()),

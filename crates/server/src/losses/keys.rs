@@ -57,7 +57,7 @@ pub(super) fn lost(config: &Config) -> Option<Vec<String>> {
             let keys = vec![StorageKey { number, key }];
             exchange.restore_storage_keys(&keys);
             let unreadable = match row {
-                Row::Mail(row) => exchange.restore_mail(now, vec![(row, value)]),
+                Row::Mail(row) => exchange.restore_mail_rows(now, vec![(row, value)]),
                 Row::Gate(row) => exchange.restore_gates(now, keys, vec![(row, value)]),
             };
             unreadable == 0

@@ -88,7 +88,7 @@ impl Node {
             }
             _ => {}
         }
-        let unreadable = exchange.restore_mail(clock, self.disk.mail.clone().into_iter().collect());
+        let unreadable = exchange.restore_mail_rows(clock, self.disk.mail.clone().into_iter().collect());
         let gates = self.disk.gates.clone().into_iter().collect();
         let unreadable = unreadable + exchange.restore_gates(clock, keys, gates);
         assert_eq!(unreadable, 0, "a disk that was written whole is read whole");

@@ -3,7 +3,7 @@
 use jurat_crypto::SealingKey;
 
 use super::*;
-use crate::mail::WaitingLetter;
+use crate::mail::LetterHead;
 
 /// Creates members whose prekeys are published before any of them has a link.
 fn with_prekeys(count: u16) -> Council {
@@ -24,7 +24,7 @@ fn write(council: &mut Council, from: usize, to: u16, ordered: bool) -> crate::S
     council.members[from].send_letter(&to, b"hello", ordered, council.now).unwrap()
 }
 
-fn inbox(council: &Council, member: usize) -> Vec<WaitingLetter> {
+fn inbox(council: &Council, member: usize) -> Vec<LetterHead> {
     council.members[member].mail().letters(|_| Ok(None)).unwrap()
 }
 

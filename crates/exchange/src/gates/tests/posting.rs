@@ -27,7 +27,7 @@ fn a_file_keeps_its_name_for_members_that_know_files_and_its_content_for_all() {
     let first = post(&mut council);
     assert_eq!(posts(&council), [(first, b"map".to_vec())]);
     let now = council.now;
-    council.nodes[0].mail.filed_by(&public(1), &understands_parts(), now);
+    council.nodes[0].mail.take_notice(&public(1), &understands_parts(), now);
     let second = post(&mut council);
     for _ in 0..2 {
         let posts = posts(&council);

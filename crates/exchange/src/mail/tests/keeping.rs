@@ -37,7 +37,7 @@ pub(super) fn restarted(member: &mut Member, at: u32, rows: Vec<(MailRow, Vec<u8
     std::mem::swap(&mut mail.ring, &mut member.mail.ring);
     std::mem::swap(&mut mail.rows, &mut member.mail.rows);
     let mut disk = Disk(rows.iter().cloned().collect());
-    assert_eq!(mail.restore(UnixSeconds(at), rows), 0);
+    assert_eq!(mail.restore_rows(UnixSeconds(at), rows), 0);
     member.mail = mail;
     disk.store(member);
     disk

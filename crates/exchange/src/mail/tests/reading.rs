@@ -111,8 +111,8 @@ fn letters_that_former_versions_stored_are_read_and_stored_anew() {
     ben.mail.rows.add(storage_key(7));
     let rows: Vec<_> = disk.0.into_iter().collect();
     let mut mail = MailExchange::new(ben.mail.rules, ben.mail.key.clone());
-    assert_eq!((mail.restore(UnixSeconds(NOW), rows), mail.unread()), (1, 0));
-    assert!(mail.take_changes(&mut StdRng::seed_from_u64(1)).is_empty());
+    assert_eq!((mail.restore_rows(UnixSeconds(NOW), rows), mail.unread()), (1, 0));
+    assert!(mail.take_sealed_changes(&mut StdRng::seed_from_u64(1)).is_empty());
 }
 
 #[test]

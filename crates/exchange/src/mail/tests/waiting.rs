@@ -15,7 +15,7 @@ fn states(member: &Member, second: u32) -> Vec<SentState> {
 
 /// Sends a message to a member, in as many letters as needed.
 fn send_message(from: &mut Member, to: &VerifyingKey, message: &Outgoing<'_>) -> Result<SentLetter, NotSent> {
-    from.mail.send(to, message, u64::from(NOW) * 1000, &mut StdRng::seed_from_u64(1))
+    from.mail.send_message(to, message, u64::from(NOW) * 1000, &mut StdRng::seed_from_u64(1))
 }
 
 /// Tells all members that the others can join messages that come in parts.
@@ -47,10 +47,10 @@ fn a_member_that_was_away_for_six_days_gets_every_letter_in_order() {
     // The author is gone. Another member has all of the letters, and delivers them in the order of writing.
     for id in eve.mail.letters_for(&ben.key, false) {
         let letter = eve.mail.letter(&id).unwrap().to_vec();
-        assert_eq!(ben.mail.arrive(&eve.key, &letter, UnixSeconds(back)), Arrival::Filed(id));
+        assert_eq!(ben.mail.arrive_from(&eve.key, &letter, UnixSeconds(back)), Arrival::Filed(id));
         assert_eq!(read(&ben).last(), written.get(ben.mail.unread() - 1), "each after the one before");
         eve.filed_by(&ben.key, &id);
-        ann.mail.filed_by(&ben.key, &id, UnixSeconds(back));
+        ann.mail.take_notice(&ben.key, &id, UnixSeconds(back));
     }
     assert_eq!((read(&ben), eve.mail.spooled(), ann.mail.spooled()), (written, 0, 0));
     assert!(states(&ann, back).iter().all(|state| *state == SentState::Delivered(UnixSeconds(back))));
@@ -63,10 +63,10 @@ fn a_sender_sees_what_became_of_a_letter_also_after_a_restart() {
     let [read, unseen] = ["one", "two"].map(|text| send_as(&mut ann, &ben.key, text, NOW, false).unwrap());
     ben.arrive(&read.event, UnixSeconds(NOW));
     assert_eq!(states(&ann, NOW), [SentState::Waiting; 2]);
-    ann.mail.filed_by(&ben.key, &read.id, UnixSeconds(NOW + 1));
+    ann.mail.take_notice(&ben.key, &read.id, UnixSeconds(NOW + 1));
     // Only the reader can report that a letter was read, and only a letter of this node.
     for (who, mark) in [(ann.key, read_mark(&read.id)), (ben.key, read_mark(&Digest::of(b"another")))] {
-        ann.mail.filed_by(&who, &mark, UnixSeconds(NOW + 2));
+        ann.mail.take_notice(&who, &mark, UnixSeconds(NOW + 2));
     }
     let mut disk = Disk::default();
     disk.store(&mut ann);
@@ -78,7 +78,7 @@ fn a_sender_sees_what_became_of_a_letter_also_after_a_restart() {
         member.mail.sent(UnixSeconds(second)).into_iter().find(|sent| sent.id == id).unwrap().state
     };
     assert_eq!(state(&ann, read.id, NOW + 5), SentState::Delivered(UnixSeconds(NOW + 1)));
-    ann.mail.filed_by(&ben.key, &read_mark(&read.id), UnixSeconds(NOW + 9));
+    ann.mail.take_notice(&ben.key, &read_mark(&read.id), UnixSeconds(NOW + 9));
     assert_eq!(state(&ann, read.id, NOW + 9), SentState::Read(UnixSeconds(NOW + 9)));
     let until = ann.mail.sent(UnixSeconds(NOW)).iter().find(|sent| sent.id == unseen.id).unwrap().until;
     assert_eq!(until.0, NOW + INBOX_LIFE);
@@ -97,7 +97,7 @@ fn a_letter_that_came_when_its_secret_was_erased_is_not_called_delivered() {
     // The letter is filed unread, and its sender gets the usual confirmation.
     assert_eq!(ben.arrive(&letter.event, UnixSeconds(back)), Arrival::Filed(letter.id));
     assert!(inbox(&ben).is_empty());
-    ann.mail.filed_by(&ben.key, &letter.id, UnixSeconds(back));
+    ann.mail.take_notice(&ben.key, &letter.id, UnixSeconds(back));
     assert_eq!(states(&ann, back), [SentState::Expired]);
 }
 
@@ -118,7 +118,7 @@ fn nobodys_letters_keep_those_of_others_waiting() {
     assert_eq!(eve.arrive(&other, UnixSeconds(NOW)), Arrival::Spooled);
     // A letter to someone else is accepted from its author only: others who have seen it can't fill the
     // author's share.
-    assert_eq!(dan.mail.arrive(&eve.key, &other, UnixSeconds(NOW)), Arrival::Refused);
+    assert_eq!(dan.mail.arrive_from(&eve.key, &other, UnixSeconds(NOW)), Arrival::Refused);
     assert_eq!(dan.mail.counts().refused["passed_on"], 1);
 }
 
