@@ -229,6 +229,11 @@ impl MailExchange {
     /// author only. Nobody else has to spread it, and someone who could would fill the author's share with
     /// letters that were delivered long ago.
     pub fn arrive_from(&mut self, from: &VerifyingKey, bytes: &[u8], now: UnixSeconds) -> Arrival {
+        self.arrive_by(Some(from), bytes, now)
+    }
+
+    /// Handles a letter. If its sender is unknown, one to another member must be newer than its author's others.
+    fn arrive_by(&mut self, from: Option<&VerifyingKey>, bytes: &[u8], now: UnixSeconds) -> Arrival {
         let id = Digest::of(bytes);
         if self.filed.contains(&id) {
             return Arrival::Filed(id);
@@ -247,7 +252,7 @@ impl MailExchange {
 
     fn take(
         &mut self,
-        from: &VerifyingKey,
+        from: Option<&VerifyingKey>,
         id: Digest,
         bytes: &[u8],
         now: UnixSeconds,
@@ -260,8 +265,10 @@ impl MailExchange {
             return Err(MailRefusal::Future);
         }
         if !own {
-            if event.author != *from {
-                return Err(MailRefusal::PassedOn);
+            match from {
+                Some(from) if event.author != *from => return Err(MailRefusal::PassedOn),
+                None if !self.spooled.is_newest(&event) => return Err(MailRefusal::Replayed),
+                _ => {}
             }
             if self.was_filed(&event) {
                 return Err(MailRefusal::Delivered);
@@ -277,13 +284,14 @@ impl MailExchange {
         if !self.unread_shares.has_room(author, 1, bytes.len()) {
             return Err(MailRefusal::InboxFull);
         }
-        self.file_once(&event, bytes, now);
+        self.file_once(&event, now);
+        self.store_unless_sealed(MailRow::Letter, id, bytes);
         Ok(Arrival::Filed(id))
     }
 
     /// Files a letter to this node, and remembers it for as long as it may come again. A letter that does not
     /// open is recorded in the same way, and its sender gets the same answer.
-    fn file_once(&mut self, event: &PrivateEvent, bytes: &[u8], now: UnixSeconds) {
+    fn file_once(&mut self, event: &PrivateEvent, now: UnixSeconds) {
         let until = UnixSeconds(event.time.0.saturating_add(INBOX_LIFE + EARLY));
         let filing = Filing { author: *event.author.as_bytes(), sequence: event.sequence, until };
         self.store(MailRow::Filed(event.commitment), filing.encode());
@@ -291,7 +299,6 @@ impl MailExchange {
             self.remove(MailRow::Filed(forgotten));
         }
         self.file(event.commitment, event, now);
-        self.store_unless_sealed(MailRow::Letter, event.commitment, bytes);
     }
 
     /// Checks an event except for its time. Also returns true if it is mail to this node. This changes nothing.
@@ -319,6 +326,7 @@ impl MailExchange {
         self.woken = now;
         self.ring.erase_expired(now.0);
         self.expire_inbox(now);
+        self.expire_unsealed(now);
         self.expire_sent(now);
         let received =
             self.received.extract_if(.., |_, until| *until < now).map(|(id, _)| MailRow::Received(id));

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use jurat::{
     core::{
-        Arrival, BulletinExchange, MailChange, MailExchange, MailRow, NotSent, SentLetter, StorageKey,
-        WaitingLetter,
+        Arrival, BulletinExchange, INBOX_LIFE, MailChange, MailExchange, MailRow, NotSent, SentLetter,
+        StorageKey, WaitingLetter,
     },
     runtime::{GateRequest, OwnerRequest},
 };
@@ -69,6 +69,7 @@ fn letters_arrive_and_survive_restarts_without_a_storage_key() {
     assert_eq!(ben.arrive(&event, SECONDS), Arrival::Filed(id));
     assert!(ana.waits(&id));
     ana.filed_by(&to, &id);
+    assert_eq!(ana.arrive(&event, SECONDS), Arrival::Refused, "a delivered letter is passed on again");
     assert!(!ana.waits(&id));
     for _ in 0..2 {
         store(&mut disk, ben.take_changes());
@@ -76,9 +77,25 @@ fn letters_arrive_and_survive_restarts_without_a_storage_key() {
         ben = start(1, &disk);
         assert_eq!(contents(&ben), [b"a secret"]);
     }
+    let mut later = start(1, &disk);
+    later.wake(UnixSeconds(SECONDS.0 + INBOX_LIFE + 1));
+    assert_eq!(later.unread(), 0);
     assert!(ben.forget(&id));
+    let unread = disk.clone();
     store(&mut disk, ben.take_changes());
     assert!(contents(&start(1, &disk)).is_empty());
+
+    // 8fca680 remembers a letter for an hour, in a row without a sequence. Its author may offer it for a week.
+    let remembered = [&(SECONDS.0 + 3720).to_be_bytes()[..], key(0).verifying_key().as_bytes()].concat();
+    for row in [(MailRow::Filed(id), remembered), (MailRow::Letter(id), unread[&MailRow::Letter(id)].clone())]
+    {
+        let (mut ben, now) = (start(1, &Disk::new()), UnixSeconds(SECONDS.0 + 7200));
+        ben.keep_secret(secret(), SECONDS.0 + 3600);
+        ben.restore(now, vec![row]);
+        ben.forget(&id);
+        ben.arrive(&event, now);
+        assert_eq!(ben.unread(), 0, "an erased letter comes back");
+    }
 
     let mut send = |length| ana.send(&to, &vec![0; length], false, MILLIS, entropy);
     assert!(matches!(send(MAX_LETTER_BYTES + 1), Err(NotSent::Seal(_))));
@@ -113,6 +130,14 @@ fn storage_keys_may_come_with_the_gates() {
     assert!(node.forget_letter(&first));
     store(&mut disk, node.take_effects().mail);
     assert_eq!(contents(start(&disk, vec![storage_key(4)]).mail()), [b"two"]);
+
+    for (used, restored) in [(4, 3), (5, 4)] {
+        let mut node = start(&disk, Vec::new());
+        assert_ne!(node.restore_gates(NOW, Vec::new(), Vec::new()), 0, "locked rows are not counted");
+        node.use_storage_key(storage_key(used));
+        assert_eq!(node.restore_gates(NOW, vec![storage_key(restored)], Vec::new()), 0);
+        assert_eq!(contents(node.mail()), [b"two"]);
+    }
 }
 
 #[test]
@@ -121,8 +146,7 @@ fn requests_to_send_and_post_need_no_further_fields() {
     let post =
         OwnerRequest::Gate { request: GateRequest::Post { gate: "snow".into(), content: "YQ==".into() } };
     for request in [send, post] {
-        let json = serde_json::to_string(&request).unwrap();
-        let read: OwnerRequest = serde_json::from_str(&json).unwrap();
-        assert_eq!(serde_json::to_string(&read).unwrap(), json);
+        let read: OwnerRequest = serde_json::from_str(&serde_json::to_string(&request).unwrap()).unwrap();
+        assert_eq!(format!("{read:?}"), format!("{request:?}"));
     }
 }

@@ -20,10 +20,11 @@ const WAITING_MILLIS: u64 = 100;
 const UNFED_MILLIS: u64 = 10_000;
 
 impl BulletinExchange {
-    /// Restores the stored rows of gates, once the council is set. Returns the number of unreadable rows.
+    /// Restores the stored rows of gates, once the council is set. Returns the number of unreadable rows, including
+    /// those that [`restore_mail`](Self::restore_mail) has set aside.
     pub fn restore_gates(&mut self, now: Now, keys: Vec<StorageKey>, rows: Vec<(GateRow, Vec<u8>)>) -> usize {
-        self.mail.unlock(unix_seconds(now), &keys);
-        let unreadable = self.gates.restore(keys, rows, unix_seconds(now));
+        let unreadable =
+            self.mail.unlock(unix_seconds(now), &keys) + self.gates.restore(keys, rows, unix_seconds(now));
         self.items.extend(self.gates.items().map(|id| (id, Item::Gate(id))));
         unreadable
     }

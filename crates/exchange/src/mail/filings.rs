@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jurat_bulletin::UnixSeconds;
+use jurat_bulletin::{MAIL_LIFE, UnixSeconds};
 use jurat_crypto::Digest;
+
+use super::INBOX_LIFE;
 
 /// Maximum number of remembered letters of one author. Beyond that the oldest are forgotten, and no letter as
 /// old as those is accepted any more.
@@ -24,12 +26,17 @@ impl Filing {
         [&self.until.0.to_be_bytes()[..], &self.sequence.to_be_bytes(), &self.author].concat()
     }
 
-    /// Decodes a stored letter. Earlier versions stored no sequence.
+    /// Decodes a stored letter. A row without a sequence has the time of an hour's delivery, and is prolonged to a week's.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let (until, rest) = bytes.split_first_chunk()?;
         let (sequence, author) = rest.split_last_chunk()?;
-        let sequence = sequence.try_into().map_or(0, u64::from_be_bytes);
-        Some(Self { author: *author, sequence, until: UnixSeconds(u32::from_be_bytes(*until)) })
+        let (sequence, longer) =
+            sequence.try_into().map_or((0, INBOX_LIFE - MAIL_LIFE), |bytes| (u64::from_be_bytes(bytes), 0));
+        Some(Self {
+            author: *author,
+            sequence,
+            until: UnixSeconds(u32::from_be_bytes(*until).saturating_add(longer)),
+        })
     }
 }
 
@@ -125,7 +132,8 @@ mod tests {
         let filing = Filing { author: [7; 32], sequence: 9, until: UnixSeconds(5) };
         assert_eq!(Filing::decode(&filing.encode()), Some(filing));
         let former = [&5_u32.to_be_bytes()[..], &[7; 32]].concat();
-        assert_eq!(Filing::decode(&former), Some(Filing { sequence: 0, ..filing }));
+        let until = UnixSeconds(5 + 7 * 24 * 3600 - 3600);
+        assert_eq!(Filing::decode(&former), Some(Filing { sequence: 0, until, ..filing }));
         assert_eq!(Filing::decode(&former[1..]), None);
     }
 }

@@ -105,7 +105,7 @@ impl MailExchange {
             return false;
         }
         if own {
-            self.file(id, &event, event.time);
+            self.file_once(&event, event.time);
             return self.keep_unless_sealed(MailRow::Letter, id);
         }
         self.spool(&event, bytes).is_ok()
@@ -121,6 +121,7 @@ impl MailExchange {
     /// keys once the next changes are durable.
     pub fn use_storage_key(&mut self, key: StorageKey) {
         self.rows.add(key);
+        self.restore_locked(self.woken);
         self.rows.keep_last();
         self.seal_all();
     }

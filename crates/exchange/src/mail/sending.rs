@@ -76,7 +76,8 @@ impl MailExchange {
             first.get_or_insert_with(|| (checked.commitment, event.clone()));
             order = order.or_else(|| entry_of(&checked));
             if own {
-                self.file_once(&checked, &event, now);
+                self.file_once(&checked, now);
+                self.store_unless_sealed(MailRow::Letter, checked.commitment, &event);
             } else {
                 // This can't fail, since there is room.
                 let _ = self.spool(&checked, &event);

@@ -54,11 +54,10 @@ impl MailExchange {
         }
     }
 
-    /// Like [`arrive_from`](Self::arrive_from), for a letter that is known to come from its author.
+    /// Like [`arrive_from`](Self::arrive_from), for a letter that any member may have passed on. Letters to other
+    /// members must come in the order in which they were written.
     pub fn arrive(&mut self, bytes: &[u8], now: UnixSeconds) -> Arrival {
-        // A letter that begins with no key is refused, whoever sends it.
-        let author = bytes.first_chunk().and_then(|author| VerifyingKey::from_bytes(*author).ok());
-        self.arrive_from(&author.unwrap_or(self.key.verifying_key()), bytes, now)
+        self.arrive_by(None, bytes, now)
     }
 
     /// Like [`take_notice`](Self::take_notice), at the time of the last [`wake`](Self::wake).

@@ -30,6 +30,8 @@ pub(super) struct Spooled {
 pub(super) struct Spool {
     letters: BTreeMap<Digest, Spooled>,
     shares: Shares,
+    /// The highest sequence of each present or former member's letters since the start.
+    newest: BTreeMap<[u8; 32], u64>,
 }
 
 impl Spool {
@@ -38,7 +40,14 @@ impl Spool {
         self.shares.has_room(author.as_bytes(), letters, bytes)
     }
 
+    /// Returns true if a letter was written after all of its author's that have waited here.
+    pub(super) fn is_newest(&self, event: &PrivateEvent) -> bool {
+        self.newest.get(event.author.as_bytes()).is_none_or(|newest| event.sequence > *newest)
+    }
+
     fn insert(&mut self, id: Digest, letter: Spooled) {
+        let newest = self.newest.entry(letter.author).or_default();
+        *newest = letter.sequence.max(*newest);
         self.shares.add(letter.author, letter.bytes.len());
         self.letters.insert(id, letter);
     }

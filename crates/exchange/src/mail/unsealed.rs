@@ -1,6 +1,6 @@
 //! Mail while there is no storage key.
 //!
-//! A letter to this node is then stored as it came, sealed to a prekey. It can be restored for a week, and the marks of
+//! A letter to this node is then stored as it came, sealed to a prekey. It is kept for a week, and the marks of
 //! read and sent messages are not stored. The first storage key takes such letters over.
 
 use std::{collections::BTreeMap, mem};
@@ -8,8 +8,8 @@ use std::{collections::BTreeMap, mem};
 use jurat_bulletin::UnixSeconds;
 use jurat_crypto::Digest;
 
-use super::{MailChange, MailExchange, MailRow};
-use crate::sealed_rows::{PlainRow, RowName as _, StorageKey};
+use super::{INBOX_LIFE, MailChange, MailExchange, MailRow};
+use crate::sealed_rows::{PlainRow, StorageKey};
 
 /// The rows that wait for a storage key.
 #[derive(Debug, Default)]
@@ -21,25 +21,43 @@ pub(super) struct Unsealed {
 }
 
 impl MailExchange {
-    /// Like [`restore_rows`](Self::restore_rows), but without a storage key, sealed rows are set aside instead of
-    /// counted as unreadable.
+    /// Like [`restore_rows`](Self::restore_rows), but a sealed row that doesn't open is tried again with each storage
+    /// key that comes later.
     pub fn restore(&mut self, now: UnixSeconds, mut rows: Vec<(MailRow, Vec<u8>)>) {
-        if !self.rows.has_key() {
-            self.unsealed.locked.extend(rows.extract_if(.., |(row, _)| row.seal_label().is_some()));
-        }
+        let locked = rows.extract_if(.., |(row, value)| self.rows.open(row, value).is_none());
+        self.unsealed.locked.extend(locked);
         self.restore_rows(now, rows);
     }
 
-    /// Restores the storage keys unless there are some, and then the rows that were set aside.
-    pub(crate) fn unlock(&mut self, now: UnixSeconds, keys: &[StorageKey]) {
-        if self.rows.has_key() || keys.is_empty() {
-            return;
+    /// Restores the storage keys that are missing, and the rows that they open. Returns the number of rows that stay
+    /// locked.
+    pub(crate) fn unlock(&mut self, now: UnixSeconds, keys: &[StorageKey]) -> usize {
+        for key in keys {
+            if !self.rows.has(key) {
+                self.rows.restore(key.clone());
+            }
         }
-        self.restore_storage_keys(keys);
-        let locked = mem::take(&mut self.unsealed.locked);
-        self.restore_rows(now, locked);
-        if !self.unsealed.letters.is_empty() {
+        self.restore_locked(now);
+        if self.rows.has_key() && !self.unsealed.letters.is_empty() {
             self.seal_all();
+        }
+        self.unsealed.locked.len()
+    }
+
+    /// Restores the locked rows that open with the present keys.
+    pub(super) fn restore_locked(&mut self, now: UnixSeconds) {
+        let locked = mem::take(&mut self.unsealed.locked);
+        self.restore(now, locked);
+    }
+
+    /// Erases the letters that are stored as they came, once they could not be restored any more.
+    pub(super) fn expire_unsealed(&mut self, now: UnixSeconds) {
+        let is_over = |id: &&Digest| {
+            self.inbox.get(*id).is_some_and(|filed| filed.time.saturating_add(INBOX_LIFE) < now.0)
+        };
+        let over: Vec<Digest> = self.unsealed.letters.keys().filter(is_over).copied().collect();
+        for id in &over {
+            self.drop_letter(id);
         }
     }
 

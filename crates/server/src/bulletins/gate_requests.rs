@@ -8,7 +8,7 @@ use jurat_member::{
     BulletinExchange, GateNote, GateState, GateView, Incoming, NotDone, Outcome, Outgoing, Said,
 };
 use jurat_pbft::Now;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use zeroize::Zeroizing;
 
 use super::Keeper;
@@ -18,7 +18,7 @@ const READ_BYTES: usize = 256 << 10;
 
 /// A request about gates. A gate is identified by its name or the beginning of its id.
 #[derive(Debug, Serialize, Deserialize)]
-#[serde(tag = "do", rename_all = "snake_case", deny_unknown_fields)]
+#[serde(tag = "do", rename_all = "snake_case", remote = "Self", deny_unknown_fields)]
 pub enum GateRequest {
     /// Create a gate.
     Create {
@@ -57,7 +57,7 @@ pub enum GateRequest {
         /// The change's id, from the answer to the proposal.
         change: String,
     },
-    /// Post what is neither a file nor a reply. The node reads it as [`PostMessage`](Self::PostMessage).
+    /// Post what is neither a file nor a reply.
     #[serde(skip_deserializing)]
     Post {
         /// The gate.
@@ -105,6 +105,22 @@ pub enum GateRequest {
         /// The gate.
         gate: String,
     },
+}
+
+impl Serialize for GateRequest {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Self::serialize(self, serializer)
+    }
+}
+
+/// [`Post`](Self::Post) and [`PostMessage`](Self::PostMessage) have one name in JSON. The shorter is chosen if it suffices.
+impl<'de> Deserialize<'de> for GateRequest {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Ok(match Self::deserialize(deserializer)? {
+            Self::PostMessage { gate, content, file: None, reply_to: None } => Self::Post { gate, content },
+            request => request,
+        })
+    }
 }
 
 /// The answer to a request about gates.

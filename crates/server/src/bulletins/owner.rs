@@ -14,7 +14,7 @@ use std::{
 };
 
 use jurat_member::MAX_MESSAGE_BYTES;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
     net::{UnixListener, UnixStream},
@@ -48,9 +48,9 @@ const LOOK_AGAIN: Duration = Duration::from_secs(5);
 
 /// A request of the node's owner.
 #[derive(Debug, Serialize, Deserialize)]
-#[serde(tag = "do", rename_all = "snake_case", deny_unknown_fields)]
+#[serde(tag = "do", rename_all = "snake_case", remote = "Self", deny_unknown_fields)]
 pub enum OwnerRequest {
-    /// Send a message that is neither a file nor a reply. The node reads it as [`SendMessage`](Self::SendMessage).
+    /// Send a message that is neither a file nor a reply.
     #[serde(skip_deserializing)]
     Send {
         /// Name of the recipient.
@@ -125,6 +125,24 @@ pub enum OwnerRequest {
     Metrics,
     /// Show how long read messages and posts are kept.
     ReadLife,
+}
+
+impl Serialize for OwnerRequest {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Self::serialize(self, serializer)
+    }
+}
+
+/// [`Send`](Self::Send) and [`SendMessage`](Self::SendMessage) have one name in JSON. The shorter is chosen if it suffices.
+impl<'de> Deserialize<'de> for OwnerRequest {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Ok(match Self::deserialize(deserializer)? {
+            Self::SendMessage { to, content, ordered, file: None, reply_to: None } => {
+                Self::Send { to, content, ordered }
+            }
+            request => request,
+        })
+    }
 }
 
 impl OwnerRequest {
