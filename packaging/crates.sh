@@ -13,9 +13,18 @@ cd "$(dirname "$0")/.."
 rm -rf "$out"
 cargo package --workspace --exclude jurat-tests --exclude xtask --allow-dirty --no-verify --target-dir "$out"
 
+# Each choice of macros would build their parser with other features, and then everything again that uses a macro.
+mkdir -p "$out/macros/src"
+touch "$out/macros/src/lib.rs"
+{
+    printf '[package]\nname = "macros"\nedition = "2024"\n\n[dependencies]\n'
+    cargo tree --package jurat --edges normal --prefix none |
+        sed -n 's/^\([^ ]*\) v\([^ ]*\) (proc-macro).*/\1 = { version = "=\2", default-features = false }/p' | sort -u
+} >"$out/macros/Cargo.toml"
+
 cp Cargo.lock "$out"
 cd "$out"
-printf '[workspace]\nresolver = "3"\nmembers = ["unpacked/*"]\n\n[patch.crates-io]\n' >Cargo.toml
+printf '[workspace]\nresolver = "3"\nmembers = ["unpacked/*", "macros"]\n\n[profile.dev]\ndebug = false\n\n[patch.crates-io]\n' >Cargo.toml
 for archive in package/*.crate; do
     name=$(basename "$archive" | sed 's/-[0-9].*//')
     mkdir -p "unpacked/$name"
@@ -25,7 +34,7 @@ for archive in package/*.crate; do
 done
 # One at a time, so that no crate profits from features that another one turns on.
 for crate in unpacked/*; do
-    cargo check --package "$(basename "$crate")" --target-dir "$target/crates-checked"
+    cargo check --package macros --package "$(basename "$crate")" --target-dir "$target/crates-checked"
 done
 
 block() { awk -v first="\`\`\`$1" 'inside && /^```/ { exit } inside { print } $0 == first { inside = 1 }' "$2"; }
@@ -37,7 +46,7 @@ for crate in unpacked/*; do
         block toml "$crate/README.md" | sed 's/git = "[^"]*"/version = "*"/'
     } >"$crate-example/Cargo.toml"
 done
-cargo check --package '*-example' --target-dir "$target/crates-checked"
+cargo check --package macros --package '*-example' --target-dir "$target/crates-checked"
 
 # Checking a receipt must stay light.
 packages=$(cargo tree --package jurat-log --no-default-features --edges normal,build --prefix none | cut -d' ' -f1,2 | sort -u | wc -l)

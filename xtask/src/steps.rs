@@ -3,8 +3,9 @@
 use std::{
     fmt,
     num::NonZero,
+    panic::resume_unwind,
     sync::atomic::{AtomicUsize, Ordering},
-    thread,
+    thread::{self, ScopedJoinHandle},
     time::{Duration, Instant},
 };
 
@@ -22,18 +23,33 @@ const LIMIT: Duration = Duration::from_mins(30);
 pub(crate) struct Step {
     pub(crate) name: String,
     pub(crate) line: CommandLine,
-    /// True if the step uses only one core, and doesn't depend on adjacent steps of this kind.
-    is_single: bool,
+    turn: Turn,
+}
+
+/// The steps beside which a step may run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Turn {
+    /// Only those in the background.
+    Alone,
+    /// Adjacent steps of this kind, one on each core.
+    OneCore,
+    /// All later steps up to the first that uses one core.
+    Background,
 }
 
 impl Step {
     pub(crate) fn new(name: impl Into<String>, line: CommandLine) -> Self {
-        Self { name: name.into(), line, is_single: false }
+        Self { name: name.into(), line, turn: Turn::Alone }
     }
 
     /// Marks a step that uses only one core. Adjacent steps of this kind run in parallel, one on each core.
     pub(crate) fn on_one_core(self) -> Self {
-        Self { is_single: true, ..self }
+        Self { turn: Turn::OneCore, ..self }
+    }
+
+    /// Marks a step that later ones don't wait for, except those [on one core](Self::on_one_core).
+    pub(crate) fn in_background(self) -> Self {
+        Self { turn: Turn::Background, ..self }
     }
 
     fn run(&self) -> Outcome<'_> {
@@ -54,16 +70,36 @@ enum Verdict {
 /// Runs all steps and prints a summary. Returns true if all steps passed.
 pub(crate) fn run(steps: &[Step]) -> bool {
     let start = Instant::now();
-    let mut outcomes = Vec::new();
-    for group in steps.chunk_by(|a, b| a.is_single && b.is_single) {
-        outcomes.extend(on_threads(
-            thread::available_parallelism().map_or(1, NonZero::get),
-            group,
-            Step::run,
-        ));
-    }
+    let outcomes = in_turns(steps, Step::run);
     eprint!("\n{}", Summary { outcomes: &outcomes, took: start.elapsed() });
     outcomes.iter().all(Outcome::passed)
+}
+
+/// Applies `act` to each step when it is that step's turn. Returns the results in the order of the steps.
+fn in_turns<'a, R: Send>(steps: &'a [Step], act: impl Fn(&'a Step) -> R + Sync) -> Vec<R> {
+    let (cores, act) = (thread::available_parallelism().map_or(1, NonZero::get), &act);
+    thread::scope(|scope| {
+        let (mut done, mut running) = (Vec::new(), Vec::new());
+        let join = |done: &mut Vec<R>, running: &mut Vec<(usize, ScopedJoinHandle<'_, R>)>| {
+            for (place, step) in running.drain(..) {
+                done.insert(place, step.join().unwrap_or_else(|panic| resume_unwind(panic)));
+            }
+        };
+        for group in steps.chunk_by(|a, b| a.turn == Turn::OneCore && b.turn == Turn::OneCore) {
+            match group[0].turn {
+                Turn::Alone => done.push(act(&group[0])),
+                Turn::OneCore => {
+                    join(&mut done, &mut running);
+                    done.extend(on_threads(cores, group, act));
+                }
+                Turn::Background => {
+                    running.push((done.len() + running.len(), scope.spawn(|| act(&group[0]))));
+                }
+            }
+        }
+        join(&mut done, &mut running);
+        done
+    })
 }
 
 /// Applies `act` to each item, on several threads. Returns the results in the order of the items.
@@ -141,6 +177,30 @@ impl fmt::Display for Summary<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_steps_on_one_core_wait_for_the_background() {
+        let step = |name| Step::new(name, CommandLine::new("true"));
+        let steps = [
+            step("a").in_background(),
+            step("b"),
+            step("c").in_background(),
+            step("d").on_one_core(),
+            step("e"),
+        ];
+        let (pair, ended) = (std::sync::Barrier::new(2), AtomicUsize::new(0));
+        let done = in_turns(&steps, |step| {
+            // These two can't end unless they run side by side.
+            if ["a", "b"].contains(&&*step.name) {
+                pair.wait();
+            }
+            if step.turn == Turn::Background {
+                thread::sleep(Duration::from_millis(50));
+            }
+            (&*step.name, ended.fetch_add(1, Ordering::SeqCst))
+        });
+        assert!(matches!(done[..], [("a", _), ("b", _), ("c", _), ("d", 3), ("e", 4)]), "{done:?}");
+    }
 
     #[test]
     fn the_summary_says_what_failed_and_how_to_repeat_it() {

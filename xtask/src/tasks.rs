@@ -108,9 +108,27 @@ pub(crate) const TASKS: &[Task] = &[
     },
 ];
 
-/// Number of seconds for which `ci` fuzzes each target, and the default of `fuzz`.
-const CI_FUZZ_SECONDS: u32 = 4;
-const FUZZ_SECONDS: u32 = 60;
+/// The settings of the fuzzer.
+struct Fuzzing {
+    /// Time for each target.
+    seconds: u32,
+    /// Level of optimisation.
+    level: &'static str,
+}
+
+/// In so short a time, full optimisation would cost more than it gains.
+const CI_FUZZING: Fuzzing = Fuzzing { seconds: 4, level: "1" };
+const FUZZING: Fuzzing = Fuzzing { seconds: 60, level: "3" };
+
+impl Fuzzing {
+    fn line(&self, command: &str, arguments: &str) -> CommandLine {
+        // With cargo-fuzz's single unit, the last and largest crates are compiled on one core.
+        CommandLine::new(&format!(
+            "{command} --fuzz-dir tests/fuzz --sanitizer none --codegen-units 16 {arguments}"
+        ))
+        .env("CARGO_PROFILE_RELEASE_OPT_LEVEL", self.level)
+    }
+}
 
 fn test(arguments: &[String]) -> Result<Vec<Step>, String> {
     none(arguments)?;
@@ -136,6 +154,9 @@ fn test(arguments: &[String]) -> Result<Vec<Step>, String> {
 fn ci(arguments: &[String]) -> Result<Vec<Step>, String> {
     none(arguments)?;
     let (mut steps, deny) = cargo_deny();
+    // The longest build takes the time in which other steps wait, or use one core.
+    steps.extend(install(&[CXX, CARGO_FUZZ]));
+    steps.push(Step::new("fuzz build", CI_FUZZING.line("nice -n 19 cargo fuzz build", "")).in_background());
     // Advisories change independently of the project, and checking them needs the network. So `cargo deny
     // check advisories` is left to people and nightly jobs.
     steps.push(step("dependency policy", &format!("{deny} --all-features check bans licenses sources")));
@@ -153,7 +174,7 @@ fn ci(arguments: &[String]) -> Result<Vec<Step>, String> {
     steps.extend(install(&[DEBOOTSTRAP]));
     let made = package_dir().display().to_string();
     steps.push(step("installation", &format!("packaging/try.sh {made}")));
-    steps.extend(fuzz_steps(None, CI_FUZZ_SECONDS)?);
+    steps.extend(fuzz_runs(None, &CI_FUZZING)?);
     steps.extend(chaos(&["--smoke".into()])?);
     Ok(steps)
 }
@@ -239,9 +260,9 @@ fn packages(arguments: &[String]) -> Result<Vec<Step>, String> {
 
 /// Builds the packages that people install, and checks the monitoring files.
 fn package(arguments: &[String]) -> Result<Vec<Step>, String> {
-    let (build, folder) = match arguments {
-        [] => ("cargo build --release --package jurat", "release"),
-        [word] if word == "--debug" => ("cargo build --workspace --all-targets", "debug"),
+    let (build, folder, compression) = match arguments {
+        [] => ("cargo build --release --package jurat", "release", "6"),
+        [word] if word == "--debug" => ("cargo build --workspace --all-targets", "debug", "0"),
         _ => return Err("there is only --debug".into()),
     };
     let program = target_dir().join(folder).join("jurat");
@@ -250,7 +271,7 @@ fn package(arguments: &[String]) -> Result<Vec<Step>, String> {
     steps.extend([
         step("alerts", "promtool test rules packaging/monitoring/alerts.test.yml"),
         step("build", build),
-        step("package", &pack),
+        Step::new("package", CommandLine::new(&pack).env("DPKG_DEB_COMPRESSOR_LEVEL", compression)),
         step("unit and container file", &format!("packaging/check.sh {}", program.display())),
     ]);
     Ok(steps)
@@ -268,22 +289,22 @@ fn sim(arguments: &[String]) -> Result<Vec<Step>, String> {
 }
 
 fn fuzz(arguments: &[String]) -> Result<Vec<Step>, String> {
-    let (mut target, mut seconds) = (None, FUZZ_SECONDS);
+    let (mut target, mut fuzzing) = (None, FUZZING);
     let mut arguments = arguments.iter();
     while let Some(argument) = arguments.next() {
         if argument == "--seconds" {
             let number = arguments.next().and_then(|number| number.parse().ok());
-            seconds = number.ok_or("--seconds takes a number")?;
+            fuzzing.seconds = number.ok_or("--seconds takes a number")?;
         } else if target.replace(argument.as_str()).is_some() {
             return Err("one target at a time".into());
         }
     }
-    fuzz_steps(target, seconds)
+    let build = Step::new("fuzz build", fuzzing.line("cargo fuzz build", ""));
+    Ok([install(&[CXX, CARGO_FUZZ]), vec![build], fuzz_runs(target, &fuzzing)?].concat())
 }
 
-/// One build, followed by a run of each target. New inputs found by the fuzzer go to a directory that is not
-/// committed.
-fn fuzz_steps(target: Option<&str>, seconds: u32) -> Result<Vec<Step>, String> {
+/// A run of each target. New inputs found by the fuzzer go to a directory that is not committed.
+fn fuzz_runs(target: Option<&str>, fuzzing: &Fuzzing) -> Result<Vec<Step>, String> {
     let mut targets = fuzz_targets()?;
     if let Some(target) = target {
         targets.retain(|known| known == target);
@@ -292,18 +313,15 @@ fn fuzz_steps(target: Option<&str>, seconds: u32) -> Result<Vec<Step>, String> {
             return Err(format!("there is no fuzz target {target:?}; there are {known}"));
         }
     }
-    let mut steps = install(&[CXX, CARGO_FUZZ]);
-    // With cargo-fuzz's single unit, the last and largest crates are compiled on one core.
-    let options = "--fuzz-dir tests/fuzz --sanitizer none --codegen-units 16";
-    steps.push(step("fuzz build", &format!("cargo fuzz build {options}")));
+    let (mut steps, seconds) = (Vec::new(), fuzzing.seconds);
     for target in targets {
         let found = format!("tests/fuzz/target/found/{target}");
         fs::create_dir_all(root().join(&found)).map_err(|error| format!("can't make {found}: {error}"))?;
         let line = format!(
-            "cargo fuzz run {options} fuzz {found} tests/fuzz/corpus/{target} \
+            "fuzz {found} tests/fuzz/corpus/{target} \
              -- -max_total_time={seconds} -timeout=10 -rss_limit_mb=1024 -verbosity=0"
         );
-        let line = CommandLine::new(&line).env("JURAT_FUZZ_TARGET", &target);
+        let line = fuzzing.line("cargo fuzz run", &line).env("JURAT_FUZZ_TARGET", &target);
         steps.push(Step::new(format!("fuzz {target}"), line).on_one_core());
     }
     Ok(steps)
@@ -432,7 +450,7 @@ mod tests {
         let steps = fuzz(&words("note --seconds 7")).unwrap();
         let lines: Vec<String> = steps.iter().map(|step| step.line.to_string()).collect();
         let [.., build, run] = lines.as_slice() else { panic!("{lines:?}") };
-        assert!(build.starts_with("cargo fuzz build"), "{build}");
-        assert!(run.starts_with("JURAT_FUZZ_TARGET=note ") && run.contains("-max_total_time=7 "), "{run}");
+        assert!(build.contains(" cargo fuzz build "), "{build}");
+        assert!(run.contains(" JURAT_FUZZ_TARGET=note ") && run.contains("-max_total_time=7 "), "{run}");
     }
 }

@@ -95,6 +95,7 @@ struct Stored {
     sequence: u64,
     /// Commitment and tag of its entry in the log, if the letter asks to be ordered.
     order: Option<([u8; 32], [u8; 32])>,
+    #[serde(with = "serde_bytes")]
     content: Vec<u8>,
 }
 
