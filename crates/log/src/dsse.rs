@@ -22,7 +22,7 @@ use serde_json::Value;
 use crate::{
     Attestation, AttestationError, AttestationView, Entry, JsonError,
     json::{Object, is_plain, plain_string},
-    text::{decode_array, decode_base64},
+    text::{decode_array, decode_base64, push_base64},
 };
 
 /// Maximum size of an envelope, in bytes: the largest payload in base64, and 40 KiB for keys, types and
@@ -117,13 +117,13 @@ pub(crate) fn write_envelope(
 ) -> String {
     let mut text = String::with_capacity(payload.len() * 4 / 3 + payload_type.len() + attestor.len() + 160);
     text.push_str(r#"{"payload":""#);
-    BASE64.encode_append(payload, &mut text);
+    push_base64(payload, &mut text);
     text.push_str(r#"","payloadType":"#);
     push_string(&mut text, payload_type);
     text.push_str(r#","signatures":[{"keyid":"#);
     push_string(&mut text, attestor);
     text.push_str(r#","sig":""#);
-    BASE64.encode_append(&signature.to_bytes(), &mut text);
+    push_base64(&signature.to_bytes(), &mut text);
     text + r#""}]}"#
 }
 

@@ -2,7 +2,7 @@
 //! one and in groups.
 
 use alloc::vec::Vec;
-use core::slice;
+use core::{array, slice};
 
 use jurat_crypto::Digest;
 #[cfg(feature = "lanes")]
@@ -101,21 +101,34 @@ pub(crate) fn hash_short<const BLOCKS: usize>(message: &[u8]) -> Digest {
     hash_padded::<BLOCKS>(message, 0)
 }
 
-/// Returns a short message that takes `BLOCKS` blocks with its padding.
+/// Writes the parts of a message that takes `BLOCKS` blocks with its padding. Returns its length without that.
 #[inline]
-pub(crate) fn padded<const BLOCKS: usize>(message: &[u8]) -> [Block; BLOCKS] {
-    let mut blocks = [[0; 64]; BLOCKS];
-    write_padded(message, 0, &mut blocks);
-    blocks
+pub(crate) fn write_parts<const PARTS: usize, const BLOCKS: usize>(
+    parts: [&[u8]; PARTS],
+    blocks: &mut [Block; BLOCKS],
+) -> usize {
+    let (message, mut end) = (blocks.as_flattened_mut(), 0);
+    for part in parts {
+        message[end..end + part.len()].copy_from_slice(part);
+        end += part.len();
+    }
+    message[end..].fill(0);
+    pad(message, end);
+    end
 }
 
 /// Returns the hashes of messages that take one block each with their padding.
 pub(crate) fn hash_short_messages<const BYTES: usize>(
-    messages: impl Iterator<Item = [u8; BYTES]>,
+    mut messages: impl ExactSizeIterator<Item = [u8; BYTES]>,
 ) -> Vec<Digest> {
-    let blocks: Vec<Block> = messages.map(|message| padded::<1>(&message)[0]).collect();
-    let mut hashes = Vec::with_capacity(blocks.len());
-    blocks.chunks(GROUP).for_each(|group| hash_single_blocks(group, &mut hashes));
+    let (mut hashes, mut blocks) = (Vec::with_capacity(messages.len()), [[0; 64]; GROUP]);
+    while messages.len() > 0 {
+        let count = messages.len().min(GROUP);
+        for (block, message) in blocks.iter_mut().zip(&mut messages) {
+            write_parts([&message], array::from_mut(block));
+        }
+        hash_single_blocks(&blocks[..count], &mut hashes);
+    }
     hashes
 }
 
@@ -132,8 +145,7 @@ fn write_leaf(entry: &[u8], blocks: &mut [Block]) {
 }
 
 /// Writes a message, preceded by `zeros` zero bytes that are part of it, into `blocks`, which must be zeros
-/// and of exactly the message's length. The padding is that of FIPS 180-4, section 5.1.1: a one bit, zeros
-/// and the message's length in bits.
+/// and of exactly the message's length.
 #[inline]
 fn write_padded(bytes: &[u8], zeros: usize, blocks: &mut [Block]) {
     let message = blocks.as_flattened_mut();
@@ -144,6 +156,13 @@ fn write_padded(bytes: &[u8], zeros: usize, blocks: &mut [Block]) {
     if bytes.len() > 64 || !(copy_ends::<32>(bytes, room) || copy_ends::<16>(bytes, room)) {
         room.copy_from_slice(bytes);
     }
+    pad(message, end);
+}
+
+/// Turns the zeros behind `end` into the padding of FIPS 180-4, section 5.1.1: a one bit, zeros and the message's
+/// length in bits.
+#[inline]
+fn pad(message: &mut [u8], end: usize) {
     message[end] = 0x80;
     let length = message.len() - 8;
     message[length..].copy_from_slice(&(8 * end as u64).to_be_bytes());
@@ -247,7 +266,7 @@ fn push_digests(count: usize, hashes: &mut Vec<Digest>, write: impl FnOnce(&mut 
 }
 
 /// SHA-256 of a message that is padded already.
-fn hash_blocks(blocks: &[Block]) -> Digest {
+pub(crate) fn hash_blocks(blocks: &[Block]) -> Digest {
     let mut state = INITIAL_STATE;
     compress256(&mut state, blocks);
     let mut bytes = [0; 32];

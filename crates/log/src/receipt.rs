@@ -22,7 +22,7 @@ use data_encoding::BASE64;
 
 use crate::{
     Attestation, InclusionProof, LeafIndex, Note, ProofError, SizeError,
-    text::{decode_base64, parse_hash},
+    text::{decode_base64, parse_hash, push_base64},
 };
 
 /// Maximum size of a receipt, in bytes: the largest envelope in base64, a proof and the largest note, with
@@ -106,12 +106,12 @@ impl Receipt {
         text.extend([HEADER, line_end]);
         if !extra.is_empty() {
             text.push_str(EXTRA);
-            BASE64.encode_append(extra, text);
+            push_base64(extra, text);
             text.push_str(line_end);
         }
         text.extend([INDEX, itoa::Buffer::new().format(index.value()), line_end]);
         for hash in proof.hashes() {
-            BASE64.encode_append(hash.as_bytes(), text);
+            push_base64(hash.as_bytes(), text);
             text.push_str(line_end);
         }
         text.push_str(line_end);

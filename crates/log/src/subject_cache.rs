@@ -70,6 +70,8 @@ pub struct SubjectCache {
     top: Region,
     /// Links on the topmost stored page; `None` if that page has leaves, or was not read yet.
     stored_links: Option<[Option<PageLink>; 16]>,
+    /// Empty between batches; only its memory is kept.
+    plan: Plan,
 }
 
 impl SubjectCache {
@@ -79,7 +81,7 @@ impl SubjectCache {
         let (hash, check) = (*stored.root().digest(), stored.check());
         let link = PageLink { digit: 0, hash, last: LeafIndex::default(), check };
         let top = if stored == PagedSubjects::EMPTY { Region::EMPTY } else { Region::stored(link) };
-        Self { top, stored_links: None }
+        Self { top, stored_links: None, plan: Plan::default() }
     }
 
     /// The root of the map with all added batches.
@@ -110,10 +112,10 @@ impl SubjectCache {
         batch: &SubjectBatch,
     ) -> Result<Vec<(Digest, LeafIndex)>, S::Error> {
         self.load(store, batch)?;
-        let (mut repeats, mut plan) = (Vec::new(), Plan::default());
+        let mut repeats = Vec::new();
         for keys in batch.0.chunks(KEYS_AT_ONCE) {
-            if let Some(root) = self.top.add(SubjectRegion::WHOLE, keys, &mut repeats, &mut plan) {
-                plan.run(|hashes| self.top.resolve(root, hashes));
+            if let Some(root) = self.top.add(SubjectRegion::WHOLE, keys, &mut repeats, &mut self.plan) {
+                self.plan.run(|hashes| self.top.resolve(root, hashes));
             }
         }
         Ok(repeats)

@@ -4,7 +4,11 @@ use alloc::vec::Vec;
 
 use jurat_crypto::Digest;
 
-use crate::{LeafIndex, hash::hash_short, nodes::small};
+use crate::{
+    LeafIndex,
+    hash::{Block, hash_blocks, hash_short, write_parts},
+    nodes::small,
+};
 
 /// A node as it is stored, with the places of its children.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -47,7 +51,11 @@ impl SubjectNode {
     /// zeros, and then the places of the children.
     pub fn encode(&self, out: &mut Vec<u8>) {
         match &self.node {
-            Node::Leaf(_) => out.extend_from_slice(self.node.to_bytes().as_slice()),
+            Node::Leaf(_) => {
+                let mut blocks = [[0; 64]; 2];
+                let len = self.node.write_message(&mut blocks);
+                out.extend_from_slice(&blocks.as_flattened()[..len]);
+            }
             Node::Inner { bit, prefix, left, right } => {
                 out.extend_from_slice(&[INNER, *bit]);
                 out.extend_from_slice(&prefix.as_bytes()[..prefix_bytes(*bit)]);
@@ -114,46 +122,26 @@ pub(crate) fn key_message(subject: &Digest) -> [u8; 33] {
     bytes
 }
 
-/// The bytes of a node that are hashed.
-pub(crate) struct NodeBytes {
-    bytes: [u8; 98],
-    len: usize,
-}
-
-impl NodeBytes {
-    #[inline]
-    fn of(parts: &[&[u8]]) -> Self {
-        let (mut bytes, mut len) = ([0; 98], 0);
-        for part in parts {
-            bytes[len..len + part.len()].copy_from_slice(part);
-            len += part.len();
-        }
-        Self { bytes, len }
-    }
-
-    pub(crate) fn as_slice(&self) -> &[u8] {
-        &self.bytes[..self.len]
-    }
-}
-
 impl Node {
+    /// Writes the hashed bytes with their padding, which takes two blocks for either kind. Returns their number.
     #[inline]
-    pub(crate) fn to_bytes(self) -> NodeBytes {
+    pub(crate) fn write_message(self, blocks: &mut [Block; 2]) -> usize {
         match self {
             Self::Leaf(Leaf { key, first, count, chain }) => {
                 let [first, count] = [first.value(), count].map(u64::to_be_bytes);
-                NodeBytes::of(&[&[LEAF], key.as_bytes(), &first, &count, chain.as_bytes()])
+                write_parts([&[LEAF], key.as_bytes(), &first, &count, chain.as_bytes()], blocks)
             }
             Self::Inner { bit, prefix, left, right } => {
-                NodeBytes::of(&[&[INNER, bit], prefix.as_bytes(), left.as_bytes(), right.as_bytes()])
+                write_parts([&[INNER, bit], prefix.as_bytes(), left.as_bytes(), right.as_bytes()], blocks)
             }
         }
     }
 
     #[inline]
     pub(crate) fn hash(self) -> Digest {
-        // The bytes of either kind take two blocks of SHA-256.
-        hash_short::<2>(self.to_bytes().as_slice())
+        let mut blocks = [[0; 64]; 2];
+        self.write_message(&mut blocks);
+        hash_blocks(&blocks)
     }
 
     /// The leaf's key, or the prefix that all keys below this node share.

@@ -36,6 +36,14 @@ pub(crate) fn write_hash(hash: &Digest) -> String {
     BASE64.encode(hash.as_bytes())
 }
 
+/// Appends bytes in padded standard base64.
+pub(crate) fn push_base64(bytes: &[u8], text: &mut String) {
+    #[cfg(feature = "vector-base64")]
+    base64_simd::STANDARD.encode_append(bytes, text);
+    #[cfg(not(feature = "vector-base64"))]
+    BASE64.encode_append(bytes, text);
+}
+
 /// Returns the first ASCII control character besides LF. Signed notes may not contain any.
 pub(crate) fn ascii_control(text: &str) -> Option<char> {
     text.chars().find(|c| *c < ' ' && *c != '\n')

@@ -7,6 +7,7 @@ mod flush;
 mod fsck;
 mod index;
 mod memory;
+mod new_entries;
 mod reader;
 mod rows;
 mod scrub;

@@ -62,12 +62,23 @@ fn a_saved_council_opens_whole() {
 /// The index of e2af7c7 has no backlog.
 #[test]
 fn an_index_of_the_second_layout_is_converted() {
+    converts(include_bytes!("../../compat/e2af7c7.gz"));
+}
+
+/// The index of 7262194 has a row for each name, and some names in its backlog.
+#[test]
+fn an_index_of_the_third_layout_is_converted() {
+    converts(include_bytes!("../../compat/7262194.gz"));
+}
+
+/// Runs a saved council that has attested 60 files.
+fn converts(archive: &[u8]) {
     let council = Council::saved(PORTS, |council| {
         let saved = council.with_file_name("saved");
-        unpack(include_bytes!("../../compat/e2af7c7.gz"), &saved);
+        unpack(archive, &saved);
         fs::rename(saved.join("council"), council).unwrap();
     });
-    let calendar = Calendar::showing(THEN + 8 * 86_400);
+    let calendar = Calendar::showing(THEN + 10 * 86_400);
     (0..4).for_each(|member| council.run_with(member, |command| calendar.give(command)));
     council.until_connected();
     assert_eq!(council.until_same_log(60), 60);

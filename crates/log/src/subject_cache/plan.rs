@@ -9,7 +9,7 @@ use jurat_crypto::Digest;
 
 use crate::{
     EMPTY_ROOT,
-    hash::{Block, GROUP, hash_group, hash_short_messages, padded},
+    hash::{Block, GROUP, hash_group, hash_short_messages},
     subject_node::{EMPTY_CHAIN, Leaf, Node, chain_message},
     subject_page::PageLeaf,
 };
@@ -87,7 +87,7 @@ impl Plan {
         singles.iter_mut().zip(chains).for_each(|((_, leaf), chain)| leaf.chain = chain);
         singles.append(repeated);
         compute(singles, hashes, |leaf, _| Node::Leaf(*leaf));
-        for level in levels {
+        for level in levels.iter_mut().take_while(|level| !level.is_empty()) {
             compute(level, hashes, |&Inner { bit, prefix, children: [left, right] }, hashes| Node::Inner {
                 bit,
                 prefix,
@@ -102,10 +102,10 @@ impl Plan {
 
 /// Hashes and removes nodes that don't wait for each other.
 fn compute<T>(nodes: &mut Vec<(u32, T)>, hashes: &mut [Digest], node: impl Fn(&T, &[Digest]) -> Node) {
-    let (mut messages, mut new) = ([[[0; 64]; 2]; GROUP], Vec::new());
+    let (mut messages, mut new) = ([[[0; 64]; 2]; GROUP], Vec::with_capacity(GROUP));
     for group in nodes.chunks(GROUP) {
         for (message, (_, planned)) in messages.iter_mut().zip(group) {
-            *message = padded(node(planned, hashes).to_bytes().as_slice());
+            node(planned, hashes).write_message(message);
         }
         hash_group::<[Block; 2]>(&messages[..group.len()], &mut new);
         group.iter().zip(new.drain(..)).for_each(|((number, _), hash)| hashes[*number as usize] = hash);

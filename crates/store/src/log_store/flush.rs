@@ -80,7 +80,7 @@ impl FlushPlan {
     fn write_bundles(&self, writer: &mut FileWriter<'_>) -> Result<(), LogError> {
         let Frozen { generation, open_bundle, .. } = &*self.frozen;
         let first = generation.start.size.value() / TILE_WIDTH as u64;
-        let entries: Vec<&LogEntry> = open_bundle.iter().chain(&generation.entries).collect();
+        let entries: Vec<&LogEntry> = open_bundle.iter().chain(generation.entries.all()).collect();
         for (index, entries) in (first..).zip(entries.chunks(TILE_WIDTH)) {
             let Some(coord) = TileCoord::in_tree(TileKind::Entries, index, generation.end.size) else {
                 continue;

@@ -3,6 +3,7 @@
 mod backlog;
 mod filter;
 mod names;
+mod prefixes;
 mod records;
 mod subject_map;
 mod terms;

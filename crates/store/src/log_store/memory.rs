@@ -8,7 +8,8 @@ use jurat_log::{
 };
 
 use super::{
-    Batch, LogEntry, LogError, LogHead, MAX_UNFLUSHED_BYTES, SequenceRecord, index::SubjectFlush, rows::Rows,
+    Batch, LogEntry, LogError, LogHead, MAX_UNFLUSHED_BYTES, SequenceRecord, index::SubjectFlush,
+    new_entries::NewEntries,
 };
 
 /// The state in memory. It is locked only for short moments, never while the disk is accessed.
@@ -34,8 +35,7 @@ pub(super) type Lists = BTreeMap<SearchTerm, Vec<LeafIndex>>;
 pub(super) struct Generation {
     pub(super) start: LogHead,
     pub(super) end: LogHead,
-    pub(super) entries: Vec<LogEntry>,
-    pub(super) leaves: Rows,
+    pub(super) entries: NewEntries,
     pub(super) lists: Lists,
     /// Roots of the subject map after the batches that changed it, by the log's size.
     pub(super) subject_roots: BTreeMap<TreeSize, SubjectRoot>,
@@ -74,7 +74,11 @@ pub(super) enum Flush {
 impl Generation {
     /// The entries with their indices.
     pub(super) fn indexed(&self) -> impl Iterator<Item = (LeafIndex, &LogEntry)> {
-        (self.start.size.value()..).map_while(|index| LeafIndex::new(index).ok()).zip(&self.entries)
+        (self.start.size.value()..).map_while(|index| LeafIndex::new(index).ok()).zip(self.entries.all())
+    }
+
+    pub(super) fn index_of(&self, name: &Digest) -> Option<LeafIndex> {
+        LeafIndex::new(self.start.size.value() + u64::from(self.entries.position(name)?)).ok()
     }
 
     /// Creates an empty generation with room for some entries, so that its tables are rarely copied as they grow.
@@ -82,8 +86,7 @@ impl Generation {
         Self {
             start,
             end: start,
-            entries: Vec::with_capacity(room),
-            leaves: Rows::with_capacity(room),
+            entries: NewEntries::with_capacity(room),
             lists: Lists::new(),
             subject_roots: BTreeMap::new(),
             full_tiles: BTreeMap::new(),
@@ -116,7 +119,6 @@ impl Memory {
             growing.batches.insert(leaf, (sequence, time));
         }
         for (index, entry) in (first.value()..).map_while(|index| LeafIndex::new(index).ok()).zip(&entries) {
-            growing.leaves.insert(entry.name(), index);
             for attestor in entry.terms().iter().filter(|term| matches!(term, SearchTerm::Attestor(_))) {
                 growing.lists.entry(*attestor).or_default().push(index);
             }
@@ -124,7 +126,9 @@ impl Memory {
         let full = self.edge.extend(entries.iter().map(LogEntry::leaf_hash));
         growing.full_tiles.extend(full.into_iter().map(|tile| (tile.coord(), Arc::new(tile))));
         growing.sequences.insert(sequence, SequenceRecord { first, count: entries.len() as u64, record });
-        growing.entries.extend(entries);
+        for entry in entries {
+            growing.entries.push(entry);
+        }
         let size = self.edge.size();
         if subjects != growing.end.subjects {
             for (key, index) in repeats {
@@ -167,7 +171,7 @@ impl Memory {
             if self.growing.sequences.is_empty() && self.growing.checkpoints.is_empty() {
                 return None;
             }
-            let next = Generation::new(self.growing.end, self.growing.entries.len());
+            let next = Generation::new(self.growing.end, self.growing.entries.all().len());
             self.frozen = Some(Arc::new(Frozen {
                 generation: std::mem::replace(&mut self.growing, next),
                 open_bundle: self.open_bundle.clone(),
@@ -185,8 +189,9 @@ impl Memory {
     pub(super) fn thaw(&mut self) {
         if let Some(frozen) = self.frozen.take() {
             self.flushed = frozen.generation.end;
-            let entries = self.open_bundle.iter().chain(&frozen.generation.entries);
-            let full = (self.open_bundle.len() + frozen.generation.entries.len()) / TILE_WIDTH * TILE_WIDTH;
+            let entries = self.open_bundle.iter().chain(frozen.generation.entries.all());
+            let full =
+                (self.open_bundle.len() + frozen.generation.entries.all().len()) / TILE_WIDTH * TILE_WIDTH;
             self.open_bundle = entries.skip(full).cloned().collect();
         }
     }
@@ -198,10 +203,10 @@ impl Memory {
 
     /// Returns an entry, or `None` if it is only on disk.
     pub(super) fn entry(&self, index: u64) -> Option<&LogEntry> {
-        let generations = self.generations().map(|g| (g.start.size.value(), &g.entries));
+        let generations = self.generations().map(|g| (g.start.size.value(), g.entries.all()));
         let open_start = self.flushed.size.value() - self.open_bundle.len() as u64;
         generations
-            .chain([(open_start, &self.open_bundle)])
+            .chain([(open_start, &self.open_bundle[..])])
             .find_map(|(start, entries)| entries.get(usize::try_from(index.checked_sub(start)?).ok()?))
     }
 

@@ -49,7 +49,7 @@ impl LogReader {
     /// Returns the index of the entry with this leaf hash as submitted, if the log has it. Refused entries
     /// are found too.
     pub fn index_of(&self, name: &Digest) -> Result<Option<LeafIndex>, LogError> {
-        let in_memory = self.0.memory().generations().find_map(|g| g.leaves.get(name));
+        let in_memory = self.0.memory().generations().find_map(|g| g.index_of(name));
         if in_memory.is_some() {
             return Ok(in_memory);
         }

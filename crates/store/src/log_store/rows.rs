@@ -1,4 +1,4 @@
-//! Rows of the index in memory. Each new entry needs several look-ups among them.
+//! Rows of the index's backlog in memory.
 
 #![expect(clippy::disallowed_types, reason = "hash look-ups take half the time; the order never shows")]
 
@@ -16,15 +16,11 @@ pub(super) struct Rows(HashMap<Digest, LeafIndex, FixedState>);
 
 impl Default for Rows {
     fn default() -> Self {
-        Self::with_capacity(0)
+        Self(HashMap::with_hasher(FixedState::with_seed(RandomState::new().hash_one(()))))
     }
 }
 
 impl Rows {
-    pub(super) fn with_capacity(rows: usize) -> Self {
-        Self(HashMap::with_capacity_and_hasher(rows, FixedState::with_seed(RandomState::new().hash_one(()))))
-    }
-
     pub(super) fn insert(&mut self, name: Digest, index: LeafIndex) {
         self.0.insert(name, index);
     }

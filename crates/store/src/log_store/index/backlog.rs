@@ -19,8 +19,8 @@ pub(super) const BACKLOG: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::n
 const MAX_WAITING: usize = 250_000;
 /// Minimum number of entries in the log for each waiting row.
 const ENTRIES_PER_WAITING: u64 = 4;
-/// Number of waiting rows in one value, so that four values fill a page.
-const PART: usize = 24;
+/// Number of waiting rows in one value, so that it fills a page.
+const PART: usize = 100;
 
 /// A key and the index of its entry.
 pub(in crate::log_store) type Row = (Digest, LeafIndex);

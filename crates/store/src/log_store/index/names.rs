@@ -1,7 +1,7 @@
 //! Look-up of entries by their names, which are their leaf hashes as submitted.
 //!
-//! Names are random, so they enter their table through the [backlog](super::backlog). The table has only the first
-//! 8 bytes of each name; the tiles have the rest.
+//! Names are random, so they enter their table through the [backlog](super::backlog). The [table](super::prefixes) has
+//! only the first 8 bytes of each name; the tiles have the rest.
 
 use std::sync::PoisonError;
 
@@ -14,17 +14,17 @@ use super::{
     backlog::{self, BACKLOG, Backlog, Row, shard_of},
     failed,
     filter::Filter,
+    prefixes::{self, RUNS},
 };
 use crate::log_store::{LogError, memory::Generation, rows::Rows};
 
-/// Index of an entry, by the first 8 bytes of its leaf hash.
-pub(super) const PREFIXES: TableDefinition<'_, u64, u64> = TableDefinition::new("name-prefixes");
 /// Index of every other entry, by its whole name: refused entries, whose names are not in the tiles, entries whose
 /// prefix was taken, and those of an upgraded index.
 const WHOLE: TableDefinition<'_, &[u8; 32], u64> = TableDefinition::new("leaves");
 
-/// Number of names up to which filters are used. It bounds their memory, and the time to read one.
-const MAX_FILTERED: u64 = 8 << 20;
+/// Number of runs, with about 8 million names, up to which filters are used. It bounds their memory, and the time to
+/// read one.
+const MAX_FILTERED: u64 = 200_000;
 
 /// The result of looking up a name.
 #[derive(Clone, Copy, Debug)]
@@ -37,13 +37,13 @@ pub(in crate::log_store) enum Named {
 
 /// The tables of names, as of one commit.
 pub(super) struct NameTables {
-    prefixes: ReadOnlyTable<u64, u64>,
+    runs: ReadOnlyTable<u64, &'static [u8]>,
     whole: ReadOnlyTable<&'static [u8; 32], u64>,
 }
 
 impl NameTables {
     pub(super) fn of(transaction: &redb::ReadTransaction) -> Result<Self, redb::Error> {
-        Ok(Self { prefixes: transaction.open_table(PREFIXES)?, whole: transaction.open_table(WHOLE)? })
+        Ok(Self { runs: transaction.open_table(RUNS)?, whole: transaction.open_table(WHOLE)? })
     }
 }
 
@@ -85,15 +85,14 @@ impl Names {
         if let Some(index) = self.tables.whole.get(name.as_bytes())? {
             return Ok(Some((index.value(), true)));
         }
-        let (shard, prefixes, prefix) =
-            (&self.shards[shard_of(name)], &self.tables.prefixes, prefix_of(name));
+        let (shard, prefix) = (&self.shards[shard_of(name)], prefix_of(name));
         if shard.filter.as_ref().is_some_and(|filter| !filter.may_have(prefix)) {
             return Ok(None);
         }
         if let Some(index) = shard.waiting.get(name) {
             return Ok(Some((index.value(), true)));
         }
-        Ok(prefixes.get(prefix)?.map(|index| (index.value(), false)))
+        Ok(prefixes::get(&self.tables.runs, prefix)?.map(|index| (index, false)))
     }
 
     pub(super) fn plan(&self, generation: &Generation) -> NameChanges {
@@ -121,20 +120,18 @@ impl Names {
 
     /// Returns a new filter for a shard, or `None` if the log is too long for filters.
     fn read_filter(&self, shard: usize) -> Result<Option<Filter>, redb::StorageError> {
-        if self.tables.prefixes.len()? > MAX_FILTERED {
+        if self.tables.runs.len()? > MAX_FILTERED {
             return Ok(None);
         }
         let mut known: Vec<u64> = self.shards[shard].waiting.names().map(prefix_of).collect();
         let first = (shard as u64) << 60;
-        for row in self.tables.prefixes.range(first..=first | u64::MAX >> 4)? {
-            known.push(row?.0.value());
-        }
+        prefixes::visit(&self.tables.runs, &(first..=first | u64::MAX >> 4), |prefix| known.push(prefix))?;
         Ok(Some(Filter::of(&known)))
     }
 }
 
 pub(super) fn make_tables(transaction: &redb::WriteTransaction) -> Result<(), redb::Error> {
-    transaction.open_table(PREFIXES)?;
+    transaction.open_table(RUNS)?;
     transaction.open_table(WHOLE)?;
     Ok(())
 }
@@ -145,21 +142,18 @@ pub(super) fn insert(
     generation: &Generation,
     changes: &NameChanges,
 ) -> Result<(), redb::Error> {
-    let (mut prefixes, mut whole) = (transaction.open_table(PREFIXES)?, transaction.open_table(WHOLE)?);
+    let (mut runs, mut whole) = (transaction.open_table(RUNS)?, transaction.open_table(WHOLE)?);
     for (index, refused) in generation.indexed().filter(|(_, entry)| entry.name() != entry.leaf_hash()) {
         whole.insert(refused.name().as_bytes(), index.value())?;
     }
     for (shard, added) in (0..).zip(&changes.added).filter(|(shard, _)| changes.emptied >> shard & 1 == 1) {
         let mut rows = Backlog::Names.read(&transaction.open_table(BACKLOG)?, shard)?;
         rows.extend(added);
-        // In the order of the table, so that each of its pages is visited only once.
         rows.sort_unstable_by_key(|(name, index)| (prefix_of(name), *index));
-        for (name, index) in rows {
-            let owner = prefixes.insert(prefix_of(&name), index.value())?.map(|owner| owner.value());
-            if let Some(owner) = owner {
-                prefixes.insert(prefix_of(&name), owner)?;
-                whole.insert(name.as_bytes(), index.value())?;
-            }
+        let prefixed: Vec<_> = rows.iter().map(|(name, index)| (prefix_of(name), index.value())).collect();
+        for position in prefixes::insert(&mut runs, &prefixed)? {
+            let (name, index) = rows[position];
+            whole.insert(name.as_bytes(), index.value())?;
         }
     }
     Backlog::Names.update(transaction, changes.emptied, &changes.added, generation.end.size)
@@ -198,8 +192,9 @@ impl Index {
     pub(in crate::log_store) fn leaf_count(&self) -> Result<u64, LogError> {
         self.look_up(|views| {
             let Names { tables, shards } = &views.names;
-            let waiting: u64 = shards.iter().map(|shard| shard.waiting.len() as u64).sum();
-            Ok(tables.prefixes.len()? + tables.whole.len()? + waiting)
+            let mut count: u64 = shards.iter().map(|shard| shard.waiting.len() as u64).sum();
+            prefixes::visit(&tables.runs, &(0..=u64::MAX), |_| count += 1)?;
+            Ok(count + tables.whole.len()?)
         })
     }
 }

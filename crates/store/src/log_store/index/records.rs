@@ -30,7 +30,7 @@ pub(super) fn insert(
     generation: &Generation,
 ) -> Result<(), redb::Error> {
     let (mut records, mut gaps) = (transaction.open_table(SEQUENCES)?, transaction.open_table(GAPS)?);
-    let mut rest = generation.entries.as_slice();
+    let mut rest = generation.entries.all();
     for (sequence, SequenceRecord { first, count, record }) in &generation.sequences {
         let entries =
             usize::try_from(*count).ok().and_then(|count| rest.split_off(..count)).unwrap_or_default();

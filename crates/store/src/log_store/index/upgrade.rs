@@ -1,5 +1,5 @@
 //! Upgrade of older indexes. The first layout lists all subjects and stores the nodes of every subject map. The
-//! second has no backlog.
+//! second has no backlog, and it and the third have a row for each prefix of a name.
 
 use std::{path::Path, sync::Arc};
 
@@ -8,7 +8,7 @@ use jurat_log::{LeafIndex, PagedSubjects, SearchTerm, SubjectPages, SubjectRegio
 use redb::{Database, ReadableDatabase as _, ReadableTable as _, TableDefinition, TableHandle as _};
 
 use super::{
-    SUBJECT_MAPS, SUBJECT_REGIONS, failed, make_tables, names,
+    SUBJECT_MAPS, SUBJECT_REGIONS, failed, make_tables, prefixes,
     terms::{self, ATTESTOR, SUBJECT},
     write,
 };
@@ -18,34 +18,50 @@ use crate::log_store::{LogError, memory::Lists};
 const TERMS: TableDefinition<'_, &[u8; 41], ()> = TableDefinition::new("terms");
 /// Nodes of the subject map, by number.
 const SUBJECT_PAGES: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("subject-pages");
-/// Prefixes of names in the second layout. The table is renamed, so that programs which would overlook the backlog
-/// can't open the index.
-const LEAF_PREFIXES: TableDefinition<'_, u64, u64> = TableDefinition::new("leaf-prefixes");
-
-/// Number of subjects that are converted at once.
+/// Index of each prefix of a name, in the second layout and in the third.
+const PREFIXES: [TableDefinition<'_, u64, u64>; 2] =
+    [TableDefinition::new("leaf-prefixes"), TableDefinition::new("name-prefixes")];
+/// Number of subjects or prefixes that are converted at once.
 const AT_ONCE: usize = 100_000;
 
 /// Converts an index to the current layout, atomically.
 pub(super) fn upgrade(database: &mut Database, path: &Path) -> Result<(), LogError> {
-    let has = |table| has_table(database, table).map_err(|error| failed(path, error));
-    let upgraded = if has(TERMS.name())? {
-        write(database, |transaction| {
-            move_terms(transaction)?;
-            transaction.delete_table(TERMS)?;
-            transaction.delete_table(SUBJECT_PAGES)?;
-            Ok(())
-        })
-        // Most of the file is now unused.
-        .and_then(|()| Ok(database.compact().map(drop)?))
-    } else if has(LEAF_PREFIXES.name())? {
-        write(database, |transaction| {
-            transaction.rename_table(LEAF_PREFIXES, names::PREFIXES)?;
-            make_tables(transaction)
-        })
-    } else {
-        Ok(())
-    };
+    let upgraded = (|| {
+        if has_table(database, TERMS.name())? {
+            write(database, |transaction| {
+                move_terms(transaction)?;
+                transaction.delete_table(TERMS)?;
+                transaction.delete_table(SUBJECT_PAGES)?;
+                Ok(())
+            })?;
+            // Most of the file is now unused.
+            database.compact()?;
+        }
+        for old in PREFIXES {
+            if has_table(database, old.name())? {
+                write(database, |transaction| move_prefixes(transaction, old))?;
+            }
+        }
+        Ok::<_, redb::Error>(())
+    })();
     upgraded.map_err(|error| failed(path, error))
+}
+
+fn move_prefixes(
+    transaction: &redb::WriteTransaction,
+    old: TableDefinition<'_, u64, u64>,
+) -> Result<(), redb::Error> {
+    make_tables(transaction)?;
+    let (old, mut runs) = (transaction.open_table(old)?, transaction.open_table(prefixes::RUNS)?);
+    let mut rows =
+        old.iter()?.map(|row| row.map(|(prefix, index)| (prefix.value(), index.value()))).peekable();
+    while rows.peek().is_some() {
+        let some: Vec<_> = rows.by_ref().take(AT_ONCE).collect::<Result<_, _>>()?;
+        prefixes::insert(&mut runs, &some)?;
+    }
+    drop(rows);
+    transaction.delete_table(old)?;
+    Ok(())
 }
 
 fn has_table(database: &Database, name: &str) -> Result<bool, redb::Error> {
