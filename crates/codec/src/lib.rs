@@ -30,14 +30,21 @@ pub enum DecodeError {
 
 /// Encodes a value of the project's own types.
 #[must_use]
-#[expect(clippy::expect_used, reason = "the types encoded here have no state that serde refuses")]
 pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    encode_over(value, &mut bytes);
+    bytes
+}
+
+/// Like [`encode`], and replaces the content of a buffer. Its memory is likely to be in the processor's cache.
+#[expect(clippy::expect_used, reason = "the types encoded here have no state that serde refuses")]
+pub fn encode_over<T: Serialize>(value: &T, bytes: &mut Vec<u8>) {
     // Digests are written byte by byte, which is four times as fast into a slice as into a growing vector.
     let mut size = SizeWriter::default();
     bincode::serde::encode_into_writer(value, &mut size, CONFIG).expect("counting does not fail");
-    let mut bytes = vec![0; size.bytes_written];
-    bincode::serde::encode_into_slice(value, &mut bytes, CONFIG).expect("the size was counted");
-    bytes
+    bytes.reserve_exact(size.bytes_written.saturating_sub(bytes.len()));
+    bytes.resize(size.bytes_written, 0);
+    bincode::serde::encode_into_slice(value, bytes, CONFIG).expect("the size was counted");
 }
 
 /// Decodes exactly one value from bytes of at most [`MAX_ENCODED`].

@@ -270,7 +270,7 @@ impl Driver {
 
     /// Replaces the journal by the records that are still needed, if it has grown enough.
     fn shorten_journal(&mut self, acks: &mut Vec<oneshot::Sender<()>>) -> Result<(), Stopped> {
-        if self.journal_stats.take_rotation() {
+        if self.journal_stats.take_rotation(self.core.ledger().reader().unflushed_bytes()) {
             // All effects so far have to be in the journal before the records that replace them are computed.
             let effects = self.core.take_effects();
             self.apply_effects(effects, acks)?;

@@ -47,6 +47,10 @@ pub enum Released<A = oneshot::Sender<()>> {
 
 /// Growth in bytes above which the journal is shortened.
 const ROTATE_BYTES: u64 = 16 << 20;
+/// Growth in bytes above which the journal is shortened, however much of it is still needed.
+const MAX_ROTATE_BYTES: u64 = 64 << 20;
+/// Ratio of the journal's growth to what its replacement may have to repeat.
+const GROWTH_PER_REPEAT: u64 = 32;
 
 /// Maximum number of bytes appended before a sync, well below the journal's limit.
 const MAX_UNSYNCED: usize = 32 << 20;
@@ -81,10 +85,12 @@ pub struct JournalStats {
 }
 
 impl JournalStats {
-    /// Returns true if the journal has grown enough to be shortened. It does so only once, so that rotations don't
-    /// pile up behind a slow one.
-    pub(crate) fn take_rotation(&self) -> bool {
-        self.bytes.fetch_update(Relaxed, Relaxed, |bytes| (bytes > ROTATE_BYTES).then_some(0)).is_ok()
+    /// Returns true if the journal has grown enough to be shortened, given the bytes that the log has not stored yet.
+    /// It does so only once, so that rotations don't pile up behind a slow one.
+    pub(crate) fn take_rotation(&self, unflushed: usize) -> bool {
+        let enough =
+            (unflushed as u64).saturating_mul(GROWTH_PER_REPEAT).clamp(ROTATE_BYTES, MAX_ROTATE_BYTES);
+        self.bytes.fetch_update(Relaxed, Relaxed, |bytes| (bytes > enough).then_some(0)).is_ok()
     }
 }
 
@@ -174,7 +180,7 @@ pub fn write_jobs<A>(
     jobs: Vec<Job<A>>,
 ) -> Result<Vec<Released<A>>, String> {
     let mut released = Vec::new();
-    let mut unsynced = 0;
+    let (mut bytes, mut unsynced) = (Vec::new(), 0);
     let sync = |journal: &mut Journal| {
         stats.syncs.fetch_add(1, Relaxed);
         let before = journal.bytes();
@@ -186,7 +192,7 @@ pub fn write_jobs<A>(
         match job {
             Job::Write { records, sealed, acks } => {
                 for record in &records {
-                    let bytes = codec::encode(record);
+                    codec::encode_over(record, &mut bytes);
                     stats.records.fetch_add(1, Relaxed);
                     unsynced += bytes.len();
                     if unsynced > MAX_UNSYNCED {
@@ -242,9 +248,18 @@ mod tests {
     #[test]
     fn a_rotation_is_due_once() {
         let stats = JournalStats { bytes: ROTATE_BYTES.into(), ..JournalStats::default() };
-        assert!(!stats.take_rotation());
+        assert!(!stats.take_rotation(0));
         stats.bytes.fetch_add(1, Relaxed);
-        assert_eq!([stats.take_rotation(), stats.take_rotation()], [true, false]);
+        assert_eq!([stats.take_rotation(0), stats.take_rotation(0)], [true, false]);
+    }
+
+    #[test]
+    fn a_rotation_waits_while_it_would_repeat_much() {
+        let stats = JournalStats { bytes: MAX_ROTATE_BYTES.into(), ..JournalStats::default() };
+        assert!(!stats.take_rotation(2 << 20));
+        assert!(stats.take_rotation(1 << 20));
+        stats.bytes.store(MAX_ROTATE_BYTES + 1, Relaxed);
+        assert!(stats.take_rotation(usize::MAX));
     }
 
     #[test]

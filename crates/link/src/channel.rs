@@ -4,10 +4,10 @@
 //! split into Noise messages of at most 65 535 bytes, each preceded by its length in two bytes, big-endian.
 //! Small frames share a message, large ones span several.
 
-use std::{io, sync::Arc, time::Duration};
+use std::{io, ops::Range, sync::Arc, time::Duration};
 
 use snow::StatelessTransportState;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 const MAX_MESSAGE: usize = 65_535;
 const TAG: usize = 16;
@@ -64,15 +64,14 @@ impl Session {
 
     /// Creates the receiving half, for frames of at most `most` bytes.
     pub fn receiver<R: AsyncRead + Unpin>(&self, stream: R, most: usize) -> Receiver<R> {
-        let stream = BufReader::with_capacity(MAX_MESSAGE + 2, stream);
-        let message = vec![0; MAX_MESSAGE];
         Receiver {
             stream,
             session: self.clone(),
             most,
             patience: None,
             nonce: 0,
-            message,
+            wire: vec![0; 2 * MAX_MESSAGE],
+            unread: 0..0,
             plain: Vec::new(),
             taken: 0,
         }
@@ -82,12 +81,14 @@ impl Session {
 /// The receiving half of a link.
 #[derive(Debug)]
 pub struct Receiver<R> {
-    stream: BufReader<R>,
+    stream: R,
     session: Session,
     most: usize,
     patience: Option<Duration>,
     nonce: u64,
-    message: Vec<u8>,
+    /// Received bytes, of which those in `unread` are not decrypted yet.
+    wire: Vec<u8>,
+    unread: Range<usize>,
     /// Plaintext, of which the first `taken` bytes were already returned. It grows only with received bytes.
     plain: Vec<u8>,
     taken: usize,
@@ -131,15 +132,26 @@ impl<R: AsyncRead + Unpin> Receiver<R> {
         self.nonce
     }
 
-    async fn read_message(&mut self) -> Result<(), ChannelError> {
-        let length = usize::from(within(self.patience, self.stream.read_u16()).await?);
-        let (message, mut filled) = (&mut self.message[..length], 0);
-        while filled < length {
-            match within(self.patience, self.stream.read(&mut message[filled..])).await? {
-                0 => return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into()),
-                read => filled += read,
+    /// Returns the position in `wire` of the next bytes of the stream, at most those of one message.
+    async fn read(&mut self, count: usize) -> io::Result<Range<usize>> {
+        if self.unread.is_empty() || self.unread.start + count > self.wire.len() {
+            self.wire.copy_within(self.unread.clone(), 0);
+            self.unread = 0..self.unread.len();
+        }
+        while self.unread.len() < count {
+            match within(self.patience, self.stream.read(&mut self.wire[self.unread.end..])).await? {
+                0 => return Err(io::ErrorKind::UnexpectedEof.into()),
+                read => self.unread.end += read,
             }
         }
+        self.unread.start += count;
+        Ok(self.unread.start - count..self.unread.start)
+    }
+
+    async fn read_message(&mut self) -> Result<(), ChannelError> {
+        let at = self.read(2).await?.start;
+        let length = usize::from(u16::from_be_bytes([self.wire[at], self.wire[at + 1]]));
+        let message = self.read(length).await?;
         if self.taken > 0 {
             self.plain.drain(..self.taken);
             self.taken = 0;
@@ -149,7 +161,7 @@ impl<R: AsyncRead + Unpin> Receiver<R> {
         let read = self
             .session
             .0
-            .read_message(self.nonce, message, &mut self.plain[start..])
+            .read_message(self.nonce, &self.wire[message], &mut self.plain[start..])
             .map_err(|_| ChannelError::Forged)?;
         self.plain.truncate(start + read);
         self.nonce += 1;

@@ -1,6 +1,9 @@
 //! X25519, ChaCha20-Poly1305 and SHA-256 for `snow`, from the same crates as in the rest of the project.
 
-use chacha20poly1305::{ChaCha20Poly1305, KeyInit, Tag, aead::AeadInOut};
+use chacha20poly1305::{
+    ChaCha20Poly1305, KeyInit, Tag,
+    aead::{AeadInOut, inout::InOutBuf},
+};
 use sha2::{Digest, Sha256};
 use snow::{
     Error,
@@ -153,9 +156,9 @@ impl Cipher for ChaChaPoly {
     fn encrypt(&self, nonce: u64, authtext: &[u8], plaintext: &[u8], out: &mut [u8]) -> usize {
         let cipher = self.0.as_ref().expect("a key is set");
         let (body, rest) = out.split_at_mut(plaintext.len());
-        body.copy_from_slice(plaintext);
+        let body = InOutBuf::new(plaintext, body).expect("the lengths are equal");
         let tag = cipher
-            .encrypt_inout_detached(&nonce_bytes(nonce), authtext, body.into())
+            .encrypt_inout_detached(&nonce_bytes(nonce), authtext, body)
             .expect("a Noise message is far below the cipher's limit");
         rest[..16].copy_from_slice(&tag);
         plaintext.len() + 16
@@ -172,10 +175,10 @@ impl Cipher for ChaChaPoly {
         let length = ciphertext.len().checked_sub(16).ok_or(Error::Decrypt)?;
         let (body, tag) = ciphertext.split_at(length);
         let out = out.get_mut(..length).ok_or(Error::Decrypt)?;
-        out.copy_from_slice(body);
+        let body = InOutBuf::new(body, out).map_err(|_| Error::Decrypt)?;
         let tag = Tag::try_from(tag).map_err(|_| Error::Decrypt)?;
         cipher
-            .decrypt_inout_detached(&nonce_bytes(nonce), authtext, out.into(), &tag)
+            .decrypt_inout_detached(&nonce_bytes(nonce), authtext, body, &tag)
             .map_err(|_| Error::Decrypt)?;
         Ok(length)
     }
