@@ -36,7 +36,7 @@ pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
     bytes
 }
 
-/// Like [`encode`], and replaces the content of a buffer. Its memory is likely to be in the processor's cache.
+/// Like [`encode`], but overwrites a buffer, so that many values can share one allocation.
 #[expect(clippy::expect_used, reason = "the types encoded here have no state that serde refuses")]
 pub fn encode_over<T: Serialize>(value: &T, bytes: &mut Vec<u8>) {
     // Digests are written byte by byte, which is four times as fast into a slice as into a growing vector.

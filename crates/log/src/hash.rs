@@ -144,8 +144,7 @@ fn write_leaf(entry: &[u8], blocks: &mut [Block]) {
     write_padded(entry, 1, blocks);
 }
 
-/// Writes a message, preceded by `zeros` zero bytes that are part of it, into `blocks`, which must be zeros
-/// and of exactly the message's length.
+/// Writes `zeros` zero bytes, `bytes` and their padding. `blocks` must be zeroed, and exactly as long as all three.
 #[inline]
 fn write_padded(bytes: &[u8], zeros: usize, blocks: &mut [Block]) {
     let message = blocks.as_flattened_mut();

@@ -123,7 +123,7 @@ pub(crate) fn key_message(subject: &Digest) -> [u8; 33] {
 }
 
 impl Node {
-    /// Writes the hashed bytes with their padding, which takes two blocks for either kind. Returns their number.
+    /// Writes the hashed bytes with their padding, and returns their length without it.
     #[inline]
     pub(crate) fn write_message(self, blocks: &mut [Block; 2]) -> usize {
         match self {

@@ -10,7 +10,7 @@ use super::LogEntry;
 
 pub(super) struct NewEntries {
     entries: Vec<LogEntry>,
-    /// The hash of each entry's name, and its position. Without the names, the table stays in the processor's cache.
+    /// The hash of each entry's name, and its position. With whole names, a row would be five times as large.
     positions: HashTable<(u32, u32)>,
     /// Clients choose names, so the seed is secret.
     hasher: FixedState,
@@ -26,7 +26,7 @@ impl NewEntries {
     }
 
     pub(super) fn push(&mut self, entry: LogEntry) {
-        // So many entries would take hundreds of GiB.
+        // The position always fits: 2^32 entries would take hundreds of GiB of memory.
         let row = (self.hash(&entry.name), u32::try_from(self.entries.len()).unwrap_or(u32::MAX));
         self.positions.insert_unique(widened(row.0), row, |(hash, _)| widened(*hash));
         self.entries.push(entry);

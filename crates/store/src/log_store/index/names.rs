@@ -18,7 +18,7 @@ use super::{
 };
 use crate::log_store::{LogError, memory::Generation, rows::Rows};
 
-/// Index of every other entry, by its whole name: refused entries, whose names are not in the tiles, entries whose
+/// Index of the entries that the runs lack, by whole name: refused entries, whose names are not in the tiles, entries whose
 /// prefix was taken, and those of an upgraded index.
 const WHOLE: TableDefinition<'_, &[u8; 32], u64> = TableDefinition::new("leaves");
 
