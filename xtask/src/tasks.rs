@@ -1,6 +1,6 @@
 //! The tasks, with their names, descriptions and steps.
 
-use std::{fs, path::PathBuf};
+use std::{fs, path::PathBuf, process::Command};
 
 use crate::{
     command::CommandLine,
@@ -121,13 +121,23 @@ const CI_FUZZING: Fuzzing = Fuzzing { seconds: 4, level: "1" };
 const FUZZING: Fuzzing = Fuzzing { seconds: 60, level: "3" };
 
 impl Fuzzing {
-    fn line(&self, command: &str, arguments: &str) -> CommandLine {
+    /// Returns the step that builds the fuzzer. `command` precedes cargo.
+    fn build(&self, command: &str) -> Result<Step, String> {
         // With cargo-fuzz's single unit, the last and largest crates are compiled on one core.
-        CommandLine::new(&format!(
-            "{command} --fuzz-dir tests/fuzz --sanitizer none --codegen-units 16 {arguments}"
-        ))
-        .env("CARGO_PROFILE_RELEASE_OPT_LEVEL", self.level)
+        let line = CommandLine::new(&format!(
+            "{command} cargo fuzz build --fuzz-dir tests/fuzz --sanitizer none --codegen-units 16 \
+             --target-dir tests/fuzz/target --target {}",
+            host()?
+        ));
+        Ok(Step::new("fuzz build", line.env("CARGO_PROFILE_RELEASE_OPT_LEVEL", self.level)))
     }
+}
+
+/// Returns the compiler's name for this machine.
+fn host() -> Result<String, String> {
+    let output = Command::new("rustc").args(["--print", "host-tuple"]).output();
+    let output = output.map_err(|error| format!("can't run rustc: {error}"))?;
+    Ok(String::from_utf8_lossy(&output.stdout).trim().into())
 }
 
 fn test(arguments: &[String]) -> Result<Vec<Step>, String> {
@@ -156,7 +166,7 @@ fn ci(arguments: &[String]) -> Result<Vec<Step>, String> {
     let (mut steps, deny) = cargo_deny();
     // The longest build takes the time in which other steps wait, or use one core.
     steps.extend(install(&[CXX, CARGO_FUZZ]));
-    steps.push(Step::new("fuzz build", CI_FUZZING.line("nice -n 19 cargo fuzz build", "")).in_background());
+    steps.push(CI_FUZZING.build("nice -n 19")?.in_background());
     // Advisories change independently of the project, and checking them needs the network. So `cargo deny
     // check advisories` is left to people and nightly jobs.
     steps.push(step("dependency policy", &format!("{deny} --all-features check bans licenses sources")));
@@ -299,7 +309,7 @@ fn fuzz(arguments: &[String]) -> Result<Vec<Step>, String> {
             return Err("one target at a time".into());
         }
     }
-    let build = Step::new("fuzz build", fuzzing.line("cargo fuzz build", ""));
+    let build = fuzzing.build("")?;
     Ok([install(&[CXX, CARGO_FUZZ]), vec![build], fuzz_runs(target, &fuzzing)?].concat())
 }
 
@@ -313,15 +323,20 @@ fn fuzz_runs(target: Option<&str>, fuzzing: &Fuzzing) -> Result<Vec<Step>, Strin
             return Err(format!("there is no fuzz target {target:?}; there are {known}"));
         }
     }
+    // `cargo fuzz run` would spend seconds on finding that the build is fresh.
+    let program = format!("tests/fuzz/target/{}/release/fuzz", host()?);
     let (mut steps, seconds) = (Vec::new(), fuzzing.seconds);
     for target in targets {
         let found = format!("tests/fuzz/target/found/{target}");
-        fs::create_dir_all(root().join(&found)).map_err(|error| format!("can't make {found}: {error}"))?;
-        let line = format!(
-            "fuzz {found} tests/fuzz/corpus/{target} \
-             -- -max_total_time={seconds} -timeout=10 -rss_limit_mb=1024 -verbosity=0"
-        );
-        let line = fuzzing.line("cargo fuzz run", &line).env("JURAT_FUZZ_TARGET", &target);
+        for folder in [&found, "tests/fuzz/artifacts"] {
+            fs::create_dir_all(root().join(folder))
+                .map_err(|error| format!("can't make {folder}: {error}"))?;
+        }
+        let line = CommandLine::new(&format!(
+            "{program} {found} tests/fuzz/corpus/{target} -artifact_prefix=tests/fuzz/artifacts/{target}- \
+             -max_total_time={seconds} -timeout=10 -rss_limit_mb=1024 -verbosity=0"
+        ));
+        let line = line.env("JURAT_FUZZ_TARGET", &target);
         steps.push(Step::new(format!("fuzz {target}"), line).on_one_core());
     }
     Ok(steps)
@@ -451,6 +466,6 @@ mod tests {
         let lines: Vec<String> = steps.iter().map(|step| step.line.to_string()).collect();
         let [.., build, run] = lines.as_slice() else { panic!("{lines:?}") };
         assert!(build.contains(" cargo fuzz build "), "{build}");
-        assert!(run.contains(" JURAT_FUZZ_TARGET=note ") && run.contains("-max_total_time=7 "), "{run}");
+        assert!(run.starts_with("JURAT_FUZZ_TARGET=note ") && run.contains("-max_total_time=7 "), "{run}");
     }
 }
