@@ -31,6 +31,7 @@ use super::{
     Config, Listening, LogShown, MAX_MIRRORS, Outgoing, RunError, Status,
     http::{self, LogView},
     mirror::Mirrors,
+    on_disk::tell_conversion,
     outside_witnesses::{OutsideWitnesses, Witnessed},
     publisher::{Place, Progress, Publisher},
     sockets::{listen, local_address, reach_proxy},
@@ -93,6 +94,7 @@ async fn serve_follower(
     let origin = log.origin().clone();
     let dir = open_data(&config, &origin, &seed)?;
     let http_listener = listen("HTTP", config.http.listen, "--http-listen")?;
+    tell_conversion(dir.path());
     let store = open_log(&dir)?;
     let reader = store.reader();
     let rules = Rules::new(&log, &mirrors).map_err(RunError::Stopped)?;

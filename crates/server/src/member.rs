@@ -16,7 +16,7 @@ use crate::{
     bulletins::{self, Bulletins},
     http::{self, LogView, Shared},
     mirror::Mirrors,
-    on_disk::{open_data, recover, rehearse, tell_losses},
+    on_disk::{open_data, recover, rehearse, tell_conversion, tell_losses},
     outside_witnesses::{OutsideWitnesses, Witnessed},
     owner_socket,
     publisher::{Place, Publisher},
@@ -71,6 +71,7 @@ async fn serve_member(
         Some(address) => Some(listen("the node's owner", address, "--owner-listen")?),
         None => None,
     };
+    tell_conversion(&config.data);
     let (core, journal) = recover(&dir, &config, &files, &clock)?;
     let NodeFiles { genesis, council, seed, member: own } = files;
     let (name, addresses) = (own.name.clone(), links.addresses);

@@ -120,6 +120,7 @@ pub fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, RunE
     // Opening the data rewrites some of the files that show a loss.
     tell_losses(config);
     rehearse(config, files)?;
+    tell_conversion(&config.data);
     let checked = check_on(Arc::new(StdFs), config, files)?;
     Ok(checked.map(|_| config.data.clone()))
 }
@@ -128,6 +129,13 @@ pub fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, RunE
 pub(crate) fn tell_losses(config: &Config) {
     for loss in losses(config) {
         warn!("{loss}");
+    }
+}
+
+/// Logs a warning if the index is about to be converted, which can't be undone.
+pub(crate) fn tell_conversion(data: &Path) {
+    if let Some(notice) = LogStore::conversion_notice(data) {
+        warn!("{notice}");
     }
 }
 

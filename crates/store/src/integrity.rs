@@ -40,8 +40,8 @@ pub(crate) fn examine<T>(
     Ok(looked.unwrap_or_else(|| Err(redb::Error::Corrupted("its parts don't fit together".into()))))
 }
 
-/// Reads a number from a database. Returns `None` if the file is missing, empty, damaged or in use.
-pub(crate) fn peek(path: &Path, read: fn(&Database) -> Result<u64, redb::Error>) -> Option<u64> {
+/// Reads a value from a database. Returns `None` if the file is missing, empty, damaged or in use.
+pub(crate) fn peek<T>(path: &Path, read: fn(&Database) -> Result<T, redb::Error>) -> Option<T> {
     let _lock = ScratchFs::default().try_lock(path).ok()??;
     examine(path, |database| read(database)).ok()?.ok()
 }

@@ -228,6 +228,18 @@ impl LogStore {
         (indexed < published).then_some((indexed, published))
     }
 
+    /// Returns a notice for the operator if opening the log in the data directory at this path will convert its index.
+    #[must_use]
+    pub fn conversion_notice(data: &Path) -> Option<String> {
+        let path = data.join(index::FILE);
+        crate::integrity::peek(&path, index::is_older)?.then(|| {
+            format!(
+                "converting {} to this version's layout. Older programs will call it lost: start this one again then",
+                path.display()
+            )
+        })
+    }
+
     fn with_index(dir: &DataDir, index: Index) -> Result<(Self, Arc<[u8]>), LogError> {
         let files = LogFiles::new(dir);
         let flushed = index.flushed()?;

@@ -79,8 +79,16 @@ fn converts(archive: &[u8]) {
         fs::rename(saved.join("council"), council).unwrap();
     });
     let calendar = Calendar::showing(THEN + 10 * 86_400);
+    let is_told = |text: &str| text.contains("index.redb to this version's layout");
+    let on = |member: usize, command: &str| {
+        let finished =
+            jurat(calendar, &council, &format!("{command} {}", path(&council.members()[member].dir)));
+        is_told(&finished.success().stderr)
+    };
+    assert!(on(0, "log fsck") && on(1, "run --check"));
     (0..4).for_each(|member| council.run_with(member, |command| calendar.give(command)));
     council.until_connected();
+    assert_eq!([0, 1, 2, 3].map(|member| is_told(&council.log(member))), [false, false, true, true]);
     assert_eq!(council.until_same_log(60), 60);
     // Only the new files become entries.
     for number in 0..20 {
@@ -88,9 +96,9 @@ fn converts(archive: &[u8]) {
     }
     jurat(calendar, &council, &format!("attest -r files --key you.key --node {}", council.url(3))).success();
     assert_eq!(council.until_same_log(80), 80);
-    for (member, place) in council.members().iter().enumerate() {
+    for member in 0..4 {
         assert_eq!(council.stop(member).code(), Some(0));
-        jurat(calendar, &council, &format!("log fsck {}", path(&place.dir))).success();
+        assert!(!on(member, "log fsck"));
     }
 }
 

@@ -92,6 +92,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     if let Some(loss) = &old_index {
         output.complain(&format!("warning: {loss}"));
     }
+    if let Some(notice) = LogStore::conversion_notice(&config.data).filter(|_| other_owner(&config).is_none())
+    {
+        output.complain(&format!("warning: {notice}"));
+    }
     let index = config.data.join("index.redb");
     let unrepaired = |left| RepairReport { repaired: 0, left, sources: Vec::new() };
     let RepairReport { repaired, left: mut checked, sources } = if let Err(error) =

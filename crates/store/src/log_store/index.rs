@@ -27,6 +27,7 @@ use self::names::{NameTables, Names};
 pub(super) use self::{
     names::Named,
     subject_map::{LatestSubjects, SubjectFlush},
+    upgrade::is_older,
 };
 use super::{BatchOrigin, Damage, LogError, LogHead, memory::Frozen};
 use crate::{DataDir, Lock, VfsFile, error::disk_failure};

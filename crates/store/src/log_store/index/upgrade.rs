@@ -47,6 +47,12 @@ pub(super) fn upgrade(database: &mut Database, path: &Path) -> Result<(), LogErr
     upgraded.map_err(|error| failed(path, error))
 }
 
+/// Returns true if an index has one of the older layouts.
+pub(in crate::log_store) fn is_older(database: &Database) -> Result<bool, redb::Error> {
+    let old = [TERMS.name(), PREFIXES[0].name(), PREFIXES[1].name()];
+    Ok(database.begin_read()?.list_tables()?.any(|table| old.contains(&table.name())))
+}
+
 fn move_prefixes(
     transaction: &redb::WriteTransaction,
     old: TableDefinition<'_, u64, u64>,
