@@ -7,6 +7,7 @@
 
 mod command;
 mod leash;
+mod profiled;
 mod steps;
 mod tasks;
 mod test_programs;

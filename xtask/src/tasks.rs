@@ -1,13 +1,16 @@
 //! The tasks, with their names, descriptions and steps.
 
-use std::{fs, path::PathBuf, process::Command};
+use std::{fs, path::PathBuf};
 
 use crate::{
     command::CommandLine,
+    profiled::build_profiled,
     root,
     steps::Step,
     test_programs, tidy,
-    tools::{CARGO_FUZZ, CHROMIUM, CXX, DEBOOTSTRAP, IPROUTE, NODE_JS, PROMTOOL, TOR, Tool, cargo_deny},
+    tools::{
+        CARGO_FUZZ, CHROMIUM, CXX, DEBOOTSTRAP, IPROUTE, NODE_JS, PROMTOOL, TOR, Tool, cargo_deny, host,
+    },
     upgrade::build_first,
 };
 
@@ -72,8 +75,8 @@ pub(crate) const TASKS: &[Task] = &[
     },
     Task {
         name: "package",
-        arguments: "[--debug]",
-        about: "a Debian package and an archive in target/package; --debug packs what the tests were built with",
+        arguments: "[--debug | --profiled]",
+        about: "a Debian package and an archive in target/package; --debug packs the tests' build, --profiled a faster one",
         run: Run::Steps(package),
     },
     Task {
@@ -102,7 +105,7 @@ pub(crate) const TASKS: &[Task] = &[
     },
     Task {
         name: "bench",
-        arguments: "[--quick] [--commit] [NAME]...",
+        arguments: "[--quick] [--commit | --profiled] [NAME]...",
         about: "the benchmarks in tests/bench, beside the committed figures; --quick for an answer within minutes",
         run: Run::Steps(bench),
     },
@@ -125,19 +128,12 @@ impl Fuzzing {
     fn build(&self, command: &str) -> Result<Step, String> {
         // With cargo-fuzz's single unit, the last and largest crates are compiled on one core.
         let line = CommandLine::new(&format!(
-            "{command} cargo fuzz build --fuzz-dir tests/fuzz --sanitizer none --codegen-units 16 \
+            "{command} cargo fuzz build --release --fuzz-dir tests/fuzz --sanitizer none --codegen-units 16 \
              --target-dir tests/fuzz/target --target {}",
             host()?
         ));
         Ok(Step::new("fuzz build", line.env("CARGO_PROFILE_RELEASE_OPT_LEVEL", self.level)))
     }
-}
-
-/// Returns the compiler's name for this machine.
-fn host() -> Result<String, String> {
-    let output = Command::new("rustc").args(["--print", "host-tuple"]).output();
-    let output = output.map_err(|error| format!("can't run rustc: {error}"))?;
-    Ok(String::from_utf8_lossy(&output.stdout).trim().into())
 }
 
 fn test(arguments: &[String]) -> Result<Vec<Step>, String> {
@@ -270,17 +266,19 @@ fn packages(arguments: &[String]) -> Result<Vec<Step>, String> {
 
 /// Builds the packages that people install, and checks the monitoring files.
 fn package(arguments: &[String]) -> Result<Vec<Step>, String> {
-    let (build, folder, compression) = match arguments {
-        [] => ("cargo build --release --package jurat", "release", "6"),
-        [word] if word == "--debug" => ("cargo build --workspace --all-targets", "debug", "0"),
-        _ => return Err("there is only --debug".into()),
+    let ((build, program), compression) = match arguments {
+        [] => (build_release(false)?, "6"),
+        [word] if word == "--profiled" => (build_release(true)?, "6"),
+        [word] if word == "--debug" => {
+            ((vec![step("build", "cargo build --workspace --all-targets")], binary()), "0")
+        }
+        _ => return Err("there is only --debug or --profiled".into()),
     };
-    let program = target_dir().join(folder).join("jurat");
     let pack = format!("packaging/pack.sh {} {}", program.display(), package_dir().display());
     let mut steps = install(&[PROMTOOL]);
+    steps.push(step("alerts", "promtool test rules packaging/monitoring/alerts.test.yml"));
+    steps.extend(build);
     steps.extend([
-        step("alerts", "promtool test rules packaging/monitoring/alerts.test.yml"),
-        step("build", build),
         Step::new("package", CommandLine::new(&pack).env("DPKG_DEB_COMPRESSOR_LEVEL", compression)),
         step("unit and container file", &format!("packaging/check.sh {}", program.display())),
     ]);
@@ -378,25 +376,42 @@ fn chaos(arguments: &[String]) -> Result<Vec<Step>, String> {
 
 #[expect(clippy::unnecessary_wraps, reason = "all tasks have one signature")]
 fn bench(arguments: &[String]) -> Result<Vec<Step>, String> {
-    // Use the target directory of the project's own build, so that most shared crates are built only once.
-    let target = target_dir().display().to_string();
-    let run = |folder| {
-        CommandLine::new(&format!(
-            "cargo run --release --target-dir {target} --manifest-path {folder}/Cargo.toml --"
-        ))
-    };
     let (flags, names): (Vec<_>, Vec<_>) = arguments.iter().cloned().partition(|word| word.starts_with("--"));
+    let (profiled, flags): (Vec<_>, Vec<_>) = flags.into_iter().partition(|flag| flag == "--profiled");
+    if !profiled.is_empty() && flags.iter().any(|flag| flag == "--commit") {
+        return Err("the committed figures are those of the ordinary build: leave out --profiled".into());
+    }
     // This one runs only by name: its peers need a C compiler, and take ten minutes to build.
     let (consensus, others): (Vec<_>, Vec<_>) = names.into_iter().partition(|name| name == "consensus");
     let mut steps = Vec::new();
     if consensus.is_empty() || !others.is_empty() {
-        steps.push(step("build", "cargo build --release --package jurat"));
-        steps.push(Step::new("bench", with_release_binary(run("tests/bench").args(&flags).args(&others))));
+        let (build, program) = build_release(!profiled.is_empty())?;
+        let line = benchmarks("tests/bench").args(&flags).args(&others);
+        steps.extend(build);
+        steps.push(Step::new("bench", line.env("JURAT_BIN", program.display().to_string())));
     }
     if !consensus.is_empty() {
-        steps.push(Step::new("consensus", run("tests/bench/ordering").args(&flags)));
+        steps.push(Step::new("consensus", benchmarks("tests/bench/ordering").args(&flags)));
     }
     Ok(steps)
+}
+
+/// Creates a line that runs the benchmarks in a folder.
+fn benchmarks(folder: &str) -> CommandLine {
+    // Use the target directory of the project's own build, so that most shared crates are built only once.
+    let target = target_dir().display().to_string();
+    CommandLine::new(&format!(
+        "cargo run --release --target-dir {target} --manifest-path {folder}/Cargo.toml --"
+    ))
+}
+
+/// Returns the steps that build the program for release, and its path.
+fn build_release(is_profiled: bool) -> Result<(Vec<Step>, PathBuf), String> {
+    if is_profiled {
+        let training = benchmarks("tests/bench").args(&["--quick".into(), "attest".into()]);
+        return build_profiled(&target_dir(), training);
+    }
+    Ok((vec![step("build", "cargo build --release --package jurat")], target_dir().join("release/jurat")))
 }
 
 fn step(name: &str, line: &str) -> Step {
@@ -414,11 +429,6 @@ fn none(arguments: &[String]) -> Result<(), String> {
 /// Creates a line that runs the integration suites with [`binary`].
 fn with_binary(line: &str) -> CommandLine {
     CommandLine::new(line).env("JURAT_BIN", binary().display().to_string())
-}
-
-/// Creates a line that runs nodes of the release build.
-fn with_release_binary(line: CommandLine) -> CommandLine {
-    line.env("JURAT_BIN", target_dir().join("release/jurat").display().to_string())
 }
 
 /// Returns the directory of built packages.
@@ -454,10 +464,23 @@ mod tests {
             (fuzz, "note receipt"),
             (fuzz, "note --seconds soon"),
             (fuzz, "note --seconds"),
+            (package, "--debug --profiled"),
+            (bench, "--profiled attest --commit"),
         ] {
             let refused: Result<Vec<Step>, String> = task(&words(arguments));
             assert!(refused.is_err(), "{arguments}");
         }
+    }
+
+    #[test]
+    fn the_program_that_is_built_with_the_profile_is_the_one_measured() {
+        let steps = bench(&words("--profiled --quick scale")).unwrap();
+        let lines: Vec<String> = steps.iter().map(|step| step.line.to_string()).collect();
+        let [.., counting, training, _, build, run] = lines.as_slice() else { panic!("{lines:?}") };
+        assert!(counting.contains("-Cprofile-generate=") && build.contains("-Cprofile-use="), "{lines:?}");
+        let program = format!("/profiled/{}/release/jurat", host().unwrap());
+        assert!(training.contains(&program) && run.contains(&program), "{lines:?}");
+        assert!(run.ends_with(" -- --quick scale"), "{run}");
     }
 
     #[test]

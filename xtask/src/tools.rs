@@ -1,5 +1,7 @@
 //! Programs besides the Rust toolchain. `ci` installs those that are missing.
 
+use std::{path::Path, process::Command};
+
 use crate::{command::CommandLine, steps::Step};
 
 /// A program, with the commands that detect and install it.
@@ -72,6 +74,25 @@ pub(crate) fn cargo_deny() -> (Vec<Step>, &'static str) {
     }
     let download = "micromamba create --yes --prefix ./target/tools --channel conda-forge cargo-deny";
     (vec![Step::new("install cargo-deny", CommandLine::new(download))], "target/tools/bin/cargo-deny")
+}
+
+/// Returns the steps that install the merger of profiles if it is missing, and its path. It must be of the compiler's
+/// version of LLVM, which that of the system rarely is.
+pub(crate) fn llvm_profdata() -> Result<(Vec<Step>, String), String> {
+    let path = format!("{}/lib/rustlib/{}/bin/llvm-profdata", ask_rustc("sysroot")?, host()?);
+    let install = Step::new("install llvm-tools", CommandLine::new("rustup component add llvm-tools"));
+    Ok((if Path::new(&path).exists() { Vec::new() } else { vec![install] }, path))
+}
+
+/// Returns the compiler's name for this machine.
+pub(crate) fn host() -> Result<String, String> {
+    ask_rustc("host-tuple")
+}
+
+fn ask_rustc(what: &str) -> Result<String, String> {
+    let output = Command::new("rustc").args(["--print", what]).output();
+    let output = output.map_err(|error| format!("can't run rustc: {error}"))?;
+    Ok(String::from_utf8_lossy(&output.stdout).trim().into())
 }
 
 impl Tool {
