@@ -21,7 +21,6 @@ mod ports;
 mod process;
 mod relay;
 pub mod rfc6962;
-pub mod sim;
 mod tiled_log;
 mod wait;
 pub mod wire;

@@ -289,10 +289,8 @@ fn package(arguments: &[String]) -> Result<Vec<Step>, String> {
 /// overflows are detected.
 #[expect(clippy::unnecessary_wraps, reason = "all tasks have one signature")]
 fn sim(arguments: &[String]) -> Result<Vec<Step>, String> {
-    let optimized = "--config profile.dev.lto=false --config profile.dev.package.jurat-tests.opt-level=2 \
-                     --config profile.dev.package.jurat-tests.debug-assertions=false \
-                     --config profile.dev.package.jurat-exchange.opt-level=2";
-    let line = CommandLine::new(&format!("cargo run {optimized} --package jurat-tests --bin sim --"));
+    let optimized = "--config profile.dev.lto=false --config profile.dev.package.jurat-exchange.opt-level=2";
+    let line = CommandLine::new(&format!("cargo run {optimized} --package jurat-sim --"));
     Ok(vec![Step::new("simulation", line.args(arguments))])
 }
 

@@ -32,13 +32,13 @@ impl Program {
     }
 
     fn is_simulator(&self) -> bool {
-        self.source.ends_with("suites/sim.rs")
+        self.package.ends_with("tests/sim")
     }
 
     /// Returns true if its tests use real sockets and clocks, so that they must not be starved.
     fn has_deadlines(&self) -> bool {
         let packages = ["tests", "xtask", "client", "engine", "gossip-net", "http", "link", "node", "server"];
-        !self.is_simulator() && packages.iter().any(|package| self.package.ends_with(package))
+        packages.iter().any(|package| self.package.ends_with(package))
     }
 
     /// Runs the tests, and prints their output in one piece. Returns true if they passed.

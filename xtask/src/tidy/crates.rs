@@ -28,7 +28,7 @@ const SANS_IO: &[&str] = &[
 ];
 
 /// Members of the workspace in addition to `crates/*`.
-const OTHER_MEMBERS: &[&str] = &["tests", "xtask"];
+const OTHER_MEMBERS: &[&str] = &["tests", "tests/sim", "xtask"];
 
 /// Versions are in the workspace's table, so that two crates can't require different ones.
 pub(super) fn versions_in_one_place(repository: &Repository) -> Vec<Finding> {

@@ -1,0 +1,50 @@
+//! Whole councils in virtual time: one thread, one seed, one history.
+//!
+//! The nodes are the shipped ones, from the core down to the journal and the log on a simulated disk; links,
+//! clocks, clients and traitors are simulated. First there is trouble, then calm. Nothing may go wrong during
+//! the trouble, and everything must be done in time once it is over. `cargo xtask sim` runs it.
+
+#![expect(clippy::expect_used, reason = "a harness fails a test by panicking")]
+
+mod bytes;
+mod clients;
+mod conspiracy;
+mod dice;
+mod effects;
+mod invariants;
+mod letters;
+mod links;
+mod mail;
+mod operations;
+mod operators;
+mod plan;
+mod plant;
+mod process;
+mod receipts;
+mod scenario;
+mod schedule;
+mod seen;
+mod shrink;
+mod trace;
+mod treason;
+mod trouble;
+mod verified;
+mod world;
+
+pub use invariants::Violation;
+pub use plan::Plan;
+pub use plant::Plant;
+pub use scenario::Scenario;
+pub use seen::Seen;
+pub use shrink::shrink;
+pub use world::Outcome;
+
+/// Plays a plan. With `trace`, the outcome has a readable account of the history.
+#[must_use]
+pub fn play(plan: Plan, trace: bool) -> Outcome {
+    if plan.scenario == Scenario::Letters {
+        letters::play(plan, trace)
+    } else {
+        world::World::play(plan, trace)
+    }
+}
