@@ -372,7 +372,6 @@ fn chaos(arguments: &[String]) -> Result<Vec<Step>, String> {
     Ok(steps)
 }
 
-#[expect(clippy::unnecessary_wraps, reason = "all tasks have one signature")]
 fn bench(arguments: &[String]) -> Result<Vec<Step>, String> {
     let (flags, names): (Vec<_>, Vec<_>) = arguments.iter().cloned().partition(|word| word.starts_with("--"));
     let (profiled, flags): (Vec<_>, Vec<_>) = flags.into_iter().partition(|flag| flag == "--profiled");
