@@ -94,8 +94,7 @@ async fn serve_follower(
     let origin = log.origin().clone();
     let dir = open_data(&config, &origin, &seed)?;
     let http_listener = listen("HTTP", config.http.listen, "--http-listen")?;
-    tell_conversion(dir.path());
-    let store = open_log(&dir)?;
+    let store = open_log(&dir, || tell_conversion(dir.path()))?;
     let reader = store.reader();
     let rules = Rules::new(&log, &mirrors).map_err(RunError::Stopped)?;
     let witness = follower_witness(&origin, &config.name, &seed).map_err(RunError::Stopped)?;
@@ -183,7 +182,7 @@ fn check_files(config: &Config, seed: Option<&Seed>) -> Result<String, RunError>
     }
     match DataDir::open_existing(Arc::new(ScratchFs::default()), &config.data, network) {
         Ok(None) | Err(DataDirError::InUse { .. }) => {}
-        Ok(Some(dir)) => drop(open_log(&dir)?),
+        Ok(Some(dir)) => drop(open_log(&dir, || ())?),
         Err(error) => return Err(unusable(config, error)),
     }
     Ok(log.origin().to_string())
@@ -234,8 +233,8 @@ fn network_of(origin: &Origin) -> NetworkId {
 }
 
 /// Opens the follower's log, after verifying the checksums of its index.
-fn open_log(dir: &DataDir) -> Result<LogStore, RunError> {
-    match LogStore::check_index(dir.path()).and_then(|()| LogStore::open(dir)) {
+fn open_log(dir: &DataDir, when_verified: impl FnOnce()) -> Result<LogStore, RunError> {
+    match LogStore::check_index(dir.path()).map(|()| when_verified()).and_then(|()| LogStore::open(dir)) {
         Ok((store, _)) => Ok(store),
         // A follower's index can be rebuilt, unlike a member's.
         Err(LogError::NoIndex { path } | LogError::Index { path, .. }) => Err(RunError::Stopped(format!(

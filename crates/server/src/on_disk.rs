@@ -120,8 +120,7 @@ pub fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, RunE
     // Opening the data rewrites some of the files that show a loss.
     tell_losses(config);
     rehearse(config, files)?;
-    tell_conversion(&config.data);
-    let checked = check_on(Arc::new(StdFs), config, files)?;
+    let checked = check_on(Arc::new(StdFs), config, files, || tell_conversion(&config.data))?;
     Ok(checked.map(|_| config.data.clone()))
 }
 
@@ -151,7 +150,7 @@ pub(crate) fn rehearse(config: &Config, files: &NodeFiles) -> Result<(), RunErro
 /// Like [`check`], but doesn't write anything, not even the files that each start rewrites. So root may run
 /// it, too. Returns the council's history if there is data.
 pub fn examine(config: &Config, files: &NodeFiles) -> Result<Option<Arc<CouncilHistory>>, RunError> {
-    check_on(Arc::new(ScratchFs::default()), config, files)
+    check_on(Arc::new(ScratchFs::default()), config, files, || ())
 }
 
 /// Returns true if a data directory is missing or has no data, like the mount point of a volume that is not mounted.
@@ -168,6 +167,7 @@ fn check_on(
     vfs: Arc<dyn Vfs>,
     config: &Config,
     files: &NodeFiles,
+    before_recovery: impl FnOnce(),
 ) -> Result<Option<Arc<CouncilHistory>>, RunError> {
     let clock = Clock::start();
     config.checkpoint_policy()?;
@@ -184,6 +184,7 @@ fn check_on(
         return Ok(None);
     }
     let dir = open_data(vfs, config, files)?;
+    before_recovery();
     let (core, _) = recover(&dir, config, files, &clock)?;
     Ok(Some(core.history().clone()))
 }

@@ -234,7 +234,8 @@ impl LogStore {
         let path = data.join(index::FILE);
         crate::integrity::peek(&path, index::is_older)?.then(|| {
             format!(
-                "converting {} to this version's layout. Older programs will call it lost: start this one again then",
+                "converting {} to a new layout, which can't be undone. If an older version of jurat then reports the \
+                 index as damaged or lost, run this version again",
                 path.display()
             )
         })

@@ -79,7 +79,7 @@ fn converts(archive: &[u8]) {
         fs::rename(saved.join("council"), council).unwrap();
     });
     let calendar = Calendar::showing(THEN + 10 * 86_400);
-    let is_told = |text: &str| text.contains("index.redb to this version's layout");
+    let is_told = |text: &str| text.contains("index.redb to a new layout");
     let on = |member: usize, command: &str| {
         let finished =
             jurat(calendar, &council, &format!("{command} {}", path(&council.members()[member].dir)));

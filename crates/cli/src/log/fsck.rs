@@ -92,15 +92,16 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     if let Some(loss) = &old_index {
         output.complain(&format!("warning: {loss}"));
     }
-    if let Some(notice) = LogStore::conversion_notice(&config.data).filter(|_| other_owner(&config).is_none())
+    let verified = LogStore::check_index(&config.data);
+    if verified.is_ok()
+        && other_owner(&config).is_none()
+        && let Some(notice) = LogStore::conversion_notice(&config.data)
     {
         output.complain(&format!("warning: {notice}"));
     }
     let index = config.data.join("index.redb");
     let unrepaired = |left| RepairReport { repaired: 0, left, sources: Vec::new() };
-    let RepairReport { repaired, left: mut checked, sources } = if let Err(error) =
-        LogStore::check_index(&config.data)
-    {
+    let RepairReport { repaired, left: mut checked, sources } = if let Err(error) = verified {
         if matches!(error, LogError::Disk(_)) {
             return Err(Failure::unreachable(error));
         }
