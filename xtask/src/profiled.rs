@@ -10,25 +10,33 @@ use crate::{
 
 /// Returns the steps that build the program, and its path. `training` runs the program in `JURAT_BIN` under load.
 pub(crate) fn build_profiled(target: &Path, training: CommandLine) -> Result<(Vec<Step>, PathBuf), String> {
-    let (folder, host) = (target.join("profiled"), host()?);
-    let program = folder.join(&host).join("release/jurat");
-    let path = |name: &str| folder.join(name).display().to_string();
-    let (counts, profile) = (path("counts"), path("jurat.profdata"));
+    let (target, host) = (target.display().to_string(), host()?);
+    // Flags and command lines are split at spaces, and one of these lines removes files.
+    if target.contains(char::is_whitespace) {
+        return Err(format!("{target:?} has a space in it: set CARGO_TARGET_DIR to another path"));
+    }
+    // Steps go on after a failure, so the program with counters must never be where the final one is expected.
+    let [counting, profiled] = ["counting", "profiled"].map(|name| format!("{target}/{name}"));
+    let (counts, profile) = (format!("{counting}/counts"), format!("{counting}/jurat.profdata"));
+    let program = |folder: &str| format!("{folder}/{host}/release/jurat");
     // With `--target`, the flags don't apply to build scripts and macros.
-    let build = |name: &str, flags: String| {
-        let line = format!("cargo build --release --package jurat --target {host} --target-dir {}", path(""));
+    let build = |name: &str, folder: &str, flags: String| {
+        let line = format!("cargo build --release --package jurat --target {host} --target-dir {folder}");
         Step::new(name, CommandLine::new(&line).env("RUSTFLAGS", flags))
     };
     let (mut steps, profdata) = llvm_profdata()?;
-    // The compiler would make all code small and slow that the training doesn't run, such as hashcash and the paths for
-    // other processors. `--sparse` and `-pgso=false` leave that code as in other builds.
+    // The compiler would optimise for size whatever the training doesn't run, such as hashcash and the paths for other
+    // processors. `--sparse` and `-pgso=false` prevent that.
     let merge = format!("{profdata} merge --sparse --output {profile} {counts}");
     steps.extend([
-        Step::new("old counts", CommandLine::new(&format!("rm -rf {counts}"))),
-        build("counting build", format!("-Cprofile-generate={counts}")),
-        Step::new("training", training.env("JURAT_BIN", program.display().to_string())),
+        Step::new(
+            "old files",
+            CommandLine::new(&format!("rm -rf {counts} {profile} {}", program(&profiled))),
+        ),
+        build("counting build", &counting, format!("-Cprofile-generate={counts}")),
+        Step::new("training", training.env("JURAT_BIN", program(&counting))),
         Step::new("profile", CommandLine::new(&merge)),
-        build("build", format!("-Cprofile-use={profile} -Cllvm-args=-pgso=false")),
+        build("build", &profiled, format!("-Cprofile-use={profile} -Cllvm-args=-pgso=false")),
     ]);
-    Ok((steps, program))
+    Ok((steps, program(&profiled).into()))
 }

@@ -76,7 +76,7 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "package",
         arguments: "[--debug | --profiled]",
-        about: "a Debian package and an archive in target/package; --debug packs the tests' build, --profiled a faster one",
+        about: "a Debian package and an archive in target/package; --debug packs the tested program, --profiled a faster program",
         run: Run::Steps(package),
     },
     Task {
@@ -106,7 +106,7 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "bench",
         arguments: "[--quick] [--commit | --profiled] [NAME]...",
-        about: "the benchmarks in tests/bench, beside the committed figures; --quick for an answer within minutes",
+        about: "the benchmarks in tests/bench, beside the committed figures; --quick for an answer within minutes, --profiled for nodes built with a profile",
         run: Run::Steps(bench),
     },
 ];
@@ -188,14 +188,17 @@ fn ci(arguments: &[String]) -> Result<Vec<Step>, String> {
 fn integration(arguments: &[String]) -> Result<Vec<Step>, String> {
     let suite = match arguments {
         [] => "--tests".into(),
+        [suite] if suite == "sim" => "--test histories".into(),
         [suite] => format!("--test {suite}"),
         _ => return Err("one suite at a time".into()),
     };
     Ok(vec![
-        step("build", "cargo build --package jurat --package jurat-tests --all-targets"),
+        step("build", "cargo build --package jurat --package jurat-tests --package jurat-sim --all-targets"),
         Step::new(
             "integration",
-            with_binary(&format!("cargo test --package jurat-tests {suite} --no-fail-fast")),
+            with_binary(&format!(
+                "cargo test --package jurat-tests --package jurat-sim {suite} --no-fail-fast"
+            )),
         ),
     ])
 }
@@ -380,6 +383,9 @@ fn bench(arguments: &[String]) -> Result<Vec<Step>, String> {
     }
     // This one runs only by name: its peers need a C compiler, and take ten minutes to build.
     let (consensus, others): (Vec<_>, Vec<_>) = names.into_iter().partition(|name| name == "consensus");
+    if !profiled.is_empty() && !consensus.is_empty() {
+        return Err("consensus runs no nodes: leave out --profiled".into());
+    }
     let mut steps = Vec::new();
     if consensus.is_empty() || !others.is_empty() {
         let (build, program) = build_release(!profiled.is_empty())?;
@@ -475,9 +481,14 @@ mod tests {
         let lines: Vec<String> = steps.iter().map(|step| step.line.to_string()).collect();
         let [.., counting, training, _, build, run] = lines.as_slice() else { panic!("{lines:?}") };
         assert!(counting.contains("-Cprofile-generate=") && build.contains("-Cprofile-use="), "{lines:?}");
-        let program = format!("/profiled/{}/release/jurat", host().unwrap());
-        assert!(training.contains(&program) && run.contains(&program), "{lines:?}");
+        let program = |folder: &str| format!("/{folder}/{}/release/jurat", host().unwrap());
+        assert!(training.contains(&program("counting")) && run.contains(&program("profiled")), "{lines:?}");
         assert!(run.ends_with(" -- --quick scale"), "{run}");
+    }
+
+    #[test]
+    fn nothing_is_removed_in_a_path_with_spaces() {
+        assert!(build_profiled("a b/target".as_ref(), CommandLine::new("true")).is_err());
     }
 
     #[test]
