@@ -111,7 +111,7 @@ impl Gate {
 
         let members = self.members();
         let mut advance = Box::new(Advance {
-            epoch: self.epoch() + 1,
+            epoch: self.epoch().saturating_add(1),
             by,
             added: members.iter().filter(|key| !before.contains(key)).copied().collect(),
             removed: before.into_iter().filter(|key| !members.contains(key)).collect(),
@@ -141,7 +141,7 @@ impl Gate {
 
     /// Delivers the messages that were waiting for this epoch.
     fn catch_up(&mut self, advance: &mut Advance) {
-        let later = self.waiting.split_off(&(self.epoch() + 1, 0));
+        let later = self.waiting.split_off(&(self.epoch().saturating_add(1), 0));
         let now = std::mem::replace(&mut self.waiting, later);
         for message in now.into_values() {
             match self.receive(&message) {
@@ -153,15 +153,14 @@ impl Gate {
         }
     }
 
-    /// Erases everything that could open a message.
+    /// Erases all keys that would be stored. The group's own copies are erased when the gate is dropped.
     fn close(&mut self) {
+        self.keys.erase();
         self.past.clear();
         self.waiting.clear();
-        // This can't fail in memory, where it only takes locks.
+        // An error would leave only values in the storage, which is cleared anyway.
         let _ = self.group.delete(&self.storage);
-        if let Ok(mut values) = self.storage.values.write() {
-            values.clear();
-        }
+        self.storage.values().clear();
     }
 
     fn merge_own(&mut self) -> Result<VerifyingKey, Stopped> {

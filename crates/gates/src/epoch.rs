@@ -2,9 +2,15 @@
 
 use jurat_crypto::{Digest, VerifyingKey};
 use openmls::prelude::{MlsGroup, OpenMlsProvider};
-use zeroize::Zeroizing;
+use zeroize::{Zeroize, Zeroizing};
 
-use crate::{bytes::Reader, commit::CommitTag, gate::GateError, mac::mac, provider::Provider};
+use crate::{
+    bytes::{Reader, append},
+    commit::CommitTag,
+    gate::GateError,
+    mac::mac,
+    provider::Provider,
+};
 
 /// The label of the secret that tags commits for the log.
 const COMMIT: &str = "jurat gate commit";
@@ -61,10 +67,17 @@ impl EpochKeys {
         mac(&self.cover, &[nonce])
     }
 
+    /// Overwrites the secrets with zeros, and keeps the epoch's number.
+    pub(crate) fn erase(&mut self) {
+        for secret in [&mut self.commit, &mut self.sender, &mut self.cover] {
+            secret.zeroize();
+        }
+    }
+
     pub(crate) fn write(&self, bytes: &mut Vec<u8>) {
-        bytes.extend_from_slice(&self.epoch.to_be_bytes());
+        append(bytes, &self.epoch.to_be_bytes());
         for secret in [&self.commit, &self.sender, &self.cover] {
-            bytes.extend_from_slice(&**secret);
+            append(bytes, &**secret);
         }
     }
 

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, VecDeque};
 
 use jurat_crypto::{Digest, NetworkId, SigningKey, VerifyingKey};
 use openmls::prelude::{GroupId, MlsGroup, tls_codec::Serialize};
-use openmls_memory_storage::MemoryStorage;
 use rand_core::CryptoRng;
 
 use crate::{
@@ -14,6 +13,7 @@ use crate::{
     identity::{self, NodeSigner},
     message::{self, MAX_POST_BYTES},
     provider::{Provider, create_config},
+    storage::Storage,
     written::Written,
 };
 
@@ -101,7 +101,7 @@ pub struct Gate {
     pub(crate) network: NetworkId,
     pub(crate) me: VerifyingKey,
     pub(crate) group: MlsGroup,
-    pub(crate) storage: MemoryStorage,
+    pub(crate) storage: Storage,
     /// The keys of the current epoch.
     pub(crate) keys: EpochKeys,
     /// The keys of earlier epochs, oldest first.
@@ -129,7 +129,7 @@ impl Gate {
         let mut id = [0; 32];
         entropy.fill_bytes(&mut id);
         let (id, me) = (GateId(Digest::from_bytes(id)), signer.verifying_key());
-        let storage = MemoryStorage::default();
+        let storage = Storage::default();
         let provider = Provider::new(&storage, entropy);
         let group = MlsGroup::new_with_group_id(
             &provider,
@@ -149,7 +149,7 @@ impl Gate {
         network: NetworkId,
         me: VerifyingKey,
         group: MlsGroup,
-        storage: MemoryStorage,
+        storage: Storage,
         place: Option<u64>,
     ) -> Result<Self, GateError> {
         let keys = EpochKeys::of(&group, &Provider::reading(&storage))?;
@@ -280,20 +280,20 @@ impl Gate {
 
     pub(crate) fn forget_pending(&mut self) {
         self.pending = None;
-        // This can't fail in memory, where it only takes a lock.
+        // This can't fail: it only writes to memory.
         let _ = self.group.clear_pending_commit(&self.storage);
     }
 
     /// Lets openmls act on the group. If that returns nothing, the group is restored.
     pub(crate) fn atomically<T>(
         &mut self,
-        act: impl FnOnce(&mut MlsGroup, &MemoryStorage) -> Option<T>,
+        act: impl FnOnce(&mut MlsGroup, &Storage) -> Option<T>,
     ) -> Result<T, GateError> {
-        let before = self.storage.values.read().map_err(|_| GateError::Mls)?.clone();
+        let before = self.storage.values().clone();
         if let Some(done) = act(&mut self.group, &self.storage) {
             return Ok(done);
         }
-        *self.storage.values.write().map_err(|_| GateError::Mls)? = before;
+        *self.storage.values() = before;
         if let Ok(Some(group)) = MlsGroup::load(&self.storage, &group_id(self.id)) {
             self.group = group;
         }

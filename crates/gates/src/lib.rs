@@ -17,6 +17,7 @@ mod provider;
 mod receive;
 mod refusal;
 mod state;
+mod storage;
 mod written;
 
 pub use commit::{CommitTag, Proposed};

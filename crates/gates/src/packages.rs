@@ -5,7 +5,6 @@ use openmls::prelude::{
     KeyPackage, KeyPackageBundle, KeyPackageRef, MlsMessageBodyIn, MlsMessageIn, OpenMlsProvider,
     StagedWelcome, tls_codec::DeserializeBytes,
 };
-use openmls_memory_storage::MemoryStorage;
 use openmls_traits::storage::StorageProvider;
 use rand_core::CryptoRng;
 
@@ -17,6 +16,7 @@ use crate::{
     invitation::Invitation,
     package::SignedPackage,
     provider::{Provider, always, capabilities, join_config},
+    storage::Storage,
 };
 
 /// Number of packages for a single use that a node offers.
@@ -57,7 +57,7 @@ pub enum JoinError {
 pub struct Packages {
     pub(crate) network: NetworkId,
     pub(crate) me: VerifyingKey,
-    pub(crate) storage: MemoryStorage,
+    pub(crate) storage: Storage,
     pub(crate) offered: Vec<SignedPackage>,
 }
 
@@ -65,7 +65,7 @@ impl Packages {
     /// Creates an empty set of packages.
     #[must_use]
     pub fn new(network: NetworkId, me: VerifyingKey) -> Self {
-        Self { network, me, storage: MemoryStorage::default(), offered: Vec::new() }
+        Self { network, me, storage: Storage::default(), offered: Vec::new() }
     }
 
     /// Erases expired packages and makes the missing ones at `now`, in seconds since the Unix epoch. Returns
@@ -137,16 +137,14 @@ impl Packages {
         if logged != Some((invitation.tag, invitation.commitment)) {
             return Err(JoinError::NotInLog);
         }
-        let before = self.storage.values.read().map_err(|_| JoinError::Welcome)?.clone();
-        let storage = MemoryStorage { values: before.clone().into() };
-        let gate = self.enter(invitation, from, storage)?;
+        let before = self.storage.values().clone();
+        let gate = self.enter(invitation, from, Storage::new(before.clone()))?;
 
         // Of the values that are there now, the earlier ones belong to the packages and the new ones to the
         // gate.
         {
-            let mut values = gate.storage.values.write().map_err(|_| JoinError::Welcome)?;
-            let mut kept = self.storage.values.write().map_err(|_| JoinError::Welcome)?;
-            kept.retain(|key, _| values.contains_key(key));
+            let mut values = gate.storage.values();
+            self.storage.values().retain(|key, _| values.contains_key(key));
             values.retain(|key, _| !before.contains_key(key));
         }
         let storage = &self.storage;
@@ -158,7 +156,7 @@ impl Packages {
         &self,
         invitation: &Invitation,
         from: &VerifyingKey,
-        storage: MemoryStorage,
+        storage: Storage,
     ) -> Result<Gate, JoinError> {
         let provider = Provider::reading(&storage);
         let message = MlsMessageIn::tls_deserialize_exact_bytes(&invitation.welcome);
@@ -192,18 +190,18 @@ impl Packages {
 }
 
 fn reference(package: &KeyPackage) -> Option<KeyPackageRef> {
-    let storage = MemoryStorage::default();
+    let storage = Storage::default();
     package.hash_ref(Provider::reading(&storage).crypto()).ok()
 }
 
-fn erase(storage: &MemoryStorage, package: &KeyPackage) {
+fn erase(storage: &Storage, package: &KeyPackage) {
     if let Some(reference) = reference(package) {
-        // This can't fail in memory, where it only takes a lock.
+        // This can't fail: it only removes a value from memory.
         let _ = storage.delete_key_package(&reference);
     }
 }
 
-fn is_kept(storage: &MemoryStorage, package: &KeyPackage) -> bool {
+fn is_kept(storage: &Storage, package: &KeyPackage) -> bool {
     let bundle = reference(package).map(|reference| storage.key_package::<_, KeyPackageBundle>(&reference));
     matches!(bundle, Some(Ok(Some(_))))
 }

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use openmls::prelude::*;
-use openmls_memory_storage::MemoryStorage;
 use rand_core::CryptoRng;
 
 use crate::{
     crypto::{Crypto, SUITE},
     entropy::Entropy,
     gate::PAST_EPOCHS,
+    storage::Storage,
 };
 
 /// Number of messages of one sender and epoch whose keys are kept while earlier ones are missing.
@@ -20,20 +20,20 @@ const MOST_SKIPPED: u32 = 4096;
 pub(crate) struct Provider<'a> {
     crypto: Crypto,
     rand: Arc<Entropy>,
-    storage: &'a MemoryStorage,
+    storage: &'a Storage,
 }
 
 impl<'a> Provider<'a> {
-    pub(crate) fn new(storage: &'a MemoryStorage, source: &mut impl CryptoRng) -> Self {
+    pub(crate) fn new(storage: &'a Storage, source: &mut impl CryptoRng) -> Self {
         Self::with(storage, Entropy::draw(source))
     }
 
     /// Creates a provider for calls that need no randomness.
-    pub(crate) fn reading(storage: &'a MemoryStorage) -> Self {
+    pub(crate) fn reading(storage: &'a Storage) -> Self {
         Self::with(storage, Entropy::none())
     }
 
-    fn with(storage: &'a MemoryStorage, entropy: Entropy) -> Self {
+    fn with(storage: &'a Storage, entropy: Entropy) -> Self {
         let rand = Arc::new(entropy);
         Self { crypto: Crypto(rand.clone()), rand, storage }
     }
@@ -42,9 +42,9 @@ impl<'a> Provider<'a> {
 impl OpenMlsProvider for Provider<'_> {
     type CryptoProvider = Crypto;
     type RandProvider = Entropy;
-    type StorageProvider = MemoryStorage;
+    type StorageProvider = Storage;
 
-    fn storage(&self) -> &MemoryStorage {
+    fn storage(&self) -> &Storage {
         self.storage
     }
 

@@ -173,7 +173,7 @@ impl Gate {
             }
         }
         let last = self.waiting.range((epoch, 0)..=(epoch, u64::MAX)).next_back();
-        let number = last.map_or(0, |((_, number), _)| number + 1);
+        let number = last.map_or(0, |((_, number), _)| number.saturating_add(1));
         self.waiting.insert((epoch, number), bytes.to_vec());
         Ok(Delivery::Waiting)
     }

@@ -7,23 +7,28 @@
 //!
 //! The layout of the rest belongs to this version alone: nothing of it is signed, hashed or sent.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    sync::Arc,
+};
 
 use jurat_crypto::{Digest, NetworkId, VerifyingKey};
 use openmls::prelude::MlsGroup;
-use openmls_memory_storage::MemoryStorage;
 use zeroize::Zeroizing;
 
 use crate::{
-    bytes::{Reader, put},
+    bytes::{Reader, append, put},
     commit::{CommitTag, Pending},
+    crypto::SUITE,
     decide::{Decided, Stopped},
     epoch::EpochKeys,
     gate::{Gate, GateId, GateName, PAST_EPOCHS, group_id},
+    identity,
     message::message_commitment,
     package::SignedPackage,
     packages::Packages,
     receive::{MAX_CANDIDATES, MAX_WAITING},
+    storage::Storage,
 };
 
 /// Maximum size of a state, in bytes.
@@ -52,49 +57,52 @@ impl Gate {
     #[must_use]
     pub fn to_bytes(&self) -> Zeroizing<Vec<u8>> {
         let mut rest = Zeroizing::new(Vec::new());
-        rest.push(self.is_closed().into());
-        rest.extend_from_slice(self.network.0.as_bytes());
-        rest.extend_from_slice(self.me.as_bytes());
-        rest.extend_from_slice(self.id.0.as_bytes());
+        append(&mut rest, &[self.is_closed().into()]);
+        append(&mut rest, self.network.0.as_bytes());
+        append(&mut rest, self.me.as_bytes());
+        append(&mut rest, self.id.0.as_bytes());
         put(&mut rest, self.name.as_str().as_bytes());
         put_list(&mut rest, self.place.iter(), |rest, place| {
-            rest.extend_from_slice(&place.to_be_bytes());
+            append(rest, &place.to_be_bytes());
         });
         put_list(&mut rest, self.decided.iter(), |rest, decided| {
-            rest.extend_from_slice(&decided.index.to_be_bytes());
-            rest.extend_from_slice(decided.commitment.as_bytes());
-            rest.extend_from_slice(&decided.tag.0);
+            append(rest, &decided.index.to_be_bytes());
+            append(rest, decided.commitment.as_bytes());
+            append(rest, &decided.tag.0);
         });
         put_list(&mut rest, self.pending.iter(), |rest, pending| {
             put(rest, &pending.message);
             put(rest, &pending.welcome);
         });
-        rest.push(match self.stopped {
+        let stopped = match self.stopped {
             None => 0,
             Some(Stopped::Invalid) => 1,
             Some(Stopped::Forbidden) => 2,
             Some(Stopped::Lost) => 3,
-        });
+        };
+        append(&mut rest, &[stopped]);
         self.keys.write(&mut rest);
         put_list(&mut rest, self.past.iter(), |rest, keys| keys.write(rest));
         put_list(&mut rest, self.candidates.values(), |rest, message| put(rest, message));
         put_list(&mut rest, self.waiting.iter(), |rest, (place, message)| {
-            rest.extend_from_slice(&place.0.to_be_bytes());
-            rest.extend_from_slice(&place.1.to_be_bytes());
+            append(rest, &place.0.to_be_bytes());
+            append(rest, &place.1.to_be_bytes());
             put(rest, message);
         });
         put_storage(&mut rest, &self.storage);
         seal(&rest)
     }
 
-    /// Decodes a stored state. Its digest detects damage, but not forgery, and openmls may panic on a forged state. So
-    /// keep states where nobody else can write them, or encrypt and authenticate them, as a node does.
+    /// Decodes a stored state. Its digest detects damage, but not forgery. A forger chooses the gate's members and keys,
+    /// and can make openmls panic or run out of memory when the gate is used. So keep states where nobody else can write
+    /// them, or encrypt and authenticate them, as a node does.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, StateError> {
         let mut reader = Reader(unseal(bytes)?);
-        if reader.u8() == Some(1) {
-            return Err(StateError::Closed);
+        match reader.u8() {
+            Some(0) => Self::read(&mut reader).ok_or(StateError::Damaged),
+            Some(1) => Err(StateError::Closed),
+            _ => Err(StateError::Damaged),
         }
-        Self::read(&mut reader).ok_or(StateError::Damaged)
     }
 
     fn read(reader: &mut Reader<'_>) -> Option<Self> {
@@ -124,18 +132,17 @@ impl Gate {
         };
         let keys = EpochKeys::read(reader)?;
         let past: VecDeque<_> = list(reader, PAST_EPOCHS, EpochKeys::read)?.into();
-        let candidates = list(reader, MAX_CANDIDATES, |reader| {
+        let candidates = map(reader, MAX_CANDIDATES, |reader| {
             let message = reader.part()?;
             Some((message_commitment(message), message.to_vec()))
         })?;
-        let waiting = list(reader, MAX_WAITING, |reader| {
+        let waiting = map(reader, MAX_WAITING, |reader| {
             Some(((reader.u64()?, reader.u64()?), reader.part()?.to_vec()))
         })?;
         let storage = storage(reader)?;
         reader.end()?;
         let group = MlsGroup::load(&storage, &group_id(id)).ok()??;
-        let (candidates, waiting) = (BTreeMap::from_iter(candidates), BTreeMap::from_iter(waiting));
-        let matching = group.epoch().as_u64() == keys.epoch;
+        let matching = group.epoch().as_u64() == keys.epoch && is_member_of(&group, id, &me);
         matching.then_some(Self {
             id,
             name,
@@ -160,8 +167,8 @@ impl Packages {
     #[must_use]
     pub fn to_bytes(&self) -> Zeroizing<Vec<u8>> {
         let mut rest = Zeroizing::new(Vec::new());
-        rest.extend_from_slice(self.network.0.as_bytes());
-        rest.extend_from_slice(self.me.as_bytes());
+        append(&mut rest, self.network.0.as_bytes());
+        append(&mut rest, self.me.as_bytes());
         put_list(&mut rest, self.offered.iter(), |rest, package| put(rest, &package.encode()));
         put_storage(&mut rest, &self.storage);
         seal(&rest)
@@ -182,11 +189,20 @@ impl Packages {
     }
 }
 
+/// Returns true if `group` is this gate, with `me` in it. openmls does not check the values that it loads.
+fn is_member_of(group: &MlsGroup, id: GateId, me: &VerifyingKey) -> bool {
+    let own = group.members().find(|member| member.index == group.own_leaf_index());
+    group.is_active()
+        && *group.group_id() == group_id(id)
+        && group.ciphersuite() == SUITE
+        && own.is_some_and(|own| identity::of_member(&own).as_ref() == Ok(me))
+}
+
 fn seal(rest: &[u8]) -> Zeroizing<Vec<u8>> {
     Zeroizing::new([&[VERSION], Digest::of(rest).as_bytes().as_slice(), rest].concat())
 }
 
-/// Returns the rest if its digest matches. openmls trusts its stored data, so nothing else may reach it.
+/// Returns the rest if its digest matches.
 fn unseal(bytes: &[u8]) -> Result<&[u8], StateError> {
     if bytes.len() > MAX_STATE_BYTES {
         return Err(StateError::TooLong(bytes.len()));
@@ -202,7 +218,7 @@ fn unseal(bytes: &[u8]) -> Result<&[u8], StateError> {
 }
 
 fn put_list<T>(rest: &mut Vec<u8>, items: impl ExactSizeIterator<Item = T>, put: impl Fn(&mut Vec<u8>, T)) {
-    rest.extend_from_slice(&u32::try_from(items.len()).unwrap_or(u32::MAX).to_be_bytes());
+    append(rest, &u32::try_from(items.len()).unwrap_or(u32::MAX).to_be_bytes());
     for item in items {
         put(rest, item);
     }
@@ -217,18 +233,26 @@ fn list<'a, T>(
     (0..count).map(|_| read(reader)).collect()
 }
 
-fn put_storage(rest: &mut Vec<u8>, storage: &MemoryStorage) {
-    let Ok(values) = storage.values.read() else { return };
-    let sorted: BTreeMap<_, _> = values.iter().collect();
-    put_list(rest, sorted.into_iter(), |rest, (key, value)| {
+/// Decodes a list whose keys ascend, which is the only order in which a map is encoded.
+fn map<'a, K: Ord, V>(
+    reader: &mut Reader<'a>,
+    most: usize,
+    read: impl FnMut(&mut Reader<'a>) -> Option<(K, V)>,
+) -> Option<BTreeMap<K, V>> {
+    let pairs = list(reader, most, read)?;
+    pairs.is_sorted_by(|first, second| first.0 < second.0).then(|| BTreeMap::from_iter(pairs))
+}
+
+fn put_storage(rest: &mut Vec<u8>, storage: &Storage) {
+    put_list(rest, storage.values().iter(), |rest, (key, value)| {
         put(rest, key);
         put(rest, value);
     });
 }
 
-fn storage(reader: &mut Reader<'_>) -> Option<MemoryStorage> {
-    let values = list(reader, usize::MAX, |reader| Some((reader.part()?.to_vec(), reader.part()?.to_vec())))?;
-    let storage = MemoryStorage::default();
-    storage.values.write().ok()?.extend(values);
-    Some(storage)
+fn storage(reader: &mut Reader<'_>) -> Option<Storage> {
+    let values = map(reader, usize::MAX, |reader| {
+        Some((reader.part()?.to_vec(), Arc::new(Zeroizing::new(reader.part()?.to_vec()))))
+    });
+    values.map(Storage::new)
 }

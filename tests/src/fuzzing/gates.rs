@@ -127,9 +127,19 @@ pub(super) fn package_seeds() -> Vec<Seed> {
     vec![seed("once", circle().package.clone())]
 }
 
+/// Returns the input with the right digest, so that changes of a state reach its decoder.
+fn with_digest(input: &[u8]) -> Option<Vec<u8>> {
+    let (version, rest) = (input.get(..1)?, input.get(33..)?);
+    Some([version, Digest::of(rest).as_bytes(), rest].concat())
+}
+
+/// The gate is not used, because openmls trusts the trees and counters in a state that it has loaded.
 pub(super) fn state(input: &[u8]) -> Option<()> {
-    let gate = Gate::from_bytes(input).ok()?;
-    assert_eq!(gate.to_bytes()[..], *input);
+    let state = with_digest(input)?;
+    assert!(state == input || Gate::from_bytes(input).is_err());
+    let mut gate = Gate::from_bytes(&state).ok()?;
+    assert_eq!(gate.to_bytes()[..], state);
+    assert!(gate.members().contains(gate.me()));
     Some(())
 }
 
@@ -139,8 +149,13 @@ pub(super) fn state_seeds() -> Vec<Seed> {
 }
 
 pub(super) fn packages(input: &[u8]) -> Option<()> {
-    let packages = Packages::from_bytes(input).ok()?;
-    assert_eq!(packages.to_bytes()[..], *input);
+    let state = with_digest(input)?;
+    assert!(state == input || Packages::from_bytes(input).is_err());
+    let mut packages = Packages::from_bytes(&state).ok()?;
+    assert_eq!(packages.to_bytes()[..], state);
+
+    let invitation = Invitation::decode(&circle().invitation).expect("an invitation");
+    let _ = packages.join(&invitation, &host().verifying_key(), Some(circle().logged));
     Some(())
 }
 

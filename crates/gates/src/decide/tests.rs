@@ -7,8 +7,6 @@ use openmls::prelude::{
 };
 use rand::{SeedableRng, rngs::StdRng};
 
-use openmls_memory_storage::MemoryStorage;
-
 use super::*;
 use crate::{
     GateName, Packages,
@@ -16,6 +14,7 @@ use crate::{
     identity::NodeSigner,
     message::{cover, message_commitment},
     provider::capabilities,
+    storage::Storage,
 };
 
 /// Finishes the building of a commit.
@@ -88,7 +87,7 @@ impl Duel {
     }
 
     fn package(&mut self, identity: &SigningKey, signer: &SigningKey, lifetime: Lifetime) -> KeyPackage {
-        let storage = MemoryStorage::default();
+        let storage = Storage::default();
         let provider = Provider::new(&storage, &mut self.entropy);
         let credential = CredentialWithKey {
             credential: BasicCredential::new(identity.verifying_key().as_bytes().to_vec()).into(),

@@ -6,3 +6,4 @@ mod agreement;
 mod circle;
 mod journeys;
 mod refusals;
+mod states;
