@@ -1,7 +1,8 @@
-//! Verification of entries on worker threads, in batches of waiting ones.
+//! Verification of entries, in batches of waiting ones.
 //!
 //! Verifying a signature costs more than everything else that happens to an entry, and in a large batch a
-//! fraction of that. So entries that arrive while the workers are busy are verified together.
+//! fraction of that. So entries that arrive while the council is busy are verified together. Light batches are verified
+//! on the driver's thread, and all others by workers.
 
 mod member_queues;
 mod pace;
@@ -36,10 +37,12 @@ use returning_clients::Outcome;
 
 /// Number of entries at which a batch is full. A larger one would only delay its first entries.
 const BATCH: usize = 512;
-/// Size in bytes up to which a single entry is checked in less time than it takes to wake a worker.
+/// Maximum number of entries in a light batch. Their check takes about as long as their execution.
+const LIGHT_BATCH: usize = 256;
+/// Maximum size of an entry in a light batch, in bytes.
 const SMALL_ENTRY: usize = 1024;
 /// Time after a refusal for which all entries go to workers, and none wait for a running check. So invalid entries
-/// can neither occupy the driver's thread nor delay valid ones.
+/// occupy the driver's thread for at most one light batch in this time, and don't delay valid ones any further.
 const DISTRUST: Duration = Duration::from_secs(1);
 /// Maximum number of waiting requests of clients.
 const QUEUE: usize = 4096;
@@ -179,12 +182,12 @@ impl Queues {
             }
             let is_trusted = refused_at.is_none_or(|at: Instant| at.elapsed() > DISTRUST);
             let ((jobs, more_until), context) = (self.take(), self.context.clone());
-            let is_small = matches!(&jobs[..], [job] if matches!(&job.entries[..], [entry] if entry.0.len() <= SMALL_ENTRY));
+            let is_light = is_light(&jobs, self.checker.pace.in_progress());
             let awaited = if is_trusted { count(&jobs) } else { 0 };
             self.checker.pace.begin(awaited);
             let paced = Paced { awaited, more_until };
             deferred = more_until;
-            if is_small && is_trusted {
+            if is_light && is_trusted {
                 refused_at = context.deliver(context.check(jobs), paced).await;
                 tokio::task::yield_now().await;
             } else {
@@ -212,6 +215,16 @@ impl Queues {
 /// Returns the number of entries in some jobs.
 fn count(jobs: &[Job]) -> usize {
     jobs.iter().map(|job| job.entries.len()).sum()
+}
+
+/// Returns true if the driver's thread should check these jobs itself, while `in_progress` entries are being checked or
+/// ordered. With few of those it would only wait for a worker, and switching threads costs time and the processor's caches.
+fn is_light(jobs: &[Job], in_progress: usize) -> bool {
+    // An operation may have many signatures.
+    let is_cheap = |entry: &EntryBytes| entry.0.len() <= SMALL_ENTRY && !jurat_log::is_operation(&entry.0);
+    in_progress <= LIGHT_BATCH
+        && count(jobs) <= LIGHT_BATCH
+        && jobs.iter().flat_map(|job| &job.entries).all(is_cheap)
 }
 
 /// Takes a batch from two queues. Each may fill half of it, however large the other's jobs are, and any space that
@@ -309,7 +322,24 @@ impl Context {
 
 #[cfg(test)]
 mod tests {
+    use jurat_log::{Entry, OpaqueOperation};
+
     use super::*;
+
+    #[test]
+    fn only_few_cheap_entries_of_a_quiet_council_are_light() {
+        let job = |entry: &[u8], count| Job {
+            entries: vec![EntryBytes(entry.into()); count],
+            asker: Asker::Member(ReplicaId(0)),
+        };
+        let small = [0; SMALL_ENTRY];
+        let operation = Entry::RegistryOperation(OpaqueOperation::new(vec![0]).unwrap()).encode();
+        assert!(is_light(&[job(&small, LIGHT_BATCH - 1), job(&small, 1)], LIGHT_BATCH));
+        assert!(!is_light(&[job(&small, LIGHT_BATCH), job(&small, 1)], 0));
+        assert!(!is_light(&[job(&small, 1)], LIGHT_BATCH + 1));
+        assert!(!is_light(&[job(&small, 1), job(&[0; SMALL_ENTRY + 1], 1)], 0));
+        assert!(!is_light(&[job(&small, 1), job(&operation, 1)], 0));
+    }
 
     #[test]
     fn large_jobs_of_one_side_leave_the_other_its_share() {

@@ -271,6 +271,12 @@ impl Entry {
     }
 }
 
+/// Returns true if the bytes begin like a registry operation that was not refused.
+#[must_use]
+pub fn is_operation(entry: &[u8]) -> bool {
+    matches!(entry, [VERSION, REGISTRY_OPERATION, ..])
+}
+
 /// Returns true if the bytes are those of a refused entry.
 #[must_use]
 pub fn is_refused(entry: &[u8]) -> bool {

@@ -121,14 +121,18 @@ impl Pace {
         }
     }
 
+    /// Returns the number of entries that are being checked or ordered.
+    pub(super) fn in_progress(&self) -> usize {
+        self.busy.load(SeqCst).saturating_add(self.checking.load(SeqCst))
+    }
+
     /// Returns the number of entries that are worth waiting for.
     fn wanted(&self) -> usize {
-        let checking = self.checking.load(SeqCst);
         // The entries that are being checked may be the needed ones.
-        if checking == 0 && self.is_urgent.load(SeqCst) {
+        if self.checking.load(SeqCst) == 0 && self.is_urgent.load(SeqCst) {
             return 0;
         }
-        self.busy.load(SeqCst).saturating_add(checking).saturating_mul(GROWTH).min(BATCH)
+        self.in_progress().saturating_mul(GROWTH).min(BATCH)
     }
 
     fn is_enough(&self) -> bool {
