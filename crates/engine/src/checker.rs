@@ -4,6 +4,7 @@
 //! fraction of that. So entries that arrive while the council is busy are verified together. Light batches are verified
 //! on the driver's thread, and all others by workers.
 
+mod light_batches;
 mod member_queues;
 mod pace;
 mod reply;
@@ -27,6 +28,7 @@ use tokio::{
 };
 
 use crate::{RegistryView, attestors, driver::Request};
+use light_batches::LightBatches;
 use member_queues::MemberQueues;
 pub(crate) use pace::Demand;
 use pace::Pace;
@@ -37,12 +39,8 @@ use returning_clients::Outcome;
 
 /// Number of entries at which a batch is full. A larger one would only delay its first entries.
 const BATCH: usize = 512;
-/// Maximum number of entries in a light batch. Their check takes about as long as their execution.
-const LIGHT_BATCH: usize = 256;
-/// Maximum size of an entry in a light batch, in bytes.
-const SMALL_ENTRY: usize = 1024;
 /// Time after a refusal for which all entries go to workers, and none wait for a running check. So invalid entries
-/// occupy the driver's thread for at most one light batch in this time, and don't delay valid ones any further.
+/// that fail here delay votes and valid entries by one batch at most.
 const DISTRUST: Duration = Duration::from_secs(1);
 /// Maximum number of waiting requests of clients.
 const QUEUE: usize = 4096;
@@ -56,7 +54,7 @@ pub(crate) struct Paced {
     pub(crate) more_until: Option<Instant>,
 }
 
-/// State shared by the workers.
+/// State shared by the threads that check.
 pub(crate) struct Context {
     pub(crate) network: NetworkId,
     pub(crate) registry: Arc<RegistryView>,
@@ -169,6 +167,7 @@ impl Queues {
     pub(crate) async fn serve(mut self, workers: usize) {
         let free = Arc::new(Semaphore::new(workers));
         let (mut running, mut refused_at, mut deferred) = (JoinSet::new(), None, None);
+        let mut light = LightBatches::default();
         // Wait for a free worker first, and then take all jobs that have arrived by then.
         while let Ok(worker) = free.clone().acquire_owned().await {
             self.checker.pace.wait().await;
@@ -182,13 +181,16 @@ impl Queues {
             }
             let is_trusted = refused_at.is_none_or(|at: Instant| at.elapsed() > DISTRUST);
             let ((jobs, more_until), context) = (self.take(), self.context.clone());
-            let is_light = is_light(&jobs, self.checker.pace.in_progress());
+            let (entries, now) = (jobs.iter().flat_map(|job| &job.entries), Instant::now());
+            let is_light = is_trusted && light.admit(now, entries, self.checker.pace.in_progress());
             let awaited = if is_trusted { count(&jobs) } else { 0 };
             self.checker.pace.begin(awaited);
             let paced = Paced { awaited, more_until };
             deferred = more_until;
-            if is_light && is_trusted {
-                refused_at = context.deliver(context.check(jobs), paced).await;
+            if is_light {
+                let checked = context.check(jobs);
+                light.charge(now, Instant::now());
+                refused_at = context.deliver(checked, paced).await;
                 tokio::task::yield_now().await;
             } else {
                 running.spawn_blocking(move || {
@@ -215,16 +217,6 @@ impl Queues {
 /// Returns the number of entries in some jobs.
 fn count(jobs: &[Job]) -> usize {
     jobs.iter().map(|job| job.entries.len()).sum()
-}
-
-/// Returns true if the driver's thread should check these jobs itself, while `in_progress` entries are being checked or
-/// ordered. With few of those it would only wait for a worker, and switching threads costs time and the processor's caches.
-fn is_light(jobs: &[Job], in_progress: usize) -> bool {
-    // An operation may have many signatures.
-    let is_cheap = |entry: &EntryBytes| entry.0.len() <= SMALL_ENTRY && !jurat_log::is_operation(&entry.0);
-    in_progress <= LIGHT_BATCH
-        && count(jobs) <= LIGHT_BATCH
-        && jobs.iter().flat_map(|job| &job.entries).all(is_cheap)
 }
 
 /// Takes a batch from two queues. Each may fill half of it, however large the other's jobs are, and any space that
@@ -322,24 +314,7 @@ impl Context {
 
 #[cfg(test)]
 mod tests {
-    use jurat_log::{Entry, OpaqueOperation};
-
     use super::*;
-
-    #[test]
-    fn only_few_cheap_entries_of_a_quiet_council_are_light() {
-        let job = |entry: &[u8], count| Job {
-            entries: vec![EntryBytes(entry.into()); count],
-            asker: Asker::Member(ReplicaId(0)),
-        };
-        let small = [0; SMALL_ENTRY];
-        let operation = Entry::RegistryOperation(OpaqueOperation::new(vec![0]).unwrap()).encode();
-        assert!(is_light(&[job(&small, LIGHT_BATCH - 1), job(&small, 1)], LIGHT_BATCH));
-        assert!(!is_light(&[job(&small, LIGHT_BATCH), job(&small, 1)], 0));
-        assert!(!is_light(&[job(&small, 1)], LIGHT_BATCH + 1));
-        assert!(!is_light(&[job(&small, 1), job(&[0; SMALL_ENTRY + 1], 1)], 0));
-        assert!(!is_light(&[job(&small, 1), job(&operation, 1)], 0));
-    }
 
     #[test]
     fn large_jobs_of_one_side_leave_the_other_its_share() {

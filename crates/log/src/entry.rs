@@ -271,10 +271,10 @@ impl Entry {
     }
 }
 
-/// Returns true if the bytes begin like a registry operation that was not refused.
+/// Returns true if the bytes begin like an attestation that was not refused.
 #[must_use]
-pub fn is_operation(entry: &[u8]) -> bool {
-    matches!(entry, [VERSION, REGISTRY_OPERATION, ..])
+pub fn is_attestation(entry: &[u8]) -> bool {
+    matches!(entry, [VERSION, ATTESTATION, ..])
 }
 
 /// Returns true if the bytes are those of a refused entry.

@@ -76,7 +76,7 @@ pub struct Effects {
     /// Actions to perform once all records so far are durable. If a write fails, never perform them and stop
     /// the member.
     pub sealed: Vec<Sealed>,
-    /// Received entries to check on a worker. Answer with [`Event::Checked`].
+    /// Received entries to check outside the core. Answer with [`Event::Checked`].
     pub check: Vec<(ReplicaId, Vec<EntryBytes>)>,
     /// Executed entries of each batch, by leaf hash as submitted, with the log's size after the batch.
     pub executed: Vec<(Vec<Digest>, TreeSize)>,

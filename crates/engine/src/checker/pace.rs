@@ -104,7 +104,7 @@ impl Pace {
         self.checking.fetch_add(entries, SeqCst);
     }
 
-    /// Counts entries that the council has received from the workers.
+    /// Counts entries that the council has received after their check.
     pub(super) fn finish(&self, entries: usize) {
         if self.checking.fetch_sub(entries, SeqCst) == entries && entries > 0 {
             self.changed.notify_one();
@@ -121,7 +121,7 @@ impl Pace {
         }
     }
 
-    /// Returns the number of entries that are being checked or ordered.
+    /// Returns the number of entries that are being ordered, or whose check is worth waiting for.
     pub(super) fn in_progress(&self) -> usize {
         self.busy.load(SeqCst).saturating_add(self.checking.load(SeqCst))
     }
