@@ -137,7 +137,7 @@ fn with_digest(input: &[u8]) -> Option<Vec<u8>> {
 pub(super) fn state(input: &[u8]) -> Option<()> {
     let state = with_digest(input)?;
     assert!(state == input || Gate::from_bytes(input).is_err());
-    let mut gate = Gate::from_bytes(&state).ok()?;
+    let gate = Gate::from_bytes(&state).ok()?;
     assert_eq!(gate.to_bytes()[..], state);
     assert!(gate.members().contains(gate.me()));
     Some(())
