@@ -93,9 +93,9 @@ impl Gate {
         seal(&rest)
     }
 
-    /// Decodes a stored state. Its digest detects damage, but not forgery. A forger chooses the gate's members and keys,
-    /// and can make openmls panic or run out of memory when the gate is used. So keep states where nobody else can write
-    /// them, or encrypt and authenticate them, as a node does.
+    /// Decodes a stored state. Its digest detects damage, but not forgery. A forged state can have any members and keys,
+    /// and using it may make openmls panic or run out of memory. Store states where nobody else can write them, or
+    /// encrypt and authenticate them, as a node does.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, StateError> {
         let mut reader = Reader(unseal(bytes)?);
         match reader.u8() {
