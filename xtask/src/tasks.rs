@@ -98,6 +98,12 @@ pub(crate) const TASKS: &[Task] = &[
         run: Run::Steps(chaos),
     },
     Task {
+        name: "avx512",
+        arguments: "",
+        about: "the hashes for AVX-512 in an interpreter, for processors without it; needs nightly Rust with Miri",
+        run: Run::Steps(avx512),
+    },
+    Task {
         name: "tidy",
         arguments: "",
         about: "the house rules that no linter knows",
@@ -295,6 +301,14 @@ fn sim(arguments: &[String]) -> Result<Vec<Step>, String> {
     let optimized = "--config profile.dev.lto=false --config profile.dev.package.jurat-exchange.opt-level=2";
     let line = CommandLine::new(&format!("cargo run {optimized} --package jurat-sim --"));
     Ok(vec![Step::new("simulation", line.args(arguments))])
+}
+
+fn avx512(arguments: &[String]) -> Result<Vec<Step>, String> {
+    none(arguments)?;
+    let line = CommandLine::new(
+        "rustup run nightly cargo miri test --package jurat-lanes --test widest --target x86_64-unknown-linux-gnu",
+    );
+    Ok(vec![Step::new("AVX-512", line.env("RUSTFLAGS", "-Ctarget-feature=+avx512f,+avx512bw"))])
 }
 
 fn fuzz(arguments: &[String]) -> Result<Vec<Step>, String> {

@@ -3,7 +3,7 @@
 use core::arch::x86_64::{
     __m512i, _mm_cvtsi128_si64, _mm_extract_epi64, _mm512_add_epi64, _mm512_extracti32x4_epi32,
     _mm512_mask_add_epi64, _mm512_ror_epi64, _mm512_set_epi64, _mm512_set1_epi64, _mm512_srli_epi64,
-    _mm512_ternarylogic_epi64,
+    _mm512_ternarylogic_epi32,
 };
 
 use super::{
@@ -41,7 +41,8 @@ pub(super) fn hash(messages: &[&[u8]], digests: &mut [[u8; 64]]) {
 #[target_feature(enable = "avx512f")]
 fn rounds(state: &[__m512i; 8], words: &[[i64; LANES]; 16]) -> [__m512i; 8] {
     let add = |a, b| _mm512_add_epi64(a, b);
-    let xor = |a, b, c| _mm512_ternarylogic_epi64::<0b1001_0110>(a, b, c);
+    // The width of the words makes no difference to bitwise logic, and Miri knows only this one.
+    let xor = |a, b, c| _mm512_ternarylogic_epi32::<0b1001_0110>(a, b, c);
     let mut schedule = [_mm512_set1_epi64(0); 80];
     for (word, &[a, b, c, d, e, f, g, h]) in schedule.iter_mut().zip(words) {
         *word = _mm512_set_epi64(h, g, f, e, d, c, b, a);
@@ -57,8 +58,8 @@ fn rounds(state: &[__m512i; 8], words: &[[i64; LANES]; 16]) -> [__m512i; 8] {
     for (word, constant) in schedule.iter().zip(&CONSTANTS) {
         let of_e = xor(_mm512_ror_epi64::<14>(e), _mm512_ror_epi64::<18>(e), _mm512_ror_epi64::<41>(e));
         let of_a = xor(_mm512_ror_epi64::<28>(a), _mm512_ror_epi64::<34>(a), _mm512_ror_epi64::<39>(a));
-        let chosen = _mm512_ternarylogic_epi64::<0b1100_1010>(e, f, g);
-        let majority = _mm512_ternarylogic_epi64::<0b1110_1000>(a, b, c);
+        let chosen = _mm512_ternarylogic_epi32::<0b1100_1010>(e, f, g);
+        let majority = _mm512_ternarylogic_epi32::<0b1110_1000>(a, b, c);
         let first = add(add(h, add(*word, _mm512_set1_epi64(constant.cast_signed()))), add(of_e, chosen));
         [h, g, f, e, d, c, b, a] = [g, f, e, add(d, first), c, b, a, add(first, add(of_a, majority))];
     }
