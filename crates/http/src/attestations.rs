@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::{
     body::Bytes,
     extract::Request,
-    http::{StatusCode, header},
+    http::StatusCode,
     response::{IntoResponse, Response},
 };
 use jurat_engine::entry_of_envelope;
@@ -15,11 +15,16 @@ use jurat_member::EntryBytes;
 use crate::{
     BoxFuture, Destination, Problem,
     answer::{ndjson_response, single_response},
+    has_media_type,
     submission::wait_of,
 };
 
 /// Maximum number of attestations in one request.
 const MAX_LINES: usize = 4096;
+/// Memory that an attestation takes besides its envelope until its request is answered, mostly for its proof.
+const BYTES_PER_ENTRY: usize = 2048;
+/// Memory for the reason why a line is no attestation.
+const BYTES_PER_REFUSAL: usize = 256;
 
 /// Submits a DSSE envelope as JSON, or several as NDJSON, one per line.
 #[inline(never)]
@@ -30,14 +35,20 @@ pub fn submit_attestations(destination: Arc<dyn Destination>, request: Request) 
 async fn submit(destination: Arc<dyn Destination>, request: Request) -> Result<Response, Problem> {
     let (parts, body) = request.into_parts();
     let wait = wait_of(&parts.uri)?;
-    let (body, _room) = destination.bodies().read(&parts.headers, body).await?;
-    let content_type = parts.headers.get(header::CONTENT_TYPE);
-    let is_ndjson = content_type.is_some_and(|value| value.as_bytes().starts_with(b"application/x-ndjson"));
+    let (body, room) = destination.bodies().read(&parts.headers, body).await?;
+    let is_ndjson = has_media_type(&parts.headers, "application/x-ndjson");
     // The header is a part of the connection's buffer, which would otherwise stay in memory until the answer.
     drop(parts);
     let envelopes = if is_ndjson { envelopes_in(body)? } else { vec![body] };
-    let answers = destination.submit(parse_all(envelopes).await, wait).await?;
-    Ok(if is_ndjson { ndjson_response(answers) } else { single_response(answers) })
+    room.spend_on(move |mut room| async move {
+        let parsed = parse_all(envelopes).await;
+        room.take(
+            parsed.iter().map(|line| if line.is_ok() { BYTES_PER_ENTRY } else { BYTES_PER_REFUSAL }).sum(),
+        )?;
+        let answers = destination.submit(parsed, wait).await?;
+        Ok(if is_ndjson { ndjson_response(answers) } else { single_response(answers) })
+    })
+    .await
 }
 
 /// Returns the lines of a body that are not blank.

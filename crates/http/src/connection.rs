@@ -3,7 +3,7 @@
 use std::{
     io::{self, IoSlice},
     pin::Pin,
-    sync::Arc,
+    sync::{Arc, atomic::Ordering::Relaxed},
     task::{Context, Poll},
     time::Duration,
 };
@@ -16,10 +16,13 @@ use tokio::{
     time::{Sleep, sleep},
 };
 
-use crate::places::Place;
+use crate::{HttpStats, places::Place};
 
 /// Maximum time for which a client may not accept any data of an answer.
 const STALL: Duration = Duration::from_secs(20);
+
+/// Size in bytes above which an answer counts against the memory of all. The limit on connections bounds smaller ones.
+const LARGE_ANSWER: usize = 64 << 10;
 
 /// Sets the options of a client's socket. The connection works without them, so errors are ignored.
 pub(super) fn configure(stream: &TcpStream) {
@@ -155,12 +158,40 @@ impl Drop for RequestBody {
 pub(super) struct AnswerBody {
     body: Body,
     place: Arc<Place>,
+    stats: Arc<HttpStats>,
+}
+
+/// A large part of an answer. The connection drops it once the kernel has taken all of it.
+struct Unsent {
+    bytes: Bytes,
+    place: Arc<Place>,
+}
+
+impl AsRef<[u8]> for Unsent {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
+
+impl Drop for Unsent {
+    fn drop(&mut self) {
+        self.place.end_sending(self.bytes.len());
+    }
 }
 
 impl AnswerBody {
-    pub(super) fn new(body: Body, place: Arc<Place>) -> Self {
+    pub(super) fn new(body: Body, place: Arc<Place>, stats: Arc<HttpStats>) -> Self {
         place.wait();
-        Self { body, place }
+        Self { body, place, stats }
+    }
+
+    /// Counts a large part against the memory of all answers, until it is sent.
+    fn counted(&self, bytes: Bytes) -> Bytes {
+        if bytes.len() <= LARGE_ANSWER {
+            return bytes;
+        }
+        self.stats.connections_refused.fetch_add(self.place.begin_sending(bytes.len()), Relaxed);
+        Bytes::from_owner(Unsent { bytes, place: self.place.clone() })
     }
 }
 
@@ -178,7 +209,7 @@ impl HttpBody for AnswerBody {
         } else {
             self.place.wait();
         }
-        frame
+        frame.map_ok(|frame| frame.map_data(|bytes| self.counted(bytes)))
     }
 
     fn is_end_stream(&self) -> bool {

@@ -16,7 +16,7 @@ use std::pin::Pin;
 
 pub use answer::{Answer, certified_by, receipt_response};
 pub use attestations::submit_attestations;
-pub use bodies::Bodies;
+pub use bodies::{Bodies, Room, has_media_type};
 pub use council::OwnCouncil;
 pub use problem::Problem;
 pub use refusals::bad_signature;

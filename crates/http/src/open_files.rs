@@ -6,6 +6,8 @@ use tracing::warn;
 /// Number of open files besides clients' connections: links, requests to others, the journal, the index and
 /// tiles.
 const OTHER_FILES: usize = 512;
+/// Limit below which a flush of the log, which opens dozens of tiles at once, may fail beside many clients.
+const LEAST_FILES: usize = 256;
 
 /// Raises the limit for this many connections, as far as the system permits. Returns the number of
 /// connections that may be open. Some files are reserved, since a journal that can't open its next file would
@@ -23,6 +25,12 @@ pub(crate) fn room_for_connections(wanted: usize) -> usize {
             let current = usize::try_from(current).unwrap_or(usize::MAX);
             let room = current.saturating_sub(OTHER_FILES).max(current / 2);
             warn!(files = current, connections = room, "the limit on open files leaves room for few clients");
+            if current < LEAST_FILES {
+                warn!(
+                    files = current,
+                    "with fewer than {LEAST_FILES} open files the node may stop under load: raise 'ulimit -n'"
+                );
+            }
             room
         }
         _ => wanted,

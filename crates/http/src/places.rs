@@ -9,12 +9,17 @@ use std::{
 
 use tokio::sync::Notify;
 
+/// Maximum size of all large answers that clients have not read yet, in bytes.
+const MAX_UNSENT_BYTES: usize = 256 << 20;
+
 /// Places for a limited number of connections.
 ///
 /// When all are taken, a new connection displaces one that keeps the node waiting, for a request or for the
 /// client to read the answer. It displaces the one that has done so for longest, among those of the address
 /// with the most places. So slow and silent clients can't lock others out, however many they are. One address
 /// may have all places as long as no other needs them, since a reverse proxy is one address.
+///
+/// Large answers make room for each other in the same way: the oldest gives way, of the address with the most bytes.
 #[derive(Clone, Debug)]
 pub(crate) struct Places(Arc<Inner>);
 
@@ -32,11 +37,15 @@ struct Table {
     /// Places of each address. Even many connections come from few addresses, so a search for a place is
     /// quick.
     holders: HashMap<IpAddr, Holder>,
+    /// Bytes of all large answers.
+    unsent: usize,
 }
 
 #[derive(Debug, Default)]
 struct Holder {
     places: usize,
+    /// Bytes of its large answers.
+    unsent: usize,
     /// Connections that keep the node waiting: the event at which that began, and their ids.
     idle: BTreeSet<(u64, u64)>,
 }
@@ -46,6 +55,10 @@ struct Taken {
     address: IpAddr,
     state: State,
     displaced: Arc<Notify>,
+    /// Bytes of its large answers.
+    unsent: usize,
+    /// The event at which its last large answer began.
+    sending_since: u64,
 }
 
 /// The side of a connection that waits for the other.
@@ -84,7 +97,13 @@ impl Places {
             table.remove(slowest)?.displaced.notify_one();
         }
         let (id, displaced) = (table.next_event(), Arc::new(Notify::new()));
-        let taken = Taken { address: owner_of(address), state: State::Unread, displaced: displaced.clone() };
+        let taken = Taken {
+            address: owner_of(address),
+            state: State::Unread,
+            displaced: displaced.clone(),
+            unsent: 0,
+            sending_since: 0,
+        };
         table.add(id, taken);
         drop(table);
         Some(Place { places: self.clone(), id, displaced, displaces })
@@ -115,6 +134,7 @@ impl Table {
     }
 
     fn remove(&mut self, id: u64) -> Option<Taken> {
+        self.change_unsent(id, |_| 0);
         let taken = self.taken.remove(&id)?;
         if let Some(holder) = self.holders.get_mut(&taken.address) {
             holder.places -= 1;
@@ -126,6 +146,23 @@ impl Table {
             }
         }
         Some(taken)
+    }
+
+    fn change_unsent(&mut self, id: u64, change: impl FnOnce(usize) -> usize) {
+        let Some(taken) = self.taken.get_mut(&id) else { return };
+        let (old, new) = (taken.unsent, change(taken.unsent));
+        taken.unsent = new;
+        self.unsent = self.unsent - old + new;
+        if let Some(holder) = self.holders.get_mut(&taken.address) {
+            holder.unsent = holder.unsent - old + new;
+        }
+    }
+
+    /// Returns the connection with the oldest large answer, of the address with the most bytes, except this one.
+    fn slowest_reader(&self, except: u64) -> Option<u64> {
+        let readers = self.taken.iter().filter(|(id, taken)| **id != except && taken.unsent > 0);
+        let of_address = |taken: &Taken| self.holders.get(&taken.address).map_or(0, |holder| holder.unsent);
+        readers.max_by_key(|(_, taken)| (of_address(taken), Reverse(taken.sending_since))).map(|(id, _)| *id)
     }
 
     fn set_served(&mut self, id: u64) {
@@ -162,6 +199,27 @@ impl Place {
     /// Records that the node waits for the client from now on, unless it already does.
     pub(crate) fn wait(&self) {
         self.places.lock().set_idle(self.id, &[State::Unread, State::Served]);
+    }
+
+    /// Records that a large answer is in memory until it is [sent](Self::end_sending). Returns the number of connections
+    /// that were displaced to make room for it.
+    pub(crate) fn begin_sending(&self, bytes: usize) -> u64 {
+        let mut table = self.places.lock();
+        let (now, mut displaced) = (table.next_event(), 0);
+        table.taken.entry(self.id).and_modify(|taken| taken.sending_since = now);
+        table.change_unsent(self.id, |unsent| unsent + bytes);
+        while table.unsent > MAX_UNSENT_BYTES
+            && let Some(slowest) = table.slowest_reader(self.id).and_then(|id| table.remove(id))
+        {
+            slowest.displaced.notify_one();
+            displaced += 1;
+        }
+        displaced
+    }
+
+    /// Records that a large answer has left the memory.
+    pub(crate) fn end_sending(&self, bytes: usize) {
+        self.places.lock().change_unsent(self.id, |unsent| unsent - bytes);
     }
 
     /// Records that the node has read what had arrived. Unless that was a whole request, it waits for the client.
@@ -226,6 +284,24 @@ mod tests {
         assert!(places.take(address(2)).is_none());
         drop(served);
         assert!(!places.take(address(2)).unwrap().displaces);
+    }
+
+    #[tokio::test]
+    async fn the_oldest_large_answer_of_the_greediest_address_gives_way() {
+        let (places, quarter) = (Places::new(8), MAX_UNSENT_BYTES / 4);
+        let all = [1, 2, 2, 2, 2, 3].map(|from| places.take(address(from)).unwrap());
+        let [patient, done, first, second, third, newcomer] = &all;
+        assert_eq!([patient, done].map(|place| place.begin_sending(quarter)), [0, 0]);
+        done.end_sending(quarter);
+        assert_eq!([first, second, third].map(|place| place.begin_sending(quarter)), [0, 0, 0]);
+        assert_eq!(newcomer.begin_sending(quarter), 1);
+        for place in &all {
+            assert_eq!(is_displaced(place).await, place.id == first.id);
+        }
+        first.end_sending(quarter);
+        assert_eq!(places.lock().unsent, MAX_UNSENT_BYTES);
+        drop(all);
+        assert_eq!(places.lock().unsent, 0);
     }
 
     #[test]

@@ -131,6 +131,7 @@ async fn accept(
             is_spare,
             place: place.clone(),
             tile_turns: tile_turns.clone(),
+            stats: stats.clone(),
         });
         let hyper_service = service_fn(move |request| client.clone().answer(request));
         let (builder, watcher) = (builder.clone(), graceful.watcher());
@@ -172,6 +173,7 @@ struct Client {
     place: Arc<Place>,
     /// Limits the number of tiles that are read at a time, so that readers can't crowd out submissions and votes.
     tile_turns: Arc<Semaphore>,
+    stats: Arc<HttpStats>,
 }
 
 impl Client {
@@ -185,7 +187,7 @@ impl Client {
             }
             _ => Box::pin(self.route(request)).await?,
         };
-        Ok(answer.map(|body| AnswerBody::new(body, self.place.clone())))
+        Ok(answer.map(|body| AnswerBody::new(body, self.place.clone(), self.stats.clone())))
     }
 
     async fn route(&self, request: Request<Incoming>) -> Result<Response, Infallible> {

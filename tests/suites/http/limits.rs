@@ -45,6 +45,72 @@ fn bodies_beyond_the_limit_are_refused_unread() {
 }
 
 #[test]
+fn bodies_that_are_only_announced_take_no_room() {
+    let council = Council::start();
+    let http = council.http(0);
+    let begin = |header: &str| {
+        let mut stream = http.connect().unwrap();
+        let expect = "Connection: close\r\nExpect: 100-continue";
+        write!(stream, "POST {WAIT} HTTP/1.1\r\nHost: x\r\n{expect}\r\n{header}\r\n\r\n").unwrap();
+        let mut answer = [0; 25];
+        stream.read_exact(&mut answer).unwrap();
+        assert_eq!(&answer, b"HTTP/1.1 100 Continue\r\n\r\n");
+        stream
+    };
+    let finish = |mut stream: TcpStream, body: &str| {
+        stream.write_all(body.as_bytes()).unwrap();
+        let mut answer = Vec::new();
+        stream.read_to_end(&mut answer).unwrap();
+        Answer::parse(&answer).unwrap()
+    };
+    let _stated: Vec<_> = (0..24).map(|_| begin("Content-Length: 16777216")).collect();
+    let chunked: Vec<_> = (0..24).map(|_| begin("Transfer-Encoding: chunked")).collect();
+    for (number, stream) in chunked.into_iter().enumerate() {
+        let envelope = ana().attest(&format!("file {number}")).to_envelope();
+        let (start, end) = envelope.split_at(number + 1);
+        let body = format!("{:x}\r\n{start}\r\n{:x}\r\n{end}\r\n0\r\n\r\n", start.len(), end.len());
+        assert_eq!(finish(stream, &body).status, 200);
+    }
+    assert_problem(&finish(begin("Transfer-Encoding: chunked"), "zz\r\nabc\r\n0\r\n\r\n"), 400);
+}
+
+#[test]
+fn large_answers_that_nobody_reads_give_way() {
+    const CLOSED: &str = "jurat_http_refused_total{reason=\"connection\"}";
+    let council = Council::start();
+    let http = council.http(0);
+    let body = (ana().attest("again").to_envelope() + "\n").repeat(4096);
+    // Media types have no case.
+    let submit = || http.post(WAIT, "Application/X-NDJSON", body.as_bytes()).unwrap();
+    let whole = submit();
+    assert_eq!(whole.text().matches("\"receipt\":").count(), 4096);
+    let fitting = (256 << 20) / whole.text().len();
+    let unread = |_| {
+        let mut stream = http.connect().unwrap();
+        let head = format!("Content-Type: {NDJSON}\r\nContent-Length: {}", body.len());
+        write!(stream, "POST {WAIT} HTTP/1.1\r\nHost: x\r\n{head}\r\n\r\n{body}").unwrap();
+        stream.read_exact(&mut [0; 12]).unwrap();
+        stream
+    };
+    // Answers that were read take no room, even if their connections stay open.
+    let read = |number| {
+        let mut stream = unread(number);
+        stream.read_exact(&mut vec![0; whole.text().len()]).unwrap();
+        stream
+    };
+    let _done: Vec<_> = (0..=fitting).map(read).collect();
+    assert_eq!(council.metric(0, CLOSED), 0);
+    // On a slow machine, some stall for too long and are closed before the memory is full.
+    let mut held = Vec::new();
+    while council.metric(0, CLOSED) == 0 {
+        assert!(held.len() < 4 * fitting, "no unread answer gave way");
+        held.push(unread(held.len()));
+    }
+    assert!(held.len() > fitting);
+    assert!(submit().text() == whole.text());
+}
+
+#[test]
 fn connections_are_bounded() {
     let council = Council::found();
     for member in 0..4 {

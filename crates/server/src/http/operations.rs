@@ -3,7 +3,7 @@
 use axum::{
     body::{Body, Bytes},
     extract::State,
-    http::{HeaderMap, Request, StatusCode, header},
+    http::{HeaderMap, Request, StatusCode},
     response::Response,
 };
 use data_encoding::BASE64;
@@ -32,8 +32,7 @@ fn entry_of(headers: &HeaderMap, body: &[u8]) -> Result<Entry, Problem> {
     let malformed =
         |status, detail: String| Problem::new(status, "not a registry operation", detail).field("operation");
     let unreadable = |error: &dyn std::fmt::Display| malformed(StatusCode::BAD_REQUEST, error.to_string());
-    let content_type = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
-    let operation = if content_type.is_some_and(|value| value.starts_with("application/json")) {
+    let operation = if jurat_http::has_media_type(headers, "application/json") {
         let submitted: SubmittedOperation =
             serde_json::from_slice(body).map_err(|error| unreadable(&error))?;
         let bytes = BASE64.decode(submitted.operation.as_bytes()).map_err(|error| unreadable(&error))?;

@@ -117,8 +117,21 @@ pub(crate) async fn submit(State(intake): State<Intake>, request: Request<Body>)
 
 async fn take(intake: Intake, request: Request<Body>) -> Result<Taken, Problem> {
     let (parts, body) = request.into_parts();
-    let (body, _room) = intake.0.bodies().read(&parts.headers, body).await?;
+    let (body, room) = intake.0.bodies().read(&parts.headers, body).await?;
+    room.spend_on(|room| take_records(intake, body, room)).await
+}
+
+async fn take_records(
+    intake: Intake,
+    body: axum::body::Bytes,
+    _room: jurat_http::Room,
+) -> Result<Taken, Problem> {
     let bad = |detail: String| Problem::new(StatusCode::BAD_REQUEST, "not records", detail).field("records");
+    // Each string takes memory when it is parsed, even an empty one. Records have no commas.
+    let commas = body.split(|byte| *byte == b',').count() as u64 - 1;
+    if commas > 16 * MAX_RECORDS {
+        return Err(bad(format!("too many records; a request has 1 to {MAX_RECORDS}")));
+    }
     let submitted: Submitted = serde_json::from_slice(&body).map_err(|error| bad(error.to_string()))?;
     let count = submitted.records.len() as u64;
     if !(1..=MAX_RECORDS).contains(&count) {
