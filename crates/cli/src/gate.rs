@@ -69,6 +69,11 @@ fn gates(dir: &Path, gate: Option<&str>) -> Result<Vec<GateJson>, Failure> {
     }
 }
 
+/// Returns the whole id of the gate with this name, or whose id begins like this.
+fn id_of(dir: &Path, gate: &str) -> Result<String, Failure> {
+    gates(dir, Some(gate))?.pop().map(|gate| gate.id).ok_or_else(other_answer)
+}
+
 /// Formats a gate in one line.
 fn shown(gate: &GateJson) -> String {
     let name = shown_text(gate.name.as_bytes());

@@ -377,6 +377,10 @@ impl GateExchange {
     pub fn find(&self, named: &str) -> Result<GateId, NotDone> {
         let named_so = |(id, held): (&GateId, &HeldGate)| (held.name.as_str() == named).then_some(*id);
         let begins_so = |id: &GateId| named.len() >= 8 && id.0.to_string().starts_with(named);
+        // A whole id comes first: anybody can invite this node to a gate that has it as its name.
+        if let Some(id) = named.parse().ok().map(GateId).filter(|id| self.gates.contains_key(id)) {
+            return Ok(id);
+        }
         let mut found: Vec<GateId> = self.gates.iter().filter_map(named_so).collect();
         if found.is_empty() {
             found = self.gates.keys().copied().filter(begins_so).collect();

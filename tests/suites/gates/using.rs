@@ -105,6 +105,31 @@ fn changes_at_the_same_time_all_take_effect_in_one_order() {
 }
 
 #[test]
+fn a_reader_follows_a_gate_that_was_forgotten_and_joined_again() {
+    let council = Council::start();
+    gate(&council, 0, &["create", NAME]).success();
+    invite(&council, 0, &["node-2"]);
+    let shown = council.dir().join("shown");
+    let mut follow = command();
+    follow
+        .args(["gate", "read", path(&council.members()[1].dir), "--follow"])
+        .stdout(File::create(&shown).unwrap());
+    let _following = jurat_tests::Process(follow.spawn().unwrap());
+    let times_shown = |text: &str| fs::read_to_string(&shown).unwrap().matches(text).count();
+    let post_and_wait = |text: &str| {
+        post(&council, 0, text);
+        until_true("the post", || times_shown(text) > 0);
+    };
+    ["old one", "old two", "old three"].into_iter().for_each(post_and_wait);
+    until_true("the marks", || seen(&council, 1).unwrap()["unread"] == 0);
+    gate(&council, 1, &["forget", NAME]).success();
+    gate(&council, 0, &["remove", NAME, "node-2", "--wait", &u64::MAX.to_string()]).success();
+    invite(&council, 0, &["node-2"]);
+    ["new one", "new two"].into_iter().for_each(post_and_wait);
+    assert_eq!(["old ", "new "].map(times_shown), [3, 2]);
+}
+
+#[test]
 fn what_can_not_be_done_is_said_with_its_reason() {
     let council = Council::start();
     gate(&council, 0, &["create", NAME]).success();
@@ -118,6 +143,15 @@ fn what_can_not_be_done_is_said_with_its_reason() {
     refused(0, &["invite", NAME, "nobody"], "nobody is not a member of the council");
     refused(0, &["remove", NAME, "node-2"], "node-2 is not a member of the gate");
     refused(0, &["remove", NAME, "node-1"], "can't remove itself");
+    // A gate that is named like the id of another does not take its place.
+    let id = seen(&council, 0).unwrap()["id"].as_str().unwrap().to_owned();
+    let namesake = gate(&council, 1, &["create", &id]).success().json();
+    until_true("key packages", || gate(&council, 1, &["invite", &id, "node-1"]).code == Some(0));
+    until_true("the invitation", || gate(&council, 0, &["list"]).json_lines().len() == 2);
+    assert_eq!(gate(&council, 0, &["read", &id]).success().stdout, "", "only the other gate has news");
+    for member in [0, 1] {
+        gate(&council, member, &["forget", namesake["id"].as_str().unwrap()]).success();
+    }
     refused(0, &["create", ""], "1 to 64 bytes");
     assert_eq!(gate(&council, 0, &["invite", NAME]).code, Some(2), "whom?");
     refused(0, &["post", NAME, "--text", &"x".repeat(55 * 1024 + 1)], "at most 56320 bytes");

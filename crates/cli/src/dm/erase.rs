@@ -41,6 +41,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         };
         ids.extend(letters.into_iter().filter(|letter| letter.read.is_some()).map(|letter| letter.id));
     }
+    ids.sort_unstable();
+    ids.dedup();
     let count = ids.len();
     match ask(&arguments.dir, &OwnerRequest::Erase { ids })? {
         OwnerAnswer::Done => output.say(&format!("{count} erased")),

@@ -9,13 +9,15 @@ use std::{
 use clap::Args;
 use jurat_server::{GateAnswer, GateRequest, OutcomeJson};
 
-use super::{ask_gates, gates, other_answer, shown};
+use super::{ask_gates, gates, id_of, other_answer, shown};
 use crate::{Failure, output::Output};
 
 /// Time between two questions to the node whether the change has taken effect.
 const POLL: Duration = Duration::from_millis(200);
 /// Number of times that a change is proposed if others come first.
 const ATTEMPTS: usize = 5;
+/// Warning for a change that outlasts the command. A removal that is lost leaves its member able to read.
+const UNATTENDED: &str = "it stays proposed, but is dropped if another member's change comes first: check the members with `jurat gate list`, and repeat the command if they are not as you want";
 
 /// Arguments that select a gate, and the time to wait for a change.
 #[derive(Debug, Args)]
@@ -30,30 +32,33 @@ pub(super) struct ChangeArguments {
 }
 
 /// Proposes a change and waits until it takes effect. If another member's change comes first, it is proposed
-/// again.
+/// again. `request` gets the gate's id.
 pub(super) fn propose(
     arguments: &ChangeArguments,
-    request: impl Fn() -> GateRequest,
+    request: impl Fn(String) -> GateRequest,
     output: Output,
 ) -> Result<(), Failure> {
-    let deadline = Instant::now() + Duration::from_secs(arguments.wait);
+    // Another gate may get the same name meanwhile.
+    let (start, id) = (Instant::now(), id_of(&arguments.dir, &arguments.gate)?);
     for _ in 0..ATTEMPTS {
-        let GateAnswer::Proposed(change) = ask_gates(&arguments.dir, request())? else {
+        let GateAnswer::Proposed(change) = ask_gates(&arguments.dir, request(id.clone()))? else {
             return Err(other_answer());
         };
         loop {
-            let question = GateRequest::Outcome { gate: arguments.gate.clone(), change: change.clone() };
+            let question = GateRequest::Outcome { gate: id.clone(), change: change.clone() };
             let GateAnswer::Outcome(outcome) = ask_gates(&arguments.dir, question)? else {
                 return Err(other_answer());
             };
             match outcome {
-                OutcomeJson::Counts => return show(arguments, output),
+                OutcomeJson::Counts => return show(arguments, &id, output),
                 OutcomeJson::Lost => break,
-                OutcomeJson::Waits if arguments.wait == 0 => return show(arguments, output),
-                OutcomeJson::Waits if Instant::now() >= deadline => {
+                OutcomeJson::Waits if arguments.wait == 0 => {
+                    output.complain(&format!("the change is not ordered yet; {UNATTENDED}"));
+                    return show(arguments, &id, output);
+                }
+                OutcomeJson::Waits if start.elapsed().as_secs() >= arguments.wait => {
                     return Err(Failure::Unreachable(format!(
-                        "the council has not ordered the change within {} s; it stays proposed, and \
-                         `jurat gate list` shows what became of it",
+                        "the council has not ordered the change within {} s; {UNATTENDED}",
                         arguments.wait
                     )));
                 }
@@ -64,8 +69,8 @@ pub(super) fn propose(
     Err(Failure::False("changes by other members came first each time; try again".into()))
 }
 
-fn show(arguments: &ChangeArguments, output: Output) -> Result<(), Failure> {
-    for gate in gates(&arguments.dir, Some(&arguments.gate))? {
+fn show(arguments: &ChangeArguments, id: &str, output: Output) -> Result<(), Failure> {
+    for gate in gates(&arguments.dir, Some(id))? {
         output.result(&gate, || shown(&gate));
     }
     Ok(())

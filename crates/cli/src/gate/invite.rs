@@ -10,7 +10,7 @@ use crate::{Failure, output::Output};
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat gate invite council/node-1 'snow on the pass' node-2 node-3\n\
     A member that is away joins when it is back within half a week. Of two changes at the same time the council\n\
-    puts one first; the other is proposed again.")]
+    puts one first; the other is proposed again while this command waits.")]
 pub(crate) struct Arguments {
     #[command(flatten)]
     change: ChangeArguments,
@@ -20,9 +20,6 @@ pub(crate) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let request = || {
-        let (gate, members) = (arguments.change.gate.clone(), arguments.members.clone());
-        GateRequest::Invite { gate, members }
-    };
+    let request = |gate| GateRequest::Invite { gate, members: arguments.members.clone() };
     propose(&arguments.change, request, output)
 }

@@ -10,7 +10,7 @@ use data_encoding::BASE64;
 use jurat_server::{GateAnswer, GateJson, GateRequest, NoteJson, PlacedNoteJson};
 use zeroize::Zeroizing;
 
-use super::{ask_gates, gates, other_answer};
+use super::{ask_gates, gates, id_of, other_answer};
 use crate::{
     Failure,
     handler::{Head, handle},
@@ -60,24 +60,32 @@ struct Progress {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    // Another gate may get the same name later.
+    let named = arguments.gate.as_deref().map(|gate| id_of(&arguments.dir, gate)).transpose()?;
     let mut shown = BTreeMap::new();
-    show_new(arguments, &mut shown, output)?;
+    show_new(arguments, named.as_deref(), &mut shown, output)?;
     if !arguments.follow {
         return Ok(());
     }
     watch(&arguments.dir, || {
         output.written()?;
-        show_new(arguments, &mut shown, output)
+        show_new(arguments, named.as_deref(), &mut shown, output)
     })
 }
 
 /// Shows the posts and changes that were not shown yet.
 fn show_new(
     arguments: &Arguments,
+    named: Option<&str>,
     shown: &mut BTreeMap<String, Progress>,
     output: Output,
 ) -> Result<(), Failure> {
-    for gate in gates(&arguments.dir, arguments.gate.as_deref())? {
+    let gates = gates(&arguments.dir, named)?;
+    // The numbers of a gate begin anew if the node forgets it and is invited again. The marks are then gone, too.
+    shown.retain(|id, progress| {
+        gates.iter().any(|gate| gate.id == *id && !(progress.marks && gate.read < progress.after))
+    });
+    for gate in gates {
         let first = if arguments.all { 0 } else { gate.read };
         let Progress { after, marks } =
             shown.entry(gate.id.clone()).or_insert(Progress { after: first, marks: !arguments.keep });

@@ -19,9 +19,6 @@ pub(crate) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let request = || {
-        let (gate, members) = (arguments.change.gate.clone(), arguments.members.clone());
-        GateRequest::Remove { gate, members }
-    };
+    let request = |gate| GateRequest::Remove { gate, members: arguments.members.clone() };
     propose(&arguments.change, request, output)
 }

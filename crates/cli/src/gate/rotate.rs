@@ -16,6 +16,6 @@ pub(crate) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let request = || GateRequest::Rotate { gate: arguments.change.gate.clone() };
+    let request = |gate| GateRequest::Rotate { gate };
     propose(&arguments.change, request, output)
 }
