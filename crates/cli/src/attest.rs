@@ -228,7 +228,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
 /// Checks that the node's log satisfies the policy before anything becomes public: otherwise its receipts would
 /// be worth nothing here.
-fn check_log(client: &Client, policy: &Policy) -> Result<(), Failure> {
+pub(super) fn check_log(client: &Client, policy: &Policy) -> Result<(), Failure> {
     let answer = super::runtime()?.block_on(client.get("/checkpoint"))?;
     // Nodes of earlier versions have no checkpoint while their log is empty.
     let Ok(checkpoint) = answer.success() else { return Ok(()) };

@@ -63,6 +63,25 @@ fn several_people_sign_copies_of_one_registration() {
 }
 
 #[test]
+fn what_has_no_effect_is_not_taken_in_silence() {
+    let office = Office::open();
+    office.register("lab");
+    office.register("court");
+    let by = format!("--as fed:lab --key lab.key --node {}", office.council.url(0));
+    let warning = |command: &str| office.run(&format!("trust {command} {by}")).success().stderr.clone();
+    assert_eq!(warning("establish fed:court --relationship peer --score 4000"), "");
+    assert!(warning("establish fed:court --score 1000").contains("--score has no effect"));
+    assert_eq!(warning("set fed:court 3000 --sequence 30"), "");
+    assert!(warning("set fed:court 3000 --sequence 30").contains("in the log already"));
+
+    // The policy of another log is noticed before anything is sent.
+    let other = jurat_tests::tiled_policy(office.council.dir());
+    let refused = office.run(&format!("trust set fed:court 2000 {by} --policy {}", other.display()));
+    assert!(refused.code == Some(1) && refused.stderr.contains("nothing was sent"), "{refused:?}");
+    assert_eq!(office.ask("trust show")["trust"][0]["score"], 3000);
+}
+
+#[test]
 fn teams_rules_and_keys_change() {
     let office = Office::open();
     office.register("lab");
@@ -190,6 +209,8 @@ fn founders_speak_with_their_nodes_and_change_the_policy() {
             node(0)
         ))["proposal"]
             .clone();
+        let shown = office.run(&format!("proposal show {} --node {}", id.as_str().unwrap(), council.url(0)));
+        assert!(shown.stdout.contains(&format!("costs an effort of {effort},")), "{shown:?}");
         for (member, team) in members {
             let (name, dir) = (&council.members()[*member].name, node(*member));
             let by = format!("--as fed:{name} --team board --key {dir} --key {team}.key");
@@ -199,6 +220,19 @@ fn founders_speak_with_their_nodes_and_change_the_policy() {
     resolve(9, &[(0, "a"), (1, "b"), (2, "c")]);
     resolve(12, &[(0, "a"), (1, "b")]);
     until_true("the new price", || price() == 9);
+    let to_file = |effort: u32| {
+        office.run(&format!(
+            "proposal create --as fed:{first} --team board --affects fed:x --bulletin-price {effort} --description x \
+             --sign-only price.json --key b.key --node {}",
+            council.url(0)
+        ))
+    };
+    assert_eq!(to_file(u32::MAX).code, Some(2));
+    let written = to_file(40);
+    assert!(written.success().stdout.contains("costs an effort of 40,"), "{written:?}");
+    for warning in ["and it affects 1:", "is no present key"] {
+        assert!(written.stderr.contains(warning), "{written:?}");
+    }
 
     let obeyed =
         "proposal create --as fed:x --team board --action policy.set --description x --sign-only x.json";

@@ -13,7 +13,8 @@ use jurat_client::{
     key_file,
     registry_json::{AsOf, FederationShown, Query, Sequences, Summary},
 };
-use jurat_crypto::{Digest, KeyUse, NetworkId, SecretKey, SigningKey};
+use jurat_crypto::{Digest, KeyUse, SecretKey, SigningKey};
+use jurat_member::CouncilHistory;
 use jurat_server::Config;
 use jurat_trust::{Act, FederationId, Operation, ProposalId, RegistryRules, SequenceDomain, SignedOperation};
 use serde::Serialize;
@@ -24,7 +25,7 @@ use super::{
 };
 use crate::{
     Failure,
-    attest::{check_receipt_place, write_receipt},
+    attest::{check_log, check_receipt_place, write_receipt},
     client::{Client, LoggedReceipt},
     council::{fetch_history, read_history},
     defaults::{Defaults, KeyNames},
@@ -47,7 +48,7 @@ pub(crate) struct AskArguments {
     keys: Vec<PathBuf>,
     /// The node to submit to, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL", required_unless_present = "sign_only")]
-    pub(super) node: Option<String>,
+    pub(crate) node: Option<String>,
     /// Submit nothing: write the operation to a file that others sign too
     #[arg(long, value_name = "FILE", conflicts_with_all = ["receipt", "policy"])]
     pub(crate) sign_only: Option<PathBuf>,
@@ -132,17 +133,15 @@ impl AskArguments {
         })
     }
 
-    fn network(&self, client: Option<&Client>) -> Result<NetworkId, Failure> {
-        let history = match (&self.council, client) {
-            (Some(council), _) => read_history(council)?,
-            (None, Some(client)) => crate::runtime()?.block_on(fetch_history(client))?,
-            (None, None) => {
-                return Err(Failure::Usage(
-                    "say which network it is for: --node URL, or --council with its council.json".into(),
-                ));
-            }
-        };
-        Ok(history.genesis().network())
+    /// Returns the history of the network that the operation is for.
+    pub(crate) fn history(&self, client: Option<&Client>) -> Result<CouncilHistory, Failure> {
+        match (&self.council, client) {
+            (Some(council), _) => read_history(council),
+            (None, Some(client)) => crate::runtime()?.block_on(fetch_history(client)),
+            (None, None) => Err(Failure::Usage(
+                "say which network it is for: --node URL, or --council with its council.json".into(),
+            )),
+        }
     }
 
     /// Returns the given sequence, or the one after the last.
@@ -151,16 +150,18 @@ impl AskArguments {
             (Some(sequence), _) => Ok(sequence),
             // A registration has no earlier operation.
             (None, _) if matches!(act, Act::Register(_)) => Ok(1),
-            (None, Some(client)) => {
-                let last: AsOf<Sequences> = ask_node(client, &Query::Sequences(by.clone()))?;
-                let last = last.answer.sequences.get(&act.domain()).copied().unwrap_or(0);
-                Ok(last.saturating_add(1))
-            }
+            (None, Some(client)) => Ok(last_sequence(client, by, act)?.saturating_add(1)),
             (None, None) => Err(Failure::Usage(
                 "say the operation's sequence: --node URL to ask for the next one, or --sequence N".into(),
             )),
         }
     }
+}
+
+/// Returns the federation's last sequence in the domain of an act, or 0.
+fn last_sequence(client: &Client, by: &FederationId, act: &Act) -> Result<u64, Failure> {
+    let last: AsOf<Sequences> = ask_node(client, &Query::Sequences(by.clone()))?;
+    Ok(last.answer.sequences.get(&act.domain()).copied().unwrap_or(0))
 }
 
 /// Submits an act of a federation.
@@ -181,13 +182,13 @@ pub(crate) fn ask_for_id(
     output: Output,
 ) -> Result<Digest, Failure> {
     let client = arguments.client()?;
-    let network = arguments.network(client.as_ref())?;
+    let network = arguments.history(client.as_ref())?.genesis().network();
     let sequence = arguments.sequence(client.as_ref(), by, &act)?;
     let operation = Operation { federation: by.clone(), sequence, act };
     let signed = SignedOperation::new(operation).map_err(|error| Failure::Usage(error.to_string()))?;
     let mut file = OperationFile { network, signed };
     if arguments.keys.is_empty() {
-        sign_by_default(&mut file, client.as_ref(), &arguments.passphrase)?;
+        sign_by_default(&mut file, client.as_ref(), &arguments.passphrase, output)?;
     } else {
         sign(&mut file, &arguments.keys, &arguments.passphrase)?;
     }
@@ -222,6 +223,7 @@ fn sign_by_default(
     file: &mut OperationFile,
     client: Option<&Client>,
     passphrase: &PassphraseArguments,
+    output: Output,
 ) -> Result<(), Failure> {
     let keys = Defaults::read()?.federation_keys;
     if keys.is_empty() {
@@ -234,6 +236,14 @@ fn sign_by_default(
         if needs(file, known.as_ref()).iter().any(|need| need.waits_for(&public)) {
             file.signed.sign(&key, file.network).map_err(|error| Failure::Usage(error.to_string()))?;
         }
+    }
+    if file.signed.signatures().is_empty() {
+        let why = if client.is_some() {
+            "none is a present key that the operation needs"
+        } else {
+            "only a node knows which are needed"
+        };
+        output.complain(&format!("no default key has signed, because {why}: name the keys with --key"));
     }
     Ok(())
 }
@@ -274,6 +284,16 @@ pub(super) fn show_written(
     output: Output,
 ) -> Result<(), Failure> {
     let known = known_federation(file, client)?;
+    if known.is_some() {
+        let needs = needs(file, known.as_ref());
+        for key in file.signers().iter().filter(|key| !needs.iter().any(|need| need.has(key))) {
+            output.complain(&format!(
+                "key {key} has signed, but is no present key that the operation needs. Unless its grace period lets it sign this, \
+                 the registry refuses the operation: then delete {} and create it again",
+                names::shown(path)
+            ));
+        }
+    }
     let written = Written { file: path.into(), identity: Identity::of(file), signed_by: file.signers() };
     output.result(&written, || {
         let (needs, names) = (needs(file, known.as_ref()), KeyNames::read());
@@ -301,6 +321,9 @@ pub(super) fn submit(
 ) -> Result<(), Failure> {
     let policy = policy.map(files::read_policy).transpose()?;
     receipt.map(check_receipt_place).transpose()?;
+    policy.as_ref().map(|policy| check_log(client, policy)).transpose()?;
+    let Operation { federation, sequence, act } = file.operation();
+    let is_repeated = last_sequence(client, federation, act).is_ok_and(|last| last >= *sequence);
     let body = file.signed.encode();
     let leaf = file.to_entry().map_err(|error| Failure::Usage(error.to_string()))?.leaf_hash();
     let path = "/api/v1/operations?wait=receipt";
@@ -310,6 +333,9 @@ pub(super) fn submit(
     line.check(&leaf, policy.as_ref()).map_err(Failure::False)?;
     if let Some(path) = receipt {
         write_receipt(path, &line.receipt, output)?;
+    }
+    if is_repeated {
+        output.complain("this operation was in the log already, so nothing has changed now");
     }
     let taken = Taken {
         identity: Identity::of(file),

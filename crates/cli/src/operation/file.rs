@@ -116,7 +116,7 @@ impl OperationFile {
     /// Describes the operation in words, for people.
     pub(super) fn describe(&self) -> String {
         let Operation { sequence, act, .. } = self.operation();
-        let words = words::describe(self.operation()).join("\n  ");
+        let words = words::explain(self.operation()).join("\n  ");
         let domain = act.domain();
         format!("{words}\n  operation {}, {domain} sequence {sequence}, network {}", self.id(), self.network)
     }

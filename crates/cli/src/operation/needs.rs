@@ -20,12 +20,20 @@ pub(super) struct Need {
     signed: usize,
     /// The keys that have not signed, in hex.
     missing: Vec<String>,
+    /// The keys that have signed, in hex.
+    #[serde(skip)]
+    signers: Vec<String>,
 }
 
 impl Need {
     fn of(who: String, needed: usize, keys: Vec<String>, signers: &[String]) -> Self {
         let (signed, missing): (Vec<_>, Vec<_>) = keys.into_iter().partition(|key| signers.contains(key));
-        Self { who, needed, signed: signed.len(), missing }
+        Self { who, needed, signed: signed.len(), missing, signers: signed }
+    }
+
+    /// Returns true if this key is in the group and has signed.
+    pub(super) fn has(&self, key: &str) -> bool {
+        self.signers.iter().any(|signer| signer == key)
     }
 
     /// Returns true if enough keys have signed.
@@ -39,7 +47,7 @@ impl Need {
     }
 
     pub(super) fn describe(&self, names: &KeyNames) -> String {
-        let Self { who, needed, signed, missing } = self;
+        let Self { who, needed, signed, missing, .. } = self;
         let mut text = format!("{who}: {signed} signed, {needed} must");
         if !self.is_met() {
             text +=

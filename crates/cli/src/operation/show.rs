@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use jurat_client::registry_json::{FederationShown, Query};
+use jurat_client::registry_json::{FederationShown, Query, Summary};
 use jurat_trust::{Act, FederationId, SequenceDomain};
 use serde::Serialize;
 
@@ -43,7 +43,17 @@ struct Shown {
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let file = OperationFile::read(&arguments.file)?;
     let operation = file.operation();
-    let federation = match arguments.source.open_if_given()? {
+    let registry = arguments.source.open_if_given()?;
+    if let Some(registry) = &registry {
+        let network = registry.ask::<Summary>(&Query::Summary)?.answer.network;
+        if network != file.network.to_string() {
+            output.complain(&format!(
+                "the operation is for network {}, and can't be submitted to this one, {network}",
+                file.network
+            ));
+        }
+    }
+    let federation = match registry {
         Some(registry) if !matches!(operation.act, Act::Register(_)) => {
             Some(registry.ask::<FederationShown>(&Query::Federation(operation.federation.clone()))?.answer)
         }
@@ -55,7 +65,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         federation: operation.federation.clone(),
         domain: operation.act.domain(),
         sequence: operation.sequence,
-        does: words::describe(operation),
+        does: words::explain(operation),
         signed_by: file.signers(),
         needs: needs(&file, federation.as_ref()),
     };

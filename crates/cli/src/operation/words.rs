@@ -4,10 +4,35 @@ use jurat_client::time::rfc3339;
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_pbft::Evidence;
 use jurat_trust::{
-    Act, Action, Draft, FederationId, KeyBytes, KeySet, Operation, OrderedTime, Settings, TeamId, WitnessRule,
+    Act, Action, ActionType, BULLETIN_PRICE, Draft, FederationId, KeyBytes, KeySet, Operation, OrderedTime,
+    Settings, TeamId, WitnessRule,
 };
 
-/// Describes an operation: a line, and details that a signer must have seen.
+/// Like [`describe`], and also explains a price of bulletins, which the file's words call a payload.
+pub(super) fn explain(operation: &Operation) -> Vec<String> {
+    let mut lines = describe(operation);
+    if let Act::Propose(draft) = &operation.act
+        && let Some(price) = price_in_words(&draft.action, draft.payload())
+    {
+        lines.pop();
+        lines.push(format!("once approved: {price}"));
+    }
+    lines
+}
+
+/// Describes the effect of a proposal if it sets the price of bulletins. Nodes obey that, although the registry only
+/// records it.
+pub(crate) fn price_in_words(action: &ActionType, payload: &[u8]) -> Option<String> {
+    (action.as_str() == BULLETIN_PRICE).then(|| {
+        let price = payload.try_into().map(u32::from_be_bytes);
+        let price =
+            price.map_or_else(|_| "the founders' price".into(), |effort| format!("an effort of {effort}"));
+        format!("a bulletin costs {price}, if a quorum of the council's federations is among the affected; an impossible effort restores the founders' price")
+    })
+}
+
+/// Describes an operation: a line, and details that a signer must have seen. Operation files contain these words and are
+/// refused if they differ, so they must not change.
 pub(super) fn describe(operation: &Operation) -> Vec<String> {
     let Operation { federation: by, act, .. } = operation;
     let mut lines = Vec::new();

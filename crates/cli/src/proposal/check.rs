@@ -128,7 +128,7 @@ fn describe(checked: &Checked) -> String {
         let eligible: Vec<String> =
             eligible.map(|witness| format!("{} ({})", witness.federation, witness.score)).collect();
         let eligible = if eligible.is_empty() {
-            "nobody; the proposer trusts no outsider enough".into()
+            "nobody; no outsider is trusted enough, active and has an active team".into()
         } else {
             eligible.join(", ")
         };

@@ -3,8 +3,10 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use jurat_bulletin::{Effort, WorkRules};
+use jurat_client::registry_json::{Query, Summary};
 use jurat_crypto::VerifyingKey;
-use jurat_member::CouncilChange;
+use jurat_member::{CouncilChange, WorkJson};
 use jurat_server::MemberStatus;
 use jurat_trust::{
     Act, Action, ActionType, BULLETIN_PRICE, Description, Draft, FederationId, KeySet, MAX_PAYLOAD_BYTES,
@@ -19,7 +21,7 @@ use crate::{
     files,
     operation::{AskArguments, By, ask_for_id, federation_id, now, public_key, team_id, time},
     output::Output,
-    registry::OpenRegistry,
+    registry::{OpenRegistry, ask_node},
     status,
 };
 
@@ -68,6 +70,24 @@ enum Witness {
     Waived,
 }
 
+/// The flags of each action.
+const ACTIONS: [&[&str]; 9] = [
+    &["action", "payload"],
+    &["suspend"],
+    &["reinstate"],
+    &["set_policy"],
+    &["recover", "new_admins", "new_threshold"],
+    &["bulletin_price"],
+    &["adopt_rules"],
+    &["council_add", "member"],
+    &["council_remove"],
+];
+
+/// Returns the flags of all other actions, with which a flag of this one conflicts.
+fn actions_except(own: &'static str) -> impl Iterator<Item = &'static str> {
+    ACTIONS.into_iter().filter(move |flags| !flags.contains(&own)).flatten().copied()
+}
+
 /// Arguments for the action to propose.
 #[derive(Debug, Args)]
 #[group(skip)]
@@ -77,7 +97,7 @@ struct What {
     #[arg(long, value_name = "TYPE", value_parser = action_type, group = "what")]
     action: Option<ActionType>,
     /// The action's payload, as bytes
-    #[arg(long, value_name = "FILE", requires = "action")]
+    #[arg(long, value_name = "FILE", requires = "action", conflicts_with_all = actions_except("action"))]
     payload: Option<PathBuf>,
     /// Stop a federation for a while
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what")]
@@ -92,10 +112,10 @@ struct What {
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what", requires = "new_admins")]
     recover: Option<FederationId>,
     /// A new admin key for it: a vkey, hex, or a file with one of them; repeatable
-    #[arg(long = "new-admin", value_name = "KEY", value_parser = public_key, requires = "recover", id = "new_admins")]
+    #[arg(long = "new-admin", value_name = "KEY", value_parser = public_key, requires = "recover", conflicts_with_all = actions_except("recover"), id = "new_admins")]
     new_admins: Vec<VerifyingKey>,
     /// Number of new admin keys that must sign its operations
-    #[arg(long, default_value_t = 1, value_name = "N")]
+    #[arg(long, default_value_t = 1, value_name = "N", requires = "recover", conflicts_with_all = actions_except("recover"))]
     new_threshold: u8,
     /// Set what a bulletin costs in the whole network without congestion, in the unit of its effort; needs a
     /// quorum of the council's federations among the affected
@@ -108,7 +128,7 @@ struct What {
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what", requires = "member")]
     council_add: Option<FederationId>,
     /// The node's request to join, as 'jurat council join' wrote it
-    #[arg(long, value_name = "FILE", requires = "council_add")]
+    #[arg(long, value_name = "FILE", requires = "council_add", conflicts_with_all = actions_except("council_add"))]
     member: Option<PathBuf>,
     /// Remove the node of a federation from the council
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what")]
@@ -216,7 +236,28 @@ fn check_members(rules: RegistryRules, ask: &AskArguments, output: Output) -> Re
     )))
 }
 
+/// Refuses a price that no node would adopt, and warns if too few of the council are asked to approve it.
+fn check_price(effort: u32, arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let client = arguments.ask.client()?;
+    let founded = arguments.ask.history(client.as_ref())?.genesis().rules().work;
+    let possible = WorkJson::new(&WorkRules { bulletins: Effort::new(effort), ..founded }).rules();
+    possible.map_err(|error| Failure::Usage(format!("--bulletin-price: {error}")))?;
+    let Some(client) = client else { return Ok(()) };
+    let council = ask_node::<Summary>(&client, &Query::Summary)?.answer.council;
+    let is_affected = |id: &&FederationId| **id == arguments.by.federation || arguments.affects.contains(id);
+    let (affected, needed) = (council.iter().filter(is_affected).count(), jurat_pbft::quorum(council.len()));
+    if affected < needed {
+        output.complain(&format!(
+            "the price changes only if the proposal affects a quorum of the council's federations, {needed} unless some are dissolved, and it affects {affected}: name them with --affects"
+        ));
+    }
+    Ok(())
+}
+
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    if let Some(effort) = arguments.what.bulletin_price {
+        check_price(effort, arguments, output)?;
+    }
     if let Some(rules) = arguments.what.adopt_rules {
         check_members(rules, &arguments.ask, output)?;
     }

@@ -35,9 +35,9 @@ pub(crate) struct EstablishArguments {
     /// none, peer, parent, child, trusted or allied; new trust needs one
     #[arg(long, value_parser = relationship)]
     relationship: Option<Relationship>,
-    /// Initial score, in basis points; new trust has 5000 at most
-    #[arg(long, value_parser = score, default_value = "5000")]
-    score: Score,
+    /// Initial score, in basis points; new trust has 5000 at most [default: 5000]
+    #[arg(long, value_parser = score)]
+    score: Option<Score>,
     /// It may not witness for your federation
     #[arg(long)]
     no_witness: bool,
@@ -54,12 +54,18 @@ pub(super) fn establish(arguments: &EstablishArguments, output: Output) -> Resul
     let known = known_trust(arguments)?;
     let relationship = arguments.relationship.or(known.as_ref().map(|known| known.relationship));
     let said = (arguments.may_witness || arguments.no_witness).then_some(arguments.may_witness);
+    if known.is_some() && arguments.score.is_some() {
+        output.complain("there is trust already, so --score has no effect: use 'jurat trust set'");
+    }
+    if relationship.is_some() && said.is_none() && arguments.ask.node.is_none() {
+        output.complain("this lets it witness, even if existing trust does not: say --may-witness or --no-witness, or give --node");
+    }
     let act = Act::EstablishTrust {
         target: arguments.target.clone(),
         relationship: relationship
             .ok_or_else(|| Failure::Usage("say how the two relate: --relationship trusted".into()))?,
         witness_allowed: said.or(known.map(|known| known.witness_allowed)).unwrap_or(true),
-        score: arguments.score,
+        score: arguments.score.map_or_else(|| score("5000"), Ok).map_err(Failure::Usage)?,
     };
     ask(&arguments.by.federation, act, &arguments.ask, output)
 }

@@ -38,7 +38,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     output.result(&eligible, || {
         let witnesses = &eligible.answer.witnesses;
         if witnesses.is_empty() {
-            return format!("{proposer} trusts nobody with {} or more to witness", eligible.answer.least);
+            return format!("nobody: a witness needs the trust of {proposer} with {} or more and its permission, and must be active with an active team", eligible.answer.least);
         }
         let rows =
             witnesses.iter().map(|witness| [witness.federation.to_string(), witness.score.to_string()]);

@@ -83,7 +83,7 @@ impl AttestorKey {
         match (self.standing, &self.revoked_at, &self.grace_until) {
             ("unknown", ..) => format!("  key          no federation vouches for it, {known}"),
             (_, Some(revoked), Some(until)) => format!(
-                "  key          rotated or revoked at {revoked}, worked until {until}; \
+                "  key          rotated or revoked at {revoked}, grace period until {until}; \
                  ordered before that, so it stays valid ({known})"
             ),
             _ => format!("  key          in use {known}"),
