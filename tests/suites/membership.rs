@@ -163,6 +163,14 @@ fn members_join_and_leave_under_load_and_every_receipt_holds() {
     council.run(0);
     until_is(&council, 0, "former member", 2);
     assert_eq!(council.http(0).get("/checkpoint").unwrap().status, 200);
+    // It does not count itself for a quorum, and does not know the primary.
+    until_true("links to the members", || {
+        let Some(status) = council.status(0) else { return false };
+        let links =
+            status["members"].as_array().unwrap().iter().filter(|member| member["connected"] == true).count();
+        assert!(status["has_quorum"] == (links >= 3) && status["primary"] == "", "{status}");
+        links >= 2
+    });
     // Each node keeps the certificates of the quorum that it saw first; the councils are the same.
     assert_eq!(history(&council, 0).council(), history(&council, NEW).council());
 

@@ -68,13 +68,20 @@ fn describe(status: &Status) -> String {
         status.sequence,
         status.stable_sequence,
         status.high_watermark,
-        status.primary
+        if status.primary.is_empty() { "unknown" } else { &status.primary }
     );
     if let Some(reason) = &status.last_view_change {
         text += &format!("  view changes {} since the start, the last for {reason}\n", status.view_changes);
     }
     let connected = status.members.iter().filter(|member| member.connected).count();
-    let verdict = if status.has_quorum { "quorum" } else { "NO QUORUM" };
+    let verdict = match status.role.as_str() {
+        "newcomer" => "this node does not vote yet",
+        "former member" => {
+            "this node does not vote any more, nor learn which of its waiting entries were logged"
+        }
+        _ if status.has_quorum => "quorum",
+        _ => "NO QUORUM",
+    };
     text += &format!(
         "  council    {connected} of {} connected, {} needed: {verdict}",
         status.members.len(),

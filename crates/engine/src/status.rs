@@ -295,6 +295,10 @@ impl Detail {
                 }
             })
             .collect();
+        let has_quorum = match standing {
+            Standing::Former => members.iter().filter(|member| member.connected).count() >= council.quorum(),
+            _ => view.has_quorum,
+        };
         let waits = standing == Standing::Member && (!view.has_quorum || view.waiting_entries > 0);
         let absent = |member: &&MemberStatus| {
             !member.connected || member.silence.is_none_or(|silence| silence > LONG_SILENCE)
@@ -316,8 +320,9 @@ impl Detail {
             sequence: replica.executed().0,
             stable_sequence: replica.stable().0,
             high_watermark: replica.stable().0 + core.limits().consensus.window_of(replica.council()),
-            primary: name(replica.primary()),
-            has_quorum: view.has_quorum,
+            // A former member does not learn the views of later epochs.
+            primary: if standing == Standing::Former { String::new() } else { name(replica.primary()) },
+            has_quorum,
             quorum: council.quorum(),
             waiting_entries: view.waiting_entries,
             waiting_for: waiting_for.collect(),

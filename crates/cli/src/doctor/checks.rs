@@ -262,6 +262,13 @@ fn council(status: &Status) -> Finding {
             "once they have executed its request they call it at the address in there: is that right, and open to them?",
         );
     }
+    if status.role == "former member" {
+        return Finding::warning(
+            "council",
+            "this node was removed from the council",
+            "it only serves what it has, and can be stopped",
+        );
+    }
     let found =
         format!("{connected} of {} members connected, {} needed", status.members.len(), status.quorum);
     if !status.has_quorum {
