@@ -104,8 +104,8 @@ fn a_log_is_copied_restored_pruned_and_imported() {
     let again = log(&council, &["export", path(&whole), "--log", &council.url(2)]);
     assert_eq!(again.code, Some(3), "what is there is not overwritten: {again:?}");
 
-    // To the size of a receipt.
-    fs::write(at("early.jurat"), &early).unwrap();
+    // To the size of a receipt, which an editor has saved with a byte-order mark.
+    fs::write(at("early.jurat"), ["\u{feff}".as_bytes(), early.as_ref()].concat()).unwrap();
     let size = log(
         &council,
         &["export", path(&earlier), "--log", path(&whole), "--checkpoint", path(&at("early.jurat"))],
@@ -138,6 +138,10 @@ fn a_log_is_copied_restored_pruned_and_imported() {
     let own = path(&council.members()[0].dir).to_owned();
     assert_eq!(jurat(["log", "prune", &own, "--below", "300"]).code, Some(2));
     assert_eq!(jurat(["log", "prune", &format!("{own}/data/log"), "--below", "300"]).code, Some(2));
+    let inside = Path::new(&own).join("data/log");
+    jurat_tests::until_true("the first flush", || inside.exists());
+    assert_eq!(jurat_tests::jurat_in(&inside, ["log", "prune", ".", "--below", "300"]).code, Some(2));
+    assert_eq!(jurat(["log", "prune", &council.url(0), "--below", "300"]).code, Some(3));
 
     // A node that publishes the later part only, and still gives receipts of the earlier.
     assert!(council.stop(0).success());

@@ -60,11 +60,16 @@ impl KeyNames {
 impl Defaults {
     /// Reads the file, if there is one, and then the environment, which overrides it.
     pub(super) fn read() -> Result<Self, Failure> {
-        let mut defaults = match config_path() {
+        let defaults = match config_path() {
             Some((path, true)) => Self::read_file(&path)?,
             Some((path, false)) if path.exists() => Self::read_file(&path)?,
             _ => Self::default(),
         };
+        Ok(Self::with_environment(defaults))
+    }
+
+    /// Overrides defaults with those in the environment.
+    pub(super) fn with_environment(mut defaults: Self) -> Self {
         let text = |name| env::var(name).ok().filter(|value| !value.is_empty());
         let path = |name| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
         defaults.node = text("JURAT_NODE").or(defaults.node);
@@ -75,7 +80,7 @@ impl Defaults {
         if let Some(keys) = text("JURAT_FEDERATION_KEYS") {
             defaults.federation_keys = keys.split(',').map(PathBuf::from).collect();
         }
-        Ok(defaults)
+        defaults
     }
 
     fn read_file(path: &Path) -> Result<Self, Failure> {
@@ -109,25 +114,34 @@ impl Defaults {
 
     fn missing(&self, root: &Command, typed: &[OsString]) -> Vec<OsString> {
         let (command, path) = command_of(root, typed);
-        let is_typed = |flag: &str| {
-            let with_value = format!("{flag}=");
-            typed.iter().any(|word| word == flag || word.to_string_lossy().starts_with(&with_value))
-        };
         let takes = |flag: &str| {
             let flag = flag.trim_start_matches('-');
             command.get_arguments().find(|arg| {
                 arg.get_long() == Some(flag) || arg.get_all_aliases().is_some_and(|all| all.contains(&flag))
             })
         };
+        let is_typed = |flag: &str| {
+            let (with_value, short) = (format!("{flag}="), takes(flag).and_then(clap::Arg::get_short));
+            typed.iter().map(|word| word.to_string_lossy()).any(|word| {
+                word == flag
+                    || word.starts_with(&with_value)
+                    || short.is_some_and(|short| has_short(command, &word, short))
+            })
+        };
         let requires = |flag: &str| takes(flag).is_some_and(clap::Arg::is_required_set);
-        let elsewhere = is_typed("--log") || is_typed("--council") || WORK_OFFLINE.contains(&&*path);
+        // These flags need `--log`. A default node would conflict with them, and be blamed in the message.
+        let needs_log = takes("--log").is_some_and(|log| takes("--node") != Some(log))
+            && ["--policy", "--network", "--checkpoint", "--at"].into_iter().any(is_typed);
+        let needs_council = path == "verify" && is_typed("--network");
+        let elsewhere =
+            needs_log || is_typed("--log") || is_typed("--council") || WORK_OFFLINE.contains(&&*path);
         let replays = takes("--node").is_some() && is_typed("--log") && !is_typed("--council");
         let wanted = [
             ("--node", self.node.as_ref().map(OsString::from), takes("--node").is_some() && !elsewhere),
             (
                 "--policy",
                 self.policy.as_ref().map(OsString::from),
-                (NEED_POLICY.contains(&&*path) && !is_typed("--council"))
+                (NEED_POLICY.contains(&&*path) && !is_typed("--council") && !needs_council)
                     || (replays && takes("--policy").is_some()),
             ),
             (
@@ -141,6 +155,17 @@ impl Defaults {
         let missing = wanted.into_iter().filter(|(flag, _, is_wanted)| *is_wanted && !is_typed(flag));
         missing.filter_map(|(flag, value, _)| Some([flag.into(), value?])).flatten().collect()
     }
+}
+
+/// Returns true if a word has this short flag. It may follow flags without a value, as in `-rp`.
+fn has_short(command: &Command, word: &str, short: char) -> bool {
+    let is_switch = |letter: &char| {
+        command
+            .get_arguments()
+            .any(|arg| arg.get_short() == Some(*letter) && !arg.get_action().takes_values())
+    };
+    word.strip_prefix('-').and_then(|letters| letters.chars().find(|letter| !is_switch(letter)))
+        == Some(short)
 }
 
 /// Resolves a file named in the configuration.
@@ -199,6 +224,17 @@ mod tests {
             ("jurat status --node=X", ""),
             ("jurat verify a.pdf", " --policy POLICY"),
             ("jurat verify a.pdf --council council.json", ""),
+            ("jurat verify a.pdf -c council.json", ""),
+            ("jurat verify a.pdf --network X", ""),
+            ("jurat registry show --at 5", ""),
+            ("jurat log prove 3 -p X", " --node NODE"),
+            ("jurat verify a.pdf -p X", ""),
+            ("jurat verify a.pdf -pX", ""),
+            ("jurat verify -rp X reports", ""),
+            ("jurat verify -r reports", " --policy POLICY"),
+            ("jurat attest a.pdf -k X", " --node NODE"),
+            ("jurat attest a.pdf -okept", " --node NODE --key KEY"),
+            ("jurat registry show --log copy -c council.json", ""),
             ("jurat attest a.pdf", " --node NODE --key KEY"),
             ("jurat attest --dsse a.dsse", " --node NODE"),
             ("jurat run node-1", ""),

@@ -9,7 +9,7 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
-use jurat_log::{ForkEvidence, MAX_FORK_EVIDENCE_BYTES, MAX_NOTE_BYTES, Note};
+use jurat_log::{Checkpoint, ForkEvidence, MAX_FORK_EVIDENCE_BYTES, Note};
 use jurat_pbft::Evidence;
 use jurat_trust::Act;
 
@@ -48,7 +48,7 @@ pub(super) struct VerifyArguments {
     #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
     council: Option<OsString>,
     /// Refuse a history of any network but this one: its id, or its words in quotes
-    #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
+    #[arg(long, value_name = "ID", requires = "council", conflicts_with = "policy", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
 }
 
@@ -180,14 +180,16 @@ fn proves(file: &Path, what: &str, error: &dyn std::fmt::Display) -> Failure {
 }
 
 fn make(arguments: &MakeArguments, output: Output) -> Result<(), Failure> {
-    let read = |path: &PathBuf| {
-        let bytes = files::read_bounded(path, MAX_NOTE_BYTES, "checkpoint")?;
-        let bytes = files::restore_signed(bytes, files::is_note);
-        Note::parse(&bytes).map_err(|error| {
-            Failure::False(format!("{} is not a signed checkpoint: {error}", names::shown(path)))
-        })
-    };
-    let (first, second) = (read(&arguments.first)?, read(&arguments.second)?);
+    let (first, second) =
+        (crate::log::read_checkpoint(&arguments.first)?, crate::log::read_checkpoint(&arguments.second)?);
+    let size = |note: &Note| Checkpoint::parse(note.text()).map(|checkpoint| checkpoint.size());
+    if let (Ok(one), Ok(other)) = (size(&first), size(&second))
+        && one != other
+    {
+        return Err(Failure::False(format!(
+            "the checkpoints have different sizes, {one} and {other}: give two of one size"
+        )));
+    }
     let evidence =
         ForkEvidence::same_size(first, second).map_err(|error| Failure::False(error.to_string()))?;
     let is_one = |there: &[u8]| ForkEvidence::parse(there).is_ok();

@@ -150,9 +150,11 @@ pub(super) fn is_receipt(bytes: &[u8]) -> bool {
     Receipt::parse(bytes).is_ok_and(|receipt| Note::parse(receipt.checkpoint().as_bytes()).is_ok())
 }
 
-/// Returns true if these are the bytes of a signed note.
+/// Returns true if these are the bytes of a signed note. A note's text may begin with a byte-order mark or an empty line,
+/// but that of a checkpoint or a manifest never does: an editor has added them.
 pub(super) fn is_note(bytes: &[u8]) -> bool {
     Note::parse(bytes).is_ok()
+        && !["\u{feff}", "\n", " "].iter().any(|start| bytes.starts_with(start.as_bytes()))
 }
 
 /// Reads standard input, which may have at most `limit` bytes.

@@ -36,7 +36,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "URL|DIR", conflicts_with_all = ["node", "since", "until", "prove"])]
     log: Option<OsString>,
     /// Refuse a log whose checkpoint this policy does not accept
-    #[arg(short = 'p', long, value_name = "FILE", requires = "log")]
+    #[arg(short = 'p', long, value_name = "FILE", requires = "log", conflicts_with_all = ["node", "since", "until", "prove", "out", "size"])]
     policy: Option<PathBuf>,
     /// Only attestations ordered at this time or later, such as 2026-11-20T08:00:00Z
     #[arg(long, value_name = "TIME", value_parser = time)]
@@ -51,15 +51,16 @@ pub(super) struct Arguments {
     #[arg(long, requires = "out", conflicts_with_all = ["since", "until", "limit"])]
     prove: bool,
     /// Where to write the proof
-    #[arg(short, long, alias = "output", value_name = "FILE", requires = "prove")]
+    #[arg(short, long, alias = "output", value_name = "FILE", requires = "prove", conflicts_with_all = ["log", "since", "until", "limit"])]
     out: Option<PathBuf>,
     /// Prove it for the log's first N entries, of which there must be a checkpoint; without it, for
     /// the latest one
-    #[arg(long, value_name = "N", requires = "prove")]
+    #[arg(long, value_name = "N", requires = "prove", conflicts_with_all = ["log", "since", "until", "limit"])]
     size: Option<u64>,
 }
 
 const TIMEOUT: Duration = Duration::from_secs(30);
+const MAX_VKEY_FILE_BYTES: usize = 1024;
 
 fn time(text: &str) -> Result<String, String> {
     let known = parse_rfc3339(text).map(|_| text.to_owned());
@@ -81,10 +82,20 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             in_log::run(arguments, log.as_deref().unwrap_or_default(), term, output)
         }
     }?;
+    if shown == 0 && is_vkey_file(Path::new(&arguments.what)) {
+        let file = names::shown(Path::new(&arguments.what));
+        output.complain(&format!("{file} was looked up as a document; to find what its key attested, give the vkey that it contains"));
+    }
     // The source may have left something out.
     let nothing =
         "nothing found, which proves nothing; of a file, 'jurat find --prove' gets a proof from a node";
     if shown == 0 { Err(Failure::False(nothing.into())) } else { Ok(()) }
+}
+
+/// Returns true if a file holds a vkey and nothing else.
+fn is_vkey_file(path: &Path) -> bool {
+    let is_vkey = |text: Vec<u8>| String::from_utf8_lossy(&text).trim().parse::<Vkey>().is_ok();
+    path.is_file() && files::read_text(path, MAX_VKEY_FILE_BYTES, "key").is_ok_and(is_vkey)
 }
 
 /// Prints the results of a node. Returns their number.

@@ -33,6 +33,8 @@ mod pending;
 mod proposal;
 mod public_key;
 mod registry;
+#[cfg(test)]
+mod required_flags;
 mod run;
 mod saved_files;
 mod secrets;
@@ -161,7 +163,7 @@ pub fn main() -> ExitCode {
     let defaults = Defaults::read().unwrap_or_else(|failure| {
         // A node must start, whatever its user's file contains.
         Output::new(false).complain(failure.message());
-        Defaults::default()
+        Defaults::with_environment(Defaults::default())
     });
     let arguments = match read_arguments(&defaults) {
         Ok(arguments) => arguments,

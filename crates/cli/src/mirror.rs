@@ -13,7 +13,7 @@ use jurat_client::{
     url::check_onion,
 };
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, Note, Origin, Policy};
+use jurat_log::{Checkpoint, Note, Origin, Policy, TILE_WIDTH, TileCoord, TreeSize};
 use jurat_member::CouncilHistory;
 use jurat_server::{Config, LogConfig, LogShown, MAX_MIRRORS, MirrorConfig, Source, SourceError};
 use jurat_store::{MirrorDir, MirrorDirError, MirroredLog, StdFs};
@@ -68,7 +68,7 @@ pub(super) struct RuleArguments {
     #[arg(short = 'c', long, value_name = "SOURCE")]
     council: Option<OsString>,
     /// With --council: refuse any network but this one: its id, or its words in quotes
-    #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
+    #[arg(long, value_name = "ID", requires = "council", conflicts_with = "policy", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
 }
 
@@ -183,6 +183,9 @@ struct Shown {
     log_size: Option<u64>,
     /// The root of the last verified checkpoint, in hex.
     root: Option<String>,
+    /// The first entry in the copy, if its beginning is missing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    first_entry: Option<u64>,
     /// The network of the followed council, if there is one.
     network: Option<String>,
     /// The last known epoch of the followed council.
@@ -196,7 +199,9 @@ pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
     match command {
         Command::Add(arguments) => add(arguments, output),
         Command::List(arguments) => {
-            let root = root(&arguments.dir)?;
+            // A directory may have been made for a mirror that has no logs yet.
+            let root =
+                if arguments.dir.is_dir() { root(&arguments.dir) } else { known_root(&arguments.dir) }?;
             for log in mirror_dir(&root).logs().map_err(Failure::unreachable)? {
                 show(&root, &log.map_err(Failure::unreachable)?, output)?;
             }
@@ -223,6 +228,19 @@ pub(super) fn root(dir: &Path) -> Result<PathBuf, Failure> {
         return Ok(Config::read(dir).map_err(Failure::unreachable)?.mirrors);
     }
     Ok(dir.join("mirrors"))
+}
+
+/// Like [`root`], but refuses a directory that is neither a node's nor a mirror's. Otherwise a scheduled job with a
+/// mistyped path would succeed for ever.
+fn known_root(dir: &Path) -> Result<PathBuf, Failure> {
+    let root = root(dir)?;
+    if dir.join("node.toml").exists() || root.try_exists().unwrap_or(true) {
+        return Ok(root);
+    }
+    Err(Failure::Unreachable(format!(
+        "{} is neither a node's directory nor a mirror's: 'jurat mirror add' makes one",
+        names::shown(dir)
+    )))
 }
 
 pub(super) fn mirror_dir(root: &Path) -> MirrorDir {
@@ -256,6 +274,15 @@ fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
     };
     let history = council.map(|council| council.to_json()).unwrap_or_default();
     dir.add(&log, history.as_bytes()).map_err(Failure::unreachable)?;
+    // A disk may be mounted later, so this is no error.
+    for source in
+        log.sources().iter().map(Path::new).filter(|source| source.is_absolute() && !source.is_dir())
+    {
+        output.complain(&format!(
+            "there is no directory {}; a URL begins with http:// or https://",
+            names::shown(source)
+        ));
+    }
     show(&root, &log, output)
 }
 
@@ -332,12 +359,13 @@ fn sync(arguments: &SyncArguments, output: Output) -> Result<(), Failure> {
     run::start_logging(&LogConfig { level: "error".into(), ..LogConfig::default() })?;
     let config = MirrorConfig { timeout: arguments.timeout, ..MirrorConfig::default() };
     let outgoing = arguments.outgoing.client(&arguments.dir, &config)?;
-    let root = root(&arguments.dir)?;
+    let root = known_root(&arguments.dir)?;
     let say = move |what: String| output.complain(&what);
-    let logs = super::runtime()?.block_on(jurat_server::sync_mirrors(root, &config, outgoing, say));
+    let logs = super::runtime()?.block_on(jurat_server::sync_mirrors(root.clone(), &config, outgoing, say));
     let logs = logs.map_err(Failure::unreachable)?;
     for log in &logs {
-        output.result(log, || describe_synced(log));
+        let first = || first_entry(&root, &log.origin, log.log_size?);
+        output.result(log, || describe_synced(log) + &describe_pruned(first()));
     }
     if let Some(log) = logs.iter().find(|log| log.forks > 0) {
         return Err(Failure::False(format!(
@@ -395,12 +423,29 @@ fn show(root: &Path, log: &MirroredLog, output: Output) -> Result<(), Failure> {
         sources: log.sources().to_vec(),
         log_size: checkpoint.as_ref().map(|checkpoint| checkpoint.size().value()),
         root: checkpoint.as_ref().map(|checkpoint| checkpoint.root().to_string()),
+        first_entry: checkpoint
+            .as_ref()
+            .and_then(|checkpoint| first_entry(root, log.origin().as_str(), checkpoint.size().value())),
         network: council.as_ref().map(|council| council.genesis().network().0.to_string()),
         epoch: council.as_ref().map(|council| council.epoch().0),
         forks: dir.forks(log.origin()).map_err(Failure::unreachable)?,
     };
     output.result(&shown, || describe(&shown));
     Ok(())
+}
+
+/// Returns the first entry in the copy of a log of this size, if it was copied from a pruned source.
+fn first_entry(root: &Path, origin: &str, size: u64) -> Option<u64> {
+    let (copy, size) = (root.join(Digest::of(origin.as_bytes()).to_string()), TreeSize::new(size).ok()?);
+    // A running mirror may have replaced the last, partial bundle already.
+    let is_missing = |bundle: &TileCoord| bundle.width() == TILE_WIDTH && !copy.join(bundle.path()).exists();
+    let missing = TileCoord::entry_tiles(size).take_while(is_missing).count();
+    (missing > 0).then_some((missing * TILE_WIDTH) as u64)
+}
+
+fn describe_pruned(first_entry: Option<u64>) -> String {
+    first_entry
+        .map_or_else(String::new, |first| format!("\n  PRUNED    the copy lacks the entries before {first}"))
 }
 
 fn describe(shown: &Shown) -> String {
@@ -412,6 +457,7 @@ fn describe(shown: &Shown) -> String {
         (Some(size), Some(root)) => text += &format!("\n  verified  {size} entries, root {root}"),
         _ => text += "\n  verified  nothing yet",
     }
+    text += &describe_pruned(shown.first_entry);
     if let (Some(network), Some(epoch)) = (&shown.network, shown.epoch) {
         text += &format!("\n  council   network {network}, epoch {epoch}");
     }

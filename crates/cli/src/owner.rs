@@ -73,6 +73,8 @@ impl Unreachable {
 
 fn request_of(dir: &Path, request: &OwnerRequest) -> Result<(BufReader<UnixStream>, Unreachable), Failure> {
     let config = Config::read(dir).map_err(Failure::unreachable)?;
+    // A follower has no socket for its owner.
+    config.links().map_err(Failure::unreachable)?;
     let socket = owner_socket(&config.data);
     let unreachable = Unreachable(format!("{} at {}", dir.display(), socket.display()));
     let ask = || {
@@ -84,7 +86,13 @@ fn request_of(dir: &Path, request: &OwnerRequest) -> Result<(BufReader<UnixStrea
         stream.write_all(&line)?;
         Ok::<_, std::io::Error>(BufReader::new(stream))
     };
-    let stream = ask().map_err(|error| unreachable.because(&error))?;
+    let stream = ask().map_err(|error| match error.kind() {
+        std::io::ErrorKind::PermissionDenied => Failure::Unreachable(format!(
+            "can't reach the node of {}: {error}; run this as the node's user",
+            unreachable.0
+        )),
+        _ => unreachable.because(&error),
+    })?;
     Ok((stream, unreachable))
 }
 

@@ -30,7 +30,7 @@ pub(super) struct Arguments {
     #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
     council: Option<PathBuf>,
     /// Refuse a history of any network but this one: its id, or its words in quotes
-    #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
+    #[arg(long, value_name = "ID", requires = "council", conflicts_with = "policy", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// Where to write the page
     #[arg(short, long = "out", alias = "output", value_name = "FILE", default_value = "verify.html")]

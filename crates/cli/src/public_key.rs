@@ -109,7 +109,7 @@ impl PublicKey {
             Ok(SecretKey::Key { name, kind: SignatureType::Ed25519, key }) => {
                 Ok(Self { key: key.verifying_key(), name: Some(name), is_cosigner: false })
             }
-            _ => Err("this is a secret key; give the public one"),
+            _ => Err("this secret key is sealed, a seed or not Jurat's; give the public one"),
         }
     }
 

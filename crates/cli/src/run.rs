@@ -10,9 +10,17 @@ use clap::Args;
 use jurat_client::url::check_peer;
 use jurat_member::PeerAddress;
 use jurat_server::{Config, LogConfig, LogFormat, Loss, NodeFiles};
+use rustix::{
+    fs::{Access, access},
+    io::Errno,
+};
 use tokio::sync::{oneshot, watch};
 use tracing_subscriber::{
-    Layer as _, filter::Targets, fmt, layer::SubscriberExt as _, util::SubscriberInitExt as _,
+    Layer as _,
+    filter::{LevelFilter, Targets},
+    fmt,
+    layer::SubscriberExt as _,
+    util::SubscriberInitExt as _,
 };
 
 use super::{
@@ -232,6 +240,12 @@ fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, Failure>
     if let Some(damage) = hidden_damage(config, files) {
         return Err(Failure::Unreachable(damage));
     }
+    if access(&config.data, Access::WRITE_OK) == Err(Errno::ACCESS) {
+        let data = names::shown(&config.data);
+        return Err(Failure::Unreachable(format!(
+            "can't write in {data}: the node's user must own its data"
+        )));
+    }
     let losses = jurat_server::losses(config);
     let shows_loss = losses.iter().any(|loss| matches!(loss, Loss::Mark(_) | Loss::Index(_)));
     if !shows_loss && other_owner(config).is_none() {
@@ -281,7 +295,17 @@ fn log_filter(level: &str) -> Result<Targets, Failure> {
         let http = rest.strip_prefix("::http").unwrap_or(rest);
         format!("jurat_server{rest},jurat_engine{rest},jurat_http{http}")
     };
-    let targets = level.split(',').map(expand).collect::<Vec<_>>().join(",").parse();
+    let mut directives: Vec<String> = level.split(',').map(expand).collect();
+    // A mistyped level is a valid name of a module, and would silence everything else, alarms too.
+    if !level.contains([',', '=', ':'])
+        && !level.starts_with("jurat")
+        && level.parse::<LevelFilter>().is_err()
+    {
+        Output::new(false)
+            .complain(&format!("{level:?} is none of error, warn, info, debug and trace: using info"));
+        directives.push("info".into());
+    }
+    let targets = directives.join(",").parse();
     targets.map_err(|error| Failure::Usage(format!("log level {level:?}: {error}")))
 }
 
@@ -341,7 +365,7 @@ mod tests {
             assert!(shows(filter, "jurat_http::server"), "{filter}");
         }
         assert!(shows("jurat::runtime::link=debug", "jurat_engine::link::connections"));
-        assert!(log_filter("loud").is_ok_and(|filter| !filter.would_enable("jurat_server", &Level::ERROR)));
+        assert!(log_filter("loud").is_ok_and(|filter| filter.would_enable("jurat_server", &Level::INFO)));
         assert!(log_filter("jurat=loud").is_err());
     }
 }

@@ -16,7 +16,9 @@ use std::{
 
 use clap::Args;
 use jurat_crypto::{Digest, VerifyingKey};
-use jurat_log::{EndorsementError, Failed, MAX_RECEIPT_BYTES, Policy, Receipt, Verified, verify_receipt};
+use jurat_log::{
+    Check, EndorsementError, Failed, MAX_RECEIPT_BYTES, Policy, Receipt, Verified, verify_receipt,
+};
 
 use super::{
     Failure, council::TypedNetwork, files, names, output::Output, public_key::PublicKey, registry::Replayed,
@@ -26,6 +28,12 @@ use attestor_key::AttestorKey;
 use targets::Target;
 use trust::{Rule, Trust};
 use verdict::{Tally, Verdict, describe};
+
+/// Flags that make sense only with receipts, and not with a proof.
+const RECEIPT_FLAGS: [&str; 6] = ["recursive", "attestor", "predicate_type", "receipt", "leaf", "registry"];
+/// Advice for a receipt of other content, beside one that holds.
+const OUTDATED: &str =
+    "\n  another receipt holds: if this one is for an older version of the file, move it away";
 
 /// Check receipts offline: who attested what, when, in which log, and who stands behind it
 #[derive(Debug, Args)]
@@ -44,7 +52,7 @@ pub(super) struct Arguments {
     /// The attested files, their receipts, or directories with both; with --proof also a SHA-256 digest in hex
     #[arg(value_name = "FILE", required_unless_present = "leaf")]
     files: Vec<PathBuf>,
-    /// Check every file in the directories, receipts and hidden files excepted; directories are always
+    /// Check every file in the directories, except receipts, links and hidden files; directories are always
     /// checked like this
     #[arg(short, long, conflicts_with_all = ["receipt", "leaf", "proof"])]
     recursive: bool,
@@ -66,10 +74,10 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "FILE", conflicts_with = "receipt")]
     proof: Option<PathBuf>,
     /// The proof must show that nobody attested the file
-    #[arg(long, requires = "proof")]
+    #[arg(long, requires = "proof", conflicts_with_all = RECEIPT_FLAGS)]
     absent: bool,
     /// With --absent: read this log, too, if it began when attestations needed no SHA-256 digest
-    #[arg(long, value_name = "URL|DIR", requires = "absent")]
+    #[arg(long, value_name = "URL|DIR", requires = "absent", conflicts_with_all = RECEIPT_FLAGS)]
     log: Option<String>,
     /// The policy of the council, as 'jurat council policy' prints it
     #[arg(short = 'p', long, value_name = "FILE", required_unless_present = "council")]
@@ -78,7 +86,7 @@ pub(super) struct Arguments {
     #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
     council: Option<PathBuf>,
     /// Refuse a history of any network but this one: its id, or its words in quotes
-    #[arg(long, value_name = "ID", requires = "council", value_parser = TypedNetwork::new)]
+    #[arg(long, value_name = "ID", requires = "council", conflicts_with = "policy", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
     /// Also report whether the attestor's key was revoked since: rebuilds the registry from the log at this
     /// URL or in this directory
@@ -221,11 +229,13 @@ impl Demands<'_> {
                 Judged::Holds(holds) => (self.good(file, &holds), Some(holds)),
             };
             verdict.receipt = receipt;
+            let is_outdated = is_met && verdict.failed == Some(Check::Subject.as_str());
             let text = match holds.filter(|_| verdict.valid) {
                 Some(holds) => {
                     let key = verdict.attestor_key.as_ref().map(|key| format!("\n{}", key.describe()));
                     describe(&verdict, &holds.0, &holds.1) + &key.unwrap_or_default()
                 }
+                None if is_outdated => verdict.complaint() + OUTDATED,
                 None => verdict.complaint(),
             };
             verdicts.push((verdict, text));

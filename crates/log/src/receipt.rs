@@ -46,7 +46,7 @@ pub struct Receipt {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReceiptError {
     /// The receipt is larger than [`MAX_RECEIPT_BYTES`].
-    #[error("a receipt has at most {MAX_RECEIPT_BYTES} bytes, this one has {0}")]
+    #[error("a receipt has at most {MAX_RECEIPT_BYTES} bytes, this one has more")]
     TooLarge(usize),
     /// The receipt is not UTF-8.
     #[error("the receipt is not UTF-8")]

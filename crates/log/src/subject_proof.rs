@@ -66,7 +66,7 @@ pub struct SubjectEntries {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SubjectProofError {
     /// The proof is larger than [`MAX_SUBJECT_PROOF_BYTES`].
-    #[error("a subject proof has at most {MAX_SUBJECT_PROOF_BYTES} bytes, this one has {0}")]
+    #[error("a subject proof has at most {MAX_SUBJECT_PROOF_BYTES} bytes, this one has more")]
     TooLarge(usize),
     /// A line is malformed.
     #[error("line {0} of the subject proof is malformed")]

@@ -15,6 +15,7 @@ use jurat_member::{CouncilHistory, Genesis, Member, MemberName, PeerAddress};
 use serde::{Deserialize, Serialize};
 
 pub use error::ConfigError;
+pub(crate) use sections::duration;
 pub use sections::{
     BulletinConfig, HttpConfig, LogConfig, LogFormat, MailConfig, MirrorConfig, OwnerConfig, PeerConfig,
     PublishConfig,

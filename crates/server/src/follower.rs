@@ -12,7 +12,7 @@ mod rules;
 
 use std::{
     sync::{Arc, atomic::AtomicU64},
-    time::{Duration, Instant},
+    time::Instant,
 };
 
 use jurat_crypto::{Digest, NetworkId, Seed};
@@ -99,7 +99,7 @@ async fn serve_follower(
     let rules = Rules::new(&log, &mirrors).map_err(RunError::Stopped)?;
     let witness = follower_witness(&origin, &config.name, &seed).map_err(RunError::Stopped)?;
     let followed_log = WitnessedLog::Followed(origin.clone(), rules.first_keys().into(), reader.clone());
-    let patience = Duration::from_secs(config.http.receipt_timeout.max(1));
+    let patience = crate::config::duration(config.http.receipt_timeout.max(1));
     let witnessed = Witnessed::default();
     let outside = config
         .checkpoint_policy()?

@@ -1,6 +1,6 @@
 //! The node of a council member: the engine, and all services around it.
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 
 use jurat_client::outgoing::Outgoing;
 use jurat_crypto::KeyUse;
@@ -100,8 +100,8 @@ async fn serve_member(
     let publisher = place.map(|place| Publisher::new(place, &config, reader.clone(), cosigners));
     let mirrors = Mirrors::new(config.mirrors.clone(), &config.mirror, outgoing);
     let timeouts = Timeouts {
-        receipt: Duration::from_secs(config.http.receipt_timeout),
-        no_quorum: Duration::from_secs(config.http.no_quorum_timeout),
+        receipt: crate::config::duration(config.http.receipt_timeout),
+        no_quorum: crate::config::duration(config.http.no_quorum_timeout),
     };
     let stats = Arc::<HttpStats>::default();
     let council = Arc::new(OwnCouncil::new(member.clone(), timeouts, stats.clone()));

@@ -65,7 +65,7 @@ impl Publisher {
             source: Source { log, minimum, cosigners },
             progress: Progress::new(place.to_string()),
             place,
-            interval: Duration::from_secs(interval),
+            interval: crate::config::duration(interval),
             shown: None,
             idle_rounds: 0,
             epochs: None,

@@ -311,6 +311,23 @@ fn a_follower_serves_a_log_takes_submissions_and_outlives_the_council() {
 }
 
 #[test]
+fn a_follower_hides_the_beginning_at_every_path() {
+    let council = Council::start();
+    attest(&council, 0..300);
+    let mut follower = Follower::of(&council, &[&council.url(0)]);
+    let config = follower.path().join("node.toml");
+    let hiding = fs::read_to_string(&config).unwrap().replace("[http]\n", "[http]\nminimum_index = 256\n");
+    fs::write(config, hiding).unwrap();
+    follower.start();
+    follower.until_size(300);
+    let mirrored = format!("/logs/{}", jurat_crypto::Digest::of(council.origin().as_bytes()));
+    for prefix in ["", &mirrored] {
+        let status = |tile| follower.http.get(&format!("{prefix}/tile/entries/{tile}")).unwrap().status;
+        assert_eq!([status("000"), status("001.p/44")], [404, 200], "{prefix}");
+    }
+}
+
+#[test]
 fn a_follower_goes_along_with_a_council_that_changes() {
     let council = Council::start();
     attest(&council, 0..10);

@@ -326,6 +326,18 @@ fn a_fork_is_kept_as_evidence_and_nothing_of_it_is_taken() {
 }
 
 #[test]
+fn sync_ends_if_every_source_has_served_a_fork() {
+    let mirror = Mirror::new();
+    let policy = tiled_policy(mirror.path());
+    let sync = || jurat(["mirror", "sync", path(mirror.path())]).code;
+    let [good, bad] = ["", "fork"].map(|history| Site::start(TiledLog::new(600, history), Trick::Gzip));
+    mirror.add(&policy, &[&good.url]).success();
+    assert_eq!(sync(), Some(0));
+    mirror.add(&policy, &[&bad.url]).success();
+    assert_eq!([sync(), sync()], [Some(1); 2]);
+}
+
+#[test]
 fn a_first_sync_from_sources_that_disagree_keeps_evidence_and_blames_none() {
     for sizes in [[600, 900], [900, 600]] {
         let mirror = Mirror::new();
@@ -368,6 +380,9 @@ fn a_pruned_log_is_mirrored_from_its_first_kept_entry() {
     let synced = sync();
     assert_eq!(synced["log_size"], 70_000, "{synced}");
     assert!(copy.join("tile/entries/257").exists() && !copy.join("tile/entries/256").exists());
+    let list = || jurat(["mirror", "list", path(mirror.path()), "--json"]).json();
+    assert_eq!(list()["first_entry"], 257 * 256);
+    assert!(jurat(["mirror", "sync", path(mirror.path())]).stdout.contains("lacks the entries before 65792"));
     log.assert_true(&copy);
     log.grow(70_400);
     log.write(&pruned);
@@ -382,6 +397,7 @@ fn a_pruned_log_is_mirrored_from_its_first_kept_entry() {
     mirror.add(&policy, &[path(&pruned), path(&whole)]).success();
     assert_eq!(sync()["log_size"], 70_400);
     log.assert_copied(&copy, 70_400);
+    assert_eq!(list()["first_entry"], Value::Null);
     fs::remove_dir_all(&copy).unwrap();
     fs::remove_file(torn.join("tile/entries/100")).unwrap();
     mirror.add(&policy, &[path(&torn)]).success();
@@ -444,7 +460,12 @@ fn what_makes_no_sense_is_refused() {
     assert_eq!(mirror.add(&policy, &["/x"]).code, Some(2));
     let listed = jurat(["mirror", "list", path(mirror.path()), "--json"]);
     assert_eq!(listed.success().stdout, "");
+    for command in ["list", "sync"] {
+        let mistyped = jurat(["mirror", command, path(&mirror.path().join("mistyped"))]);
+        assert!(mistyped.code == Some(3) && mistyped.stderr.contains("nor a mirror's"), "{mistyped:?}");
+    }
     // If no source answers, the command reports that nothing is known.
-    mirror.add(&tiled_policy(mirror.path()), &[path(&mirror.path().join("nowhere"))]).success();
+    let added = mirror.add(&tiled_policy(mirror.path()), &[path(&mirror.path().join("nowhere"))]);
+    assert!(added.success().stderr.contains("there is no directory"), "{added:?}");
     assert_eq!(jurat(["mirror", "sync", path(mirror.path())]).code, Some(3));
 }

@@ -187,6 +187,19 @@ fn the_receipt_of_earlier_content_is_kept() {
     solo.run("verify report.txt --policy council/policy").success();
 }
 
+#[test]
+fn a_further_receipt_of_earlier_content_comes_with_advice() {
+    let solo = Solo::start();
+    solo.run(ATTEST).success();
+    solo.run(&format!("{ATTEST} --no-names")).success();
+    fs::write(solo.path().join("report.txt"), "new content").unwrap();
+    solo.run(ATTEST).success();
+    let verified = solo.run("verify report.txt --policy council/policy");
+    assert!(verified.code == Some(1) && verified.stdout.contains("move it away"), "{verified:?}");
+    solo.run(&format!("{ATTEST} -o new/")).success();
+    solo.run("verify report.txt --receipt new/report.txt.jurat --policy council/policy").success();
+}
+
 /// An entry that was logged before this node's answer could be kept is found again.
 #[test]
 fn a_lost_receipt_comes_back() {

@@ -138,7 +138,7 @@ fn a_published_directory_serves_readers_when_every_node_is_gone() {
     let (log, policy) = (path(&public), path(council.policy_path()));
     let history = public.join("api/v1/council");
     assert_read(council.dir(), log, "file 7", 7, &["--policy", policy]);
-    assert_read(council.dir(), log, "file 699", 699, &["--council", path(&history)]);
+    assert_read(council.dir(), log, "file 699", 699, &["--council", log]);
     let ana = Attestor::named("lab.example/ana").vkey().to_string();
     let all = jurat(["find", &ana, "--log", log, "--policy", policy, "--limit", "600", "--json"]);
     assert_eq!(all.success().json_lines().len(), 600);
@@ -149,6 +149,16 @@ fn a_published_directory_serves_readers_when_every_node_is_gone() {
     let mirror = council.dir().join("mirror");
     jurat(["mirror", "add", path(&mirror), log, "--council", path(&history)]).success();
     assert_eq!(jurat(["mirror", "sync", path(&mirror), "--json"]).success().json()["log_size"], 700);
+}
+
+#[test]
+fn a_log_is_not_published_beside_the_key_or_into_the_data() {
+    for (to, is_refused) in [("", true), ("..", true), ("data/log", true), ("www", false)] {
+        let node = Publisher::new(to, &[]);
+        let checked = jurat_tests::jurat_in(&node.dir.path().join("node"), ["run", ".", "--check"]);
+        assert_eq!(checked.stderr.contains("a directory of its own"), is_refused, "{checked:?}");
+        assert_eq!(checked.code == Some(0), !is_refused, "{checked:?}");
+    }
 }
 
 #[test]

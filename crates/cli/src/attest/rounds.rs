@@ -82,7 +82,8 @@ fn read_envelopes(path: &Path, arguments: &Arguments) -> Result<Vec<Prepared>, F
     let attestor = arguments.key.as_deref().map(envelopes::attestor).transpose()?;
     let attestations = envelopes::read(path, attestor.as_ref())?;
     if let [attestation] = attestations.as_slice() {
-        let place = arguments.out.as_deref().map_or_else(|| Place::beside(path), |out| place_of(out, path));
+        let place =
+            arguments.out.as_deref().map_or_else(|| Ok(Place::beside(path)), |out| place_of(out, path))?;
         return Ok(vec![Prepared { file: path.into(), place, attestation: attestation.clone() }]);
     }
     let dir = arguments.out.as_deref().unwrap_or(directory_of(path));
@@ -109,19 +110,21 @@ fn subject_name(attestation: &Attestation) -> Option<(String, Option<Digest>)> {
     is_plain.then(|| (name.to_owned(), subject.sha256()))
 }
 
-/// Returns the place that `-o` gives for one receipt: a file, or a directory for `NAME.jurat`.
-fn place_of(out: &Path, file: &Path) -> Place {
-    if out.is_dir() {
+/// Returns the place that `-o` gives for one receipt: a file, or a directory for `NAME.jurat`. A name that ends with a
+/// slash is a directory, which is made if it is missing.
+fn place_of(out: &Path, file: &Path) -> Result<Place, Failure> {
+    make_directory(Some(out).filter(|out| out.as_os_str().as_encoded_bytes().ends_with(b"/")))?;
+    Ok(if out.is_dir() {
         Place::beside(&out.join(file.file_name().unwrap_or_default()))
     } else {
         Place::named(out)
-    }
+    })
 }
 
 fn make_directory(dir: Option<&Path>) -> Result<(), Failure> {
     dir.map_or(Ok(()), fs::create_dir_all).map_err(|error| {
         let dir = dir.unwrap_or(Path::new("")).display();
-        Failure::Unreachable(format!("-o names a directory for several receipts; can't make {dir}: {error}"))
+        Failure::Unreachable(format!("-o names a directory for the receipts; can't make {dir}: {error}"))
     })
 }
 
@@ -177,7 +180,7 @@ fn select<'a>(arguments: &'a Arguments, failures: &mut Failures) -> Result<Round
                 }
                 Place::beside(&beside)
             }
-            Some(out) => place_of(out, file),
+            Some(out) => place_of(out, file)?,
         };
         placed.push((selected, place));
     }

@@ -113,7 +113,21 @@ pub(super) fn request(
     let change = CouncilChange::new(epoch, change);
     // Before writing anything, refuse a request that would be invalid whoever signs it.
     change.check_request(&history).map_err(|refusal| Failure::False(refusal.to_string()))?;
-    if !again {
+    if again {
+        // The owner may have chosen other listeners, behind a router or a proxy.
+        let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+        let listens = (config.http.listen, config.links().map_err(Failure::unreachable)?.listen);
+        let file = names::shown(&arguments.dir.join("node.toml"));
+        if listens != (http_listen, peer_listen) {
+            output.complain(&format!(
+                "the node listens on {} and {}, but this request leads to {http_listen} and {peer_listen}: check {file}",
+                listens.0, listens.1
+            ));
+        }
+        if !arguments.peer_address.is_empty() {
+            output.complain(&format!("--peer-address counts only for a new directory: write it into {file}"));
+        }
+    } else {
         let config = node_toml(&name, http_listen, peer_listen, &addresses);
         make(arguments, &name, &seed, &history, &config)?;
     }

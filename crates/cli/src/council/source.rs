@@ -12,7 +12,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const HISTORY_MEMBER: &[u8] = b"\"genesis\"";
 
 /// Reads and verifies a council's history: from a node's URL, from `council.json` or `genesis.json`, or from a
-/// directory with one of them. If the node of a directory is running, it is asked, since it knows more.
+/// directory with one of them or with a published log. If the node of a directory is running, it is asked, since it knows more.
 pub(crate) fn read_history(source: impl AsRef<OsStr>) -> Result<CouncilHistory, Failure> {
     let source = source.as_ref();
     let is_url = |text: &&str| text.starts_with("http://") || text.starts_with("https://");
@@ -24,8 +24,15 @@ pub(crate) fn read_history(source: impl AsRef<OsStr>) -> Result<CouncilHistory, 
     if !path.is_dir() {
         return of_file(path);
     }
-    let council = path.join("council.json");
-    let known = of_file(&if council.exists() { council } else { path.join("genesis.json") })?;
+    let mut places =
+        ["council.json", "genesis.json", "api/v1/council"].map(|name| path.join(name)).into_iter();
+    let place = places.find(|place| place.try_exists().unwrap_or(true)).ok_or_else(|| {
+        let shown = names::shown(path);
+        Failure::Unreachable(format!(
+            "{shown} has no council's history: no council.json, genesis.json or api/v1/council"
+        ))
+    })?;
+    let known = of_file(&place)?;
     let told = Config::read(path).ok().map(|config| read_history(format!("http://{}", config.http.listen)));
     match told {
         Some(Ok(told)) if told.genesis() == known.genesis() && told.epoch() > known.epoch() => Ok(told),

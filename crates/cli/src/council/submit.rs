@@ -73,9 +73,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
                     return Err(refusal.into());
                 }
             }
-            let until = Instant::now() + timeout;
+            let start = Instant::now();
             while !is_executed(&change, &history)? {
-                if Instant::now() >= until {
+                if start.elapsed() >= timeout {
                     return Err(Failure::Unreachable(not_executed(&change, arguments.timeout)));
                 }
                 tokio::time::sleep(POLL).await;

@@ -7,7 +7,7 @@ use std::{
 };
 
 use clap::Args;
-use jurat_log::{TileCoord, TreeSize};
+use jurat_log::TileCoord;
 use serde::Serialize;
 
 use super::source::LogArguments;
@@ -39,12 +39,19 @@ struct Pruned {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let dir = &arguments.dir;
-    let is_node =
-        dir.join("node.toml").exists() || dir.parent().is_some_and(|up| up.join("index.redb").exists());
-    if is_node {
+    // Only the real path shows the parent of `.`, and only the typed one that of a linked `data/log`.
+    let real = dir.canonicalize().unwrap_or_default();
+    let is_data = |up: &Path| up.join("index.redb").exists();
+    if dir.join("node.toml").exists() || [dir.parent(), real.parent()].into_iter().flatten().any(is_data) {
         let message =
             "a node needs its whole log: to publish less of it, set http.minimum_index in its node.toml";
         return Err(Failure::Usage(message.into()));
+    }
+    if !dir.is_dir() {
+        return Err(Failure::Unreachable(format!(
+            "only a directory can be pruned, and {} is none",
+            names::shown(dir)
+        )));
     }
     // Only the right edge is needed to recognise a log, and a pruned one may have nothing else.
     let log = LogArguments::latest_of(dir).open(None)?;
@@ -59,16 +66,12 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         Pruned { dir: dir.clone(), log_size: log.size().value(), minimum_index: minimum.value(), removed };
     output.result(&pruned, || {
         format!(
-            "{}: {removed} files removed; entries from {minimum} to {} are kept",
+            "{}: {removed} files removed before entry {minimum}; the log has {} entries",
             names::shown(dir),
-            last(log.size())
+            log.size()
         )
     });
     Ok(())
-}
-
-fn last(size: TreeSize) -> u64 {
-    size.value().saturating_sub(1)
 }
 
 /// Removes a file. Returns false if there was none: an earlier run may have removed it.

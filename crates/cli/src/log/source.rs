@@ -179,7 +179,7 @@ impl OpenedLog {
 }
 
 /// Reads a checkpoint from a file of its own, or from a receipt.
-fn read_checkpoint(path: &Path) -> Result<Note, Failure> {
+pub(crate) fn read_checkpoint(path: &Path) -> Result<Note, Failure> {
     let bytes = files::read_bounded(path, MAX_RECEIPT_BYTES.max(MAX_NOTE_BYTES), "checkpoint")?;
     let bytes = files::restore_signed(bytes, |bytes| files::is_receipt(bytes) || files::is_note(bytes));
     let no_checkpoint = |error: &dyn std::fmt::Display| {
@@ -256,7 +256,8 @@ impl Fetch for Source {
 /// Converts a read error: exit code 3 if something can't be read, and 1 if it does not match the checkpoint.
 fn read_failure(error: &ReadError<SourceError>) -> Failure {
     match error {
-        ReadError::Fetch { .. } | ReadError::Missing(_) => Failure::Unreachable(error.to_string()),
+        ReadError::Fetch { .. } => Failure::Unreachable(error.to_string()),
+        ReadError::Missing(_) => Failure::Unreachable(format!("{error}; it is pruned or incomplete")),
         _ => Failure::False(error.to_string()),
     }
 }

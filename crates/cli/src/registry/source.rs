@@ -17,7 +17,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 #[derive(Debug, Args)]
 pub(crate) struct RegistrySource {
     /// The node to ask, such as http://127.0.0.1:8100; what it says is not proven
-    #[arg(long, value_name = "URL", conflicts_with = "log")]
+    #[arg(long, value_name = "URL", conflicts_with_all = ["log", "policy", "council", "network", "checkpoint", "at"])]
     node: Option<String>,
     /// Rebuild the registry from this log instead, verified: a URL, or a directory of tiles
     #[arg(long, value_name = "URL|DIR")]

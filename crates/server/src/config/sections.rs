@@ -62,8 +62,13 @@ pub struct MirrorConfig {
 impl MirrorConfig {
     /// Returns the maximum duration of a source's answer.
     pub fn timeout(&self) -> Duration {
-        Duration::from_secs(self.timeout.max(1))
+        duration(self.timeout.max(1))
     }
+}
+
+/// Converts configured seconds. More than a century count as one, so that they can be added to a clock's time.
+pub(crate) fn duration(seconds: u64) -> Duration {
+    Duration::from_secs(seconds).min(Duration::from_hours(100 * 365 * 24))
 }
 
 impl Default for MirrorConfig {

@@ -4,13 +4,15 @@
 use std::sync::{Arc, atomic::Ordering::Relaxed};
 
 use axum::{
-    Json, Router,
+    Extension, Json, Router,
     extract::{FromRef, Path, State},
     http::{HeaderMap, StatusCode, header},
     response::{IntoResponse, Response},
     routing::{get, post},
 };
-use jurat_http::Problem;
+use jurat_crypto::Digest;
+use jurat_http::{Problem, TileTurn};
+use jurat_log::TileCoord;
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 
 use crate::http::{
@@ -54,7 +56,7 @@ pub(crate) fn router(following: Arc<Following>) -> Router {
         .route("/logs", get(mirrors::list))
         .route("/logs/{origin}/checkpoint", get(mirrors::checkpoint))
         .route("/logs/{origin}/api/v1/council", get(mirrors::council))
-        .route("/logs/{origin}/tile/{*path}", get(mirrors::tile))
+        .route("/logs/{origin}/tile/{*path}", get(mirrored_tile))
         .route("/add-checkpoint", post(witness::add_checkpoint))
         .route("/witness/{origin}/checkpoint", get(witness::checkpoint))
         .route("/api/v1/attestations", get(search::find).post(attestations::submit))
@@ -70,6 +72,21 @@ pub(crate) fn router(following: Arc<Following>) -> Router {
         .fallback(not_found)
         .method_not_allowed_fallback(read::wrong_method)
         .with_state(following)
+}
+
+/// Serves a tile of a mirrored log. The followed log is one of them, and hides its beginning here, too.
+async fn mirrored_tile(
+    State(following): State<Arc<Following>>,
+    Path((origin, path)): Path<(String, String)>,
+    turn: Extension<TileTurn>,
+    headers: HeaderMap,
+) -> Response {
+    let is_followed = origin.parse().ok() == Some(Digest::of(following.origin.as_str().as_bytes()));
+    let coord = format!("tile/{path}").parse::<TileCoord>();
+    if is_followed && coord.is_ok_and(|coord| coord.may_be_pruned(following.log.minimum_index)) {
+        return read::tile(State(following.log.clone()), Path(path), turn, headers).await;
+    }
+    mirrors::tile(State(following.mirrors.clone()), Path((origin, path)), turn, headers).await
 }
 
 async fn receipt(State(following): State<Arc<Following>>, Path(leaf_hash): Path<String>) -> Response {

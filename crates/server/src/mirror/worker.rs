@@ -124,6 +124,10 @@ impl Worker<'_> {
         loop {
             let now = clock.steady();
             let due = follower.next_wakeup();
+            // No round begins if every source has served a fork.
+            if until == Until::Once && due.is_none() && !follower.is_busy() {
+                return Ok(());
+            }
             let outputs = if due.is_some_and(|due| due <= now) {
                 follower.wake(now, rand::random())
             } else {

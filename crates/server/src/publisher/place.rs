@@ -1,6 +1,11 @@
 //! The place where a log is published: a directory or an S3-compatible store.
 
-use std::{fmt, path::PathBuf, sync::Arc, time::Duration};
+use std::{
+    fmt,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
 
 use hyper::Uri;
 use jurat_client::outgoing::Outgoing;
@@ -82,6 +87,11 @@ impl PublishError {
 /// An error in the configuration of publishing.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum PlaceError {
+    /// The directory would be served to everybody, with the node's secrets in it.
+    #[error(
+        "publish.to must be a directory of its own: {0:?} holds the node's key or data, or is inside its data"
+    )]
+    NotItsOwn(PathBuf),
     /// The URL is invalid. It is not quoted, since it may contain a password.
     #[error(
         "publish.to is neither a directory nor a URL such as https://s3.example/BUCKET/FOLDER: letters, digits and \
@@ -90,6 +100,13 @@ pub(crate) enum PlaceError {
     Url,
     #[error(transparent)]
     Keys(#[from] KeysError),
+}
+
+/// Resolves the links and dots in the part of a path that exists.
+fn real_path(path: &Path) -> PathBuf {
+    let path = Path::new(".").join(path);
+    let real = |start: &Path| Some(start.canonicalize().ok()?.join(path.strip_prefix(start).ok()?));
+    path.ancestors().find_map(real).unwrap_or(path.clone())
 }
 
 /// The place where a node publishes its log.
@@ -104,7 +121,13 @@ impl Place {
     pub(crate) fn of(config: &Config, outgoing: &Outgoing) -> Result<Option<Self>, PlaceError> {
         let Some(publish) = &config.publish else { return Ok(None) };
         let url = publish.to.to_str().filter(|to| to.contains("://"));
-        let Some(url) = url else { return Ok(Some(Self::Directory(publish.to.clone()))) };
+        let Some(url) = url else {
+            let [to, key, data] = [&publish.to, &config.key, &config.data].map(|path| real_path(path));
+            if key.starts_with(&to) || data.starts_with(&to) || to.starts_with(&data) {
+                return Err(PlaceError::NotItsOwn(publish.to.clone()));
+            }
+            return Ok(Some(Self::Directory(publish.to.clone())));
+        };
         let (url, host) = read_url(url).ok_or(PlaceError::Url)?;
         Keys::read(publish.keys.as_deref())?;
         Ok(Some(Self::Bucket(Bucket::new(publish, url, host, outgoing.clone(), config.mirror.timeout()))))
