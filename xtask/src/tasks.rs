@@ -100,7 +100,7 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "avx512",
         arguments: "",
-        about: "the hashes for AVX-512 in an interpreter, for processors without it; needs nightly Rust with Miri",
+        about: "the code for AVX-512 in an interpreter, for processors without it; needs nightly Rust with Miri",
         run: Run::Steps(avx512),
     },
     Task {
@@ -308,7 +308,7 @@ fn avx512(arguments: &[String]) -> Result<Vec<Step>, String> {
     let line = CommandLine::new(
         "rustup run nightly cargo miri test --package jurat-lanes --test widest --target x86_64-unknown-linux-gnu",
     );
-    Ok(vec![Step::new("AVX-512", line.env("RUSTFLAGS", "-Ctarget-feature=+avx512f,+avx512bw"))])
+    Ok(vec![Step::new("AVX-512", line.env("RUSTFLAGS", "-Ctarget-feature=+avx512f,+avx512bw,+avx512dq"))])
 }
 
 fn fuzz(arguments: &[String]) -> Result<Vec<Step>, String> {

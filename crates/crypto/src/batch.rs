@@ -365,7 +365,8 @@ mod tests {
             batch.hash();
             let invalid: Vec<_> = flaws.into_keys().collect();
             assert_suspects(Dalek, &batch, &invalid);
-            if let Some(lanes) = in_lanes() {
+            #[cfg(all(feature = "lanes", target_arch = "x86_64", target_feature = "sse2"))]
+            for lanes in jurat_lanes::Curve::available() {
                 assert_suspects(lanes, &batch, &invalid);
             }
             prop_assert_eq!(batch.find_invalid(rand::rng()), invalid);

@@ -21,7 +21,8 @@ fn enough(lanes: usize) -> usize {
     if has_sha() {
         return (lanes * 5 / 8).max(1);
     }
-    lanes.div_ceil(4)
+    // Without those instructions, all lanes together take less time than two messages one by one.
+    lanes.min(2)
 }
 
 /// Hashes messages in groups of `LANES`. `hash` writes the digests of their first blocks, up to a given

@@ -1,4 +1,4 @@
-//! Tests each hash function once with the widest vectors. The tests are short enough for an interpreter, so
+//! Tests each hash function and the curve once with the widest vectors. The tests are short enough for an interpreter, so
 //! `cargo xtask avx512` can run them on a processor without AVX-512.
 
 use jurat_lanes::{Block, Lanes, SHA512_LANES, sha512_of_each};
@@ -65,4 +65,28 @@ fn sha512_gives_the_plain_hash() {
     let mut digests = vec![[0; 64]; messages.len()];
     sha512_of_each(&messages.iter().map(Vec::as_slice).collect::<Vec<_>>(), &mut digests);
     assert!(messages.iter().map(|message| <[u8; 64]>::from(Sha512::digest(message))).eq(digests));
+}
+
+/// Decodes sixteen multiples of the base point, and sums them with factors that cancel out. One factor is long.
+#[cfg(all(target_arch = "x86_64", target_feature = "sse2"))]
+#[test]
+fn multiples_of_the_base_point_cancel_out() {
+    use curve25519_dalek::{Scalar, constants::ED25519_BASEPOINT_POINT as BASE};
+
+    let curve = jurat_lanes::Curve::detect();
+    assert!(
+        !cfg!(miri) || curve.is_some_and(|curve| curve.lanes() == 8),
+        "the interpreter must offer AVX-512"
+    );
+    let Some(curve) = curve else { return };
+    let multiples = std::iter::successors(Some(BASE), |point| Some(point + BASE));
+    let encodings: Vec<_> = multiples.take(16).map(|point| point.compress().0).collect();
+    let mut points = [None; 16];
+    curve.decode_each(&encodings, &mut points);
+    let mut factors: Vec<_> = (0..16_u8).map(|i| Scalar::from((u128::MAX / 19) * u128::from(i))).collect();
+    factors[0] = -factors.iter().zip(1_u8..).map(|(factor, log)| factor * Scalar::from(log)).sum::<Scalar>();
+    let terms: Vec<_> = points.iter().flatten().zip(factors.iter().map(Scalar::to_bytes)).collect();
+    assert_eq!(terms.len(), 16);
+    assert!(curve.is_small_order(&curve.sum(&terms)));
+    assert!(!curve.is_small_order(&curve.sum(&terms[1..3])));
 }

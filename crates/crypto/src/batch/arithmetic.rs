@@ -86,12 +86,8 @@ impl Arithmetic for jurat_lanes::Curve {
     }
 
     fn decode(self, encodings: &[[u8; 32]]) -> Vec<Option<Self::Point>> {
-        let mut points = Vec::with_capacity(encodings.len());
-        for some in encodings.chunks(Self::AT_ONCE) {
-            let mut filled = [[0; 32]; Self::AT_ONCE];
-            filled[..some.len()].copy_from_slice(some);
-            points.extend_from_slice(&self.decode(&filled)[..some.len()]);
-        }
+        let mut points = alloc::vec![None; encodings.len()];
+        self.decode_each(encodings, &mut points);
         points
     }
 

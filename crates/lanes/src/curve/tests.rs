@@ -1,4 +1,5 @@
-//! Comparisons with `curve25519-dalek` and with integer arithmetic. They pass idly on processors without AVX2 and FMA.
+//! Comparisons with `curve25519-dalek` and with integer arithmetic. They run in each width that the processor has, and
+//! pass idly without AVX2 and FMA.
 
 use core::{arch::x86_64::_mm256_set_pd, array::from_fn};
 
@@ -11,7 +12,8 @@ use curve25519_dalek::{
 use proptest::prelude::*;
 
 use super::{
-    field::{Field, Sum, remainder},
+    avx2::{Field, Sum},
+    field::remainder,
     *,
 };
 
@@ -58,25 +60,37 @@ fn is_bounded(limbs: &[f64]) -> bool {
     limbs.iter().all(|limb| limb.abs() <= double(LARGEST) && limb.fract() == 0.0)
 }
 
-#[target_feature(enable = "avx2,fma")]
-fn assert_exact(a: Limbs, b: Limbs, c: Limbs) {
-    let [x, y, z] = [a, b, c].map(|limbs| Field::splat(&limbs.map(double)));
-    let (widest, of_widest) = (y.twice_plus(z), from_fn(|i| 2 * b[i] + c[i]));
-    for (found, expected) in [
-        (x.times(widest), product(a, of_widest)),
-        (x.times(y.minus(z)), product(a, from_fn(|i| b[i] - c[i]))),
-        (x.squared(), product(a, a)),
-        (widest.carried(), product(of_widest, [1, 0, 0, 0, 0])),
-    ] {
-        assert_eq!(Sum::from(found).remainders(), [expected; 4]);
-        assert!(is_bounded(found.lanes().as_flattened()));
-    }
+/// Defines a function that compares the field of one width with integer arithmetic.
+macro_rules! define_assert_exact {
+    ($name:ident, $width:ident, $features:literal) => {
+        #[target_feature(enable = $features)]
+        fn $name(a: Limbs, b: Limbs, c: Limbs) {
+            let [x, y, z] = [a, b, c].map(|limbs| $width::Field::splat(&limbs.map(double)));
+            let (widest, of_widest) = (y.twice_plus(z), from_fn(|i| 2 * b[i] + c[i]));
+            for (found, expected) in [
+                (x.times(widest), product(a, of_widest)),
+                (x.times(y.minus(z)), product(a, from_fn(|i| b[i] - c[i]))),
+                (x.squared(), product(a, a)),
+                (widest.carried(), product(of_widest, [1, 0, 0, 0, 0])),
+            ] {
+                assert_eq!($width::Sum::from(found).remainders(), [expected; $width::WIDTH]);
+                assert!(is_bounded(found.lanes().as_flattened()));
+            }
+        }
+    };
 }
 
-#[expect(unsafe_code, reason = "the called function is compiled for processors with AVX2 and FMA")]
+define_assert_exact!(assert_exact_in_four, avx2, "avx2,fma");
+define_assert_exact!(assert_exact_in_eight, avx512, "avx512f,avx512dq");
+
+#[expect(
+    unsafe_code,
+    reason = "the called functions are compiled for processors with AVX2 and FMA, or AVX-512"
+)]
 fn check_field(a: Limbs, b: Limbs, c: Limbs) {
-    if Curve::detect().is_some() {
-        // SAFETY: the processor has AVX2 and FMA.
+    for curve in Curve::available() {
+        let assert_exact = if curve.is_wide { assert_exact_in_eight } else { assert_exact_in_four };
+        // SAFETY: `curve` proves that the processor has the instructions for its width.
         unsafe { assert_exact(a, b, c) }
     }
 }
@@ -157,6 +171,8 @@ fn decoded(curve: Curve, point: &EdwardsPoint) -> CurvePoint {
 /// Returns true if a sum is exactly this point, including its part of small order.
 #[expect(unsafe_code, reason = "the called functions are compiled for processors with AVX2 and FMA")]
 fn equals(curve: Curve, sum: &CurveSum, point: &EdwardsPoint) -> bool {
+    // Only the narrow arithmetic is used here, so that a defect of the wide one can't cancel out.
+    let curve = Curve::available().next().unwrap_or(curve);
     let difference = curve.difference(sum, &curve.sum(&[(&decoded(curve, point), Scalar::ONE.to_bytes())]));
     // SAFETY: `curve` proves that the processor has AVX2 and FMA.
     unsafe { Points::gather([&difference; 4]).are_neutral() == [true; 4] }
@@ -172,13 +188,14 @@ fn multiple(point: &EdwardsPoint, factor: &[u8; 32]) -> EdwardsPoint {
 }
 
 fn assert_sum(terms: &[(EdwardsPoint, [u8; 32])]) {
-    let Some(curve) = Curve::detect() else { return };
-    let points: Vec<_> = terms.iter().map(|(point, _)| decoded(curve, point)).collect();
-    let sum = curve.sum(&points.iter().zip(terms.iter().map(|(_, factor)| *factor)).collect::<Vec<_>>());
     let expected: EdwardsPoint = terms.iter().map(|(point, factor)| multiple(point, factor)).sum();
-    assert!(equals(curve, &sum, &expected));
-    assert!(!equals(curve, &sum, &(expected + EIGHT_TORSION[4])));
-    assert_eq!(curve.is_small_order(&sum), expected.is_small_order());
+    for curve in Curve::available() {
+        let points: Vec<_> = terms.iter().map(|(point, _)| decoded(curve, point)).collect();
+        let sum = curve.sum(&points.iter().zip(terms.iter().map(|(_, factor)| *factor)).collect::<Vec<_>>());
+        assert!(equals(curve, &sum, &expected), "{curve:?}");
+        assert!(!equals(curve, &sum, &(expected + EIGHT_TORSION[4])), "{curve:?}");
+        assert_eq!(curve.is_small_order(&sum), expected.is_small_order(), "{curve:?}");
+    }
 }
 
 /// Points with any part of small order, which are often equal or opposite.
@@ -198,6 +215,28 @@ fn factor() -> impl Strategy<Value = [u8; 32]> {
     })
 }
 
+/// This needs no vectors, so it covers the digits for AVX-512 on every processor.
+#[test]
+fn the_digits_of_each_width_add_up_to_their_bits() {
+    fn check<const LANES: usize>(factor: &[u8; 32], first: usize, width: usize) {
+        let bit = |place: usize| factor.get(place / 8).map_or(0, |byte| i64::from(byte >> (place % 8) & 1));
+        let bits: i64 = (0..LANES * width).map(|i| bit(first + i) << i).sum();
+        let (borrowed, lent) = (first.checked_sub(1).map_or(0, bit), bit(first + LANES * width - 1));
+        let digits = buckets::digits::<LANES>(factor, first, width);
+        assert!(digits.iter().all(|digit| digit.unsigned_abs() <= 1 << (width - 1)));
+        let sum = digits.iter().rev().fold(0, |sum, digit| (sum << width) + i64::from(*digit));
+        assert_eq!(sum, bits + borrowed - (lent << (LANES * width)), "{LANES} {first} {width}");
+    }
+    for factor in [[0xff; 32], [0x40; 32], <sha2::Sha256 as sha2::Digest>::digest(b"factor").into()] {
+        for (first, width) in
+            (0..264).flat_map(|first| (2..=buckets::MAX_DIGIT).map(move |width| (first, width)))
+        {
+            check::<4>(&factor, first, width);
+            check::<8>(&factor, first, width);
+        }
+    }
+}
+
 #[test]
 fn every_bit_of_a_factor_counts() {
     for bit in 0..256 {
@@ -209,7 +248,9 @@ fn every_bit_of_a_factor_counts() {
 #[test]
 fn sums_are_right_with_digits_of_every_width() {
     let hash = |number: usize| <[u8; 32]>::from(<sha2::Sha256 as sha2::Digest>::digest(number.to_be_bytes()));
-    for (short, long) in [(0, 0), (3, 0), (16, 2), (30, 30), (64, 70), (0, 200), (520, 3), (10, 520)] {
+    for (short, long) in
+        [(0, 0), (3, 0), (16, 2), (30, 30), (64, 70), (0, 200), (520, 3), (10, 520), (1200, 0)]
+    {
         let term = |number| {
             let factor = from_fn(|i| if number < short && i >= 16 { 0 } else { hash(number)[i] });
             (EdwardsPoint::mul_base(&Scalar::from_bytes_mod_order(hash(!number))), factor)
@@ -226,9 +267,11 @@ fn exactly_eight_points_have_small_order() {
     }
 }
 
-fn assert_decoding(encodings: &[[u8; 32]; Curve::AT_ONCE]) {
-    let Some(curve) = Curve::detect() else { return };
-    for (encoding, point) in encodings.iter().zip(curve.decode(encodings)) {
+fn assert_decoding(curve: Curve, encodings: &[[u8; 32]]) {
+    let mut points = vec![None; encodings.len() + 1];
+    curve.decode_each(encodings, &mut points);
+    assert!(points[encodings.len()].is_none(), "a place without an encoding is left alone");
+    for (encoding, point) in encodings.iter().zip(points) {
         let expected = CompressedEdwardsY(*encoding).decompress();
         assert_eq!(point.is_some(), expected.is_some(), "{encoding:?}");
         if let (Some(point), Some(expected)) = (point, expected) {
@@ -244,13 +287,16 @@ fn assert_decoding(encodings: &[[u8; 32]; Curve::AT_ONCE]) {
 /// These include 0, 1 and -1, and all values of y that are not canonical.
 #[test]
 fn encodings_around_zero_and_the_prime_are_decoded() {
-    for low in 0..40 {
-        assert_decoding(&from_fn(|lane| {
-            let mut bytes = [if lane % 2 == 0 { 0 } else { 0xff }; 32];
-            bytes[0] ^= low;
-            bytes[31] ^= if (lane + usize::from(low)) % 4 < 2 { 0 } else { 0x80 };
-            bytes
-        }));
+    for (curve, low) in Curve::available().flat_map(|curve| (0..40).map(move |low| (curve, low))) {
+        assert_decoding(
+            curve,
+            &from_fn::<_, 16, _>(|lane| {
+                let mut bytes = [if lane % 2 == 0 { 0 } else { 0xff }; 32];
+                bytes[0] ^= low;
+                bytes[31] ^= if (lane + usize::from(low)) % 4 < 2 { 0 } else { 0x80 };
+                bytes
+            }),
+        );
     }
 }
 
@@ -263,12 +309,38 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_decoded_as_dalek_does(encodings: [[u8; 32]; Curve::AT_ONCE]) {
-        assert_decoding(&encodings);
+    fn any_bytes_are_decoded_as_dalek_does(encodings in prop::collection::vec(any::<[u8; 32]>(), 0..28)) {
+        Curve::available().for_each(|curve| assert_decoding(curve, &encodings));
     }
 
     #[test]
     fn any_sum_is_that_of_dalek(terms in prop::collection::vec((point(), factor()), 0..12)) {
         assert_sum(&terms);
+    }
+}
+
+#[test]
+fn each_width_of_the_processor_is_offered_and_the_widest_is_chosen() {
+    use std::is_x86_feature_detected as has;
+    let narrow = has!("avx2") && has!("fma");
+    let widths = [(4, narrow), (8, narrow && has!("avx512f") && has!("avx512dq"))];
+    let widths = widths.into_iter().filter_map(|(lanes, has)| has.then_some(lanes));
+    assert!(Curve::available().map(Curve::lanes).eq(widths.clone()));
+    assert_eq!(Curve::detect().map(Curve::lanes), widths.max());
+}
+
+#[test]
+fn decoding_overwrites_as_many_points_as_the_shorter_slice_has() {
+    // The curve has a point with y = 0, and none with y = 2.
+    let (valid, invalid) = ([0; 32], core::array::from_fn(|i| if i == 0 { 2 } else { 0 }));
+    for curve in Curve::available() {
+        let [point, ..] = curve.decode(&[valid; Curve::AT_ONCE]);
+        for (encodings, points) in (0..20).flat_map(|one| (0..20).map(move |other| (one, other))) {
+            let mut decoded = [point; 20];
+            curve.decode_each(&[invalid; 20][..encodings], &mut decoded[..points]);
+            assert!(
+                decoded.iter().enumerate().all(|(i, point)| point.is_none() == (i < encodings.min(points)))
+            );
+        }
     }
 }

@@ -4,8 +4,7 @@
 
 use super::{
     CurveSum,
-    field::{Choice, Field, Sum, order},
-    points::Points,
+    avx2::{Choice, Field, Points, Sum, order},
 };
 
 /// A point with X, Y, Z and T in its lanes.
