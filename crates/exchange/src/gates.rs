@@ -14,6 +14,7 @@ mod held;
 mod inviting;
 mod key_packages;
 mod refusal;
+mod removing;
 mod rows;
 mod spool;
 
@@ -233,17 +234,6 @@ impl GateExchange {
         Ok(proposed)
     }
 
-    /// Proposes to remove members.
-    pub fn remove(
-        &mut self,
-        id: &GateId,
-        removed: &[VerifyingKey],
-        now: UnixSeconds,
-        entropy: &mut StdRng,
-    ) -> Result<Digest, NotDone> {
-        self.propose(id, now, |gate, key| gate.remove(removed, key, entropy))
-    }
-
     /// Proposes new keys for this node.
     pub fn rotate(&mut self, id: &GateId, now: UnixSeconds, entropy: &mut StdRng) -> Result<Digest, NotDone> {
         self.propose(id, now, |gate, key| gate.rotate(key, entropy))
@@ -407,7 +397,8 @@ impl GateExchange {
     pub fn outcome(&self, id: &GateId, change: &Digest) -> Result<Outcome, NotDone> {
         let held = self.gates.get(id).ok_or(NotDone::NoSuchGate)?;
         let proposed = held.gate.as_ref().and_then(Gate::proposed);
-        Ok(if proposed.is_some_and(|proposed| proposed.commitment == *change) {
+        let is_removal = held.removal.as_ref().is_some_and(|removal| removal.began_with(change));
+        Ok(if is_removal || proposed.is_some_and(|proposed| proposed.commitment == *change) {
             Outcome::Waits
         } else if held.won.contains(change.as_bytes()) {
             Outcome::Counts
@@ -431,8 +422,7 @@ impl GateExchange {
     /// Returns true if something is waiting for the log, which should then be read soon.
     #[must_use]
     pub fn is_waiting(&self) -> bool {
-        let waits = |held: &HeldGate| held.gate.as_ref().is_some_and(|gate| gate.proposed().is_some());
-        !self.joining.is_empty() || self.gates.values().any(waits)
+        !self.joining.is_empty() || self.gates.values().any(HeldGate::has_proposed)
     }
 
     fn propose(
@@ -444,6 +434,9 @@ impl GateExchange {
         self.may_act()?;
         self.spool.has_room(self.key.verifying_key().as_bytes()).map_err(|_| NotDone::Full)?;
         let held = self.gates.get_mut(id).ok_or(NotDone::NoSuchGate)?;
+        if held.removal.is_some() {
+            return Err(GateError::Pending.into());
+        }
         let proposed = propose(held.gate.as_mut().ok_or(GateError::Closed)?, &self.key)?;
         held.is_dirty = true;
         self.order.push(entry_of(&proposed));

@@ -16,8 +16,8 @@ use crate::{Failure, output::Output};
 const POLL: Duration = Duration::from_millis(200);
 /// Number of times that a change is proposed if others come first.
 const ATTEMPTS: usize = 5;
-/// Warning for a change that outlasts the command. A removal that is lost leaves its member able to read.
-const UNATTENDED: &str = "it stays proposed, but is dropped if another member's change comes first: check the members with `jurat gate list`, and repeat the command if they are not as you want";
+/// Warning for a change that outlasts the command.
+const UNATTENDED: &str = "it stays proposed. If another member's change comes first, your node proposes a removal again, and drops any other change: check the members with `jurat gate list`";
 
 /// Arguments that select a gate, and the time to wait for a change.
 #[derive(Debug, Args)]

@@ -134,7 +134,9 @@ impl GateExchange {
         held.note_advance(advance, &self.key.verifying_key(), now.0);
         held.is_dirty = true;
         held.cursor = held.gate.as_ref().map_or(0, Gate::next_place).max(held.cursor);
-        if held.gate.take_if(|gate| gate.is_closed()).is_none() {
+        held.gate.take_if(|gate| gate.is_closed());
+        held.update_removal();
+        if held.gate.is_some() {
             self.feed_again(id, now);
         } else {
             held.sort_new();
@@ -202,6 +204,7 @@ impl GateExchange {
         self.expire_read(now);
         self.refill(now, entropy);
         self.settle_invitations(mail, now, entropy);
+        self.repeat_removals(now, entropy);
         if self.is_member && now.0 >= self.order_at {
             self.order_at = now.0.saturating_add(ORDER_SECONDS);
             let gates = self.gates.values().filter_map(|held| held.gate.as_ref());

@@ -10,7 +10,7 @@ use jurat_gates::{Advance, Gate, GateId, GateName, Post, Written};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::{GateRow, GateState, GateView, PlainRow};
+use super::{GateRow, GateState, GateView, PlainRow, removing::Removal};
 use jurat_codec as codec;
 
 /// Maximum number of unread notes in a gate. Further messages wait as they came, sealed, until there is room.
@@ -102,6 +102,7 @@ pub(super) struct HeldGate {
     /// The last successful changes of this node.
     pub(super) won: VecDeque<[u8; 32]>,
     pub(super) unsent: Vec<Unsent>,
+    pub(super) removal: Option<Removal>,
     /// True if the gate differs from its stored row.
     pub(super) is_dirty: bool,
     /// Numbers of the notes that are not stored yet.
@@ -112,7 +113,7 @@ pub(super) struct HeldGate {
     last_written: Option<Written>,
 }
 
-/// The first part of a gate's row, before the state of the gate itself.
+/// The first part of a gate's row, before the state of the gate itself. A [`Removal`] follows it if there is one.
 #[derive(Serialize, Deserialize)]
 struct Header {
     name: String,
@@ -166,6 +167,7 @@ impl HeldGate {
             read: VecDeque::new(),
             won: VecDeque::new(),
             unsent: Vec::new(),
+            removal: None,
             is_dirty: true,
             fresh: Vec::new(),
             first_unsorted: None,
@@ -181,7 +183,7 @@ impl HeldGate {
                 None => GateState::Open {
                     epoch: gate.epoch(),
                     members: gate.members(),
-                    proposed: gate.proposed().is_some(),
+                    proposed: self.has_proposed(),
                     awaits_commit: gate.awaits_commit(),
                 },
             },
@@ -193,6 +195,11 @@ impl HeldGate {
     /// Returns true if log entries can concern the gate: this node is a member, and the gate goes on.
     pub(super) fn follows_log(&self) -> bool {
         self.gate.as_ref().is_some_and(|gate| gate.stopped().is_none() && !gate.awaits_commit())
+    }
+
+    /// Returns true if a change by this node waits for the log.
+    pub(super) fn has_proposed(&self) -> bool {
+        self.removal.is_some() || self.gate.as_ref().is_some_and(|gate| gate.proposed().is_some())
     }
 
     pub(super) fn is_full(&self) -> bool {
@@ -250,6 +257,7 @@ impl HeldGate {
 
     /// Records that a change by this node took effect.
     pub(super) fn has_won(&mut self, change: &Digest) {
+        self.won.retain(|won| won != change.as_bytes());
         self.won.truncate(MAX_WON - 1);
         self.won.push_front(*change.as_bytes());
     }
@@ -331,7 +339,7 @@ impl HeldGate {
     }
 
     fn encode(&self) -> Vec<u8> {
-        let header = codec::encode(&Header {
+        let mut header = codec::encode(&Header {
             name: self.name.as_str().into(),
             cursor: self.cursor,
             last_note: self.last_note,
@@ -339,6 +347,7 @@ impl HeldGate {
             unsent: self.unsent.clone(),
             is_removed: self.gate.is_none(),
         });
+        header.extend(self.removal.iter().flat_map(codec::encode));
         let length = u32::try_from(header.len()).unwrap_or(u32::MAX);
         let state = self.gate.as_ref().map(Gate::to_bytes).unwrap_or_default();
         [&length.to_be_bytes()[..], &header, &state].concat()
@@ -348,7 +357,10 @@ impl HeldGate {
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let (length, rest) = bytes.split_first_chunk()?;
         let (header, state) = rest.split_at_checked(u32::from_be_bytes(*length) as usize)?;
-        let header: Header = codec::decode(header).ok()?;
+        let (header, removal): (Header, _) = match codec::decode(header) {
+            Ok(header) => (header, None),
+            Err(_) => codec::decode(header).map(|(header, removal)| (header, Some(removal))).ok()?,
+        };
         let gate = if header.is_removed { None } else { Some(Gate::from_bytes(state).ok()?) };
         Some(Self {
             name: GateName::new(&header.name)?,
@@ -359,6 +371,7 @@ impl HeldGate {
             read: VecDeque::new(),
             won: header.won,
             unsent: header.unsent,
+            removal,
             is_dirty: false,
             fresh: Vec::new(),
             first_unsorted: None,

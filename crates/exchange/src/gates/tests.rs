@@ -4,6 +4,7 @@ mod agreeing;
 mod answering;
 mod keeping;
 mod posting;
+mod removing;
 mod storing;
 
 use std::convert::Infallible;
