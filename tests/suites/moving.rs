@@ -84,6 +84,7 @@ fn addresses_that_nobody_can_reach_are_not_announced() {
     refused("--peer-announce", "0.0.0.0:8101", "0.0.0.0 stands for all addresses of a machine");
     refused("--peer-address", "node-2=http://press.example:8101", "HOST:PORT, such as press.example:8101");
     refused("--peer-listen", &council.members()[0].http.to_string(), "are one port");
+    refused("--owner-listen", &council.members()[0].http.to_string(), "are one port");
     let onion = format!("{}d", "a".repeat(55));
     refused("--peer-announce", &format!("{onion}.onion:8101"), "a character is wrong or missing");
     let config = dir.join("node.toml");
@@ -91,4 +92,21 @@ fn addresses_that_nobody_can_reach_are_not_announced() {
     fs::write(&config, text.replace("[peer]\n", "[peer]\nannounce = \"press.example:0\"\n")).unwrap();
     let refused = jurat(["run", path(dir), "--check"]);
     assert!(refused.stderr.contains("is not HOST:PORT"), "{refused:?}");
+}
+
+#[test]
+fn settings_that_are_probably_mistakes_get_a_warning() {
+    let council = Council::found();
+    let warns = |flag: &str, value: &str| {
+        let checked = jurat(["run", path(&council.members()[0].dir), "--check", flag, value]);
+        checked.success().stderr.contains("probably a mistake")
+    };
+    assert!(warns("--http-max-connections", "0") && !warns("--http-max-connections", "1"));
+    let foreign = council.dir().join("foreign.policy");
+    let key =
+        jurat(["keygen", "--name", "log.example/other", "-o", path(&council.dir().join("key")), "--json"]);
+    fs::write(&foreign, format!("log {}\nquorum none\n", key.success().json()["vkey"].as_str().unwrap()))
+        .unwrap();
+    assert!(warns("--http-checkpoint-policy", path(&foreign)));
+    assert!(!warns("--http-checkpoint-policy", path(council.policy_path())));
 }

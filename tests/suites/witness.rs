@@ -164,7 +164,9 @@ fn answers_are_those_of_the_specification() {
     assert_eq!((kept.len(), council.metric(0, "jurat_witness_forks_total")), (2, 2), "{kept:?}");
     let policy = council.dir().join("other.policy");
     fs::write(&policy, format!("log {}\nquorum none\n", log.vkey())).unwrap();
+    let listed = jurat(["witness", "list", path(&council.members()[0].dir)]).success().stdout.clone();
     for evidence in &kept {
+        assert!(listed.contains(&format!("FORKED    {}", path(evidence))), "{listed}");
         let fork = jurat(["evidence", "verify", path(evidence), "--policy", path(&policy), "--json"])
             .success()
             .json();
@@ -292,6 +294,11 @@ fn receipts_are_cosigned_by_others() {
     };
     let before = fs::read(&receipts[0].1).unwrap();
     assert_eq!(ask(&receipts[..1]).code, Some(1), "the witness does not follow the log");
+    let nobody =
+        format!("http://{}", std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap());
+    let options = ["--log", &council.url(0), "--witness", &nobody, "--policy", path(&with_witness)];
+    let unreached = jurat(["witness", "ask", path(&receipts[0].1)].into_iter().chain(options));
+    assert_eq!(unreached.code, Some(3), "{unreached:?}");
     assert_eq!(fs::read(&receipts[0].1).unwrap(), before);
     trust_log(&council, &other.members()[2].dir);
     // Each member can sign as the log, so one alone can't have its history cosigned instead of the council's.

@@ -45,7 +45,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "TIME", value_parser = time)]
     until: Option<String>,
     /// Maximum number of results
-    #[arg(short = 'n', long, value_name = "N", default_value_t = 100)]
+    #[arg(short = 'n', long, value_name = "N", default_value_t = 100, value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(1..))]
     limit: usize,
     /// Get a proof of which attestations name a file's SHA-256 digest, or that none does
     #[arg(long, requires = "out", conflicts_with_all = ["since", "until", "limit"])]

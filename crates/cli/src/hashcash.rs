@@ -179,6 +179,10 @@ pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
 }
 
 fn digest(arguments: &DigestArguments, output: Output) -> Result<(), Failure> {
+    // clap misses the conflict if --json comes before the subcommand.
+    if arguments.to_raw && output.is_json() {
+        return Err(Failure::Usage("--to-raw can't be used with --json".into()));
+    }
     let function = arguments.function.function()?;
     let WorkFunction::Tape(tape) = function else {
         return Err(Failure::Usage(
@@ -248,6 +252,8 @@ fn check(arguments: &CheckArguments, output: Output) -> Result<(), Failure> {
     let mut preimage = arguments.preimage.read()?;
     if let Some(nonce) = arguments.nonce {
         arguments.width.append(nonce, &mut preimage)?;
+    } else if arguments.width.nonce_bytes != 8 {
+        output.complain("--nonce-bytes has no effect without --nonce");
     }
     let solution = arguments.solution.as_deref().map(read_solution).transpose()?;
     function.suits(solution.as_ref()).map_err(|error| Failure::Usage(format!("--solution: {error}")))?;

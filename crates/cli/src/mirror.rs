@@ -355,6 +355,16 @@ fn absolute(sources: &[String], policy: &Policy) -> Result<Vec<String>, Failure>
     Ok(distinct)
 }
 
+/// A log after `sync`, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct Synced<'a> {
+    #[serde(flatten)]
+    log: &'a LogShown,
+    /// The first entry in the copy, if its beginning is missing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    first_entry: Option<u64>,
+}
+
 fn sync(arguments: &SyncArguments, output: Output) -> Result<(), Failure> {
     run::start_logging(&LogConfig { level: "error".into(), ..LogConfig::default() })?;
     let config = MirrorConfig { timeout: arguments.timeout, ..MirrorConfig::default() };
@@ -364,8 +374,8 @@ fn sync(arguments: &SyncArguments, output: Output) -> Result<(), Failure> {
     let logs = super::runtime()?.block_on(jurat_server::sync_mirrors(root.clone(), &config, outgoing, say));
     let logs = logs.map_err(Failure::unreachable)?;
     for log in &logs {
-        let first = || first_entry(&root, &log.origin, log.log_size?);
-        output.result(log, || describe_synced(log) + &describe_pruned(first()));
+        let first_entry = log.log_size.and_then(|size| first_entry(&root, &log.origin, size));
+        output.result(&Synced { log, first_entry }, || describe_synced(log) + &describe_pruned(first_entry));
     }
     if let Some(log) = logs.iter().find(|log| log.forks > 0) {
         return Err(Failure::False(format!(

@@ -205,6 +205,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if config.follow.is_some() {
         let seed = config.read_seed(passphrase).map_err(Failure::unreachable)?;
         start_logging(&config.log)?;
+        config.warn_of_mistakes();
         if arguments.check {
             let log = jurat_server::check_follower_with_key(&config, &seed).map_err(Failure::unreachable)?;
             Output::new(false).print(&format!("ok: configuration, key; follows {log}"));
@@ -217,6 +218,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
     let files = config.read_files(passphrase).map_err(Failure::unreachable)?;
     start_logging(&config.log)?;
+    config.warn_of_mistakes();
     if arguments.check {
         let data = check(&config, &files)?;
         if data.is_none() {

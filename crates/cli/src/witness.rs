@@ -87,6 +87,9 @@ struct Shown {
     root: Option<String>,
     /// Time of the last cosignature.
     time: Option<String>,
+    /// Files with evidence that the log has forked.
+    #[serde(serialize_with = "crate::names::serialize_all")]
+    forks: Vec<PathBuf>,
 }
 
 pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
@@ -172,6 +175,7 @@ fn show(dir: &WitnessDir, log: &FollowedLog, output: Output) -> Result<(), Failu
         log_size: checkpoint.as_ref().map(|checkpoint| checkpoint.size().value()),
         root: checkpoint.as_ref().map(|checkpoint| checkpoint.root().to_string()),
         time: time.map(|time| rfc3339_seconds(time.value())),
+        forks: dir.forks(&log.origin).map_err(Failure::unreachable)?,
     };
     output.result(&shown, || describe(&shown));
     Ok(())
@@ -187,6 +191,9 @@ fn describe(shown: &Shown) -> String {
             text += &format!("\n  cosigned  {size} entries, root {root}, at {time}");
         }
         _ => text += "\n  cosigned  nothing yet",
+    }
+    for fork in &shown.forks {
+        text += &format!("\n  FORKED    {}", crate::names::shown(fork));
     }
     text
 }

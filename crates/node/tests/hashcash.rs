@@ -70,6 +70,9 @@ fn a_digest_is_shown_in_each_form() {
     let more = (achieved.parse::<u64>().unwrap() + 1).to_string();
     let missed = digest(&["--check", &more]);
     assert_eq!((text(&missed), missed.status.code()), ("0", Some(1)));
+    assert_eq!(jurat(&["--json", "digest", "--to-raw"], b"").status.code(), Some(2));
+    let without_nonce = jurat(&["check", "--difficulty", "0", "--nonce-bytes", "4"], b"");
+    assert!(String::from_utf8_lossy(&without_nonce.stderr).contains("no effect without --nonce"));
     let raw = digest(&["--to-raw"]).stdout;
     assert_eq!(data_encoding::HEXLOWER.encode(&raw), case["digest"].as_str().unwrap());
     let shown: Value = serde_json::from_str(text(&digest(&["--json"]))).unwrap();

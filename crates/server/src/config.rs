@@ -214,9 +214,33 @@ impl Config {
 
     /// Returns the loopback address for the owner's requests, if there is one.
     pub(super) fn owner_listen(&self) -> Result<Option<SocketAddr>, ConfigError> {
-        match self.owner.listen.filter(|address| !address.ip().is_loopback()) {
-            Some(address) => Err(ConfigError::OwnerListen(address)),
-            None => Ok(self.owner.listen),
+        let Some(owner) = self.owner.listen else { return Ok(None) };
+        if !owner.ip().is_loopback() {
+            return Err(ConfigError::OwnerListen(owner));
+        }
+        let others = [("http.listen", self.http.listen), ("peer.listen", self.links()?.listen)];
+        match others.into_iter().find(|(_, other)| share_port(owner, *other)) {
+            Some((key, _)) => Err(ConfigError::OwnerPort(owner, key)),
+            None => Ok(Some(owner)),
+        }
+    }
+
+    /// Logs the settings with which the node runs, but that are probably mistakes.
+    pub fn warn_of_mistakes(&self) {
+        let warn = |doubt: &str| tracing::warn!(doubt, "a setting is probably a mistake");
+        if self.http.max_connections == 0 {
+            warn("http.max_connections is 0: the node answers only requests for its state");
+        }
+        if self.follow.is_some() && self.owner.listen.is_some() {
+            warn("owner.listen has no effect: a follower has no messages or gates");
+        }
+        let log = self.follow.clone().or_else(|| Some(self.own_log().ok()??.to_string()));
+        if let (Some(log), Ok(Some(policy))) = (log, self.checkpoint_policy())
+            && policy.origins().all(|origin| origin.as_str() != log)
+        {
+            warn(&format!(
+                "http.checkpoint_policy has no key of the log {log}: no checkpoint can satisfy it"
+            ));
         }
     }
 

@@ -21,7 +21,7 @@ use jurat_log::{CheckpointError, Origin};
 
 use crate::{
     DiskError, Kept, MAX_CHECKPOINT_BYTES, Vfs,
-    evidence_files::{false_subjects, keep_false_subjects, keep_fork, replace},
+    evidence_files::{false_subjects, forks, keep_false_subjects, keep_fork, replace},
     vfs::sync_parent,
 };
 
@@ -159,6 +159,11 @@ impl WitnessDir {
     /// is not written again. Returns `None` if the maximum number of files for this log is reached.
     pub fn keep_fork(&self, origin: &Origin, evidence: &[u8]) -> Result<Option<PathBuf>, DiskError> {
         keep_fork(&*self.vfs, &self.dir_of(origin), evidence)
+    }
+
+    /// Returns the files with evidence that a log has forked.
+    pub fn forks(&self, origin: &Origin) -> Result<Vec<PathBuf>, DiskError> {
+        forks(&*self.vfs, &self.dir_of(origin))
     }
 
     /// Stores a signed checkpoint whose subject map does not follow from the log's entries, in the same way

@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use jurat_tests::{Answer, Council, Http, until, until_true};
+use jurat_tests::{Answer, Council, Http, jurat, path, until, until_true};
 use rustix::process::{Resource, getrlimit};
 
 use super::{ATTESTATIONS, JSON, NDJSON, WAIT, ana, assert_problem, raw};
@@ -72,6 +72,41 @@ fn bodies_that_are_only_announced_take_no_room() {
         assert_eq!(finish(stream, &body).status, 200);
     }
     assert_problem(&finish(begin("Transfer-Encoding: chunked"), "zz\r\nabc\r\n0\r\n\r\n"), 400);
+}
+
+#[test]
+fn attest_tries_again_while_large_requests_take_all_room() {
+    const REFUSED: &str = "jurat_http_refused_total{reason=\"overloaded\"}";
+    let council = Council::start();
+    let (files, key) = (council.dir().join("files"), council.dir().join("ana.key"));
+    std::fs::create_dir(&files).unwrap();
+    for number in 0..512 {
+        std::fs::write(files.join(number.to_string()), number.to_string()).unwrap();
+    }
+    jurat(["keygen", "--name", "ana", "-o", path(&key)]).success();
+    let begin = |length: usize, more: &str| {
+        let mut stream = council.http(0).connect().unwrap();
+        write!(stream, "POST {WAIT} HTTP/1.1\r\nHost: x\r\nContent-Length: {length}\r\n{more}\r\n").unwrap();
+        stream
+    };
+    let held: Vec<_> = (0..16).map(|_| begin(16 << 20, "")).collect();
+    for mut stream in &held {
+        stream.write_all(&vec![b' '; (16 << 20) - 1]).unwrap();
+    }
+    until_true("the room to be taken", || {
+        let mut answer = [0; 12];
+        begin(9 << 17, "Expect: 100-continue\r\n").read_exact(&mut answer).unwrap();
+        &answer == b"HTTP/1.1 503"
+    });
+    let (before, url) = (council.metric(0, REFUSED), council.url(0));
+    thread::scope(|scope| {
+        scope.spawn(|| {
+            jurat(["attest", "-r", path(&files), "--key", path(&key), "--node", &url]).success();
+        });
+        until_true("a refusal", || council.metric(0, REFUSED) > before);
+        drop(held);
+    });
+    assert_eq!(council.until_same_log(512), 512);
 }
 
 #[test]

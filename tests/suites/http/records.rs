@@ -225,6 +225,7 @@ fn what_a_simple_peer_has_is_taken_into_another_log_once_it_is_shown_to_hold() {
             1,
             "the log was rewritten",
         ),
+        (vec![("/status", json!({ "log_size": 7, "root": other }))], 0, "fewer than the 1100"),
         (vec![("/status", json!({ "log_size": 1101, "root": other }))], 3, "404"),
         (vec![("/status", json!({ "log_size": 1101, "root": "?" }))], 3, "makes no sense"),
         (vec![("/status", json!({ "log_size": u64::MAX, "root": other }))], 3, "makes no sense"),

@@ -382,6 +382,7 @@ fn a_pruned_log_is_mirrored_from_its_first_kept_entry() {
     assert!(copy.join("tile/entries/257").exists() && !copy.join("tile/entries/256").exists());
     let list = || jurat(["mirror", "list", path(mirror.path()), "--json"]).json();
     assert_eq!(list()["first_entry"], 257 * 256);
+    assert_eq!(synced["first_entry"], 257 * 256);
     assert!(jurat(["mirror", "sync", path(mirror.path())]).stdout.contains("lacks the entries before 65792"));
     log.assert_true(&copy);
     log.grow(70_400);

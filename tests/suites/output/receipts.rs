@@ -200,6 +200,19 @@ fn a_further_receipt_of_earlier_content_comes_with_advice() {
     solo.run("verify report.txt --receipt new/report.txt.jurat --policy council/policy").success();
 }
 
+#[test]
+fn a_type_that_is_no_uri_gets_a_warning_and_a_limit_of_zero_is_refused() {
+    let solo = Solo::start();
+    let warns = |kind| {
+        solo.run(&format!("{ATTEST} --print-dsse --type {kind}")).success().stderr.contains("not a URI")
+    };
+    assert_eq!(
+        ["review", "1:2", "urn:review", "https://example.org/v1"].map(warns),
+        [true, true, false, false]
+    );
+    assert_eq!(solo.run("find report.txt -n 0 --node {node}").code, Some(2));
+}
+
 /// An entry that was logged before this node's answer could be kept is found again.
 #[test]
 fn a_lost_receipt_comes_back() {

@@ -153,7 +153,7 @@ fn a_published_directory_serves_readers_when_every_node_is_gone() {
 
 #[test]
 fn a_log_is_not_published_beside_the_key_or_into_the_data() {
-    for (to, is_refused) in [("", true), ("..", true), ("data/log", true), ("www", false)] {
+    for (to, is_refused) in [("", true), ("..", true), ("www/..", true), ("data/log", true), ("www", false)] {
         let node = Publisher::new(to, &[]);
         let checked = jurat_tests::jurat_in(&node.dir.path().join("node"), ["run", ".", "--check"]);
         assert_eq!(checked.stderr.contains("a directory of its own"), is_refused, "{checked:?}");

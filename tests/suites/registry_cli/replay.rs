@@ -85,6 +85,17 @@ fn the_log_alone_gives_the_registry_that_the_council_certified() {
         };
         assert_eq!(without_digest(said(from_log)), without_digest(said(from_node)), "{question}");
     }
+    // Flags that have no effect get a warning.
+    for (question, warning) in [
+        ("trust graph --format svg --json", "--json replaces --format"),
+        ("trust witnesses fed:lab --exclude fed:cuort", "--exclude fed:cuort"),
+        ("trust witnesses fed:lab --exclude fed:court", ""),
+        ("trust status fed:lab fed:court --on 2020-01-01", "--on is in the past"),
+        ("trust status fed:lab fed:court --on 2100-01-01", ""),
+    ] {
+        let warned = office.run(&format!("{question} --node {url}")).success().stderr.clone();
+        assert!(warned.contains(warning) && warned.is_empty() == warning.is_empty(), "{question}: {warned}");
+    }
 }
 
 #[test]

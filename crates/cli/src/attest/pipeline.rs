@@ -6,6 +6,7 @@ use std::{
     panic::resume_unwind,
     sync::{OnceLock, mpsc},
     thread,
+    time::Duration,
 };
 
 use hyper::body::Bytes;
@@ -30,6 +31,8 @@ const LINES_AT_ONCE: usize = 512;
 const BYTES_AT_ONCE: usize = 4 << 20;
 /// Maximum number of open requests. With one, the members would take turns instead of working together.
 const OPEN_REQUESTS: usize = 4;
+/// Maximum number of times that a request is sent again to a node that has no room for it.
+const RETRIES: u64 = 8;
 
 /// Submits the `first` attestations and those of all later rounds, and writes their receipts.
 pub(super) fn submit_all(
@@ -146,10 +149,20 @@ pub(super) fn check_places(
     }
 }
 
-/// Submits attestations and returns the node's answer.
+/// Submits attestations and returns the node's answer. Sending them again does no harm, since a log takes each only once.
 async fn submit(client: &Client, count: usize, body: Vec<u8>) -> Result<Bytes, Failure> {
-    let answer =
-        client.post_patiently("/api/v1/attestations?wait=receipt", "application/x-ndjson", body).await?;
+    let post =
+        || client.post_patiently("/api/v1/attestations?wait=receipt", "application/x-ndjson", body.clone());
+    let mut answer = post().await?;
+    for _ in 0..RETRIES {
+        let is_busy = |title: &str| matches!(title, "overloaded" | "too many connections");
+        if answer.status.is_success() || !is_busy(&answer.problem().title) {
+            break;
+        }
+        // The delay varies, so that clients that were refused together don't return together.
+        tokio::time::sleep(Duration::from_millis(rand::random_range(1_000..1_500))).await;
+        answer = post().await?;
+    }
     let answer = answer.success()?;
     match lines_of(&answer).len() {
         lines if lines == count => Ok(answer),

@@ -128,6 +128,14 @@ fn make_directory(dir: Option<&Path>) -> Result<(), Failure> {
     })
 }
 
+/// Returns true if a text begins like a URI (RFC 3986, section 3.1).
+fn has_scheme(text: &str) -> bool {
+    text.split_once(':').is_some_and(|(scheme, _)| {
+        scheme.starts_with(|c: char| c.is_ascii_alphabetic())
+            && scheme.chars().all(|c| c.is_ascii_alphanumeric() || "+-.".contains(c))
+    })
+}
+
 /// Selects the files, and chooses the places of their receipts.
 fn select<'a>(arguments: &'a Arguments, failures: &mut Failures) -> Result<Rounds<'a>, Failure> {
     let key_path = arguments.key.as_deref().unwrap_or(Path::new(""));
@@ -149,6 +157,12 @@ fn select<'a>(arguments: &'a Arguments, failures: &mut Failures) -> Result<Round
         predicate: arguments.predicate.as_deref().map(|json| json.trim_start_matches('\u{feff}').trim()),
         with_names: !arguments.no_names,
     };
+    if !has_scheme(claim.predicate_type) {
+        failures.output.complain(&format!(
+            "--type {:?} is not a URI, and other in-toto tools may refuse it; take one such as https://example.org/review/v1",
+            claim.predicate_type
+        ));
+    }
     // A wrong predicate must not wait until all files are read.
     if let Some(first) = selection.files.first() {
         Statement::compose(

@@ -91,6 +91,12 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         let root: Digest = status.root.parse().map_err(|error| peer.nonsense(&error))?;
         if size < seen.size() {
             // The peer is behind its own earlier state, as one may be after a restore. There is nothing new.
+            output.complain(&format!(
+                "{} has {size} records, fewer than the {} that it had: it may have lost some, and is checked again once \
+                 it has as many",
+                peer.0,
+                seen.size()
+            ));
             return Ok(());
         }
         peer.confirm(&seen, size, &root).await?;

@@ -12,9 +12,9 @@ use crate::{Failure, files, output::Output, registry::RegistryArguments};
     after_help = "Example: jurat trust graph --format svg -o trust.svg --log http://127.0.0.1:8100 --policy council.policy"
 )]
 pub(crate) struct Arguments {
-    /// svg, dot for Graphviz, or json
-    #[arg(long, default_value = "svg")]
-    format: Format,
+    /// svg, dot for Graphviz, or json [default: svg]
+    #[arg(long)]
+    format: Option<Format>,
     /// Where to write it [default: standard output]
     #[arg(short, long, alias = "output", value_name = "FILE")]
     out: Option<PathBuf>,
@@ -31,7 +31,10 @@ enum Format {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let graph = arguments.registry.open()?.graph()?;
-    let format = if output.is_json() { Format::Json } else { arguments.format };
+    if output.is_json() && arguments.format.is_some_and(|format| format != Format::Json) {
+        output.complain("--json replaces --format: the graph is written as JSON");
+    }
+    let format = if output.is_json() { Format::Json } else { arguments.format.unwrap_or(Format::Svg) };
     let text = match format {
         Format::Svg => graph.answer.to_svg(),
         Format::Dot => graph.answer.to_dot(),

@@ -1,7 +1,10 @@
 //! `jurat trust status`
 
 use clap::Args;
-use jurat_client::registry_json::{AsOf, BootstrapShown, Query};
+use jurat_client::{
+    registry_json::{AsOf, BootstrapShown, Query},
+    time::parse_rfc3339,
+};
 use jurat_trust::{FederationId, OrderedTime};
 
 use crate::{
@@ -40,6 +43,11 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         (after, at) => Query::Forecast { source, target, successes: after.unwrap_or(0), at },
     };
     let status: AsOf<BootstrapShown> = arguments.registry.open()?.ask(&query)?;
+    if arguments.on.zip(parse_rfc3339(&status.time)).is_some_and(|(on, now)| on.0 < now) {
+        output.complain(
+            "--on is in the past, which a forecast can't show; --log with --at shows an earlier registry",
+        );
+    }
     output.result(&status, || describe(&status));
     Ok(())
 }

@@ -34,7 +34,14 @@ pub(crate) struct Arguments {
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let Arguments { proposer, exclude, least, registry } = arguments;
     let query = Query::Witnesses { proposer: proposer.clone(), excluded: exclude.clone(), least: *least };
-    let eligible: AsOf<EligibleWitnesses> = registry.open()?.ask(&query)?;
+    let registry = registry.open()?;
+    let eligible: AsOf<EligibleWitnesses> = registry.ask(&query)?;
+    // After a typing error, the federation that was meant would be listed as a witness.
+    for excluded in exclude {
+        if let Err(failure) = registry.ask::<serde_json::Value>(&Query::Federation(excluded.clone())) {
+            output.complain(&format!("--exclude {excluded}: {}", failure.message()));
+        }
+    }
     output.result(&eligible, || {
         let witnesses = &eligible.answer.witnesses;
         if witnesses.is_empty() {

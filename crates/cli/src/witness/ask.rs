@@ -72,17 +72,22 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let clients: Vec<Client> =
         arguments.witnesses.iter().map(|url| Client::new(url, TIMEOUT)).collect::<Result<_, _>>()?;
     let runtime = crate::runtime()?;
-    let mut lacking = 0;
+    let (mut lacking, mut may_pass) = (0, false);
     // A witness cosigns nothing smaller than the last size that it saw, so the smallest checkpoint comes first.
     for ((size, _), Group { mut note, receipts }) in group(&arguments.files, log.checkpoint.origin())? {
         log.confirm(&parse(&note)?)?;
+        let mut is_unreached = false;
         for client in &clients {
             match ask(client, &runtime, &log, &note, size) {
                 Ok(lines) => add_lines(&mut note, lines, &policy, log.checkpoint.origin())?,
-                Err(failure) => output.complain(failure.message()),
+                Err(failure) => {
+                    is_unreached |= matches!(failure, Failure::Unreachable(_));
+                    output.complain(failure.message());
+                }
             }
         }
         let checked = policy.check(&note);
+        may_pass |= is_unreached && checked.is_err();
         for Waiting { file, proof } in receipts {
             if let Err(error) = &checked {
                 lacking += 1;
@@ -101,11 +106,11 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             });
         }
     }
+    let message = format!("{lacking} receipts lack signatures that the policy asks for");
     match lacking {
         0 => Ok(()),
-        lacking => {
-            Err(Failure::False(format!("{lacking} receipts lack signatures that the policy asks for")))
-        }
+        _ if may_pass => Err(Failure::Unreachable(message)),
+        _ => Err(Failure::False(message)),
     }
 }
 

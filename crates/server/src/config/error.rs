@@ -111,6 +111,9 @@ pub enum ConfigError {
     /// A member's address is missing.
     #[error("[peer.addresses] has no address for member {0}")]
     NoAddress(MemberName),
+    /// The owner's interface has the port of another setting.
+    #[error("owner.listen, {0}, and {1} are one port: give the node two")]
+    OwnerPort(SocketAddr, &'static str),
 }
 
 impl From<KeyFileError> for ConfigError {

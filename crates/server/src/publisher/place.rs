@@ -2,7 +2,7 @@
 
 use std::{
     fmt,
-    path::{Path, PathBuf},
+    path::{Component, Path, PathBuf},
     sync::Arc,
     time::Duration,
 };
@@ -102,11 +102,18 @@ pub(crate) enum PlaceError {
     Keys(#[from] KeysError),
 }
 
-/// Resolves the links and dots in the part of a path that exists.
+/// Resolves the links and dots in a path, as they would be once its missing directories are made.
 fn real_path(path: &Path) -> PathBuf {
-    let path = Path::new(".").join(path);
-    let real = |start: &Path| Some(start.canonicalize().ok()?.join(path.strip_prefix(start).ok()?));
-    path.ancestors().find_map(real).unwrap_or(path.clone())
+    let mut real = Path::new(".").canonicalize().unwrap_or_default();
+    for part in path.components() {
+        if part == Component::ParentDir {
+            real.pop();
+        } else {
+            real.push(part);
+        }
+        real = real.canonicalize().unwrap_or(real);
+    }
+    real
 }
 
 /// The place where a node publishes its log.
