@@ -224,8 +224,10 @@ fn interop(arguments: &[String]) -> Result<Vec<Step>, String> {
             ),
         ),
         step("DSSE", &format!("{python} tests/interop/dsse.py {}", binary().display())),
-        // In CI the suite fails instead of skipping tests, and so it should here.
-        Step::new("programs of others", with_binary("cargo test --workspace --test interop").env("CI", "1")),
+        Step::new(
+            "programs of others",
+            with_binary("cargo test --workspace --test interop").env("JURAT_NO_SKIPPING", "1"),
+        ),
     ]);
     Ok(steps)
 }

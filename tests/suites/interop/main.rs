@@ -17,13 +17,11 @@ use jurat_log::{Checkpoint, Cosignature, Note, NoteText, SubjectRoot, UnixSecond
 use jurat_tests::{Attestor, Council, Finished, finish, path};
 use serde_json::Value;
 
-/// Returns a command for a Python program, by its path from this package. Returns `None` without Python, which
-/// CI always has.
+/// Returns a command for a Python program, by its path from this package. Returns `None` without Python.
 fn python(program: &str) -> Option<Command> {
     let mut python = Command::new("python3");
     let found = python.arg("--version").stdout(Stdio::null()).status().is_ok_and(|status| status.success());
     if !found {
-        assert!(env::var_os("CI").is_none(), "CI has no python3");
         skipped("python3");
         return None;
     }
@@ -39,8 +37,11 @@ fn reader(log: &str, policy: &Path) -> Option<Finished> {
     Some(finish(command))
 }
 
+/// Reports a missing program. Only `cargo xtask interop` requires them all: `cargo xtask test` must pass with the Rust
+/// toolchain alone, in CI too.
 #[expect(clippy::print_stderr, reason = "a test that did nothing must say so")]
 fn skipped(program: &str) {
+    assert!(env::var_os("JURAT_NO_SKIPPING").is_none(), "{program} is not installed");
     eprintln!("SKIPPED: there is no {program}, so nothing was checked by it");
 }
 
