@@ -5,7 +5,7 @@
 
 use core::array::from_fn;
 
-/// Maximum number of bits in a digit. Its buckets take 10 KiB of the stack for each lane, and further ones pay only from a
+/// Maximum number of bits in a digit. The buckets take about 40 KiB of the stack, and further ones pay only from a
 /// thousand points on.
 pub(super) const MAX_DIGIT: usize = 7;
 const _: () = assert!(MAX_DIGIT < 8, "a digit must fit into an `i8`, and eight of them into 63 bits");
@@ -17,16 +17,22 @@ pub(super) const fn parts(lanes: usize) -> [(usize, usize); 2] {
     [(lower * lanes, (257 - lower * lanes).div_ceil(lanes)), (0, lower)]
 }
 
+/// Returns the largest number of bits that a digit has with this many lanes. The lower part is the longer one.
+pub(super) const fn widest_digit(lanes: usize) -> usize {
+    let [_, (_, share)] = parts(lanes);
+    share.div_ceil(share.div_ceil(MAX_DIGIT))
+}
+
 /// Defines `sum` with the `Points` of the caller.
 macro_rules! define_buckets {
     ($features:literal) => {
         use super::{
-            buckets::{MAX_DIGIT, digits, parts, passes},
+            buckets::{digits, parts, passes, widest_digit},
             total::Total,
         };
 
         /// A bucket for each size of a digit in each lane. Nothing reads those for 0.
-        type Buckets = [[CurveSum; WIDTH]; (1 << (MAX_DIGIT - 1)) + 1];
+        type Buckets = [[CurveSum; WIDTH]; (1 << (widest_digit(WIDTH) - 1)) + 1];
 
         #[target_feature(enable = $features)]
         pub(super) fn sum(terms: &[(&CurvePoint, [u8; 32])]) -> CurveSum {

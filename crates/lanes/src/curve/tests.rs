@@ -238,6 +238,16 @@ fn the_digits_of_each_width_add_up_to_their_bits() {
 }
 
 #[test]
+fn every_digit_has_a_bucket() {
+    for lanes in [4, 8] {
+        let widths = buckets::parts(lanes)
+            .into_iter()
+            .flat_map(|(_, share)| (1..5000).map(move |count| share.div_ceil(buckets::passes(share, count))));
+        assert_eq!(widths.max(), Some(buckets::widest_digit(lanes)));
+    }
+}
+
+#[test]
 fn every_bit_of_a_factor_counts() {
     for bit in 0..256 {
         assert_sum(&[(ED25519_BASEPOINT_POINT, from_fn(|i| u8::from(i == bit / 8) << (bit % 8)))]);
