@@ -35,7 +35,7 @@ pub fn submit_attestations(destination: Arc<dyn Destination>, request: Request) 
 async fn submit(destination: Arc<dyn Destination>, request: Request) -> Result<Response, Problem> {
     let (parts, body) = request.into_parts();
     let wait = wait_of(&parts.uri)?;
-    let (body, room) = destination.bodies().read(&parts.headers, body).await?;
+    let (body, room) = destination.bodies().read(&parts, body).await?;
     let is_ndjson = has_media_type(&parts.headers, "application/x-ndjson");
     // The header is a part of the connection's buffer, which would otherwise stay in memory until the answer.
     drop(parts);

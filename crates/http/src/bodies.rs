@@ -1,22 +1,24 @@
 //! Bodies of requests, which are limited in size, in time, and in the memory of all together.
 
 use std::{
+    collections::HashMap,
     future::poll_fn,
+    net::{IpAddr, Ipv4Addr},
     pin::Pin,
     sync::{
-        Arc,
-        atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed},
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicU64, Ordering::Relaxed},
     },
     time::Duration,
 };
 
 use axum::{
     body::{Body, Bytes, HttpBody as _},
-    http::{HeaderMap, StatusCode, header},
+    http::{HeaderMap, StatusCode, header, request::Parts},
 };
 use tokio::time::timeout;
 
-use crate::Problem;
+use crate::{ClientAddress, Problem, places::owner_of};
 
 /// Maximum size of a body in bytes: some thousand attestations.
 const MAX_BODY_BYTES: usize = 16 << 20;
@@ -34,28 +36,47 @@ pub struct Bodies(Arc<Shared>);
 
 #[derive(Debug, Default)]
 struct Shared {
-    /// Bytes that are in use.
-    taken: AtomicUsize,
+    taken: Mutex<Taken>,
     /// Number of requests that were refused for lack of memory.
     refused: AtomicU64,
+}
+
+/// The bytes that are in use.
+#[derive(Debug, Default)]
+struct Taken {
+    all: usize,
+    by_address: HashMap<IpAddr, usize>,
+}
+
+impl Taken {
+    /// Returns true if an address may take more bytes. It gets at most three quarters of what the other addresses leave,
+    /// so that it can't keep out their large requests.
+    fn allows(&self, address: IpAddr, more: usize) -> bool {
+        let own = self.by_address.get(&address).copied().unwrap_or_default();
+        own + more <= (SHARED_BYTES - (self.all - own)) / 4 * 3
+    }
 }
 
 /// The memory of one request. Dropping it releases the memory.
 #[derive(Debug)]
 pub struct Room {
     shared: Arc<Shared>,
+    address: IpAddr,
     bytes: usize,
 }
 
 impl Bodies {
     /// Reads a body. It takes memory as it arrives, so a client that only announces one takes none.
-    pub async fn read(&self, headers: &HeaderMap, body: Body) -> Result<(Bytes, Room), Problem> {
-        let stated = headers.get(header::CONTENT_LENGTH).and_then(|value| value.to_str().ok()?.parse().ok());
-        let mut room = Room { shared: self.0.clone(), bytes: 0 };
+    pub async fn read(&self, request: &Parts, body: Body) -> Result<(Bytes, Room), Problem> {
+        let stated = request.headers.get(header::CONTENT_LENGTH);
+        let stated = stated.and_then(|value| value.to_str().ok()?.parse().ok());
+        let client = request.extensions.get::<ClientAddress>();
+        let address = client.map_or(Ipv4Addr::UNSPECIFIED.into(), |client| owner_of(client.0));
+        let mut room = Room { shared: self.0.clone(), address, bytes: 0 };
         match stated {
             Some(length) if length > MAX_BODY_BYTES => return Err(too_large()),
             // A refusal in the middle of a body may not reach the client.
-            Some(length) if self.0.taken.load(Relaxed) + shared_part(length) > SHARED_BYTES => {
+            Some(length) if length > OWN_BYTES && !self.0.taken().allows(address, shared_part(length)) => {
                 return Err(self.0.refuse());
             }
             _ => {}
@@ -102,8 +123,14 @@ impl Room {
     /// Takes more memory, if there is enough.
     pub(crate) fn take(&mut self, bytes: usize) -> Result<(), Problem> {
         let more = shared_part(self.bytes + bytes) - shared_part(self.bytes);
-        let add = |taken: usize| Some(taken + more).filter(|taken| *taken <= SHARED_BYTES);
-        self.shared.taken.fetch_update(Relaxed, Relaxed, add).map_err(|_| self.shared.refuse())?;
+        if more > 0 {
+            let mut taken = self.shared.taken();
+            if !taken.allows(self.address, more) {
+                return Err(self.shared.refuse());
+            }
+            taken.all += more;
+            *taken.by_address.entry(self.address).or_default() += more;
+        }
         self.bytes += bytes;
         Ok(())
     }
@@ -125,11 +152,21 @@ impl Room {
 
 impl Drop for Room {
     fn drop(&mut self) {
-        self.shared.taken.fetch_sub(shared_part(self.bytes), Relaxed);
+        let bytes = shared_part(self.bytes);
+        if bytes > 0 {
+            let mut taken = self.shared.taken();
+            taken.all -= bytes;
+            let rest = taken.by_address.remove(&self.address).unwrap_or(bytes) - bytes;
+            taken.by_address.extend((rest > 0).then_some((self.address, rest)));
+        }
     }
 }
 
 impl Shared {
+    fn taken(&self) -> MutexGuard<'_, Taken> {
+        self.taken.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn refuse(&self) -> Problem {
         self.refused.fetch_add(1, Relaxed);
         let detail = "too many large requests are under way; nothing of this one was taken";
@@ -157,9 +194,12 @@ pub fn has_media_type(headers: &HeaderMap, wanted: &str) -> bool {
 mod tests {
     use super::*;
 
-    async fn read(bodies: &Bodies, length: usize, is_stated: bool) -> Result<Room, u16> {
-        let headers = is_stated.then(|| (header::CONTENT_LENGTH, length.into())).into_iter().collect();
-        let read = bodies.read(&headers, vec![7; length].into()).await.map_err(|problem| problem.status)?;
+    /// Reads a body from the address 192.0.2.`from`.
+    async fn read(bodies: &Bodies, from: u8, length: usize, is_stated: bool) -> Result<Room, u16> {
+        let (mut request, ()) = axum::http::Request::new(()).into_parts();
+        request.headers.extend(is_stated.then(|| (header::CONTENT_LENGTH, length.into())));
+        request.extensions.insert(ClientAddress([192, 0, 2, from].into()));
+        let read = bodies.read(&request, vec![7; length].into()).await.map_err(|problem| problem.status)?;
         assert!(read.0 == vec![7; length]);
         Ok(read.1)
     }
@@ -167,29 +207,43 @@ mod tests {
     #[tokio::test]
     async fn a_large_request_keeps_its_memory_until_its_work_is_done() {
         let (bodies, (finish, finished)) = (Bodies::default(), tokio::sync::oneshot::channel::<()>());
-        let room = read(&bodies, 2 * OWN_BYTES, true).await.unwrap();
+        let room = read(&bodies, 1, 2 * OWN_BYTES, true).await.unwrap();
         let work = room.spend_on(|room| async move { Ok((finished.await, room)) });
         assert!(timeout(Duration::ZERO, work).await.is_err(), "the client hangs up");
-        assert_eq!(bodies.0.taken.load(Relaxed), 2 * OWN_BYTES);
+        assert_eq!(bodies.0.taken().all, 2 * OWN_BYTES);
         finish.send(()).unwrap();
         tokio::task::yield_now().await;
-        assert_eq!(bodies.0.taken.load(Relaxed), 0);
+        assert_eq!(bodies.0.taken().all, 0);
     }
 
     #[tokio::test]
-    async fn large_bodies_fill_the_memory_and_keep_out_only_large_ones() {
+    async fn an_address_that_fills_its_share_keeps_out_only_its_own_large_bodies() {
+        const SHARE: usize = 192 << 20;
         for is_stated in [true, false] {
             let (bodies, mut held) = (Bodies::default(), Vec::new());
-            for _ in 0..SHARED_BYTES / MAX_BODY_BYTES {
-                held.push(read(&bodies, MAX_BODY_BYTES, is_stated).await.unwrap());
+            for _ in 0..SHARE / MAX_BODY_BYTES {
+                held.push(read(&bodies, 1, MAX_BODY_BYTES, is_stated).await.unwrap());
             }
-            let rest = SHARED_BYTES - bodies.0.taken.load(Relaxed);
+            let rest = SHARE - bodies.0.taken().all;
             held[0].take(rest).unwrap();
-            assert_eq!(read(&bodies, OWN_BYTES + 1, is_stated).await.err(), Some(503));
-            assert_eq!(read(&bodies, OWN_BYTES / 2, is_stated).await.err(), None);
+            assert_eq!(read(&bodies, 1, OWN_BYTES + 1, is_stated).await.err(), Some(503));
+            assert_eq!(read(&bodies, 1, OWN_BYTES / 2, is_stated).await.err(), None);
+            assert_eq!(read(&bodies, 2, MAX_BODY_BYTES, is_stated).await.err(), None);
             drop(held);
-            assert_eq!((bodies.0.taken.load(Relaxed), bodies.refused()), (0, 1));
-            assert_eq!(read(&bodies, MAX_BODY_BYTES + 1, is_stated).await.err(), Some(413));
+            assert!(bodies.0.taken().by_address.is_empty());
+            assert_eq!((bodies.0.taken().all, bodies.refused()), (0, 1));
+            assert_eq!(read(&bodies, 1, MAX_BODY_BYTES + 1, is_stated).await.err(), Some(413));
         }
+    }
+
+    #[test]
+    fn all_addresses_together_stay_within_the_limit() {
+        let (shared, mut held) = (Arc::<Shared>::default(), Vec::new());
+        for from in 0..32 {
+            let mut room = Room { shared: shared.clone(), address: [192, 0, 2, from].into(), bytes: 0 };
+            while room.take(OWN_BYTES).is_ok() {}
+            held.push(room);
+        }
+        assert!((SHARED_BYTES - 2 * OWN_BYTES..=SHARED_BYTES).contains(&shared.taken().all));
     }
 }

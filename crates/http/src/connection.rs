@@ -40,13 +40,14 @@ pub(super) fn configure(stream: &TcpStream) {
 #[derive(Debug)]
 pub(super) struct Written<S> {
     stream: S,
+    place: Arc<Place>,
     /// Time limit for the other end; absent while the stream does not wait for it.
     deadline: Option<Pin<Box<Sleep>>>,
 }
 
 impl<S> Written<S> {
-    pub(super) const fn new(stream: S) -> Self {
-        Self { stream, deadline: None }
+    pub(super) const fn new(stream: S, place: Arc<Place>) -> Self {
+        Self { stream, place, deadline: None }
     }
 
     fn within_deadline<T>(
@@ -55,7 +56,9 @@ impl<S> Written<S> {
         context: &mut Context<'_>,
     ) -> Poll<io::Result<T>> {
         if written.is_ready() {
-            self.deadline = None;
+            if self.deadline.take().is_some() {
+                self.place.note_progress();
+            }
             return written;
         }
         let deadline = self.deadline.get_or_insert_with(|| Box::pin(sleep(STALL)));

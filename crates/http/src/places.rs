@@ -19,7 +19,7 @@ const MAX_UNSENT_BYTES: usize = 256 << 20;
 /// with the most places. So slow and silent clients can't lock others out, however many they are. One address
 /// may have all places as long as no other needs them, since a reverse proxy is one address.
 ///
-/// Large answers make room for each other in the same way: the oldest gives way, of the address with the most bytes.
+/// Large answers make room for each other in the same way: the longest unread gives way, of the address with the most bytes.
 #[derive(Clone, Debug)]
 pub(crate) struct Places(Arc<Inner>);
 
@@ -57,7 +57,7 @@ struct Taken {
     displaced: Arc<Notify>,
     /// Bytes of its large answers.
     unsent: usize,
-    /// The event at which its last large answer began.
+    /// The event at which its last large answer began, or the client last read a part of it.
     sending_since: u64,
 }
 
@@ -158,7 +158,7 @@ impl Table {
         }
     }
 
-    /// Returns the connection with the oldest large answer, of the address with the most bytes, except this one.
+    /// Returns the connection with the longest unread large answer, of the address with the most bytes, except this one.
     fn slowest_reader(&self, except: u64) -> Option<u64> {
         let readers = self.taken.iter().filter(|(id, taken)| **id != except && taken.unsent > 0);
         let of_address = |taken: &Taken| self.holders.get(&taken.address).map_or(0, |holder| holder.unsent);
@@ -217,6 +217,18 @@ impl Place {
         displaced
     }
 
+    /// Records that the client has read more of an answer. Clients that read nothing then give way before it.
+    pub(crate) fn note_progress(&self) {
+        let mut table = self.places.lock();
+        let now = table.next_event();
+        let Some(taken) = table.taken.get_mut(&self.id) else { return };
+        taken.sending_since = now;
+        if matches!(taken.state, State::Idle(_)) {
+            table.set_served(self.id);
+            table.set_idle(self.id, &[State::Served]);
+        }
+    }
+
     /// Records that a large answer has left the memory.
     pub(crate) fn end_sending(&self, bytes: usize) {
         self.places.lock().change_unsent(self.id, |unsent| unsent - bytes);
@@ -236,7 +248,7 @@ impl Drop for Place {
 
 /// Returns the address by which places are counted. The holder of one IPv6 address has all 2^64 addresses of
 /// its network.
-fn owner_of(address: IpAddr) -> IpAddr {
+pub(crate) fn owner_of(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
         address @ IpAddr::V4(_) => address,
@@ -302,6 +314,18 @@ mod tests {
         assert_eq!(places.lock().unsent, MAX_UNSENT_BYTES);
         drop(all);
         assert_eq!(places.lock().unsent, 0);
+    }
+
+    #[tokio::test]
+    async fn a_client_that_reads_outlasts_later_ones_that_do_not() {
+        let (places, half) = (Places::new(3), MAX_UNSENT_BYTES / 2);
+        let take = || places.take(address(1)).inspect(Place::wait).unwrap();
+        let [reading, first, second] = [take(), take(), take()];
+        assert_eq!([&reading, &first].map(|place| place.begin_sending(half)), [0, 0]);
+        reading.note_progress();
+        assert_eq!(second.begin_sending(half), 1);
+        let _newcomers = [take(), take()];
+        assert!(is_displaced(&first).await && is_displaced(&second).await && !is_displaced(&reading).await);
     }
 
     #[test]

@@ -138,7 +138,7 @@ async fn accept(
         tokio::spawn(async move {
             // A new socket is writable at once, and the same event tells the runtime whether data has arrived.
             let _ = stream.writable().await;
-            let stream = TokioIo::new(Written::new(stream));
+            let stream = TokioIo::new(Written::new(stream, place.clone()));
             let mut connection = pin!(watcher.watch(builder.serve_connection(stream, hyper_service)));
             let mut unread = Some(unread);
             let connection = poll_fn(|context| {
@@ -177,7 +177,11 @@ struct Client {
 }
 
 impl Client {
-    async fn answer(self: Arc<Self>, request: Request<Incoming>) -> Result<Response<AnswerBody>, Infallible> {
+    async fn answer(
+        self: Arc<Self>,
+        mut request: Request<Incoming>,
+    ) -> Result<Response<AnswerBody>, Infallible> {
+        request.extensions_mut().insert(ClientAddress(self.address));
         let is_submission =
             request.method() == Method::POST && request.uri().path() == "/api/v1/attestations";
         let answer = match &self.destination {
@@ -191,13 +195,12 @@ impl Client {
     }
 
     async fn route(&self, request: Request<Incoming>) -> Result<Response, Infallible> {
-        let Self { ref service, address, is_spare, ref place, ref tile_turns, .. } = *self;
+        let Self { ref service, is_spare, ref place, ref tile_turns, .. } = *self;
         // Until its turn, a reader does not count as served, and gives way to new connections.
         let is_tile = !is_spare && request.method().is_safe() && request.uri().path().contains("/tile/");
         let turn: TileTurn =
             if is_tile { tile_turns.clone().acquire_owned().await.ok().map(Arc::new) } else { None };
         let mut request = request.map(|body| RequestBody::new(body, place.clone()));
-        request.extensions_mut().insert(ClientAddress(address));
         request.extensions_mut().insert(turn);
         if is_spare && !ALWAYS_SERVED.contains(&request.uri().path()) {
             drop(request);

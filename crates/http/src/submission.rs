@@ -78,7 +78,7 @@ pub async fn submit_one(
     let taken = async {
         let (parts, body) = request.into_parts();
         let wait = wait_of(&parts.uri)?;
-        let (body, _room) = destination.bodies().read(&parts.headers, body).await?;
+        let (body, _room) = destination.bodies().read(&parts, body).await?;
         let entry = entry_of(&parts.headers, body).await?;
         destination.submit(vec![Ok(EntryBytes(entry.encode().into()))], wait).await
     };

@@ -89,7 +89,7 @@ fn attest_tries_again_while_large_requests_take_all_room() {
         write!(stream, "POST {WAIT} HTTP/1.1\r\nHost: x\r\nContent-Length: {length}\r\n{more}\r\n").unwrap();
         stream
     };
-    let held: Vec<_> = (0..16).map(|_| begin(16 << 20, "")).collect();
+    let held: Vec<_> = (0..12).map(|_| begin(16 << 20, "")).collect();
     for mut stream in &held {
         stream.write_all(&vec![b' '; (16 << 20) - 1]).unwrap();
     }
@@ -98,6 +98,19 @@ fn attest_tries_again_while_large_requests_take_all_room() {
         begin(9 << 17, "Expect: 100-continue\r\n").read_exact(&mut answer).unwrap();
         &answer == b"HTTP/1.1 503"
     });
+    // Another address has a share of its own.
+    #[cfg(target_os = "linux")]
+    {
+        use socket2::{Domain, Socket, Type};
+        let socket = Socket::new(Domain::IPV4, Type::STREAM, None).unwrap();
+        socket.bind(&std::net::SocketAddr::from(([127, 0, 0, 2], 0)).into()).unwrap();
+        socket.connect(&council.members()[0].http.into()).unwrap();
+        let (mut other, mut answer) = (TcpStream::from(socket), [0; 12]);
+        let head = "Host: x\r\nContent-Length: 16000000\r\nExpect: 100-continue";
+        write!(other, "POST {WAIT} HTTP/1.1\r\n{head}\r\n\r\n").unwrap();
+        other.read_exact(&mut answer).unwrap();
+        assert_eq!(&answer, b"HTTP/1.1 100");
+    }
     let (before, url) = (council.metric(0, REFUSED), council.url(0));
     thread::scope(|scope| {
         scope.spawn(|| {

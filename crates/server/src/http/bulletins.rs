@@ -81,7 +81,7 @@ async fn take(
     request: Request<Body>,
 ) -> Result<PostedJson, Problem> {
     let (parts, body) = request.into_parts();
-    let (body, _room) = shared.council.bodies().read(&parts.headers, body).await?;
+    let (body, _room) = shared.council.bodies().read(&parts, body).await?;
     let trust = match sender {
         Some(sender) => trust_in(shared.clone(), sender, body.clone()).await?,
         None => 0,

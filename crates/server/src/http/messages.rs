@@ -43,7 +43,7 @@ pub(crate) async fn receive(State(shared): State<Arc<Shared>>, request: Request<
 
 async fn take(shared: &Shared, request: Request<Body>) -> Result<ReceivedJson, Problem> {
     let (parts, body) = request.into_parts();
-    let (body, _room) = shared.council.bodies().read(&parts.headers, body).await?;
+    let (body, _room) = shared.council.bodies().read(&parts, body).await?;
     let id = shared.bulletins.receive(body.into()).await.map_err(|error| not_taken(&error, refused))?;
     Ok(ReceivedJson { id: id.to_string() })
 }

@@ -117,7 +117,7 @@ pub(crate) async fn submit(State(intake): State<Intake>, request: Request<Body>)
 
 async fn take(intake: Intake, request: Request<Body>) -> Result<Taken, Problem> {
     let (parts, body) = request.into_parts();
-    let (body, room) = intake.0.bodies().read(&parts.headers, body).await?;
+    let (body, room) = intake.0.bodies().read(&parts, body).await?;
     room.spend_on(|room| take_records(intake, body, room)).await
 }
 
