@@ -15,7 +15,7 @@ use jurat_client::{
 use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, Note, Origin, Policy, TILE_WIDTH, TileCoord, TreeSize};
 use jurat_member::CouncilHistory;
-use jurat_server::{Config, LogConfig, LogShown, MAX_MIRRORS, MirrorConfig, Source, SourceError};
+use jurat_server::{Config, LogConfig, LogPeers, LogShown, MAX_MIRRORS, MirrorConfig, Source, SourceError};
 use jurat_store::{MirrorDir, MirrorDirError, MirroredLog, StdFs};
 use serde::Serialize;
 use tokio::sync::watch;
@@ -274,6 +274,11 @@ fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
     };
     let history = council.map(|council| council.to_json()).unwrap_or_default();
     dir.add(&log, history.as_bytes()).map_err(Failure::unreachable)?;
+    if let Some(former) = logs.iter().flatten().find(|other| other.origin() == log.origin())
+        && let Err(error) = (LogPeers { dir: &dir, log: &log }).drop_replaced(former.sources())
+    {
+        output.complain(&error.to_string());
+    }
     // A disk may be mounted later, so this is no error.
     for source in
         log.sources().iter().map(Path::new).filter(|source| source.is_absolute() && !source.is_dir())

@@ -2,9 +2,9 @@
 
 use clap::Args;
 use jurat_client::registry_json::{
-    AsOf, MAX_PAGE, ProposalBrief, ProposalPage, Query, TrustPage, WhichProposals,
+    AsOf, FederationShown, MAX_PAGE, ProposalBrief, ProposalPage, Query, TrustPage, WhichProposals,
 };
-use jurat_trust::{ActionType, Description, FederationId, ProposalId};
+use jurat_trust::{ActionType, Description, FederationId, ProposalId, Status};
 use serde::Serialize;
 
 use super::{
@@ -50,7 +50,15 @@ struct Waiting {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let registry = arguments.registry.open()?;
-    let pending = pending(&registry, &arguments.by.federation)?;
+    let own = &arguments.by.federation;
+    let mut pending = pending(&registry, own)?;
+    let status = registry.ask::<FederationShown>(&Query::Federation(own.clone()))?.answer.status;
+    if status != Status::Active {
+        output.complain(&format!("{own} is {status}, so it can't decide or witness"));
+    }
+    if status == Status::Dissolved {
+        pending.decide.clear();
+    }
     output.result(&pending, || describe(&pending));
     Ok(())
 }

@@ -33,6 +33,20 @@ impl Follower {
 }
 
 #[test]
+fn sources_that_were_replaced_are_no_peers() {
+    let (council, dir) = (Council::found(), tempfile::tempdir().unwrap());
+    let (dir, policy) = (path(dir.path()), path(council.policy_path()));
+    let [old, kept, new] = [0, 1, 2].map(|member| council.url(member));
+    jurat(["mirror", "add", dir, &old, "--policy", policy]).success();
+    jurat(["peer", "add", dir, &kept]).success();
+    jurat(["mirror", "add", dir, &kept, &new, "--policy", policy]).success();
+    let peers = jurat(["peer", "list", dir, "--json"]).success().json_lines();
+    let mut listed: Vec<_> = peers.iter().map(|peer| peer["address"].as_str().unwrap()).collect();
+    listed.retain(|address| *address != kept && *address != new);
+    assert_eq!((peers.len(), listed), (2, vec![]));
+}
+
+#[test]
 fn peers_come_and_go_and_how_they_fare_is_written_down() {
     let council = Council::start();
     attest(&council, 0..5);

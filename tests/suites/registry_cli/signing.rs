@@ -160,6 +160,8 @@ fn teams_rules_and_keys_change() {
         "federation add-team x --member eva.pub --as fed:press --key press.key",
         "fed:press is dissolved",
     );
+    let pending = office.run("pending --as fed:press");
+    assert!(pending.success().stderr.contains("fed:press is dissolved, so it can't decide"), "{pending:?}");
 }
 
 #[test]

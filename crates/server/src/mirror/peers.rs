@@ -96,6 +96,23 @@ impl Peers<'_> {
         Ok(outcome)
     }
 
+    /// Drops the records of former sources from which the log is no longer read.
+    pub fn drop_replaced(self, former: &[String]) -> Result<(), PeersError> {
+        let addresses =
+            |sources: &[String]| sources.iter().filter_map(|source| source.parse().ok()).collect();
+        let (mut replaced, kept): (Vec<Address>, Vec<_>) = (addresses(former), addresses(self.log.sources()));
+        replaced.retain(|address| !kept.contains(address));
+        if replaced.is_empty() {
+            return Ok(());
+        }
+        self.change(|peers| {
+            for address in replaced {
+                peers.remove(&PeerKey { bucket: Bucket::Sync, address });
+            }
+            Ok(())
+        })
+    }
+
     /// Returns the peers to which submissions are passed on. May be empty.
     pub fn takers(self) -> Vec<String> {
         let peers = self.read().unwrap_or_default();
