@@ -18,7 +18,7 @@ mod removing;
 mod rows;
 mod spool;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use jurat_bulletin::UnixSeconds;
 use jurat_crypto::{Digest, NetworkId, SigningKey, VerifyingKey};
@@ -56,6 +56,8 @@ pub struct GateCounts {
     pub epochs: u64,
     /// Invitations with which this node joined a gate.
     pub joined: u64,
+    /// Attempts to propose a removal again, after another change came first.
+    pub removals_repeated: u64,
     /// Items that were refused or could not be opened, by reason.
     pub refused: BTreeMap<&'static str, u64>,
 }
@@ -121,6 +123,9 @@ pub struct GateExchange {
     /// The members of the council by link key, including this node if it is one.
     members: BTreeSet<[u8; 32]>,
     gates: BTreeMap<GateId, HeldGate>,
+    /// The last numbers of notes in the gates that were last forgotten. The numbers go on if this node joins again, so
+    /// that a waiting reader misses nothing.
+    forgotten: VecDeque<(GateId, u64)>,
     packages: Packages,
     known: BTreeMap<[u8; 32], MemberPackages>,
     spool: Spool,
@@ -159,6 +164,7 @@ impl GateExchange {
             is_member: false,
             members: BTreeSet::new(),
             gates: BTreeMap::new(),
+            forgotten: VecDeque::new(),
             packages,
             known: BTreeMap::new(),
             spool: Spool::default(),
@@ -287,8 +293,16 @@ impl GateExchange {
     ) -> Result<Digest, NotDone> {
         self.may_act()?;
         self.spool.has_room(self.key.verifying_key().as_bytes()).map_err(|_| NotDone::Full)?;
+        if self.gates.get(id).is_some_and(HeldGate::awaits_commit) {
+            // The commit may have arrived, and wait for the end of a reconciliation.
+            self.feed_new(now);
+        }
         let key = &self.key;
         let held = self.gates.get_mut(id).ok_or(NotDone::NoSuchGate)?;
+        // The missing commit may remove a member, who could still read a post of this epoch.
+        if held.awaits_commit() {
+            return Err(NotDone::Behind);
+        }
         let written = Some(held.next_written(now.0));
         let message = held.gate.as_mut().ok_or(GateError::Closed)?.post_at(content, written, key, entropy)?;
         held.is_dirty = true;
@@ -304,6 +318,8 @@ impl GateExchange {
         self.changes.push(PlainRow::removed(GateRow::Read(*id)));
         self.rows.spend();
         self.drop_invitations(id, held.cursor);
+        self.forgotten.truncate(MAX_GATES - 1);
+        self.forgotten.push_front((*id, held.last_note));
         Ok(())
     }
 
@@ -397,7 +413,7 @@ impl GateExchange {
     pub fn outcome(&self, id: &GateId, change: &Digest) -> Result<Outcome, NotDone> {
         let held = self.gates.get(id).ok_or(NotDone::NoSuchGate)?;
         let proposed = held.gate.as_ref().and_then(Gate::proposed);
-        let is_removal = held.removal.as_ref().is_some_and(|removal| removal.began_with(change));
+        let is_removal = held.removal.as_ref().is_some_and(|removal| removal.change() == *change);
         Ok(if is_removal || proposed.is_some_and(|proposed| proposed.commitment == *change) {
             Outcome::Waits
         } else if held.won.contains(change.as_bytes()) {
@@ -422,7 +438,8 @@ impl GateExchange {
     /// Returns true if something is waiting for the log, which should then be read soon.
     #[must_use]
     pub fn is_waiting(&self) -> bool {
-        !self.joining.is_empty() || self.gates.values().any(HeldGate::has_proposed)
+        let waits = |held: &HeldGate| held.gate.as_ref().is_some_and(|gate| gate.proposed().is_some());
+        !self.joining.is_empty() || self.gates.values().any(waits)
     }
 
     fn propose(

@@ -13,7 +13,7 @@ use super::{ask_gates, gates, id_of, other_answer, shown};
 use crate::{Failure, output::Output};
 
 /// Time between two questions to the node whether the change has taken effect.
-const POLL: Duration = Duration::from_millis(200);
+pub(super) const POLL: Duration = Duration::from_millis(200);
 /// Number of times that a change is proposed if others come first.
 const ATTEMPTS: usize = 5;
 /// Warning for a change that outlasts the command.

@@ -1,14 +1,17 @@
 //! `jurat gate post`
 
-use std::path::PathBuf;
+use std::{path::PathBuf, thread::sleep};
 
 use clap::Args;
 use data_encoding::BASE64;
 use jurat_member::MAX_SHARED_BYTES;
 use jurat_server::{GateAnswer, GateRequest};
 
-use super::{ask_gates, other_answer};
+use super::{ask_gates, change::POLL, gates, other_answer};
 use crate::{Failure, files, output::Output};
+
+/// Maximum number of times that the command asks whether an ordered change has reached the node.
+const POLLS: usize = 25;
 
 /// Post to all members of a gate
 #[derive(Debug, Args)]
@@ -39,6 +42,13 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         (_, Some(path)) => files::read_content(path, MAX_SHARED_BYTES, "post")?,
         _ => files::read_standard_input(MAX_SHARED_BYTES, "post")?,
     };
+    // The node refuses posts while it lacks a change, which usually is on its way.
+    for _ in 0..POLLS {
+        if !gates(&arguments.dir, Some(&arguments.gate))?.iter().any(|gate| gate.awaits_change) {
+            break;
+        }
+        sleep(POLL);
+    }
     let request = GateRequest::PostMessage {
         gate: arguments.gate.clone(),
         content: BASE64.encode(&content),

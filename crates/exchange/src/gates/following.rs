@@ -134,9 +134,7 @@ impl GateExchange {
         held.note_advance(advance, &self.key.verifying_key(), now.0);
         held.is_dirty = true;
         held.cursor = held.gate.as_ref().map_or(0, Gate::next_place).max(held.cursor);
-        held.gate.take_if(|gate| gate.is_closed());
-        held.update_removal();
-        if held.gate.is_some() {
+        if held.gate.take_if(|gate| gate.is_closed()).is_none() {
             self.feed_again(id, now);
         } else {
             held.sort_new();
@@ -207,8 +205,24 @@ impl GateExchange {
         self.repeat_removals(now, entropy);
         if self.is_member && now.0 >= self.order_at {
             self.order_at = now.0.saturating_add(ORDER_SECONDS);
-            let gates = self.gates.values().filter_map(|held| held.gate.as_ref());
-            self.order.extend(gates.filter_map(|gate| gate.proposed().as_ref().map(entry_of)));
+            self.submit_again(now);
+        }
+    }
+
+    /// Submits the commits again that wait for the log. One that has expired meanwhile is also sent again, since the
+    /// log would otherwise decide for a commit that no other member can get.
+    fn submit_again(&mut self, now: UnixSeconds) {
+        let gates = self.gates.values().filter_map(|held| held.gate.as_ref());
+        let waiting: Vec<_> =
+            gates.filter_map(|gate| Some((gate.id(), gate.epoch(), gate.proposed()?))).collect();
+        for (id, epoch, proposed) in waiting {
+            let is_commit = |item: &Digest| {
+                self.spool.bytes(item).is_some_and(|bytes| spool::body(&bytes) == proposed.message)
+            };
+            if !self.spool.messages(id, epoch).iter().any(is_commit) {
+                self.keep_own(spool::MESSAGE, &proposed.message, now);
+            }
+            self.order.push(entry_of(&proposed));
         }
     }
 

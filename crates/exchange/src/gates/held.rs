@@ -96,7 +96,7 @@ pub(super) struct HeldGate {
     /// Index of the next log entry that may concern the gate.
     pub(super) cursor: u64,
     pub(super) notes: BTreeMap<u64, GateNote>,
-    last_note: u64,
+    pub(super) last_note: u64,
     /// The numbers up to which notes were read, with the times of reading in seconds.
     read: VecDeque<(u64, u32)>,
     /// The last successful changes of this node.
@@ -183,7 +183,7 @@ impl HeldGate {
                 None => GateState::Open {
                     epoch: gate.epoch(),
                     members: gate.members(),
-                    proposed: self.has_proposed(),
+                    proposed: self.removal.is_some() || gate.proposed().is_some(),
                     awaits_commit: gate.awaits_commit(),
                 },
             },
@@ -197,9 +197,9 @@ impl HeldGate {
         self.gate.as_ref().is_some_and(|gate| gate.stopped().is_none() && !gate.awaits_commit())
     }
 
-    /// Returns true if a change by this node waits for the log.
-    pub(super) fn has_proposed(&self) -> bool {
-        self.removal.is_some() || self.gate.as_ref().is_some_and(|gate| gate.proposed().is_some())
+    /// Returns true if the gate goes on, and the log has decided for a commit that it lacks.
+    pub(super) fn awaits_commit(&self) -> bool {
+        self.gate.as_ref().is_some_and(|gate| gate.stopped().is_none() && gate.awaits_commit())
     }
 
     pub(super) fn is_full(&self) -> bool {
@@ -255,9 +255,9 @@ impl HeldGate {
         codec::decode(value).map(|read| self.read = read).is_ok()
     }
 
-    /// Records that a change by this node took effect.
-    pub(super) fn has_won(&mut self, change: &Digest) {
-        self.won.retain(|won| won != change.as_bytes());
+    /// Records that a commit by this node took effect. While a removal waits, the node proposes nothing else.
+    pub(super) fn has_won(&mut self, commit: &Digest) {
+        let change = self.removal.take().map_or(*commit, |removal| removal.change());
         self.won.truncate(MAX_WON - 1);
         self.won.push_front(*change.as_bytes());
     }

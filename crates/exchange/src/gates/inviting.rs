@@ -181,6 +181,8 @@ impl GateExchange {
         let mut held = HeldGate::new(gate, cursor);
         if let Some(former) = self.gates.remove(&id) {
             held.follow(former);
+        } else if let Some((_, last)) = self.forgotten.iter().find(|(gate, _)| *gate == id) {
+            held.last_note = *last;
         }
         held.note(GateNote { id: None, written: None, time: now.0, epoch, by: from, said: Said::Joined });
         self.gates.insert(id, held);

@@ -50,6 +50,11 @@ pub enum NotDone {
     /// The post is too long for all members to keep.
     #[error(transparent)]
     Shared(#[from] NotShared),
+    /// The log has a change of the gate that this node has not applied, so a post could reach a removed member.
+    #[error(
+        "the gate has a change that this node has not applied yet, so a removed member could read the post; read the gate's unread posts, and try again"
+    )]
+    Behind,
     /// The gate does not allow it.
     #[error(transparent)]
     Gate(#[from] GateError),

@@ -3,7 +3,7 @@
 use data_encoding::{BASE64, HEXLOWER};
 use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::{Digest, VerifyingKey};
-use jurat_gates::GateId;
+use jurat_gates::{GateError, GateId};
 use jurat_member::{
     BulletinExchange, GateNote, GateState, GateView, Incoming, NotDone, Outcome, Outgoing, Said,
 };
@@ -271,7 +271,7 @@ impl Keeper {
             }
             GateRequest::Remove { gate, members } => {
                 let gate = find(exchange, &gate)?;
-                let inside = members_of(exchange, &gate);
+                let inside = members_of(exchange, &gate).map_err(text)?;
                 let key = |name: &String| {
                     let named_so = |key: &&VerifyingKey| {
                         self.name_of_member(key) == *name || HEXLOWER.encode(key.as_bytes()) == *name
@@ -392,10 +392,11 @@ impl Keeper {
     }
 }
 
-fn members_of(exchange: &BulletinExchange, gate: &GateId) -> Vec<VerifyingKey> {
-    match exchange.gates().view(gate).map(|view| view.state) {
-        Some(GateState::Open { members, .. }) => members,
-        _ => Vec::new(),
+fn members_of(exchange: &BulletinExchange, gate: &GateId) -> Result<Vec<VerifyingKey>, NotDone> {
+    match exchange.gates().view(gate).ok_or(NotDone::NoSuchGate)?.state {
+        GateState::Open { members, .. } => Ok(members),
+        GateState::Stopped(stopped) => Err(GateError::Stopped(stopped).into()),
+        GateState::Removed => Err(GateError::Closed.into()),
     }
 }
 

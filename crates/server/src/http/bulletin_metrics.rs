@@ -110,6 +110,11 @@ impl Collector for PrivateMetrics {
             ("gate_posts", "Posts to this node's gates", gates.counts().posts),
             ("gate_epochs", "Changes of this node's gates", gates.counts().epochs),
             ("gates_joined", "Invitations that let this node into a gate", gates.counts().joined),
+            (
+                "gate_removals_repeated",
+                "Attempts to propose a removal from a gate again",
+                gates.counts().removals_repeated,
+            ),
             ("private_syncs", "Syncs of the disk that stored or removed letters or gates", private_syncs),
         ];
         plain_counters(&mut encoder, counters)?;
