@@ -267,6 +267,23 @@ fn trust_log(council: &Council, witness: &Path) {
 
 /// A member of another council cosigns receipts with a post-quantum key. The policy requires this, so the
 /// council alone does not satisfy it.
+/// Starts a server that answers every request with 503. Returns its URL.
+fn overloaded() -> String {
+    use std::io::{self, Read, Write};
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    std::thread::spawn(move || {
+        for mut stream in listener.incoming().flatten() {
+            let answer =
+                b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
+            let _ = stream.read_exact(&mut [0]).and_then(|()| stream.write_all(answer));
+            // Closing with unread data would reset the connection.
+            let _ = io::copy(&mut stream, &mut io::sink());
+        }
+    });
+    url
+}
+
 #[test]
 fn receipts_are_cosigned_by_others() {
     let (council, other) = (Council::start(), Council::start());
@@ -296,9 +313,11 @@ fn receipts_are_cosigned_by_others() {
     assert_eq!(ask(&receipts[..1]).code, Some(1), "the witness does not follow the log");
     let nobody =
         format!("http://{}", std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap());
-    let options = ["--log", &council.url(0), "--witness", &nobody, "--policy", path(&with_witness)];
-    let unreached = jurat(["witness", "ask", path(&receipts[0].1)].into_iter().chain(options));
-    assert_eq!(unreached.code, Some(3), "{unreached:?}");
+    for witness in [nobody, overloaded()] {
+        let options = ["--log", &council.url(0), "--witness", &witness, "--policy", path(&with_witness)];
+        let unreached = jurat(["witness", "ask", path(&receipts[0].1)].into_iter().chain(options));
+        assert_eq!(unreached.code, Some(3), "{unreached:?}");
+    }
     assert_eq!(fs::read(&receipts[0].1).unwrap(), before);
     trust_log(&council, &other.members()[2].dir);
     // Each member can sign as the log, so one alone can't have its history cosigned instead of the council's.

@@ -160,7 +160,7 @@ fn teams_rules_and_keys_change() {
         "federation add-team x --member eva.pub --as fed:press --key press.key",
         "fed:press is dissolved",
     );
-    let pending = office.run("pending --as fed:press");
+    let pending = office.run(&format!("pending --as fed:press --node {}", office.council.url(0)));
     assert!(pending.success().stderr.contains("fed:press is dissolved, so it can't decide"), "{pending:?}");
 }
 

@@ -16,8 +16,10 @@ use crate::{Failure, output::Output};
 pub(super) const POLL: Duration = Duration::from_millis(200);
 /// Number of times that a change is proposed if others come first.
 const ATTEMPTS: usize = 5;
-/// Warning for a change that outlasts the command.
-const UNATTENDED: &str = "it stays proposed. If another member's change comes first, your node proposes a removal again, and drops any other change: check the members with `jurat gate list`";
+/// Warning for a removal that outlasts the command.
+const REMOVAL_WAITS: &str = "it stays proposed until it takes effect, and the members can read new posts until `jurat gate list` shows them gone";
+/// Warning for any other change that outlasts the command.
+const CHANGE_WAITS: &str = "it stays proposed, but is dropped if another member's change comes first; `jurat gate list` shows whether it still waits";
 
 /// Arguments that select a gate, and the time to wait for a change.
 #[derive(Debug, Args)]
@@ -40,6 +42,8 @@ pub(super) fn propose(
 ) -> Result<(), Failure> {
     // Another gate may get the same name meanwhile.
     let (start, id) = (Instant::now(), id_of(&arguments.dir, &arguments.gate)?);
+    let is_removal = matches!(request(id.clone()), GateRequest::Remove { .. });
+    let unattended = if is_removal { REMOVAL_WAITS } else { CHANGE_WAITS };
     for _ in 0..ATTEMPTS {
         let GateAnswer::Proposed(change) = ask_gates(&arguments.dir, request(id.clone()))? else {
             return Err(other_answer());
@@ -53,12 +57,12 @@ pub(super) fn propose(
                 OutcomeJson::Counts => return show(arguments, &id, output),
                 OutcomeJson::Lost => break,
                 OutcomeJson::Waits if arguments.wait == 0 => {
-                    output.complain(&format!("the change is not ordered yet; {UNATTENDED}"));
+                    output.complain(&format!("the change is not ordered yet; {unattended}"));
                     return show(arguments, &id, output);
                 }
                 OutcomeJson::Waits if start.elapsed().as_secs() >= arguments.wait => {
                     return Err(Failure::Unreachable(format!(
-                        "the council has not ordered the change within {} s; {UNATTENDED}",
+                        "the council has not ordered the change within {} s; {unattended}",
                         arguments.wait
                     )));
                 }

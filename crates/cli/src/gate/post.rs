@@ -43,8 +43,11 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         _ => files::read_standard_input(MAX_SHARED_BYTES, "post")?,
     };
     // The node refuses posts while it lacks a change, which usually is on its way.
+    let mut change_waits = false;
     for _ in 0..POLLS {
-        if !gates(&arguments.dir, Some(&arguments.gate))?.iter().any(|gate| gate.awaits_change) {
+        let found = gates(&arguments.dir, Some(&arguments.gate))?;
+        change_waits = found.iter().any(|gate| gate.change_waits);
+        if !found.iter().any(|gate| gate.awaits_change) {
             break;
         }
         sleep(POLL);
@@ -56,6 +59,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         reply_to: arguments.reply_to.clone(),
     };
     let GateAnswer::Posted(posted) = ask_gates(&arguments.dir, request)? else { return Err(other_answer()) };
+    if change_waits {
+        output.complain("a change by this node still waits; if it removes members, they can read this post");
+    }
     output.result(&posted, || format!("posted, {}", posted.id));
     Ok(())
 }

@@ -106,7 +106,10 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             });
         }
     }
-    let message = format!("{lacking} receipts lack signatures that the policy asks for");
+    let message = match lacking {
+        1 => "1 receipt lacks signatures that the policy asks for".into(),
+        _ => format!("{lacking} receipts lack signatures that the policy asks for"),
+    };
     match lacking {
         0 => Ok(()),
         _ if may_pass => Err(Failure::Unreachable(message)),
@@ -160,8 +163,11 @@ fn ask(
             AddCheckpoint::brief(old, proof, note).map_err(|error| Failure::False(error.to_string()))?;
         let answer =
             runtime.block_on(client.post("/add-checkpoint", "text/plain", request.to_string().into()))?;
+        // An overloaded witness, or the proxy in front of a stopped one, has refused nothing.
+        let may_pass = answer.status.is_server_error() || answer.status.as_u16() == 429;
+        let failure = if may_pass { Failure::Unreachable } else { Failure::False };
         let answer = WitnessAnswer::read(answer.status.as_u16(), &answer.body);
-        match answer.map_err(|error| Failure::False(format!("{client}: {error}")))? {
+        match answer.map_err(|error| failure(format!("{client}: {error}")))? {
             WitnessAnswer::Cosigned(lines) => return Ok(lines),
             WitnessAnswer::ProveFrom(seen) if seen > size => {
                 let message = format!(

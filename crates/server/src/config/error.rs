@@ -101,7 +101,7 @@ pub enum ConfigError {
     #[error("peer.announce: {0}")]
     Announced(String),
     /// Links and HTTP have the same port.
-    #[error("http.listen and peer.listen, {0} and {1}, are one port: give the node two")]
+    #[error("http.listen and peer.listen, {0} and {1}, are one port: use two different ports")]
     SamePort(SocketAddr, SocketAddr),
     /// The owner's interface would be reachable from other machines.
     #[error(
@@ -112,7 +112,7 @@ pub enum ConfigError {
     #[error("[peer.addresses] has no address for member {0}")]
     NoAddress(MemberName),
     /// The owner's interface has the port of another setting.
-    #[error("owner.listen, {0}, and {1} are one port: give the node two")]
+    #[error("owner.listen, {0}, and {1} are one port: use two different ports")]
     OwnerPort(SocketAddr, &'static str),
 }
 
