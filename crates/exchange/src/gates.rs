@@ -293,10 +293,6 @@ impl GateExchange {
     ) -> Result<Digest, NotDone> {
         self.may_act()?;
         self.spool.has_room(self.key.verifying_key().as_bytes()).map_err(|_| NotDone::Full)?;
-        if self.gates.get(id).is_some_and(HeldGate::awaits_commit) {
-            // The commit may have arrived, and wait for the end of a reconciliation.
-            self.feed_new(now);
-        }
         let key = &self.key;
         let held = self.gates.get_mut(id).ok_or(NotDone::NoSuchGate)?;
         // The missing commit may remove a member, who could still read a post of this epoch.

@@ -81,7 +81,7 @@ fn show_new(
     output: Output,
 ) -> Result<(), Failure> {
     let gates = gates(&arguments.dir, named)?;
-    // The numbers of a gate begin anew if the node forgets it and is invited again. The marks are then gone, too.
+    // The numbers of a gate begin anew if the node forgets it, restarts and is invited again. The marks are then gone, too.
     shown.retain(|id, progress| {
         gates.iter().any(|gate| gate.id == *id && !(progress.marks && gate.read < progress.after))
     });

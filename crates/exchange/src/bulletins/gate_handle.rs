@@ -107,6 +107,17 @@ impl BulletinExchange {
         self.gates.follow_log(read, unix_seconds(now))
     }
 
+    /// Applies to a gate all changes in the first `log_size` entries of the log. Call this before posting.
+    pub fn catch_up_gate<E>(
+        &mut self,
+        gate: &GateId,
+        log_size: u64,
+        read: impl Fn(u64) -> Result<Stretch, E>,
+        now: Now,
+    ) -> Result<(), NotDone> {
+        self.gates.catch_up(gate, log_size, read, unix_seconds(now))
+    }
+
     /// Answers the author of a message to this node, who signed it with `to`.
     pub fn answer(&mut self, to: &VerifyingKey, text: &[u8], now: Now) -> Result<Digest, NotAnswered> {
         self.gates.answer(to, text, unix_seconds(now), &mut self.entropy)

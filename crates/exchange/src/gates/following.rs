@@ -9,7 +9,8 @@ use jurat_log::PrivateCommitment;
 use rand::rngs::StdRng;
 
 use super::{
-    GateChange, GateExchange, GateRow, ItemRefusal, MemberPackages, PlainRow, StorageKey, entry_of,
+    GateChange, GateExchange, GateRow, ITEM_LIFE, ItemRefusal, MemberPackages, NotDone, PlainRow, StorageKey,
+    entry_of,
     held::{HeldGate, Unsent, decode_note},
     inviting::Logged,
     spool::{self, Kind},
@@ -18,6 +19,8 @@ use crate::MailExchange;
 
 /// Time after which changes of this node that wait for the log are submitted again, in seconds.
 const ORDER_SECONDS: u32 = 5;
+/// Maximum number of steps in which a gate catches up before a post: ranges of the log, and commits that have arrived.
+const CATCH_UP_STEPS: usize = 64;
 
 /// A range of the log.
 #[derive(Debug, Default)]
@@ -168,6 +171,30 @@ impl GateExchange {
         Ok(stretch.end > from)
     }
 
+    /// Applies to a gate all changes in the first `log_size` entries of the log. Call this before posting: one of them may
+    /// remove a member.
+    pub fn catch_up<E>(
+        &mut self,
+        id: &GateId,
+        log_size: u64,
+        read: impl Fn(u64) -> Result<Stretch, E>,
+        now: UnixSeconds,
+    ) -> Result<(), NotDone> {
+        for _ in 0..CATCH_UP_STEPS {
+            let held = self.gates.get(id).ok_or(NotDone::NoSuchGate)?;
+            let from = held.cursor;
+            if held.awaits_commit() {
+                // The commit may have arrived, and wait for the end of a reconciliation.
+                self.feed_new(now);
+            } else if held.follows_log() && from < log_size {
+                self.hear(*id, from, &read(from).map_err(|_| NotDone::Behind)?, now);
+            } else {
+                return Ok(());
+            }
+        }
+        Err(NotDone::Behind)
+    }
+
     fn hear(&mut self, id: GateId, from: u64, stretch: &Stretch, now: UnixSeconds) {
         for (index, entry) in &stretch.commitments {
             let Some(held) = self.gates.get_mut(&id).filter(|held| held.follows_log()) else { return };
@@ -209,17 +236,22 @@ impl GateExchange {
         }
     }
 
-    /// Submits the commits again that wait for the log. One that has expired meanwhile is also sent again, since the
-    /// log would otherwise decide for a commit that no other member can get.
+    /// Submits the commits again that wait for the log. One that expires soon is also sent again, since the log could
+    /// otherwise decide for a commit that other members can't get.
     fn submit_again(&mut self, now: UnixSeconds) {
-        let gates = self.gates.values().filter_map(|held| held.gate.as_ref());
+        let gates =
+            self.gates.values().filter(|held| held.follows_log()).filter_map(|held| held.gate.as_ref());
         let waiting: Vec<_> =
             gates.filter_map(|gate| Some((gate.id(), gate.epoch(), gate.proposed()?))).collect();
         for (id, epoch, proposed) in waiting {
-            let is_commit = |item: &Digest| {
-                self.spool.bytes(item).is_some_and(|bytes| spool::body(&bytes) == proposed.message)
+            let lasts = |item: &Digest| {
+                self.spool.until(item).is_some_and(|until| until.0.saturating_sub(now.0) > ITEM_LIFE / 2)
+                    && self.spool.bytes(item).is_some_and(|bytes| spool::body(&bytes) == proposed.message)
             };
-            if !self.spool.messages(id, epoch).iter().any(is_commit) {
+            if !self.spool.messages(id, epoch).iter().any(lasts) {
+                if self.spool.has_room(self.key.verifying_key().as_bytes()).is_err() {
+                    continue;
+                }
                 self.keep_own(spool::MESSAGE, &proposed.message, now);
             }
             self.order.push(entry_of(&proposed));

@@ -122,14 +122,7 @@ impl Council {
     fn wake(&mut self, i: usize) {
         let (log, now) = (&self.log, self.now);
         let node = &mut self.nodes[i];
-        // Ranges of two entries, so that there are several.
-        let read = |from: u64| {
-            let rest = log.iter().enumerate().skip(usize::try_from(from).unwrap()).take(2);
-            let commitments = rest.clone().filter_map(|(index, entry)| Some((index as u64, (*entry)?)));
-            let commitments = commitments.collect();
-            Ok::<_, Infallible>(Stretch { commitments, end: from + rest.count() as u64 })
-        };
-        while node.gates.follow_log(read, now).unwrap() {}
+        while node.gates.follow_log(reader(log), now).unwrap() {}
         node.gates.feed_new(now);
         if let Some(number) = node.gates.wants_storage_key(now) {
             let key = StorageKey { number, key: self.entropy.random::<[u8; 32]>().into() };
@@ -223,6 +216,15 @@ impl Council {
             _ => None,
         };
         self.notes(i, id).into_iter().filter_map(text).collect()
+    }
+}
+
+/// Reads a log in ranges of two entries, so that there are several.
+fn reader(log: &[Option<PrivateCommitment>]) -> impl Fn(u64) -> Result<Stretch, Infallible> {
+    |from| {
+        let rest = log.iter().enumerate().skip(usize::try_from(from).unwrap()).take(2);
+        let commitments = rest.clone().filter_map(|(index, entry)| Some((index as u64, (*entry)?)));
+        Ok(Stretch { commitments: commitments.collect(), end: from + rest.count() as u64 })
     }
 }
 

@@ -300,6 +300,8 @@ impl Keeper {
                 let content = BASE64.decode(content.as_bytes()).map(Zeroizing::new);
                 let content = content.map_err(|_| "the content is not base64".to_owned())?;
                 let gate = find(exchange, &gate)?;
+                let read = |from| self.commitments.stretch(from);
+                exchange.catch_up_gate(&gate, self.commitments.log_size(), read, now).map_err(text)?;
                 let reply_to = reply_to.map(|post| exchange.gates().find_post(&gate, &post)).transpose();
                 let (file, reply_to) = (file.as_deref(), reply_to.map_err(text)?);
                 let message = Outgoing { content: &content, file, reply_to, ordered: false };

@@ -133,13 +133,20 @@ fn a_commit_that_waited_for_longer_than_items_are_kept_still_reaches_the_members
 fn a_node_does_not_post_while_it_lacks_an_ordered_commit() {
     let mut council = Council::new(4);
     let id = council.gate_of(&[0, 1, 2]);
+    let catch_up = |council: &mut Council| {
+        council.nodes[1].gates.catch_up(&id, council.log.len() as u64, reader(&council.log), council.now)
+    };
     council.nodes[1].is_up = false;
+    council.rotate(0, &id).unwrap();
+    council.run();
+    council.log.extend([None; 5]);
     council.remove(0, &id, &[2]).unwrap();
     council.run();
-    council.wake(1);
+    assert_eq!(catch_up(&mut council), Err(NotDone::Behind));
     assert_eq!(council.post(1, &id, "too early"), Err(NotDone::Behind));
-    // The commit has arrived, but its gate has not received it yet.
+    // Both commits have arrived, but their gate has not received them yet.
     council.pass_items(0, 1);
+    catch_up(&mut council).unwrap();
     council.post(1, &id, "secret").unwrap();
     assert_eq!(council.open(1, &id).unwrap().1, sorted(&[0, 1]));
 }
