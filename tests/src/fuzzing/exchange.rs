@@ -266,7 +266,13 @@ impl World {
             self.gate = self.honest.create_gate("snow", size).ok();
             return;
         };
-        let now = self.now;
+        let (now, log) = (self.now, &self.log);
+        // A node catches up before each post.
+        let post = |exchange: &mut BulletinExchange, content: &[u8]| {
+            let read = |from| Ok::<_, Infallible>(stretch(log, from));
+            exchange.catch_up_gate(&gate, log.len() as u64, read, now)?;
+            exchange.post_to_gate(&gate, content, now)
+        };
         match script.byte() % 8 {
             0 | 1 => {
                 let _ = self.honest.invite(&gate, &me, now);
@@ -282,10 +288,10 @@ impl World {
             }
             5 => {
                 self.said += 1;
-                let _ = self.honest.post_to_gate(&gate, &self.said.to_be_bytes(), now);
+                let _ = post(&mut self.honest, &self.said.to_be_bytes());
             }
             6 => {
-                let _ = self.me.post_to_gate(&gate, b"mine", now);
+                let _ = post(&mut self.me, b"mine");
             }
             _ => {
                 let through = u64::from(script.byte());
