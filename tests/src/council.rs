@@ -298,6 +298,21 @@ impl Council {
         self.node(member).as_ref().expect("it runs").resume();
     }
 
+    /// Submits an entry to a member while all others are paused, and resumes them once it has timed out.
+    pub fn time_out_alone(&self, member: usize, has_timed_out: impl FnMut() -> bool) {
+        let others: Vec<usize> = self.running().into_iter().filter(|other| *other != member).collect();
+        for other in &others {
+            self.pause(*other);
+        }
+        let envelope = crate::Attestor::named("lab.example/ana").attest("late").to_envelope();
+        let answer = self.http(member).post("/api/v1/attestations", "application/json", envelope.as_bytes());
+        assert_eq!(answer.map(|answer| answer.status).ok(), Some(202));
+        crate::until_true("the member to time out", has_timed_out);
+        for other in others {
+            self.resume(other);
+        }
+    }
+
     /// Returns a node's log, from all of its runs together.
     #[must_use]
     pub fn log(&self, member: usize) -> String {

@@ -6,7 +6,12 @@
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
-use std::{env, path::PathBuf, sync::Arc, time::Instant};
+use std::{
+    env,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Instant,
+};
 
 use jurat_tests::{Council, Load, jurat, other_jurat, path, until, until_true};
 use serde_json::Value;
@@ -43,17 +48,23 @@ fn newest(council: &Council, member: usize) -> u64 {
     council.status(member).unwrap()["protocol"]["newest"].as_u64().unwrap()
 }
 
+/// Founds and starts a council with the old program.
+fn old_council(first: &Path) -> Arc<Council> {
+    let council = Council::saved(BASE, |dir| {
+        let base = BASE.to_string();
+        other_jurat(first, ["council", "new", path(dir), "--members", "4", "--base-port", &base]).success();
+    });
+    for member in 0..4 {
+        council.run_build(first, member, |_| {});
+    }
+    council.until_connected();
+    Arc::new(council)
+}
+
 #[test]
 fn members_are_upgraded_one_at_a_time_under_load() {
     let Some(first) = first_build() else { return };
-    let council = Arc::new(Council::saved(BASE, |dir| {
-        let base = BASE.to_string();
-        other_jurat(&first, ["council", "new", path(dir), "--members", "4", "--base-port", &base]).success();
-    }));
-    for member in 0..4 {
-        council.run_build(&first, member, |_| {});
-    }
-    council.until_connected();
+    let council = old_council(&first);
     let old = newest(&council, 0);
     // Four clients wait for receipts, each at a different member.
     let load = Load::start(&council, 8);
@@ -92,6 +103,29 @@ fn members_are_upgraded_one_at_a_time_under_load() {
             );
         }
     }
+}
+
+/// The old program leaves its view as soon as it times out, and its journal binds the new one to that.
+#[test]
+fn a_member_that_the_old_program_took_out_of_its_view_is_upgraded_too() {
+    let Some(first) = first_build() else { return };
+    let council = old_council(&first);
+    let is = |field: &str| council.status(3).is_some_and(|status| status[field] == true);
+    council.time_out_alone(3, || is("changing_view"));
+    assert!(council.stop(3).success());
+    council.run(3);
+    let load = Load::start(&council, 8);
+    load.until_more(20);
+    until_caught_up(&council, 3);
+    // On a busy machine, another member may time out too, which changes the view for all.
+    until_true("the status to say why the member does not vote", || is("left_out") || !is("changing_view"));
+    // The council needs its vote once another member is gone.
+    assert!(council.stop(0).success());
+    until_true("the member to vote again", || council.status(3).is_some() && !is("changing_view"));
+    load.until_more(20);
+    council.run(0);
+    council.until_connected();
+    load.stop().hold(&council);
 }
 
 /// Two builds of one version are told apart by what they speak and write, and release builds by their commit.

@@ -70,6 +70,10 @@ fn describe(status: &Status) -> String {
         status.high_watermark,
         if status.primary.is_empty() { "unknown" } else { &status.primary }
     );
+    if status.left_out {
+        text += "  left out   the others continue in the previous view without this node's vote, until their next \
+                 view change\n";
+    }
     if let Some(reason) = &status.last_view_change {
         text += &format!("  view changes {} since the start, the last for {reason}\n", status.view_changes);
     }

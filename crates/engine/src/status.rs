@@ -39,6 +39,9 @@ pub struct Status {
     pub view: u64,
     /// True if the node waits for this view to begin.
     pub changing_view: bool,
+    /// True if only this node waits for that view, and a quorum continues without its vote.
+    #[serde(default)]
+    pub left_out: bool,
     /// The last executed sequence number.
     pub sequence: u64,
     /// Sequence number of the last stable checkpoint, which is the low watermark of consensus.
@@ -254,6 +257,8 @@ pub struct Detail {
     pub accepts_entries: bool,
     /// Size of the entries that wait to be ordered, in bytes.
     pub waiting_bytes: usize,
+    /// Number of views about whose primary this node has complained.
+    pub complaints: u64,
     /// The core's counters.
     pub counters: Counters,
     /// Number of consensus messages that were ignored, by reason.
@@ -317,6 +322,7 @@ impl Detail {
             epoch: council.epoch().0,
             view: replica.view().0,
             changing_view: replica.is_changing_view(),
+            left_out: replica.is_left_out(),
             sequence: replica.executed().0,
             stable_sequence: replica.stable().0,
             high_watermark: replica.stable().0 + core.limits().consensus.window_of(replica.council()),
@@ -351,6 +357,7 @@ impl Detail {
             clock,
             accepts_entries: view.accepts_entries,
             waiting_bytes: view.waiting_bytes,
+            complaints: replica.complaints(),
             counters: *core.counters(),
             refused: replica.refused().iter().map(|(refusal, count)| (*refusal, *count)).collect(),
         }

@@ -322,7 +322,11 @@ impl<L: Ledger> Core<L> {
             let waiting = self.pool.iter().map(|(_, entry)| entry.clone()).collect();
             self.spread(Recipient::One(member), waiting);
         }
-        self.consensus(Input::Connected(member));
+        self.consensus(if self.version_of(member) >= ProtocolVersion::COMPLAINTS {
+            Input::ConnectedWithComplaints(member)
+        } else {
+            Input::Connected(member)
+        });
     }
 
     fn allowance(&mut self, member: ReplicaId) -> &mut Allowance {

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | 1 | the first version that is agreed on: everything up to `Frame::Bulletins` |
 //! | 2 | `Frame::Addresses`; `Frame::FetchBatches` and `Frame::Batches` |
+//! | 3 | `Message::Complaint` |
 //!
 //! # Adding a frame
 //!
@@ -43,9 +44,11 @@ impl ProtocolVersion {
     /// The oldest version that this program speaks.
     pub const OLDEST: Self = Self(1);
     /// The newest version that this program speaks.
-    pub const NEWEST: Self = Self(2);
+    pub const NEWEST: Self = Self(3);
     /// The first version in which decided batches are sent with their entries.
     pub(super) const COPIES: Self = Self(2);
+    /// The first version in which members complain about a primary before they call for a new view.
+    pub(super) const COMPLAINTS: Self = Self(3);
 
     /// Number of the version.
     #[must_use]
@@ -88,6 +91,7 @@ impl Frame {
                 | Message::FetchBatch(..)
                 | Message::Batch(..)
                 | Message::Epoch(_) => FIRST,
+                Message::Complaint(..) => ProtocolVersion::COMPLAINTS,
             },
             Self::Bulletins(message) => match message {
                 BulletinMessage::Spread(_)

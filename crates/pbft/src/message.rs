@@ -10,8 +10,8 @@ use crate::{
 
 /// A message between replicas.
 ///
-/// Everything that counts towards a decision is signed. `Status`, the two fetch requests and the bare batch
-/// are hints or verified by digest; for these, the link must authenticate the sender.
+/// Everything that counts towards a decision is signed. `Status`, `Complaint`, the two fetch requests and the
+/// bare batch are hints or verified by digest; for these, the link must authenticate the sender.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Message {
     /// A PrePrepare with its proposed batch.
@@ -38,6 +38,8 @@ pub enum Message {
     Batch(Sequence, Batch),
     /// Proof of the end of an epoch, for a replica that has not left this epoch yet.
     Epoch(EpochLink),
+    /// The sender's wish to replace the primary of this view. Unlike a call for a new view, it promises nothing.
+    Complaint(Epoch, View),
 }
 
 /// Approximate sizes, in bytes, of a message without its lists and of a signature in a certificate.
@@ -82,7 +84,8 @@ impl Message {
             | Self::Checkpoint(_)
             | Self::Status(_)
             | Self::FetchDecided(..)
-            | Self::FetchBatch(..) => 0,
+            | Self::FetchBatch(..)
+            | Self::Complaint(..) => 0,
         };
         (MESSAGE_BYTES + lists) as u64
     }

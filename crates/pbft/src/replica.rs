@@ -3,6 +3,7 @@
 mod allowance;
 mod catching_up;
 mod checkpointing;
+mod complaints;
 mod epochs;
 mod fetching;
 mod holdings;
@@ -76,6 +77,9 @@ pub enum Input {
     Disconnected(ReplicaId),
     /// Time has passed without any other event.
     Tick,
+    /// Like `Connected`, for a member whose program knows [`Message::Complaint`]. While this is true of all
+    /// connected members, a replica whose timeout passes complains, and leaves the view only with f others.
+    ConnectedWithComplaints(ReplicaId),
 }
 
 /// A decided batch that the application must execute now. Decisions come in order and without gaps. Each is
@@ -231,7 +235,7 @@ pub enum ViewChangeReason {
     NoProgress,
     /// Other requests were executed, but the primary left one out or was too slow for all that were waiting.
     Starvation,
-    /// f + 1 members had called for it.
+    /// f + 1 members had called for it or complained.
     Joined,
     /// The primary of the requested view did not begin it in time.
     NewViewTimeout,
@@ -365,7 +369,8 @@ impl Replica {
             Input::Executed(sequence, state) => self.on_executed(sequence, state, None),
             Input::EpochEnded(sequence, state, change) => self.on_executed(sequence, state, Some(change)),
             Input::Installed(executed, certificate) => self.on_installed(executed, &certificate),
-            Input::Connected(peer) => self.on_connected(peer),
+            Input::Connected(peer) => self.on_connected(peer, false),
+            Input::ConnectedWithComplaints(peer) => self.on_connected(peer, true),
             Input::Disconnected(peer) => self.on_disconnected(peer),
             Input::Tick => {}
         }
@@ -375,6 +380,7 @@ impl Replica {
         // A single member decides its own proposals immediately, as does one whose vote completes a quorum.
         self.deliver();
         self.watch_progress();
+        self.follow_complaints();
         self.tell_status();
     }
 
@@ -399,7 +405,11 @@ impl Replica {
     fn on_message(&mut self, from: ReplicaId, message: Message) {
         let is_signed = !matches!(
             message,
-            Message::Status(_) | Message::FetchDecided(..) | Message::FetchBatch(..) | Message::Batch(..)
+            Message::Status(_)
+                | Message::FetchDecided(..)
+                | Message::FetchBatch(..)
+                | Message::Batch(..)
+                | Message::Complaint(..)
         );
         if is_signed {
             self.with_mistakes_of(from, self.now.elapsed, |replica| replica.act_on(from, message));
@@ -443,6 +453,7 @@ impl Replica {
             Message::Decided(batch, proof) => self.on_decided(batch, proof),
             Message::FetchBatch(sequence, digest) => self.on_fetch_batch(from, sequence, digest),
             Message::Batch(sequence, batch) => self.on_batch(sequence, batch),
+            Message::Complaint(epoch, view) => self.on_complaint(from, epoch, view),
         }
     }
 

@@ -283,6 +283,7 @@ impl Following {
             epoch: shown.and_then(|log| log.epoch).unwrap_or(0),
             view: 0,
             changing_view: false,
+            left_out: false,
             sequence: 0,
             stable_sequence: 0,
             high_watermark: 0,

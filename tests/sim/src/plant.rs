@@ -46,6 +46,8 @@ pub enum Plant {
     MovedReceipts,
     /// ViewChanges are never sent.
     LostViewChanges,
+    /// Complaints about a primary are never sent.
+    LostComplaints,
     /// When member 0 restarts, it does not know that its council ever changed.
     ForgottenCouncil,
     /// Member 0 counts a former member's signature when it certifies a checkpoint.
@@ -100,7 +102,7 @@ impl rand::TryCryptoRng for Zeros {}
 
 impl Plant {
     /// All bugs.
-    pub const ALL: [Self; 27] = [
+    pub const ALL: [Self; 28] = [
         Self::LyingDisk,
         Self::ForgottenJournal,
         Self::HastyVotes,
@@ -114,6 +116,7 @@ impl Plant {
         Self::StolenKey,
         Self::MovedReceipts,
         Self::LostViewChanges,
+        Self::LostComplaints,
         Self::ForgottenCouncil,
         Self::FormerCosigner,
         Self::TooManyTraitors,
@@ -152,6 +155,7 @@ impl Plant {
             | Self::EmptyRotation
             | Self::StolenKey
             | Self::LostViewChanges
+            | Self::LostComplaints
             | Self::LostCosignatures
             | Self::FullLogs
             | Self::Echoes
@@ -223,6 +227,7 @@ impl Plant {
     pub(super) fn swallows(plant: Option<Self>, frame: &Frame) -> bool {
         match plant {
             Some(Self::LostViewChanges) => matches!(frame, Frame::Consensus(Message::ViewChange(_))),
+            Some(Self::LostComplaints) => matches!(frame, Frame::Consensus(Message::Complaint(..))),
             Some(Self::LostCosignatures) => matches!(frame, Frame::Signatures(_) | Frame::Checkpoint(_)),
             _ => false,
         }

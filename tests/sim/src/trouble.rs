@@ -1,6 +1,6 @@
 //! Faults of links, processes, disks and clocks, and their repair.
 
-use jurat::core::Event;
+use jurat::core::{Event, Versions};
 
 use super::{
     links::{LinkId, SILENCE},
@@ -211,6 +211,14 @@ impl World {
         if self.is_epoch(id, epoch) && self.processes[end].running.is_some() {
             self.links.set_knows(id, end, true);
             let other = self.processes[id.other(end)].member;
+            // In every fifth history, member 1 runs a program from before complaints.
+            let is_old =
+                self.setting.plan.seed % 5 == 4 && [self.processes[end].member.0, other.0].contains(&1);
+            if let Some(Ok(version)) =
+                Versions::new(1, 2).filter(|_| is_old).map(|old| Versions::OWN.agree(old))
+            {
+                self.step(end, Event::Speaks(other, version), Vec::new());
+            }
             self.step(end, Event::Up(other), Vec::new());
         }
     }

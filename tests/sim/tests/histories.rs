@@ -109,7 +109,7 @@ fn symptom(plant: Plant) -> (Scenario, &'static str) {
         Plant::SecondRoot => (Scenario::Calm, "cosigned"),
         Plant::StolenKey => (Scenario::Calm, "evidence"),
         Plant::MovedReceipts => (Scenario::Calm, "receipts"),
-        Plant::LostViewChanges => (Scenario::Traitors, "waiting"),
+        Plant::LostViewChanges | Plant::LostComplaints => (Scenario::Traitors, "waiting"),
         Plant::EndlessChecks => (Scenario::Calm, "waiting"),
         Plant::LostCosignatures => (Scenario::Calm, "liveness"),
         Plant::StrangersLine => (Scenario::Calm, "lines"),

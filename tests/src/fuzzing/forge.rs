@@ -173,7 +173,8 @@ impl Forge {
     /// Returns a message and its sender.
     pub(super) fn message(script: &mut Script<'_>) -> (ReplicaId, Message) {
         let from = Self::member(script);
-        let message = match script.byte() % 11 {
+        let kind = script.byte();
+        let message = match kind % 11 {
             0 => {
                 let (vote, batch) = Self::vote(script, &[Phase::PrePrepare]);
                 Message::PrePrepare(Self::sign(script, from, vote), batch)
@@ -209,6 +210,7 @@ impl Forge {
                 let pre_prepares = pre_prepares.collect();
                 Message::NewView(Self::sign(script, from, NewView { view, view_changes, pre_prepares }))
             }
+            6 if kind >= 128 => Message::Complaint(fixtures::council().epoch(), Self::view(script)),
             6 => Message::Status(Status {
                 epoch: fixtures::council().epoch(),
                 view: Self::view(script),

@@ -160,7 +160,8 @@ impl World {
     }
 
     fn play(&mut self, script: &mut Script<'_>) {
-        match script.byte() % 12 {
+        let action = script.byte();
+        match action % 12 {
             0 => {
                 self.now.elapsed += script.pick(&[0, 1, 5, 50, 200, 1000, 5000, 70_000]);
                 self.now.wall.0 += script.pick(&[0, 0, 1, 1000]);
@@ -168,6 +169,9 @@ impl World {
             }
             1 => self.step(Input::Requests(vec![(forge::request(script.byte()), 100)])),
             2 => self.step(Input::Held(forge::request(script.byte()))),
+            3 if action >= 128 => {
+                self.step(Input::ConnectedWithComplaints(ReplicaId(script.pick(&[0, 1, 2, 3, 4]))));
+            }
             3 => self.step(Input::Connected(ReplicaId(script.pick(&[0, 1, 2, 3, 4])))),
             4 => self.step(Input::Disconnected(ReplicaId(script.pick(&[0, 1, 2, 3, 4])))),
             5 => {

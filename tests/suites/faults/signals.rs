@@ -27,6 +27,18 @@ fn a_member_that_is_paused_for_a_while_catches_up() {
     load.stop().hold(&council);
 }
 
+/// A member whose line stalls can't tell this from a dead primary.
+#[test]
+fn a_member_that_times_out_alone_keeps_its_vote() {
+    let council = Arc::new(Council::start());
+    council.time_out_alone(3, || council.metric(3, "jurat_complaints_total") > 0);
+    council.until_same_log(1);
+    until_true("the member to vote", || {
+        council.status(3).is_some_and(|status| status["changing_view"] == false)
+    });
+    assert_eq!(council.http(3).get("/readyz").unwrap().status, 200);
+}
+
 /// A clean stop ends with exit code 0, under load, and leaves nothing to replay.
 #[test]
 fn a_member_that_is_stopped_ends_cleanly() {

@@ -12,7 +12,8 @@ use crate::{ClockTrouble, EntryBytes, Frame, Halt, Ledger};
 /// Multiple of [`Limits::overdue`](crate::Limits::overdue) after which a member without a view sends an entry to
 /// all others. Most view changes are over sooner.
 const OVERDUE_WITHOUT_VIEW: u64 = 5;
-/// Maximum size of the entries that a member without a view sends at a time, in bytes. The new view needs the links.
+/// Maximum size of the entries that a member sends at a time while it wants a new view, in bytes. The new view needs
+/// the links.
 const BYTES_WITHOUT_VIEW: usize = 128 << 10;
 
 impl<L: Ledger> Core<L> {
@@ -81,24 +82,19 @@ impl<L: Ledger> Core<L> {
             .retain(|leaf, _| self.replica.is_wanted_for_decision(&jurat_pbft::RequestDigest(*leaf)));
         // A link may have dropped messages when it was full, so the primary may not know all waiting entries.
         let (primary, is_former) = (self.replica.primary(), self.standing() == Standing::Former);
-        let has_primary = self.standing() == Standing::Member
-            && primary != self.replica.id()
-            && !self.replica.is_changing_view();
-        if is_former || has_primary {
+        let is_changing = self.replica.is_changing_view();
+        let has_primary = self.standing() == Standing::Member && primary != self.replica.id();
+        if !is_former && (is_changing || self.replica.is_complaining()) {
+            // This member may be alone with its wish. The others join it only if they wait for its entries too.
+            let age = self.limits.overdue.saturating_mul(if is_changing { OVERDUE_WITHOUT_VIEW } else { 1 });
+            let before = self.now.elapsed.saturating_sub(age);
+            let overdue = self.pool.overdue(before, self.now.elapsed, FETCH_LIMIT, BYTES_WITHOUT_VIEW);
+            self.spread_overdue(Recipient::All, &overdue);
+        } else if is_former || has_primary {
             let before = self.now.elapsed.saturating_sub(self.limits.overdue);
             let overdue = self.pool.overdue(before, self.now.elapsed, FETCH_LIMIT, FETCH_ANSWER_BYTES);
             // A former member does not know the current primary, so it sends its waiting entries to all.
             self.spread_overdue(if is_former { Recipient::All } else { Recipient::One(primary) }, &overdue);
-        } else if self.replica.is_changing_view() {
-            // This member may be alone with its call. The others join it only if they wait for its entries too.
-            let age = self.limits.overdue.saturating_mul(OVERDUE_WITHOUT_VIEW);
-            let overdue = self.pool.overdue(
-                self.now.elapsed.saturating_sub(age),
-                self.now.elapsed,
-                FETCH_LIMIT,
-                BYTES_WITHOUT_VIEW,
-            );
-            self.spread_overdue(Recipient::All, &overdue);
         }
         if let Some(size) = self.cosigning.pending_sizes().next_back() {
             let last = self.cosigning.own_pending(self.replica.id()).next_back().cloned();

@@ -48,18 +48,25 @@ impl Replica {
         }
     }
 
-    pub(super) fn on_connected(&mut self, peer: ReplicaId) {
+    pub(super) fn on_connected(&mut self, peer: ReplicaId, knows_complaints: bool) {
         // The member that joins with the next epoch may connect before the epoch begins.
         if peer == self.voter.id {
             return;
         }
         self.peers.connected.insert(peer);
+        if knows_complaints {
+            self.peers.without_complaints.remove(&peer);
+        } else {
+            self.peers.without_complaints.insert(peer);
+        }
         let status = Message::Status(self.status());
         self.send(Recipient::One(peer), status);
     }
 
     pub(super) fn on_disconnected(&mut self, peer: ReplicaId) {
         self.peers.connected.remove(&peer);
+        self.peers.without_complaints.remove(&peer);
+        self.peers.complainers.remove(&peer);
         self.ask_others_instead_of(peer);
     }
 
@@ -79,6 +86,7 @@ impl Replica {
         }
         let status = Message::Status(self.status());
         self.send(Recipient::All, status);
+        self.repeat_complaint();
         self.ask_again();
         if self.delivered == self.lag.delivered_at_status {
             self.fetch_decisions();

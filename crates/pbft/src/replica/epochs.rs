@@ -93,6 +93,7 @@ impl Replica {
         self.view_changes.clear();
         self.early.clear();
         self.peers.welcomed.clear();
+        self.peers.complainers.clear();
         self.progress.stop();
         if let Some(fetching) = &mut self.lag.fetching {
             fetching.begin_epoch();

@@ -37,6 +37,32 @@ impl Replica {
         matches!(self.mode, Mode::Changing { .. })
     }
 
+    /// Returns true if the replica has called for a new view, but a quorum of the others continues in an earlier
+    /// one. It copies their decisions, and votes again after their next view change.
+    #[must_use]
+    pub fn is_left_out(&self) -> bool {
+        let continues = |status: &&Status| {
+            status.epoch == self.council.epoch() && status.view < self.view && !status.changing
+        };
+        let members = self.peers.connected.iter().filter(|id| self.council.contains(**id));
+        let others = members.filter_map(|id| self.status_of(*id)).filter(continues);
+        self.is_changing_view() && others.count() >= self.council.quorum()
+    }
+
+    /// Returns true if the replica has complained about the primary, and its requests are still overdue. The
+    /// application should then send them to all members, who join the complaint only if they wait too.
+    #[must_use]
+    pub fn is_complaining(&self) -> bool {
+        self.own_complaint().is_some()
+            && self.execution_deadline().is_some_and(|deadline| deadline <= self.now.elapsed)
+    }
+
+    /// Number of views about whose primary this replica has complained since it started.
+    #[must_use]
+    pub const fn complaints(&self) -> u64 {
+        self.progress.complaints
+    }
+
     /// Returns true if the replica was removed from the council.
     #[must_use]
     pub fn is_retired(&self) -> bool {

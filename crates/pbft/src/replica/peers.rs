@@ -22,6 +22,10 @@ const CALLS_AT_ONCE: u64 = 8;
 pub(super) struct Peers {
     /// Members whose link is up.
     pub(super) connected: BTreeSet<ReplicaId>,
+    /// Connected members whose programs don't know complaints.
+    pub(super) without_complaints: BTreeSet<ReplicaId>,
+    /// Other members that have complained about the current view.
+    pub(super) complainers: BTreeSet<ReplicaId>,
     pub(super) statuses: BTreeMap<ReplicaId, Status>,
     /// Time at which each member was last helped. Helping costs more than asking, so not every request is
     /// answered.
@@ -45,6 +49,8 @@ impl Peers {
     pub(super) fn new(config: &Config) -> Self {
         Self {
             connected: BTreeSet::new(),
+            without_complaints: BTreeSet::new(),
+            complainers: BTreeSet::new(),
             statuses: BTreeMap::new(),
             helped: BTreeMap::new(),
             welcomed: BTreeSet::new(),

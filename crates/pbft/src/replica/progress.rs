@@ -12,7 +12,7 @@
 //! These clocks stand still while this replica copies batches that were decided without it.
 
 use super::{Mode, Replica, ViewChangeReason};
-use crate::{Config, Sequence, requests::Removed};
+use crate::{Config, Epoch, Sequence, View, requests::Removed};
 
 /// A primary whose queue exceeds one batch must execute at least the full batch divided by this number within
 /// two timeouts. A full batch is not required, because members may have different batch limits.
@@ -37,6 +37,10 @@ pub(super) struct Progress {
     doublings: u32,
     /// Number of this replica's calls for a new view, and the reason for the last one.
     pub(super) calls: (u64, Option<ViewChangeReason>),
+    /// This replica's last complaint.
+    pub(super) complaint: Option<(Epoch, View, ViewChangeReason)>,
+    /// Number of views about which this replica has complained.
+    pub(super) complaints: u64,
 }
 
 /// Requests that must be executed within two timeouts.
@@ -128,9 +132,9 @@ impl Replica {
 
     /// Returns true if an honest member has executed the next batch, and this replica has not voted for it.
     ///
-    /// Waiting requests may then be executed everywhere else, and a call for a new view would exclude this replica
-    /// from a view that works. A faulty primary gains little by leaving members out: the f + 1 honest members
-    /// that voted for its latest batch hold all earlier ones, so their clocks run.
+    /// Waiting requests may then be executed everywhere else, in a view that works. A faulty primary gains
+    /// little by leaving members out: the f + 1 honest members that voted for its latest batch hold all earlier
+    /// ones, so their clocks run.
     pub(super) fn is_copying(&self) -> bool {
         self.slots.get(&self.delivered.next()).is_none_or(|slot| slot.accepted_batch().is_none())
             && self.members_ahead().count() > self.council.max_faulty()
@@ -148,7 +152,7 @@ impl Replica {
     /// Returns the time at which to give up on the primary. Without links to a quorum, a call for a new view
     /// could not succeed, so none is made.
     pub(super) fn progress_deadline(&self) -> Option<u64> {
-        if !self.has_quorum() {
+        if !self.has_quorum() || (self.own_complaint().is_some() && self.can_complain()) {
             return None;
         }
         match self.mode {
@@ -156,11 +160,14 @@ impl Replica {
             Mode::Changing { deadline } => deadline,
             Mode::Active if self.epoch.ending.is_some() || self.delivered != self.executed => None,
             Mode::Active if self.is_copying() => None,
-            Mode::Active => {
-                let stuck = self.progress.idle_since.map(|since| since.saturating_add(self.timeout()));
-                [stuck, self.starvation_deadline()].into_iter().flatten().min()
-            }
+            Mode::Active => self.execution_deadline(),
         }
+    }
+
+    /// Returns the time at which the primary will have executed too little.
+    pub(super) fn execution_deadline(&self) -> Option<u64> {
+        let stuck = self.progress.idle_since.map(|since| since.saturating_add(self.timeout()));
+        [stuck, self.starvation_deadline()].into_iter().flatten().min()
     }
 
     /// Returns the time at which the primary will have left out a request, or all but a few, for too long.
@@ -173,8 +180,7 @@ impl Replica {
     }
 
     /// Extends all deadlines if this replica is stepped late, because it was stopped or lacked processor
-    /// time. This delay is not the primary's fault, and a replica that calls for a new view alone is excluded
-    /// from the current one.
+    /// time. This delay is not the primary's fault.
     pub(super) fn forgive_lateness(&mut self, now: u64) {
         let due = self.next_deadline();
         self.progress.grant(if self.is_copying() { self.now.elapsed } else { due }, now);
@@ -202,7 +208,7 @@ impl Replica {
                 Mode::Active if is_starved => ViewChangeReason::Starvation,
                 Mode::Active | Mode::Following | Mode::Retired => ViewChangeReason::NoProgress,
             };
-            self.call_for(self.view.next(), reason);
+            self.give_up_on_primary(reason);
         }
     }
 

@@ -49,7 +49,7 @@ impl Call {
 impl Replica {
     /// Leaves the current view and calls for `view`.
     pub(super) fn call_for(&mut self, view: View, reason: ViewChangeReason) {
-        self.view = view;
+        self.move_to(view);
         self.mode = Mode::Changing { deadline: None };
         self.lengthen_timeout();
         self.progress.calls = (self.progress.calls.0 + 1, Some(reason));
@@ -70,6 +70,19 @@ impl Replica {
         self.send_sealed(Recipient::All, Message::ViewChange(change.clone()));
         self.view_changes.insert(self.voter.id, Call::own(change));
         self.check_view_changes();
+    }
+
+    /// Sets the current view. Complaints about another view no longer count.
+    fn move_to(&mut self, view: View) {
+        if view != self.view {
+            self.peers.complainers.clear();
+        }
+        self.view = view;
+    }
+
+    /// Returns the members that have called for a view after the current one.
+    pub(super) fn callers_for_later_views(&self) -> impl Iterator<Item = ReplicaId> {
+        self.view_changes.iter().filter(|(_, call)| call.view() > self.view).map(|(member, _)| *member)
     }
 
     /// Returns a function that recognises signatures which were already verified in the normal case.
@@ -260,7 +273,7 @@ impl Replica {
     /// Sets up the slots of a new view. Recovery also uses this function, without output.
     pub(super) fn enter(&mut self, new_view: Signed<NewView>, start: StartingPoint) {
         let view = new_view.statement.view;
-        self.view = view;
+        self.move_to(view);
         self.mode = Mode::Active;
         self.drop_early();
         self.progress.stop();

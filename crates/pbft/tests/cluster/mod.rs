@@ -108,6 +108,8 @@ pub(crate) struct Cluster {
     pub(crate) installed: u64,
     pub(crate) config: Config,
     pub(crate) weather: Weather,
+    /// True if member 1 does not know complaints, as with every third seed.
+    has_old_program: bool,
     /// Pairs of members that can't reach each other.
     cut: BTreeSet<(usize, usize)>,
     events: BinaryHeap<Reverse<(u64, u64, Event)>>,
@@ -163,6 +165,7 @@ impl Cluster {
             installed: 0,
             config,
             weather,
+            has_old_program: seed % 3 == 1,
             cut: BTreeSet::new(),
             events: BinaryHeap::new(),
             next_event: 0,
@@ -336,7 +339,12 @@ impl Cluster {
             return;
         }
         for (x, y) in [(a, b), (b, a)] {
-            self.step(x, if up { Input::Connected(id(y)) } else { Input::Disconnected(id(y)) });
+            let input = match (up, self.has_old_program && (a == 1 || b == 1)) {
+                (false, _) => Input::Disconnected,
+                (true, true) => Input::Connected,
+                (true, false) => Input::ConnectedWithComplaints,
+            };
+            self.step(x, input(id(y)));
             if up {
                 let waiting: Vec<_> =
                     self.nodes[x].bodies.difference(&self.nodes[x].app.done).copied().collect();

@@ -142,6 +142,7 @@ impl Collector for NodeMetrics {
             ("bad_signatures", "Checkpoint signatures that did not hold", counters.bad_signatures),
             ("bad_checkpoints", "Checkpoints from members that were not usable", counters.bad_checkpoints),
             ("view_changes", "View changes called for", status.view_changes),
+            ("complaints", "Views in which the primary missed this node's timeout", detail.complaints),
             ("witness_forks", "Requests that proved a fork of another log", shared.witness.forks()),
             ("evidence", "Proofs that a member contradicted itself", counters.evidence),
             (

@@ -184,7 +184,7 @@ pub(crate) async fn readyz(State(shared): State<Arc<Shared>>) -> Response {
     if let Some(reason) = detail.lacking_quorum() {
         return not_ready(reason);
     }
-    if detail.status.changing_view {
+    if detail.status.changing_view && !detail.status.left_out {
         return not_ready(format!("view {} has not begun", detail.status.view));
     }
     if !detail.accepts_entries {

@@ -50,7 +50,7 @@ fn a_waiting_copy_only_keeps_out_those_of_the_same_member() {
 }
 
 /// Leaves member 3's first requests for the entries of a large batch unanswered. Returns the members that it asked, and
-/// true if it called for a new view.
+/// true if it complained about the primary.
 fn asked_in_vain(members: u8, unanswered: usize) -> (Vec<usize>, bool) {
     let (mut net, requests) = (Net::new(members), Rc::new(RefCell::new(Vec::new())));
     let asked = requests.clone();
@@ -65,7 +65,7 @@ fn asked_in_vain(members: u8, unanswered: usize) -> (Vec<usize>, bool) {
     assert_eq!((requests.borrow().len(), net.size(0), net.size(3)), (1, 300, 0));
     net.run(800 * unanswered as u64);
     assert_eq!(net.size(3), 300);
-    (requests.take(), net.cores[3].replica().is_changing_view())
+    (requests.take(), net.cores[3].replica().complaints() > 0)
 }
 
 #[test]
@@ -75,6 +75,6 @@ fn the_entries_of_a_large_decided_batch_are_requested_slowly_and_from_each_membe
 }
 
 #[test]
-fn one_unanswered_request_causes_no_call_for_a_new_view() {
+fn one_unanswered_request_causes_no_complaint() {
     assert_eq!(asked_in_vain(4, 1), (vec![0, 1], false));
 }

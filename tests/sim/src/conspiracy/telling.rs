@@ -34,7 +34,7 @@ impl Topic {
                     Phase::Commit => Some(Self::Commits),
                 },
                 Message::Checkpoint(_) | Message::Stable(_) | Message::Epoch(_) => Some(Self::Checkpoints),
-                Message::ViewChange(_) => Some(Self::Calls),
+                Message::ViewChange(_) | Message::Complaint(..) => Some(Self::Calls),
                 Message::NewView(_) => Some(Self::NewViews),
                 Message::Decided(..) | Message::Batch(..) => Some(Self::Answers),
                 _ => None,
