@@ -28,6 +28,7 @@ tests:
       - {series: 'jurat_log_size{instance="b"}', values: 9x90}
       - {series: 'jurat_certified_size{instance="b"}', values: 8x90}
       - {series: 'jurat_changing_view{instance="b"}', values: 1x90}
+      - {series: 'jurat_left_out{instance="c"}', values: 1x90}
       - {series: 'jurat_member_connected{instance="b",member="a"}', values: 0x90}
       - {series: 'jurat_member_lag{instance="b",member="a"}', values: 17x90}
       - {series: 'jurat_evidence_files{instance="b"}', values: 1x90}
@@ -40,10 +41,10 @@ tests:
       - {series: 'jurat_build_info{job="jurat",instance="a",version="0.1.0"}', values: 1x90}
       - {series: 'jurat_build_info{job="jurat",instance="b",version="0.2.0"}', values: 1x90}
     promql_expr_test:
-      # All fourteen.
+      # All fifteen.
       - expr: count(count by (alertname) (ALERTS{alertstate="firing"}))
         eval_time: 90m
-        exp_samples: [{labels: '{}', value: 14}]
+        exp_samples: [{labels: '{}', value: 15}]
 
   - name: a busy log is a few entries ahead of its cosignatures at every scrape
     interval: 1m
@@ -52,6 +53,14 @@ tests:
       - {series: 'jurat_certified_size{instance="a"}', values: 0+5000x20}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 20m, exp_samples: []}
+
+  - name: a member that is left out is no stuck view change
+    interval: 1m
+    input_series:
+      - {series: 'jurat_changing_view{instance="a"}', values: 1x20}
+      - {series: 'jurat_left_out{instance="a"}', values: 1x20}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS)', eval_time: 20m, exp_samples: [{labels: '{alertname="JuratLeftOut"}', value: 1}]}
 
   - name: a single bad message raises an alert, which ends
     interval: 1m

@@ -28,12 +28,20 @@ groups:
           description: Nobody gets receipts for them until enough members sign.
 
       - alert: JuratViewChange
-        expr: jurat_changing_view == 1
+        expr: jurat_changing_view == 1 unless jurat_left_out == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} waits for a new primary"
           description: A view change takes a second or two. Look at the links between the members, and their clocks.
+
+      - alert: JuratLeftOut
+        expr: jurat_left_out == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has no vote until the next view change"
+          description: The council works. To bring the member back, stop the primary for a few seconds while entries arrive.
 
       - alert: JuratMemberDisconnected
         expr: jurat_member_connected == 0

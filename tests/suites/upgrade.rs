@@ -35,7 +35,8 @@ fn until_caught_up(council: &Council, member: usize) {
     until("a member to catch up", || {
         let ready = council.http(member).get("/readyz").map_err(|error| error.to_string())?;
         let status = council.status(member).ok_or("no answer")?;
-        if ready.status == 200 && status["members"][member]["lag"] == 0 {
+        // A member that is left out copies each batch after the others, so it is always a little behind.
+        if ready.status == 200 && (status["members"][member]["lag"] == 0 || status["left_out"] == true) {
             Ok(())
         } else {
             Err(status.to_string())
@@ -114,15 +115,13 @@ fn a_member_that_the_old_program_took_out_of_its_view_is_upgraded_too() {
     council.time_out_alone(3, || is("changing_view"));
     assert!(council.stop(3).success());
     council.run(3);
-    let load = Load::start(&council, 8);
-    load.until_more(20);
+    let (started, load) = (Instant::now(), Load::start(&council, 8));
+    until_true("receipts from all members", || load.serving_since(started).len() == 4);
     until_caught_up(&council, 3);
-    // On a busy machine, another member may time out too, which changes the view for all.
-    until_true("the status to say why the member does not vote", || is("left_out") || !is("changing_view"));
     // The council needs its vote once another member is gone.
     assert!(council.stop(0).success());
-    until_true("the member to vote again", || council.status(3).is_some() && !is("changing_view"));
-    load.until_more(20);
+    let stopped = Instant::now();
+    until_true("receipts from the other three", || load.serving_since(stopped).len() == 3);
     council.run(0);
     council.until_connected();
     load.stop().hold(&council);

@@ -257,6 +257,8 @@ pub struct Detail {
     pub accepts_entries: bool,
     /// Size of the entries that wait to be ordered, in bytes.
     pub waiting_bytes: usize,
+    /// True if entries have waited for longer than the primary may take.
+    pub is_complaining: bool,
     /// Number of views about whose primary this node has complained.
     pub complaints: u64,
     /// The core's counters.
@@ -309,6 +311,9 @@ impl Detail {
             !member.connected || member.silence.is_none_or(|silence| silence > LONG_SILENCE)
         };
         let waiting_for = members.iter().filter(|_| waits).filter(absent).map(|member| member.name.clone());
+        // The statuses of silent members may be outdated. This node is one of `members`, but has no vote.
+        let left_out = replica.is_left_out()
+            && members.iter().filter(|member| !absent(member)).count() > council.quorum();
         let (view_changes, reason) = replica.view_changes();
         let clock = core.clock_trouble();
         let status = Status {
@@ -322,7 +327,7 @@ impl Detail {
             epoch: council.epoch().0,
             view: replica.view().0,
             changing_view: replica.is_changing_view(),
-            left_out: replica.is_left_out(),
+            left_out,
             sequence: replica.executed().0,
             stable_sequence: replica.stable().0,
             high_watermark: replica.stable().0 + core.limits().consensus.window_of(replica.council()),
@@ -357,6 +362,7 @@ impl Detail {
             clock,
             accepts_entries: view.accepts_entries,
             waiting_bytes: view.waiting_bytes,
+            is_complaining: replica.is_complaining(),
             complaints: replica.complaints(),
             counters: *core.counters(),
             refused: replica.refused().iter().map(|(refusal, count)| (*refusal, *count)).collect(),

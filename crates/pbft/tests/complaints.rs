@@ -114,12 +114,13 @@ fn complaints_and_calls_of_f_members_change_nothing_and_one_more_changes_the_vie
 /// The member may have restarted. If it still complains, it says so again.
 #[test]
 fn a_complaint_ends_with_its_link() {
-    let mut backup = Backup::of(4);
-    backup.hear(3, complaint(0));
-    backup.step(Input::Disconnected(id(3)));
-    backup.step(Input::ConnectedWithComplaints(id(3)));
-    backup.time_out();
-    assert_eq!(backup.position(), (0, false));
+    for end in [Input::Disconnected(id(3)), Input::ConnectedWithComplaints(id(3))] {
+        let mut backup = Backup::of(4);
+        backup.hear(3, complaint(0));
+        backup.step(end);
+        backup.time_out();
+        assert_eq!(backup.position(), (0, false));
+    }
 }
 
 #[test]
@@ -173,6 +174,10 @@ fn a_member_that_called_alone_knows_that_it_is_left_out() {
         backup.hear(other, Message::Status(status));
     }
     assert!(backup.replica.is_left_out());
-    backup.hear(3, Message::Status(Status { view: View(1), changing: true, ..status }));
-    assert!(!backup.replica.is_left_out());
+    let moved = Status { view: View(1), changing: true, ..status };
+    for news in [Message::Status(moved), Message::ViewChange(backup.call_of(3, 1))] {
+        let mut replica = backup.replica.clone();
+        replica.step(at(backup.now), Input::Message(id(3), news));
+        assert!(!replica.is_left_out());
+    }
 }

@@ -31,12 +31,13 @@ fn a_member_that_is_paused_for_a_while_catches_up() {
 #[test]
 fn a_member_that_times_out_alone_keeps_its_vote() {
     let council = Arc::new(Council::start());
-    council.time_out_alone(3, || council.metric(3, "jurat_complaints_total") > 0);
+    let readiness = || council.http(3).get("/readyz").unwrap();
+    council
+        .time_out_alone(3, || council.metric(3, "jurat_complaints_total") > 0 && readiness().status == 503);
     council.until_same_log(1);
-    until_true("the member to vote", || {
-        council.status(3).is_some_and(|status| status["changing_view"] == false)
+    until_true("the member to be ready in the view of the others", || {
+        readiness().status == 200 && council.status(3).is_some_and(|status| status["changing_view"] == false)
     });
-    assert_eq!(council.http(3).get("/readyz").unwrap().status, 200);
 }
 
 /// A clean stop ends with exit code 0, under load, and leaves nothing to replay.

@@ -54,6 +54,8 @@ impl Replica {
             return;
         }
         self.peers.connected.insert(peer);
+        // A new link may replace one whose end was not noticed, to a member that has restarted.
+        self.peers.complainers.remove(&peer);
         if knows_complaints {
             self.peers.without_complaints.remove(&peer);
         } else {

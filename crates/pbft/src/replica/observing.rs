@@ -44,7 +44,10 @@ impl Replica {
         let continues = |status: &&Status| {
             status.epoch == self.council.epoch() && status.view < self.view && !status.changing
         };
-        let members = self.peers.connected.iter().filter(|id| self.council.contains(**id));
+        // A call arrives before the caller's next status.
+        let has_called = |id| self.view_changes.get(id).is_some_and(|call| call.view() >= self.view);
+        let members =
+            self.peers.connected.iter().filter(|id| self.council.contains(**id) && !has_called(*id));
         let others = members.filter_map(|id| self.status_of(*id)).filter(continues);
         self.is_changing_view() && others.count() >= self.council.quorum()
     }

@@ -41,7 +41,7 @@ impl Call {
         Self { change, certificates: Certificates::Valid }
     }
 
-    const fn view(&self) -> View {
+    pub(super) const fn view(&self) -> View {
         self.change.statement.view
     }
 }

@@ -78,6 +78,11 @@ impl Collector for NodeMetrics {
             ("council_size", "Members of the council", status.members.len() as u64),
             ("view", "Consensus view", status.view),
             ("changing_view", "Whether a view change is under way", status.changing_view.into()),
+            (
+                "left_out",
+                "Whether a quorum continues in an earlier view without this node",
+                status.left_out.into(),
+            ),
             ("sequence", "Last executed sequence", status.sequence),
             ("stable_sequence", "Last stable checkpoint", status.stable_sequence),
             ("high_watermark", "Highest sequence that is voted on", status.high_watermark),

@@ -187,6 +187,9 @@ pub(crate) async fn readyz(State(shared): State<Arc<Shared>>) -> Response {
     if detail.status.changing_view && !detail.status.left_out {
         return not_ready(format!("view {} has not begun", detail.status.view));
     }
+    if detail.is_complaining {
+        return not_ready(format!("entries are overdue: {} has not ordered them", detail.status.primary));
+    }
     if !detail.accepts_entries {
         return not_ready("too many entries wait to be ordered".into());
     }
