@@ -10,7 +10,7 @@ use std::{
     env,
     path::{Path, PathBuf},
     sync::Arc,
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use jurat_tests::{Council, Load, jurat, other_jurat, path, until, until_true};
@@ -18,6 +18,9 @@ use serde_json::Value;
 
 /// Where the saved council's members listen; [`Council::saved`] moves them to free ports.
 const BASE: u16 = 8100;
+/// Pause of each client after an answer. The old program is built without optimisation, and falls behind for good
+/// if three new members order as fast as they can.
+const PAUSE: Duration = Duration::from_millis(250);
 
 #[expect(clippy::print_stderr, reason = "a skipped test says so")]
 fn first_build() -> Option<PathBuf> {
@@ -68,7 +71,7 @@ fn members_are_upgraded_one_at_a_time_under_load() {
     let council = old_council(&first);
     let old = newest(&council, 0);
     // Four clients wait for receipts, each at a different member.
-    let load = Load::start(&council, 8);
+    let load = Load::start_paced(&council, 8, PAUSE);
     load.until_more(20);
     for member in 0..4 {
         // One of them loses its power instead.
@@ -115,7 +118,7 @@ fn a_member_that_the_old_program_took_out_of_its_view_is_upgraded_too() {
     council.time_out_alone(3, || is("changing_view"));
     assert!(council.stop(3).success());
     council.run(3);
-    let (started, load) = (Instant::now(), Load::start(&council, 8));
+    let (started, load) = (Instant::now(), Load::start_paced(&council, 8, PAUSE));
     until_true("receipts from all members", || load.serving_since(started).len() == 4);
     until_caught_up(&council, 3);
     // The council needs its vote once another member is gone.
