@@ -211,7 +211,7 @@ impl World {
         if self.is_epoch(id, epoch) && self.processes[end].running.is_some() {
             self.links.set_knows(id, end, true);
             let other = self.processes[id.other(end)].member;
-            // In every fifth history, member 1 runs a program from before complaints.
+            // In every fifth history, member 1 speaks protocol 2, which has no complaints.
             let is_old =
                 self.setting.plan.seed % 5 == 4 && [self.processes[end].member.0, other.0].contains(&1);
             if let Some(Ok(version)) =

@@ -40,7 +40,7 @@ impl Replica {
     }
 
     pub(super) fn on_complaint(&mut self, from: ReplicaId, epoch: Epoch, view: View) {
-        // The sender repeats a complaint about a view that this replica has not reached yet.
+        // A complaint about a later view need not be kept: its sender repeats it with each status.
         if (epoch, view) != (self.council.epoch(), self.view) {
             return self.refuse(Refusal::NotNeeded);
         }
