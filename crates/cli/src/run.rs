@@ -14,7 +14,10 @@ use rustix::{
     fs::{Access, access},
     io::Errno,
 };
-use tokio::sync::{oneshot, watch};
+use tokio::{
+    runtime::{Builder, Runtime},
+    sync::{oneshot, watch},
+};
 use tracing_subscriber::{
     Layer as _,
     filter::{LevelFilter, Targets},
@@ -212,7 +215,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             return Ok(());
         }
         let with_stdin = arguments.stop_with_stdin;
-        return until_stopped(with_stdin, |stopped| {
+        return until_stopped(&super::runtime()?, with_stdin, |stopped| {
             jurat_server::run_follower(config, seed, stopped, |_| {})
         });
     }
@@ -228,7 +231,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Output::new(false).print(&format!("ok: configuration, key, genesis; {data}"));
         return Ok(());
     }
-    until_stopped(arguments.stop_with_stdin, |stopped| {
+    until_stopped(&member_runtime()?, arguments.stop_with_stdin, |stopped| {
         jurat_server::run(config.clone(), files, stopped, |_| {})
     })
     .map_err(|failure| match denied_access(&config) {
@@ -261,12 +264,26 @@ fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, Failure>
     Ok(jurat_server::examine(config, files).map_err(Failure::unreachable)?.map(|_| config.data.clone()))
 }
 
+/// Creates the runtime of a member. It leaves one core to the driver's thread: a further worker would mostly be woken to
+/// find no work.
+fn member_runtime() -> Result<Runtime, Failure> {
+    let chosen = std::env::var("TOKIO_WORKER_THREADS").ok().and_then(|workers| workers.parse().ok());
+    let workers =
+        chosen.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, |cores| cores.get() - 1));
+    Builder::new_multi_thread()
+        .worker_threads(workers.max(1))
+        .enable_all()
+        .build()
+        .map_err(Failure::unreachable)
+}
+
 /// Runs a future until a signal comes.
 fn until_stopped<F: Future<Output = Result<(), jurat_server::RunError>>>(
+    runtime: &Runtime,
     with_stdin: bool,
     run: impl FnOnce(watch::Receiver<bool>) -> F,
 ) -> Result<(), Failure> {
-    super::runtime()?.block_on(async {
+    runtime.block_on(async {
         let (stop, stopped) = watch::channel(false);
         let signals = tokio::spawn(wait_for_stop(stop, with_stdin));
         let outcome = Box::pin(run(stopped)).await;

@@ -25,7 +25,7 @@ use crate::{
     driver::{Driver, QueuedEvent},
     driver_thread::DriverThread,
     evidence::EvidenceKeeper,
-    link::{Addresses, Identity, Links},
+    link::{Addresses, DriverPlaces, Identity, Links},
 };
 
 /// Maximum number of events that wait for the driver. When the queue is full, links are not read and clients
@@ -161,7 +161,8 @@ impl Engine {
         let Self { driver, queues, driver_thread, handle, identity, addresses, dialer, events, threads } =
             self;
         let (peers, counters) = (handle.peers.clone(), handle.link_counters.clone());
-        let links = Links::new(dialer, &identity, peers, addresses, counters, events, bulletins);
+        let places = DriverPlaces::new(driver_thread.runtime().clone());
+        let links = Links::new(dialer, &identity, peers, addresses, counters, (events, places), bulletins);
         Box::pin(async move {
             // Links stop with the driver, whatever its reason.
             let (stop_links, stopped) = watch::channel(false);

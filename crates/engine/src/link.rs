@@ -17,6 +17,8 @@ mod greeting;
 mod inflow;
 mod outbox;
 mod peers;
+mod placement;
+mod socket;
 
 pub(crate) use addresses::Addresses;
 pub use connections::BulletinSink;
@@ -26,8 +28,7 @@ pub(crate) use greeting::Greeting;
 pub(crate) use inflow::{Inflow, Room};
 pub(crate) use outbox::{Outbox, Parcel};
 pub use peers::{Known, Peer, Peers};
+pub(crate) use placement::DriverPlaces;
 
-use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
-
-type Sender = jurat_link::Sender<OwnedWriteHalf>;
-type Receiver = jurat_link::Receiver<OwnedReadHalf>;
+type Sender = jurat_link::Sender<socket::WriteHalf>;
+type Receiver = jurat_link::Receiver<socket::ReadHalf>;

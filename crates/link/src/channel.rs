@@ -4,7 +4,14 @@
 //! split into Noise messages of at most 65 535 bytes, each preceded by its length in two bytes, big-endian.
 //! Small frames share a message, large ones span several.
 
-use std::{io, ops::Range, sync::Arc, time::Duration};
+use std::{
+    io,
+    ops::Range,
+    pin::Pin,
+    sync::Arc,
+    task::{Context, Poll, Waker},
+    time::Duration,
+};
 
 use snow::StatelessTransportState;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
@@ -110,7 +117,12 @@ impl<R: AsyncRead + Unpin> Receiver<R> {
 
     /// Like [`receive`](Self::receive), without copying the frame.
     pub async fn receive_in_place(&mut self) -> Result<&[u8], ChannelError> {
-        for _ in 0..self.most / MAX_PLAINTEXT + SPARE_MESSAGES {
+        Ok(self.receive_counted().await?.0)
+    }
+
+    /// Like [`receive_in_place`](Self::receive_in_place), and also returns the number of messages that it decrypted.
+    pub async fn receive_counted(&mut self) -> Result<(&[u8], usize), ChannelError> {
+        for messages in 0..self.most / MAX_PLAINTEXT + SPARE_MESSAGES {
             let rest = &self.plain[self.taken..];
             if let Some((length, body)) = rest.split_first_chunk() {
                 let actual = u32::from_be_bytes(*length) as usize;
@@ -119,7 +131,7 @@ impl<R: AsyncRead + Unpin> Receiver<R> {
                 }
                 if actual <= body.len() {
                     self.taken += 4 + actual;
-                    return Ok(&self.plain[self.taken - actual..self.taken]);
+                    return Ok((&self.plain[self.taken - actual..self.taken], messages));
                 }
             }
             self.read_message().await?;
@@ -177,6 +189,7 @@ pub struct Sender<W> {
     patience: Option<Duration>,
     nonce: u64,
     plain: Vec<u8>,
+    /// Encrypted messages that are not sent yet.
     wire: Vec<u8>,
 }
 
@@ -195,9 +208,21 @@ impl<W: AsyncWrite + Unpin> Sender<W> {
         self.plain.extend_from_slice(frame);
     }
 
-    /// Encrypts and sends the added frames.
-    pub async fn flush(&mut self) -> Result<(), ChannelError> {
-        self.wire.clear();
+    /// Encrypts the added frames, and sends as much as the stream takes without waiting. Returns false if anything is left
+    /// for [`flush`](Self::flush), which also reports errors. This needs no runtime.
+    pub fn try_flush(&mut self) -> bool {
+        let mut context = Context::from_waker(Waker::noop());
+        if self.encrypt().is_ok()
+            && let Poll::Ready(Ok(written)) = Pin::new(&mut self.stream).poll_write(&mut context, &self.wire)
+        {
+            self.wire.drain(..written);
+            return self.wire.is_empty()
+                && matches!(Pin::new(&mut self.stream).poll_flush(&mut context), Poll::Ready(Ok(())));
+        }
+        false
+    }
+
+    fn encrypt(&mut self) -> Result<(), ChannelError> {
         for chunk in self.plain.chunks(MAX_PLAINTEXT) {
             let start = self.wire.len();
             let length = chunk.len() + TAG;
@@ -208,6 +233,12 @@ impl<W: AsyncWrite + Unpin> Sender<W> {
             self.nonce += 1;
         }
         self.plain.clear();
+        Ok(())
+    }
+
+    /// Encrypts and sends the added frames.
+    pub async fn flush(&mut self) -> Result<(), ChannelError> {
+        self.encrypt()?;
         let mut rest = &self.wire[..];
         while !rest.is_empty() {
             match within(self.patience, self.stream.write(rest)).await? {
@@ -215,6 +246,7 @@ impl<W: AsyncWrite + Unpin> Sender<W> {
                 written => rest = &rest[written..],
             }
         }
+        self.wire.clear();
         Ok(within(self.patience, self.stream.flush()).await?)
     }
 }
@@ -307,12 +339,14 @@ mod tests {
         for change in [true, false] {
             let (mut sender, mut receiver) = channel().await;
             sender.push(b"a frame");
-            sender.flush().await.unwrap();
-            assert_eq!(receiver.receive().await.unwrap(), b"a frame");
+            sender.encrypt().unwrap();
             if change {
                 sender.wire[5] ^= 1;
+            } else {
+                sender.stream.write_all(&sender.wire).await.unwrap();
+                assert_eq!(receiver.receive().await.unwrap(), b"a frame");
             }
-            sender.stream.write_all(&sender.wire).await.unwrap();
+            sender.flush().await.unwrap();
             assert!(matches!(receiver.receive().await, Err(ChannelError::Forged)));
         }
     }

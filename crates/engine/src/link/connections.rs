@@ -29,6 +29,8 @@ use super::{
     dialling::Dialled,
     greeting::{Greeting, greet, own_hello},
     peers::Peer,
+    placement::{DriverPlaces, Placement},
+    socket,
 };
 use crate::driver::QueuedEvent;
 
@@ -118,6 +120,7 @@ pub(crate) struct Links {
     pub(super) patience: Patience,
     counters: Arc<LinkCounters>,
     events: mpsc::Sender<QueuedEvent>,
+    places: DriverPlaces,
     bulletins: Arc<dyn BulletinSink>,
     next_link: AtomicU64,
     start: Instant,
@@ -131,7 +134,7 @@ impl Links {
         peers: Arc<Peers>,
         addresses: Arc<Addresses>,
         counters: Arc<LinkCounters>,
-        events: mpsc::Sender<QueuedEvent>,
+        (events, places): (mpsc::Sender<QueuedEvent>, DriverPlaces),
         bulletins: Arc<dyn BulletinSink>,
     ) -> Arc<Self> {
         let (next_link, start) = (AtomicU64::new(1), Instant::now());
@@ -146,6 +149,7 @@ impl Links {
             patience,
             counters,
             events,
+            places,
             bulletins,
             next_link,
             start,
@@ -190,7 +194,7 @@ impl Links {
         tasks.shutdown().await;
     }
 
-    async fn accept(&self, mut stream: TcpStream, displaced: Displaced) {
+    async fn accept(self: &Arc<Self>, mut stream: TcpStream, displaced: Displaced) {
         let secured = tokio::select! {
             secured = self.secure(&mut stream, Role::Responder, None) => secured,
             _ = displaced => None,
@@ -304,10 +308,24 @@ impl Links {
     }
 
     /// Sends and receives frames until the link ends or is replaced.
-    pub(super) async fn serve(&self, stream: TcpStream, session: Session, member: ReplicaId, role: Role) {
+    pub(super) async fn serve(
+        self: &Arc<Self>,
+        stream: TcpStream,
+        session: Session,
+        member: ReplicaId,
+        role: Role,
+    ) {
         let Some(peer) = self.peers.peer(member) else { return };
         let (name, outbox) = (&peer.name, &peer.outbox);
-        let (read, write) = stream.into_split();
+        let (read, write) = match socket::split(stream) {
+            Ok(halves) => halves,
+            Err(error) => {
+                if self.may_tell() {
+                    warn!(member = %name, %error, "no link: the connection can't be used");
+                }
+                return self.counters.broken.add();
+            }
+        };
         let (mut receiver, mut sender) = (session.receiver(read, MAX_ENCODED), session.sender(write));
         let Some(version) = self.agree(&mut sender, &mut receiver, role, &peer).await else { return };
         let link = self.next_link.fetch_add(1, Ordering::Relaxed);
@@ -325,13 +343,17 @@ impl Links {
         if let Some(frame) = self.addresses.frame() {
             outbox.push(Parcel::new(&frame));
         }
-        let ended = tokio::select! {
-            ended = self.receive(receiver.with_patience(self.patience.silence), member, version, &peer) => ended,
-            ended = send(sender.with_patience(self.patience.stall), outbox, link) => ended,
-            // A replaced link ends at once, so that a member can't hold the buffers of many links with unfinished frames.
-            () = outbox.replaced(link) => "a newer link took over",
-            () = self.peers.gone(member, &peer.link_key) => "it left the council some time ago",
+        let receiver = receiver.with_patience(self.patience.silence);
+        let receive = |placement| self.clone().receive(receiver, placement, member, version, peer.clone());
+        let ended = async {
+            tokio::select! {
+                ended = send(sender.with_patience(self.patience.stall), outbox, link) => ended,
+                // A replaced link ends at once, so that a member can't hold the buffers of many links with unfinished frames.
+                () = outbox.replaced(link) => "a newer link took over",
+                () = self.peers.gone(member, &peer.link_key) => "it left the council some time ago",
+            }
         };
+        let ended = self.places.run(receive, ended).await.unwrap_or("the node stops");
         if self.may_tell() {
             info!(member = %name, reason = ended, "link down");
         }
@@ -368,19 +390,23 @@ impl Links {
     }
 
     async fn receive(
-        &self,
+        self: Arc<Self>,
         mut receiver: Receiver,
+        mut placement: Placement,
         member: ReplicaId,
         version: ProtocolVersion,
-        Peer { inflow, outbox, .. }: &Peer,
+        peer: Arc<Peer>,
     ) -> &'static str {
+        let Peer { inflow, outbox, .. } = &*peer;
         loop {
-            let messages = receiver.messages();
-            let (size, decoded) = match receiver.receive_in_place().await {
-                Ok(bytes) => (bytes.len(), codec::decode::<Frame>(bytes).ok()),
+            let (bytes, messages) = match receiver.receive_counted().await {
+                Ok(received) => received,
                 Err(error) => return self.count(&error),
             };
-            if inflow.pay_for(Inflow::price(size, receiver.messages() - messages)).await {
+            // No metric counts changes of the thread, because they could show that a long message has arrived.
+            placement.count(bytes.len(), messages).await;
+            let (size, decoded) = (bytes.len(), codec::decode::<Frame>(bytes).ok());
+            if inflow.pay_for(Inflow::price(size, messages)).await {
                 self.counters.throttled.add();
             }
             let Some(frame) = decoded.filter(|frame| frame.since() <= version) else {
@@ -418,13 +444,10 @@ impl Links {
 
 async fn send(mut sender: Sender, outbox: &Outbox, link: u64) -> &'static str {
     loop {
-        let frames = outbox.take(link, WRITE_BYTES).await;
-        if frames.is_empty() {
+        let Some(returned) = outbox.lend(link, sender, WRITE_BYTES).await else {
             return "a newer link took over";
-        }
-        for frame in frames {
-            sender.push(&frame);
-        }
+        };
+        sender = returned;
         match sender.flush().await {
             Ok(()) => {}
             Err(error) if error.is_timeout() => return "the other end takes nothing",

@@ -95,7 +95,7 @@ impl Links {
     }
 
     /// Connects to a member, and serves the link as long as it lasts.
-    async fn call(&self, member: ReplicaId, address: &str, backoff: &mut Backoff) {
+    async fn call(self: &Arc<Self>, member: ReplicaId, address: &str, backoff: &mut Backoff) {
         match timeout(self.patience.connection, self.dialer.connect(address)).await {
             Ok(Ok(mut stream)) => {
                 let connected = Instant::now();

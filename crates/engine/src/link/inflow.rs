@@ -45,12 +45,8 @@ impl Default for Inflow {
 
 impl Inflow {
     /// Returns the cost in bytes of a frame that arrived in a number of encrypted messages.
-    pub(super) fn price(bytes: usize, messages: u64) -> usize {
-        usize::try_from(messages)
-            .unwrap_or(usize::MAX)
-            .saturating_mul(MIN_PRICE)
-            .clamp(MIN_PRICE, MAX_ENCODED)
-            .max(bytes)
+    pub(super) fn price(bytes: usize, messages: usize) -> usize {
+        messages.saturating_mul(MIN_PRICE).clamp(MIN_PRICE, MAX_ENCODED).max(bytes)
     }
 
     /// Waits until this many bytes may be received. Returns true if it had to wait.
