@@ -202,7 +202,7 @@ mod tests {
     #[tokio::test]
     async fn a_wait_for_clients_ends_by_itself_with_a_full_queue_or_on_demand() {
         let waiting = || {
-            let pace = Pace::default();
+            let pace = Pace { returns: Returns::trying().into(), ..Pace::default() };
             pace.expect(0, count(BATCH / 2));
             pace.add(count(1));
             pace

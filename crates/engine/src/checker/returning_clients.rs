@@ -2,7 +2,8 @@
 //!
 //! Such clients fall into two groups, whose batches alternate, and each batch has its own votes, cosignatures and syncs.
 //! If the members wait a moment for the group that was just served, both groups share one batch from then on. For any
-//! other clients the wait is only a delay, so members soon stop trying, except now and then.
+//! other clients the wait is only a delay. So members try it only if the sizes of batches repeat as those of two groups
+//! do, and ever more rarely if it fails.
 
 use std::time::{Duration, Instant};
 
@@ -16,6 +17,8 @@ const PATIENCE: Duration = Duration::from_millis(10);
 const PATIENCE_PER_ENTRY: Duration = Duration::from_micros(250);
 /// Maximum wait after any batch.
 const MAX_PATIENCE: Duration = Duration::from_millis(75);
+/// A group's size may change by one in this many clients.
+const CLIENTS_PER_STRAGGLER: usize = 32;
 /// Number of waits in a row that may fail. Merging two groups takes two.
 const TRIES: u32 = 2;
 /// Highest level of doubt. At level n, members begin to try only after one in 2^n batches. A failed wait
@@ -46,6 +49,8 @@ pub(super) enum Outcome {
 pub(super) struct Returns {
     state: State,
     last_batch: Option<Instant>,
+    /// Sizes of the last batches, the newest first.
+    sizes: [usize; 4],
     /// Number of waits that may still fail before the members pause.
     tries: u32,
     doubt: u32,
@@ -83,8 +88,9 @@ impl Returns {
         if self.last_batch.replace(now).is_none_or(|last| now - last > PAUSE) {
             self.doubt = 0;
         }
-        // Members choose by the sequence, so that they all try at the same time.
-        if self.tries == 0 && sequence.trailing_zeros() >= self.doubt {
+        self.sizes = [executed.all, self.sizes[0], self.sizes[1], self.sizes[2]];
+        // Members choose by the batches, so that they all try at the same time.
+        if self.tries == 0 && self.sizes_repeat() && sequence.trailing_zeros() >= self.doubt {
             self.tries = TRIES;
         }
         if matches!(self.state, State::Idle) && self.tries > 0 && SIZES.contains(&executed.all) {
@@ -97,6 +103,14 @@ impl Returns {
             *awaited = Count { all: awaited.all + executed.all, own: awaited.own + executed.own };
         }
         outcome
+    }
+
+    /// Returns true if each of the last two batches is about as large as the one two batches earlier, and one of them is
+    /// worth a wait.
+    fn sizes_repeat(&self) -> bool {
+        let [a, b, earlier_a, earlier_b] = self.sizes;
+        (SIZES.contains(&a) || SIZES.contains(&b))
+            && a.abs_diff(earlier_a).max(b.abs_diff(earlier_b)) <= a.saturating_add(b) / CLIENTS_PER_STRAGGLER
     }
 
     /// Learns from a wait that has ended, given the size of the batch that followed it.
@@ -184,6 +198,13 @@ mod tests {
         Count { all, own }
     }
 
+    impl Returns {
+        /// Returns the state after batches that looked like two groups of clients.
+        pub(in crate::checker) fn trying() -> Self {
+            Self { tries: TRIES, ..Self::default() }
+        }
+    }
+
     /// Plays batches of 40 entries, whose clients return or not, followed by `late` entries. Returns the number of waits.
     fn waits(returns: &mut Returns, sequences: std::ops::Range<u32>, do_return: bool, late: usize) -> usize {
         let start = returns.last_batch.unwrap_or_else(Instant::now);
@@ -202,7 +223,7 @@ mod tests {
 
     #[test]
     fn own_entries_are_passed_on_once_all_are_back_and_the_others_wait_for_the_rest() {
-        let (mut returns, now) = (Returns::default(), Instant::now());
+        let (mut returns, now) = (Returns::trying(), Instant::now());
         assert_eq!(returns.expect(now, 1, count(40, 10)), None);
         let until = Some(now + 20 * MS);
         assert!(!returns.arrive(now, count(9, 9)) && !returns.arrive(now, count(10, 0)));
@@ -219,7 +240,7 @@ mod tests {
 
     #[test]
     fn no_series_of_batches_lengthens_a_wait_beyond_its_limit() {
-        let (mut returns, now) = (Returns::default(), Instant::now());
+        let (mut returns, now) = (Returns::trying(), Instant::now());
         for sequence in 0..70 {
             assert_eq!(returns.expect(now + MS * sequence, sequence.into(), count(300, 0)), None);
         }
@@ -231,7 +252,7 @@ mod tests {
     #[test]
     fn nobody_waits_after_a_tiny_or_a_large_batch() {
         for size in [0, 2, BATCH, usize::MAX] {
-            let (mut returns, now) = (Returns::default(), Instant::now());
+            let (mut returns, now) = (Returns::trying(), Instant::now());
             returns.expect(now, 0, count(size, 0));
             assert_eq!(returns.deadline(now), None, "{size}");
         }
@@ -251,11 +272,29 @@ mod tests {
         for (entries, after, outcome) in
             [(300, 45, Outcome::Useful), (300, 46, Outcome::Failed), (400, 1, Outcome::Failed)]
         {
-            let (mut returns, now) = (Returns::default(), Instant::now());
+            let (mut returns, now) = (Returns::trying(), Instant::now());
             returns.expect(now, 1, count(300, 0));
             assert!(returns.arrive(now + MS * after, count(entries, 0)));
             assert_eq!(returns.expect(now + MS * 61, 2, count(entries, 0)), Some(outcome), "{after} ms");
         }
+    }
+
+    /// The sizes are from real councils: with 256 returning clients, and with 5 000 independent requests a second.
+    #[test]
+    fn members_try_only_once_batches_look_like_two_groups() {
+        let first_wait = |sizes: &[usize]| {
+            let (mut returns, now) = (Returns::default(), Instant::now());
+            (0..).zip(sizes).position(|(sequence, size)| {
+                returns.expect(now, sequence, count(*size, 0));
+                returns.deadline(now).is_some()
+            })
+        };
+        assert_eq!(first_wait(&[12, 42, 190, 66, 139, 131, 125, 131, 143, 113, 142, 118]), Some(11));
+        assert_eq!(first_wait(&[1, 1, 1, 1, 10, 14, 64]), None);
+        assert_eq!(
+            first_wait(&[1, 10, 14, 64, 78, 67, 51, 47, 44, 63, 65, 68, 68, 88, 56, 79, 40, 43]),
+            None
+        );
     }
 
     #[test]
@@ -264,7 +303,7 @@ mod tests {
         waits(&mut returns, 0..650, false, 0);
         assert_eq!(waits(&mut returns, 650..800, true, 0), 800 - 768);
         waits(&mut returns, 800..1_290, false, 0);
-        returns.expect(returns.last_batch.unwrap() + 2 * PAUSE, 1_290, count(1, 0));
+        returns.expect(returns.last_batch.unwrap() + 2 * PAUSE, 1_290, count(40, 0));
         assert_eq!(waits(&mut returns, 1_291..1_300, true, 0), 9);
     }
 }
