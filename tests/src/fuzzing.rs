@@ -28,6 +28,7 @@ mod receipts;
 mod reconciling;
 mod registry;
 mod replica;
+mod requests;
 mod sealing;
 mod subjects;
 mod tiles;
@@ -89,6 +90,12 @@ pub const TARGETS: &[Target] = &[
         memory: DECODER,
     },
     Target { name: "key_file", body: keys::key_file, seeds: keys::key_file_seeds, memory: DECODER },
+    Target {
+        name: "plain_request",
+        body: requests::plain_request,
+        seeds: requests::plain_request_seeds,
+        memory: DECODER,
+    },
     Target { name: "note", body: notes::note, seeds: notes::note_seeds, memory: DECODER },
     Target {
         name: "signature_lines",

@@ -14,6 +14,8 @@ use crate::{Handle, NoReceipt, ProvenEntry, Stopping, checker::Verdicts, driver:
 
 /// Interval at which a waiting client checks whether the council still has its quorum.
 const LOOK_AGAIN: Duration = Duration::from_millis(250);
+/// Number of logged entries after which a submission lets other tasks run. Their receipts may need reads from the disk.
+const LOGGED_PER_TURN: usize = 16;
 
 /// Time limits of a submission that waits for its receipts.
 #[derive(Debug, Clone, Copy)]
@@ -106,6 +108,9 @@ impl Handle {
             let executed = self.waiters.wait_for(leaf);
             taken.push(match self.reader.index_of(&leaf).map_err(NoReceipt::from)? {
                 Some(index) => {
+                    if (place - new.len()) % LOGGED_PER_TURN == LOGGED_PER_TURN - 1 {
+                        tokio::task::yield_now().await;
+                    }
                     let certified = self.waiters.wait_for_size(index.size_through());
                     match self.receipts.prove(index, Some(&leaf))? {
                         Some(receipt) => Taken::Done(Outcome::Certified(leaf, receipt)),

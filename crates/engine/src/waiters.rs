@@ -2,9 +2,11 @@
 
 use std::{
     collections::{BTreeMap, HashMap, VecDeque},
+    hash::{BuildHasher, RandomState},
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
+use foldhash::fast::FixedState;
 use jurat_crypto::Digest;
 use jurat_log::TreeSize;
 use jurat_member::OrderRefusal;
@@ -22,12 +24,30 @@ pub(crate) struct Waiters {
 #[derive(Debug, Default)]
 struct State {
     /// Clients by the leaf hash of their entry, until it is executed.
-    executing: HashMap<Digest, Vec<oneshot::Sender<()>>>,
+    executing: HashMap<Digest, Vec<oneshot::Sender<()>>, SecretHasher>,
     /// Clients by the size of the log after their batch, until it is certified.
     certifying: BTreeMap<TreeSize, Vec<oneshot::Sender<()>>>,
     /// Reasons of the latest refusals, and the order in which these happened.
     refused: HashMap<Digest, OrderRefusal>,
     refused_order: VecDeque<Digest>,
+}
+
+/// A fast hash for leaf hashes. Clients choose those, so its seed is secret.
+#[derive(Debug)]
+struct SecretHasher(FixedState);
+
+impl Default for SecretHasher {
+    fn default() -> Self {
+        Self(FixedState::with_seed(RandomState::new().hash_one(())))
+    }
+}
+
+impl BuildHasher for SecretHasher {
+    type Hasher = <FixedState as BuildHasher>::Hasher;
+
+    fn build_hasher(&self) -> Self::Hasher {
+        self.0.build_hasher()
+    }
 }
 
 impl Waiters {

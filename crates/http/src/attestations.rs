@@ -19,6 +19,8 @@ use crate::{
     submission::wait_of,
 };
 
+/// Media type of a body with an envelope on each line.
+pub(crate) const NDJSON: &str = "application/x-ndjson";
 /// Maximum number of attestations in one request.
 const MAX_LINES: usize = 4096;
 /// Memory that an attestation takes besides its envelope until its request is answered, mostly for its proof.
@@ -36,7 +38,7 @@ async fn submit(destination: Arc<dyn Destination>, request: Request) -> Result<R
     let (parts, body) = request.into_parts();
     let wait = wait_of(&parts.uri)?;
     let (body, room) = destination.bodies().read(&parts, body).await?;
-    let is_ndjson = has_media_type(&parts.headers, "application/x-ndjson");
+    let is_ndjson = has_media_type(&parts.headers, NDJSON);
     // The header is a part of the connection's buffer, which would otherwise stay in memory until the answer.
     drop(parts);
     let envelopes = if is_ndjson { envelopes_in(body)? } else { vec![body] };
@@ -78,7 +80,7 @@ async fn parse_all(lines: Vec<Bytes>) -> Vec<Result<EntryBytes, Problem>> {
     tokio::task::spawn_blocking(move || parse(lines)).await.unwrap_or_default()
 }
 
-fn parse(envelope: &[u8]) -> Result<EntryBytes, Problem> {
+pub(crate) fn parse(envelope: &[u8]) -> Result<EntryBytes, Problem> {
     entry_of_envelope(envelope).map_err(|error| envelope_problem(&error))
 }
 

@@ -186,8 +186,12 @@ fn too_large() -> Problem {
 
 /// Returns true if a request's body has this media type, in any case and with any parameters.
 pub fn has_media_type(headers: &HeaderMap, wanted: &str) -> bool {
-    let start = headers.get(header::CONTENT_TYPE).and_then(|value| value.as_bytes().get(..wanted.len()));
-    start.is_some_and(|start| start.eq_ignore_ascii_case(wanted.as_bytes()))
+    headers.get(header::CONTENT_TYPE).is_some_and(|value| is_media_type(value.as_bytes(), wanted))
+}
+
+/// Like [`has_media_type`], for the value of the header's field.
+pub(crate) fn is_media_type(value: &[u8], wanted: &str) -> bool {
+    value.get(..wanted.len()).is_some_and(|start| start.eq_ignore_ascii_case(wanted.as_bytes()))
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ mod places;
 mod problem;
 mod refusals;
 mod server;
+mod shortcut;
 mod submission;
 
 use std::pin::Pin;
@@ -21,6 +22,7 @@ pub use council::OwnCouncil;
 pub use problem::Problem;
 pub use refusals::bad_signature;
 pub use server::{ClientAddress, TileTurn, serve, serve_member};
+pub use shortcut::RequestKind;
 pub use submission::{Destination, HttpStats, Wait, submit_one};
 
 /// A future on the heap. Unlike that of an `async fn`, its code is compiled in the crate that creates it, so its

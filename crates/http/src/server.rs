@@ -3,6 +3,7 @@
 use std::{
     convert::Infallible,
     future::poll_fn,
+    io,
     net::IpAddr,
     pin::pin,
     sync::{Arc, atomic::Ordering},
@@ -38,11 +39,11 @@ use crate::{
     connection::{AnswerBody, RequestBody, Written, configure},
     open_files::room_for_connections,
     places::{Place, Places},
-    submit_attestations,
+    shortcut, submit_attestations,
 };
 
 /// Maximum time for the header of a request.
-const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
+pub(crate) const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Number of connections beyond the limit that may still request the state of the node.
 const SPARE_CONNECTIONS: usize = 32;
 /// Paths that such connections may request.
@@ -133,13 +134,24 @@ async fn accept(
             tile_turns: tile_turns.clone(),
             stats: stats.clone(),
         });
-        let hyper_service = service_fn(move |request| client.clone().answer(request));
-        let (builder, watcher) = (builder.clone(), graceful.watcher());
+        let (builder, watcher, stop) = (builder.clone(), graceful.watcher(), stop.clone());
         tokio::spawn(async move {
             // A new socket is writable at once, and the same event tells the runtime whether data has arrived.
             let _ = stream.writable().await;
-            let stream = TokioIo::new(Written::new(stream, place.clone()));
-            let mut connection = pin!(watcher.watch(builder.serve_connection(stream, hyper_service)));
+            let mut stream = Written::new(stream, place.clone());
+            let mut connection = pin!(async {
+                if let Some(destination) = client.destination.as_ref().filter(|_| !is_spare) {
+                    match shortcut::serve(&mut stream, destination, &place, &stop).await? {
+                        Some(read) => stream.put_back(read),
+                        None => return Ok(()),
+                    }
+                }
+                let service = service_fn(|request| client.clone().answer(request));
+                watcher
+                    .watch(builder.serve_connection(TokioIo::new(stream), service))
+                    .await
+                    .map_err(io::Error::other)
+            });
             let mut unread = Some(unread);
             let connection = poll_fn(|context| {
                 let polled = connection.as_mut().poll(context);

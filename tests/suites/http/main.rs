@@ -9,6 +9,7 @@ mod monitoring;
 mod openapi;
 mod records;
 mod search;
+mod shortcut;
 mod subjects;
 mod tiles;
 
