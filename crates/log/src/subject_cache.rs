@@ -4,7 +4,9 @@
 //! remembers their inner hashes. Its owner writes them back one *shard* at a time: all keys with the same first hex
 //! digit. The stored pages always form a valid map, though one that lacks the latest entries of each shard.
 
-mod hashes;
+mod changes;
+mod leaf_hashes;
+mod link_hashes;
 mod plan;
 mod region;
 
@@ -14,6 +16,8 @@ use core::fmt;
 use jurat_crypto::Digest;
 
 use self::{
+    changes::Changes,
+    link_hashes::Above,
     plan::Plan,
     region::{Content, Region},
 };
@@ -67,6 +71,7 @@ pub struct ChangedPages {
 
 /// The recently used part of a subject map, with the changes that are not stored yet.
 pub struct SubjectCache {
+    root: Digest,
     top: Region,
     /// Links on the topmost stored page; `None` if that page has leaves, or was not read yet.
     stored_links: Option<[Option<PageLink>; 16]>,
@@ -78,22 +83,21 @@ impl SubjectCache {
     /// Creates an empty cache over stored pages.
     #[must_use]
     pub fn new(stored: PagedSubjects) -> Self {
-        let (hash, check) = (*stored.root().digest(), stored.check());
-        let link = PageLink { digit: 0, hash, last: LeafIndex::default(), check };
-        let top = if stored == PagedSubjects::EMPTY { Region::EMPTY } else { Region::stored(link) };
-        Self { top, stored_links: None, plan: Plan::default() }
+        let is_empty = stored == PagedSubjects::EMPTY;
+        let top = if is_empty { Region::EMPTY } else { Region::stored(LeafIndex::default(), stored.check()) };
+        Self { root: *stored.root().digest(), top, stored_links: None, plan: Plan::default() }
     }
 
     /// The root of the map with all added batches.
     #[must_use]
     pub const fn root(&self) -> SubjectRoot {
-        SubjectRoot::from_digest(self.top.hash)
+        SubjectRoot::from_digest(self.root)
     }
 
     /// Reads the pages that a batch will change, and returns the number of bytes by which the cache grew. Each page
     /// is verified against the checksum in the page above it.
     pub fn load<S: SubjectPages>(&mut self, store: &mut S, batch: &SubjectBatch) -> Result<usize, S::Error> {
-        if self.top.reach(&batch.0) {
+        if self.top.is_loaded(&batch.0) {
             return Ok(0);
         }
         let was_stored = matches!(self.top.content, Content::Stored);
@@ -111,12 +115,24 @@ impl SubjectCache {
         store: &mut S,
         batch: &SubjectBatch,
     ) -> Result<Vec<(Digest, LeafIndex)>, S::Error> {
-        self.load(store, batch)?;
+        self.add_if(store, batch, |_| Ok(()))
+    }
+
+    /// Like [`add`](Self::add), unless `allow` returns an error. `allow` receives the number of bytes [loaded](Self::load).
+    pub fn add_if<S: SubjectPages>(
+        &mut self,
+        store: &mut S,
+        batch: &SubjectBatch,
+        allow: impl FnOnce(usize) -> Result<(), S::Error>,
+    ) -> Result<Vec<(Digest, LeafIndex)>, S::Error> {
+        allow(self.load(store, batch)?)?;
         let mut repeats = Vec::new();
         for keys in batch.0.chunks(KEYS_AT_ONCE) {
-            if let Some(root) = self.top.add(SubjectRegion::WHOLE, keys, &mut repeats, &mut self.plan) {
-                self.plan.run(|hashes| self.top.resolve(root, hashes));
-            }
+            self.top.prefetch(keys);
+            self.top.insert(SubjectRegion::WHOLE, keys, &mut repeats);
+            let mut changes = Changes::new(&mut self.plan, keys.len());
+            self.top.collect(SubjectRegion::WHOLE, Above::default(), &mut changes);
+            self.root = changes.hash().unwrap_or(self.root);
         }
         Ok(repeats)
     }
@@ -139,11 +155,9 @@ impl SubjectCache {
     pub fn take_changes(&mut self, mut shards: u16) -> ChangedPages {
         let mut pages = Vec::new();
         if let (Content::Links(links), Some(stored)) = (&mut self.top.content, &mut self.stored_links) {
-            for ((digit, region), link) in (0..).zip(&mut links.below).zip(&mut *stored) {
-                if shards >> digit & 1 == 1 {
-                    region.take_changes(SubjectRegion::WHOLE.below(digit), &mut pages);
-                    *link = region.link(digit);
-                }
+            for digit in link_hashes::bits(shards) {
+                links.below[usize::from(digit)].take_changes(SubjectRegion::WHOLE.below(digit), &mut pages);
+                stored[usize::from(digit)] = links.link(digit);
             }
             if !pages.is_empty() {
                 let page = Page::encode_links(stored);
@@ -176,6 +190,87 @@ impl SubjectCache {
 
 impl fmt::Debug for SubjectCache {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "SubjectCache({:?})", self.top.hash)
+        write!(f, "SubjectCache({:?})", self.root)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::collections::BTreeMap;
+
+    use proptest::{collection::vec, prelude::*};
+
+    use super::*;
+    use crate::{
+        TreeSize,
+        subject_node::{EMPTY_CHAIN, Leaf, Node, bit_of, chain_of, common_bits, prefix_of},
+    };
+
+    /// Pages of which only some more can be read.
+    struct Pages(BTreeMap<SubjectRegion, Arc<[u8]>>, usize);
+
+    impl SubjectPages for Pages {
+        type Error = fmt::Error;
+
+        fn page(&mut self, region: SubjectRegion) -> Result<Option<Arc<[u8]>>, fmt::Error> {
+            self.1 = self.1.checked_sub(1).ok_or(fmt::Error)?;
+            Ok(self.0.get(&region).cloned())
+        }
+
+        fn repeats(&mut self, _: &Digest, _: TreeSize) -> Result<Vec<LeafIndex>, fmt::Error> {
+            Err(fmt::Error)
+        }
+
+        fn damaged(&self) -> fmt::Error {
+            fmt::Error
+        }
+    }
+
+    /// Computes the root over sorted keys as docs/formats.md defines it.
+    fn root_of(keys: &[(&Digest, &Vec<LeafIndex>)]) -> Digest {
+        let ((first, entries), (last, _)) = (keys[0], keys[keys.len() - 1]);
+        let Ok(bit) = u8::try_from(common_bits(first, last)) else {
+            let (count, chain) = (entries.len() as u64, chain_of(EMPTY_CHAIN, entries));
+            return Node::Leaf(Leaf { key: *first, first: entries[0], count, chain }).hash();
+        };
+        let (left, right) = keys.split_at(keys.partition_point(|(key, _)| !bit_of(key, bit)));
+        Node::Inner { bit, prefix: prefix_of(first, bit), left: root_of(left), right: root_of(right) }.hash()
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(64))]
+
+        /// Attestors can search for keys that begin alike, which leave most links of a page empty.
+        #[test]
+        fn keys_that_begin_alike_give_the_defined_root_also_after_a_failed_read(
+            steps in vec((prop_oneof![0..3_usize, 29..32_usize], vec(any::<u8>(), 1..150), any::<u8>(), 0..9_usize), 1..9),
+        ) {
+            let (mut store, mut cache) = (Pages(BTreeMap::new(), 0), SubjectCache::new(PagedSubjects::EMPTY));
+            let (mut model, mut next) = (BTreeMap::<_, Vec<_>>::new(), 0..);
+            for (shared, bytes, mask, readable) in steps {
+                let row = |(byte, index): (u8, u64)| {
+                    let mut key = [0x5a; 32];
+                    key[31] = byte;
+                    key[shared] = byte & mask;
+                    (Digest::from_bytes(key), LeafIndex::new(index).unwrap())
+                };
+                let batch = SubjectBatch::of_keys(bytes.into_iter().zip(&mut next).map(row).collect());
+                let before = cache.root();
+                store.1 = readable;
+                if cache.add(&mut store, &batch).is_err() {
+                    prop_assert_eq!(cache.root(), before);
+                    store.1 = usize::MAX;
+                    cache.add(&mut store, &batch).unwrap();
+                }
+                for (key, index) in batch.keys() {
+                    model.entry(*key).or_default().push(*index);
+                }
+                prop_assert_eq!(*cache.root().digest(), root_of(&model.iter().collect::<Vec<_>>()));
+                if readable < 6 {
+                    store.0.extend(cache.take_changes(u16::MAX).pages);
+                    cache.evict();
+                }
+            }
+        }
     }
 }

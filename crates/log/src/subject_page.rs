@@ -115,7 +115,7 @@ impl PageLeaf {
     /// Adds a later entry about the subject.
     pub(crate) fn repeat(&mut self, index: LeafIndex) {
         let Leaf { count, chain, .. } = self.leaf();
-        self.several = Some(Box::new((count + 1, index, chain_of(chain, [&index]))));
+        self.several = Some(Box::new((count.saturating_add(1), index, chain_of(chain, [&index]))));
     }
 }
 

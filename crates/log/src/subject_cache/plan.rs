@@ -1,4 +1,4 @@
-//! Hashes that a change of the map needs. They are collected first, and then computed side by side.
+//! Hashes that changed pages of leaves need. They are collected first, and then computed side by side.
 //!
 //! One path through the trie is a chain of hashes, each waiting for the last. The paths of different keys are
 //! independent until they meet, so nodes of equal height fill the lanes of the processor's vectors.
@@ -102,15 +102,20 @@ impl Plan {
 
 /// Hashes and removes nodes that don't wait for each other.
 fn compute<T>(nodes: &mut Vec<(u32, T)>, hashes: &mut [Digest], node: impl Fn(&T, &[Digest]) -> Node) {
-    let (mut messages, mut new) = ([[[0; 64]; 2]; GROUP], Vec::with_capacity(GROUP));
-    for group in nodes.chunks(GROUP) {
-        for (message, (_, planned)) in messages.iter_mut().zip(group) {
-            node(planned, hashes).write_message(message);
+    let mut new = Vec::with_capacity(nodes.len());
+    hash_nodes(nodes, &mut new, |(_, planned)| node(planned, hashes));
+    nodes.drain(..).zip(new).for_each(|((number, _), hash)| hashes[number as usize] = hash);
+}
+
+/// Appends the hash of each item's node to `hashes`.
+pub(super) fn hash_nodes<T>(items: &[T], hashes: &mut Vec<Digest>, node: impl Fn(&T) -> Node) {
+    let mut messages = [[[0; 64]; 2]; GROUP];
+    for group in items.chunks(GROUP) {
+        for (message, item) in messages.iter_mut().zip(group) {
+            node(item).write_message(message);
         }
-        hash_group::<[Block; 2]>(&messages[..group.len()], &mut new);
-        group.iter().zip(new.drain(..)).for_each(|((number, _), hash)| hashes[*number as usize] = hash);
+        hash_group::<[Block; 2]>(&messages[..group.len()], hashes);
     }
-    nodes.clear();
 }
 
 /// The hashes of a plan's nodes.

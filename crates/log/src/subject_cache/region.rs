@@ -6,11 +6,12 @@ use core::{hint::black_box, mem};
 use jurat_crypto::Digest;
 
 use super::{
-    hashes::{InnerHashes, QuarterHashes, bits},
-    plan::{Hashes, Plan, Step},
+    changes::Changes,
+    leaf_hashes::QuarterHashes,
+    link_hashes::{Above, LinkHashes, bits},
 };
 use crate::{
-    EMPTY_ROOT, LeafIndex, SubjectPages, SubjectRegion,
+    LeafIndex, SubjectPages, SubjectRegion,
     subject_page::{Page, PageLeaf, PageLink, check_of},
 };
 
@@ -21,15 +22,16 @@ const GROWTH: usize = 4;
 
 type Keys = [(Digest, LeafIndex)];
 
+/// A region's page. Its hash is on the page above it.
 pub(super) struct Region {
-    /// Hash of the region's topmost node.
-    pub(super) hash: Digest,
     /// Index of the last entry that changed the region.
     last: Option<LeafIndex>,
     /// Checksum of the stored page.
     pub(super) check: u64,
     /// True if the stored page is outdated.
     is_changed: bool,
+    /// The next digits of the keys that were inserted but not hashed yet: one bit for each, the lowest for 0.
+    unhashed: u16,
     /// Number of leaves on the page that have several entries, and so take twice the memory.
     repeated: u8,
     pub(super) content: Content,
@@ -47,45 +49,23 @@ pub(super) enum Content {
 pub(super) struct Links {
     /// The regions below, by their last digit.
     pub(super) below: [Region; 16],
-    hashes: InnerHashes,
-    /// The regions below whose hashes are in a plan: one bit for each last digit.
-    planned: u16,
-    steps: [Step; 16],
+    hashes: LinkHashes,
 }
 
 impl Links {
     fn new() -> Box<Self> {
-        Box::new(Self {
-            below: [Region::EMPTY; 16],
-            hashes: InnerHashes::UNKNOWN,
-            planned: 0,
-            steps: [Step::UNUSED; 16],
-        })
+        Box::new(Self { below: [Region::EMPTY; 16], hashes: LinkHashes::EMPTY })
+    }
+
+    /// Returns the link to a region below, or `None` if that is empty.
+    pub(super) fn link(&self, digit: u8) -> Option<PageLink> {
+        let Region { last, check, .. } = self.below[usize::from(digit)];
+        Some(PageLink { digit, hash: *self.hashes.link(digit), last: last?, check })
     }
 
     pub(super) fn to_page(&self) -> [Option<PageLink>; 16] {
-        let mut links = (0..).zip(&self.below).map(|(digit, region)| region.link(digit));
+        let mut links = (0..16).map(|digit| self.link(digit));
         core::array::from_fn(|_| links.next().flatten())
-    }
-
-    /// Records the next hash of a region below.
-    fn plan(&mut self, digit: u8, step: Option<Step>) {
-        if let Some(step) = step {
-            self.planned |= 1 << digit;
-            self.steps[usize::from(digit)] = step;
-        }
-    }
-
-    /// Returns the hash of the topmost node, after the hashes of the changed regions were planned.
-    fn hash(&mut self, at: SubjectRegion, plan: &mut Plan) -> Option<Step> {
-        let below = |digit: u8, plan: &mut Plan| {
-            if self.planned >> digit & 1 == 1 {
-                return Some(self.steps[usize::from(digit)]);
-            }
-            let region = &self.below[usize::from(digit)];
-            region.last.map(|_| plan.known(&region.hash))
-        };
-        self.hashes.update(at, self.planned, below, plan)
     }
 }
 
@@ -96,88 +76,80 @@ fn by_digit(at: SubjectRegion, keys: &Keys) -> impl Iterator<Item = (u8, &Keys)>
 }
 
 impl Region {
-    pub(super) const EMPTY: Self = Self {
-        hash: EMPTY_ROOT,
-        last: None,
-        check: 0,
-        is_changed: false,
-        repeated: 0,
-        content: Content::Empty,
-    };
+    pub(super) const EMPTY: Self =
+        Self { last: None, check: 0, is_changed: false, unhashed: 0, repeated: 0, content: Content::Empty };
 
-    pub(super) const fn stored(PageLink { hash, last, check, .. }: PageLink) -> Self {
-        Self { hash, last: Some(last), check, is_changed: false, repeated: 0, content: Content::Stored }
+    pub(super) fn stored(last: LeafIndex, check: u64) -> Self {
+        Self { last: Some(last), check, content: Content::Stored, ..Self::EMPTY }
     }
 
-    /// Puts sorted leaves, at least one, on a page, or on pages of smaller regions if there are too many.
-    /// Returns the region with its planned hash.
-    fn of_leaves(at: SubjectRegion, leaves: &[PageLeaf], plan: &mut Plan) -> (Self, Option<Step>) {
-        let (hash, content) = if leaves.len() <= MAX_LEAVES {
-            let mut hashes = QuarterHashes::default();
-            (hashes.update(at, u16::MAX, leaves, plan), Content::Leaves(leaves.to_vec(), hashes))
+    /// Puts sorted leaves, at least one, on a page, or on pages of smaller regions if there are too many. All of them
+    /// are unhashed.
+    fn of_leaves(at: SubjectRegion, leaves: &[PageLeaf]) -> Self {
+        let content = if leaves.len() <= MAX_LEAVES {
+            let mut page = Vec::with_capacity(leaves.len().next_multiple_of(GROWTH));
+            page.extend_from_slice(leaves);
+            Content::Leaves(page, QuarterHashes::default())
         } else {
             let mut links = Links::new();
             for part in leaves.chunk_by(|a, b| at.digit_of(&a.key) == at.digit_of(&b.key)) {
                 let digit = at.digit_of(&part[0].key);
-                let (region, hash) = Self::of_leaves(at.below(digit), part, plan);
-                links.below[usize::from(digit)] = region;
-                links.plan(digit, hash);
+                links.below[usize::from(digit)] = Self::of_leaves(at.below(digit), part);
             }
-            (links.hash(at, plan), Content::Links(links))
+            Content::Links(links)
         };
-        let region = Self {
-            hash: EMPTY_ROOT,
+        Self {
             last: leaves.iter().map(PageLeaf::last).max(),
             check: 0,
             is_changed: true,
+            unhashed: leaves.iter().fold(0, |digits, leaf| digits | 1 << at.digit_of(&leaf.key)),
             repeated: repeated(leaves),
             content,
-        };
-        (region, hash)
+        }
     }
 
-    /// Returns true if all pages on the paths of these keys are in memory, and brings them into the processor's cache.
+    /// Passes each region on the paths of these keys to `visit`, with the key's next digit.
     ///
-    /// In a long log, waiting for memory takes longer than hashing. The paths advance side by side here, so that the
-    /// processor waits for many of them at once.
-    pub(super) fn reach(&self, keys: &Keys) -> bool {
+    /// In a long log, waiting for memory takes longer than hashing. The paths advance side by side, so that the processor
+    /// waits for many of them at once.
+    fn walk<'a>(&'a self, keys: &Keys, mut visit: impl FnMut(&'a Content, u8)) {
         let mut paths: Vec<_> = keys.iter().map(|(key, _)| (self, key)).collect();
-        let (mut level, mut pages) = (SubjectRegion::WHOLE, Vec::with_capacity(keys.len()));
-        let (mut is_loaded, mut read) = (true, 0);
+        let mut level = SubjectRegion::WHOLE;
         while !paths.is_empty() {
+            black_box(paths.iter().fold(0, |read, (region, _)| read ^ region.repeated));
             paths.retain_mut(|(region, key)| {
-                match &region.content {
-                    Content::Links(links) => {
-                        let digit = level.digit_of(key);
-                        *region = &links.below[usize::from(digit)];
-                        read ^= region.touch()
-                            ^ links.below[usize::from(digit ^ 1)].touch()
-                            ^ links.hashes.touch(digit);
-                        return true;
-                    }
-                    Content::Leaves(leaves, hashes) => pages.push((leaves, hashes)),
-                    Content::Stored => is_loaded = false,
-                    Content::Empty => {}
-                }
-                false
+                let digit = level.digit_of(key);
+                visit(&region.content, digit);
+                let Content::Links(links) = &region.content else { return false };
+                *region = &links.below[usize::from(digit)];
+                true
             });
             level = level.below(0);
         }
-        for (leaves, hashes) in pages {
-            read = leaves.iter().fold(read ^ hashes.touch(), |read, leaf| read ^ leaf.key.as_bytes()[0]);
-        }
-        black_box(read);
+    }
+
+    /// Returns true if all pages on the paths of these keys are in memory.
+    pub(super) fn is_loaded(&self, keys: &Keys) -> bool {
+        let mut is_loaded = true;
+        self.walk(keys, |content, _| is_loaded &= !matches!(content, Content::Stored));
         is_loaded
     }
 
-    /// Reads some of the region's bytes.
-    fn touch(&self) -> u8 {
-        self.hash.as_bytes()[0] ^ self.repeated ^ u8::from(self.last.is_some())
-    }
-
-    /// Returns the link to this region, or `None` if it is empty.
-    pub(super) fn link(&self, digit: u8) -> Option<PageLink> {
-        Some(PageLink { digit, hash: self.hash, last: self.last?, check: self.check })
+    /// Brings the pages on the paths of these keys into the processor's cache.
+    pub(super) fn prefetch(&self, keys: &Keys) {
+        let (mut lines, mut read) = (Vec::<&u8>::with_capacity(16 * keys.len()), false);
+        self.walk(keys, |content, digit| match content {
+            Content::Links(links) => {
+                lines.extend(links.hashes.lines(digit));
+                read ^= links.hashes.has_links();
+            }
+            Content::Leaves(leaves, hashes) => {
+                lines.extend(leaves.iter().map(|leaf| &leaf.key.as_bytes()[0]));
+                lines.extend(hashes.lines());
+            }
+            Content::Empty | Content::Stored => {}
+        });
+        black_box(lines.into_iter().fold(u8::from(read), |read, byte| read ^ byte));
     }
 
     /// Reads the missing pages on the paths of sorted keys, and returns their memory in bytes.
@@ -198,7 +170,8 @@ impl Region {
                 Some(Page::Links(stored)) if !at.is_single() => {
                     let mut links = Links::new();
                     for link in stored {
-                        links.below[usize::from(link.digit)] = Self::stored(link);
+                        links.below[usize::from(link.digit)] = Self::stored(link.last, link.check);
+                        links.hashes.set_link(link.digit, link.hash);
                     }
                     Content::Links(links)
                 }
@@ -214,60 +187,52 @@ impl Region {
         Ok(bytes)
     }
 
-    /// Adds sorted keys, at least one, whose pages are [loaded](Self::load). Returns the region's new hash, with which
-    /// it must be [resolved](Self::resolve) before anything else.
-    pub(super) fn add(
-        &mut self,
-        at: SubjectRegion,
-        keys: &Keys,
-        repeats: &mut Vec<(Digest, LeafIndex)>,
-        plan: &mut Plan,
-    ) -> Option<Step> {
-        let mut changed = 0;
+    /// Inserts sorted keys, at least one, whose pages are [loaded](Self::load). The changes must be
+    /// [collected](Self::collect) and hashed before anything else.
+    pub(super) fn insert(&mut self, at: SubjectRegion, keys: &Keys, repeats: &mut Vec<(Digest, LeafIndex)>) {
         for (key, index) in keys {
-            changed |= 1 << at.digit_of(key);
+            self.unhashed |= 1 << at.digit_of(key);
             self.last = self.last.max(Some(*index));
         }
         self.is_changed = true;
-        let (region, hash) = match &mut self.content {
+        if matches!(self.content, Content::Empty | Content::Stored) {
+            self.content = Content::Leaves(Vec::new(), QuarterHashes::default());
+        }
+        match &mut self.content {
             Content::Links(links) => {
                 for (digit, part) in by_digit(at, keys) {
-                    let hash = links.below[usize::from(digit)].add(at.below(digit), part, repeats, plan);
-                    links.plan(digit, hash);
+                    links.below[usize::from(digit)].insert(at.below(digit), part, repeats);
                 }
-                return links.hash(at, plan);
             }
-            Content::Leaves(leaves, hashes) => {
+            Content::Leaves(leaves, _) => {
                 let before = repeats.len();
                 merge(leaves, keys, repeats);
                 if repeats.len() > before {
                     self.repeated = repeated(leaves);
                 }
-                if leaves.len() <= MAX_LEAVES {
-                    return hashes.update(at, changed, leaves, plan);
+                if leaves.len() > MAX_LEAVES {
+                    *self = Self::of_leaves(at, leaves);
                 }
-                Self::of_leaves(at, leaves, plan)
             }
-            Content::Empty | Content::Stored => {
-                let mut leaves = Vec::new();
-                merge(&mut leaves, keys, repeats);
-                Self::of_leaves(at, &leaves, plan)
-            }
-        };
-        *self = region;
-        hash
+            Content::Empty | Content::Stored => {}
+        }
     }
 
-    /// Stores the hashes that were planned for this region and those below it.
-    pub(super) fn resolve(&mut self, step: Step, hashes: &Hashes<'_>) {
-        self.hash = hashes.of(step);
+    /// Adds the pages with unhashed keys to `changes`. `above` is the link to this region.
+    pub(super) fn collect<'a>(&'a mut self, at: SubjectRegion, above: Above, changes: &mut Changes<'a>) {
+        let unhashed = mem::take(&mut self.unhashed);
         match &mut self.content {
             Content::Empty | Content::Stored => {}
-            Content::Leaves(_, quarters) => quarters.resolve(hashes),
+            Content::Leaves(leaves, hashes) => changes.add_leaves((at, above), unhashed, leaves, hashes),
             Content::Links(links) => {
-                links.hashes.resolve(hashes);
-                for digit in bits(mem::take(&mut links.planned)) {
-                    links.below[digit].resolve(links.steps[digit], hashes);
+                let Links { below, hashes } = &mut **links;
+                let (page, mut regions, mut next) =
+                    (changes.add_links((at, above), hashes), below.iter_mut(), 0);
+                for digit in bits(unhashed) {
+                    if let Some(region) = regions.nth(usize::from(digit - mem::replace(&mut next, digit + 1)))
+                    {
+                        region.collect(at.below(digit), Above { page, digit }, changes);
+                    }
                 }
             }
         }
