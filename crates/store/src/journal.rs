@@ -11,7 +11,11 @@ use std::{
 
 use mark::{Mark, MarkFile};
 
-use crate::{DataDir, DiskError, Lock, Vfs, VfsFile, error::LOST, vfs::sync_parent};
+use crate::{
+    DataDir, DiskError, Lock, Vfs, VfsFile,
+    error::LOST,
+    vfs::{BLOCK, sync_parent},
+};
 
 /// Maximum size of a record, in bytes.
 pub const MAX_RECORD_BYTES: usize = 16 << 20;
@@ -65,7 +69,7 @@ pub struct Journal {
     is_cramped: bool,
     /// Payload of the next group.
     unsynced: Vec<u8>,
-    /// Empty space for the next write. Fresh memory would cost a page fault for each block.
+    /// Space for the next write. Fresh memory would cost a page fault for each block.
     group: Vec<u8>,
     appended: Position,
 }
@@ -254,19 +258,21 @@ impl Journal {
         // The file is put back at the end, so that a journal whose disk failed has none.
         let file = self.file.take().ok_or(JournalError::Stopped)?;
         if !self.unsynced.is_empty() {
-            let group = &mut self.group;
-            segment::push_group(group, self.id, self.number, &self.unsynced);
-            let end = self.end + group.len() as u64;
+            let len = segment::group_len(self.unsynced.len());
+            let end = self.end + len as u64;
             if end > self.least_len {
                 self.least_len = end + PREALLOCATED as u64;
             }
-            if self.least_len > self.allocated {
-                group.resize(group.len() + PREALLOCATED, 0);
+            let zeros = if self.least_len > self.allocated { PREALLOCATED } else { 0 };
+            if zeros > 0 {
                 (self.allocated, self.is_cramped) = (self.least_len, false);
             }
-            file.write_at(self.end, group)?;
-            group.clear();
-            group.shrink_to(2 * PREALLOCATED);
+            let blocks = aligned(&mut self.group, len + zeros, |group| {
+                segment::push_group(group, self.id, self.number, &self.unsynced);
+            });
+            file.write_at(self.end, blocks)?;
+            self.group.clear();
+            self.group.shrink_to(2 * PREALLOCATED);
             file.sync()?;
             self.mark.write(Mark { segment: self.id, end })?;
             self.number += 1;
@@ -292,9 +298,7 @@ impl Journal {
         let file = self.file.take().ok_or(JournalError::Stopped)?;
         let mut written = Ok(());
         if self.wants_room() {
-            self.group.resize(ROOM_STEP, 0);
-            written = file.write_at(self.allocated, &self.group);
-            self.group.clear();
+            written = file.write_at(self.allocated, aligned(&mut self.group, ROOM_STEP, |_| ()));
             if written.is_ok() {
                 file.sync()?;
                 self.allocated += ROOM_STEP as u64;
@@ -344,9 +348,21 @@ impl Journal {
         (self.least_len, self.allocated, self.is_cramped) = (self.end, self.end, false);
         // Opened again, so that errors name the segment and not its place in the staging directory.
         drop(file);
-        self.file = Some(vfs.open(&path)?);
+        self.file = Some(vfs.open_uncached(&path)?);
         Ok(())
     }
+}
+
+/// Returns `len` bytes of a buffer that begin at a multiple of the block size in memory: those that `fill` appends, and
+/// then zeros.
+fn aligned(buffer: &mut Vec<u8>, len: usize, fill: impl FnOnce(&mut Vec<u8>)) -> &[u8] {
+    buffer.clear();
+    buffer.reserve_exact(len + BLOCK);
+    let start = buffer.as_ptr().addr().wrapping_neg() % BLOCK;
+    buffer.resize(start, 0);
+    fill(buffer);
+    buffer.resize(start + len, 0);
+    &buffer[start..]
 }
 
 fn segment_path(dir: &DataDir, id: u64) -> PathBuf {
@@ -370,7 +386,7 @@ struct Segment {
 impl Segment {
     fn new<'a>(id: u64, records: impl IntoIterator<Item = &'a [u8]>) -> Result<Self, JournalError> {
         // The header takes the first block, once the length is known.
-        let (mut groups, mut bytes) = (1, vec![0; segment::BLOCK]);
+        let (mut groups, mut bytes) = (1, vec![0; BLOCK]);
         let mut payload = Vec::new();
         for record in records {
             if record.len() > MAX_RECORD_BYTES {
@@ -393,7 +409,7 @@ impl Segment {
         }
         let mut header = Vec::new();
         segment::push_header(&mut header, id, sealed);
-        bytes.splice(..segment::BLOCK, header);
+        bytes.splice(..BLOCK, header);
         Ok(Self { id, groups, bytes })
     }
 }

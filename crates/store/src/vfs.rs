@@ -12,6 +12,9 @@ pub use self::mem_fs::{Fault, MemFs, Operation, Step, Survivors};
 pub use self::{scratch_fs::ScratchFs, std_fs::StdFs};
 use crate::DiskError;
 
+/// Size of a block in bytes. Disks and page caches write it as a whole.
+pub(crate) const BLOCK: usize = 4096;
+
 /// A file system with the guarantees of POSIX, and no others.
 ///
 /// After a power cut, only synced data is certain to exist: the content of a file after [`VfsFile::sync`],
@@ -23,6 +26,12 @@ pub trait Vfs: fmt::Debug + Send + Sync {
 
     /// Opens an existing file for reading and writing.
     fn open(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError>;
+
+    /// Like [`open`](Self::open), for a file whose writes are synced at once and not read again. Writes of whole
+    /// blocks of 4 KiB from memory that is aligned to a block may then bypass the system's cache.
+    fn open_uncached(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError> {
+        self.open(path)
+    }
 
     /// Reads a whole file. Returns an error if it has more than `max` bytes.
     fn read(&self, path: &Path, max: u64) -> Result<Vec<u8>, DiskError>;

@@ -19,10 +19,7 @@
 //! when the power failed, or is damaged; at the very end the two can't be distinguished. The tags make it
 //! safe to search for the next group, because no byte of a record is ever at the position of a tag.
 
-use crate::journal::JournalError;
-
-/// Size of a block in bytes. Disks and page caches write it as a whole.
-pub(super) const BLOCK: usize = 4096;
+use crate::{journal::JournalError, vfs::BLOCK};
 
 const FIRST: u8 = 1;
 const LATER: u8 = 2;
@@ -46,6 +43,7 @@ pub(super) fn push_group(segment: &mut Vec<u8>, id: u64, number: u64, payload: &
     header[4..8].copy_from_slice(&len.to_be_bytes());
     header[8..].copy_from_slice(&number.to_be_bytes());
     let (first, rest) = payload.split_at(payload.len().min(BLOCK - 1 - GROUP_HEADER));
+    let end = segment.len() + group_len(payload.len());
     segment.push(FIRST);
     segment.extend_from_slice(&header);
     segment.extend_from_slice(first);
@@ -53,7 +51,7 @@ pub(super) fn push_group(segment: &mut Vec<u8>, id: u64, number: u64, payload: &
         segment.push(LATER);
         segment.extend_from_slice(block);
     }
-    segment.resize(segment.len().next_multiple_of(BLOCK), 0);
+    segment.resize(end, 0);
 }
 
 /// Appends the header. `sealed` is the total length of the header and the groups written with it.

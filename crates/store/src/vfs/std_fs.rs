@@ -20,12 +20,19 @@ pub struct StdFs;
 impl Vfs for StdFs {
     fn create(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError> {
         let file = OpenOptions::new().read(true).write(true).create_new(true).open(path);
-        Ok(Box::new(StdFile { file: file.map_err(about("create", path))?, path: path.to_owned() }))
+        Ok(Box::new(StdFile {
+            file: file.map_err(about("create", path))?,
+            direct: None,
+            path: path.to_owned(),
+        }))
     }
 
     fn open(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError> {
-        let file = OpenOptions::new().read(true).write(true).open(path);
-        Ok(Box::new(StdFile { file: file.map_err(about("open", path))?, path: path.to_owned() }))
+        Ok(Box::new(StdFile::open(path)?))
+    }
+
+    fn open_uncached(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError> {
+        Ok(Box::new(StdFile { direct: open_direct(path), ..StdFile::open(path)? }))
     }
 
     fn read(&self, path: &Path, max: u64) -> Result<Vec<u8>, DiskError> {
@@ -104,7 +111,31 @@ impl Vfs for StdFs {
 #[derive(Debug)]
 struct StdFile {
     file: File,
+    /// The same file, for writes that bypass the system's cache.
+    direct: Option<File>,
     path: PathBuf,
+}
+
+impl StdFile {
+    fn open(path: &Path) -> Result<Self, DiskError> {
+        let file = OpenOptions::new().read(true).write(true).open(path).map_err(about("open", path))?;
+        Ok(Self { file, direct: None, path: path.to_owned() })
+    }
+}
+
+/// Opens a file with `O_DIRECT`. Returns `None` if its file system doesn't support that.
+#[cfg(target_os = "linux")]
+fn open_direct(path: &Path) -> Option<File> {
+    use rustix::fs::{Mode, OFlags};
+    rustix::fs::open(path, OFlags::WRONLY | OFlags::DIRECT | OFlags::CLOEXEC, Mode::empty())
+        .ok()
+        .map(File::from)
+}
+
+/// Returns `None`, because direct writes are used only on Linux.
+#[cfg(not(target_os = "linux"))]
+const fn open_direct(_: &Path) -> Option<File> {
+    None
 }
 
 impl VfsFile for StdFile {
@@ -117,7 +148,16 @@ impl VfsFile for StdFile {
     }
 
     fn write_at(&self, offset: u64, data: &[u8]) -> Result<(), DiskError> {
-        self.file.write_all_at(data, offset).map_err(about("write", &self.path))
+        match self.direct.as_ref().map(|direct| direct.write_all_at(data, offset)) {
+            // The system refuses a direct write that is not aligned as its disk needs, while a buffered one needs no
+            // alignment.
+            Some(Err(error)) if error.kind() == io::ErrorKind::InvalidInput => {
+                self.file.write_all_at(data, offset)
+            }
+            None => self.file.write_all_at(data, offset),
+            Some(written) => written,
+        }
+        .map_err(about("write", &self.path))
     }
 
     fn set_len(&self, len: u64) -> Result<(), DiskError> {
@@ -171,9 +211,30 @@ mod tests {
     use std::sync::Mutex;
 
     use super::*;
+    use crate::vfs::BLOCK;
 
     fn failed(thing: usize) -> DiskError {
         DiskError::new("sync", &PathBuf::from(thing.to_string()), io::Error::other("broken"))
+    }
+
+    #[test]
+    fn an_uncached_file_takes_writes_of_any_alignment_between_reads() {
+        let (dir, mut expected) = (tempfile::tempdir().unwrap(), Vec::new());
+        let path = dir.path().join("file");
+        StdFs.create(&path).unwrap();
+        let file = StdFs.open_uncached(&path).unwrap();
+        let bytes: Vec<u8> = (1..=251).cycle().take(4 * BLOCK).collect();
+        let start = bytes.as_ptr().addr().wrapping_neg() % BLOCK;
+        for (offset, skip, len) in
+            [(0, 0, 2 * BLOCK), (BLOCK, 0, BLOCK), (BLOCK, 1, BLOCK), (7, 0, BLOCK), (0, 0, 9)]
+        {
+            let data = &bytes[start + skip..][..len];
+            file.write_at(offset as u64, data).unwrap();
+            file.sync().unwrap();
+            expected.resize(expected.len().max(offset + len), 0);
+            expected[offset..offset + len].copy_from_slice(data);
+            assert_eq!(StdFs.read(&path, u64::MAX).unwrap(), expected);
+        }
     }
 
     #[test]
