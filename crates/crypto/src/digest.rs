@@ -40,6 +40,14 @@ impl Digest {
     pub const fn as_bytes(&self) -> &[u8; 32] {
         &self.0
     }
+
+    /// Returns the bytes as two big-endian numbers, which are compared and hashed faster than an array.
+    #[must_use]
+    #[inline]
+    pub fn halves(&self) -> (u128, u128) {
+        let half = |i: usize| u128::from_be_bytes(self.0.as_chunks().0[i]);
+        (half(0), half(1))
+    }
 }
 
 /// The order of the bytes. Digests are keys of many maps, and two comparisons of numbers are faster than a call
@@ -47,8 +55,7 @@ impl Digest {
 impl Ord for Digest {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
-        let half = |digest: &Self, i: usize| u128::from_be_bytes(digest.0.as_chunks().0[i]);
-        (half(self, 0), half(self, 1)).cmp(&(half(other, 0), half(other, 1)))
+        self.halves().cmp(&other.halves())
     }
 }
 

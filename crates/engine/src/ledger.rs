@@ -92,6 +92,14 @@ impl Ledger for StoredLedger {
         self.reader.index_of(leaf).map_err(ledger_error)
     }
 
+    fn may_have(&self, leaves: &[Digest]) -> Vec<bool> {
+        self.reader.may_have(leaves)
+    }
+
+    fn holds_unstored(&self) -> bool {
+        true
+    }
+
     fn entry(&self, leaf: &Digest) -> Result<Option<EntryBytes>, LedgerError> {
         let Some(index) = self.index_of(leaf)? else { return Ok(None) };
         let bytes = self.reader.entry(index).map_err(ledger_error)?;

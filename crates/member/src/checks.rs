@@ -16,12 +16,12 @@ const MAX_ENTRIES: usize = 50_000;
 /// check returns only the valid ones.
 const MAX_AGE: u64 = 5_000;
 
-/// The leaf hashes of each member's waiting entries, with the times of their arrival. Members are kept apart, because
-/// a faulty one can make its own entries wait.
+/// The leaf hashes of each member's waiting entries, as [halves](Digest::halves), with the times of their arrival. Members
+/// are kept apart, because a faulty one can make its own entries wait.
 #[derive(Debug)]
 pub(super) struct Checks {
     /// The order of these tables depends on the secret seed, so it must never show.
-    members: BTreeMap<ReplicaId, HashMap<Digest, u64, FixedState>>,
+    members: BTreeMap<ReplicaId, HashMap<(u128, u128), u64, FixedState>>,
     seed: u64,
 }
 
@@ -32,20 +32,20 @@ impl Checks {
 
     /// Returns true if a member's copy of an entry waits for its check.
     pub(super) fn has(&self, member: ReplicaId, leaf: &Digest) -> bool {
-        self.members.get(&member).is_some_and(|waiting| waiting.contains_key(leaf))
+        self.members.get(&member).is_some_and(|waiting| waiting.contains_key(&leaf.halves()))
     }
 
     pub(super) fn begin(&mut self, member: ReplicaId, leaf: Digest, now: u64) {
         let new = || HashMap::with_hasher(FixedState::with_seed(self.seed));
         let waiting = self.members.entry(member).or_insert_with(new);
         if waiting.len() < MAX_ENTRIES {
-            waiting.insert(leaf, now);
+            waiting.insert(leaf.halves(), now);
         }
     }
 
     pub(super) fn end(&mut self, member: ReplicaId, leaf: &Digest) {
         if let Some(waiting) = self.members.get_mut(&member) {
-            waiting.remove(leaf);
+            waiting.remove(&leaf.halves());
         }
     }
 

@@ -18,6 +18,18 @@ pub trait Ledger {
     /// must be exact for both stored and just appended entries.
     fn index_of(&self, leaf: &Digest) -> Result<Option<LeafIndex>, LedgerError>;
 
+    /// Returns a value for each leaf hash: false only if [`index_of`](Self::index_of) would return `None`. A ledger can
+    /// often tell that faster for many at once.
+    fn may_have(&self, leaves: &[Digest]) -> Vec<bool> {
+        vec![true; leaves.len()]
+    }
+
+    /// Returns true if [`entry`](Self::entry) returns every appended entry that is not durable yet. Otherwise the
+    /// core keeps a copy of such entries, because it needs them to shorten the journal.
+    fn holds_unstored(&self) -> bool {
+        false
+    }
+
     /// Returns an entry in the form in which it was submitted, by its leaf hash as submitted.
     fn entry(&self, leaf: &Digest) -> Result<Option<EntryBytes>, LedgerError>;
 

@@ -1,9 +1,9 @@
 //! Pool of checked entries that wait to be ordered.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, hash::BuildHasher as _, hint::black_box};
 
 use foldhash::fast::FixedState;
-use hashbrown::{HashMap, hash_map::Entry};
+use hashbrown::{HashTable, hash_table::Entry};
 use jurat_crypto::Digest;
 use jurat_pbft::ReplicaId;
 
@@ -13,7 +13,8 @@ use super::{CheckedEntry, EntryBytes};
 #[derive(Debug)]
 pub(super) struct Pool {
     /// The order of this table depends on its secret seed, so it must never show.
-    entries: HashMap<Digest, Waiting, FixedState>,
+    entries: HashTable<Waiting>,
+    hasher: FixedState,
     bytes: usize,
     /// Number and total size of the entries that each member was the first to send.
     shares: BTreeMap<ReplicaId, (usize, usize)>,
@@ -28,15 +29,33 @@ struct Waiting {
     sent_to: Vec<ReplicaId>,
 }
 
+impl Waiting {
+    #[inline]
+    fn is(&self, leaf: &Digest) -> bool {
+        self.entry.leaf() == leaf
+    }
+}
+
 impl Pool {
     /// Creates an empty pool. Clients choose leaf hashes, so the seed of its table must be secret.
     pub(super) const fn new(seed: u64) -> Self {
-        Self { entries: HashMap::with_hasher(FixedState::with_seed(seed)), bytes: 0, shares: BTreeMap::new() }
+        Self {
+            entries: HashTable::new(),
+            hasher: FixedState::with_seed(seed),
+            bytes: 0,
+            shares: BTreeMap::new(),
+        }
     }
 
     /// Adds an entry from a member; returns true if it is new.
     pub(super) fn insert(&mut self, entry: CheckedEntry, from: ReplicaId, now: u64) -> bool {
-        let Entry::Vacant(vacant) = self.entries.entry(*entry.leaf()) else { return false };
+        let hash = |leaf: &Digest| self.hasher.hash_one(leaf.halves());
+        let place = self.entries.entry(
+            hash(entry.leaf()),
+            |waiting| waiting.is(entry.leaf()),
+            |waiting| hash(waiting.entry.leaf()),
+        );
+        let Entry::Vacant(vacant) = place else { return false };
         let bytes = entry.bytes().0.len();
         self.bytes += bytes;
         let share = self.shares.entry(from).or_default();
@@ -52,12 +71,29 @@ impl Pool {
         entries < max_entries.saturating_sub(self.len()) && bytes < max_bytes.saturating_sub(self.bytes)
     }
 
+    #[inline]
+    fn hash(&self, leaf: &Digest) -> u64 {
+        self.hasher.hash_one(leaf.halves())
+    }
+
+    #[inline]
+    fn find(&self, leaf: &Digest) -> Option<&CheckedEntry> {
+        self.entries.find(self.hash(leaf), |waiting| waiting.is(leaf)).map(|waiting| &waiting.entry)
+    }
+
     pub(super) fn get(&self, leaf: &Digest) -> Option<&EntryBytes> {
-        self.entries.get(leaf).map(|waiting| waiting.entry.bytes())
+        self.find(leaf).map(CheckedEntry::bytes)
+    }
+
+    /// Brings these entries into the processor's cache, waiting for the memory of many at once.
+    pub(super) fn prefetch<'a>(&self, leaves: impl Iterator<Item = &'a Digest>) {
+        let found: Vec<_> = leaves.filter_map(|leaf| self.find(leaf)).collect();
+        black_box(found.into_iter().fold(0, |read, entry| read ^ entry.touch()));
     }
 
     pub(super) fn remove(&mut self, leaf: &Digest) -> Option<CheckedEntry> {
-        let Waiting { entry, from, .. } = self.entries.remove(leaf)?;
+        let found = self.entries.find_entry(self.hash(leaf), |waiting| waiting.is(leaf)).ok()?;
+        let (Waiting { entry, from, .. }, _) = found.remove();
         let bytes = entry.bytes().0.len();
         self.bytes -= bytes;
         if let Some(share) = self.shares.get_mut(&from) {
@@ -83,7 +119,7 @@ impl Pool {
 
     /// The entries with the results of their checks, by leaf hash.
     pub(super) fn entries(&self) -> impl Iterator<Item = &CheckedEntry> {
-        let mut entries: Vec<_> = self.entries.values().map(|waiting| &waiting.entry).collect();
+        let mut entries: Vec<_> = self.entries.iter().map(|waiting| &waiting.entry).collect();
         entries.sort_unstable_by_key(|entry| entry.leaf());
         entries.into_iter()
     }
@@ -97,8 +133,7 @@ impl Pool {
         limit: usize,
         mut bytes: usize,
     ) -> Vec<(Digest, EntryBytes)> {
-        let mut overdue: Vec<_> =
-            self.entries.values_mut().filter(|waiting| waiting.since < before).collect();
+        let mut overdue: Vec<_> = self.entries.iter_mut().filter(|waiting| waiting.since < before).collect();
         overdue.sort_unstable_by_key(|waiting| (waiting.since, *waiting.entry.leaf()));
         overdue
             .into_iter()
@@ -114,7 +149,11 @@ impl Pool {
     /// Records that an overdue entry is sent to a member. Returns true if it has not crossed their link yet. The entries
     /// of this node's clients, whose sender is `own`, went to all members at once.
     pub(super) fn note_sent(&mut self, leaf: &Digest, to: ReplicaId, own: ReplicaId) -> bool {
-        let Some(Waiting { from, sent_to, .. }) = self.entries.get_mut(leaf) else { return false };
+        let Some(Waiting { from, sent_to, .. }) =
+            self.entries.find_mut(self.hash(leaf), |waiting| waiting.is(leaf))
+        else {
+            return false;
+        };
         let is_first = ![own, to].contains(from) && !sent_to.contains(&to);
         if is_first {
             sent_to.push(to);

@@ -161,8 +161,37 @@ impl From<Stamp> for BatchStamp {
 pub(super) struct Executed {
     pub(super) batch: Batch,
     pub(super) proof: CommitProof,
-    /// Entries that were new to the log, as they were submitted.
-    pub(super) entries: Vec<EntryBytes>,
+    pub(super) entries: NewEntries,
+}
+
+/// The entries of an executed batch that were new to the log.
+#[derive(Clone, Debug)]
+pub(super) enum NewEntries {
+    /// The entries as they were submitted.
+    Copies(Vec<EntryBytes>),
+    /// Their leaf hashes, if the ledger [holds them](Ledger::holds_unstored).
+    InLedger(Vec<Digest>),
+}
+
+impl NewEntries {
+    pub(super) fn of(entries: &[CheckedEntry], ledger: &impl Ledger) -> Self {
+        if ledger.holds_unstored() {
+            Self::InLedger(entries.iter().map(|entry| *entry.leaf()).collect())
+        } else {
+            Self::Copies(entries.iter().map(|entry| entry.bytes().clone()).collect())
+        }
+    }
+
+    /// Returns the records that keep the entries until the ledger has stored them.
+    fn records(&self, ledger: &impl Ledger) -> Vec<Record> {
+        match self {
+            Self::Copies(entries) => entry_records(entries),
+            // An entry that can't be read has left the memory, so it is stored and needs no record.
+            Self::InLedger(leaves) => {
+                entry_records(&leaves.iter().filter_map(|leaf| ledger.entry(leaf).ok()?).collect::<Vec<_>>())
+            }
+        }
+    }
 }
 
 impl Executed {
@@ -334,7 +363,7 @@ impl<L: Ledger> Core<L> {
     pub fn live_records(&self) -> Vec<Record> {
         let mut records: Vec<Record> = Vec::new();
         for executed in self.unstored.values() {
-            records.extend(entry_records(&executed.entries));
+            records.extend(executed.entries.records(&self.ledger));
             let decided = jurat_pbft::Record::Decided(executed.batch.clone(), executed.proof.clone());
             records.push(Record::Consensus(decided));
         }

@@ -14,6 +14,7 @@ mod scrub;
 mod shared;
 mod subjects;
 mod tile_cache;
+mod upper_path;
 
 pub(crate) use index::open_redb;
 
@@ -31,6 +32,7 @@ use self::{
     files::{LogFiles, too_long},
     index::{Index, LatestSubjects},
     memory::{Flush, Memory},
+    new_entries::Bundle,
     shared::Shared,
     subjects::subjects_of,
 };
@@ -71,7 +73,7 @@ pub const MAX_UNFLUSHED_BYTES: usize = 1 << 30;
 /// written last, so everything that it lists as flushed exists.
 ///
 /// Memory use: the entries, hashes and records that are not flushed yet, at most [`MAX_UNFLUSHED_BYTES`] plus
-/// the hashes; up to 255 entries of the last bundle; a right edge of at most 64 KiB; at most 1024 tiles (17
+/// a quarter and the hashes; up to 255 entries of the last bundle; a right edge of at most 64 KiB; at most 1024 tiles (17
 /// MB); the last bundle that was read; 32 MiB for the index's page cache; about 96 MiB for flushed pages of the
 /// subject map; and up to 50 MiB for recent names and filters. Beyond that, it does not grow with the log.
 pub struct LogStore {
@@ -283,14 +285,12 @@ impl LogStore {
         let keys = SubjectBatch::of_subjects(&subjects_of(head.size.value(), &batch.entries));
         // The map stays locked to the end, so that no search finds an entry before it is in the log.
         let mut subjects = self.shared.subjects_mut();
-        // This may read from the disk, so it comes before the memory is locked.
-        let pages = subjects.cache.load(&mut &self.shared.index, &keys)?;
         let entries: usize =
             batch.entries.iter().map(|entry| entry.bytes().len() + size_of_val(entry.terms())).sum();
-        self.shared
-            .memory_mut()
-            .reserve(batch.record.len() + entries + pages + 2 * size_of_val(keys.keys()))?;
-        let repeats = subjects.add(&self.shared.index, &keys)?;
+        let bytes = batch.record.len() + entries + 2 * size_of_val(keys.keys());
+        // This may read from the disk, so it comes before the memory is locked.
+        let repeats = subjects
+            .add(&self.shared.index, &keys, |pages| self.shared.memory_mut().reserve(bytes + pages))?;
         let mut memory = self.shared.memory_mut();
         memory.append(batch, subjects.cache.root(), repeats);
         Ok(memory.head())
@@ -334,21 +334,23 @@ impl LogStore {
 }
 
 /// Reads the entries of the last bundle if it is partial, and verifies them against their hashes.
-fn read_open_bundle(files: &LogFiles, edge: &RightEdge) -> Result<Vec<LogEntry>, LogError> {
-    let Some(coord) = TileCoord::partial(TileKind::Entries, edge.size()) else { return Ok(Vec::new()) };
+fn read_open_bundle(files: &LogFiles, edge: &RightEdge) -> Result<Bundle, LogError> {
+    let Some(coord) = TileCoord::partial(TileKind::Entries, edge.size()) else {
+        return Ok(Bundle::default());
+    };
     let bundle = files.read(coord)?;
     let tile = edge.partial_tiles().find(|tile| tile.coord().kind() == TileKind::Hashes(0));
     let hashes = tile.iter().flat_map(Tile::hashes);
     let first = coord.index() * TILE_WIDTH as u64;
     let indices = (first..).map_while(|index| LeafIndex::new(index).ok());
     let entries = split_bundle(coord, &bundle).map_err(|error| files.bad_bundle(coord, error))?;
-    let mut open_bundle = Vec::with_capacity(entries.len());
+    let mut open_bundle = Bundle::default();
     for ((entry, hash), index) in entries.into_iter().zip(hashes).zip(indices) {
         let entry = LogEntry::new(entry)?;
         if entry.leaf_hash() != *hash {
             return Err(files.damaged(coord, Damage::Entry(index)));
         }
-        open_bundle.push(entry);
+        open_bundle.push(&entry);
     }
     Ok(open_bundle)
 }

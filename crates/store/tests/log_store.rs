@@ -527,3 +527,51 @@ fn records_that_list_leaf_hashes_are_read_as_they_were_written() {
         assert_eq!(reader.sequence_record(sequence).unwrap().unwrap().record, record);
     }
 }
+
+/// Proofs of neighbouring leaves share a cached part, which must not reach other tiles or other sizes.
+#[test]
+fn every_leaf_has_its_proof_whatever_was_proven_before() {
+    let ((mut store, _), mut model) = (open(&MemFs::new()).unwrap(), Model::default());
+    for count in [1, 254, 1, 1, 300, 1_747, 1] {
+        let old = model.head().size;
+        let new = store.append(model.next_batch(count)).unwrap().size;
+        model.append(count);
+        for at in [old, new, old] {
+            let root = store.reader().root_at(at).unwrap();
+            for leaf in (0..at.value()).map(index) {
+                let proof = store.reader().inclusion_proof(leaf, at).unwrap();
+                proof.verify(leaf, at, &store.reader().leaf_hash(leaf).unwrap(), &root).unwrap();
+            }
+            assert!(store.reader().inclusion_proof(index(at.value()), at).is_err());
+        }
+        flush(&mut store, b"").unwrap();
+    }
+}
+
+/// A member that took a logged entry for a new one would log it twice.
+#[test]
+fn no_logged_name_is_ruled_out_at_any_stage_of_a_flush() {
+    let logged =
+        |i: u64| if i % 50 == 5 { jurat_log::refused_form(entry(16 * i + 5)) } else { entry(16 * i) };
+    let entries: Vec<_> = (0..900).map(|i| LogEntry::new(logged(i)).unwrap()).collect();
+    let names: Vec<_> = entries.iter().map(LogEntry::name).collect();
+    assert_ne!(names[5], entries[5].leaf_hash());
+    let fs = MemFs::new();
+    let (mut store, _) = open(&fs).unwrap();
+    for (sequence, end) in [(1, 300), (2, 600)] {
+        let has_all = |store: &LogStore| !store.reader().may_have(&names[..end]).contains(&false);
+        store.append(Batch { entries: entries[end - 300..end].to_vec(), ..batch(sequence, 0, 0) }).unwrap();
+        assert!(has_all(&store));
+        let plan = store.plan_flush([], None).unwrap().unwrap();
+        assert!(has_all(&store));
+        plan.write().unwrap();
+        assert!(has_all(&store));
+        let possible = store.reader().may_have(&names[600..]).into_iter().filter(|may| *may).count();
+        assert!(possible < 30, "{possible} of 300 new names need a look-up");
+        if sequence == 1 {
+            drop(store);
+            store = open(&fs).unwrap().0;
+            assert!(has_all(&store));
+        }
+    }
+}

@@ -268,6 +268,14 @@ impl Ledger for Tampered {
         }
     }
 
+    fn may_have(&self, leaves: &[Digest]) -> Vec<bool> {
+        self.ledger.may_have(leaves)
+    }
+
+    fn holds_unstored(&self) -> bool {
+        self.ledger.holds_unstored()
+    }
+
     fn entry(&self, leaf: &Digest) -> Result<Option<EntryBytes>, LedgerError> {
         self.ledger.entry(leaf)
     }

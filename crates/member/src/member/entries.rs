@@ -92,10 +92,14 @@ impl<L: Ledger> Core<L> {
 
     /// Stores new entries, with a record for the journal.
     fn hold_new(&mut self, from: ReplicaId, entries: Vec<CheckedEntry>) -> Held {
-        let mut held = Held::default();
-        for entry in entries {
+        std::hint::black_box(entries.iter().fold(0, |read, entry| read ^ entry.touch()));
+        let (new, requests) = (Vec::with_capacity(entries.len()), Vec::with_capacity(entries.len()));
+        let mut held = Held { new, requests, logged: Vec::new() };
+        let may_be_logged =
+            self.may_be_logged(&entries.iter().map(|entry| *entry.leaf()).collect::<Vec<_>>());
+        for (entry, may_be_logged) in entries.into_iter().zip(may_be_logged) {
             let request = RequestDigest(*entry.leaf());
-            match self.ledger.index_of(entry.leaf()) {
+            match if may_be_logged { self.ledger.index_of(entry.leaf()) } else { Ok(None) } {
                 Err(error) => {
                     self.halt(error);
                     return Held::default();
@@ -114,6 +118,13 @@ impl<L: Ledger> Core<L> {
         }
         self.effects.records.extend(entry_records(&held.new));
         held
+    }
+
+    /// Returns a value for each leaf hash: false if the log lacks it, and true if the log may have it.
+    fn may_be_logged(&self, leaves: &[Digest]) -> Vec<bool> {
+        let mut marks = self.ledger.may_have(leaves);
+        marks.resize(leaves.len(), true);
+        marks
     }
 
     /// Sends entries in frames of limited size.
@@ -142,7 +153,8 @@ impl<L: Ledger> Core<L> {
         let (leaves, mut unknown) =
             (jurat_log::leaf_hashes(&entries[..allowed]), Vec::with_capacity(allowed));
         let (network, mut decided, mut seen) = (self.genesis().network(), Vec::new(), BTreeSet::new());
-        for (entry, leaf) in entries.into_iter().zip(leaves) {
+        let may_be_logged = self.may_be_logged(&leaves);
+        for ((entry, leaf), may_be_logged) in entries.into_iter().zip(leaves).zip(may_be_logged) {
             if self.pool.get(&leaf).is_some() || seen.contains(&leaf) {
                 self.counters.repeated_entries += 1;
                 continue;
@@ -159,7 +171,7 @@ impl<L: Ledger> Core<L> {
             }
             let wanted = || self.replica.is_wanted(&RequestDigest(leaf));
             let bytes = entry.0.len();
-            match self.ledger.index_of(&leaf) {
+            match if may_be_logged { self.ledger.index_of(&leaf) } else { Ok(None) } {
                 // A damaged tile stops the member only if ordering needs it.
                 Err(error) if wanted() => return self.halt(error),
                 Ok(Some(_)) if !wanted() => self.counters.repeated_entries += 1,

@@ -10,7 +10,8 @@ use jurat_trust::OrderedTime;
 
 use super::{Core, folding::Folded};
 use crate::{
-    Appended, Frame, Halt, Ledger, LedgerError, Record, RegistryStep, Sealed, recovery::Executed,
+    Appended, Frame, Halt, Ledger, LedgerError, Record, RegistryStep, Sealed,
+    recovery::{Executed, NewEntries},
     state_digest,
 };
 
@@ -121,7 +122,7 @@ impl<L: Ledger> Core<L> {
     pub(super) fn execute(&mut self, decision: Decision) -> Result<(StateDigest, Option<Change>), Halt> {
         let Decision { sequence, time, batch, proof } = decision;
         let entries = self.take_bodies(&batch)?;
-        let bodies = entries.iter().map(|entry| entry.bytes().clone()).collect();
+        let bodies = NewEntries::of(&entries, &self.ledger);
         let Folded { logged, refused, operations } =
             if batch.is_null() { Folded::default() } else { self.fold(sequence, time, entries) };
         if let Some(rules) = self.registry.later_rules() {

@@ -56,9 +56,9 @@ impl<T> Queue<T> {
     fn push_place(&mut self, place: Place<T>) -> bool {
         let digest_at = |position: &usize| &self.places[position.wrapping_sub(self.front)].digest;
         let entry = self.positions.entry(
-            self.hasher.hash_one(place.digest),
+            self.hasher.hash_one(place.digest.0.halves()),
             |position| *digest_at(position) == place.digest,
-            |position| self.hasher.hash_one(digest_at(position)),
+            |position| self.hasher.hash_one(digest_at(position).0.halves()),
         );
         let Entry::Vacant(vacant) = entry else { return false };
         vacant.insert(self.front.wrapping_add(self.places.len()));
@@ -68,7 +68,7 @@ impl<T> Queue<T> {
 
     fn find(&self, digest: &RequestDigest) -> Option<usize> {
         let is_it = |position: &usize| self.places[position.wrapping_sub(self.front)].digest == *digest;
-        Some(self.positions.find(self.hasher.hash_one(digest), is_it)?.wrapping_sub(self.front))
+        Some(self.positions.find(self.hasher.hash_one(digest.0.halves()), is_it)?.wrapping_sub(self.front))
     }
 
     pub(super) fn contains(&self, digest: &RequestDigest) -> bool {
@@ -82,7 +82,8 @@ impl<T> Queue<T> {
 
     pub(super) fn remove(&mut self, digest: &RequestDigest) -> Option<T> {
         let is_it = |position: &usize| self.places[position.wrapping_sub(self.front)].digest == *digest;
-        let (position, _) = self.positions.find_entry(self.hasher.hash_one(digest), is_it).ok()?.remove();
+        let (position, _) =
+            self.positions.find_entry(self.hasher.hash_one(digest.0.halves()), is_it).ok()?.remove();
         let item = self.places[position.wrapping_sub(self.front)].item.take();
         while self.places.pop_front_if(|place| place.item.is_none()).is_some() {
             self.front = self.front.wrapping_add(1);

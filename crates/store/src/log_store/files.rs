@@ -216,9 +216,9 @@ impl FileWriter<'_> {
         for (staging, path) in places {
             // All of these directories are synced, because an earlier process may have created some of them
             // without making them durable.
-            let above = path.ancestors().skip(1).take_while(|above| above.starts_with(dir.path()));
-            self.dirs.extend(above.map(PathBuf::from));
-            if let Some(parent) = path.parent() {
+            if let Some(parent) = path.parent().filter(|parent| !self.dirs.contains(*parent)) {
+                let above = parent.ancestors().take_while(|above| above.starts_with(dir.path()));
+                self.dirs.extend(above.map(PathBuf::from));
                 dir.vfs().create_dir_all(parent)?;
             }
             dir.vfs().rename(&staging, &path)?;

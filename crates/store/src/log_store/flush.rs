@@ -2,11 +2,11 @@
 
 use std::{fmt, sync::Arc};
 
-use jurat_log::{TILE_WIDTH, TileCoord, TileKind};
+use jurat_log::{TileCoord, TileKind};
 
 use super::{
-    LogEntry, LogError, LogHead,
-    files::{FileWriter, encode_bundle},
+    LogError, LogHead,
+    files::FileWriter,
     memory::{Flush, Frozen},
     shared::Shared,
 };
@@ -78,16 +78,12 @@ impl FlushPlan {
     }
 
     fn write_bundles(&self, writer: &mut FileWriter<'_>) -> Result<(), LogError> {
-        let Frozen { generation, open_bundle, .. } = &*self.frozen;
-        let first = generation.start.size.value() / TILE_WIDTH as u64;
-        let entries: Vec<&LogEntry> = open_bundle.iter().chain(generation.entries.all()).collect();
-        for (index, entries) in (first..).zip(entries.chunks(TILE_WIDTH)) {
-            let Some(coord) = TileCoord::in_tree(TileKind::Entries, index, generation.end.size) else {
-                continue;
-            };
-            for coord in self.partial_versions(coord) {
-                let entries = entries.iter().take(coord.width()).map(|entry| &**entry.bytes());
-                writer.put(coord, &encode_bundle(entries)?)?;
+        let generation = &self.frozen.generation;
+        for (number, bundle) in generation.entries.bundles() {
+            let latest = TileCoord::in_tree(TileKind::Entries, number, generation.end.size);
+            for coord in latest.into_iter().flat_map(|coord| self.partial_versions(coord)) {
+                let missing = || LogError::NoSuchTile { asked: coord, size: generation.end.size };
+                writer.put(coord, &bundle.first(coord.width()).ok_or_else(missing)?)?;
             }
         }
         Ok(())

@@ -3,13 +3,12 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use jurat_crypto::Digest;
-use jurat_log::{
-    LeafIndex, RightEdge, SearchTerm, SubjectRoot, TILE_WIDTH, Tile, TileCoord, TreeSize, UnixMillis,
-};
+use jurat_log::{LeafIndex, RightEdge, SearchTerm, SubjectRoot, Tile, TileCoord, TreeSize, UnixMillis};
 
 use super::{
-    Batch, LogEntry, LogError, LogHead, MAX_UNFLUSHED_BYTES, SequenceRecord, index::SubjectFlush,
-    new_entries::NewEntries,
+    Batch, LogEntry, LogError, LogHead, MAX_UNFLUSHED_BYTES, SequenceRecord,
+    index::SubjectFlush,
+    new_entries::{Bundle, NewEntries},
 };
 
 /// The state in memory. It is locked only for short moments, never while the disk is accessed.
@@ -17,9 +16,6 @@ pub(super) struct Memory {
     pub(super) edge: RightEdge,
     /// State of the log on disk.
     pub(super) flushed: LogHead,
-    /// Entries of the last bundle that are already on disk, if the bundle is partial. They will be written
-    /// again.
-    pub(super) open_bundle: Vec<LogEntry>,
     /// The generation that is being flushed, between `flushed` and `growing`.
     pub(super) frozen: Option<Arc<Frozen>>,
     /// Everything appended since the last planned flush.
@@ -52,8 +48,6 @@ pub(super) struct Generation {
 /// A generation that no longer grows, with everything else needed to flush it.
 pub(super) struct Frozen {
     pub(super) generation: Generation,
-    /// Copy of `open_bundle` from the time of the plan.
-    pub(super) open_bundle: Vec<LogEntry>,
     pub(super) partial_tiles: Vec<Tile>,
     pub(super) subjects: Option<SubjectFlush>,
     /// The caller's state.
@@ -72,21 +66,11 @@ pub(super) enum Flush {
 }
 
 impl Generation {
-    /// The entries with their indices.
-    pub(super) fn indexed(&self) -> impl Iterator<Item = (LeafIndex, &LogEntry)> {
-        (self.start.size.value()..).map_while(|index| LeafIndex::new(index).ok()).zip(self.entries.all())
-    }
-
-    pub(super) fn index_of(&self, name: &Digest) -> Option<LeafIndex> {
-        LeafIndex::new(self.start.size.value() + u64::from(self.entries.position(name)?)).ok()
-    }
-
-    /// Creates an empty generation with room for some entries, so that its tables are rarely copied as they grow.
-    fn new(start: LogHead, room: usize) -> Self {
+    fn new(start: LogHead, entries: NewEntries) -> Self {
         Self {
             start,
             end: start,
-            entries: NewEntries::with_capacity(room),
+            entries,
             lists: Lists::new(),
             subject_roots: BTreeMap::new(),
             full_tiles: BTreeMap::new(),
@@ -100,9 +84,9 @@ impl Generation {
 
 impl Memory {
     /// Creates the state after opening a log, when everything is on disk.
-    pub(super) fn new(flushed: LogHead, edge: RightEdge, open_bundle: Vec<LogEntry>) -> Self {
-        let growing = Generation::new(flushed, 0);
-        Self { edge, flushed, open_bundle, frozen: None, growing, flush: Flush::Idle }
+    pub(super) fn new(flushed: LogHead, edge: RightEdge, open_bundle: Bundle) -> Self {
+        let growing = Generation::new(flushed, NewEntries::after(flushed.size.value(), open_bundle, 0));
+        Self { edge, flushed, frozen: None, growing, flush: Flush::Idle }
     }
 
     pub(super) fn head(&self) -> LogHead {
@@ -126,9 +110,7 @@ impl Memory {
         let full = self.edge.extend(entries.iter().map(LogEntry::leaf_hash));
         growing.full_tiles.extend(full.into_iter().map(|tile| (tile.coord(), Arc::new(tile))));
         growing.sequences.insert(sequence, SequenceRecord { first, count: entries.len() as u64, record });
-        for entry in entries {
-            growing.entries.push(entry);
-        }
+        growing.entries.extend(&entries);
         let size = self.edge.size();
         if subjects != growing.end.subjects {
             for (key, index) in repeats {
@@ -171,10 +153,9 @@ impl Memory {
             if self.growing.sequences.is_empty() && self.growing.checkpoints.is_empty() {
                 return None;
             }
-            let next = Generation::new(self.growing.end, self.growing.entries.all().len());
+            let next = Generation::new(self.growing.end, self.growing.entries.next());
             self.frozen = Some(Arc::new(Frozen {
                 generation: std::mem::replace(&mut self.growing, next),
-                open_bundle: self.open_bundle.clone(),
                 partial_tiles: self.edge.partial_tiles().collect(),
                 subjects,
                 state,
@@ -189,10 +170,6 @@ impl Memory {
     pub(super) fn thaw(&mut self) {
         if let Some(frozen) = self.frozen.take() {
             self.flushed = frozen.generation.end;
-            let entries = self.open_bundle.iter().chain(frozen.generation.entries.all());
-            let full =
-                (self.open_bundle.len() + frozen.generation.entries.all().len()) / TILE_WIDTH * TILE_WIDTH;
-            self.open_bundle = entries.skip(full).cloned().collect();
         }
     }
 
@@ -202,19 +179,13 @@ impl Memory {
     }
 
     /// Returns an entry, or `None` if it is only on disk.
-    pub(super) fn entry(&self, index: u64) -> Option<&LogEntry> {
-        let generations = self.generations().map(|g| (g.start.size.value(), g.entries.all()));
-        let open_start = self.flushed.size.value() - self.open_bundle.len() as u64;
-        generations
-            .chain([(open_start, &self.open_bundle[..])])
-            .find_map(|(start, entries)| entries.get(usize::try_from(index.checked_sub(start)?).ok()?))
+    pub(super) fn entry(&self, index: u64) -> Option<&[u8]> {
+        self.generations().find_map(|generation| generation.entries.entry(index))
     }
 
-    /// Returns the entries of a bundle up to the width of its coordinates, or `None` if some are only on
-    /// disk.
-    pub(super) fn bundle(&self, coord: TileCoord) -> Option<Vec<LogEntry>> {
-        let start = coord.index().checked_mul(TILE_WIDTH as u64)?;
-        (start..).take(coord.width()).map(|index| self.entry(index).cloned()).collect()
+    /// Returns a bundle at its current width, or `None` if it is only on disk.
+    pub(super) fn bundle(&self, number: u64) -> Option<&Bundle> {
+        self.generations().find_map(|generation| generation.entries.bundle(number))
     }
 
     /// Returns a tile of hashes at its current width, or `None` if it is only on disk.

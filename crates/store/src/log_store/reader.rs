@@ -16,6 +16,7 @@ use super::{
     index::Named,
     shared::Shared,
     subjects,
+    upper_path::UpperPath,
 };
 
 /// Maximum number of entries returned by one call of [`LogReader::entries`].
@@ -49,7 +50,7 @@ impl LogReader {
     /// Returns the index of the entry with this leaf hash as submitted, if the log has it. Refused entries
     /// are found too.
     pub fn index_of(&self, name: &Digest) -> Result<Option<LeafIndex>, LogError> {
-        let in_memory = self.0.memory().generations().find_map(|g| g.index_of(name));
+        let in_memory = self.0.memory().generations().find_map(|g| g.entries.index_of(name));
         if in_memory.is_some() {
             return Ok(in_memory);
         }
@@ -58,6 +59,20 @@ impl LogReader {
             Some(Named::Certain(index)) => Some(index),
             None => None,
         })
+    }
+
+    /// Returns a value for each name: false if the log lacks it, and true if the log may have it. For many new names, this
+    /// is faster than [`index_of`](Self::index_of), because the processor waits for their memory at once.
+    pub fn may_have(&self, names: &[Digest]) -> Vec<bool> {
+        let mut found = vec![false; names.len()];
+        // Memory comes first, so that an entry that is flushed meanwhile is not missed.
+        for generation in self.0.memory().generations() {
+            for (found, name) in found.iter_mut().zip(names) {
+                *found |= generation.entries.index_of(name).is_some();
+            }
+        }
+        self.0.index.mark_possible(names, &mut found);
+        found
     }
 
     /// Returns true if a flushed leaf has this hash.
@@ -122,7 +137,7 @@ impl LogReader {
     /// Returns one entry.
     pub fn entry(&self, index: LeafIndex) -> Result<Arc<[u8]>, LogError> {
         if let Some(entry) = self.0.memory().entry(index.value()) {
-            return Ok(Arc::clone(entry.bytes()));
+            return Ok(entry.into());
         }
         let entries = self.entries(index.value()..index.value() + 1)?;
         let size = self.head().size;
@@ -139,7 +154,7 @@ impl LogReader {
         let mut bytes = 0;
         let mut index = range.start;
         while index < end {
-            let found = self.0.memory().entry(index).map(|entry| Arc::clone(entry.bytes()));
+            let found = self.0.memory().entry(index).map(Arc::from);
             let found = match found {
                 Some(entry) => vec![entry],
                 None => self.entries_on_disk(index..end)?,
@@ -197,13 +212,13 @@ impl LogReader {
         if coord.kind() != TileKind::Entries || !coord.is_within(size) {
             return Err(LogError::NoSuchTile { asked: coord, size });
         }
-        let in_memory = memory.bundle(coord);
+        let in_memory = memory.bundle(coord.index()).cloned();
         drop(memory);
+        if let Some(bundle) = in_memory.as_ref().and_then(|bundle| bundle.first(coord.width())) {
+            return Ok(bundle.into_owned());
+        }
         let first = coord.index() * TILE_WIDTH as u64;
-        let entries = match in_memory {
-            Some(entries) => entries.iter().map(|entry| Arc::clone(entry.bytes())).collect(),
-            None => self.entries_on_disk(first..first + coord.width() as u64)?,
-        };
+        let entries = self.entries_on_disk(first..first + coord.width() as u64)?;
         encode_bundle(entries.iter().map(|entry| &**entry))
     }
 
@@ -227,9 +242,18 @@ impl LogReader {
 
     /// Returns the proof that leaf `index` is in the tree of `size` leaves.
     pub fn inclusion_proof(&self, index: LeafIndex, size: TreeSize) -> Result<InclusionProof, LogError> {
+        let tile = index.value() / TILE_WIDTH as u64;
+        if let Some(proof) = self.0.upper_path(tile).as_ref().and_then(|path| path.prove(index, size)) {
+            return Ok(proof);
+        }
         self.check_size(size)?;
         // Each tile was verified against the root when it was read, so hashing the path again would add nothing.
-        InclusionProof::generate(&self.nodes(size), index, size).map_err(|error| from_prover(size, error))
+        let proof = InclusionProof::generate(&self.nodes(size), index, size)
+            .map_err(|error| from_prover(size, error))?;
+        let leaves =
+            TileCoord::in_tree(TileKind::Hashes(0), tile, size).and_then(|coord| self.0.expanded(coord).ok());
+        *self.0.upper_path(tile) = leaves.and_then(|leaves| UpperPath::of(leaves, index, size, &proof));
+        Ok(proof)
     }
 
     /// Returns the proof that the tree of `old` leaves is a prefix of the tree of `new` leaves.

@@ -21,8 +21,8 @@ impl Default for Rows {
 }
 
 impl Rows {
-    pub(super) fn insert(&mut self, name: Digest, index: LeafIndex) {
-        self.0.insert(name, index);
+    pub(super) fn extend(&mut self, rows: Vec<(Digest, LeafIndex)>) {
+        self.0.extend(rows);
     }
 
     pub(super) fn get(&self, name: &Digest) -> Option<LeafIndex> {

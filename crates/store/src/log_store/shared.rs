@@ -1,6 +1,6 @@
 //! State shared by the store, its readers and its flushes: the disk, the memory and the cache.
 
-use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use jurat_log::{ExpandedTile, LeafIndex, SearchTerm, TILE_WIDTH, TileCoord, TileKind, TreeSize};
 
@@ -10,6 +10,7 @@ use super::{
     index::{Index, LatestSubjects},
     memory::Memory,
     tile_cache::TileCache,
+    upper_path::UpperPath,
 };
 
 /// Height of a tile's root above its hashes.
@@ -24,6 +25,8 @@ pub(super) struct Shared {
     cache: Mutex<TileCache>,
     /// The last bundle from which entries were read and verified. Neighbouring entries are usually read together.
     last_bundle: Mutex<Option<(TileCoord, Arc<Vec<u8>>)>>,
+    /// The paths of the last proofs, by the number of their tile.
+    upper_paths: [Mutex<Option<UpperPath>>; 8],
 }
 
 impl Shared {
@@ -35,7 +38,14 @@ impl Shared {
             memory: RwLock::new(memory),
             cache: Mutex::default(),
             last_bundle: Mutex::default(),
+            upper_paths: Default::default(),
         }
+    }
+
+    /// Returns the place for the path above a tile of leaves.
+    pub(super) fn upper_path(&self, tile: u64) -> MutexGuard<'_, Option<UpperPath>> {
+        let place = usize::from(tile.to_le_bytes()[0]) % self.upper_paths.len();
+        self.upper_paths[place].lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn subjects(&self) -> RwLockReadGuard<'_, LatestSubjects> {

@@ -188,6 +188,7 @@ impl Model {
             let bytes = entry(leaf.value());
             assert_eq!(*reader.entry(leaf)?, bytes);
             assert_eq!(reader.index_of(&leaf_hash(&bytes))?, Some(leaf));
+            assert_eq!(reader.may_have(&[leaf_hash(&bytes)]), [true]);
             let at = size(leaf.value() + 1 + (n as u64 * 131) % (head.value() - leaf.value()));
             let root = self.tree.root_at(at).unwrap();
             assert_eq!(reader.root_at(at)?, root);

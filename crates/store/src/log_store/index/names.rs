@@ -73,9 +73,7 @@ impl Names {
         let mut names = Self { tables: NameTables::of(transaction)?, shards: Default::default() };
         let backlog = transaction.open_table(BACKLOG)?;
         for (digit, shard) in (0..).zip(&mut names.shards) {
-            for (name, index) in Backlog::Names.read(&backlog, digit)? {
-                shard.waiting.insert(name, index);
-            }
+            shard.waiting.extend(Backlog::Names.read(&backlog, digit)?);
         }
         Ok(names)
     }
@@ -96,8 +94,8 @@ impl Names {
     }
 
     pub(super) fn plan(&self, generation: &Generation) -> NameChanges {
-        let accepted = generation.indexed().filter(|(_, entry)| entry.name() == entry.leaf_hash());
-        let added = backlog::by_shard(accepted.map(|(index, entry)| (entry.name(), index)));
+        let accepted = generation.entries.indexed().filter(|(_, name)| !name.is_refused);
+        let added = backlog::by_shard(accepted.map(|(index, name)| (name.digest, index)));
         let waiting = std::array::from_fn(|shard| self.shards[shard].waiting.len() + added[shard].len());
         NameChanges { added, emptied: backlog::fullest(waiting, backlog::allowed(generation.end.size)) }
     }
@@ -106,14 +104,15 @@ impl Names {
     pub(super) fn advance(&mut self, tables: NameTables, changes: NameChanges) {
         self.tables = tables;
         for ((digit, shard), added) in self.shards.iter_mut().enumerate().zip(changes.added) {
-            for (name, index) in added {
-                shard.waiting.insert(name, index);
-                if let Some(filter) = &mut shard.filter {
-                    filter.insert(prefix_of(&name));
+            if let Some(filter) = &mut shard.filter {
+                for (name, _) in &added {
+                    filter.insert(prefix_of(name));
                 }
             }
             if changes.emptied >> digit & 1 == 1 {
                 shard.waiting = Rows::default();
+            } else {
+                shard.waiting.extend(added);
             }
         }
     }
@@ -143,8 +142,8 @@ pub(super) fn insert(
     changes: &NameChanges,
 ) -> Result<(), redb::Error> {
     let (mut runs, mut whole) = (transaction.open_table(RUNS)?, transaction.open_table(WHOLE)?);
-    for (index, refused) in generation.indexed().filter(|(_, entry)| entry.name() != entry.leaf_hash()) {
-        whole.insert(refused.name().as_bytes(), index.value())?;
+    for (index, refused) in generation.entries.indexed().filter(|(_, name)| name.is_refused) {
+        whole.insert(refused.digest.as_bytes(), index.value())?;
     }
     for (shard, added) in (0..).zip(&changes.added).filter(|(shard, _)| changes.emptied >> shard & 1 == 1) {
         let mut rows = Backlog::Names.read(&transaction.open_table(BACKLOG)?, shard)?;
@@ -186,6 +185,21 @@ impl Index {
         };
         let index = LeafIndex::new(index).map_err(|error| failed(&self.path, error))?;
         Ok(Some(if is_certain { Named::Certain(index) } else { Named::Likely(index) }))
+    }
+
+    /// Marks the names that the index may have, including those whose look-up fails.
+    pub(in crate::log_store) fn mark_possible(&self, names: &[Digest], marks: &mut [bool]) {
+        let views = self.views.read().unwrap_or_else(PoisonError::into_inner);
+        let Names { tables, shards } = &views.names;
+        for (mark, name) in marks.iter_mut().zip(names) {
+            *mark |=
+                shards[shard_of(name)].filter.as_ref().is_none_or(|filter| filter.may_have(prefix_of(name)));
+        }
+        if !tables.whole.is_empty().is_ok_and(|is_empty| is_empty) {
+            for (mark, name) in marks.iter_mut().zip(names) {
+                *mark = *mark || !tables.whole.get(name.as_bytes()).is_ok_and(|row| row.is_none());
+            }
+        }
     }
 
     /// Number of names.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use redb::{ReadableDatabase as _, ReadableTable as _, TableDefinition};
 
 use super::Index;
-use crate::log_store::{LogEntry, LogError, SequenceRecord, memory::Generation};
+use crate::log_store::{LogError, SequenceRecord, memory::Generation, new_entries::Name};
 
 /// Index of the first leaf, number of leaves and record of each sequence.
 const SEQUENCES: TableDefinition<'_, u64, (u64, u64, &[u8])> = TableDefinition::new("sequences");
@@ -30,7 +30,7 @@ pub(super) fn insert(
     generation: &Generation,
 ) -> Result<(), redb::Error> {
     let (mut records, mut gaps) = (transaction.open_table(SEQUENCES)?, transaction.open_table(GAPS)?);
-    let mut rest = generation.entries.all();
+    let mut rest = generation.entries.names();
     for (sequence, SequenceRecord { first, count, record }) in &generation.sequences {
         let entries =
             usize::try_from(*count).ok().and_then(|count| rest.split_off(..count)).unwrap_or_default();
@@ -45,11 +45,15 @@ pub(super) fn insert(
 }
 
 /// Returns the offset at which a record lists the leaf hashes of all these entries.
-fn offset_of_hashes(record: &[u8], entries: &[LogEntry]) -> Option<usize> {
-    let first = entries.first().filter(|_| entries.len() >= MIN_GAP)?.leaf_hash();
+fn offset_of_hashes(record: &[u8], entries: &[Name]) -> Option<usize> {
+    let first = entries.first().filter(|_| entries.len() >= MIN_GAP)?.digest;
     let offset = record.array_windows().position(|bytes| bytes == first.as_bytes())?;
     let listed = record[offset..].as_chunks().0.get(..entries.len())?;
-    listed.iter().zip(entries).all(|(hash, entry)| hash == entry.leaf_hash().as_bytes()).then_some(offset)
+    listed
+        .iter()
+        .zip(entries)
+        .all(|(hash, entry)| !entry.is_refused && hash == entry.digest.as_bytes())
+        .then_some(offset)
 }
 
 impl Index {

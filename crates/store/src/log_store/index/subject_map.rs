@@ -46,13 +46,15 @@ impl LatestSubjects {
         Ok(Self { cache, waiting, added: Default::default(), has_flushed: false })
     }
 
-    /// Adds a batch, and returns its entries about subjects that already had one.
+    /// Adds a batch, and returns its entries about subjects that already had one. `reserve` gets the size of the pages that
+    /// were read for it, and may refuse the batch.
     pub(in crate::log_store) fn add(
         &mut self,
         mut index: &Index,
         batch: &SubjectBatch,
+        reserve: impl FnOnce(usize) -> Result<(), LogError>,
     ) -> Result<Vec<Row>, LogError> {
-        let repeats = self.cache.add(&mut index, batch)?;
+        let repeats = self.cache.add_if(&mut index, batch, reserve)?;
         batch.keys().iter().for_each(|row| self.added[shard_of(&row.0)].push(*row));
         Ok(repeats)
     }
