@@ -24,6 +24,8 @@ const TURN: Duration = Duration::from_secs(3);
 /// Number of turns, except in a quick run.
 const TURNS: u32 = 4;
 pub const LINES: usize = 100;
+/// Number of clients that submit one attestation a request.
+const CLIENTS: usize = 256;
 
 pub fn run(report: &mut Report) -> Result<(), String> {
     let runtime =
@@ -41,7 +43,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     council.wait_until_stored(addresses.len())?;
     for _ in 0..turns {
         for (total, connections, lines, supply) in
-            [(&mut batches, 16, LINES, 80_000), (&mut singles, 256, 1, 50_000)]
+            [(&mut batches, 16, LINES, 80_000), (&mut singles, CLIENTS, 1, 50_000)]
         {
             let supply = envelopes.make(supply);
             checks += limits::signature_checks_per_second() / f64::from(2 * turns);
@@ -73,7 +75,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
             Connection::open(&addresses[0]).await?.post(PATH, "application/json", sample.as_bytes()).await
         })?
         .1;
-    for (lines, connections, size) in [(LINES, 16, 512), (1, 256, 64)] {
+    for (lines, connections, size) in [(LINES, 16, 512), (1, CLIENTS, 64)] {
         let checks = limits::batched_checks_per_second(size) / 4.0;
         report.ratio(
             format!("a fourth of the signature checks in batches of {size}"),
@@ -138,8 +140,26 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         "the median at light load",
         light_median,
     );
+    let ideal = median_of_an_ideal_queue(light_median, singles.rate(), half.rate);
+    report.ratio(
+        "half load: an ideal queue of batches",
+        ideal,
+        "ms",
+        "the median at light load",
+        light_median,
+    );
     report.ratio("half load: 99th percentile", half.percentile(99.0), "ms", "its median", half_median);
     Ok(())
+}
+
+/// Returns the median time to receipt, in ms, of a council on shared cores that orders all waiting entries as one batch
+/// after the other, and loses no time otherwise.
+///
+/// A batch takes `single` ms, as at light load, and a fixed time for each entry. That time follows from the `highest` rate,
+/// at which a batch holds the entries of all clients. An entry waits for half a batch, and then for the whole of its own.
+fn median_of_an_ideal_queue(single: f64, highest: f64, rate: f64) -> f64 {
+    let per_entry = (1.0 / highest - single / 1e3 / CLIENTS as f64).max(0.0);
+    1.5 * single / (1.0 - rate * per_entry)
 }
 
 /// Envelopes of statements of about 256 bytes, each different.
@@ -298,12 +318,11 @@ async fn at_rate(
     envelopes: Vec<String>,
 ) -> Result<Outcome, String> {
     let count = envelopes.len().min((rate * span.as_secs_f64()) as usize);
-    let connections = 256;
     let (sender, receiver) = tokio::sync::mpsc::channel::<(Instant, String)>(count.max(1));
     let receiver = Arc::new(tokio::sync::Mutex::new(receiver));
     let times = Arc::new(Mutex::new(Vec::new()));
     let mut tasks = Vec::new();
-    for i in 0..connections {
+    for i in 0..CLIENTS {
         let (receiver, times) = (receiver.clone(), times.clone());
         let address = addresses[i % addresses.len()].clone();
         tasks.push(tokio::spawn(async move {
