@@ -8,6 +8,7 @@ mod fsck;
 mod index;
 mod memory;
 mod new_entries;
+mod portions;
 mod reader;
 mod rows;
 mod scrub;

@@ -12,7 +12,7 @@ use jurat_log::{
     TileKind, TreeSize, push_entry,
 };
 
-use super::{Damage, LogError, MAX_CHECKPOINT_BYTES};
+use super::{Damage, LogError, MAX_CHECKPOINT_BYTES, portions::Portions};
 use crate::{DataDir, DiskError, VfsFile, vfs::replace_file};
 
 /// Maximum size of a bundle, in bytes: 256 of the longest entries, each preceded by its length in two bytes.
@@ -136,7 +136,12 @@ impl LogFiles {
 
     /// Starts to write tiles and bundles. They are durable once [`FileWriter::finish`] has returned.
     pub(super) fn writer(&self) -> FileWriter<'_> {
-        FileWriter { files: self, staged: Staged::default(), dirs: BTreeSet::new() }
+        FileWriter {
+            files: self,
+            staged: Staged::default(),
+            portions: Portions::default(),
+            dirs: BTreeSet::new(),
+        }
     }
 
     /// Removes the partial versions of the tiles and bundles that became full between two sizes. The full
@@ -176,6 +181,7 @@ pub(super) struct FileWriter<'a> {
     files: &'a LogFiles,
     /// Written files that are not in their final place yet, at most [`STAGED`].
     staged: Staged,
+    portions: Portions,
     /// Directories whose names must be made durable.
     dirs: BTreeSet<PathBuf>,
 }
@@ -187,7 +193,7 @@ struct Staged {
     places: Vec<(PathBuf, PathBuf)>,
 }
 
-/// Number of files that are synced together. The same number is open at once.
+/// Maximum number of files that are synced together, and so are open at once.
 const STAGED: usize = 64;
 
 impl FileWriter<'_> {
@@ -198,7 +204,8 @@ impl FileWriter<'_> {
         file.write_at(0, content)?;
         self.staged.files.push(file);
         self.staged.places.push((staging, self.files.path(coord)));
-        if self.staged.files.len() == STAGED { self.put_in_place() } else { Ok(()) }
+        let is_due = self.portions.add(content.len()) || self.staged.files.len() == STAGED;
+        if is_due { self.put_in_place() } else { Ok(()) }
     }
 
     pub(super) fn finish(mut self) -> Result<(), DiskError> {
