@@ -17,13 +17,13 @@ const MAX_UNFLUSHED: usize = 16 << 20;
 pub(crate) struct FlushPace {
     began: u64,
     due: u64,
-    /// Size of unflushed data at the last look, in bytes.
+    /// Size of unflushed data at the previous check, in bytes.
     unflushed: usize,
 }
 
 impl FlushPace {
-    /// Returns true if a flush should begin, given the size of unflushed data. If that has not changed since the last
-    /// look, the load has ended, and waiting would save nothing.
+    /// Returns true if a flush should begin, given the size of unflushed data. If that has not changed since the
+    /// previous check, the load has ended, and waiting would save nothing.
     pub(crate) const fn is_due(&mut self, now: u64, unflushed: usize) -> bool {
         let is_idle = std::mem::replace(&mut self.unflushed, unflushed) == unflushed;
         is_idle || now >= self.due || unflushed >= MAX_UNFLUSHED
@@ -31,7 +31,7 @@ impl FlushPace {
 
     /// Records the beginning of a flush.
     pub(crate) const fn begin(&mut self, now: u64) {
-        self.began = now;
+        (self.began, self.unflushed) = (now, 0);
     }
 
     /// Records the end of a flush.
@@ -52,7 +52,7 @@ mod tests {
         for (took, interval) in [(5, MIN_INTERVAL), (300, 3_000), (60_000, MAX_INTERVAL)] {
             pace.begin(7);
             pace.end(7 + took);
-            assert!(!pace.is_due(6 + interval, 1) && pace.is_due(7 + interval, 2), "{took} ms");
+            assert!(!pace.is_due(6 + interval, 3) && pace.is_due(7 + interval, 4), "{took} ms");
             assert!(pace.is_due(8, MAX_UNFLUSHED), "too much is waiting");
             assert!(!pace.is_due(8, 3) && pace.is_due(8, 3), "nothing more has come");
         }

@@ -9,7 +9,7 @@ use crate::{DiskError, VfsFile};
 
 /// Minimum size of a portion, in bytes.
 const MIN_BYTES: usize = 128 << 10;
-/// A portion has at least one in this many of the bytes before it. So a large flush needs few syncs, and a slow disk
+/// Maximum ratio of the bytes already synced to a portion's size. So a large flush needs few syncs, and a slow disk
 /// catches up.
 const SHARE: usize = 64;
 
