@@ -101,7 +101,7 @@ mod tests {
             (PortionedFile::new(fs.create(Path::new("/index")).unwrap()), vec![1; MIN_BYTES / 2]);
         file.write_at(0, &half).unwrap();
         file.sync().unwrap();
-        fs.set_faults(|step| (step.operation == Operation::Sync).then_some(Fault::SyncLost));
+        fs.set_faults(|step| (step.operation == Operation::Sync).then_some(Fault::NoEffect));
         file.write_at(0, &half).unwrap();
         assert!(file.write_at(0, &half).is_err());
     }
