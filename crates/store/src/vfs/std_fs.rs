@@ -111,7 +111,7 @@ impl Vfs for StdFs {
 #[derive(Debug)]
 struct StdFile {
     file: File,
-    /// The same file, for writes that bypass the system's cache.
+    /// A second descriptor of the file, for writes that bypass the system's cache.
     direct: Option<File>,
     path: PathBuf,
 }
