@@ -139,11 +139,6 @@ impl<R: AsyncRead + Unpin> Receiver<R> {
         Err(io::Error::new(io::ErrorKind::InvalidData, "a frame takes too many messages").into())
     }
 
-    /// Returns the number of encrypted messages received so far.
-    pub const fn messages(&self) -> u64 {
-        self.nonce
-    }
-
     /// Returns the position in `wire` of the next bytes of the stream, at most those of one message.
     async fn read(&mut self, count: usize) -> io::Result<Range<usize>> {
         if self.unread.is_empty() || self.unread.start + count > self.wire.len() {
