@@ -13,6 +13,7 @@ mod reader;
 mod rows;
 mod scrub;
 mod shared;
+mod sorted_file;
 mod subjects;
 mod tile_cache;
 mod upper_path;
@@ -75,8 +76,9 @@ pub const MAX_UNFLUSHED_BYTES: usize = 1 << 30;
 ///
 /// Memory use: the entries, hashes and records that are not flushed yet, at most [`MAX_UNFLUSHED_BYTES`] plus
 /// a quarter and the hashes; up to 255 entries of the last bundle; a right edge of at most 64 KiB; at most 1024 tiles (17
-/// MB); the last bundle that was read; 32 MiB for the index's page cache; about 96 MiB for flushed pages of the
-/// subject map; and up to 50 MiB for recent names and filters. Beyond that, it does not grow with the log.
+/// MB); the last bundle that was read; 32 MiB for the index's page cache, and 16 MiB for sorting its writes;
+/// about 96 MiB for flushed pages of the subject map; and up to 50 MiB for recent names and filters. Beyond that,
+/// it does not grow with the log.
 pub struct LogStore {
     shared: Arc<Shared>,
 }

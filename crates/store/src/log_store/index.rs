@@ -29,7 +29,9 @@ pub(super) use self::{
     subject_map::{LatestSubjects, SubjectFlush},
     upgrade::is_older,
 };
-use super::{BatchOrigin, Damage, LogError, LogHead, memory::Frozen, portions::PortionedFile};
+use super::{
+    BatchOrigin, Damage, LogError, LogHead, memory::Frozen, portions::PortionedFile, sorted_file::SortedFile,
+};
 use crate::{DataDir, Lock, VfsFile, error::disk_failure};
 
 pub(super) const FILE: &str = "index.redb";
@@ -294,7 +296,8 @@ pub(super) fn flushed_size(database: &Database) -> Result<u64, redb::Error> {
 
 fn open_database(dir: &DataDir, path: &Path) -> Result<(Database, Lock), LogError> {
     let Some(lock) = dir.vfs().try_lock(path)? else { return Err(LogError::InUse) };
-    let database = open_redb(Box::new(PortionedFile::new(dir.vfs().open(path)?)), CACHE_BYTES);
+    let file = SortedFile::new(Box::new(PortionedFile::new(dir.vfs().open(path)?)));
+    let database = open_redb(Box::new(file), CACHE_BYTES);
     Ok((database.map_err(|error| failed(path, error))?, lock))
 }
 
