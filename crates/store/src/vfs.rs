@@ -91,6 +91,10 @@ pub trait VfsFile: fmt::Debug + Send + Sync {
     /// Makes the content and the length durable (`fdatasync`).
     fn sync(&self) -> Result<(), DiskError>;
 
+    /// Asks the system to begin writing the content to the disk, without waiting for it. This makes nothing durable,
+    /// and [`sync`](Self::sync) reports any error.
+    fn begin_sync(&self) {}
+
     /// Returns true if the file has no bytes.
     fn is_empty(&self) -> Result<bool, DiskError> {
         Ok(self.len()? == 0)

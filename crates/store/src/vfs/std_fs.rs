@@ -90,11 +90,14 @@ impl Vfs for StdFs {
     }
 
     fn sync_files(&self, files: &[Box<dyn VfsFile>]) -> Result<(), DiskError> {
-        for_each_at_once(files, |file| file.sync())
+        for file in files {
+            file.begin_sync();
+        }
+        for_each_at_once(files, FILES_PER_THREAD, |file| file.sync())
     }
 
     fn sync_dirs(&self, dirs: &[&Path]) -> Result<(), DiskError> {
-        for_each_at_once(dirs, |dir| self.sync_dir(dir))
+        for_each_at_once(dirs, 1, |dir| self.sync_dir(dir))
     }
 
     fn try_lock(&self, path: &Path) -> Result<Option<Lock>, DiskError> {
@@ -167,16 +170,26 @@ impl VfsFile for StdFile {
     fn sync(&self) -> Result<(), DiskError> {
         self.file.sync_data().map_err(about("sync", &self.path))
     }
+
+    /// `DONTNEED` starts the write-back, and evicts only the pages that are already clean.
+    #[cfg(target_os = "linux")]
+    fn begin_sync(&self) {
+        let _ = rustix::fs::fadvise(&self.file, 0, None, rustix::fs::Advice::DontNeed);
+    }
 }
 
 /// Maximum number of parallel syncs, each in its own thread. The system and the disk complete several at
 /// once; one after the other, they take ten times as long.
 const SYNCS_AT_ONCE: usize = 16;
+/// Number of files that share a thread once their writes have [begun](VfsFile::begin_sync). Starting a thread takes more
+/// processor time than such a sync.
+const FILES_PER_THREAD: usize = if cfg!(target_os = "linux") { 4 } else { 1 };
 
 /// Syncs all items in parallel. Returns once all were attempted or one failed, and after all threads have
 /// ended. If no thread can be started, the calling thread syncs everything.
 fn for_each_at_once<T: Sync>(
     things: &[T],
+    per_thread: usize,
     sync: impl Fn(&T) -> Result<(), DiskError> + Sync,
 ) -> Result<(), DiskError> {
     let next = AtomicUsize::new(0);
@@ -187,7 +200,7 @@ fn for_each_at_once<T: Sync>(
         Ok(())
     };
     thread::scope(|scope| {
-        let helpers = (1..things.len().min(SYNCS_AT_ONCE))
+        let helpers = (1..things.len().div_ceil(per_thread).min(SYNCS_AT_ONCE))
             .map_while(|_| thread::Builder::new().name("sync".into()).spawn_scoped(scope, work).ok());
         let helpers: Vec<_> = helpers.collect();
         let result = work();
@@ -241,7 +254,7 @@ mod tests {
     fn each_of_several_is_synced_once() {
         for count in [0, 1, 2, SYNCS_AT_ONCE, 5 * SYNCS_AT_ONCE + 1] {
             let (things, synced) = ((0..count).collect::<Vec<_>>(), Mutex::new(Vec::new()));
-            for_each_at_once(&things, |thing| {
+            for_each_at_once(&things, FILES_PER_THREAD, |thing| {
                 synced.lock().unwrap().push(*thing);
                 Ok(())
             })
@@ -256,8 +269,9 @@ mod tests {
     fn whichever_sync_fails_all_have_failed() {
         let things: Vec<usize> = (0..3 * SYNCS_AT_ONCE).collect();
         for bad in &things {
-            let result =
-                for_each_at_once(&things, |thing| if thing == bad { Err(failed(*bad)) } else { Ok(()) });
+            let result = for_each_at_once(&things, FILES_PER_THREAD, |thing| {
+                if thing == bad { Err(failed(*bad)) } else { Ok(()) }
+            });
             assert_eq!(result.unwrap_err().to_string(), failed(*bad).to_string());
         }
     }
@@ -265,7 +279,7 @@ mod tests {
     #[test]
     fn no_more_are_synced_at_once_than_the_limit() {
         let (now, most) = (AtomicUsize::new(0), AtomicUsize::new(0));
-        for_each_at_once(&[(); 10 * SYNCS_AT_ONCE], |()| {
+        for_each_at_once(&[(); 10 * SYNCS_AT_ONCE], 1, |()| {
             most.fetch_max(now.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);
             thread::yield_now();
             now.fetch_sub(1, Ordering::SeqCst);
