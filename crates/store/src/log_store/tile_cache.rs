@@ -9,9 +9,11 @@ const CAPACITY: usize = 1024;
 /// Number of most recently used tiles that keep their order. The proofs of a batch use the same few again and again.
 const RECENT: u64 = 16;
 
-/// Cached tiles. A new one replaces the least recently used.
+/// Cached tiles. A new one replaces the least recently used, or the same tile at another width: the last tiles grow with
+/// every batch, and their outdated widths would fill the cache.
 #[derive(Default)]
 pub(super) struct TileCache {
+    /// Tiles by the coordinates that they have once they are full.
     tiles: BTreeMap<TileCoord, (u64, Arc<ExpandedTile>)>,
     /// Tiles by the time of their last use.
     used: BTreeMap<u64, TileCoord>,
@@ -20,19 +22,20 @@ pub(super) struct TileCache {
 
 impl TileCache {
     pub(super) fn find(&mut self, coord: TileCoord) -> Option<Arc<ExpandedTile>> {
-        let (last, tile) = self.tiles.get_mut(&coord)?;
+        let (last, tile) = self.tiles.get_mut(&coord.full()).filter(|(_, tile)| tile.coord() == coord)?;
         if self.clock - *last >= RECENT {
             self.used.remove(last);
             self.clock += 1;
             *last = self.clock;
-            self.used.insert(self.clock, coord);
+            self.used.insert(self.clock, coord.full());
         }
         Some(Arc::clone(tile))
     }
 
     pub(super) fn keep(&mut self, tile: &Arc<ExpandedTile>) {
-        if self.find(tile.coord()).is_some() {
-            return;
+        let full = tile.coord().full();
+        if let Some((last, _)) = self.tiles.remove(&full) {
+            self.used.remove(&last);
         }
         if self.tiles.len() >= CAPACITY
             && let Some((_, oldest)) = self.used.pop_first()
@@ -40,8 +43,8 @@ impl TileCache {
             self.tiles.remove(&oldest);
         }
         self.clock += 1;
-        self.used.insert(self.clock, tile.coord());
-        self.tiles.insert(tile.coord(), (self.clock, Arc::clone(tile)));
+        self.used.insert(self.clock, full);
+        self.tiles.insert(full, (self.clock, Arc::clone(tile)));
     }
 }
 
@@ -51,6 +54,18 @@ mod tests {
     use jurat_log::Tile;
 
     use super::*;
+
+    #[test]
+    fn a_growing_tile_takes_one_place() {
+        let tile = |width| Arc::new(Tile::new(0, 0, vec![Digest::of(b""); width]).unwrap().expand());
+        let mut cache = TileCache::default();
+        for width in 1..=256 {
+            assert!(cache.find(tile(width).coord()).is_none());
+            cache.keep(&tile(width));
+            assert!(cache.find(tile(width).coord()).is_some());
+        }
+        assert_eq!((cache.tiles.len(), cache.used.len()), (1, 1));
+    }
 
     #[test]
     fn what_was_used_stays_and_the_rest_gives_way() {
