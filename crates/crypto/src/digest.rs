@@ -103,11 +103,15 @@ impl FromStr for Digest {
     type Err = ParseDigestError;
 
     fn from_str(text: &str) -> Result<Self, ParseDigestError> {
-        let mut bytes = [0; 32];
-        if text.len() != 64 || HEXLOWER.decode_mut(text.as_bytes(), &mut bytes).is_err() {
-            return Err(ParseDigestError { length: text.chars().count() });
-        }
-        Ok(Self(bytes))
+        // Members parse a digest in every entry. Without branches and tables, the compiler handles many digits at once.
+        let is_digit = |digit: &u8| digit.is_ascii_digit() | matches!(digit, b'a'..=b'f');
+        let digits = <&[u8; 64]>::try_from(text.as_bytes())
+            .ok()
+            .filter(|digits| digits.iter().fold(true, |are_digits, digit| are_digits & is_digit(digit)))
+            .ok_or_else(|| ParseDigestError { length: text.chars().count() })?;
+        // Letters have bit 6 set, and 1 to 6 in their lowest four bits.
+        let value = |digit: u8| (digit & 0xf) + 9 * (digit >> 6);
+        Ok(Self(core::array::from_fn(|i| value(digits[2 * i]) << 4 | value(digits[2 * i + 1]))))
     }
 }
 
@@ -134,6 +138,18 @@ mod tests {
     #[test]
     fn parts_hash_as_one() {
         assert_eq!(Digest::of_parts(&[b"ab", b"", b"c"]), Digest::of(b"abc"));
+    }
+
+    #[test]
+    fn each_character_in_each_place_is_read_as_the_hex_library_reads_it() {
+        for (place, character) in
+            (0..64).flat_map(|place| ('\0'..'\u{100}').map(move |character| (place, character)))
+        {
+            let mut text = Digest::of(b"").to_string();
+            text.replace_range(place..64.min(place + character.len_utf8()), &character.to_string());
+            let parsed = text.parse().map(|digest: Digest| digest.0.to_vec());
+            assert_eq!(parsed.ok(), HEXLOWER.decode(text.as_bytes()).ok(), "{text:?}");
+        }
     }
 
     #[test]

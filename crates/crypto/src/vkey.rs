@@ -55,6 +55,10 @@ impl KeyName {
         if name.len() > 255 {
             return Err(KeyNameError::TooLong(name.len()));
         }
+        // A fast path for ASCII. Unlike `all`, `fold` has no early exit, so the compiler vectorises it.
+        if name.bytes().fold(true, |is_plain, byte| is_plain & (byte.is_ascii_graphic() && byte != b'+')) {
+            return Ok(());
+        }
         match name.chars().find(|c| c.is_whitespace() || c.is_control() || *c == '+') {
             Some(c) => Err(KeyNameError::Forbidden(c)),
             None => Ok(()),
@@ -349,6 +353,17 @@ mod tests {
     use crate::SigningKey;
 
     /// The example of C2SP signed-note, and keys of public logs and witnesses.
+    #[test]
+    fn only_spaces_control_characters_and_plus_are_forbidden_in_names() {
+        for c in '\0'..'\u{200}' {
+            let is_forbidden = matches!(c, '\0'..=' ' | '+' | '\u{7f}'..='\u{a0}');
+            assert_eq!(
+                KeyName::check(&format!("a{c}b")).err(),
+                is_forbidden.then_some(KeyNameError::Forbidden(c))
+            );
+        }
+    }
+
     #[test]
     fn foreign_vkeys_round_trip() {
         for (text, kind) in [

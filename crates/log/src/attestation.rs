@@ -116,7 +116,7 @@ pub(crate) fn check_parts(
     if payload_type.is_empty() || payload_type.len() > MAX_NAMED_BYTES {
         return Err(AttestationError::PayloadTypeLength(payload_type.len()));
     }
-    if let Some(control) = payload_type.chars().find(|c| c.is_control()) {
+    if let Some(control) = crate::text::first_control(payload_type) {
         return Err(AttestationError::PayloadTypeControl(control));
     }
     let length = ATTESTATION_OVERHEAD + attestor.name().as_str().len() + payload_type.len() + payload.len();

@@ -22,7 +22,7 @@ use serde_json::Value;
 use crate::{
     Attestation, AttestationError, AttestationView, Entry, JsonError,
     json::{Object, is_plain, plain_string},
-    text::{decode_array, decode_base64, push_base64},
+    text::{decode_array, decode_base64, decode_standard, push_base64},
 };
 
 /// Maximum size of an envelope, in bytes: the largest payload in base64, and 40 KiB for keys, types and
@@ -154,9 +154,7 @@ fn read_compact<T>(
         .named::<VkeyError>(name, SignatureType::Ed25519, key)
         .ok()
         .filter(|known| known.text() == vkey)?;
-    AttestationView::new(attestor, payload_type, &decode_base64(&BASE64, payload)?, signature)
-        .ok()
-        .map(convert)
+    AttestationView::new(attestor, payload_type, &decode_standard(payload)?, signature).ok().map(convert)
 }
 
 fn decode(field: &'static str, text: &str) -> Result<Vec<u8>, EnvelopeError> {

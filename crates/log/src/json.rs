@@ -219,7 +219,9 @@ impl<'de> Visitor<'de> for MembersVisitor {
 /// everywhere, because it depends on no parser's limits.
 pub(crate) fn check_nesting(what: &str, text: &str, most: usize) -> Result<(), JsonError> {
     // Counting is many times faster than the scan, and nearly all texts have few brackets.
-    if text.bytes().filter(|byte| matches!(byte, b'{' | b'[')).count() <= most {
+    // A part's count must fit into a byte.
+    let brackets = |part: &[u8]| part.iter().map(|byte| u8::from(matches!(byte, b'{' | b'['))).sum::<u8>();
+    if text.as_bytes().chunks(128).map(brackets).map(usize::from).sum::<usize>() <= most {
         return Ok(());
     }
     let (mut depth, mut in_string, mut escaped) = (0_usize, false, false);

@@ -9,6 +9,7 @@ use serde::de::IgnoredAny;
 use crate::{
     Attestation, AttestationView, MAX_STATEMENT_NESTING, STATEMENT_PAYLOAD_TYPE, SearchTerm, StatementError,
     json::{check_nesting, plain_string},
+    text::first_control,
     validate_attestation,
 };
 
@@ -66,7 +67,7 @@ fn terms_of_composed(payload_type: &str, payload: &[u8], attestor: SearchTerm) -
     let predicate = rest.strip_prefix(r#","predicate":"#)?.strip_suffix('}')?;
     let is_valid = payload_type == STATEMENT_PAYLOAD_TYPE
         && !predicate_type.is_empty()
-        && !predicate_type.chars().any(char::is_control)
+        && first_control(predicate_type).is_none()
         && predicate.starts_with('{')
         && check_nesting("", predicate, MAX_STATEMENT_NESTING - 1).is_ok()
         && serde_json::from_str::<IgnoredAny>(predicate).is_ok();

@@ -18,6 +18,14 @@ pub(crate) fn decode_base64(alphabet: &Encoding, text: &str) -> Option<Vec<u8>> 
     if padded_within { None } else { alphabet.decode(text.as_bytes()).ok() }
 }
 
+/// Like [`decode_base64`], for the standard alphabet.
+pub(crate) fn decode_standard(text: &str) -> Option<Vec<u8>> {
+    #[cfg(feature = "vector-base64")]
+    return base64_simd::STANDARD.decode_to_vec(text).ok();
+    #[cfg(not(feature = "vector-base64"))]
+    decode_base64(&BASE64, text)
+}
+
 /// Parses a hash of 32 bytes in padded standard base64 with zero trailing bits.
 pub(crate) fn parse_hash(text: &str) -> Option<Digest> {
     decode_array(text).map(Digest::from_bytes)
@@ -44,6 +52,14 @@ pub(crate) fn push_base64(bytes: &[u8], text: &mut String) {
     BASE64.encode_append(bytes, text);
 }
 
+/// Returns the first control character.
+pub(crate) fn first_control(text: &str) -> Option<char> {
+    // A fast path for ASCII. Unlike `all`, `fold` has no early exit, so the compiler vectorises it.
+    let is_printable =
+        text.bytes().fold(true, |is_printable, byte| is_printable & matches!(byte, b' '..=b'~'));
+    if is_printable { None } else { text.chars().find(|c| c.is_control()) }
+}
+
 /// Returns the first ASCII control character besides LF. Signed notes may not contain any.
 pub(crate) fn ascii_control(text: &str) -> Option<char> {
     text.chars().find(|c| *c < ' ' && *c != '\n')
@@ -59,6 +75,37 @@ mod tests {
         assert_eq!(decode_base64(&BASE64, ""), Some(Vec::new()));
         for text in ["Zm8=Zm8=", "Zg==Zm8=", "Zg==Zm9v", "Zg", "Zh==", "===="] {
             assert_eq!(decode_base64(&BASE64, text), None, "{text}");
+            assert_eq!(decode_standard(text), None, "{text}");
+        }
+    }
+
+    #[test]
+    #[cfg(feature = "vector-base64")]
+    fn both_decoders_of_base64_accept_the_same_texts() {
+        for length in [0, 1, 2, 3, 23, 24, 25, 49, 74, 99] {
+            let valid = BASE64.encode(&(0..length).map(|byte: u8| byte.wrapping_mul(37)).collect::<Vec<_>>());
+            for (place, character) in
+                (0..=valid.len()).flat_map(|place| ('\0'..='\u{80}').map(move |c| (place, c)))
+            {
+                let (before, after) = (&valid[..place], valid.get(place + 1..).unwrap_or_default());
+                for text in [
+                    format!("{before}{character}{after}"),
+                    format!("{before}{character}"),
+                    format!("{before}{character}=="),
+                ] {
+                    assert_eq!(decode_standard(&text), decode_base64(&BASE64, &text), "{text:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn control_characters_are_found_within_and_beyond_ascii() {
+        for character in '\0'..'\u{200}' {
+            assert_eq!(
+                first_control(&format!("a {character}~")),
+                character.is_control().then_some(character)
+            );
         }
     }
 
