@@ -6,7 +6,7 @@ mod factor;
 mod frequent;
 mod sums;
 
-use alloc::{collections::BTreeMap, vec::Vec};
+use alloc::vec::Vec;
 use core::fmt;
 
 use rand_core::CryptoRng;
@@ -17,7 +17,7 @@ use self::{
     challenges::Challenges,
     sums::Sums,
 };
-use crate::{Digest, KeyCache, Signature, VerifyError, VerifyingKey, ed25519::Equation};
+use crate::{Digest, KeyCache, Signature, VerifyError, VerifyingKey, ed25519::Equation, key_table::KeyTable};
 
 /// Number of signatures that make up for the higher fixed cost of a sum in lanes.
 const MIN_IN_LANES: usize = 4;
@@ -30,9 +30,7 @@ const MIN_IN_LANES: usize = 4;
 #[derive(Default)]
 pub struct SignatureBatch {
     /// Distinct keys. All signatures by one key share a single multiplication by it.
-    keys: Vec<VerifyingKey>,
-    /// Position of each key in `keys`. As a `Digest`, its bytes are compared faster.
-    positions: BTreeMap<Digest, usize>,
+    keys: KeyTable<VerifyingKey>,
     /// Equations, each with the position of its key.
     equations: Vec<(Equation, usize)>,
     /// The last few signatures, which have no equation yet.
@@ -56,10 +54,8 @@ impl SignatureBatch {
     /// Adds a signature. Only the last few messages are stored.
     pub fn push(&mut self, key: &VerifyingKey, message: &[u8], signature: &Signature) {
         self.len += 1;
-        let position = *self.positions.entry(Digest::from_bytes(*key.as_bytes())).or_insert_with(|| {
-            self.keys.push(*key);
-            self.keys.len() - 1
-        });
+        let position =
+            self.keys.position(key.as_bytes()).unwrap_or_else(|| self.keys.push(*key.as_bytes(), *key));
         self.unhashed.push(key, message, signature, position);
         if self.unhashed.is_full() {
             self.hash();
@@ -146,7 +142,7 @@ impl SignatureBatch {
     /// Verifies one signature by itself.
     fn check(&self, number: usize) -> Result<(), VerifyError> {
         let (equation, key) = &self.equations[number];
-        equation.check(&self.keys[*key])
+        equation.check(self.keys.at(*key))
     }
 }
 
@@ -178,6 +174,8 @@ impl fmt::Debug for SignatureBatch {
 
 #[cfg(test)]
 mod tests {
+    use alloc::collections::BTreeMap;
+
     use curve25519_dalek::{constants::EIGHT_TORSION, edwards::EdwardsPoint, scalar::Scalar};
     use proptest::prelude::*;
     use rand::{SeedableRng, rngs::StdRng};

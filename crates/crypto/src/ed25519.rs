@@ -115,13 +115,14 @@ impl VerifyingKey {
 /// The terms that a signature and its message contribute to the verification equation.
 pub(crate) struct Equation {
     pub(crate) signature: Signature,
-    pub(crate) k: Scalar,
+    /// The challenge, which is not reduced yet. A batch reduces only its sums.
+    pub(crate) k: [u8; 64],
 }
 
 impl Equation {
-    /// Computes the challenge from the SHA-512 digest of R, the key and the message (RFC 8032, section 5.1.7).
-    pub(crate) fn new(signature: Signature, hash: &[u8; 64]) -> Self {
-        Self { signature, k: Scalar::from_bytes_mod_order_wide(hash) }
+    /// Takes the challenge from the SHA-512 digest of R, the key and the message (RFC 8032, section 5.1.7).
+    pub(crate) const fn new(signature: Signature, hash: &[u8; 64]) -> Self {
+        Self { signature, k: *hash }
     }
 
     /// Checks the signature's encoding, and the equation for the key that it was created with.
@@ -131,7 +132,8 @@ impl Equation {
         }
         let r = CompressedEdwardsY(self.signature.r).decompress().ok_or(VerifyError)?;
         let s = Scalar::from_bytes_mod_order(self.signature.s);
-        let difference = EdwardsPoint::vartime_double_scalar_mul_basepoint(&self.k, &-key.point, &s) - r;
+        let k = Scalar::from_bytes_mod_order_wide(&self.k);
+        let difference = EdwardsPoint::vartime_double_scalar_mul_basepoint(&k, &-key.point, &s) - r;
         if difference.is_small_order() { Ok(()) } else { Err(VerifyError) }
     }
 }

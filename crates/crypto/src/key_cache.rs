@@ -1,14 +1,11 @@
 //! A cache of parsed public keys.
 
-use alloc::{
-    boxed::Box,
-    collections::{BTreeMap, btree_map::Entry},
-    string::{String, ToString},
-};
+use alloc::string::{String, ToString};
 
 use crate::{
     Digest, KeyError, KeyName, KeyNameError, SignatureType, VerifyingKey, Vkey,
     batch::{FrequentKeys, Lanes},
+    key_table::KeyTable,
 };
 
 /// Maximum number of parsed keys, about 1 KiB each at most. All are forgotten when there is no room.
@@ -21,7 +18,7 @@ const MAX_KEYS: usize = 512;
 /// prepared for shorter sums. The cache never changes a result.
 #[derive(Debug, Default)]
 pub struct KeyCache {
-    parsed: BTreeMap<Digest, Box<Known>>,
+    parsed: KeyTable<Known>,
     pub(crate) frequent: FrequentKeys<Lanes>,
 }
 
@@ -64,7 +61,7 @@ impl KeyCache {
     /// Creates an empty cache.
     #[must_use]
     pub const fn new() -> Self {
-        Self { parsed: BTreeMap::new(), frequent: FrequentKeys::new() }
+        Self { parsed: KeyTable::new(), frequent: FrequentKeys::new() }
     }
 
     /// Parses a key as [`VerifyingKey::from_bytes`] does.
@@ -92,16 +89,15 @@ impl KeyCache {
     }
 
     fn known(&mut self, bytes: [u8; 32]) -> Result<&mut Known, KeyError> {
-        let place = Digest::from_bytes(bytes);
-        if self.parsed.len() == MAX_KEYS && !self.parsed.contains_key(&place) {
-            self.parsed.clear();
+        if let Some(position) = self.parsed.position(&bytes) {
+            return Ok(self.parsed.at_mut(position));
         }
-        Ok(match self.parsed.entry(place) {
-            Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(free) => {
-                free.insert(Box::new(Known { key: VerifyingKey::from_bytes(bytes)?, named: None }))
-            }
-        })
+        let key = VerifyingKey::from_bytes(bytes)?;
+        if self.parsed.len() == MAX_KEYS {
+            self.parsed = KeyTable::new();
+        }
+        let position = self.parsed.push(bytes, Known { key, named: None });
+        Ok(self.parsed.at_mut(position))
     }
 }
 

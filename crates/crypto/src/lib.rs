@@ -13,6 +13,7 @@ mod hashcash;
 mod key_cache;
 #[cfg(feature = "key-files")]
 mod key_file;
+mod key_table;
 #[cfg(feature = "ml-dsa")]
 mod ml_dsa;
 #[cfg(feature = "key-files")]

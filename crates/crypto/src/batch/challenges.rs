@@ -17,6 +17,9 @@ fn sha512_of_each(messages: &[&[u8]], digests: &mut [[u8; 64]]) {
     }
 }
 
+/// Maximum space that is reserved for each message, in bytes.
+const MAX_RESERVED_BYTES: usize = 1024;
+
 /// Signatures whose messages wait to be hashed.
 #[derive(Default)]
 pub(super) struct Challenges {
@@ -35,6 +38,9 @@ impl Challenges {
         signature: &Signature,
         position: usize,
     ) {
+        if self.bytes.is_empty() {
+            self.bytes.reserve(AT_ONCE * (64 + message.len().min(MAX_RESERVED_BYTES)));
+        }
         for part in [&signature.to_bytes()[..32], key.as_bytes(), message] {
             self.bytes.extend_from_slice(part);
         }

@@ -114,7 +114,7 @@ impl<'a, A: Arithmetic> Sums<'a, A> {
         for (number, nonce) in part {
             let ((equation, key), weight) = (&self.batch.equations[*number], &self.weights[*number]);
             of_base.add(weight, &equation.signature.s);
-            of_keys[*key].get_or_insert_with(Factor::default).add(weight, equation.k.as_bytes());
+            of_keys[*key].get_or_insert_with(Factor::default).add(weight, &equation.k);
             terms.push((nonce, Scalar::from(u128::from_le_bytes(*weight))));
         }
         let factors = of_keys.into_iter().map(|factor| factor.map(Factor::reduced));
@@ -137,5 +137,5 @@ impl<'a, A: Arithmetic> Sums<'a, A> {
 /// Returns a batch's keys and then the base point, each with its encoding.
 pub(super) fn keys_and_base(batch: &SignatureBatch) -> Vec<([u8; 32], EdwardsPoint)> {
     let base = (ED25519_BASEPOINT_COMPRESSED.0, ED25519_BASEPOINT_POINT);
-    batch.keys.iter().map(|key| (*key.as_bytes(), key.point)).chain([base]).collect()
+    batch.keys.values().map(|key| (*key.as_bytes(), key.point)).chain([base]).collect()
 }
