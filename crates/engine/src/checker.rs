@@ -254,7 +254,7 @@ struct Checked {
 
 impl Context {
     fn check(&self, jobs: Vec<Job>) -> Checked {
-        let (mut entries, mut askers) = (Vec::new(), Vec::with_capacity(jobs.len()));
+        let (mut entries, mut askers) = (Vec::with_capacity(count(&jobs)), Vec::with_capacity(jobs.len()));
         for job in jobs {
             askers.push((job.asker, job.entries.len()));
             entries.extend(job.entries);

@@ -113,12 +113,13 @@ impl Ledger for StoredLedger {
         record: Vec<u8>,
         entries: Vec<CheckedEntry>,
     ) -> Result<Appended, LedgerError> {
-        let entries =
-            entries.iter().map(|e| LogEntry::with_name(*e.leaf(), e.bytes().0.clone(), e.terms().clone()));
-        let entries = entries.collect::<Result<_, _>>().map_err(ledger_error)?;
+        let mut logged = Vec::with_capacity(entries.len());
+        for (name, bytes, terms) in entries.into_iter().map(CheckedEntry::into_parts) {
+            logged.push(LogEntry::with_name(name, bytes.0, terms).map_err(ledger_error)?);
+        }
         let head = self
             .store
-            .append(Batch { sequence, time, record: record.into(), entries })
+            .append(Batch { sequence, time, record: record.into(), entries: logged })
             .map_err(ledger_error)?;
         Ok(Appended { size: head.size, root: head.root })
     }

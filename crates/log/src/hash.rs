@@ -2,7 +2,7 @@
 //! one and in groups.
 
 use alloc::vec::Vec;
-use core::{array, slice};
+use core::{array, hint::black_box, slice};
 
 use jurat_crypto::Digest;
 #[cfg(feature = "lanes")]
@@ -76,16 +76,17 @@ pub fn leaf_hashes<E: AsRef<[u8]>>(entries: &[E]) -> Vec<Digest> {
 
 /// Hashes a group of entries. `blocks` is the buffer for their messages.
 fn hash_longer_leaves<E: AsRef<[u8]>>(group: &[E], blocks: &mut Vec<Block>, hashes: &mut Vec<Digest>) {
+    // Entries often come from another core. Touch each cache line first, so that the misses overlap.
+    black_box(
+        group.iter().flat_map(|entry| entry.as_ref().iter().step_by(64)).fold(0, |read, byte| read ^ byte),
+    );
     blocks.clear();
-    for entry in group {
-        let start = blocks.len();
-        blocks.resize(start + leaf_blocks(entry.as_ref()), [0; 64]);
-        write_leaf(entry.as_ref(), &mut blocks[start..]);
-    }
-    let mut rest = blocks.as_slice();
-    let mut messages = [rest; GROUP];
+    blocks.resize(group.iter().map(|entry| leaf_blocks(entry.as_ref())).sum(), [0; 64]);
+    let (mut rest, mut messages) = (blocks.as_mut_slice(), [&[][..]; GROUP]);
     for (message, entry) in messages.iter_mut().zip(group) {
-        (*message, rest) = rest.split_at(leaf_blocks(entry.as_ref()));
+        let (own, later) = rest.split_at_mut(leaf_blocks(entry.as_ref()));
+        write_leaf(entry.as_ref(), own);
+        (*message, rest) = (own, later);
     }
     hash_group(&messages[..group.len()], hashes);
 }

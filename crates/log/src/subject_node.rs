@@ -122,17 +122,32 @@ pub(crate) fn key_message(subject: &Digest) -> [u8; 33] {
     bytes
 }
 
+/// Writes the hashed bytes of a leaf with their padding, and returns their length without it.
+#[inline]
+pub(crate) fn write_leaf_node(Leaf { key, first, count, chain }: &Leaf, blocks: &mut [Block; 2]) -> usize {
+    let [first, count] = [first.value(), *count].map(u64::to_be_bytes);
+    write_parts([&[LEAF], key.as_bytes(), &first, &count, chain.as_bytes()], blocks)
+}
+
+/// Writes the hashed bytes of an inner node with their padding, and returns their length without it.
+#[inline]
+pub(crate) fn write_inner_node(
+    bit: u8,
+    prefix: &Digest,
+    [left, right]: [&Digest; 2],
+    blocks: &mut [Block; 2],
+) -> usize {
+    write_parts([&[INNER, bit], prefix.as_bytes(), left.as_bytes(), right.as_bytes()], blocks)
+}
+
 impl Node {
     /// Writes the hashed bytes with their padding, and returns their length without it.
     #[inline]
     pub(crate) fn write_message(self, blocks: &mut [Block; 2]) -> usize {
         match self {
-            Self::Leaf(Leaf { key, first, count, chain }) => {
-                let [first, count] = [first.value(), count].map(u64::to_be_bytes);
-                write_parts([&[LEAF], key.as_bytes(), &first, &count, chain.as_bytes()], blocks)
-            }
+            Self::Leaf(leaf) => write_leaf_node(&leaf, blocks),
             Self::Inner { bit, prefix, left, right } => {
-                write_parts([&[INNER, bit], prefix.as_bytes(), left.as_bytes(), right.as_bytes()], blocks)
+                write_inner_node(bit, &prefix, [&left, &right], blocks)
             }
         }
     }

@@ -43,11 +43,13 @@ impl SubjectRegion {
     const MAX_DIGITS: u8 = 64;
 
     /// Returns the part of this region in which the next digit of all keys is `digit`.
+    #[inline]
     pub(crate) fn below(self, digit: u8) -> Self {
         let mut prefix = *self.prefix.as_bytes();
         let shift = if self.digits.is_multiple_of(2) { 4 } else { 0 };
-        if let Some(byte) = prefix.get_mut(usize::from(self.digits / 2)) {
-            *byte |= (digit & 0xf) << shift;
+        // Write all bytes: a wide load after a store of one byte would stall the processor.
+        for (byte, place) in prefix.iter_mut().zip(0..32) {
+            *byte |= u8::from(place == self.digits / 2).wrapping_neg() & ((digit & 0xf) << shift);
         }
         Self { digits: (self.digits + 1).min(Self::MAX_DIGITS), prefix: Digest::from_bytes(prefix) }
     }

@@ -136,6 +136,13 @@ impl CheckedEntry {
     pub const fn terms(&self) -> &Arc<[SearchTerm]> {
         &self.terms
     }
+
+    /// Returns the [leaf hash](Self::leaf), the [bytes](Self::bytes) and the [terms](Self::terms).
+    #[must_use]
+    #[inline]
+    pub fn into_parts(self) -> (Digest, EntryBytes, Arc<[SearchTerm]>) {
+        (self.leaf, self.bytes, self.terms)
+    }
 }
 
 /// Reasons for which an entry is refused.

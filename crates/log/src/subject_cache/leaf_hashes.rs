@@ -19,12 +19,14 @@ use crate::{
 const FEW_LEAVES: usize = 4;
 
 /// The hash of each quarter. A quarter is empty, has a hash, or waits for one in a plan.
+/// The flags come first, so that they usually share a line of the processor's cache with a hash.
+#[repr(C)]
 struct Quarters {
     /// The quarters that are not empty, and those of them that wait: one bit for each.
     filled: u16,
     planned: u16,
-    steps: [Step; 4],
     hashes: [Digest; 4],
+    steps: [Step; 4],
 }
 
 impl Quarters {

@@ -10,7 +10,7 @@ use core::iter;
 use jurat_crypto::Digest;
 
 use super::plan::hash_nodes;
-use crate::{EMPTY_ROOT, SubjectRegion, nodes::small, subject_node::Node};
+use crate::{EMPTY_ROOT, SubjectRegion, nodes::small, subject_node::write_inner_node};
 
 /// Number of levels of nodes above the links.
 const LEVELS: u8 = 4;
@@ -112,10 +112,10 @@ pub(super) fn hash_pages(pages: &mut [ChangedLinks<'_>]) -> Vec<Digest> {
                 }
             }
         }
-        hash_nodes(&nodes, &mut hashed, |&(page, first)| {
+        hash_nodes(&nodes, &mut hashed, |&(page, first), message| {
             let ChangedLinks { hashes, at, .. } = &pages[page];
-            let (left, right) = (*hashes.at(left_of(first)), *hashes.at(left_of(first) + 1));
-            Node::Inner { bit: 4 * at.digits() + depth, prefix: *at.below(first).prefix(), left, right }
+            let children = [hashes.at(left_of(first)), hashes.at(left_of(first) + 1)];
+            write_inner_node(4 * at.digits() + depth, at.below(first).prefix(), children, message)
         });
         for ((page, first), hash) in nodes.drain(..).zip(hashed.drain(..)) {
             set(pages, page, first, hash);

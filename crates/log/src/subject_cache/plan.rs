@@ -10,7 +10,7 @@ use jurat_crypto::Digest;
 use crate::{
     EMPTY_ROOT,
     hash::{Block, GROUP, hash_group, hash_short_messages},
-    subject_node::{EMPTY_CHAIN, Leaf, Node, chain_message},
+    subject_node::{EMPTY_CHAIN, Leaf, chain_message, write_inner_node, write_leaf_node},
     subject_page::PageLeaf,
 };
 
@@ -86,13 +86,10 @@ impl Plan {
             hash_short_messages(singles.iter().map(|(_, leaf)| chain_message(&leaf.chain, leaf.first)));
         singles.iter_mut().zip(chains).for_each(|((_, leaf), chain)| leaf.chain = chain);
         singles.append(repeated);
-        compute(singles, hashes, |leaf, _| Node::Leaf(*leaf));
+        compute(singles, hashes, |leaf, _, message| write_leaf_node(leaf, message));
         for level in levels.iter_mut().take_while(|level| !level.is_empty()) {
-            compute(level, hashes, |&Inner { bit, prefix, children: [left, right] }, hashes| Node::Inner {
-                bit,
-                prefix,
-                left: hashes[left as usize],
-                right: hashes[right as usize],
+            compute(level, hashes, |Inner { bit, prefix, children }, hashes, message| {
+                write_inner_node(*bit, prefix, children.map(|child| &hashes[child as usize]), message)
             });
         }
         store(&Hashes(hashes));
@@ -101,18 +98,26 @@ impl Plan {
 }
 
 /// Hashes and removes nodes that don't wait for each other.
-fn compute<T>(nodes: &mut Vec<(u32, T)>, hashes: &mut [Digest], node: impl Fn(&T, &[Digest]) -> Node) {
+fn compute<T>(
+    nodes: &mut Vec<(u32, T)>,
+    hashes: &mut [Digest],
+    write: impl Fn(&T, &[Digest], &mut [Block; 2]) -> usize,
+) {
     let mut new = Vec::with_capacity(nodes.len());
-    hash_nodes(nodes, &mut new, |(_, planned)| node(planned, hashes));
+    hash_nodes(nodes, &mut new, |(_, planned), message| write(planned, hashes, message));
     nodes.drain(..).zip(new).for_each(|((number, _), hash)| hashes[number as usize] = hash);
 }
 
-/// Appends the hash of each item's node to `hashes`.
-pub(super) fn hash_nodes<T>(items: &[T], hashes: &mut Vec<Digest>, node: impl Fn(&T) -> Node) {
+/// Appends the hash of each item's node to `hashes`. `write` writes the node's padded message, whose length is not needed.
+pub(super) fn hash_nodes<T>(
+    items: &[T],
+    hashes: &mut Vec<Digest>,
+    write: impl Fn(&T, &mut [Block; 2]) -> usize,
+) {
     let mut messages = [[[0; 64]; 2]; GROUP];
     for group in items.chunks(GROUP) {
         for (message, item) in messages.iter_mut().zip(group) {
-            node(item).write_message(message);
+            write(item, message);
         }
         hash_group::<[Block; 2]>(&messages[..group.len()], hashes);
     }

@@ -137,7 +137,7 @@ impl Region {
 
     /// Brings the pages on the paths of these keys into the processor's cache.
     pub(super) fn prefetch(&self, keys: &Keys) {
-        let (mut lines, mut read) = (Vec::<&u8>::with_capacity(16 * keys.len()), false);
+        let (mut lines, mut read) = (Vec::<&u8>::with_capacity(32 * keys.len()), false);
         self.walk(keys, |content, digit| match content {
             Content::Links(links) => {
                 lines.extend(links.hashes.lines(digit));

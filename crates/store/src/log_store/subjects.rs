@@ -14,7 +14,9 @@ pub(super) fn subjects_of(first: u64, entries: &[LogEntry]) -> Vec<(Digest, Leaf
     let indices = (first..).map_while(|index| LeafIndex::new(index).ok());
     let pairs =
         indices.zip(entries).flat_map(|(index, entry)| entry.terms().iter().map(move |term| (*term, index)));
-    pairs.filter_map(|(term, index)| subject(term).map(|subject| (subject, index))).collect()
+    let mut subjects = Vec::with_capacity(entries.len());
+    subjects.extend(pairs.filter_map(|(term, index)| subject(term).map(|subject| (subject, index))));
+    subjects
 }
 
 /// Returns the digest if the term is a subject.
