@@ -19,10 +19,13 @@ pub(crate) fn build_profiled(target: &Path, training: CommandLine) -> Result<(Ve
     let [counting, profiled] = ["counting", "profiled"].map(|name| format!("{target}/{name}"));
     let (counts, profile) = (format!("{counting}/counts"), format!("{counting}/jurat.profdata"));
     let program = |folder: &str| format!("{folder}/{host}/release/jurat");
+    // `RUSTFLAGS` replaces these flags of `.cargo/config.toml`.
+    let direct_calls =
+        if host == "x86_64-unknown-linux-gnu" { " -Crelro-level=partial -Clink-arg=-Wl,-z,now" } else { "" };
     // With `--target`, the flags don't apply to build scripts and macros.
     let build = |name: &str, folder: &str, flags: String| {
         let line = format!("cargo build --release --package jurat --target {host} --target-dir {folder}");
-        Step::new(name, CommandLine::new(&line).env("RUSTFLAGS", flags))
+        Step::new(name, CommandLine::new(&line).env("RUSTFLAGS", flags + direct_calls))
     };
     let (mut steps, profdata) = llvm_profdata()?;
     // The compiler would optimise for size whatever the training doesn't run, such as hashcash and the paths for other
