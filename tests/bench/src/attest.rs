@@ -25,7 +25,7 @@ const TURN: Duration = Duration::from_secs(3);
 const TURNS: u32 = 4;
 pub const LINES: usize = 100;
 /// Number of clients that submit one attestation a request.
-const CLIENTS: usize = 256;
+pub const CLIENTS: usize = 256;
 
 pub fn run(report: &mut Report) -> Result<(), String> {
     let runtime =

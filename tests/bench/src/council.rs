@@ -19,6 +19,7 @@ const PATIENCE: Duration = Duration::from_mins(5);
 
 /// Nodes, usually four, that are stopped when dropped.
 pub struct Council {
+    program: PathBuf,
     nodes: Vec<Child>,
     pub members: Vec<Member>,
     /// Number of cores on which the nodes may run.
@@ -56,17 +57,22 @@ impl Council {
     }
 
     pub fn of(members: u8) -> Result<Self, String> {
-        let binary = binary()?;
+        Self::of_program(binary()?, members)
+    }
+
+    /// Starts a council whose nodes run this program.
+    pub fn of_program(program: PathBuf, members: u8) -> Result<Self, String> {
         let dir = tempfile::tempdir().map_err(|error| error.to_string())?;
-        let founded = Command::new(&binary)
+        let founded = Command::new(&program)
             .args(["council", "new", "--json", "--members", &members.to_string()])
             .arg(dir.path().join("council"))
             .output()
-            .map_err(|error| error.to_string())?;
+            .map_err(|error| format!("can't run {}: {error}", program.display()))?;
         let founded: Founded = serde_json::from_slice(&founded.stdout).map_err(|error| error.to_string())?;
-        let mut council = Self { nodes: Vec::new(), members: founded.members, cores: limits::cores(), dir };
+        let mut council =
+            Self { program, nodes: Vec::new(), members: founded.members, cores: limits::cores(), dir };
         for member in &council.members {
-            council.nodes.push(run(&member.dir)?);
+            council.nodes.push(run(&council.program, &member.dir)?);
         }
         council.wait_until_ready()?;
         Ok(council)
@@ -133,13 +139,13 @@ impl Council {
             http: format!("http://{http}"),
             peer: peer.to_string(),
         };
-        self.nodes[3] = run(&self.members[3].dir)?;
+        self.nodes[3] = run(&self.program, &self.members[3].dir)?;
         Ok(())
     }
 
     /// Runs a command of the program in the council's directory, and returns its output.
     pub fn command(&self, line: &str) -> Result<Vec<u8>, String> {
-        let output = Command::new(binary()?).args(line.split(' ')).current_dir(self.path()).output();
+        let output = Command::new(&self.program).args(line.split(' ')).current_dir(self.path()).output();
         let output = output.map_err(|error| error.to_string())?;
         if !output.status.success() {
             return Err(format!("jurat {line}: {:.600}", String::from_utf8_lossy(&output.stderr)));
@@ -181,7 +187,7 @@ impl Council {
     pub fn restart(&mut self, member: usize) -> Result<f64, String> {
         self.stop(member)?;
         let start = Instant::now();
-        self.nodes[member] = run(&self.members[member].dir)?;
+        self.nodes[member] = run(&self.program, &self.members[member].dir)?;
         while !http::get(self.members[member].address(), "/status").is_ok_and(|(status, _)| status == 200) {
             sleep(Duration::from_millis(2));
             if start.elapsed() > Duration::from_secs(120) {
@@ -221,9 +227,9 @@ pub fn wait(what: &str, is_done: impl Fn() -> bool) -> Result<(), String> {
     Ok(())
 }
 
-fn run(dir: &Path) -> Result<Child, String> {
+fn run(program: &Path, dir: &Path) -> Result<Child, String> {
     let log = File::options().create(true).append(true).open(dir.join("node.log"));
-    Command::new(binary()?)
+    Command::new(program)
         .arg("run")
         .arg(dir)
         .args(["--stop-with-stdin", "--log-level", "warn"])

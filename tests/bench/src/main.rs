@@ -7,6 +7,7 @@
 mod attest;
 mod bulletin;
 mod clients;
+mod compare;
 mod council;
 mod gossip;
 mod http;
@@ -25,7 +26,7 @@ use report::{Options, Report};
 
 type Bench = (&'static str, &'static str, fn(&mut Report) -> Result<(), String>);
 
-const BENCHES: [Bench; 8] = [
+const BENCHES: [Bench; 9] = [
     ("attest", "attestations through HTTP to a cosigned checkpoint, beside the signature limit", attest::run),
     (
         "bulletin",
@@ -37,6 +38,7 @@ const BENCHES: [Bench; 8] = [
         "crowds of slow and of busy clients, and `attest -r`, beside the undisturbed council",
         clients::run,
     ),
+    (compare::NAME, "processor time beside the build that JURAT_OTHER_BIN names", compare::run),
     (
         "gossip",
         "spreading in the simulator, finding out in what two sets differ beside negentropy, following a log beside raw SHA-256",
@@ -84,7 +86,7 @@ fn main() -> ExitCode {
     }
     let mut failed = false;
     for (name, about, bench) in BENCHES {
-        if wanted.is_empty() || wanted.iter().any(|wanted| wanted == name) {
+        if (wanted.is_empty() && name != compare::NAME) || wanted.iter().any(|wanted| wanted == name) {
             println!("## {name}: {about}\n");
             let mut report = Report::new(name, options);
             if let Err(error) = bench(&mut report) {
