@@ -352,7 +352,6 @@ mod tests {
     use super::*;
     use crate::SigningKey;
 
-    /// The example of C2SP signed-note, and keys of public logs and witnesses.
     #[test]
     fn only_spaces_control_characters_and_plus_are_forbidden_in_names() {
         for c in '\0'..'\u{200}' {
@@ -364,6 +363,7 @@ mod tests {
         }
     }
 
+    /// The example of C2SP signed-note, and keys of public logs and witnesses.
     #[test]
     fn foreign_vkeys_round_trip() {
         for (text, kind) in [

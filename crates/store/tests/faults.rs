@@ -147,7 +147,7 @@ fn script(fs: &MemFs, promised: &mut Promised) -> Result<(), Box<dyn Error>> {
     node.put_checkpoint(promised)?;
     node.flush(promised)?;
     node.append(promised, 4)?;
-    // This start has a batch to replay, and its flush reuses scattered pages of the index.
+    // This start has a batch to replay from the journal.
     drop(node);
     let (mut node, _) = Node::start(fs)?;
     node.append(promised, 20)?;
