@@ -5,6 +5,7 @@ use std::{sync::atomic::Ordering, time::Duration};
 use jurat_crypto::Digest;
 use jurat_member::{CheckedEntry, EntryBytes, EntryRefusal, OrderRefusal};
 use jurat_trust::{OrderedTime, Registry};
+use smallvec::SmallVec;
 use tokio::{
     sync::oneshot,
     time::{Instant, sleep_until, timeout_at},
@@ -101,8 +102,10 @@ impl Handle {
         entries: Vec<EntryBytes>,
         wait: Option<Timeouts>,
     ) -> Result<Vec<Outcome>, SubmitError> {
-        let mut taken = Vec::with_capacity(entries.len());
-        let (mut new, mut places) = (Vec::new(), Vec::new());
+        // Allocations that last until the receipt scatter the heap, so a single entry needs as few as possible.
+        let mut taken = SmallVec::<[_; 1]>::with_capacity(entries.len());
+        let mut places = SmallVec::<[_; 1]>::with_capacity(entries.len());
+        let mut new = Vec::with_capacity(entries.len());
         for (place, (leaf, entry)) in jurat_log::leaf_hashes(&entries).into_iter().zip(entries).enumerate() {
             // Register before looking, since the entry may be executed or certified in between.
             let executed = self.waiters.wait_for(leaf);

@@ -10,6 +10,7 @@ use foldhash::fast::FixedState;
 use jurat_crypto::Digest;
 use jurat_log::TreeSize;
 use jurat_member::OrderRefusal;
+use smallvec::SmallVec;
 use tokio::sync::oneshot;
 
 /// Number of refusals whose reasons are remembered for later requests.
@@ -21,12 +22,15 @@ pub(crate) struct Waiters {
     state: Mutex<State>,
 }
 
+/// Clients waiting for the same event. An entry nearly always has one.
+type Clients = SmallVec<[oneshot::Sender<()>; 1]>;
+
 #[derive(Debug, Default)]
 struct State {
     /// Clients by the leaf hash of their entry, until it is executed.
-    executing: HashMap<Digest, Vec<oneshot::Sender<()>>, SecretHasher>,
+    executing: HashMap<Digest, Clients, SecretHasher>,
     /// Clients by the size of the log after their batch, until it is certified.
-    certifying: BTreeMap<TreeSize, Vec<oneshot::Sender<()>>>,
+    certifying: BTreeMap<TreeSize, Clients>,
     /// Reasons of the latest refusals, and the order in which these happened.
     refused: HashMap<Digest, OrderRefusal>,
     refused_order: VecDeque<Digest>,
@@ -116,7 +120,7 @@ impl Waiters {
 
     /// Removes clients that have disconnected.
     pub(crate) fn sweep(&self) {
-        let listening = |waiters: &mut Vec<oneshot::Sender<()>>| {
+        let listening = |waiters: &mut Clients| {
             waiters.retain(|waiter| !waiter.is_closed());
             !waiters.is_empty()
         };
@@ -189,7 +193,7 @@ mod tests {
         drop((waiters.wait_for(leaf), waiters.wait_for_size(size(1))));
         waiters.sweep();
         let state = waiters.state();
-        assert_eq!(state.executing.values().map(Vec::len).sum::<usize>(), 1);
+        assert_eq!(state.executing.values().map(Clients::len).sum::<usize>(), 1);
         assert!(state.certifying.is_empty());
         drop((state, kept));
         waiters.sweep();

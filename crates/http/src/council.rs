@@ -76,14 +76,22 @@ impl Destination for OwnCouncil {
         wait: Option<Wait>,
     ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
         Box::pin(async move {
-            let entries = parsed.iter().flatten().cloned().collect();
+            let (count, mut entries, mut malformed) =
+                (parsed.len(), Vec::with_capacity(parsed.len()), Vec::new());
+            for (place, line) in parsed.into_iter().enumerate() {
+                match line {
+                    Ok(entry) => entries.push(entry),
+                    Err(problem) => malformed.push((place, problem)),
+                }
+            }
             let outcomes = self.member.submit(entries, wait.map(|Wait::Receipt| self.timeouts)).await;
             let mut outcomes = outcomes.map_err(|error| self.problem(&error))?.into_iter();
-            let answers = parsed.into_iter().filter_map(|entry| match entry {
-                Ok(_) => Some(self.answer(outcomes.next()?, wait)),
-                Err(problem) => Some(self.refuse(problem)),
-            });
-            Ok(answers.collect())
+            let (mut malformed, mut answers) = (malformed.into_iter().peekable(), Vec::with_capacity(count));
+            answers.extend((0..count).filter_map(|place| match malformed.next_if(|(at, _)| *at == place) {
+                Some((_, problem)) => Some(self.refuse(problem)),
+                None => Some(self.answer(outcomes.next()?, wait)),
+            }));
+            Ok(answers)
         })
     }
 }
