@@ -18,7 +18,7 @@ pub(super) const BACKLOG: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::n
 /// Maximum number of waiting rows of a table. It bounds their memory, and the time to replay them at a start.
 const MAX_WAITING: usize = 250_000;
 /// Minimum number of entries in the log for each waiting row.
-const ENTRIES_PER_WAITING: u64 = 4;
+const ENTRIES_PER_WAITING: u64 = 2;
 /// Number of waiting rows in one value, so that it fills a page.
 const PART: usize = 100;
 
