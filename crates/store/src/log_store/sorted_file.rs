@@ -134,8 +134,12 @@ mod tests {
         path::Path,
         sync::{
             Arc,
-            atomic::{AtomicUsize, Ordering::Relaxed},
+            atomic::{
+                AtomicUsize,
+                Ordering::{Relaxed, SeqCst},
+            },
         },
+        thread,
     };
 
     use proptest::prelude::*;
@@ -180,6 +184,34 @@ mod tests {
         fs.set_faults(|_| None);
         file.sync().unwrap();
         assert_eq!(content(&fs), b"page");
+    }
+
+    #[test]
+    fn readers_see_every_completed_write_while_others_are_written() {
+        const PAGES: usize = 16;
+        const WRITES: usize = 20_000;
+        let ((_fs, file), written) = (create(), AtomicUsize::new(0));
+        let offset = |number: usize| (number * 7 % PAGES * size_of::<usize>()) as u64;
+        file.set_len((PAGES * size_of::<usize>()) as u64).unwrap();
+        thread::scope(|scope| {
+            let writer = scope.spawn(|| {
+                for number in 1..=WRITES {
+                    file.write_at(offset(number), &number.to_be_bytes()).unwrap();
+                    written.store(number, SeqCst);
+                    if number % 5 == 0 {
+                        file.sync().unwrap();
+                    }
+                }
+            });
+            let mut is_last = false;
+            while !is_last {
+                is_last = writer.is_finished();
+                let (number, mut bytes) = (written.load(SeqCst), [0; _]);
+                file.read_at(offset(number), &mut bytes).unwrap();
+                let read = usize::from_be_bytes(bytes);
+                assert!(read >= number && offset(read) == offset(number), "read {read} after write {number}");
+            }
+        });
     }
 
     proptest! {
