@@ -1,4 +1,4 @@
-//! A release build that the compiler optimises with a profile of attestations.
+//! A release build that the compiler optimises as a whole, with a profile of attestations.
 
 use std::path::{Path, PathBuf};
 
@@ -25,7 +25,9 @@ pub(crate) fn build_profiled(target: &Path, training: CommandLine) -> Result<(Ve
     // With `--target`, the flags don't apply to build scripts and macros.
     let build = |name: &str, folder: &str, flags: String| {
         let line = format!("cargo build --release --package jurat --target {host} --target-dir {folder}");
-        Step::new(name, CommandLine::new(&line).env("RUSTFLAGS", flags + direct_calls))
+        // Both builds need the same settings, because function names in the profile depend on them.
+        let line = CommandLine::new(&line).env("CARGO_PROFILE_RELEASE_LTO", "fat");
+        Step::new(name, line.env("RUSTFLAGS", flags + direct_calls))
     };
     let (mut steps, profdata) = llvm_profdata()?;
     // The compiler would optimise for size whatever the training doesn't run, such as hashcash and the paths for other

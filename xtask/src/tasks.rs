@@ -497,6 +497,7 @@ mod tests {
         let lines: Vec<String> = steps.iter().map(|step| step.line.to_string()).collect();
         let [.., counting, training, _, build, run] = lines.as_slice() else { panic!("{lines:?}") };
         assert!(counting.contains("-Cprofile-generate=") && build.contains("-Cprofile-use="), "{lines:?}");
+        assert!([counting, build].iter().all(|line| line.contains("_LTO=fat")), "{lines:?}");
         let program = |folder: &str| format!("/{folder}/{}/release/jurat", host().unwrap());
         assert!(training.contains(&program("counting")) && run.contains(&program("profiled")), "{lines:?}");
         assert!(run.ends_with(" -- --quick scale"), "{run}");
