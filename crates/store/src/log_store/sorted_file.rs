@@ -134,12 +134,8 @@ mod tests {
         path::Path,
         sync::{
             Arc,
-            atomic::{
-                AtomicUsize,
-                Ordering::{Relaxed, SeqCst},
-            },
+            atomic::{AtomicUsize, Ordering::Relaxed},
         },
-        thread,
     };
 
     use proptest::prelude::*;
@@ -186,32 +182,20 @@ mod tests {
         assert_eq!(content(&fs), b"page");
     }
 
+    /// A reader that found no waiting write would read the file's old bytes.
     #[test]
-    fn readers_see_every_completed_write_while_others_are_written() {
-        const PAGES: usize = 16;
-        const WRITES: usize = 20_000;
-        let ((_fs, file), written) = (create(), AtomicUsize::new(0));
-        let offset = |number: usize| (number * 7 % PAGES * size_of::<usize>()) as u64;
-        file.set_len((PAGES * size_of::<usize>()) as u64).unwrap();
-        thread::scope(|scope| {
-            let writer = scope.spawn(|| {
-                for number in 1..=WRITES {
-                    file.write_at(offset(number), &number.to_be_bytes()).unwrap();
-                    written.store(number, SeqCst);
-                    if number % 5 == 0 {
-                        file.sync().unwrap();
-                    }
-                }
-            });
-            let mut is_last = false;
-            while !is_last {
-                is_last = writer.is_finished();
-                let (number, mut bytes) = (written.load(SeqCst), [0; _]);
-                file.read_at(offset(number), &mut bytes).unwrap();
-                let read = usize::from_be_bytes(bytes);
-                assert!(read >= number && offset(read) == offset(number), "read {read} after write {number}");
-            }
+    fn readers_find_a_write_while_it_is_passed_to_the_file() {
+        let ((fs, file), found) = (create(), Arc::new(AtomicUsize::new(0)));
+        let file = Arc::new(file);
+        let (reader, counted) = (Arc::downgrade(&file), found.clone());
+        fs.set_faults(move |step| {
+            let is_found = reader.upgrade()?.waiting.try_read().is_ok_and(|writes| writes.contains_key(&0));
+            counted.fetch_add(usize::from(step.operation == Operation::Write && is_found), Relaxed);
+            None
         });
+        file.write_at(0, b"page").unwrap();
+        file.sync().unwrap();
+        assert_eq!(found.load(Relaxed), 1);
     }
 
     proptest! {

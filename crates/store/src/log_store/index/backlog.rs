@@ -2,7 +2,7 @@
 //!
 //! In a long log, each such row would make a flush rewrite a page of its own. So a flush appends them here, and
 //! brings only the fullest *shards* of a table up to date. A shard has the keys with the same first hex digit. Its
-//! backlog grows with the log, so the number of rows that share a rewritten page stays the same.
+//! backlog grows with the log up to a limit. Until then, the number of rows that share a rewritten page stays the same.
 //!
 //! ```text
 //! key   = table[1] || shard[1] || size of the log at the flush[8] || part[4]
