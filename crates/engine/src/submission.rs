@@ -102,7 +102,7 @@ impl Handle {
         entries: Vec<EntryBytes>,
         wait: Option<Timeouts>,
     ) -> Result<Vec<Outcome>, SubmitError> {
-        // Allocations that last until the receipt scatter the heap, so a single entry needs as few as possible.
+        // Allocations held until the receipt miss the allocator's fast path, so a single entry is stored inline.
         let mut taken = SmallVec::<[_; 1]>::with_capacity(entries.len());
         let mut places = SmallVec::<[_; 1]>::with_capacity(entries.len());
         let mut new = Vec::with_capacity(entries.len());

@@ -22,7 +22,7 @@ pub(crate) struct Waiters {
     state: Mutex<State>,
 }
 
-/// Clients waiting for the same event. An entry nearly always has one.
+/// Clients waiting for the same event. An entry nearly always has a single client.
 type Clients = SmallVec<[oneshot::Sender<()>; 1]>;
 
 #[derive(Debug, Default)]

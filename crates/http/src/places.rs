@@ -7,7 +7,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use foldhash::fast::FixedState;
+use foldhash::fast::RandomState;
 use tokio::sync::Notify;
 
 /// Maximum size of all large answers that clients have not read yet, in bytes.
@@ -34,8 +34,8 @@ struct Inner {
 struct Table {
     /// Number of events so far. It orders the events of connections.
     events: u64,
-    /// Places by their ids, which are numbers of events.
-    taken: HashMap<u64, Taken, FixedState>,
+    /// Places by id. Ids come from the event counter.
+    taken: HashMap<u64, Taken, RandomState>,
     /// Places of each address. Even many connections come from few addresses, so a search for a place is
     /// quick.
     holders: HashMap<IpAddr, Holder>,
