@@ -76,6 +76,7 @@ impl Destination for OwnCouncil {
         wait: Option<Wait>,
     ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
         Box::pin(async move {
+            // The lines are taken apart, so that their list is freed before the wait for receipts.
             let (count, mut entries, mut malformed) =
                 (parsed.len(), Vec::with_capacity(parsed.len()), Vec::new());
             for (place, line) in parsed.into_iter().enumerate() {
