@@ -19,15 +19,12 @@ pub(crate) fn build_profiled(target: &Path, training: CommandLine) -> Result<(Ve
     let [counting, profiled] = ["counting", "profiled"].map(|name| format!("{target}/{name}"));
     let (counts, profile) = (format!("{counting}/counts"), format!("{counting}/jurat.profdata"));
     let program = |folder: &str| format!("{folder}/{host}/release/jurat");
-    // `RUSTFLAGS` replaces these flags of `.cargo/config.toml`.
-    let direct_calls =
-        if host == "x86_64-unknown-linux-gnu" { " -Crelro-level=partial -Clink-arg=-Wl,-z,now" } else { "" };
     // With `--target`, the flags don't apply to build scripts and macros.
     let build = |name: &str, folder: &str, flags: String| {
         let line = format!("cargo build --release --package jurat --target {host} --target-dir {folder}");
         // Both builds need the same settings, because function names in the profile depend on them.
         let line = CommandLine::new(&line).env("CARGO_PROFILE_RELEASE_LTO", "fat");
-        Step::new(name, line.env("RUSTFLAGS", flags + direct_calls))
+        Step::new(name, line.env("RUSTFLAGS", flags))
     };
     let (mut steps, profdata) = llvm_profdata()?;
     // The compiler would optimise for size whatever the training doesn't run, such as hashcash and the paths for other

@@ -1,4 +1,4 @@
-//! The program keeps full RELRO, although `.cargo/config.toml` asks the compiler for less.
+//! The program is linked with full RELRO.
 
 #[test]
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]

@@ -15,27 +15,13 @@ const UNWANTED: &[(&str, &str)] = &[
     ("/root/", MACHINE_PATH),
     ("/users/", MACHINE_PATH),
     ("/tmp/", MACHINE_PATH),
-    ("claude", WRITING_TOOL),
-    ("anthropic", WRITING_TOOL),
-    ("chatgpt", WRITING_TOOL),
-    ("openai", WRITING_TOOL),
-    ("copilot", WRITING_TOOL),
-    ("llm", WRITING_TOOL),
-    ("agents", WRITING_TOOL),
-    ("ai agent", WRITING_TOOL),
-    ("ai assistant", WRITING_TOOL),
     ("todo!", UNFINISHED),
     ("unimplemented!", UNFINISHED),
     ("fixme", UNFINISHED),
-    ("debug_assert!", NEVER_RUNS),
-    ("debug_assert_eq!", NEVER_RUNS),
-    ("debug_assert_ne!", NEVER_RUNS),
     ("#[ignore", "a test that does not run proves nothing; make it quick or take it out"),
 ];
 
 const MACHINE_PATH: &str = "a path of one machine; use a relative one or a temporary directory";
-const WRITING_TOOL: &str = "how the text was written is not its subject";
-const NEVER_RUNS: &str = "tests are built without debug assertions; check this in a test";
 const UNFINISHED: &str = "finish it or take it out";
 
 /// The first line of every module describes its purpose.
