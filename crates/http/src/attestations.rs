@@ -29,7 +29,6 @@ const BYTES_PER_ENTRY: usize = 2048;
 const BYTES_PER_REFUSAL: usize = 256;
 
 /// Submits a DSSE envelope as JSON, or several as NDJSON, one per line.
-#[inline(never)]
 pub fn submit_attestations(destination: Arc<dyn Destination>, request: Request) -> BoxFuture<Response> {
     Box::pin(async move { submit(destination, request).await.into_response() })
 }
@@ -80,7 +79,7 @@ async fn parse_all(lines: Vec<Bytes>) -> Vec<Result<EntryBytes, Problem>> {
     tokio::task::spawn_blocking(move || parse(lines)).await.unwrap_or_default()
 }
 
-pub(crate) fn parse(envelope: &[u8]) -> Result<EntryBytes, Problem> {
+fn parse(envelope: &[u8]) -> Result<EntryBytes, Problem> {
     entry_of_envelope(envelope).map_err(|error| envelope_problem(&error))
 }
 

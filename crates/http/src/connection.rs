@@ -43,18 +43,11 @@ pub(super) struct Written<S> {
     place: Arc<Place>,
     /// Time limit for the other end; absent while the stream does not wait for it.
     deadline: Option<Pin<Box<Sleep>>>,
-    /// Bytes that were read and put back.
-    unread: Bytes,
 }
 
 impl<S> Written<S> {
     pub(super) const fn new(stream: S, place: Arc<Place>) -> Self {
-        Self { stream, place, deadline: None, unread: Bytes::new() }
-    }
-
-    /// Makes the next reads return these bytes first.
-    pub(super) fn put_back(&mut self, bytes: Vec<u8>) {
-        self.unread = bytes.into();
+        Self { stream, place, deadline: None }
     }
 
     fn within_deadline<T>(
@@ -79,12 +72,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Written<S> {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        if self.unread.is_empty() {
-            return Pin::new(&mut self.stream).poll_read(context, buffer);
-        }
-        let count = self.unread.len().min(buffer.remaining());
-        buffer.put_slice(&self.unread.split_to(count));
-        Poll::Ready(Ok(()))
+        Pin::new(&mut self.stream).poll_read(context, buffer)
     }
 }
 

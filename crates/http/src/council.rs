@@ -69,7 +69,6 @@ impl Destination for OwnCouncil {
         &self.bodies
     }
 
-    #[inline(never)]
     fn submit(
         self: Arc<Self>,
         parsed: Vec<Result<EntryBytes, Problem>>,

@@ -5,12 +5,12 @@ mod attestations;
 mod bodies;
 mod connection;
 mod council;
+mod deprecated;
 mod open_files;
 mod places;
 mod problem;
 mod refusals;
 mod server;
-mod shortcut;
 mod submission;
 
 use std::pin::Pin;
@@ -19,12 +19,11 @@ pub use answer::{Answer, certified_by, receipt_response};
 pub use attestations::submit_attestations;
 pub use bodies::{Bodies, Room, has_media_type};
 pub use council::OwnCouncil;
+pub use deprecated::{RequestKind, serve_member};
 pub use problem::Problem;
 pub use refusals::bad_signature;
-pub use server::{ClientAddress, TileTurn, serve, serve_member};
-pub use shortcut::RequestKind;
+pub use server::{ClientAddress, TileTurn, serve};
 pub use submission::{Destination, HttpStats, Wait, submit_one};
 
-/// A future on the heap. Unlike that of an `async fn`, its code is compiled in the crate that creates it, so its
-/// speed does not depend on the caller's optimisation.
+/// A future on the heap, which a trait object can return.
 pub type BoxFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;

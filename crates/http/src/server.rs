@@ -3,7 +3,6 @@
 use std::{
     convert::Infallible,
     future::poll_fn,
-    io,
     net::IpAddr,
     pin::pin,
     sync::{Arc, atomic::Ordering},
@@ -12,8 +11,7 @@ use std::{
 
 use axum::{
     Router,
-    body::Body,
-    http::{HeaderValue, Method, StatusCode, header},
+    http::{HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
 };
 use hyper::{
@@ -35,15 +33,14 @@ use tokio::{
 use tracing::{debug, warn};
 
 use crate::{
-    BoxFuture, Destination, HttpStats, Problem,
+    BoxFuture, HttpStats, Problem,
     connection::{AnswerBody, RequestBody, Written, configure},
     open_files::room_for_connections,
     places::{Place, Places},
-    shortcut, submit_attestations,
 };
 
 /// Maximum time for the header of a request.
-pub(crate) const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
+const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Number of connections beyond the limit that may still request the state of the node.
 const SPARE_CONNECTIONS: usize = 32;
 /// Paths that such connections may request.
@@ -62,7 +59,6 @@ pub struct ClientAddress(pub IpAddr);
 pub type TileTurn = Option<Arc<OwnedSemaphorePermit>>;
 
 /// Serves HTTP on at most `max_connections` connections until `stop` changes.
-#[inline(never)]
 pub fn serve(
     listener: TcpListener,
     service: Router,
@@ -70,26 +66,12 @@ pub fn serve(
     stats: Arc<HttpStats>,
     stop: watch::Receiver<bool>,
 ) -> BoxFuture<()> {
-    Box::pin(accept(listener, service, None, max_connections, stats, stop))
-}
-
-/// Like [`serve`], but passes `POST /api/v1/attestations` directly to `destination`, which saves the router's time.
-#[inline(never)]
-pub fn serve_member(
-    listener: TcpListener,
-    service: Router,
-    destination: Arc<dyn Destination>,
-    max_connections: usize,
-    stats: Arc<HttpStats>,
-    stop: watch::Receiver<bool>,
-) -> BoxFuture<()> {
-    Box::pin(accept(listener, service, Some(destination), max_connections, stats, stop))
+    Box::pin(accept(listener, service, max_connections, stats, stop))
 }
 
 async fn accept(
     listener: TcpListener,
     service: Router,
-    destination: Option<Arc<dyn Destination>>,
     max_connections: usize,
     stats: Arc<HttpStats>,
     mut stop: watch::Receiver<bool>,
@@ -126,7 +108,6 @@ async fn accept(
         let Some(place) = place.or_else(|| spare.take(address.ip())).map(Arc::new) else { continue };
         configure(&stream);
         let client = Arc::new(Client {
-            destination: destination.clone(),
             service: service.clone(),
             address: address.ip(),
             is_spare,
@@ -134,24 +115,14 @@ async fn accept(
             tile_turns: tile_turns.clone(),
             stats: stats.clone(),
         });
-        let (builder, watcher, stop) = (builder.clone(), graceful.watcher(), stop.clone());
+        let builder = builder.clone();
+        let watcher = graceful.watcher();
         tokio::spawn(async move {
             // A new socket is writable at once, and the same event tells the runtime whether data has arrived.
             let _ = stream.writable().await;
-            let mut stream = Written::new(stream, place.clone());
-            let mut connection = pin!(async {
-                if let Some(destination) = client.destination.as_ref().filter(|_| !is_spare) {
-                    match shortcut::serve(&mut stream, destination, &place, &stop).await? {
-                        Some(read) => stream.put_back(read),
-                        None => return Ok(()),
-                    }
-                }
-                let service = service_fn(|request| client.clone().answer(request));
-                watcher
-                    .watch(builder.serve_connection(TokioIo::new(stream), service))
-                    .await
-                    .map_err(io::Error::other)
-            });
+            let stream = TokioIo::new(Written::new(stream, place.clone()));
+            let service = service_fn(move |request| client.clone().answer(request));
+            let mut connection = pin!(watcher.watch(builder.serve_connection(stream, service)));
             let mut unread = Some(unread);
             let connection = poll_fn(|context| {
                 let polled = connection.as_mut().poll(context);
@@ -178,7 +149,6 @@ async fn accept(
 
 /// The service for one client's connection.
 struct Client {
-    destination: Option<Arc<dyn Destination>>,
     service: Router,
     address: IpAddr,
     is_spare: bool,
@@ -194,15 +164,7 @@ impl Client {
         mut request: Request<Incoming>,
     ) -> Result<Response<AnswerBody>, Infallible> {
         request.extensions_mut().insert(ClientAddress(self.address));
-        let is_submission =
-            request.method() == Method::POST && request.uri().path() == "/api/v1/attestations";
-        let answer = match &self.destination {
-            Some(destination) if is_submission && !self.is_spare => {
-                let request = request.map(|body| Body::new(RequestBody::new(body, self.place.clone())));
-                submit_attestations(destination.clone(), request).await
-            }
-            _ => Box::pin(self.route(request)).await?,
-        };
+        let answer = self.route(request).await?;
         Ok(answer.map(|body| AnswerBody::new(body, self.place.clone(), self.stats.clone())))
     }
 

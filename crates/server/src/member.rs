@@ -111,7 +111,7 @@ async fn serve_member(
             WitnessedLog::Own(genesis.origin().clone(), reader.clone(), member.clone()),
             config.witness.clone(),
         ),
-        council: council.clone(),
+        council,
         member,
         log: LogView {
             reader,
@@ -148,14 +148,7 @@ async fn serve_member(
     let mirror_task = tokio::spawn(mirrors.run(stopped.clone()));
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
     let max_connections = config.http.max_connections;
-    let http_task = tokio::spawn(jurat_http::serve_member(
-        http_listener,
-        router,
-        council,
-        max_connections,
-        stats,
-        stopped,
-    ));
+    let http_task = tokio::spawn(jurat_http::serve(http_listener, router, max_connections, stats, stopped));
     info!(name = %own.name, http = %listening.http, %peer, network = %genesis.network(), "node runs");
     // The receiver lives as long as the server.
     let _ = listens.send(listening);

@@ -1,4 +1,4 @@
-//! The first bytes of an HTTP request, from which a node decides whether it takes the shortcut.
+//! The first bytes of an HTTP request, as `RequestKind` classifies them.
 
 use jurat_http::RequestKind;
 

@@ -3,13 +3,13 @@
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
 mod attestations;
+mod framing;
 mod health;
 mod limits;
 mod monitoring;
 mod openapi;
 mod records;
 mod search;
-mod shortcut;
 mod subjects;
 mod tiles;
 

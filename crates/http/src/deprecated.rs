@@ -1,11 +1,32 @@
-//! Recognition of the requests that take the shortcut.
+//! Items that stay for existing programs. Nodes don't use them.
 
-use std::{mem::MaybeUninit, ops::Range};
+use std::{mem::MaybeUninit, ops::Range, sync::Arc};
 
-use crate::{Wait, attestations::NDJSON, bodies::is_media_type};
+use axum::{Router, routing::post};
+use tokio::{net::TcpListener, sync::watch};
+
+use crate::{
+    BoxFuture, Destination, HttpStats, Wait, attestations::NDJSON, bodies::is_media_type, serve,
+    submit_attestations,
+};
+
+/// Like [`serve`], and routes `POST /api/v1/attestations` to `destination`.
+pub fn serve_member(
+    listener: TcpListener,
+    service: Router,
+    destination: Arc<dyn Destination>,
+    max_connections: usize,
+    stats: Arc<HttpStats>,
+    stop: watch::Receiver<bool>,
+) -> BoxFuture<()> {
+    let submit =
+        post(move |request| submit_attestations(destination, request)).fallback_service(service.clone());
+    let router = Router::new().route("/api/v1/attestations", submit).fallback_service(service);
+    serve(listener, router, max_connections, stats, stop)
+}
 
 /// Maximum size of a plain request with its body, in bytes.
-pub(super) const MAX_BYTES: usize = 8 << 10;
+const MAX_BYTES: usize = 8 << 10;
 /// Maximum number of fields in the header of a plain request.
 const MAX_FIELDS: usize = 32;
 /// The first line of each plain request, with the event for which it waits.
@@ -14,7 +35,7 @@ const FIRST_LINES: [(&[u8], Option<Wait>); 2] = [
     (b"POST /api/v1/attestations HTTP/1.1\r\n", None),
 ];
 
-/// The kind of request with which some bytes begin. [`serve_member`](crate::serve_member) answers plain ones faster.
+/// The kind of request with which some bytes begin.
 #[derive(PartialEq, Eq, Debug)]
 pub enum RequestKind {
     /// A whole submission of one envelope, which has exactly one stated length and leaves the connection open.

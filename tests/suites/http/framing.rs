@@ -1,4 +1,4 @@
-//! The shortcut for single submissions, which clients must not notice.
+//! Submissions that are pipelined, cut into pieces, chunked or abandoned.
 
 use std::io::{Read as _, Write as _};
 
@@ -7,7 +7,7 @@ use jurat_tests::Council;
 
 use crate::{ATTESTATIONS, WAIT, ana, raw};
 
-/// A request that ends the shortcut.
+/// A request that leaves the connection open.
 const OTHER: &str = "GET /healthz HTTP/1.1\r\n\r\n";
 /// A request that ends the connection.
 const LAST: &str = "GET /healthz HTTP/1.1\r\nConnection: close\r\n\r\n";
@@ -29,7 +29,7 @@ fn answers(text: &str) -> Vec<Vec<String>> {
 }
 
 #[test]
-fn answers_are_the_same_with_and_without_the_shortcut() {
+fn answers_are_the_same_on_new_and_used_connections() {
     let (council, envelope) = (Council::start(), envelope(1));
     let chunked = format!("{:x}\r\n{envelope}\r\n0\r\n\r\n", envelope.len());
     for (is_plain, status, request) in [
@@ -66,7 +66,6 @@ fn answers_are_the_same_with_and_without_the_shortcut() {
 #[test]
 fn no_byte_is_lost_wherever_requests_are_cut() {
     let council = Council::start();
-    // Together they are longer than the shortcut's buffer.
     let requests = (0..20).map(|number| post(WAIT, "", &envelope(number))).collect::<String>() + LAST;
     let whole = answers(&raw(council.http(1), requests.as_bytes()));
     assert_eq!(whole.iter().filter(|answer| answer[0] == "200 OK").count(), 21);
