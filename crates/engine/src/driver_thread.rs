@@ -1,5 +1,4 @@
-//! The driver's thread. Executing a batch can take tens of milliseconds, so the only sockets that this thread
-//! reads are quiet links, most of whose frames would wait for the driver anyway.
+//! The driver's thread. Executing a batch can take tens of milliseconds, so this thread serves no sockets.
 
 use std::{
     io,
@@ -25,7 +24,7 @@ impl DriverThread {
         // The runtime is built and dropped on its thread, because dropping it blocks.
         let thread =
             thread::Builder::new().name("driver".into()).spawn(
-                move || match Builder::new_current_thread().thread_name("checker").enable_all().build() {
+                move || match Builder::new_current_thread().thread_name("checker").enable_time().build() {
                     Ok(runtime) => {
                         let _ = built.send(Ok(runtime.handle().clone()));
                         let _ = runtime.block_on(dropped);

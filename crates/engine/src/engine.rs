@@ -25,7 +25,7 @@ use crate::{
     driver::{Driver, QueuedEvent},
     driver_thread::DriverThread,
     evidence::EvidenceKeeper,
-    link::{Addresses, DriverPlaces, Identity, Links},
+    link::{Addresses, Identity, Links},
 };
 
 /// Maximum number of events that wait for the driver. When the queue is full, links are not read and clients
@@ -150,8 +150,6 @@ impl Engine {
     }
 
     /// Runs the member until `stop` changes or it can't continue. Other members connect to `listener`.
-    // An `async fn` would be compiled in the caller's crate, with that crate's optimisation.
-    #[inline(never)]
     pub fn run(
         self,
         listener: TcpListener,
@@ -161,8 +159,7 @@ impl Engine {
         let Self { driver, queues, driver_thread, handle, identity, addresses, dialer, events, threads } =
             self;
         let (peers, counters) = (handle.peers.clone(), handle.link_counters.clone());
-        let places = DriverPlaces::new(driver_thread.runtime().clone());
-        let links = Links::new(dialer, &identity, peers, addresses, counters, (events, places), bulletins);
+        let links = Links::new(dialer, &identity, peers, addresses, counters, events, bulletins);
         Box::pin(async move {
             // Links stop with the driver, whatever its reason.
             let (stop_links, stopped) = watch::channel(false);

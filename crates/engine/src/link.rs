@@ -17,8 +17,6 @@ mod greeting;
 mod inflow;
 mod outbox;
 mod peers;
-mod placement;
-mod socket;
 
 pub(crate) use addresses::Addresses;
 pub use connections::BulletinSink;
@@ -28,7 +26,6 @@ pub(crate) use greeting::Greeting;
 pub(crate) use inflow::{Inflow, Room};
 pub(crate) use outbox::{Outbox, Parcel};
 pub use peers::{Known, Peer, Peers};
-pub(crate) use placement::DriverPlaces;
 
-type Sender = jurat_link::Sender<socket::WriteHalf>;
-type Receiver = jurat_link::Receiver<socket::ReadHalf>;
+type Sender = jurat_link::Sender<tokio::net::tcp::OwnedWriteHalf>;
+type Receiver = jurat_link::Receiver<tokio::net::tcp::OwnedReadHalf>;

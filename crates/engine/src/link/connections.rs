@@ -29,8 +29,6 @@ use super::{
     dialling::Dialled,
     greeting::{Greeting, greet, own_hello},
     peers::Peer,
-    placement::{DriverPlaces, Placement},
-    socket,
 };
 use crate::driver::QueuedEvent;
 
@@ -120,7 +118,6 @@ pub(crate) struct Links {
     pub(super) patience: Patience,
     counters: Arc<LinkCounters>,
     events: mpsc::Sender<QueuedEvent>,
-    places: DriverPlaces,
     bulletins: Arc<dyn BulletinSink>,
     next_link: AtomicU64,
     start: Instant,
@@ -134,7 +131,7 @@ impl Links {
         peers: Arc<Peers>,
         addresses: Arc<Addresses>,
         counters: Arc<LinkCounters>,
-        (events, places): (mpsc::Sender<QueuedEvent>, DriverPlaces),
+        events: mpsc::Sender<QueuedEvent>,
         bulletins: Arc<dyn BulletinSink>,
     ) -> Arc<Self> {
         let (next_link, start) = (AtomicU64::new(1), Instant::now());
@@ -149,7 +146,6 @@ impl Links {
             patience,
             counters,
             events,
-            places,
             bulletins,
             next_link,
             start,
@@ -317,15 +313,7 @@ impl Links {
     ) {
         let Some(peer) = self.peers.peer(member) else { return };
         let (name, outbox) = (&peer.name, &peer.outbox);
-        let (read, write) = match socket::split(stream) {
-            Ok(halves) => halves,
-            Err(error) => {
-                if self.may_tell() {
-                    warn!(member = %name, %error, "no link: the connection can't be used");
-                }
-                return self.counters.broken.add();
-            }
-        };
+        let (read, write) = stream.into_split();
         let (mut receiver, mut sender) = (session.receiver(read, MAX_ENCODED), session.sender(write));
         let Some(version) = self.agree(&mut sender, &mut receiver, role, &peer).await else { return };
         let link = self.next_link.fetch_add(1, Ordering::Relaxed);
@@ -344,16 +332,13 @@ impl Links {
             outbox.push(Parcel::new(&frame));
         }
         let receiver = receiver.with_patience(self.patience.silence);
-        let receive = |placement| self.clone().receive(receiver, placement, member, version, peer.clone());
-        let ended = async {
-            tokio::select! {
-                ended = send(sender.with_patience(self.patience.stall), outbox, link) => ended,
-                // A replaced link ends at once, so that a member can't hold the buffers of many links with unfinished frames.
-                () = outbox.replaced(link) => "a newer link took over",
-                () = self.peers.gone(member, &peer.link_key) => "it left the council some time ago",
-            }
+        let ended = tokio::select! {
+            ended = self.receive(receiver, member, version, &peer) => ended,
+            ended = send(sender.with_patience(self.patience.stall), outbox, link) => ended,
+            // A replaced link ends at once, so that a member can't hold the buffers of many links with unfinished frames.
+            () = outbox.replaced(link) => "a newer link took over",
+            () = self.peers.gone(member, &peer.link_key) => "it left the council some time ago",
         };
-        let ended = self.places.run(receive, ended).await.unwrap_or("the node stops");
         if self.may_tell() {
             info!(member = %name, reason = ended, "link down");
         }
@@ -390,21 +375,18 @@ impl Links {
     }
 
     async fn receive(
-        self: Arc<Self>,
+        &self,
         mut receiver: Receiver,
-        mut placement: Placement,
         member: ReplicaId,
         version: ProtocolVersion,
-        peer: Arc<Peer>,
+        peer: &Peer,
     ) -> &'static str {
-        let Peer { inflow, outbox, .. } = &*peer;
+        let Peer { inflow, outbox, .. } = peer;
         loop {
             let (bytes, messages) = match receiver.receive_counted().await {
                 Ok(received) => received,
                 Err(error) => return self.count(&error),
             };
-            // No metric counts changes of the thread, because they could show that a long message has arrived.
-            placement.count(bytes.len(), messages).await;
             let (size, decoded) = (bytes.len(), codec::decode::<Frame>(bytes).ok());
             if inflow.pay_for(Inflow::price(size, messages)).await {
                 self.counters.throttled.add();
@@ -444,10 +426,13 @@ impl Links {
 
 async fn send(mut sender: Sender, outbox: &Outbox, link: u64) -> &'static str {
     loop {
-        let Some(returned) = outbox.lend(link, sender, WRITE_BYTES).await else {
+        let frames = outbox.take(link, WRITE_BYTES).await;
+        if frames.is_empty() {
             return "a newer link took over";
-        };
-        sender = returned;
+        }
+        for frame in frames {
+            sender.push(&frame);
+        }
         match sender.flush().await {
             Ok(()) => {}
             Err(error) if error.is_timeout() => return "the other end takes nothing",

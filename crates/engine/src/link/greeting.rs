@@ -83,7 +83,7 @@ impl LastGreeting {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+mod tests {
     use jurat_codec::MAX_ENCODED;
     use jurat_crypto::{Digest, NetworkId, Seed};
     use tokio::net::{TcpListener, TcpStream};
@@ -96,11 +96,11 @@ pub(super) mod tests {
         let (network, seed) = (NetworkId(Digest::from_bytes([1; 32])), Seed::from_bytes([2; 32]));
         let identity = Identity { network, seed }.of_link();
         let session = jurat_link::shake_hands(&mut stream, role, &identity).await.unwrap().0;
-        let (read, write) = crate::link::socket::split(stream).unwrap();
+        let (read, write) = stream.into_split();
         (session.sender(write), session.receiver(read, MAX_ENCODED))
     }
 
-    pub(in crate::link) async fn link() -> [(Sender, Receiver); 2] {
+    async fn link() -> [(Sender, Receiver); 2] {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let dialled = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let accepted = listener.accept().await.unwrap().0;

@@ -14,7 +14,7 @@ use tokio::{
     time::Instant,
 };
 
-use super::{Sender, congestion::Congestion};
+use super::congestion::Congestion;
 
 /// The queue for a frame. Votes overtake entries, or a flood of entries would starve consensus.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -35,8 +35,6 @@ pub(crate) struct Parcel {
     since: ProtocolVersion,
     /// True if the frame has entries or decisions for one member alone, as an answer does.
     may_be_answer: bool,
-    /// True if the thread that has the frame may write it to idle links itself.
-    is_direct: bool,
     bytes: Arc<[u8]>,
 }
 
@@ -47,30 +45,14 @@ impl Parcel {
             Frame::Bulletins(_) | Frame::Addresses(_) => Lane::Bulletins,
             _ => Lane::Urgent,
         };
-        Self {
-            lane,
-            since: frame.since(),
-            may_be_answer: false,
-            is_direct: false,
-            bytes: codec::encode(frame).into(),
-        }
+        Self { lane, since: frame.since(), may_be_answer: false, bytes: codec::encode(frame).into() }
     }
 
     /// Marks a frame that goes to a single member.
     pub(crate) fn for_one(self) -> Self {
         Self { may_be_answer: self.lane == Lane::Bulk, ..self }
     }
-
-    /// Marks a frame that goes to this many members. Frames for a single one are never written directly, because a
-    /// member can request them at will.
-    pub(crate) fn for_all(self, members: usize) -> Self {
-        Self { is_direct: self.lane != Lane::Bulletins && self.bytes.len() * members <= DIRECT_BYTES, ..self }
-    }
 }
-
-/// Maximum size in bytes of all copies of a frame that is written directly. That saves waking a worker, but holds up
-/// the driver or the journal.
-const DIRECT_BYTES: usize = 128 << 10;
 
 /// Maximum size of each lane in bytes. Frames that don't fit are dropped and counted. Consensus and
 /// housekeeping send them again.
@@ -96,10 +78,6 @@ pub(crate) struct Outbox {
 struct State {
     /// The link that drains the queue, and its version of the protocol. A new link replaces the previous one.
     link: Option<(u64, ProtocolVersion)>,
-    /// The link's sender, while its task waits for frames.
-    lent: Option<Sender>,
-    /// True if the lent sender holds frames that it has not written yet. Only the link's task may use it then.
-    is_unfinished: bool,
     urgent: Queue,
     bulk: Queue,
     bulletins: Queue,
@@ -119,30 +97,7 @@ impl State {
 
     /// Returns true if all frames for the council are written, provided that the link's task is not writing.
     fn is_drained(&self) -> bool {
-        !self.is_unfinished && self.urgent.frames.is_empty() && self.bulk.frames.is_empty()
-    }
-
-    /// Returns the sender if the next frame has nothing to wait for.
-    fn idle_sender(&mut self) -> Option<&mut Sender> {
-        let is_idle = self.is_drained() && !self.congestion.is_slow();
-        self.lent.as_mut().filter(|_| is_idle)
-    }
-}
-
-/// The loan of a link's sender to its outbox. If the link's task is cancelled, this closes the sender.
-struct Loan<'a>(&'a Outbox, u64);
-
-impl Loan<'_> {
-    fn end(&self) -> Option<Sender> {
-        let mut state = Some(self.0.state()).filter(|state| state.is_of(self.1))?;
-        state.is_unfinished = false;
-        state.lent.take()
-    }
-}
-
-impl Drop for Loan<'_> {
-    fn drop(&mut self) {
-        self.end();
+        self.urgent.frames.is_empty() && self.bulk.frames.is_empty()
     }
 }
 
@@ -177,20 +132,11 @@ impl Outbox {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Writes a frame directly, or queues it if there is room. Does nothing unless the link's version of the protocol
+    /// Queues a frame if there is room. Does nothing unless the link's version of the protocol
     /// has this kind of frame.
-    pub(crate) fn push(&self, Parcel { lane, since, may_be_answer, is_direct, bytes }: Parcel) {
+    pub(crate) fn push(&self, Parcel { lane, since, may_be_answer, bytes }: Parcel) {
         let mut state = self.state();
         if state.link.is_none_or(|(_, version)| version < since) {
-            return;
-        }
-        if is_direct && let Some(sender) = state.idle_sender() {
-            sender.push(&bytes);
-            if !sender.try_flush() {
-                state.is_unfinished = true;
-                state.congestion.admit(&bytes);
-                self.changed.notify_one();
-            }
             return;
         }
         let fits = match lane {
@@ -256,22 +202,9 @@ impl Outbox {
         current
     }
 
-    /// Lets other threads write directly until frames have to wait. Then returns the sender with about `bytes` of them to
-    /// flush, or `None` if another link has replaced this one.
-    pub(super) async fn lend(&self, link: u64, sender: Sender, bytes: usize) -> Option<Sender> {
-        Some(self.state()).filter(|state| state.is_of(link))?.lent = Some(sender);
-        let loan = Loan(self, link);
-        let frames = self.take(link, bytes).await;
-        let mut sender = loan.end()?;
-        for frame in frames {
-            sender.push(&frame);
-        }
-        Some(sender)
-    }
-
     /// Waits for the next frames for a link, up to about `bytes`. Returns none if another link has replaced
-    /// it. An unfinished direct write also ends the wait. The link must have written the frames that it took before.
-    async fn take(&self, link: u64, bytes: usize) -> Vec<Arc<[u8]>> {
+    /// it. The link must have written the frames that it took before.
+    pub(super) async fn take(&self, link: u64, bytes: usize) -> Vec<Arc<[u8]>> {
         loop {
             let changed = self.changed.notified();
             tokio::pin!(changed);
@@ -294,8 +227,7 @@ impl Outbox {
                     taken += frame.len();
                     frames.push(frame);
                 }
-                if !frames.is_empty() || state.is_unfinished {
-                    state.is_unfinished = state.lent.is_some();
+                if !frames.is_empty() {
                     return frames;
                 }
             }
@@ -318,7 +250,7 @@ mod tests {
     fn parcel(lane: Lane, size: usize, first: u8) -> Parcel {
         let mut bytes = vec![0; size];
         bytes[0] = first;
-        Parcel { lane, since: OLD, may_be_answer: false, is_direct: false, bytes: bytes.into() }
+        Parcel { lane, since: OLD, may_be_answer: false, bytes: bytes.into() }
     }
 
     fn firsts(frames: &[Arc<[u8]>]) -> Vec<u8> {
@@ -335,53 +267,6 @@ mod tests {
         outbox.push(parcel(Lane::Bulk, 10, 3));
         assert_eq!(firsts(&outbox.take(1, 15).await), [2, 1]);
         assert_eq!(firsts(&outbox.take(1, 15).await), [3, 4]);
-    }
-
-    #[tokio::test]
-    async fn an_idle_link_is_written_without_its_task_and_a_full_one_keeps_the_order() {
-        let ([(mut sender, _), (_, mut receiver)], outbox) =
-            (crate::link::greeting::tests::link().await, Outbox::default());
-        // As after a greeting, the runtime then knows that the socket is writable.
-        sender.push(&[]);
-        sender.flush().await.unwrap();
-        receiver.receive().await.unwrap();
-        outbox.open(1, OLD);
-        let mut loan = Box::pin(outbox.lend(1, sender, 1));
-        assert!(tokio::time::timeout(Duration::ZERO, &mut loan).await.is_err());
-        outbox.push(parcel(Lane::Urgent, 1, 7).for_all(3));
-        assert!(outbox.state().is_drained());
-        assert_eq!(receiver.receive().await.unwrap(), [7]);
-
-        let mut sent = Vec::new();
-        for number in (0..=u8::MAX).cycle().take(1_000).take_while(|_| outbox.state().bulk.frames.len() < 3) {
-            outbox.push(parcel(Lane::Bulk, 40_000, number).for_all(3));
-            sent.push(number);
-        }
-        assert_eq!(outbox.state().bulk.frames.len(), 3);
-        let write = async {
-            let mut sender = loan.await.unwrap();
-            while sender.flush().await.is_ok() {
-                sender = outbox.lend(1, sender, 1).await.unwrap();
-            }
-        };
-        let read = async {
-            for number in sent {
-                assert_eq!(receiver.receive().await.unwrap()[0], number);
-            }
-        };
-        tokio::select! {
-            () = write => unreachable!("the link broke"),
-            () = read => {}
-        }
-        assert!(outbox.state().lent.is_none(), "the connection ends with its task");
-    }
-
-    #[test]
-    fn only_small_frames_for_the_whole_council_are_written_directly() {
-        assert!(parcel(Lane::Bulk, DIRECT_BYTES / 4, 0).for_all(4).is_direct);
-        assert!(!parcel(Lane::Bulk, DIRECT_BYTES / 4, 0).for_all(5).is_direct);
-        assert!(!parcel(Lane::Bulletins, 1, 0).for_all(3).is_direct);
-        assert!(!Parcel::new(&Frame::Clock(0)).for_one().is_direct);
     }
 
     #[tokio::test]

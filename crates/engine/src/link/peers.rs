@@ -161,13 +161,12 @@ impl Peers {
         self.known.borrow().clone()
     }
 
-    /// Writes or queues a frame. It is encoded only once, however many members it goes to.
+    /// Queues a frame. It is encoded only once, however many members it goes to.
     pub fn send(&self, to: Recipient, frame: &Frame) {
         let parcel = Parcel::new(frame);
         match to {
             Recipient::All => {
                 let peers = self.all();
-                let parcel = parcel.for_all(peers.peers.len());
                 let meant = peers.iter().filter(|(_, peer)| frame.is_for(peer.kind));
                 meant.for_each(|(_, peer)| peer.outbox.push(parcel.clone()));
             }
