@@ -39,7 +39,13 @@ fn parse_sample(line: &str, (family, kind): (&str, &str)) -> Option<Sample> {
     let (sample, value) = line.rsplit_once(' ')?;
     let (name, labels) = sample.split_once('{').map_or((sample, None), |(name, rest)| (name, Some(rest)));
     let suffix = name.strip_prefix(family)?;
-    if !matches!((kind, suffix), ("counter", "_total") | ("gauge", "") | ("info", "_info")) {
+    if !matches!(
+        (kind, suffix),
+        ("counter", "_total")
+            | ("gauge", "")
+            | ("info", "_info")
+            | ("histogram", "_bucket" | "_sum" | "_count")
+    ) {
         return None;
     }
     if let Some(labels) = labels {

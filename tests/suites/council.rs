@@ -318,16 +318,10 @@ fn all_nodes_serve_the_same_tiles() {
     });
 }
 
-/// The success of a wait for returning clients depends on the machine's speed, so only the benchmarks measure it.
 #[test]
-fn members_wait_for_returning_clients_and_every_receipt_holds() {
+fn every_receipt_of_returning_clients_holds() {
     let council = Arc::new(Council::start());
     let load = Load::start(&council, 24);
-    until_true("each member to have waited", || {
-        (0..4).all(|member| {
-            let waits = |kind| council.metric(member, &format!("jurat_{kind}_client_waits_total"));
-            waits("useful") + waits("failed") >= 4
-        })
-    });
+    load.until_more(200);
     load.stop().hold(&council);
 }

@@ -1,19 +1,17 @@
 //! The threads that write the journal and the log.
 
-use std::{
-    io,
-    sync::{Arc, mpsc as std_mpsc},
-};
+use std::{io, sync::mpsc as std_mpsc, time::Instant};
 
 use jurat_member::Sealed;
 use jurat_store::Journal;
 use tokio::sync::mpsc;
-use tracing::error;
+use tracing::{debug, error};
 
 use crate::{
-    Peers,
-    driver::{Back, StoreJob},
+    Handle, Peers,
+    driver::{DiskReport, StoreJob},
     evidence::EvidenceKeeper,
+    histograms::Histograms,
     journal_writer,
 };
 
@@ -33,17 +31,17 @@ pub(crate) struct DiskThreads {
 pub(crate) fn start_disk_threads(
     journal: Journal,
     keeper: EvidenceKeeper,
-    peers: &Arc<Peers>,
-    back: &mpsc::UnboundedSender<Back>,
-    stats: Arc<journal_writer::JournalStats>,
+    handle: &Handle,
 ) -> io::Result<DiskThreads> {
+    let Handle { peers, back, .. } = handle;
+    let histograms = handle.histograms.clone();
     let (stored_later, queue) = std_mpsc::channel();
     let stored = back.clone();
     let store_thread = std::thread::Builder::new().name("store".into()).spawn(move || {
         give_way();
         while let Ok(job) = queue.recv() {
             match job {
-                StoreJob::Flush(plan) => write_flush(&stored, plan),
+                StoreJob::Flush(plan) => write_flush(&stored, plan, &histograms),
                 StoreJob::Keep(accusation) => keeper.keep(&accusation),
             }
         }
@@ -56,9 +54,10 @@ pub(crate) fn start_disk_threads(
             let _ = plans.send(StoreJob::Flush(plan));
         }),
         failed: Box::new(move |message| {
-            let _ = failed_back.send(Back::Failed(message));
+            let _ = failed_back.send(DiskReport::Failed(message));
         }),
-        stats,
+        stats: handle.journal_stats.clone(),
+        histograms: handle.histograms.clone(),
     };
     let (jobs, journal_thread) = journal_writer::spawn(journal, hooks)?;
     Ok(DiskThreads { jobs, stored_later, journal_thread, store_thread })
@@ -73,23 +72,32 @@ fn give_way() {
 }
 
 /// Applies an effect that was released by the journal.
-fn release(peers: &Peers, back: &mpsc::UnboundedSender<Back>, sealed: Sealed) {
+fn release(peers: &Peers, back: &mpsc::UnboundedSender<DiskReport>, sealed: Sealed) {
     match sealed {
         Sealed::Send(to, frame) => peers.send(to, &frame),
         Sealed::Back(event) => {
             // This fails only if the driver has stopped with the node.
-            let _ = back.send(Back::Event(event));
+            let _ = back.send(DiskReport::Event(event));
         }
     }
 }
 
 /// Writes a flush of the log and notifies the driver.
-fn write_flush(back: &mpsc::UnboundedSender<Back>, plan: jurat_store::FlushPlan) {
+fn write_flush(
+    back: &mpsc::UnboundedSender<DiskReport>,
+    plan: jurat_store::FlushPlan,
+    histograms: &Histograms,
+) {
+    let began = Instant::now();
     let told = match plan.write() {
-        Ok(head) => Back::Stored(head),
+        Ok(head) => {
+            let took = histograms.flush.observe_since(began);
+            debug!(sequence = head.sequence, ?took, "batches stored");
+            DiskReport::Stored(head)
+        }
         Err(error) => {
             error!(%error, "the log can't be written: this node stops");
-            Back::Failed(error.to_string())
+            DiskReport::Failed(error.to_string())
         }
     };
     let _ = back.send(told);

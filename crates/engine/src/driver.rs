@@ -1,5 +1,7 @@
 //! The task that owns the core. It passes events and the time to the core and applies the resulting effects.
 
+mod stages;
+
 use std::{
     mem::discriminant,
     sync::{Arc, mpsc as std_mpsc},
@@ -9,23 +11,22 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_log::TreeSize;
 use jurat_member::{Core, CouncilHistory, Effects, Event, Halt, MemberName, Standing};
-use jurat_pbft::Sequence;
+use jurat_pbft::{Now, Sequence};
 use jurat_store::LogHead;
 use tokio::sync::{mpsc, oneshot, watch};
 use tracing::{info, warn};
 
-use super::{
-    checker::{Checker, Count, Demand, Paced},
-    clock::Clock,
+use self::stages::Stages;
+use crate::{
+    Handle,
+    checker::{Checked, Checker, Demand},
     evidence::Accusation,
     flush_pace::{self, FlushPace},
-    journal_writer::{Job, JournalStats},
+    journal_writer::Job,
     ledger::StoredLedger,
-    link::{LinkCounters, Peers, Room},
-    registry_view::RegistryView,
+    link::Room,
     status::Detail,
     time_shares::TimeShares,
-    waiters::Waiters,
 };
 
 /// Maximum number of events taken at once, so that their effects share a sync and a frame.
@@ -37,8 +38,6 @@ const STATUS_INTERVAL: u64 = 20;
 pub(crate) enum Request {
     /// Submit these entries. The sender is notified once they and all earlier ones are durable on this node.
     Submit(Vec<jurat_member::CheckedEntry>, Option<oneshot::Sender<()>>),
-    /// Accept a batch from the checker: the verdicts on members' entries, and the entries of clients.
-    Checked(Vec<Event>, Vec<jurat_member::CheckedEntry>, Paced),
     /// Date the log's tree once more.
     Date(DateRequest),
 }
@@ -69,25 +68,49 @@ pub enum Stopped {
     Disk(String),
 }
 
+/// The owner of the core.
 pub(crate) struct Driver {
     pub(crate) name: MemberName,
     pub(crate) core: Core<StoredLedger>,
-    pub(crate) clock: Clock,
+    pub(crate) checker: Checker,
+    /// The state that other tasks read.
+    pub(crate) shared: Arc<Handle>,
+    pub(crate) started: Instant,
+    pub(crate) state: LoopState,
+
     pub(crate) events: mpsc::Receiver<QueuedEvent>,
     pub(crate) requests: mpsc::Receiver<Request>,
-    /// Messages from the journal thread and from the thread that stores the log.
-    pub(crate) back: mpsc::UnboundedReceiver<Back>,
+    pub(crate) disk: mpsc::UnboundedReceiver<DiskReport>,
+
     pub(crate) journal: std_mpsc::Sender<Job>,
     /// Jobs for the thread that stores the log.
     pub(crate) stored_later: std_mpsc::Sender<StoreJob>,
-    pub(crate) journal_stats: Arc<JournalStats>,
-    pub(crate) link_counters: Arc<LinkCounters>,
-    pub(crate) peers: Arc<Peers>,
-    pub(crate) checker: Checker,
-    pub(crate) waiters: Arc<Waiters>,
-    pub(crate) registry: Arc<RegistryView>,
     pub(crate) detail: watch::Sender<Arc<Detail>>,
     pub(crate) history: watch::Sender<Arc<CouncilHistory>>,
+}
+
+/// The state that one turn of the driver's loop leaves to the next. Times are the core's elapsed milliseconds.
+#[derive(Default)]
+pub(crate) struct LoopState {
+    /// Clients waiting for the next records to be durable.
+    acks: Vec<oneshot::Sender<()>>,
+    shares: TimeShares,
+    stages: Stages,
+    pace: FlushPace,
+    is_flushing: bool,
+    next_flush: u64,
+    next_report: u64,
+    /// True if the published status includes the last turn.
+    is_reported: bool,
+}
+
+/// The input that ended the driver's wait.
+#[derive(Default)]
+struct Woken {
+    report: Option<DiskReport>,
+    event: Option<QueuedEvent>,
+    request: Option<Request>,
+    checked: Option<Checked>,
 }
 
 /// A job for the thread that stores the log.
@@ -98,9 +121,9 @@ pub(crate) enum StoreJob {
     Keep(Box<Accusation>),
 }
 
-/// A message from another thread to the driver.
+/// A message to the driver from a thread that writes to the disk.
 #[expect(clippy::large_enum_variant, reason = "most of what comes back is of the largest kind")]
-pub(crate) enum Back {
+pub(crate) enum DiskReport {
     /// A sealed event that is now durable.
     Event(Event),
     /// A flush of the log was completed.
@@ -113,167 +136,182 @@ impl Driver {
     /// Runs until `stop` changes or the node can't continue.
     pub(crate) async fn run(mut self, mut stop: watch::Receiver<bool>) -> Result<(), Stopped> {
         say_where_it_stands(&self.core);
-        let started = Instant::now();
-        let mut events = Vec::new();
-        let mut requests = Vec::new();
-        let mut acks = Vec::new();
-        let mut shares = TimeShares::default();
-        let (mut next_store, mut next_status) = (flush_pace::MIN_INTERVAL, 0);
-        let (mut storing, mut told, mut pace) = (false, false, FlushPace::default());
-        let effects = self.core.take_effects();
-        self.apply_effects(effects, &mut acks)?;
-        loop {
-            let mut deadline = self.core.next_deadline().min(next_store);
-            if !told {
-                deadline = deadline.min(next_status);
-            }
-            let sleep = tokio::time::sleep_until(self.clock.instant(deadline).into());
-            let mut came_back = None;
-            tokio::select! {
-                _ = stop.changed() => break,
-                back = self.back.recv() => came_back = back,
-                Some(event) = self.events.recv() => events.push(event),
-                Some(request) = self.requests.recv() => requests.push(request),
-                () = sleep => {}
-            }
-            // Take everything that has arrived by now, of both kinds, so that neither can starve the other.
-            events.extend(std::iter::from_fn(|| self.events.try_recv().ok()).take(EVENTS_AT_ONCE));
-            requests.extend(std::iter::from_fn(|| self.requests.try_recv().ok()).take(EVENTS_AT_ONCE));
-            let now = self.clock.now();
-            if now.elapsed >= next_status {
-                self.core.set_slow_links(self.peers.all().on_slow_links());
-            }
-            while let Some(back) = came_back {
-                match back {
-                    Back::Event(event) => self.core.step(now, event),
-                    Back::Failed(message) => return Err(Stopped::Disk(message)),
-                    Back::Stored(head) => {
-                        storing = false;
-                        pace.end(now.elapsed);
-                        let sequence = Sequence(head.sequence.unwrap_or(0));
-                        self.core.step(now, Event::Stored(sequence));
-                        self.shorten_journal(&mut acks)?;
-                    }
-                }
-                came_back = self.back.try_recv().ok();
-            }
-            for (event, _room) in events.drain(..) {
-                match TimeShares::payer(&event).map(|member| (member, started.elapsed())) {
-                    Some((member, began)) if shares.is_used_up(member, began) => {
-                        self.link_counters.too_costly.add();
-                    }
-                    Some((member, began)) => {
-                        let executed = self.core.replica().executed();
-                        self.core.step(now, event);
-                        // Any step may execute batches, which is not the sender's doing.
-                        if self.core.replica().executed() == executed {
-                            shares.charge(member, began, started.elapsed());
-                        }
-                    }
-                    None => self.core.step(now, event),
-                }
-            }
-            // Submissions make one event, so that they share a frame and a proposal.
-            let (mut checked, mut submitted, mut finished) = (Vec::new(), Vec::new(), 0);
-            let is_paced = requests.iter().any(|request| matches!(request, Request::Checked(..)));
-            for request in requests.drain(..) {
-                acks.extend(match request {
-                    Request::Submit(entries, ack) => {
-                        submitted.extend(entries);
-                        ack
-                    }
-                    Request::Checked(events, entries, Paced { awaited, more_until }) => {
-                        finished += awaited;
-                        let left = more_until.map(|until| until.saturating_duration_since(Instant::now()));
-                        self.core.defer_proposals(now, left.unwrap_or_default());
-                        checked.extend(events);
-                        submitted.extend(entries);
-                        None
-                    }
-                    Request::Date(DateRequest { size, root, now, date, durable }) => {
-                        // The client may have gone.
-                        let _ = date.send(self.core.date_again(size, root, now));
-                        Some(durable)
-                    }
-                });
-            }
-            if !submitted.is_empty() {
-                checked.push(Event::Submitted(submitted));
-            }
-            if is_paced {
-                // A deferred proposal is due even if the last entries were all refused.
-                checked.push(Event::Tick);
-            }
-            if !checked.is_empty() {
-                self.core.step_all(now, checked);
-            }
-            if self.core.next_deadline() <= now.elapsed {
-                self.core.step(now, Event::Tick);
-            }
-            self.checker.finish(finished);
-            let effects = self.core.take_effects();
-            self.apply_effects(effects, &mut acks)?;
-            if now.elapsed >= next_store {
-                next_store = now.elapsed + flush_pace::MIN_INTERVAL;
-                self.waiters.sweep();
-                let unflushed = self.core.ledger().reader().unflushed_bytes();
-                if !storing && pace.is_due(now.elapsed, unflushed) {
-                    pace.begin(now.elapsed);
-                    storing = self.store()?;
-                    if !storing {
-                        // Dates for witnesses and view changes fill the journal of an idle log, too.
-                        self.shorten_journal(&mut acks)?;
-                    }
-                }
-            }
-            told = now.elapsed >= next_status;
-            if told {
-                next_status = now.elapsed + STATUS_INTERVAL;
-                self.registry.catch_up();
-                let detail =
-                    Detail::of(&self.core, &self.name, &self.peers.all(), started.elapsed().as_secs());
-                let (view, primary) = (detail.status.view, detail.status.primary.clone());
-                let before = self.detail.send_replace(Arc::new(detail));
-                if view != before.status.view {
-                    info!(view, primary, "the view changes");
-                }
-                if let Some(trouble) = self.core.clock_trouble()
-                    && before.clock.is_none_or(|before| discriminant(&before) != discriminant(&trouble))
-                {
-                    warn!("{trouble}");
-                }
-            }
-            // The checker's queues share this thread, and need their turn even if there is always more to do.
-            if self.clock.now().elapsed > now.elapsed {
-                tokio::task::yield_now().await;
+        self.state.next_flush = flush_pace::MIN_INTERVAL;
+        self.apply_effects()?;
+
+        while let Some(woken) = self.wait(&mut stop).await {
+            let now = self.shared.clock.now();
+            self.feed(now, woken)?;
+            self.apply_effects()?;
+            self.flush_if_due(now)?;
+            self.report_if_due(now);
+        }
+        self.wind_down().await
+    }
+
+    /// Waits for an input or a deadline. Returns `None` if the node is to stop.
+    async fn wait(&mut self, stop: &mut watch::Receiver<bool>) -> Option<Woken> {
+        let mut deadline = self.core.next_deadline().min(self.state.next_flush);
+        if !self.state.is_reported {
+            deadline = deadline.min(self.state.next_report);
+        }
+
+        let mut woken = Woken::default();
+        // Checks come first, because `feed` empties the other queues whichever input woke the driver.
+        tokio::select! {
+            biased;
+            _ = stop.changed() => return None,
+            checked = self.checker.wait() => woken.checked = checked,
+            Some(report) = self.disk.recv() => woken.report = Some(report),
+            Some(event) = self.events.recv() => woken.event = Some(event),
+            Some(request) = self.requests.recv() => woken.request = Some(request),
+            () = tokio::time::sleep_until(self.shared.clock.instant(deadline).into()) => {}
+        }
+        Some(woken)
+    }
+
+    /// Passes the waiting inputs of every kind to the core, so that no kind can starve another.
+    fn feed(&mut self, now: Now, mut woken: Woken) -> Result<(), Stopped> {
+        if now.elapsed >= self.state.next_report {
+            self.core.set_slow_links(self.shared.peers.all().on_slow_links());
+        }
+        while let Some(report) = woken.report.take().or_else(|| self.disk.try_recv().ok()) {
+            self.feed_report(now, report)?;
+        }
+        for (event, _room) in drain(woken.event, &mut self.events) {
+            self.feed_event(now, event);
+        }
+        let requests = drain(woken.request, &mut self.requests);
+        self.feed_entries(now, woken.checked.unwrap_or_default(), requests);
+        if self.core.next_deadline() <= now.elapsed {
+            self.core.step(now, Event::Tick);
+        }
+        Ok(())
+    }
+
+    fn feed_report(&mut self, now: Now, report: DiskReport) -> Result<(), Stopped> {
+        match report {
+            DiskReport::Event(event) => self.core.step(now, event),
+            DiskReport::Failed(message) => return Err(Stopped::Disk(message)),
+            DiskReport::Stored(head) => {
+                self.state.is_flushing = false;
+                self.state.pace.end(now.elapsed);
+                self.core.step(now, Event::Stored(Sequence(head.sequence.unwrap_or(0))));
+                self.shorten_journal()?;
             }
         }
-        self.wind_down(storing).await
+        Ok(())
+    }
+
+    /// Passes on a link's event, unless its sender has used up its share of the driver's time.
+    fn feed_event(&mut self, now: Now, event: Event) {
+        let Some(member) = TimeShares::payer(&event) else { return self.core.step(now, event) };
+        let began = self.started.elapsed();
+        if self.state.shares.is_used_up(member, began) {
+            return self.shared.link_counters.too_costly.add();
+        }
+
+        let executed = self.core.replica().executed();
+        self.core.step(now, event);
+        // Any step may execute batches, which is not the sender's doing.
+        if self.core.replica().executed() == executed {
+            self.state.shares.charge(member, began, self.started.elapsed());
+        }
+    }
+
+    /// Passes on checked entries in one step, so that they share a frame and a proposal.
+    fn feed_entries(&mut self, now: Now, checked: Checked, requests: Vec<Request>) {
+        let Checked { mut events, mut admitted, replies } = checked;
+        for request in requests {
+            match request {
+                Request::Submit(entries, ack) => {
+                    admitted.extend(entries);
+                    self.state.acks.extend(ack);
+                }
+                Request::Date(DateRequest { size, root, now, date, durable }) => {
+                    // The client may have gone.
+                    let _ = date.send(self.core.date_again(size, root, now));
+                    self.state.acks.push(durable);
+                }
+            }
+        }
+
+        if !admitted.is_empty() {
+            events.push(Event::Submitted(admitted));
+        }
+        if !events.is_empty() {
+            self.core.step_all(now, events);
+        }
+        for (client, refusals) in replies {
+            let _ = client.send(refusals);
+        }
+    }
+
+    fn flush_if_due(&mut self, now: Now) -> Result<(), Stopped> {
+        if now.elapsed < self.state.next_flush {
+            return Ok(());
+        }
+        self.state.next_flush = now.elapsed + flush_pace::MIN_INTERVAL;
+        self.shared.waiters.sweep();
+
+        if !self.state.is_flushing
+            && self.state.pace.is_due(now.elapsed, self.shared.reader.unflushed_bytes())
+        {
+            self.state.pace.begin(now.elapsed);
+            self.state.is_flushing = self.store()?;
+            if !self.state.is_flushing {
+                // Dates for witnesses and view changes fill the journal of an idle log, too.
+                self.shorten_journal()?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Publishes the node's status, and logs its changes.
+    fn report_if_due(&mut self, now: Now) {
+        self.state.is_reported = now.elapsed >= self.state.next_report;
+        if !self.state.is_reported {
+            return;
+        }
+        self.state.next_report = now.elapsed + STATUS_INTERVAL;
+        self.shared.registry.catch_up();
+
+        let uptime = self.started.elapsed().as_secs();
+        let detail = Arc::new(Detail::of(&self.core, &self.name, &self.shared.peers.all(), uptime));
+        let before = self.detail.send_replace(detail.clone());
+        if detail.status.view != before.status.view {
+            info!(view = detail.status.view, primary = detail.status.primary, "the view changes");
+        }
+        if let Some(trouble) = self.core.clock_trouble()
+            && before.clock.is_none_or(|before| discriminant(&before) != discriminant(&trouble))
+        {
+            warn!("{trouble}");
+        }
     }
 
     /// Stores the rest of the log, so that the next start has nothing to replay.
-    async fn wind_down(mut self, mut storing: bool) -> Result<(), Stopped> {
+    async fn wind_down(mut self) -> Result<(), Stopped> {
+        let mut storing = self.state.is_flushing;
         loop {
             if !storing && !self.store()? {
                 return Ok(());
             }
             storing = true;
-            match self.back.recv().await {
-                Some(Back::Stored(_)) => storing = false,
-                Some(Back::Failed(message)) => return Err(Stopped::Disk(message)),
+            match self.disk.recv().await {
+                Some(DiskReport::Stored(_)) => storing = false,
+                Some(DiskReport::Failed(message)) => return Err(Stopped::Disk(message)),
                 // Events can't be handled any more.
-                Some(Back::Event(_)) => {}
+                Some(DiskReport::Event(_)) => {}
                 None => return Ok(()),
             }
         }
     }
 
     /// Replaces the journal by the records that are still needed, if it has grown enough.
-    fn shorten_journal(&mut self, acks: &mut Vec<oneshot::Sender<()>>) -> Result<(), Stopped> {
-        if self.journal_stats.take_rotation(self.core.ledger().reader().unflushed_bytes()) {
+    fn shorten_journal(&mut self) -> Result<(), Stopped> {
+        if self.shared.journal_stats.take_rotation(self.core.ledger().reader().unflushed_bytes()) {
             // All effects so far have to be in the journal before the records that replace them are computed.
-            let effects = self.core.take_effects();
-            self.apply_effects(effects, acks)?;
+            self.apply_effects()?;
             let _ = self.journal.send(Job::Rotate(self.core.live_records()));
         }
         Ok(())
@@ -292,23 +330,9 @@ impl Driver {
         }
     }
 
-    /// Returns the council's need for entries that wait to be checked.
-    fn demand(&self, has_executed: bool) -> Demand {
-        let (replica, view) = (self.core.replica(), self.core.view());
-        // Backups pass on their clients' entries while a batch is cosigned, in time for the next proposal.
-        if replica.primary() != replica.id() {
-            return Demand { busy: view.waiting_entries, is_urgent: has_executed || replica.wants_bodies() };
-        }
-        let uncertified = view.head.0.value().saturating_sub(view.certified.value());
-        let busy = view.waiting_entries.saturating_add(usize::try_from(uncertified).unwrap_or(usize::MAX));
-        Demand { busy, is_urgent: replica.wants_bodies() }
-    }
-
-    fn apply_effects(
-        &mut self,
-        effects: Effects,
-        acks: &mut Vec<oneshot::Sender<()>>,
-    ) -> Result<(), Stopped> {
+    fn apply_effects(&mut self) -> Result<(), Stopped> {
+        let effects = self.core.take_effects();
+        self.state.stages.observe(&effects, &self.shared.histograms);
         let Effects {
             records,
             frames,
@@ -323,46 +347,45 @@ impl Driver {
             evidence,
             halt,
         } = effects;
+
+        let mut acks = std::mem::take(&mut self.state.acks);
         if halt.is_some() {
             // The entries that these clients wait for may have no records.
             acks.clear();
         }
         if learner_changed || council.is_some() {
             // Update the peers before sending the frames, since some frames may go to a new peer.
-            self.peers.update(self.core.history(), self.core.learner());
+            self.shared.peers.update(self.core.history(), self.core.learner());
         }
         if let Some(history) = council {
             self.history.send_replace(history);
             say_where_it_stands(&self.core);
         }
         if !records.is_empty() || !sealed.is_empty() || !acks.is_empty() {
-            let acks = std::mem::take(acks);
             // If the thread has ended, its last message is on the way.
             let _ = self.journal.send(Job::Write { records, sealed, acks });
         }
         for (to, frame) in frames {
-            self.peers.send(to, &frame);
+            self.shared.peers.send(to, &frame);
         }
-        self.checker.set_demand(self.demand(!executed.is_empty()));
+
         for (member, entries) in check {
-            if !self.checker.check_for(member, &entries) {
+            if !self.checker.push_for(member, &entries) {
                 self.core.drop_checks(member);
             }
         }
+        self.checker.dispatch(Demand::of(&self.core, !executed.is_empty()));
+
         // Update the registry before anybody is notified of the result.
-        self.registry.push(registry);
+        self.shared.registry.push(registry);
         for (leaf, reason) in refused {
-            self.waiters.refused(leaf, reason);
+            self.shared.waiters.refused(leaf, reason);
         }
         for (leaves, size) in executed {
-            let own = self.waiters.executed(&leaves, size);
-            self.checker.expect(self.core.replica().executed(), Count { all: leaves.len(), own });
-        }
-        if self.core.replica().wants_bodies() {
-            self.checker.hurry();
+            self.shared.waiters.executed(&leaves, size);
         }
         if let Some(size) = certified {
-            self.waiters.certified(size);
+            self.shared.waiters.certified(size);
         }
         for evidence in evidence {
             let culprit = evidence.culprit();
@@ -377,6 +400,11 @@ impl Driver {
             None => Ok(()),
         }
     }
+}
+
+/// Returns an input with those that wait behind it.
+fn drain<T>(first: Option<T>, queue: &mut mpsc::Receiver<T>) -> Vec<T> {
+    first.into_iter().chain(std::iter::from_fn(|| queue.try_recv().ok())).take(EVENTS_AT_ONCE).collect()
 }
 
 /// Tells the operator about the node's standing in the council.

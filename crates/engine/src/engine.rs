@@ -1,13 +1,6 @@
 //! Startup and shutdown of a member's threads and tasks.
 
-use std::{
-    collections::BTreeMap,
-    io,
-    num::NonZero,
-    pin::Pin,
-    sync::{Arc, atomic::AtomicU64},
-    thread::{self, JoinHandle},
-};
+use std::{collections::BTreeMap, io, pin::Pin, sync::Arc, thread::JoinHandle, time::Instant};
 
 use jurat_client::outgoing::Dialer;
 use jurat_crypto::{KeyUse, Seed};
@@ -15,14 +8,15 @@ use jurat_member::{Core, CouncilHistory, MemberName, PeerAddress};
 use jurat_store::{DataDir, Journal};
 use tokio::{
     net::TcpListener,
-    sync::{mpsc, watch},
+    sync::{Semaphore, mpsc, watch},
 };
 
 use crate::{
     BulletinSink, Clock, Detail, Handle, Peers, Receipts, RegistryView, Stopped, StoredLedger,
-    checker::{self, Checker, Queues},
+    admission::Admission,
+    checker::Checker,
     disk_threads::{DiskThreads, start_disk_threads},
-    driver::{Driver, QueuedEvent},
+    driver::{Driver, LoopState, QueuedEvent},
     driver_thread::DriverThread,
     evidence::EvidenceKeeper,
     link::{Addresses, Identity, Links},
@@ -31,6 +25,8 @@ use crate::{
 /// Maximum number of events that wait for the driver. When the queue is full, links are not read and clients
 /// wait.
 const EVENT_QUEUE: usize = 4096;
+/// Maximum number of operations that are checked at once.
+const OPERATIONS_AT_ONCE: usize = 2;
 
 /// A member's identity, and its ways to reach the others.
 pub struct Setup {
@@ -53,7 +49,6 @@ pub struct Setup {
 /// A council member that is ready to [run](Self::run).
 pub struct Engine {
     driver: Driver,
-    queues: Queues,
     driver_thread: DriverThread,
     handle: Arc<Handle>,
     identity: Identity,
@@ -84,56 +79,55 @@ impl Engine {
         let addresses = Arc::new(Addresses::open(dir, history.clone(), seed.clone(), announced));
         let (reader, keeper) = (core.ledger().reader().clone(), EvidenceKeeper::new(dir));
         let registry = Arc::new(RegistryView::new(&core));
-        let accepted = Arc::new(AtomicU64::default());
-        let (checker, queues) = Checker::new(checker::Context {
+        let admission = Admission {
             network,
             registry: registry.clone(),
             history: history.clone(),
-            requests: requests.clone(),
-            accepted: accepted.clone(),
-        });
+            reader: reader.clone(),
+        };
+        let (checks, check_queue) = mpsc::channel(EVENT_QUEUE);
+
         let handle = Arc::new(Handle {
             receipts: Receipts::new(reader.clone(), history.clone()),
             reader,
             registry,
             history,
-            peers: peers.clone(),
+            peers,
             clock,
-            accepted,
-            checker_stats: checker.stats.clone(),
+            accepted: Arc::default(),
+            checker_stats: Arc::default(),
             journal_stats: Arc::default(),
             evidence_stats: keeper.stats().clone(),
             link_counters: Arc::default(),
             requests,
             back,
-            checker: checker.clone(),
+            checks,
+            admission: Arc::new(admission),
+            operation_turns: Arc::new(Semaphore::new(OPERATIONS_AT_ONCE)),
+            histograms: Arc::default(),
             waiters: Arc::default(),
             detail,
         });
         let DiskThreads { jobs, stored_later, journal_thread, store_thread } =
-            start_disk_threads(journal, keeper, &peers, &handle.back, handle.journal_stats.clone())?;
+            start_disk_threads(journal, keeper, &handle)?;
         let driver = Driver {
             name,
             core,
-            clock,
+            checker: Checker::new(check_queue, &handle),
+            shared: handle.clone(),
+            started: Instant::now(),
+            state: LoopState::default(),
             events: event_queue,
             requests: request_queue,
-            back: back_queue,
+            disk: back_queue,
             journal: jobs,
             stored_later,
-            journal_stats: handle.journal_stats.clone(),
-            link_counters: handle.link_counters.clone(),
-            peers,
-            checker,
-            waiters: handle.waiters.clone(),
-            registry: handle.registry.clone(),
             detail: detail_sender,
             history: history_sender,
         };
         let (identity, threads) = (Identity { network, seed }, [journal_thread, store_thread]);
         Ok(Self {
             driver,
-            queues,
             driver_thread: DriverThread::start()?,
             handle,
             identity,
@@ -156,23 +150,14 @@ impl Engine {
         bulletins: Arc<dyn BulletinSink>,
         stop: watch::Receiver<bool>,
     ) -> Pin<Box<dyn Future<Output = Result<(), Stopped>> + Send>> {
-        let Self { driver, queues, driver_thread, handle, identity, addresses, dialer, events, threads } =
-            self;
+        let Self { driver, driver_thread, handle, identity, addresses, dialer, events, threads } = self;
         let (peers, counters) = (handle.peers.clone(), handle.link_counters.clone());
         let links = Links::new(dialer, &identity, peers, addresses, counters, events, bulletins);
         Box::pin(async move {
             // Links stop with the driver, whatever its reason.
             let (stop_links, stopped) = watch::channel(false);
             let links = tokio::spawn(links.run(listener, stopped));
-            let checks = queues.serve(thread::available_parallelism().map_or(1, NonZero::get));
-            // One task, so that a panic in either stops the member.
-            let task = Box::pin(async {
-                tokio::select! {
-                    outcome = driver.run(stop) => outcome,
-                    () = checks => Ok(()),
-                }
-            });
-            let outcome = match driver_thread.runtime().spawn(task).await {
+            let outcome = match driver_thread.runtime().spawn(driver.run(stop)).await {
                 Ok(outcome) => outcome,
                 // The task is never cancelled while its thread is held here.
                 Err(error) => std::panic::resume_unwind(error.into_panic()),

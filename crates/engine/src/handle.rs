@@ -9,13 +9,15 @@ use jurat_crypto::Digest;
 use jurat_log::TreeSize;
 use jurat_member::{CouncilHistory, OrderRefusal};
 use jurat_store::LogReader;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
 use crate::{
     CheckerStats, Clock, Commitments, Detail, EvidenceStats, JournalStats, LinkCounters, Peers, Receipts,
     RegistryView,
-    checker::Checker,
-    driver::{Back, DateRequest, Request},
+    admission::Admission,
+    checker::Job,
+    driver::{DateRequest, DiskReport, Request},
+    histograms::Histograms,
     waiters::Waiters,
 };
 
@@ -44,8 +46,12 @@ pub struct Handle {
     /// Counters of events on links.
     pub link_counters: Arc<LinkCounters>,
     pub(crate) requests: mpsc::Sender<Request>,
-    pub(crate) back: mpsc::UnboundedSender<Back>,
-    pub(crate) checker: Checker,
+    pub(crate) back: mpsc::UnboundedSender<DiskReport>,
+    pub(crate) checks: mpsc::Sender<Job>,
+    pub(crate) admission: Arc<Admission>,
+    /// Limits the number of threads that admit operations.
+    pub(crate) operation_turns: Arc<Semaphore>,
+    pub(crate) histograms: Arc<Histograms>,
     pub(crate) waiters: Arc<Waiters>,
     pub(crate) detail: watch::Receiver<Arc<Detail>>,
 }
@@ -91,7 +97,7 @@ impl Handle {
     /// Stops the member because another part of the node can't write to the disk.
     pub fn report_disk_failure(&self, message: String) {
         // This fails only if the member has stopped already.
-        let _ = self.back.send(Back::Failed(message));
+        let _ = self.back.send(DiskReport::Failed(message));
     }
 }
 

@@ -17,6 +17,8 @@ use jurat_store::{FlushPlan, Journal, JournalError};
 use tokio::sync::oneshot;
 use tracing::{debug, error, warn};
 
+use crate::histograms::Histograms;
+
 /// A job for the journal. Jobs are done in order. An `A` notifies a client that its entries are durable.
 #[derive(Debug)]
 pub enum Job<A = oneshot::Sender<()>> {
@@ -71,6 +73,7 @@ pub(crate) struct JournalHooks {
     pub(crate) failed: Box<dyn Fn(String) + Send>,
     /// Counters of syncs and bytes.
     pub(crate) stats: Arc<JournalStats>,
+    pub(crate) histograms: Arc<Histograms>,
 }
 
 /// Counters of the journal.
@@ -107,7 +110,7 @@ pub(crate) fn spawn(
             while let Some(job) =
                 next_job(&mut journal, &receiver, IDLE).map_err(|error| error.to_string())?
             {
-                for released in write_jobs(&mut journal, &hooks.stats, gather(job, &receiver, MAX_DELAY))? {
+                for released in hooks.write(&mut journal, gather(job, &receiver, MAX_DELAY))? {
                     hooks.dispatch(released);
                 }
             }
@@ -158,6 +161,18 @@ fn gather<A>(first: Job<A>, receiver: &mpsc::Receiver<Job<A>>, delay: Duration) 
 }
 
 impl JournalHooks {
+    /// Like [`write_jobs`], and records the time if the jobs needed a sync.
+    fn write(&self, journal: &mut Journal, jobs: Vec<Job>) -> Result<Vec<Released>, String> {
+        let began = Instant::now();
+        let syncs = self.stats.syncs.load(Relaxed);
+        let released = write_jobs(journal, &self.stats, jobs)?;
+        if self.stats.syncs.load(Relaxed) > syncs {
+            let took = self.histograms.sync.observe_since(began);
+            debug!(?took, "journal synced");
+        }
+        Ok(released)
+    }
+
     fn dispatch(&self, released: Released) {
         match released {
             Released::Sealed(sealed, acks) => {

@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+mod admission;
 mod attestors;
 mod checker;
 mod clock;
@@ -11,6 +12,7 @@ mod engine;
 mod evidence;
 mod flush_pace;
 mod handle;
+mod histograms;
 mod journal_writer;
 mod ledger;
 mod link;
@@ -45,3 +47,12 @@ pub use status::{
 };
 pub use submission::{Outcome, SubmitError, Timeouts};
 pub use version::{name_build, version};
+
+/// Items for the other crates of this workspace. They may change in any version.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::{
+        checker::{Batcher, Demand},
+        histograms::{register_histograms, seconds_histogram},
+    };
+}

@@ -3,15 +3,20 @@
 use std::{sync::atomic::Ordering, time::Duration};
 
 use jurat_crypto::Digest;
-use jurat_member::{CheckedEntry, EntryBytes, EntryRefusal, OrderRefusal};
-use jurat_trust::{OrderedTime, Registry};
+use jurat_log::{Entry, is_attestation};
+use jurat_member::{EntryBytes, EntryRefusal, OrderRefusal};
 use smallvec::SmallVec;
 use tokio::{
     sync::oneshot,
     time::{Instant, sleep_until, timeout_at},
 };
 
-use crate::{Handle, NoReceipt, ProvenEntry, Stopping, checker::Verdicts, driver::Request, unix_millis};
+use crate::{
+    Handle, NoReceipt, ProvenEntry, Stopping,
+    admission::Refusals,
+    checker::{Asker, Job},
+    driver::Request,
+};
 
 /// Interval at which a waiting client checks whether the council still has its quorum.
 const LOOK_AGAIN: Duration = Duration::from_millis(250);
@@ -81,11 +86,6 @@ impl Deadlines {
         Self { receipt: now + receipt, no_quorum, no_quorum_since: None, next_look }
     }
 
-    /// Records that the entries were passed on. A long wait for their check must not use up the council's time.
-    fn checked(&mut self) {
-        self.receipt += self.next_look.elapsed();
-    }
-
     /// Waits until `done` has been notified, or the next look is due.
     async fn wait_for(&self, done: &mut oneshot::Receiver<()>) {
         if !done.is_terminated() && Instant::now() < self.next_look {
@@ -102,6 +102,7 @@ impl Handle {
         entries: Vec<EntryBytes>,
         wait: Option<Timeouts>,
     ) -> Result<Vec<Outcome>, SubmitError> {
+        let began = Instant::now();
         // Allocations held until the receipt miss the allocator's fast path, so a single entry is stored inline.
         let mut taken = SmallVec::<[_; 1]>::with_capacity(entries.len());
         let mut places = SmallVec::<[_; 1]>::with_capacity(entries.len());
@@ -127,13 +128,19 @@ impl Handle {
                 }
             });
         }
-        let mut deadlines = wait.map(Deadlines::new);
+
+        let mut has_admitted = false;
         if !new.is_empty() {
-            self.pass_on(new, &places, &mut taken, deadlines.as_ref()).await?;
+            let refusals = self.pass_on(new).await?;
+            has_admitted = refusals.len() < places.len();
+            self.accepted.fetch_add((places.len() - refusals.len()) as u64, Ordering::Relaxed);
+            for (position, refusal) in refusals {
+                taken[places[position]] = Taken::Done(refusal);
+            }
         }
-        if let Some(deadlines) = &mut deadlines {
-            deadlines.checked();
-        }
+
+        // The deadlines begin here, so that a long wait for the check doesn't use up the council's time.
+        let mut deadlines = wait.map(Deadlines::new);
         let mut outcomes = Vec::with_capacity(taken.len());
         for taken in taken {
             outcomes.push(match (taken, &mut deadlines) {
@@ -142,6 +149,10 @@ impl Handle {
                 (Taken::Waiting(leaf, done), Some(deadlines)) => self.receipt(leaf, done, deadlines).await?,
             });
         }
+        if has_admitted && wait.is_some() {
+            self.histograms.receipt.observe_since(began.into());
+        }
+
         // A certified entry is durable at a quorum, so only the others need a sync of their own.
         if outcomes.iter().any(|outcome| matches!(outcome, Outcome::Accepted(_) | Outcome::Late(..))) {
             let (ack, durable) = oneshot::channel();
@@ -151,14 +162,8 @@ impl Handle {
         Ok(outcomes)
     }
 
-    /// Checks new entries and passes the valid ones to the core. Refusals go to the entries' places in `taken`.
-    async fn pass_on(
-        &self,
-        new: Vec<EntryBytes>,
-        places: &[usize],
-        taken: &mut [Taken],
-        deadlines: Option<&Deadlines>,
-    ) -> Result<(), SubmitError> {
+    /// Checks new entries, and passes the admitted ones to the core.
+    async fn pass_on(&self, entries: Vec<EntryBytes>) -> Result<Refusals, SubmitError> {
         let detail = self.detail();
         if let Some(reason) = detail.no_member() {
             return Err(SubmitError::NotAMember(reason));
@@ -166,50 +171,30 @@ impl Handle {
         if !detail.accepts_entries {
             return Err(SubmitError::Overloaded);
         }
-        let first = places.first().and_then(|place| taken.get_mut(*place));
-        let certified = async {
-            if let (Some(Taken::Waiting(_, done)), Some(deadlines)) = (first, deadlines) {
-                deadlines.wait_for(done).await;
-            }
-        };
-        let Verdicts::Returned(verdicts) = self.checker.check(new, certified).await.ok_or(Stopping)? else {
-            return Ok(());
-        };
-        let mut good = Vec::with_capacity(verdicts.len());
-        for (place, verdict) in places.iter().zip(verdicts) {
-            match verdict.and_then(|entry| Ok(entry.check_findable().map(|()| entry)?)) {
-                Ok(entry) => match self.foresee(&entry).await {
-                    Ok(()) => good.push(entry),
-                    Err(refusal) => taken[*place] = Taken::Done(Outcome::Futile(refusal)),
-                },
-                Err(refusal) => taken[*place] = Taken::Done(Outcome::Invalid(refusal)),
-            }
+        if entries.iter().any(is_operation) {
+            return Ok(self.pass_on_operations(entries).await?);
         }
-        if !good.is_empty() {
-            self.accepted.fetch_add(good.len() as u64, Ordering::Relaxed);
-            self.requests.send(Request::Submit(good, None)).await.map_err(|_| Stopping)?;
-        }
-        Ok(())
+
+        let (reply, refusals) = oneshot::channel();
+        self.checks.send(Job { entries, asker: Asker::Client(reply) }).await.map_err(|_| Stopping)?;
+        Ok(refusals.await.map_err(|_| Stopping)?)
     }
 
-    /// Checks whether an entry would be refused if it were ordered now.
-    async fn foresee(&self, entry: &CheckedEntry) -> Result<(), OrderRefusal> {
-        let history = self.history.borrow().clone();
-        let judge = move |entry: &CheckedEntry, registry: &Registry| {
-            entry.judge(registry, &history, registry.time().max(OrderedTime(unix_millis())))
-        };
-        if !entry.is_operation() {
-            // Retired keys never come back, so a slightly older state of the registry suffices.
-            return self.registry.glance().map_or(Ok(()), |seen| judge(entry, &seen.registry));
-        }
-        let (entry, registry, reader) = (entry.clone(), self.registry.clone(), self.reader.clone());
-        let judged = tokio::task::spawn_blocking(move || {
-            let judged = judge(&entry, &registry.read().registry);
-            // Meanwhile, another copy of the entry may have taken effect.
-            let is_logged = reader.index_of(entry.leaf()).is_ok_and(|index| index.is_some());
-            if is_logged { Ok(()) } else { judged }
+    /// Checks operations outside any batch, which they would hold up while they wait for the registry's readers.
+    async fn pass_on_operations(&self, entries: Vec<EntryBytes>) -> Result<Refusals, Stopping> {
+        let turn = self.operation_turns.clone().acquire_owned().await;
+        let admission = self.admission.clone();
+        self.checker_stats.count_batch(entries.len());
+        let decided = tokio::task::spawn_blocking(move || {
+            let _turn = turn;
+            let mut admitted = Vec::new();
+            let refusals = admission.admit(admission.check(entries), &mut admitted);
+            (admitted, refusals)
         });
-        judged.await.unwrap_or(Ok(()))
+
+        let (admitted, refusals) = decided.await.map_err(|_| Stopping)?;
+        self.requests.send(Request::Submit(admitted, None)).await.map_err(|_| Stopping)?;
+        Ok(refusals)
     }
 
     /// Waits for `done` and creates the receipt.
@@ -247,18 +232,6 @@ impl Handle {
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test(start_paused = true)]
-    async fn a_slow_check_leaves_the_council_its_time() {
-        let receipt = Duration::from_secs(5);
-        for (check, left) in [(Duration::ZERO, receipt), (10 * receipt, receipt.saturating_sub(LOOK_AGAIN))] {
-            let mut deadlines = Deadlines::new(Timeouts { receipt, no_quorum: receipt });
-            tokio::time::advance(check).await;
-            deadlines.checked();
-            assert_eq!(deadlines.receipt - Instant::now(), left);
-        }
-    }
+fn is_operation(entry: &EntryBytes) -> bool {
+    !is_attestation(&entry.0) && matches!(Entry::decode(&entry.0), Ok(Entry::RegistryOperation(_)))
 }

@@ -19,7 +19,8 @@ const ADVANCE: Duration = Duration::from_secs(2);
 pub(crate) struct TimeShares(BTreeMap<ReplicaId, Duration>);
 
 impl TimeShares {
-    /// Returns the member that is charged for an event: the sender of a frame that makes the core read the log.
+    /// Returns the member that is charged for an event: the sender of a frame that makes the core read the log or
+    /// verify decisions.
     pub(crate) const fn payer(event: &Event) -> Option<ReplicaId> {
         match event {
             Event::Frame(
@@ -27,6 +28,7 @@ impl TimeShares {
                 Frame::Entries(_)
                 | Frame::FetchEntries(_)
                 | Frame::FetchBatches(..)
+                | Frame::Batches(_)
                 | Frame::Consensus(Message::FetchDecided(..)),
             ) => Some(*member),
             _ => None,

@@ -73,17 +73,14 @@ impl Waiters {
         receiver
     }
 
-    /// Records that entries were executed in a batch after which the log has this size. Returns the number of
-    /// those that have clients here.
-    pub(crate) fn executed(&self, leaves: &[Digest], size: TreeSize) -> usize {
-        let (mut state, mut awaited) = (self.state(), 0);
+    /// Records that entries were executed in a batch after which the log has this size.
+    pub(crate) fn executed(&self, leaves: &[Digest], size: TreeSize) {
+        let mut state = self.state();
         for leaf in leaves {
             if let Some(waiters) = state.executing.remove(leaf) {
                 state.certifying.entry(size).or_default().extend(waiters);
-                awaited += 1;
             }
         }
-        awaited
     }
 
     /// Records that an entry was refused in order. Its clients are notified once that is certified.

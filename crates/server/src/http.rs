@@ -17,6 +17,7 @@ pub(crate) mod publish_metrics;
 pub(crate) mod read;
 pub(crate) mod records;
 mod registry;
+pub(crate) mod request_metrics;
 pub(crate) mod search;
 mod state;
 pub(crate) mod subjects;
@@ -107,6 +108,7 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
     let routes = routes().into_iter();
     routes
         .fold(Router::new(), |router, (path, methods)| router.route(path, methods))
+        .route_layer(axum::middleware::from_fn_with_state(shared.clone(), request_metrics::time))
         .fallback(read::not_found)
         .method_not_allowed_fallback(read::wrong_method)
         .with_state(shared)

@@ -126,6 +126,7 @@ async fn serve_member(
         bulletins: bulletins.clone(),
         bulletin_turns: http::bulletin_turns(),
         http_stats: stats.clone(),
+        requests: http::request_metrics::RequestMetrics::new(),
     }));
 
     let peer = local_address(&peer_listener)?;

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use jurat_tests::Council;
+use jurat_tests::{Council, parse_openmetrics, until_true};
 use serde_json::Value;
+
+use crate::{WAIT, ana};
 
 const ALERTS: &str = include_str!("../../../packaging/monitoring/alerts.yml");
 const DASHBOARD: &str = include_str!("../../../packaging/monitoring/dashboard.json");
@@ -20,6 +22,7 @@ fn named(text: &str) -> BTreeSet<&str> {
 #[test]
 fn alerts_and_dashboard_look_at_metrics_that_exist() {
     let council = Council::start();
+    council.http(0).get("/checkpoint").unwrap();
     let answer = council.http(0).get("/metrics").unwrap();
     let types = answer.text().lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next());
     let offered: BTreeSet<&str> = types.collect();
@@ -27,7 +30,10 @@ fn alerts_and_dashboard_look_at_metrics_that_exist() {
     let of_followers: BTreeSet<&str> =
         REFERENCE.lines().filter(|line| line.contains("| follower only: ")).flat_map(named).collect();
     let is_known = |name: &str| {
-        let family = name.strip_suffix("_total").or_else(|| name.strip_suffix("_info")).unwrap_or(name);
+        let family = ["_total", "_info", "_bucket"]
+            .iter()
+            .find_map(|suffix| name.strip_suffix(suffix))
+            .unwrap_or(name);
         offered.contains(family) || of_followers.contains(name)
     };
     let named: BTreeSet<&str> = named(ALERTS).into_iter().chain(named(DASHBOARD)).collect();
@@ -56,4 +62,44 @@ fn the_dashboard_has_room_for_each_panel() {
             );
         }
     }
+}
+
+#[test]
+fn each_stage_of_a_batch_is_measured_and_logged() {
+    let council = Council::found();
+    (0..4).for_each(|member| {
+        council.run_with(member, |node| _ = node.env("JURAT_LOG_LEVEL", "jurat_engine=debug"))
+    });
+    council.until_connected();
+    let envelope = ana().attest("timed").to_envelope();
+    assert_eq!(council.http(1).post(WAIT, "application/json", envelope.as_bytes()).unwrap().status, 200);
+    council.http(1).get("/api/v1/answers").unwrap();
+
+    for line in [
+        "entries checked",
+        "journal synced",
+        "batch voted for",
+        "batch executed",
+        "batch certified",
+        "batches stored",
+    ] {
+        until_true(line, || council.log(1).contains(line));
+    }
+    for stage in ["receipt", "check", "journal_sync", "cosigning", "flush"] {
+        assert!(council.metric(1, &format!("jurat_{stage}_seconds_count")) > 0, "{stage}");
+    }
+    assert_eq!(council.metric(1, "jurat_batch_entries_bucket{le=\"1.0\"}"), 1);
+    assert_eq!(council.metric(2, "jurat_receipt_seconds_count"), 0);
+
+    let samples = parse_openmetrics(council.http(1).get("/metrics").unwrap().text());
+    let named = |start| {
+        samples
+            .iter()
+            .map(|(name, _)| name)
+            .filter(|name| name.starts_with::<&str>(start))
+            .collect::<Vec<_>>()
+    };
+    let timed = r#"jurat_http_request_seconds_count{route="/api/v1/attestations",access="write"}"#;
+    assert_eq!(named("jurat_http_request_seconds_count"), [timed], "a source's request leaves no trace");
+    assert_eq!(named("jurat_member_handshake_milliseconds").len(), 3);
 }

@@ -4,13 +4,12 @@
 use std::{
     collections::{BTreeMap, VecDeque},
     ops::Bound::{Excluded, Unbounded},
-    sync::{Mutex, MutexGuard, PoisonError},
 };
 
 use jurat_member::EntryBytes;
 use jurat_pbft::ReplicaId;
 
-use super::BATCH;
+use super::{BATCH, weight};
 
 /// Maximum size of a member's waiting entries in bytes. Further entries are dropped and counted.
 const MEMBER_BYTES: usize = 16 << 20;
@@ -20,11 +19,6 @@ const ENTRY_BYTES: usize = 64;
 /// The queues of all members.
 #[derive(Debug, Default)]
 pub(super) struct MemberQueues {
-    state: Mutex<State>,
-}
-
-#[derive(Debug, Default)]
-struct State {
     /// Queues of the members with waiting entries. None is empty.
     queues: BTreeMap<ReplicaId, Queue>,
     /// The member that was served last.
@@ -43,36 +37,32 @@ fn bytes_of(entries: &[EntryBytes]) -> usize {
 }
 
 impl MemberQueues {
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Adds entries. Returns false if there are none, or if too many of this member's are waiting.
-    pub(super) fn push(&self, member: ReplicaId, entries: &[EntryBytes]) -> bool {
+    pub(super) fn push(&mut self, member: ReplicaId, entries: &[EntryBytes]) -> bool {
         let bytes = bytes_of(entries);
-        let mut state = self.state();
-        let waiting = state.queues.get(&member).map_or(0, |queue| queue.bytes);
+        let waiting = self.queues.get(&member).map_or(0, |queue| queue.bytes);
         if entries.is_empty() || waiting + bytes > MEMBER_BYTES {
             return false;
         }
-        let queue = state.queues.entry(member).or_default();
+
+        let heaviest = entries.iter().map(weight).max().unwrap_or(1);
+        let queue = self.queues.entry(member).or_default();
         queue.bytes += bytes;
-        queue.batches.extend(entries.chunks(BATCH).map(<[_]>::to_vec));
+        queue.batches.extend(entries.chunks(BATCH.div_ceil(heaviest)).map(<[_]>::to_vec));
         true
     }
 
     /// Returns the next entries of the member whose turn it is.
-    pub(super) fn pop(&self) -> Option<(ReplicaId, Vec<EntryBytes>)> {
-        let mut state = self.state();
-        let after = state.queues.range((Excluded(state.last), Unbounded)).next();
-        let member = *after.or_else(|| state.queues.first_key_value())?.0;
-        let queue = state.queues.get_mut(&member)?;
+    pub(super) fn pop(&mut self) -> Option<(ReplicaId, Vec<EntryBytes>)> {
+        let after = self.queues.range((Excluded(self.last), Unbounded)).next();
+        let member = *after.or_else(|| self.queues.first_key_value())?.0;
+        let queue = self.queues.get_mut(&member)?;
         let entries = queue.batches.pop_front()?;
         queue.bytes -= bytes_of(&entries);
         if queue.batches.is_empty() {
-            state.queues.remove(&member);
+            self.queues.remove(&member);
         }
-        state.last = member;
+        self.last = member;
         Some((member, entries))
     }
 }
@@ -86,8 +76,15 @@ mod tests {
     }
 
     #[test]
+    fn long_entries_make_short_turns() {
+        let mut queues = MemberQueues::default();
+        assert!(queues.push(ReplicaId(1), &entries(BATCH, 31 << 10)));
+        assert_eq!(queues.pop().unwrap().1.len(), BATCH / 32);
+    }
+
+    #[test]
     fn a_flood_of_one_member_keeps_no_other_waiting() {
-        let (queues, [flooding, honest, other]) = (MemberQueues::default(), [1, 2, 3].map(ReplicaId));
+        let (mut queues, [flooding, honest, other]) = (MemberQueues::default(), [1, 2, 3].map(ReplicaId));
         // The limit holds however small the frames are, and even for empty entries.
         let taken = (0..1_000_000).take_while(|_| queues.push(flooding, &entries(1, 0))).count();
         assert_eq!(taken, MEMBER_BYTES / ENTRY_BYTES);
@@ -99,6 +96,6 @@ mod tests {
         assert_eq!(turns, [(1, 1), (2, BATCH), (3, 1), (1, 1), (2, 1), (1, 1), (2, BATCH)]);
         assert!(queues.push(flooding, &entries(1, 0)), "there is room again");
         assert_eq!(std::iter::from_fn(|| queues.pop()).count(), taken - 2);
-        assert!(queues.state().queues.is_empty());
+        assert!(queues.queues.is_empty());
     }
 }

@@ -224,6 +224,7 @@ impl Links {
             let is_told = is_elsewhere && self.learn_network(stream, role, expected).await;
             secured.map_err(|error| (error, is_told))
         };
+        let began = Instant::now();
         let secured = timeout(self.patience.handshake, handshake).await;
         let (session, key) = match secured {
             Ok(Ok(secured)) => secured,
@@ -241,7 +242,11 @@ impl Links {
             }
         };
         match self.peers.with_link_key(&key) {
-            Some(member) if expected.is_none_or(|expected| expected == member) => Some((session, member)),
+            Some(member) if expected.is_none_or(|expected| expected == member) => {
+                let took = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
+                self.peers.peer(member)?.handshake.store(took, Ordering::Relaxed);
+                Some((session, member))
+            }
             _ => {
                 if self.may_tell() {
                     info!(?key, "a key that is not the expected member's was turned away");

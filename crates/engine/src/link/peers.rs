@@ -2,7 +2,10 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
 };
 
 use jurat_crypto::VerifyingKey;
@@ -32,6 +35,8 @@ pub struct Peer {
     pub(crate) inflow: Arc<Inflow>,
     /// Last greeting of the node, with the version of its program.
     pub(crate) greeting: Arc<LastGreeting>,
+    /// Duration of the last handshake with the node, in milliseconds.
+    pub(super) handshake: Arc<AtomicU64>,
 }
 
 impl Peer {
@@ -39,6 +44,18 @@ impl Peer {
     /// slow link.
     pub fn dropped_frames(&self) -> u64 {
         self.outbox.dropped()
+    }
+
+    /// Returns the milliseconds that the present link's handshake took, which is about one round trip.
+    #[doc(hidden)]
+    pub fn handshake_millis(&self) -> Option<u64> {
+        self.outbox.is_open().then(|| self.handshake.load(Relaxed))
+    }
+
+    /// Returns true if the link can't keep up with its frames.
+    #[doc(hidden)]
+    pub fn has_slow_link(&self) -> bool {
+        self.outbox.is_slow()
     }
 
     /// Returns true if the node is a member of the present council.
@@ -134,6 +151,7 @@ impl Peers {
                     outbox: earlier.map_or_else(Arc::default, |earlier| earlier.outbox.clone()),
                     inflow: earlier.map_or_else(Arc::default, |earlier| earlier.inflow.clone()),
                     greeting: earlier.map_or_else(Arc::default, |earlier| earlier.greeting.clone()),
+                    handshake: earlier.map_or_else(Arc::default, |earlier| earlier.handshake.clone()),
                 };
                 known.peers.insert(id, Arc::new(peer));
             };

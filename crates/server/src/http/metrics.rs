@@ -33,6 +33,8 @@ pub(crate) async fn metrics(State(shared): State<Arc<Shared>>) -> Response {
     if let Some(publishing) = &shared.publishing {
         registry.register_collector(Box::new(PublishMetrics(publishing.clone())));
     }
+    jurat_engine::internal::register_histograms(&shared.member, &mut registry);
+    shared.requests.register(&mut registry);
     registry.register_collector(Box::new(NodeMetrics(shared)));
     // Reading bulletins may wait for the disk.
     tokio::task::spawn_blocking(move || answer(&registry))
@@ -170,16 +172,8 @@ impl Collector for NodeMetrics {
                 "Batches of signature checks",
                 shared.member.checker_stats.batches.load(Relaxed),
             ),
-            (
-                "useful_client_waits",
-                "Waits for returning clients that put them into one batch",
-                shared.member.checker_stats.useful_waits.load(Relaxed),
-            ),
-            (
-                "failed_client_waits",
-                "Waits for returning clients that did not put them into one batch",
-                shared.member.checker_stats.failed_waits.load(Relaxed),
-            ),
+            ("useful_client_waits", "Always zero", 0),
+            ("failed_client_waits", "Always zero", 0),
             (
                 "dropped_checks",
                 "Entries of members dropped before a check",
@@ -234,6 +228,12 @@ impl Collector for NodeMetrics {
             "member",
             dropped,
         )?;
+        let slow = peers.iter().map(|(_, peer)| (peer.name.clone(), peer.has_slow_link().into()));
+        labelled_gauge(&mut encoder, "member_link_slow", "Whether frames for a member pile up", slow)?;
+        let handshakes =
+            peers.iter().filter_map(|(_, peer)| Some((peer.name.clone(), peer.handshake_millis()?)));
+        let help = "Duration of the link's handshake: about one round trip";
+        labelled_gauge(&mut encoder, "member_handshake_milliseconds", help, handshakes)?;
         let connected =
             status.members.iter().map(|member| (member.name.clone(), u64::from(member.connected)));
         labelled_gauge(&mut encoder, "member_connected", "Whether there is a link to a member", connected)?;

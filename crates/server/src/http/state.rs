@@ -27,6 +27,7 @@ pub(crate) struct Shared {
     pub(crate) bulletins: Arc<Bulletins>,
     pub(crate) bulletin_turns: Arc<Semaphore>,
     pub(crate) http_stats: Arc<HttpStats>,
+    pub(crate) requests: super::request_metrics::RequestMetrics,
 }
 
 /// Access to the node's log for HTTP, on members and followers alike.
