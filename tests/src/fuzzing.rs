@@ -30,6 +30,7 @@ mod registry;
 mod replica;
 mod requests;
 mod sealing;
+mod signature_batches;
 mod subjects;
 mod tiles;
 mod witness;
@@ -211,6 +212,12 @@ pub const TARGETS: &[Target] = &[
         body: gossip::peer_address,
         seeds: gossip::peer_address_seeds,
         memory: DECODER,
+    },
+    Target {
+        name: "signature_batch",
+        body: signature_batches::batch,
+        seeds: signature_batches::batch_seeds,
+        memory: MACHINE,
     },
     Target { name: "peer_file", body: gossip::peer_file, seeds: gossip::peer_file_seeds, memory: DECODER },
     Target { name: "beacon", body: gossip_node::beacon, seeds: gossip_node::beacon_seeds, memory: DECODER },

@@ -319,8 +319,15 @@ fn all_nodes_serve_the_same_tiles() {
 }
 
 #[test]
-fn every_receipt_of_returning_clients_holds() {
-    let council = Arc::new(Council::start());
+fn members_agree_with_and_without_vector_arithmetic() {
+    let council = Arc::new(Council::found());
+    for (member, is_on) in ["true", "false", "true", "false"].into_iter().enumerate() {
+        council.run_with(member, |node| _ = node.args(["--vector-arithmetic", is_on]));
+    }
+    council.until_connected();
+    assert!(council.log(1).contains("vector arithmetic is off"));
+    assert!(!council.log(0).contains("failed its self-test"));
+
     let load = Load::start(&council, 24);
     load.until_more(200);
     load.stop().hold(&council);

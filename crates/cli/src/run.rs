@@ -123,6 +123,9 @@ pub(super) struct Arguments {
     /// A SOCKS5 proxy through which all connections to others go; without it the node does not start
     #[arg(long, env = "JURAT_OUTGOING_PROXY", value_name = "ADDRESS")]
     outgoing_proxy: Option<SocketAddr>,
+    /// Check attestations with Jurat's own curve arithmetic, which is faster than curve25519-dalek [default: true]
+    #[arg(long, env = "JURAT_VECTOR_ARITHMETIC", value_name = "BOOL")]
+    vector_arithmetic: Option<bool>,
     /// What to log: error, warn, info, debug, trace, or a filter
     #[arg(long, env = "JURAT_LOG_LEVEL", value_name = "LEVEL")]
     log_level: Option<String>,
@@ -203,6 +206,9 @@ fn set<T: Clone>(field: &mut T, value: Option<&T>) {
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let config = arguments.config()?;
+    if arguments.vector_arithmetic == Some(false) {
+        jurat_crypto::internal::turn_off_vector_arithmetic();
+    }
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     let passphrase = passphrase.as_ref().map(|passphrase| passphrase.as_slice());
     if config.follow.is_some() {

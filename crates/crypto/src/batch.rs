@@ -4,6 +4,7 @@ mod arithmetic;
 mod challenges;
 mod factor;
 mod frequent;
+pub(crate) mod self_test;
 mod sums;
 
 use alloc::vec::Vec;
@@ -109,7 +110,7 @@ impl SignatureBatch {
 
     /// Returns the arithmetic in vector lanes, if the processor has it and it is faster for this batch.
     fn lanes(&self) -> Option<Lanes> {
-        in_lanes().filter(|_| self.len >= MIN_IN_LANES)
+        in_lanes().filter(|_| self.len >= MIN_IN_LANES && self_test::is_on())
     }
 
     fn weights(&self, mut rng: impl CryptoRng) -> Vec<[u8; 16]> {

@@ -56,3 +56,9 @@ pub use secret_marks::{SECRET_MARKS, is_secret};
 pub use seed::{KeyUse, Seed};
 pub use time::UnixMillis;
 pub use vkey::{KeyId, KeyName, KeyNameError, SignatureType, Vkey, VkeyError};
+
+/// Items for the other crates of this workspace. They may change in any version.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::batch::self_test::{test_vector_arithmetic, turn_off_vector_arithmetic};
+}

@@ -10,6 +10,7 @@ use tokio::{
     net::TcpListener,
     sync::{Semaphore, mpsc, watch},
 };
+use tracing::{error, info};
 
 use crate::{
     BulletinSink, Clock, Detail, Handle, Peers, Receipts, RegistryView, Stopped, StoredLedger,
@@ -68,6 +69,8 @@ impl Engine {
     ) -> io::Result<Self> {
         let Setup { name, seed, clock, council, addresses, announced, dialer } = setup;
         keep_freed_memory();
+        test_arithmetic();
+
         let network = core.genesis().network();
         let own_key = seed.signing_key(KeyUse::Link).verifying_key();
         let peers = Arc::new(Peers::new(own_key, addresses, council, core.history()));
@@ -169,6 +172,17 @@ impl Engine {
                     .await;
             outcome
         })
+    }
+}
+
+/// Tests the curve arithmetic in vector lanes before it sees an entry, and logs the arithmetic in use.
+fn test_arithmetic() {
+    match jurat_crypto::internal::test_vector_arithmetic(rand::rng()) {
+        Some(true) => info!("vector arithmetic passed its self-test"),
+        Some(false) => {
+            error!("vector arithmetic failed its self-test and is off: please report this processor")
+        }
+        None => info!("vector arithmetic is off"),
     }
 }
 

@@ -172,17 +172,24 @@ pub enum EntryRefusal {
     MadeInOrder,
 }
 
-/// The signatures of entries, which are verified together.
+/// The signatures of attestations, which are verified together.
 struct Signatures {
     batch: SignatureBatch,
-    /// For each signature, the key that a refusal names; `None` for an attestor's.
-    signers: Vec<Option<KeyBytes>>,
     /// Space for the message of an attestation.
     message: Vec<u8>,
 }
 
-/// Checks everything except the signatures, and adds them to `signatures` if the entry passes. A private commitment has
-/// none, and those of a council change are verified when it is executed.
+/// Verifies an operation's signatures one by one, up to the first invalid one. They carry authority, so they never go
+/// to the arithmetic in vector lanes.
+fn verify_operation(operation: &SignedOperation, network: NetworkId) -> Result<(), EntryRefusal> {
+    let message = operation.checks(network).message;
+    let forged =
+        operation.signatures().iter().find(|signed| signed.key.verify(&message, &signed.signature).is_err());
+    forged.map_or(Ok(()), |signed| Err(EntryRefusal::OperationSignature(KeyBytes::from(&signed.key))))
+}
+
+/// Checks an entry, and adds its attestor's signature to `signatures`. Without these, all signatures are trusted. A
+/// private commitment has none, and those of a council change are verified when it is executed.
 fn read(
     leaf: Digest,
     bytes: EntryBytes,
@@ -197,7 +204,6 @@ fn read(
         if let Some(signatures) = signatures {
             attestation.write_signed_message(&mut signatures.message);
             signatures.batch.push(key, &signatures.message, attestation.signature());
-            signatures.signers.push(None);
         }
         let content = Content::Attestation(key.into());
         return Ok(CheckedEntry::new(leaf, bytes, terms, content));
@@ -206,23 +212,17 @@ fn read(
         Entry::Attestation(attestation) => {
             let StatementOutline { terms, findable } = StatementOutline::of(&attestation)?;
             let key = attestation.attestor().key();
-            if let Some(Signatures { batch, signers, .. }) = signatures {
+            if let Some(Signatures { batch, .. }) = signatures {
                 batch.push(key, &attestation.signed_message(), attestation.signature());
-                signers.push(None);
             }
             let entry = CheckedEntry::new(leaf, bytes, terms, Content::Attestation(key.into()));
             return Ok(CheckedEntry { unfindable: findable.err().map(Arc::new), ..entry });
         }
         Entry::RegistryOperation(operation) => {
             let operation = SignedOperation::decode(operation.as_bytes())?;
-            if let Some(Signatures { batch, signers, .. }) = signatures {
-                let message = operation.checks(network).message;
-                for signed in operation.signatures() {
-                    batch.push(&signed.key, &message, &signed.signature);
-                    signers.push(Some(KeyBytes::from(&signed.key)));
-                }
+            if signatures.is_some() {
+                verify_operation(&operation, network)?;
             }
-            // The operation is not used before its signatures are verified.
             Content::Operation(Arc::new(operation.assume_checked(network)))
         }
         Entry::PrivateCommitment(private) => return Ok(CheckedEntry::commitment(private)),
@@ -252,11 +252,8 @@ pub fn check_entries_with(
     rng: impl CryptoRng,
     keys: &mut KeyCache,
 ) -> Vec<Result<CheckedEntry, EntryRefusal>> {
-    let mut signatures = Signatures {
-        batch: SignatureBatch::with_capacity(entries.len()),
-        signers: Vec::with_capacity(entries.len()),
-        message: Vec::new(),
-    };
+    let mut signatures =
+        Signatures { batch: SignatureBatch::with_capacity(entries.len()), message: Vec::new() };
     // The place of the entry that each signature belongs to.
     let mut places = Vec::with_capacity(entries.len());
     let add = |(place, (leaf, bytes))| {
@@ -266,11 +263,8 @@ pub fn check_entries_with(
     };
     let mut verdicts: Vec<_> =
         jurat_log::leaf_hashes(&entries).into_iter().zip(entries).enumerate().map(add).collect();
-    // Backwards, so that an entry is refused for its first invalid signature.
-    for number in signatures.batch.find_invalid_with(rng, keys).into_iter().rev() {
-        let signer = signatures.signers[number];
-        verdicts[places[number]] =
-            Err(signer.map_or(EntryRefusal::Signature, EntryRefusal::OperationSignature));
+    for number in signatures.batch.find_invalid_with(rng, keys) {
+        verdicts[places[number]] = Err(EntryRefusal::Signature);
     }
     verdicts
 }

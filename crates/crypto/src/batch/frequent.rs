@@ -12,7 +12,7 @@ use super::arithmetic::Arithmetic;
 use crate::Digest;
 
 /// Number of batches after which a key is prepared. In as many batches, a prepared key saves about what it cost.
-const BATCHES: u8 = 24;
+pub(super) const BATCHES: u8 = 24;
 /// Maximum number of keys that one batch prepares, so that it is never much slower than others.
 const PER_BATCH: usize = 8;
 /// Maximum number of counted keys, and of prepared ones, which take 300 bytes each.
