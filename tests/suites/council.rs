@@ -10,7 +10,7 @@ use std::{
     thread,
 };
 
-use jurat_tests::{Attestor, Council, Finished, Load, jurat, jurat_in, leaf_hash, path, until, until_true};
+use jurat_tests::{Attestor, Council, Finished, Load, jurat, jurat_in, leaf_hash, path, until};
 use serde_json::Value;
 
 /// A key file of a fresh attestor, and its vkey.
