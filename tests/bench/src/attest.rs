@@ -4,6 +4,8 @@
 //! signature checks on all cores, divided by four, because every member checks every entry.
 
 mod bare;
+mod distance;
+pub mod paired;
 
 use std::{
     sync::{
@@ -28,6 +30,11 @@ pub const LINES: usize = 100;
 pub const CLIENTS: usize = 256;
 
 pub fn run(report: &mut Report) -> Result<(), String> {
+    beside_the_limits(report)?;
+    paired::run(report)
+}
+
+fn beside_the_limits(report: &mut Report) -> Result<(), String> {
     let runtime =
         tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(|e| e.to_string())?;
     let council = Council::start()?;
@@ -53,7 +60,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         }
     }
     let (supply, mut at_half) = (envelopes.make(30_000 * turns as usize), Turns::default());
-    let load = at_rate(&addresses, singles.rate() / 2.0, TURN * turns, supply);
+    let load = at_rate(&addresses, CLIENTS, singles.rate() / 2.0, TURN * turns, supply);
     let half = at_half.add(&council, addresses.len(), || runtime.block_on(load))?;
 
     let checks = report.figure("signature checks, one by one, all cores", checks, "/s");
@@ -170,9 +177,13 @@ pub struct Envelopes {
 
 impl Envelopes {
     pub fn new() -> Self {
-        let keys = (0..64_u8).map(|i| {
+        Self::with_keys(64)
+    }
+
+    fn with_keys(count: u32) -> Self {
+        let keys = (0..count).map(|i| {
             let name = KeyName::new(format!("bench/{i}")).expect("a name");
-            let key = SigningKey::from_seed(&[i; 32]);
+            let key = SigningKey::from_seed(Digest::of(&i.to_be_bytes()).as_bytes());
             let vkey = Vkey::new(name.clone(), SignatureType::Ed25519, key.verifying_key());
             (name, key, vkey)
         });
@@ -309,10 +320,11 @@ async fn load(
     Ok(Outcome::of(times, done.load(Ordering::Relaxed), span))
 }
 
-/// Single attestations at a fixed rate, whether earlier ones are answered or not; times count from
+/// Single attestations at random times with this mean rate, whether earlier ones are answered or not; times count from
 /// when each was due.
 async fn at_rate(
     addresses: &[String],
+    connections: usize,
     rate: f64,
     span: Duration,
     envelopes: Vec<String>,
@@ -322,7 +334,7 @@ async fn at_rate(
     let receiver = Arc::new(tokio::sync::Mutex::new(receiver));
     let times = Arc::new(Mutex::new(Vec::new()));
     let mut tasks = Vec::new();
-    for i in 0..CLIENTS {
+    for i in 0..connections {
         let (receiver, times) = (receiver.clone(), times.clone());
         let address = addresses[i % addresses.len()].clone();
         tasks.push(tokio::spawn(async move {
@@ -336,8 +348,9 @@ async fn at_rate(
         }));
     }
     let start = Instant::now();
-    for (i, envelope) in envelopes.into_iter().take(count).enumerate() {
-        let due = start + Duration::from_secs_f64(i as f64 / rate);
+    let mut due = start;
+    for envelope in envelopes.into_iter().take(count) {
+        due += Duration::from_secs_f64(-(1.0 - rand::random::<f64>()).ln() / rate);
         tokio::time::sleep_until(due.into()).await;
         let _ = sender.send((due, envelope)).await;
     }

@@ -3,11 +3,11 @@
 //! The speed of a shared machine drifts by more than most changes gain or lose. Here two councils log the same entries at
 //! the same time, so the drift affects both alike. They compete for the cores, so only their ratio means anything.
 
-use std::{fs, panic::resume_unwind, thread};
+use std::{panic::resume_unwind, thread};
 
 use crate::{
     attest::{CLIENTS, Envelopes, LINES, saturate_all},
-    council::{Council, binary},
+    council::{Council, other_binary},
     report::Report,
     turns::Turns,
 };
@@ -17,14 +17,8 @@ pub const NAME: &str = "compare";
 const TURNS: u32 = 6;
 
 pub fn run(report: &mut Report) -> Result<(), String> {
-    let other = std::env::var_os("JURAT_OTHER_BIN").filter(|path| !path.is_empty());
-    let other =
-        other.ok_or("set JURAT_OTHER_BIN to the absolute path of the jurat binary to compare with")?;
-    if fs::canonicalize(&other).ok() == fs::canonicalize(binary()?).ok() {
-        return Err("JURAT_OTHER_BIN names this build: copy the other one out of the target directory".into());
-    }
     let runtime = tokio::runtime::Runtime::new().map_err(|error| error.to_string())?;
-    let councils = [Council::start()?, Council::of_program(other.into(), 4)?];
+    let councils = [Council::start()?, Council::of_program(other_binary()?, 4)?];
     let mut envelopes = Envelopes::new();
     for (connections, lines, count) in [(CLIENTS, 1, 20_000), (16, LINES, 32_000)] {
         let (mut this, mut other) = (Turns::default(), Turns::default());
@@ -43,5 +37,6 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         let what = format!("processor time of the nodes for an attestation, {lines} a request");
         report.ratio(what, this.cpu_micros(), "µs", "the other build", other.cpu_micros());
     }
-    Ok(())
+    drop(councils);
+    crate::attest::paired::run(report)
 }

@@ -247,6 +247,17 @@ pub fn binary() -> Result<PathBuf, String> {
     }
 }
 
+/// The program to compare with. `cargo xtask bench` builds the last release, unless another is named.
+pub fn other_binary() -> Result<PathBuf, String> {
+    let other = std::env::var_os("JURAT_OTHER_BIN").filter(|path| !path.is_empty());
+    let other =
+        other.ok_or("set JURAT_OTHER_BIN to the absolute path of the jurat binary to compare with")?;
+    if std::fs::canonicalize(&other).ok() == std::fs::canonicalize(binary()?).ok() {
+        return Err("JURAT_OTHER_BIN names this build: copy the other one out of the target directory".into());
+    }
+    Ok(other.into())
+}
+
 fn resident(pid: u32) -> f64 {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));

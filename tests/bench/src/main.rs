@@ -38,7 +38,11 @@ const BENCHES: [Bench; 9] = [
         "crowds of slow and of busy clients, and `attest -r`, beside the undisturbed council",
         clients::run,
     ),
-    (compare::NAME, "processor time beside the build that JURAT_OTHER_BIN names", compare::run),
+    (
+        compare::NAME,
+        "processor time, rates and latency beside the last release, or the build that JURAT_OTHER_BIN names",
+        compare::run,
+    ),
     (
         "gossip",
         "spreading in the simulator, finding out in what two sets differ beside negentropy, following a log beside raw SHA-256",
