@@ -19,9 +19,11 @@ if command -v systemd-analyze >/dev/null; then
     fi
 else
     echo "skipped: no systemd-analyze here, so the unit is not checked"
+    test -z "${JURAT_NO_SKIPPING-}"
 fi
 if command -v npx >/dev/null; then
     npx --yes dockerfile-utils@0.16.3 lint Containerfile
 else
     echo "skipped: no npx here, so the container file is not checked"
+    test -z "${JURAT_NO_SKIPPING-}"
 fi

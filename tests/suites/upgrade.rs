@@ -1,4 +1,4 @@
-//! Two builds in one council: the first that agrees on a protocol with others, and the one under test.
+//! Two builds in one council: the last release or the first with the oldest protocol, and the one under test.
 //!
 //! `cargo xtask upgrade` builds the former from the project's history, and names it in `JURAT_FIRST_BUILD`.
 //! Without that, the suite says that it is skipped. It shows that this build works with *that* one, and reads
@@ -22,11 +22,10 @@ const BASE: u16 = 8100;
 /// if three new members order as fast as they can.
 const PAUSE: Duration = Duration::from_millis(250);
 
-#[expect(clippy::print_stderr, reason = "a skipped test says so")]
 fn first_build() -> Option<PathBuf> {
     let build = env::var_os("JURAT_FIRST_BUILD").map(PathBuf::from);
     if build.is_none() {
-        eprintln!("skipped: `cargo xtask upgrade` builds the other program that this test needs");
+        jurat_tests::skip("only `cargo xtask upgrade` builds the other program that this test needs");
     }
     build
 }
@@ -66,7 +65,7 @@ fn old_council(first: &Path) -> Arc<Council> {
 }
 
 #[test]
-fn members_are_upgraded_one_at_a_time_under_load() {
+fn members_of_the_old_program_are_upgraded_one_at_a_time_under_load() {
     let Some(first) = first_build() else { return };
     let council = old_council(&first);
     let old = newest(&council, 0);

@@ -5,15 +5,16 @@
 
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "a program for people at a terminal")]
 
+mod checks;
 mod command;
 mod leash;
 mod profiled;
+mod releases;
 mod steps;
 mod tasks;
 mod test_programs;
 mod tidy;
 mod tools;
-mod upgrade;
 
 use std::{path::Path, process::ExitCode};
 

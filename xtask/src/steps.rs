@@ -52,6 +52,11 @@ impl Step {
         Self { turn: Turn::Background, ..self }
     }
 
+    /// Makes the step's tests fail, instead of skipping, if a tool is missing.
+    pub(crate) fn without_skipping(self) -> Self {
+        Self { line: self.line.env("JURAT_NO_SKIPPING", "1"), ..self }
+    }
+
     fn run(&self) -> Outcome<'_> {
         eprintln!("\n> {}", self.line);
         let start = Instant::now();

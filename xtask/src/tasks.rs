@@ -3,15 +3,14 @@
 use std::{fs, path::PathBuf};
 
 use crate::{
+    checks::{check, ci, full, test},
     command::CommandLine,
     profiled::build_profiled,
+    releases::{self, LAST_RELEASE},
     root,
     steps::Step,
     test_programs, tidy,
-    tools::{
-        CARGO_FUZZ, CHROMIUM, CXX, DEBOOTSTRAP, IPROUTE, NODE_JS, PROMTOOL, TOR, Tool, cargo_deny, host,
-    },
-    upgrade::build_first,
+    tools::{CARGO_FUZZ, CHROMIUM, CXX, IPROUTE, NODE_JS, PROMTOOL, TOR, Tool, host},
 };
 
 /// A task of `cargo xtask`.
@@ -32,6 +31,12 @@ pub(crate) enum Run {
 
 pub(crate) const TASKS: &[Task] = &[
     Task {
+        name: "check",
+        arguments: "",
+        about: "format, house rules, types and lints: a quick answer while editing",
+        run: Run::Steps(check),
+    },
+    Task {
         name: "test",
         arguments: "",
         about: "what a change must pass, with nothing but the Rust toolchain",
@@ -40,8 +45,20 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "ci",
         arguments: "",
-        about: "what needs tools, installed if missing: dependency policy, packaging, lints of the benchmarks, short fuzzing and chaos",
+        about: "the short checks that need tools, installed if missing: dependency policy, peers, packages, pages, chaos",
         run: Run::Steps(ci),
+    },
+    Task {
+        name: "full",
+        arguments: "",
+        about: "the long checks: public items, upgrades, the suites on the release build, fuzzing, simulation, chaos",
+        run: Run::Steps(full),
+    },
+    Task {
+        name: "items",
+        arguments: "",
+        about: "the signatures of all public Rust items, beside those of the last release; needs Python",
+        run: Run::Steps(|arguments| none(arguments).map(|()| releases::compare_items())),
     },
     Task {
         name: "test-programs",
@@ -64,7 +81,7 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "upgrade",
         arguments: "",
-        about: "an earlier build and this one in a single council, upgraded member by member under load",
+        about: "councils of the last release and of the oldest protocol, upgraded member by member under load",
         run: Run::Steps(upgrade),
     },
     Task {
@@ -118,7 +135,7 @@ pub(crate) const TASKS: &[Task] = &[
 ];
 
 /// The settings of the fuzzer.
-struct Fuzzing {
+pub(crate) struct Fuzzing {
     /// Time for each target.
     seconds: u32,
     /// Level of optimisation.
@@ -126,69 +143,20 @@ struct Fuzzing {
 }
 
 /// In so short a time, full optimisation would cost more than it gains.
-const CI_FUZZING: Fuzzing = Fuzzing { seconds: 4, level: "1" };
+pub(crate) const SHORT_FUZZING: Fuzzing = Fuzzing { seconds: 4, level: "1" };
 const FUZZING: Fuzzing = Fuzzing { seconds: 60, level: "3" };
 
 impl Fuzzing {
-    /// Returns the step that builds the fuzzer. `command` precedes cargo.
-    fn build(&self, command: &str) -> Result<Step, String> {
+    /// Returns the step that builds the fuzzer.
+    pub(crate) fn build(&self) -> Result<Step, String> {
         // With cargo-fuzz's single unit, the last and largest crates are compiled on one core.
         let line = CommandLine::new(&format!(
-            "{command} cargo fuzz build --release --fuzz-dir tests/fuzz --sanitizer none --codegen-units 16 \
+            "cargo fuzz build --release --fuzz-dir tests/fuzz --sanitizer none --codegen-units 16 \
              --target-dir tests/fuzz/target --target {}",
             host()?
         ));
         Ok(Step::new("fuzz build", line.env("CARGO_PROFILE_RELEASE_OPT_LEVEL", self.level)))
     }
-}
-
-fn test(arguments: &[String]) -> Result<Vec<Step>, String> {
-    none(arguments)?;
-    Ok(vec![
-        step("format", "cargo fmt --all --check"),
-        step("format of fuzz targets", "cargo fmt --check --manifest-path tests/fuzz/Cargo.toml"),
-        step("format of benchmarks", "cargo fmt --check --manifest-path tests/bench/Cargo.toml"),
-        step("format of ordering", "cargo fmt --check --manifest-path tests/bench/ordering/Cargo.toml"),
-        step("tidy", "cargo xtask tidy"),
-        step("lints", "cargo clippy --workspace --all-targets -- --deny warnings"),
-        Step::new(
-            "documentation",
-            CommandLine::new("cargo doc --workspace --no-deps").env("RUSTDOCFLAGS", "--deny warnings"),
-        ),
-        // Build everything at once, so that nothing is compiled twice and the tested program consists of the
-        // same crates that the tests are linked with.
-        step("build", "cargo build --workspace --all-targets"),
-        Step::new("tests", with_binary("cargo xtask test-programs")),
-        Step::new("examples", with_binary("cargo test --workspace --doc --no-fail-fast")),
-    ])
-}
-
-fn ci(arguments: &[String]) -> Result<Vec<Step>, String> {
-    none(arguments)?;
-    let (mut steps, deny) = cargo_deny();
-    // The longest build takes the time in which other steps wait, or use one core.
-    steps.extend(install(&[CXX, CARGO_FUZZ]));
-    steps.push(CI_FUZZING.build("nice -n 19")?.in_background());
-    // Advisories change independently of the project, and checking them needs the network. So `cargo deny
-    // check advisories` is left to people and nightly jobs.
-    steps.push(step("dependency policy", &format!("{deny} --all-features check bans licenses sources")));
-    steps.push(step("crates", &format!("packaging/crates.sh {}", target_dir().display())));
-    // The benchmarks are a workspace of their own, which no other step builds.
-    steps.push(step("benchmarks", "cargo clippy --manifest-path tests/bench/Cargo.toml -- --deny warnings"));
-    match upgrade(&[]) {
-        Ok(more) => steps.extend(more),
-        // This happens if only the last commit was cloned.
-        Err(reason) => eprintln!("skipped: {reason}"),
-    }
-    steps.extend(interop(&[])?);
-    steps.extend(packages(&[])?);
-    steps.extend(package(&["--debug".into()])?);
-    steps.extend(install(&[DEBOOTSTRAP]));
-    let made = package_dir().display().to_string();
-    steps.push(step("installation", &format!("packaging/try.sh {made}")));
-    steps.extend(fuzz_runs(None, &CI_FUZZING)?);
-    steps.extend(chaos(&["--smoke".into()])?);
-    Ok(steps)
 }
 
 fn integration(arguments: &[String]) -> Result<Vec<Step>, String> {
@@ -209,7 +177,7 @@ fn integration(arguments: &[String]) -> Result<Vec<Step>, String> {
     ])
 }
 
-fn interop(arguments: &[String]) -> Result<Vec<Step>, String> {
+pub(crate) fn interop(arguments: &[String]) -> Result<Vec<Step>, String> {
     none(arguments)?;
     // Use a separate environment, so that the tests don't depend on other installed packages.
     let python = "target/interop/bin/python";
@@ -232,51 +200,57 @@ fn interop(arguments: &[String]) -> Result<Vec<Step>, String> {
     Ok(steps)
 }
 
-fn upgrade(arguments: &[String]) -> Result<Vec<Step>, String> {
+pub(crate) fn upgrade(arguments: &[String]) -> Result<Vec<Step>, String> {
     none(arguments)?;
-    let (mut steps, first) = build_first(&target_dir())?;
-    steps.push(step("build", "cargo build --workspace --all-targets"));
-    let suite = with_binary("cargo test --workspace --test upgrade").env("JURAT_FIRST_BUILD", first);
-    steps.push(Step::new("upgrade", suite));
+    let mut steps = vec![step("build", "cargo build --workspace --all-targets")];
+    // Only the oldest program leaves its view when it times out alone.
+    for (commit, filter) in [(LAST_RELEASE.to_owned(), "under_load"), (releases::first_commit()?, "")] {
+        let (build, program) = releases::build_for_tests(&commit);
+        let suite = with_binary(&format!("cargo test --workspace --test upgrade {filter}"));
+        steps.extend(build);
+        steps.push(Step::new(format!("upgrade from {commit:.7}"), suite.env("JURAT_FIRST_BUILD", program)));
+    }
     Ok(steps)
 }
 
 /// Takes the verdicts of `jurat verify` on thousands of altered receipts. The other implementations have to
 /// agree with them.
-fn packages(arguments: &[String]) -> Result<Vec<Step>, String> {
+pub(crate) fn packages(arguments: &[String]) -> Result<Vec<Step>, String> {
     none(arguments)?;
     let python = "target/interop/bin/python";
     let cases = target_dir().join("altered.json").display().to_string();
-    let with_cases = |line: &str| CommandLine::new(line).env("JURAT_CASES", &cases);
+    let with_cases =
+        |name, line: &str| Step::new(name, with_binary(line).env("JURAT_CASES", &cases)).without_skipping();
     let mut steps = install(&[NODE_JS, CHROMIUM]);
     steps.extend([
         step("build", "cargo build --workspace --all-targets"),
         step("npm packages", "npm ci --prefix packages --no-audit --no-fund"),
         step("pages as built", "node packages/page/build.js --check"),
-        step("types", "packages/node_modules/.bin/tsc --project packages/js"),
+        step("JavaScript lints", "npm --prefix packages run lint"),
+        step("JavaScript types", "npm --prefix packages run types"),
+        step("python", "python3 -m venv target/interop"),
         step(
-            "altered receipts",
-            &format!("python3 packages/receipts/alter.py {} {cases}", binary().display()),
-        ),
-        Step::new(
-            "JavaScript",
-            with_cases(
-                "node --test packages/js/test/altered.test.js packages/js/test/ed25519.test.js packages/js/test/vectors.test.js",
+            "Python package",
+            &format!(
+                "{python} -m pip install --quiet -r packages/python/requirements-dev.txt packages/python"
             ),
         ),
-        step("python", "python3 -m venv target/interop"),
-        step("Python package", &format!("{python} -m pip install --quiet packages/python")),
-        Step::new("Python", with_cases(&format!("{python} -m unittest discover packages/python/tests"))),
-        Step::new(
-            "browser",
-            with_binary("node --test packages/page/test/verify.test.js packages/page/test/node.test.js"),
+        step("Python lints", &format!("{python} -m ruff check .")),
+        step("Python format", &format!("{python} -m ruff format --check .")),
+        step("Python types", &format!("{python} -m mypy")),
+        step(
+            "altered receipts",
+            &format!("{python} packages/receipts/alter.py {} {cases}", binary().display()),
         ),
+        with_cases("JavaScript", "npm --prefix packages test --workspace js"),
+        with_cases("Python", &format!("{python} -m unittest discover packages/python/tests")),
+        with_cases("browser", "npm --prefix packages test --workspace page"),
     ]);
     Ok(steps)
 }
 
 /// Builds the packages that people install, and checks the monitoring files.
-fn package(arguments: &[String]) -> Result<Vec<Step>, String> {
+pub(crate) fn package(arguments: &[String]) -> Result<Vec<Step>, String> {
     let ((build, program), compression) = match arguments {
         [] => (build_release(false)?, "6"),
         [word] if word == "--profiled" => (build_release(true)?, "6"),
@@ -299,7 +273,7 @@ fn package(arguments: &[String]) -> Result<Vec<Step>, String> {
 /// Doesn't use a release build: most of the time is spent on signatures, which are optimized in any case, and
 /// overflows are detected.
 #[expect(clippy::unnecessary_wraps, reason = "all tasks have one signature")]
-fn sim(arguments: &[String]) -> Result<Vec<Step>, String> {
+pub(crate) fn sim(arguments: &[String]) -> Result<Vec<Step>, String> {
     let optimized = "--config profile.dev.lto=false --config profile.dev.package.jurat-exchange.opt-level=2";
     let line = CommandLine::new(&format!("cargo run {optimized} --package jurat-sim --"));
     Ok(vec![Step::new("simulation", line.args(arguments))])
@@ -324,12 +298,12 @@ fn fuzz(arguments: &[String]) -> Result<Vec<Step>, String> {
             return Err("one target at a time".into());
         }
     }
-    let build = fuzzing.build("")?;
+    let build = fuzzing.build()?;
     Ok([install(&[CXX, CARGO_FUZZ]), vec![build], fuzz_runs(target, &fuzzing)?].concat())
 }
 
 /// A run of each target. New inputs found by the fuzzer go to a directory that is not committed.
-fn fuzz_runs(target: Option<&str>, fuzzing: &Fuzzing) -> Result<Vec<Step>, String> {
+pub(crate) fn fuzz_runs(target: Option<&str>, fuzzing: &Fuzzing) -> Result<Vec<Step>, String> {
     let mut targets = fuzz_targets()?;
     if let Some(target) = target {
         targets.retain(|known| known == target);
@@ -373,7 +347,7 @@ fn fuzz_targets() -> Result<Vec<String>, String> {
 /// Uses the release profile of installed nodes, since it also measures. The short run has no meaningful
 /// measurements, and uses the build of the tests.
 #[expect(clippy::unnecessary_wraps, reason = "the program itself knows its arguments")]
-fn chaos(arguments: &[String]) -> Result<Vec<Step>, String> {
+pub(crate) fn chaos(arguments: &[String]) -> Result<Vec<Step>, String> {
     let is_smoke = arguments.iter().any(|argument| argument == "--smoke");
     let (build, folder) = if is_smoke {
         ("cargo build --workspace --all-targets", "debug")
@@ -405,7 +379,13 @@ fn bench(arguments: &[String]) -> Result<Vec<Step>, String> {
     let mut steps = Vec::new();
     if consensus.is_empty() || !others.is_empty() {
         let (build, program) = build_release(!profiled.is_empty())?;
-        let line = benchmarks("tests/bench").args(&flags).args(&others);
+        let mut line = benchmarks("tests/bench").args(&flags).args(&others);
+        let is_paired = others.is_empty() || others.iter().any(|name| name == "attest" || name == "compare");
+        if is_paired && std::env::var_os("JURAT_OTHER_BIN").is_none() {
+            let (build, release) = releases::build_as_shipped();
+            steps.extend(build);
+            line = line.env("JURAT_OTHER_BIN", release);
+        }
         steps.extend(build);
         steps.push(Step::new("bench", line.env("JURAT_BIN", program.display().to_string())));
     }
@@ -433,30 +413,30 @@ fn build_release(is_profiled: bool) -> Result<(Vec<Step>, PathBuf), String> {
     Ok((vec![step("build", "cargo build --release --package jurat")], target_dir().join("release/jurat")))
 }
 
-fn step(name: &str, line: &str) -> Step {
+pub(crate) fn step(name: &str, line: &str) -> Step {
     Step::new(name, CommandLine::new(line))
 }
 
-fn install(tools: &[Tool]) -> Vec<Step> {
+pub(crate) fn install(tools: &[Tool]) -> Vec<Step> {
     tools.iter().flat_map(Tool::install_if_missing).collect()
 }
 
-fn none(arguments: &[String]) -> Result<(), String> {
+pub(crate) fn none(arguments: &[String]) -> Result<(), String> {
     if arguments.is_empty() { Ok(()) } else { Err("no arguments are taken".into()) }
 }
 
 /// Creates a line that runs the integration suites with [`binary`].
-fn with_binary(line: &str) -> CommandLine {
+pub(crate) fn with_binary(line: &str) -> CommandLine {
     CommandLine::new(line).env("JURAT_BIN", binary().display().to_string())
 }
 
 /// Returns the directory of built packages.
-fn package_dir() -> PathBuf {
+pub(crate) fn package_dir() -> PathBuf {
     target_dir().join("package")
 }
 
 /// Returns the target directory of this build.
-fn target_dir() -> PathBuf {
+pub(crate) fn target_dir() -> PathBuf {
     binary().ancestors().nth(2).map(PathBuf::from).unwrap_or_default()
 }
 

@@ -58,6 +58,13 @@ pub(crate) const DEBOOTSTRAP: Tool = Tool {
     install: "apt-get install --yes --no-install-recommends debootstrap",
 };
 
+/// Checks the unit of the service.
+pub(crate) const SYSTEMD: Tool = Tool {
+    name: "systemd",
+    probe: "systemd-analyze --version",
+    install: "apt-get install --yes --no-install-recommends systemd",
+};
+
 /// Tests alert rules. Debian includes it in the package of the server.
 pub(crate) const PROMTOOL: Tool = Tool {
     name: "promtool",

@@ -31,7 +31,8 @@ pub const CLIENTS: usize = 256;
 
 pub fn run(report: &mut Report) -> Result<(), String> {
     beside_the_limits(report)?;
-    paired::run(report)
+    // The run that trains a profiled build has nothing to compare with.
+    if std::env::var_os("JURAT_OTHER_BIN").is_some() { paired::run(report) } else { Ok(()) }
 }
 
 fn beside_the_limits(report: &mut Report) -> Result<(), String> {

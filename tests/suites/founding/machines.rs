@@ -23,14 +23,13 @@ const MACHINE: &str = r#"mount -t tmpfs tmpfs /var/lib && mkdir /var/lib/jurat &
 mount --bind "$HOME/disk" /var/lib/jurat && mount --bind "$HOME/../hosts" /etc/hosts && cd && exec sh -c "$1""#;
 
 #[test]
-#[expect(clippy::print_stderr, reason = "a skipped test says so")]
 fn four_machines_follow_the_manual() {
     if env::var_os(INSIDE).is_some() {
         return found_by_the_manual();
     }
     let way = match way_in() {
         Ok(way) => way,
-        Err(reason) => return eprintln!("skipped: no namespaces here ({reason})"),
+        Err(reason) => return jurat_tests::skip(&format!("there are no namespaces ({reason})")),
     };
     let mut inside = Command::new("unshare");
     inside.args(way).arg(env::current_exe().unwrap()).arg("--nocapture");
