@@ -141,7 +141,7 @@ impl Council {
     }
 
     /// Restores a saved council: `put` writes its directory, as made by `jurat council new`. Its members
-    /// listened on eight ports from `base`; here they get free ones. Nothing is started.
+    /// listened on up to ten ports from `base`; here they get free ones. Nothing is started.
     #[must_use]
     pub fn saved(base: u16, put: impl FnOnce(&Path)) -> Self {
         let dir = tempfile::Builder::new().prefix("jurat-test-").tempdir().expect("a directory");
@@ -150,15 +150,15 @@ impl Council {
         let genesis = fs::read(at.join("genesis.json")).expect("a genesis");
         let genesis: Genesis = serde_json::from_slice(&genesis).expect("a genesis");
         let address = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        let members = (0..).zip(genesis.members()).map(|(place, member)| {
-            let name = member.name.to_string();
+        let names = (1..).map(|number| format!("node-{number}")).take_while(|name| at.join(name).exists());
+        let members = (0..).zip(names).map(|(place, name)| {
             let dir = at.join(&name);
             let config = dir.join("node.toml");
             let text = fs::read_to_string(&config).expect("a configuration");
             let moved = |text: String, port| {
                 text.replace(&address(base + port).to_string(), &address(ports.base() + port).to_string())
             };
-            fs::write(config, (0..8).fold(text, moved)).expect("a configuration");
+            fs::write(config, (0..10).fold(text, moved)).expect("a configuration");
             let http = ports.base() + 2 * place;
             Member { name, dir, http: address(http), peer: address(http + 1) }
         });

@@ -20,7 +20,7 @@ const THEN: u64 = 1_797_552_000;
 const PORTS: u16 = 8700;
 
 /// Runs `jurat` in the council's directory with its calendar.
-fn jurat(calendar: Calendar, council: &Council, arguments: &str) -> Finished {
+pub(crate) fn jurat(calendar: Calendar, council: &Council, arguments: &str) -> Finished {
     let mut jurat = command();
     jurat.args(arguments.split(' ')).current_dir(council.dir().join("saved"));
     calendar.give(&mut jurat);
@@ -126,6 +126,9 @@ fn interfaces(calendar: Calendar, council: &Council) {
     let made = jurat(calendar, council, &init).success().json();
     let address = made["http"].as_str().unwrap().trim_start_matches("http://").parse().unwrap();
     let saved = council.dir().join("saved");
+    // Only a node that publishes has the metrics of that.
+    let config = saved.join("reader/node.toml");
+    fs::write(&config, fs::read_to_string(&config).unwrap() + "[publish]\nto = \"published\"\n").unwrap();
     let _follower = Node::start(&[], &saved.join("reader"), &saved.join("log"), |node| calendar.give(node));
     until("all metrics", || {
         let nodes = [council.http(0), Http::new(address)].map(|node| node.get("/metrics"));

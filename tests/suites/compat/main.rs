@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
 mod archive;
+mod changed_council;
 mod council;
 mod examples;
 mod items;

@@ -1,6 +1,6 @@
-//! Compares the interface of 8fca680 with that of this version.
+//! Compares the interface of each release with that of this version.
 //!
-//! The lists in `tests/compat/8fca680` have one line for each command, flag, variable, route, field and metric
+//! The lists in `tests/compat` have one line for each command, flag, variable, route, field and metric
 //! that a program can depend on. Wording is free to change; these lines are not. Keep an old name as an alias.
 
 use std::collections::BTreeSet;
@@ -9,10 +9,20 @@ use jurat::runtime::Config;
 use jurat_tests::{Answer, jurat, parse_openmetrics};
 use serde_json::Value;
 
-const COMMANDS: &str = include_str!("../../compat/8fca680/commands.txt");
-const ROUTES: &str = include_str!("../../compat/8fca680/routes.txt");
-const METRICS: &str = include_str!("../../compat/8fca680/metrics.txt");
-const JSON: &str = include_str!("../../compat/8fca680/json.txt");
+/// The lines of a list. Each release's file has what that release added.
+macro_rules! of_all_releases {
+    ($file:literal) => {
+        concat!(
+            include_str!(concat!("../../compat/8fca680/", $file)),
+            include_str!(concat!("../../compat/4c134ca/", $file))
+        )
+    };
+}
+
+const COMMANDS: &str = of_all_releases!("commands.txt");
+const ROUTES: &str = of_all_releases!("routes.txt");
+const METRICS: &str = of_all_releases!("metrics.txt");
+const JSON: &str = of_all_releases!("json.txt");
 const MEMBER: &str = include_str!("../../compat/8fca680/member.toml");
 const FOLLOWER: &str = include_str!("../../compat/8fca680/follower.toml");
 
@@ -178,7 +188,7 @@ fn json_fields_stay() {
 #[test]
 fn configurations_are_read() {
     let dir = tempfile::tempdir().unwrap();
-    for text in [MEMBER, FOLLOWER] {
+    for text in [MEMBER, FOLLOWER, include_str!("../../compat/4c134ca/member.toml")] {
         std::fs::write(dir.path().join("node.toml"), text).unwrap();
         Config::read(dir.path()).unwrap();
     }
