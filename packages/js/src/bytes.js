@@ -1,6 +1,7 @@
 // The spellings of bytes, hashes and numbers that the text formats share: one for each value.
 
 import { sha256 } from "@noble/hashes/sha2.js";
+import { hexToBytes } from "@noble/hashes/utils.js";
 
 const encoder = new TextEncoder();
 
@@ -24,7 +25,11 @@ export function toOctets(bytes) {
 }
 
 /** The bytes that such a string stands for. */
-export const fromOctets = (octets) => Uint8Array.from(octets, (octet) => octet.charCodeAt(0));
+export function fromOctets(octets) {
+  const bytes = new Uint8Array(octets.length);
+  for (let at = 0; at < bytes.length; at += 1) bytes[at] = octets.charCodeAt(at);
+  return bytes;
+}
 
 /** Bytes of padded standard base64 with zero trailing bits, or `null`. */
 export function fromBase64(text) {
@@ -76,3 +81,29 @@ export const hex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padS
 
 /** SHA-256 of parts, one behind the other. */
 export const hash = (...parts) => sha256(concat(...parts));
+
+/** @param {Uint8Array} bytes */
+export const toBase64 = (bytes) => btoa(toOctets(bytes));
+
+/** The bytes of a digest in lower-case hex, or `null`. @param {unknown} text */
+export const parseHexHash = (text) => (typeof text === "string" && /^[0-9a-f]{64}$/.test(text) ? hexToBytes(text) : null);
+
+/** @param {number} number */
+export const u16 = (number) => u64(BigInt(number)).subarray(6);
+
+/** @param {number} number */
+export const u32 = (number) => u64(BigInt(number)).subarray(4);
+
+/** A text after its length in one byte. @param {string} text */
+export const prefixed = (text) => concat([utf8(text).length], utf8(text));
+
+/**
+ * The bytes of a text or buffer. Anything else has none, so that a missing receipt is an unreadable one.
+ * @param {unknown} input
+ * @returns {Uint8Array}
+ */
+export function toBytes(input) {
+  if (typeof input === "string") return utf8(input);
+  if (ArrayBuffer.isView(input)) return new Uint8Array(input.buffer, input.byteOffset, input.byteLength);
+  return input instanceof ArrayBuffer ? new Uint8Array(input) : new Uint8Array();
+}

@@ -9,7 +9,12 @@ const REGISTRY = "jurat.registry ";
 
 const malformed = (reason) => new Unreadable("receipt", reason);
 
-/** The checkpoint that a note's text is. */
+/**
+ * @typedef {{ epoch: bigint, sequence: bigint, time: bigint }} Batch
+ * @typedef {{ origin: string, size: bigint, root: Uint8Array, extensions: string[], batch: Batch | null }} Checkpoint
+ */
+
+/** The checkpoint that a note's text is. @returns {Checkpoint} */
 export function parseCheckpoint(text) {
   const [origin, size, root, ...extensions] = text.split("\n");
   if (extensions.pop() !== "") throw malformed("a checkpoint has at least three lines: origin, size and root");
@@ -25,7 +30,7 @@ export function parseCheckpoint(text) {
   if (utf8(extensions.map((line) => `${line}\n`).join("")).length > MAX_EXTENSION_BYTES) {
     throw malformed("the checkpoint's extension lines are too long");
   }
-  return { ...checkpoint, batch: parseBatch(extensions) };
+  return { ...checkpoint, extensions, batch: parseBatch(extensions) };
 }
 
 /** The batch that made the checkpoint, or `null` if the log is not a council's. */

@@ -5,7 +5,10 @@ import { hex, utf8 } from "./bytes.js";
 
 const PIECE_BYTES = 4 * 1024 * 1024;
 
-/** SHA-256 of a file's content in hex, unless it is known already. `progress` is called with the number of bytes hashed so far. */
+/**
+ * SHA-256 of a file's content in hex, unless it is known already. `progress` is called with the number of bytes hashed so far.
+ * @type {typeof import("./index.js").digest}
+ */
 export async function digest(file, { progress, signal } = {}) {
   if (typeof file.sha256 === "string") return file.sha256;
   const hasher = sha256.create();

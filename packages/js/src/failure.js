@@ -11,3 +11,10 @@ export class Failure extends Error {
 
 /** The receipt or the policy can't be read as one, so that nothing is known about the file. */
 export class Unreadable extends Failure {}
+
+/** The fields by which a verdict reports a failure. Any other error is thrown again. @param {unknown} error */
+export function reportOf(error) {
+  if (!(error instanceof Failure)) throw error;
+  const failed = /** @type {import("./index.js").Check} */ (error.check);
+  return { valid: /** @type {const} */ (false), checked: !(error instanceof Unreadable), failed, reason: error.message };
+}

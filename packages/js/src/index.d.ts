@@ -7,7 +7,23 @@ export type Check =
   | "inclusion"
   | "log-signature"
   | "quorum"
-  | "policy";
+  | "policy"
+  // These are made only with a council's history, or with options.
+  | "epoch"
+  | "attestor"
+  | "type"
+  | "manifest"
+  | "folder"
+  | "history"
+  | "registry"
+  | "withdrawn"
+  | "withdrawal";
+
+/** The content of a receipt, proof, policy, history or key file. */
+export type Text = Uint8Array | ArrayBuffer | string;
+
+/** A predicate stays text if it has a number beyond a double, or half a character. */
+export type Predicate = Record<string, unknown> | string | null;
 
 /** A witness that has cosigned, by its name in the policy. */
 export interface Cosignature {
@@ -19,11 +35,33 @@ export interface Cosignature {
 interface Result {
   /** Name, key id and public key of the attestor: a vkey. */
   attestor: string | null;
+  /** 128 bits of the key's hash, for people to compare. */
+  fingerprint: string | null;
+  /** Whether the key is one that you pinned. If not, its name is only what it calls itself. */
+  pinned: boolean;
+  /** What kind of statement it is: a URI. */
+  predicate_type: string | null;
+  /** What the attestor said about the file. */
+  predicate: Predicate;
+  /** What the statement calls the file. */
+  subject_name: string | null;
+  /** Whether the file has another name than in the statement. */
+  renamed: boolean;
+  /** The statement existed by this time (RFC 3339, UTC); `null` where the cosignatures prove no time. */
+  no_later_than: string | null;
+  /** The epoch whose members signed, if the anchor is a history. */
+  epoch?: number;
+  network?: string;
+  /** The key's standing, by the word of the node or of a pinned federation's list. */
+  attestor_key?: DatedStanding & { proven: boolean; signed_after_theft: boolean };
+  /** Present if a node was asked. */
+  withdrawal?: Withdrawal;
+  manifest?: Manifest;
   /** The entry's position in the log, exact up to 2^53. */
   index: number | null;
   /** How many entries the log had, exact up to 2^53. */
   log_size: number | null;
-  /** The entry was ordered no later than this (RFC 3339, UTC); `null` where the policy proves no time. */
+  /** The time that one member gave the batch. It is not a bound: use `no_later_than`. */
   batch_time: string | null;
   /** Names of the policy's witnesses that have cosigned. */
   cosigners: string[];
@@ -42,16 +80,16 @@ export interface Valid extends Result {
   /** The name of the log. */
   origin: string;
   cosignatures: Cosignature[];
-  /** What kind of statement it is: a URI. */
+  fingerprint: string;
   predicate_type: string;
-  /** What the statement calls the file. */
-  subject_name: string | null;
+  /** The predicate as it was signed, with all digits of its numbers. */
+  predicate_text: string | null;
 }
 
 /** The receipt does not hold, or could not be checked. */
 export interface Invalid extends Result {
   valid: false;
-  /** `false` where the receipt or the policy can't be read as one, so that nothing is known about the file. */
+  /** `false` means "can't check": an input is unreadable, the history too old, or the node's answer incomplete. */
   checked: boolean;
   /** The first check that was not passed. */
   failed: Check;
@@ -64,13 +102,7 @@ export type Verdict = Valid | Invalid;
 
 /** A file's content, or its digest in hex. Blobs and iterables are hashed in pieces, so that any size fits. */
 export type Content =
-  | Blob
-  | Uint8Array
-  | ArrayBuffer
-  | string
-  | AsyncIterable<Uint8Array>
-  | Iterable<Uint8Array>
-  | { sha256: string };
+  Blob | Uint8Array | ArrayBuffer | string | AsyncIterable<Uint8Array> | Iterable<Uint8Array> | { sha256: string };
 
 export interface Options {
   /** Called with the number of bytes that were hashed so far. */
@@ -79,23 +111,225 @@ export interface Options {
   signal?: AbortSignal;
 }
 
+/** A policy or a council's history, parsed and verified by `readAnchor`. */
+export interface Anchor {
+  /** The network id and the last epoch, if it is a history. */
+  readonly network: string | null;
+  readonly epoch: number | null;
+  readonly origins: string[];
+  readonly witnesses: string[];
+  /** The least number of cosignatures that it accepts. */
+  readonly fewest: number;
+}
+
+/** A key in the registry. Times are RFC 3339. */
+export interface Standing {
+  /** The public key in hex. */
+  key: string;
+  /** `unknown`, `in-use`, `in-grace` or `revoked`. */
+  standing: string;
+  /** Anyone can register a federation under any name; `admitted` is the council's word. */
+  federation: { id: string; name: string; status: string; on_council: boolean; admitted: boolean } | null;
+  role: string | null;
+  revoked_at: string | null;
+  grace_until: string | null;
+  revoked_by: string | null;
+  /** The revoker's claim. It invalidates no receipt. */
+  stolen_since: string | null;
+  successor: string | null;
+}
+
+export interface DatedStanding extends Standing {
+  as_of: string | null;
+  log_size: number | null;
+}
+
+/** A federation's attestors as of some time. It can be stored as JSON. */
+export interface Federation {
+  id: string;
+  name?: string;
+  admitted?: boolean;
+  as_of?: string | null;
+  log_size?: number | null;
+  keys: (string | Standing)[];
+}
+
+export interface Withdrawal {
+  status: "not-withdrawn" | "withdrawn" | "unknown";
+  /** Nothing is known about later withdrawals: check that this is recent enough for you. */
+  as_of: string | null;
+  log_size: number | null;
+  /** Number of withdrawals by keys without the right. */
+  ignored: number;
+  index: number | null;
+  by: string | null;
+  /** The signer's federation, if one of its admins withdrew the statement. */
+  federation: string | null;
+  /** The withdrawer's reason, or why the status is unknown. */
+  reason: string | null;
+}
+
+/** What a manifest says, and how a folder differs from it. */
+export interface Manifest {
+  sha256: string;
+  private: boolean;
+  folder: boolean;
+  subjects: number;
+  predicate_type: string;
+  /** `null` if there is none, or if it has more than 64 KiB. */
+  predicate: Predicate;
+  exclude: string[];
+  /** The manifest's name for the file, if a single file was checked. */
+  name: string | null;
+  missing: string[];
+  added: string[];
+  changed: string[];
+  excluded: string[];
+}
+
+/** A file, or a link with its target. The path is relative to the folder, with `/`. */
+export type FolderEntry = { path: string; file: Content } | { path: string; link: string };
+
+export interface NetworkOptions extends Options {
+  /** Accepts only the history of the network with this id. */
+  network?: string;
+}
+
+export interface Demands extends NetworkOptions {
+  /** Accepts only these keys, as vkeys or in hex, and those of `federations`. An empty list accepts nobody. */
+  attestors?: string[];
+  federations?: Federation[];
+  /** With "accept", a key that is not pinned gives a valid verdict with `pinned: false`. */
+  strangers?: "refuse" | "accept";
+  /** Accepts only this predicate type. */
+  type?: string;
+  /** The file's present name; by default that of a `File`. */
+  name?: string | null;
+}
+
+export interface VerifyOptions extends Demands {
+  /** The manifest that lists the file. The receipt is then the manifest's. */
+  manifest?: Text | Blob;
+  /** Has this node prove that the receipt is of its history, and that the statement was not withdrawn. */
+  node?: string | URL;
+}
+
+export interface AttestOptions extends NetworkOptions {
+  /** The file's name, which is public for ever; by default that of a `File`. `null` leaves it out. */
+  name?: string | null;
+  type?: string;
+  predicate?: Record<string, unknown>;
+}
+
+/** What a subject proof shows. It covers files attested by their own digest, not files inside manifests. */
+interface Proven {
+  sha256: string;
+  checked: boolean;
+  failed: Check | null;
+  reason?: string;
+  first_index: number | null;
+  /** Number of attestations of the file. */
+  entries: number | null;
+  /** `true` if nobody attested the file; `null` if that is not proven either way. */
+  absent: boolean | null;
+  log_size: number | null;
+  /** Nothing is known about later entries. */
+  as_of: string | null;
+}
+
+export interface ProofVerdict extends Proven {
+  valid: boolean;
+  origin?: string;
+  batch_time: string | null;
+  cosigners: string[];
+}
+
+export interface Found extends Proven {
+  /** The proof, for `verifyProof` or `jurat verify --proof`. A published log gives none. */
+  proof: string | null;
+  /** Whether `attestations` is proven to have all of them. */
+  complete: boolean;
+  /** The oldest first. */
+  attestations: { receipt: string; verdict: Verdict }[];
+}
+
+export interface Key {
+  readonly name: string;
+  readonly vkey: string;
+  sign(message: Uint8Array): Uint8Array;
+  /** Returns the content of a key file, sealed if there is a passphrase. */
+  export(options?: { passphrase?: string }): Promise<string>;
+}
+
 /**
- * Checks a file against its receipt, offline: who attested it, in which log, and whether the organisations that the
- * policy asks for stand behind it. Rejects only where the file can't be read.
+ * Checks a file against its receipt: who said what about it, in which log, and whether the organisations that the anchor
+ * asks for stand behind it. Works offline unless `node` is given. Rejects only for an unreadable file or a malformed pin.
  */
-export function verify(
-  file: Content,
-  receipt: Uint8Array | ArrayBuffer | string,
-  policy: Uint8Array | ArrayBuffer | string,
-  options?: Options,
+export function verify(file: Content, receipt: Text, anchor: Text | Anchor, options?: VerifyOptions): Promise<Verdict>;
+
+/** Like `verify`, for everything in a folder. */
+export function verifyFolder(
+  entries: Iterable<FolderEntry>,
+  manifest: Text | Blob,
+  receipt: Text,
+  anchor: Text | Anchor,
+  options?: Omit<VerifyOptions, "manifest">,
 ): Promise<Verdict>;
+
+/** Checks a proof of what a log has about a file, offline. */
+export function verifyProof(
+  file: Content,
+  proof: Text,
+  anchor: Text | Anchor,
+  options?: NetworkOptions,
+): Promise<ProofVerdict>;
+
+/** Finds and verifies a file's attestations at a node or in a published log, by default up to 100. */
+export function find(
+  file: Content,
+  log: string | URL,
+  anchor: Text | Anchor,
+  options?: Demands & { limit?: number },
+): Promise<Found>;
+
+/** Signs a statement and has it logged. Rejects unless the node gives a valid receipt; trying again is harmless. */
+export function attest(
+  file: Content,
+  key: Key,
+  node: string | URL,
+  anchor: Text | Anchor,
+  options?: AttestOptions,
+): Promise<{ receipt: string; verdict: Valid }>;
+
+/** Withdraws the statement in a receipt for good, with the key of its signer or of an admin of their federation. */
+export function withdraw(
+  receipt: Text,
+  reason: string,
+  key: Key,
+  node: string | URL,
+  anchor: Text | Anchor,
+  options?: NetworkOptions,
+): Promise<{ receipt: string; verdict: Valid }>;
+
+/** Reads a policy, or verifies a council's history from its genesis on. Throws if it is neither. */
+export function readAnchor(anchor: Text | Anchor, options?: { network?: string }): Anchor;
+
+/** Returns the longer of two histories. Throws if they are of different networks, or conflict. */
+export function updateAnchor(anchor: Text | Anchor, history: Text | Anchor): Anchor;
+
+/** Gets a federation's attestors, to pin them. The list is the node's word, so ask a node that you trust. */
+export function fetchFederation(id: string, node: string | URL, options?: Options): Promise<Federation>;
+
+export function generateKey(name: string): Key;
+
+/** Reads a key file as `jurat keygen` writes it. */
+export function readKey(file: Text, options?: { passphrase?: string }): Promise<Key>;
+
+/** The fingerprint of a vkey, or of a public key in hex. */
+export function fingerprint(key: string): string;
 
 /** SHA-256 of a file's content in hex. */
 export function digest(file: Content, options?: Options): Promise<string>;
 
-/** Names of the logs and witnesses that a policy lists, and the least number of cosignatures that it is content with. Throws if it is not a policy. */
-export function describePolicy(policy: Uint8Array | ArrayBuffer | string): {
-  origins: string[];
-  witnesses: string[];
-  fewest: number;
-};
+/** The logs and witnesses of a policy, or of a history's last epoch. Throws if it is neither. */
+export function describePolicy(policy: Text | Anchor): { origins: string[]; witnesses: string[]; fewest: number };

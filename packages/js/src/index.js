@@ -1,2 +1,7 @@
+export { describePolicy, readAnchor, updateAnchor } from "./anchor.js";
+export { attest, find, withdraw } from "./client.js";
 export { digest } from "./digest.js";
-export { describePolicy, verify } from "./verify.js";
+export { fetchFederation, fingerprint } from "./identity.js";
+export { generateKey, readKey } from "./key.js";
+export { verifyProof } from "./proof.js";
+export { verify, verifyFolder } from "./verify.js";

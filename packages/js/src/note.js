@@ -1,7 +1,7 @@
 // Signed notes (C2SP signed-note), and the lines by which logs and witnesses sign checkpoints.
 
 import { ml_dsa44 } from "@noble/post-quantum/ml-dsa.js";
-import { concat, fromBase64, hex, readU64, u64, utf8 } from "./bytes.js";
+import { concat, fromBase64, hash, hex, readU64, u64, utf8 } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
 import { holds } from "./ed25519.js";
 import { Unreadable } from "./failure.js";
@@ -41,13 +41,15 @@ function parseLine(line) {
  * The listed keys that have signed a note, each once with its earliest time.
  *
  * Lines by other keys are ignored; for one by a listed key that does not hold, `refuse` makes the error.
+ * The keys in `outside` may also have cosigned the plain checkpoint, without its extension lines.
  */
-export function signers({ text, signatures }, keys, refuse) {
+export function signers({ text, signatures }, keys, refuse, outside = []) {
   const signed = new Map();
   for (const line of signatures) {
     // Names and ids can collide; the line holds if it does for one of the keys that it names.
-    const named = keys.filter(({ name, id }) => name === line.name && id === line.id);
-    const signer = named.find((key) => lineHolds(line.bytes, text, key));
+    const isPlain = (key) => outside.includes(key) && key.type === COSIGNER && plainId(key) === line.id;
+    const named = keys.filter((key) => key.name === line.name && (key.id === line.id || isPlain(key)));
+    const signer = named.find((key) => lineHolds(line.bytes, key.id === line.id ? text : plainText(text), key));
     if (signer) {
       const time = signer.type === LOG ? null : readU64(line.bytes);
       if (!signed.has(signer) || time < signed.get(signer)) signed.set(signer, time);
@@ -57,6 +59,12 @@ export function signers({ text, signatures }, keys, refuse) {
   }
   return signed;
 }
+
+/** @param {string} text */
+const plainText = (text) => `${text.split("\n", 3).join("\n")}\n`;
+
+/** The key id under which a note carries a cosignature of the plain checkpoint. @param {import("./vkey.js").Vkey} vkey */
+const plainId = ({ name, key }) => hex(hash(utf8(`${name}\n`), [0xff], utf8("jurat/v1/plain-cosignature"), key).subarray(0, 4));
 
 function lineHolds(bytes, text, { type, name, key }) {
   if (type === LOG) return holds(bytes, utf8(text), key);

@@ -8,7 +8,12 @@ import { COSIGNER, LOG, ML_DSA_COSIGNER, parseVkey } from "./vkey.js";
 const MAX_POLICY_BYTES = 512 * 1024;
 const MAX_ITEMS = 256;
 
-/** Reads a policy file as people have it. */
+/**
+ * @typedef {import("./vkey.js").Vkey & { label: string }} Witness
+ * @typedef {{ logs: import("./vkey.js").Vkey[], witnesses: Witness[] }} Policy
+ */
+
+/** Reads a policy file as people have it. @returns {Policy} */
 export function readPolicy(bytes) {
   if (bytes.length > MAX_POLICY_BYTES) throw new Unreadable("policy", "the policy is too long");
   return parseSaved(bytes, parsePolicy);
@@ -33,13 +38,13 @@ function parsePolicy(bytes) {
   return policy;
 }
 
-/** Adds what a line says to the policy, or returns what is wrong with it. */
+/** Adds what a line says to the policy, or returns what is wrong with it. The line may be a secret, so it is not quoted. */
 function parseLine(line, policy) {
   if (/[\x00-\x08\x0a-\x1f\x7f]/.test(line)) return "a control character is not allowed";
   const [keyword, ...words] = line.split(/[ \t]+/).filter((word) => word !== "");
   if (keyword === undefined || keyword.startsWith("#")) return null;
   const add = KEYWORDS.get(keyword);
-  return add ? add(policy, words) : `${display(keyword)} is not log, witness, group or quorum`;
+  return add ? add(policy, words) : "it does not begin with log, witness, group or quorum";
 }
 
 const KEYWORDS = new Map([
@@ -60,7 +65,7 @@ function addWitness({ witnesses, named }, words) {
   const [name, vkey] = words;
   const key = readVkey(vkey);
   if (!key || ![COSIGNER, ML_DSA_COSIGNER].includes(key.type)) return "the witness's key is not a cosigner's vkey";
-  if (isTaken(named, name)) return `the name ${display(name)} is taken`;
+  if (isTaken(named, name)) return "the name is taken";
   const witness = { ...key, label: display(name) };
   named.set(name, witness);
   return addKey(witnesses, witness, "witnesses");
@@ -77,15 +82,15 @@ function addGroup({ groups, named }, words) {
   if (words.length < 2) return "expected `group <name> all|any|<k> <member>...`";
   const [name, word, ...names] = words;
   if (groups.length === MAX_ITEMS) return `a policy has at most ${MAX_ITEMS} groups`;
-  if (isTaken(named, name)) return `the name ${display(name)} is taken`;
+  if (isTaken(named, name)) return "the name is taken";
   const threshold = word === "all" ? names.length : word === "any" ? 1 : Number(parseDecimal(word) ?? 0);
-  if (threshold < 1 || threshold > names.length) return `${display(word)} of ${names.length} members is no threshold`;
+  if (threshold < 1 || threshold > names.length) return `the threshold is not between 1 and ${names.length}`;
   const group = { threshold, members: [] };
   for (const member of names) {
     const found = named.get(member);
-    if (!found) return `${display(member)} is not the name of a witness or group defined before`;
+    if (!found) return "a member is not a witness or group defined before";
     if ([...groups, group].some(({ members }) => members.includes(found))) {
-      return `${display(member)} is a member of a group already`;
+      return "a member is in a group already";
     }
     group.members.push(found);
   }
@@ -99,7 +104,7 @@ function setQuorum(policy, words) {
   if (policy.quorum !== undefined) return "the quorum is defined a second time";
   const [name] = words;
   policy.quorum = name === "none" ? null : policy.named.get(name);
-  return policy.quorum === undefined ? `${display(name)} is not the name of a witness or group defined before` : null;
+  return policy.quorum === undefined ? "the quorum is not a witness or group defined before" : null;
 }
 
 const isTaken = (named, name) => name === "none" || named.has(name);
@@ -134,13 +139,22 @@ function sumOfLeast({ groups, quorum }, valueOf, taken) {
 }
 
 /** How many of `members` may be faulty, and how many a council of them needs to decide. */
-const faults = (members) => Math.floor((members - 1) / 3);
-const councilQuorum = (members) => Math.ceil((members + faults(members) + 1) / 2);
+export const faults = (members) => Math.floor((members - 1) / 3);
+export const councilQuorum = (members) => Math.ceil((members + faults(members) + 1) / 2);
 
 /** How many members the log of this origin has, as far as the policy lists keys of them: each has one of a kind. */
 function logMembers({ logs }, origin) {
   const isMlDsa = logs.filter(({ name }) => name === origin).map(({ type }) => type === ML_DSA_COSIGNER);
   return Math.max(isMlDsa.filter((is) => is).length, isMlDsa.filter((is) => !is).length);
+}
+
+/** @param {string} origin @param {Witness} witness */
+export const isMemberOf = (origin, { name }) => name.startsWith(`${origin}/`) && /^[^/]+$/.test(name.slice(origin.length + 1));
+
+/** How many members a log has, by its log keys or its cosigning keys. @param {Policy} policy @param {string} origin */
+export function countMembers(policy, origin) {
+  const names = policy.witnesses.filter((witness) => isMemberOf(origin, witness)).map(({ name }) => name);
+  return Math.max(logMembers(policy, origin), new Set(names).size);
 }
 
 /**
@@ -151,11 +165,11 @@ function logMembers({ logs }, origin) {
  * cosignatures are all that the policy asks for.
  */
 export function membersAgree(policy, origin, signedLogs, cosigned) {
-  const isMember = ({ name }) => name.startsWith(`${origin}/`) && /^[^/]+$/.test(name.slice(origin.length + 1));
+  const isMember = (witness) => isMemberOf(origin, witness);
   const signed = signedLogs.filter(({ name, type }) => name === origin && type !== ML_DSA_COSIGNER).length;
   const names = (witnesses) => new Set(witnesses.filter(isMember).map(({ name }) => name)).size;
   const cosigners = names([...cosigned.keys()].filter(({ type }) => type === COSIGNER));
-  const members = Math.max(logMembers(policy, origin), names(policy.witnesses));
+  const members = countMembers(policy, origin);
   if (members === 1) return cosigners === 1 && missing(policy, new Set([...cosigned.keys()].filter(isMember))) === 0;
   return Math.max(cosigners, signed) >= councilQuorum(members);
 }

@@ -5,7 +5,7 @@ import { Unreadable } from "./failure.js";
 import { parseNote } from "./note.js";
 import { parseSaved } from "./saved.js";
 
-const MAX_RECEIPT_BYTES = 1024 * 1024;
+export const MAX_RECEIPT_BYTES = 1024 * 1024;
 const MAX_HASHES = 63;
 
 const malformed = (reason) => new Unreadable("receipt", reason);

@@ -24,12 +24,19 @@ export function parseSaved(bytes, parse) {
  */
 export function restoreText(bytes) {
   const text = toOctets(decodeUtf16(bytes) ?? bytes).replace(/^(\xef\xbb\xbf)+/, "");
-  const lines = text.split(text.includes("\n") ? "\n" : "\r").map((line) => line.replace(/[ \t\r]+$/, ""));
+  const lines = text.split(text.includes("\n") ? "\n" : "\r").map(withoutTrailingBlanks);
   const isFilled = (line) => line !== "";
   const first = lines.findIndex(isFilled);
   if (first < 0) return new Uint8Array();
   const last = lines.length - 1 - [...lines].reverse().findIndex(isFilled);
   return fromOctets(`${lines.slice(first, last + 1).join("\n")}\n`);
+}
+
+/** A regular expression would start over at each blank, which takes quadratic time. @param {string} line */
+function withoutTrailingBlanks(line) {
+  let end = line.length;
+  while (end > 0 && " \t\r".includes(line[end - 1])) end -= 1;
+  return line.slice(0, end);
 }
 
 /** The bytes in UTF-8, if they are UTF-16. Without a mark, an ASCII character at the start gives it away. */

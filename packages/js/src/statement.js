@@ -1,23 +1,51 @@
 // Attestations: an in-toto Statement in a DSSE envelope, signed with Ed25519.
 
-import { concat, fromBase64, fromUtf8, hash, utf8 } from "./bytes.js";
+import { concat, fromBase64, fromUtf8, hash, toBase64, utf8 } from "./bytes.js";
 import { Failure } from "./failure.js";
-import { LOG, parseVkey } from "./vkey.js";
+import { children, parseJson, punctuation } from "./json.js";
+import { Reader } from "./reader.js";
+import { LOG, parseVkey, writeVkey } from "./vkey.js";
 
 const MAX_ENVELOPE_BYTES = 128 * 1024;
 const MAX_ENTRY_BYTES = 65535;
 const MAX_NESTING = 64;
 /** That of in-toto Statements, or of those with a certain predicate. */
 const PAYLOAD_TYPES = /^application\/vnd\.in-toto(\..+)?\+json$/su;
-const STATEMENT_TYPE = "https://in-toto.io/Statement/v1";
+export const STATEMENT_TYPE = "https://in-toto.io/Statement/v1";
 
 const refused = (reason) => new Failure("attestation", reason);
 
-/** Reads the envelope of a receipt, which has one spelling, and the statement in it. */
+/**
+ * @typedef {object} Statement
+ * @property {{ sha256: string | null, name: string | null }[]} subjects
+ * @property {string} predicateType
+ * @property {string} [predicate] as it was signed
+ * @property {boolean} isNamed
+ *
+ * @typedef {{ payloadType: string, payload: Uint8Array, signature: Uint8Array }} Signed
+ * @typedef {Signed & { attestor: import("./vkey.js").Vkey, statement: Statement }} Attestation
+ */
+
+/** @param {string} keyid @param {Signed} signed */
+export const writeEnvelope = (keyid, { payloadType, payload, signature }) =>
+  JSON.stringify({ payload: toBase64(payload), payloadType, signatures: [{ keyid, sig: toBase64(signature) }] });
+
+/** The envelope of an entry of the log, or `null` if it is of another kind. @param {Uint8Array} bytes */
+export function envelopeOf(bytes) {
+  const fields = new Reader(bytes, "attestation");
+  if (fields.number(2) !== 0x0101) return null;
+  const keyid = writeVkey(fields.text(), fields.number(1), fields.bytes(32));
+  return utf8(writeEnvelope(keyid, { signature: fields.bytes(64), payloadType: fields.text(), payload: fields.rest }));
+}
+
+/**
+ * Reads the envelope of a receipt, which has one spelling, and the statement in it.
+ * @returns {Attestation}
+ */
 export function parseAttestation(bytes) {
   const text = bytes.length > MAX_ENVELOPE_BYTES ? null : fromUtf8(bytes);
   const envelope = text === null ? null : parseJson(text);
-  const [signature] = envelope?.signatures ?? [];
+  const signature = envelope?.signatures?.[0];
   const { payload, payloadType } = envelope ?? {};
   const written = { payload, payloadType, signatures: [{ keyid: signature?.keyid, sig: signature?.sig }] };
   const strings = [payload, payloadType, signature?.keyid, signature?.sig];
@@ -31,7 +59,7 @@ export function parseAttestation(bytes) {
     throw refused("the attestation's payload or signature is not base64");
   }
   if (!PAYLOAD_TYPES.test(payloadType) || utf8(payloadType).length > 255 || /[\p{Cc}\p{Cs}]/u.test(payloadType)) {
-    throw refused(`the payload type is ${payloadType}; the log takes in-toto Statements`);
+    throw refused("the payload type is not that of in-toto Statements");
   }
   if (entry(attestation).length > MAX_ENTRY_BYTES) throw refused("the attestation is too long for the log");
   return { ...attestation, statement: parseStatement(attestation.payload, attestor) };
@@ -63,7 +91,7 @@ function parseStatement(payload, attestor) {
   if (predicate !== undefined && !predicate.startsWith("{")) throw refused("predicate is not an object");
   const isNamed = statement.has("attestor");
   if (isNamed && string(statement, "attestor") !== attestor.text) throw refused("the statement names another attestor");
-  return { subjects, predicateType, isNamed: isNamed || names(predicate, attestor) };
+  return { subjects, predicateType, predicate, isNamed: isNamed || names(predicate, attestor) };
 }
 
 /** Whether a predicate names this attestor. What else it says under that name is its own business. */
@@ -88,20 +116,15 @@ function parseSubject(text) {
   return { sha256, name: subject.has("name") ? string(subject, "name") : null };
 }
 
-function parseJson(text) {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
 function isTooDeep(text) {
   let depth = 0;
-  return brackets(text).some((bracket) => (depth += "[{".includes(bracket) ? 1 : -1) > MAX_NESTING);
+  for (const at of punctuation(text)) {
+    if ("[{".includes(text[at])) depth += 1;
+    if ("]}".includes(text[at])) depth -= 1;
+    if (depth > MAX_NESTING) return true;
+  }
+  return false;
 }
-
-const brackets = (text) => (text.match(/"(?:[^"\\]|\\.)*"|[[\]{}]/gs) ?? []).filter((token) => token.length === 1);
 
 /** The members of an object, each as its own JSON text; no name may occur twice. */
 function members(text, what) {
@@ -111,7 +134,7 @@ function members(text, what) {
   const parts = children(text);
   for (let at = 0; at < parts.length; at += 2) {
     const name = wellFormed(JSON.parse(parts[at]));
-    if (found.has(name)) throw refused(`${what} has the member ${JSON.stringify(name)} twice`);
+    if (found.has(name)) throw refused(`${what} has a member twice`);
     found.set(name, parts[at + 1]);
   }
   return found;
@@ -120,20 +143,6 @@ function members(text, what) {
 function elements(text) {
   if (!Array.isArray(parseJson(text ?? ""))) throw refused("subject is not an array");
   return children(text);
-}
-
-/** The names and values directly in the object, or the values in the array, that a valid JSON text is. */
-function children(text) {
-  const parts = [];
-  let [depth, from] = [0, 0];
-  for (const { 0: token, index } of text.matchAll(/"(?:[^"\\]|\\.)*"|[[\]{},:]/gs)) {
-    if ("[{".includes(token)) depth += 1;
-    const isEnd = depth === 1 && "]},:".includes(token);
-    if (isEnd && text.slice(from, index).trim() !== "") parts.push(text.slice(from, index).trim());
-    if (isEnd || (depth === 1 && "[{".includes(token))) from = index + 1;
-    if ("]}".includes(token)) depth -= 1;
-  }
-  return parts;
 }
 
 function string(object, name) {

@@ -2,7 +2,7 @@
 
 import { equal, hash } from "./bytes.js";
 
-const node = (left, right) => hash([1], left, right);
+export const node = (left, right) => hash([1], left, right);
 
 /** Whether the hashes lead from a leaf to the root of a tree of this size. */
 export function isIncluded({ leaf, index, size, root, hashes }) {

@@ -1,114 +1,184 @@
-// Checking a receipt offline: everything between a file and the signatures of a log's members.
+// The verdict on a file or folder: everything between its content and the signatures of a log's members.
 
-import { utf8 } from "./bytes.js";
+import { readAnchor } from "./anchor.js";
+import { toBytes } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
 import { digest } from "./digest.js";
 import { holds } from "./ed25519.js";
-import { Failure, Unreadable } from "./failure.js";
-import { signers } from "./note.js";
-import { counted, membersAgree, missing, readPolicy, weakness } from "./policy.js";
+import { Failure, reportOf, Unreadable } from "./failure.js";
+import { fingerprint, identify, withStanding } from "./identity.js";
+import { fieldsOf, textOf, valueOrText } from "./json.js";
+import { Lookup } from "./lookup.js";
+import { compareFolder, MANIFEST_TYPE, MAX_MANIFEST_BYTES, parseManifest, unedited } from "./manifest.js";
 import { readReceipt } from "./receipt.js";
+import { Source } from "./source.js";
 import { leafHash, parseAttestation, signedMessage } from "./statement.js";
 import { isIncluded } from "./tree.js";
+import { consult } from "./withdrawal.js";
 
-/** Checks a file against its receipt under a policy; see `index.d.ts`. */
-export async function verify(file, receipt, policy, options = {}) {
+/** @import { Anchor } from "./anchor.js" */
+/** @import * as api from "./index.js" */
+/** @typedef {Awaited<ReturnType<typeof checkReceipt>>} Checked */
+
+/** @type {typeof api.verify} */
+export async function verify(file, receipt, anchor, options = {}) {
+  const name = nameOf(file, options);
   try {
-    return await check(file, toBytes(receipt), readPolicy(toBytes(policy)), options);
+    const trusted = readAnchor(anchor, options);
+    if (options.manifest === undefined) {
+      const checked = await checkReceipt(file, receipt, trusted, { ...options, name });
+      checkType(checked.verdict.predicate_type, options);
+      return await conclude(checked, trusted, options);
+    }
+
+    const { checked, manifest, shown } = await checkManifest(options.manifest, receipt, trusted, options);
+    const subject = subjectFor(manifest.subjects, await digest(file, options), name);
+    return { ...(await conclude(checked, trusted, options)), manifest: { ...shown, name: subject.name } };
   } catch (error) {
-    if (!(error instanceof Failure)) throw error;
-    return { ...NOTHING, checked: !(error instanceof Unreadable), failed: error.check, reason: error.message };
+    return refused(error);
   }
 }
 
-/** Whom a policy trusts; see `index.d.ts`. */
-export function describePolicy(policy) {
-  const parsed = readPolicy(toBytes(policy));
-  return {
-    origins: [...new Set(parsed.logs.map(({ name }) => name))],
-    witnesses: parsed.witnesses.map(({ label }) => label),
-    fewest: missing(parsed, new Map()),
-  };
+/** @type {typeof api.verifyFolder} */
+export async function verifyFolder(entries, given, receipt, anchor, options = {}) {
+  try {
+    const trusted = readAnchor(anchor, options);
+    const { checked, manifest, shown } = await checkManifest(given, receipt, trusted, options);
+    const differences = await compareFolder(manifest, entries, options);
+
+    const { missing, added, changed } = differences;
+    const counts = `${missing.length} missing, ${added.length} added, ${changed.length} changed`;
+    const verdict =
+      missing.length + added.length + changed.length === 0
+        ? await conclude(checked, trusted, options)
+        : refused(new Failure("folder", `the folder differs from its manifest: ${counts}`));
+    return { ...verdict, manifest: { ...shown, ...differences } };
+  } catch (error) {
+    return refused(error);
+  }
 }
 
-const NOTHING = {
-  valid: false,
-  checked: true,
-  failed: null,
+/** @param {api.Content} file @param {{ name?: string | null }} options */
+export const nameOf = (file, { name = textOf(fieldsOf(file).name) || null }) => name;
+
+/** @param {unknown} error @returns {api.Invalid} */
+const refused = (error) => ({
+  ...reportOf(error),
   attestor: null,
+  fingerprint: null,
+  pinned: false,
+  predicate_type: null,
+  predicate: null,
+  subject_name: null,
+  renamed: false,
   index: null,
   log_size: null,
   batch_time: null,
+  no_later_than: null,
   cosigners: [],
-};
+});
 
-/** The checks in the order in which `jurat verify` makes them. */
-async function check(file, receipt, policy, options) {
-  const { extra, index, hashes, note } = readReceipt(receipt);
-  const { origin, size, root, batch } = parseCheckpoint(note.text);
+/** @param {Checked} checked @param {Anchor} anchor @param {api.VerifyOptions} options */
+const conclude = (checked, anchor, { node, signal }) =>
+  node === undefined ? checked.verdict : consult(new Lookup(new Source(node, signal), anchor), checked);
+
+/**
+ * Makes the checks in the order of `jurat verify`.
+ * @param {api.Content} file
+ * @param {api.Text} receipt
+ * @param {Anchor} anchor
+ * @param {api.VerifyOptions} options
+ */
+async function checkReceipt(file, receipt, anchor, options) {
+  const { extra, index, hashes, note } = readReceipt(toBytes(receipt));
+  const checkpoint = parseCheckpoint(note.text);
+  const endorse = anchor.ruleFor(checkpoint);
   const attestation = parseAttestation(extra);
   const { attestor, statement, signature } = attestation;
   if (!holds(signature, signedMessage(attestation), attestor.key)) {
-    throw new Failure("attestor-signature", `the attestor's signature does not verify under the key of ${attestor.text}`);
+    throw new Failure(
+      "attestor-signature",
+      `the attestor's signature does not verify under the key of ${attestor.text}`,
+    );
   }
-  const sha256 = await digest(file, options);
-  const subject = statement.subjects.find((subject) => subject.sha256 === sha256);
-  if (!subject) throw new Failure("subject", `the attestation is not about this file, whose SHA-256 digest is ${sha256}`);
-  if (!isIncluded({ leaf: leafHash(attestation), index, size, root, hashes })) {
+
+  const subject = subjectFor(statement.subjects, await digest(file, options), options.name ?? null);
+  if (!isIncluded({ ...checkpoint, leaf: leafHash(attestation), index, hashes })) {
     throw new Failure("inclusion", "the entry is not in the checkpoint's tree");
   }
-  const { cosigned, hasTime } = endorse(note, origin, policy);
-  const cosignatures = Array.from(cosigned, ([{ label }, time]) => ({ name: label, time: time === 0n ? null : rfc3339(time * 1000n, 0) }));
-  return {
-    ...NOTHING,
+  const { fields, council, noLaterThan } = endorse(note);
+  const { pinned, standing } = identify(attestor, options);
+
+  /** @type {api.Valid} */
+  const verdict = {
     valid: true,
+    checked: true,
+    failed: null,
     attestor: attestor.text,
+    fingerprint: fingerprint(attestor.text),
+    pinned,
     name_signed: statement.isNamed,
-    index: Number(index),
-    log_size: Number(size),
-    origin,
-    batch_time: batch && hasTime ? rfc3339(batch.time, 3) : null,
-    cosigners: cosignatures.map(({ name }) => name),
-    cosignatures,
     predicate_type: statement.predicateType,
+    predicate: statement.predicate ? valueOrText(statement.predicate) : null,
+    predicate_text: statement.predicate ?? null,
     subject_name: subject.name,
+    renamed: subject.renamed,
+    index: Number(index),
+    no_later_than: noLaterThan,
+    ...fields,
+    ...council,
   };
+  return { verdict: withStanding(verdict, standing), attestation, checkpoint };
 }
 
 /**
- * Checks that the log and a quorum of the policy's witnesses have signed. Returns those witnesses with their times, and
- * whether the checkpoint proves a time of its own.
+ * Parses a manifest only after its receipt was verified.
+ * @param {api.Text | Blob} given
+ * @param {api.Text} receipt
+ * @param {Anchor} anchor
+ * @param {api.VerifyOptions} options
  */
-function endorse(note, origin, policy) {
-  if (!policy.logs.some(({ name }) => name === origin)) {
-    throw new Failure("log-signature", `the policy lists no log ${origin}`);
+async function checkManifest(given, receipt, anchor, options) {
+  const saved = toBytes(given instanceof Blob ? await given.slice(0, MAX_MANIFEST_BYTES + 1).arrayBuffer() : given);
+  if (saved.length > MAX_MANIFEST_BYTES) throw new Unreadable("manifest", "a manifest has at most 256 MiB");
+
+  const check = async (/** @type {Uint8Array} */ bytes) => {
+    const sha256 = await digest(bytes);
+    return { bytes, sha256, checked: await checkReceipt({ sha256 }, receipt, anchor, { ...options, name: null }) };
+  };
+  const { bytes, sha256, checked } = await check(saved).catch((error) =>
+    reportOf(error).failed === "subject" ? check(unedited(saved)) : Promise.reject(error),
+  );
+  if (checked.verdict.predicate_type !== MANIFEST_TYPE) {
+    throw new Failure("manifest", "the manifest was attested only as a file, which does not endorse its contents");
   }
-  const refuse = (check) => ({ text }) =>
-    new Failure(check, `the signature in the name of ${text} does not verify`);
-  const logs = signers(note, policy.logs, refuse("log-signature"));
-  const cosigned = signers(note, policy.witnesses, refuse("quorum"));
-  if (![...logs.keys()].some(({ name }) => name === origin)) {
-    throw new Failure("log-signature", `no key that the policy lists for ${origin} has signed the checkpoint`);
-  }
-  const more = missing(policy, cosigned);
-  if (more > 0) {
-    const have = counted(policy, cosigned);
-    throw new Failure("quorum", `${have} of the ${have + more} needed cosignatures`);
-  }
-  const weak = weakness(policy);
-  if (weak) throw new Failure("policy", weak);
-  return { cosigned, hasTime: membersAgree(policy, origin, [...logs.keys()], cosigned) };
+
+  const manifest = parseManifest(bytes);
+  checkType(manifest.summary.predicate_type, options);
+  const shown = { sha256, ...manifest.summary, name: null, missing: [], added: [], changed: [], excluded: [] };
+  return { checked, manifest, shown };
 }
 
-/** The latest time that `jurat verify` writes as a date: the end of the year 9999, in the last of all time zones. */
-const LAST_DATE = 253402207200000n;
-
-/** A time in milliseconds as RFC 3339 in UTC, with that many digits of the second's fraction. */
-function rfc3339(time, digits) {
-  if (time > LAST_DATE) return digits === 0 ? `${time / 1000n} s` : `${time} ms`;
-  const text = new Date(Number(time)).toISOString();
-  return digits === 0 ? text.replace(/\.000Z$/, "Z") : text;
+/** @param {string} signed @param {api.Demands} demands */
+function checkType(signed, { type = signed }) {
+  if (type !== signed)
+    throw new Failure("type", `the attestation is of the type ${signed}, not the one that you asked for`);
 }
 
-const toBytes = (input) =>
-  typeof input === "string" ? utf8(input) : input instanceof ArrayBuffer ? new Uint8Array(input) : input;
+/** @param {string} path */
+const baseName = (path) => path.slice(path.lastIndexOf("/") + 1).normalize();
+
+/**
+ * Finds a file among subjects, under its present name if possible.
+ * @param {{ sha256: string | null, name: string | null }[]} subjects
+ * @param {string} sha256
+ * @param {string | null} name
+ */
+function subjectFor(subjects, sha256, name) {
+  const names = subjects.filter((subject) => subject.sha256 === sha256).map((subject) => subject.name);
+  if (names.length === 0) {
+    throw new Failure("subject", `the attestation is not about this file, whose SHA-256 digest is ${sha256}`);
+  }
+  const same = names.find((signed) => signed !== null && name !== null && baseName(signed) === baseName(name));
+  return { name: same ?? names[0], renamed: same === undefined && name !== null && names[0] !== null };
+}

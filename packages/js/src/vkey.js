@@ -1,6 +1,6 @@
 // Named public keys as they are written everywhere (C2SP signed-note, "Verifier keys").
 
-import { concat, fromBase64, hash, hex, utf8 } from "./bytes.js";
+import { concat, fromBase64, hash, hex, toBase64, utf8 } from "./bytes.js";
 import { isKey } from "./ed25519.js";
 
 /** What a key signs, the type byte of C2SP signed-note. */
@@ -25,4 +25,12 @@ export function parseVkey(text) {
   if (key.length !== KEY_BYTES[type] || (type !== ML_DSA_COSIGNER && !isKey(key))) return null;
   const derived = hash(utf8(name), concat(utf8("\n"), typed)).subarray(0, 4);
   return hex(derived) === id ? { text, name, id, type, key } : null;
+}
+
+/** @typedef {{ text: string, name: string, id: string, type: number, key: Uint8Array }} Vkey */
+
+/** @param {string} name @param {number} type @param {Uint8Array} key */
+export function writeVkey(name, type, key) {
+  const typed = concat([type], key);
+  return `${name}+${hex(hash(utf8(`${name}\n`), typed).subarray(0, 4))}+${toBase64(typed)}`;
 }

@@ -1,0 +1,127 @@
+// Whose signatures count: those in a policy, or those of the members of a checkpoint's epoch.
+
+import { toBytes } from "./bytes.js";
+import { Failure, Unreadable } from "./failure.js";
+import { epochOf, firstConflict, MAX_HISTORY_BYTES, policyOf, readHistory } from "./history.js";
+import { signers } from "./note.js";
+import { counted, membersAgree, missing, readPolicy, weakness } from "./policy.js";
+import { parseSaved } from "./saved.js";
+import { formatMilliseconds, formatSeconds, provenTimes } from "./time.js";
+
+/** @import { Checkpoint } from "./checkpoint.js" */
+/** @import { History } from "./history.js" */
+/** @import * as api from "./index.js" */
+/** @import { Policy, Witness } from "./policy.js" */
+/** @typedef {ReturnType<typeof import("./note.js").parseNote>} Note */
+
+/** Bytes of white space, byte-order marks and UTF-16 that may come before a history's opening brace. */
+const PADDING = [0x00, 0x09, 0x0a, 0x0d, 0x20, 0xbb, 0xbf, 0xef, 0xfe, 0xff];
+const BRACE = 0x7b;
+
+/** Too few known keys have signed, and none of them falsely. */
+class TooFewSigners extends Failure {}
+
+export class Anchor {
+  /** @param {Uint8Array} bytes */
+  constructor(bytes) {
+    if (bytes.length > MAX_HISTORY_BYTES) throw new Unreadable("policy", "the policy or history is too long");
+    /** @type {History | null} */
+    this.history = bytes.find((byte) => !PADDING.includes(byte)) === BRACE ? parseSaved(bytes, readHistory) : null;
+    this.network = this.history?.network ?? null;
+    this.epoch = this.history ? this.history.epochs.length - 1 : null;
+
+    this.policy = this.history ? policyOf(this.history, this.history.epochs.length - 1) : readPolicy(bytes);
+    this.origins = [...new Set(this.policy.logs.map(({ name }) => name))];
+    this.witnesses = this.policy.witnesses.map(({ label }) => label);
+    this.fewest = missing(this.policy, new Map());
+  }
+
+  /** Returns the check of a checkpoint's signatures. Fails at once if it contradicts the history. @param {Checkpoint} checkpoint */
+  ruleFor(checkpoint) {
+    const { history } = this;
+    if (!history) return (/** @type {Note} */ note) => ({ ...endorse(note, checkpoint, this.policy), council: {} });
+
+    const epoch = epochOf(history, checkpoint);
+    const claimed = checkpoint.batch?.epoch ?? 0n;
+    return (/** @type {Note} */ note) => {
+      try {
+        return { ...endorse(note, checkpoint, policyOf(history, epoch)), council: { epoch, network: history.network } };
+      } catch (error) {
+        if (!(error instanceof TooFewSigners) || claimed <= epoch) throw error;
+        const problem = `the checkpoint claims epoch ${claimed}, and this history ends with epoch ${epoch}`;
+        throw new Unreadable("epoch", `${problem}: don't rely on it yet; get a newer history from /api/v1/council`);
+      }
+    };
+  }
+}
+
+/** @param {api.Text | api.Anchor} given @param {{ network?: string }} options */
+export function readAnchor(given, { network } = {}) {
+  const anchor = given instanceof Anchor ? given : new Anchor(toBytes(given));
+  if (network !== undefined && network.toLowerCase() !== anchor.network) {
+    throw new Unreadable("policy", "this is not the history of the network that you asked for");
+  }
+  return anchor;
+}
+
+/** @type {typeof api.updateAnchor} */
+export function updateAnchor(anchor, history) {
+  const known = readAnchor(anchor);
+  const offered = readAnchor(history, { network: known.network ?? undefined });
+  if (!known.history || !offered.history) throw new Unreadable("policy", "only a council's history can be updated");
+
+  const epoch = firstConflict(known.history, offered.history);
+  if (epoch >= 0) throw new Failure("history", `the histories conflict from epoch ${epoch} on: keep both as evidence`);
+  return offered.history.epochs.length > known.history.epochs.length ? offered : known;
+}
+
+/** @type {typeof api.describePolicy} */
+export function describePolicy(anchor) {
+  const { origins, witnesses, fewest } = readAnchor(anchor);
+  return { origins, witnesses, fewest };
+}
+
+/**
+ * Checks that the log and a quorum of the policy's witnesses have signed, and returns what that proves.
+ * @param {Note} note
+ * @param {Checkpoint} checkpoint
+ * @param {Policy} policy
+ */
+function endorse(note, { origin, size, batch }, policy) {
+  if (!policy.logs.some(({ name }) => name === origin)) {
+    throw new Failure("log-signature", `the policy lists no log ${origin}`);
+  }
+  const outside = policy.witnesses.filter(({ name }) => !name.startsWith(`${origin}/`));
+  const logs = [...signers(note, policy.logs, refusal("log-signature")).keys()];
+  /** @type {Map<Witness, bigint>} */
+  const cosigned = signers(note, policy.witnesses, refusal("quorum"), outside);
+
+  const hint = batch?.epoch ? `; it is of epoch ${batch.epoch}, so check it with the council's history` : "";
+  if (!logs.some(({ name }) => name === origin)) {
+    throw new TooFewSigners(
+      "log-signature",
+      `no key that the policy lists for ${origin} has signed the checkpoint${hint}`,
+    );
+  }
+  const have = counted(policy, cosigned);
+  const more = missing(policy, cosigned);
+  if (more > 0) throw new TooFewSigners("quorum", `${have} of the ${have + more} needed cosignatures${hint}`);
+  const weak = weakness(policy);
+  if (weak) throw new Failure("policy", weak);
+
+  const isAgreed = membersAgree(policy, origin, logs, cosigned);
+  const fields = {
+    origin,
+    log_size: Number(size),
+    batch_time: batch && isAgreed ? formatMilliseconds(batch.time) : null,
+    cosigners: Array.from(cosigned.keys(), ({ label }) => label),
+    cosignatures: Array.from(cosigned, ([{ label }, time]) => ({
+      name: label,
+      time: time ? formatSeconds(time) : null,
+    })),
+  };
+  return { fields, isAgreed, ...provenTimes(policy, origin, [...cosigned], isAgreed) };
+}
+
+/** @param {string} check @returns {(key: { text: string }) => Failure} */
+const refusal = (check) => (key) => new Failure(check, `the signature in the name of ${key.text} does not verify`);

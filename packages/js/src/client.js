@@ -1,0 +1,95 @@
+// Attesting, withdrawing and finding at a node, whose answers are checked against the caller's anchor.
+
+import { readAnchor } from "./anchor.js";
+import { parseHexHash, toBytes, utf8 } from "./bytes.js";
+import { digest } from "./digest.js";
+import { Failure, reportOf } from "./failure.js";
+import { fieldsOf } from "./json.js";
+import { Lookup, receiptIn } from "./lookup.js";
+import { UNPROVEN } from "./proof.js";
+import { readReceipt } from "./receipt.js";
+import { Source } from "./source.js";
+import { parseAttestation, STATEMENT_TYPE, signedMessage, writeEnvelope } from "./statement.js";
+import { nameOf, verify } from "./verify.js";
+import { parseVkey } from "./vkey.js";
+import { mayWithdraw, WITHDRAWAL_TYPE, withdrawalSubject } from "./withdrawal.js";
+
+/** @import * as api from "./index.js" */
+
+const PAYLOAD_TYPE = "application/vnd.in-toto+json";
+const DEFAULT_TYPE = "urn:jurat:attestation:v1";
+const DEFAULT_LIMIT = 100;
+const SECRET = /(PRIVATE\+KEY|JURAT\+SEED|JURAT\+SEALED)\+[^\s+]{1,255}\+|PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1/;
+
+/** @type {typeof api.attest} */
+export async function attest(file, key, node, anchor, options = {}) {
+  const trusted = readAnchor(anchor, options);
+  const sha256 = await digest(file, options);
+  const envelope = sign({ name: nameOf(file, options) ?? undefined, digest: { sha256 } }, key, options);
+
+  const answer = await new Source(node, options.signal).json("api/v1/attestations?wait=receipt", envelope);
+  const receipt = receiptIn(answer, utf8(envelope));
+  const verdict = await verify({ sha256 }, receipt, trusted, { attestors: [key.vkey] });
+  if (!verdict.valid) throw new Failure(verdict.failed, `the node's receipt can't be accepted: ${verdict.reason}`);
+  return { receipt, verdict };
+}
+
+/** @param {object} subject @param {api.Key} key @param {api.AttestOptions} options */
+function sign(subject, key, { type = DEFAULT_TYPE, predicate = {} }) {
+  if (fieldsOf(predicate) !== predicate) throw new TypeError("a predicate is an object");
+  const statement = JSON.stringify({
+    _type: STATEMENT_TYPE,
+    subject: [subject],
+    predicateType: type,
+    predicate: { attestor: key.vkey, ...predicate },
+  });
+  if (SECRET.test(statement))
+    throw new Failure("attestation", "the statement has a secret key in it, and the log is public");
+
+  const unsigned = { payloadType: PAYLOAD_TYPE, payload: utf8(statement) };
+  const envelope = writeEnvelope(key.vkey, { ...unsigned, signature: key.sign(signedMessage(unsigned)) });
+  // A statement that the log would refuse is not sent.
+  parseAttestation(utf8(envelope));
+  return envelope;
+}
+
+/** @type {typeof api.withdraw} */
+export async function withdraw(receipt, reason, key, node, anchor, { network, signal } = {}) {
+  const trusted = readAnchor(anchor, { network });
+  const { extra } = readReceipt(toBytes(receipt));
+  const attestation = parseAttestation(extra);
+  const { attestor, statement } = attestation;
+  if (statement.predicateType === WITHDRAWAL_TYPE) throw new Failure("type", "a withdrawal is final");
+  const verdict = await verify({ sha256: statement.subjects[0].sha256 ?? "" }, receipt, trusted);
+  if (!verdict.valid) throw new Failure(verdict.failed, verdict.reason);
+
+  const lookup = new Lookup(new Source(node, signal), trusted);
+  const own = parseVkey(key.vkey);
+  if (!own || !(await mayWithdraw(lookup, own, attestor, await lookup.standing(attestor)))) {
+    throw new Failure("attestor", "only the signer, or an admin of the signer's federation, can withdraw a statement");
+  }
+  const options = { type: WITHDRAWAL_TYPE, predicate: { reason }, signal };
+  return attest({ sha256: withdrawalSubject(attestation) }, key, node, trusted, options);
+}
+
+/** @type {typeof api.find} */
+export async function find(file, node, anchor, options = {}) {
+  const sha256 = await digest(file, options);
+  if (!parseHexHash(sha256)) throw new TypeError("a digest has 64 lower-case hex digits");
+  const demands = { ...options, node, name: nameOf(file, options) };
+  try {
+    const lookup = new Lookup(new Source(node, options.signal), readAnchor(anchor, options));
+    const search = await lookup.open(sha256);
+    const { entries, complete } = await lookup.entries(search, options.limit ?? DEFAULT_LIMIT);
+
+    const attestations = [];
+    for (const entry of entries) {
+      const receipt = await lookup.receipt(search, entry);
+      attestations.push({ receipt, verdict: await verify({ sha256 }, receipt, lookup.anchor, demands) });
+    }
+    return { sha256, checked: true, failed: null, proof: search.proof, ...search.proven, complete, attestations };
+  } catch (error) {
+    const { failed, reason } = reportOf(error);
+    return { sha256, checked: false, failed, reason, proof: null, ...UNPROVEN, complete: false, attestations: [] };
+  }
+}

@@ -1,0 +1,45 @@
+// The verdict on a subject proof.
+
+import { readAnchor } from "./anchor.js";
+import { toBytes } from "./bytes.js";
+import { digest } from "./digest.js";
+import { Failure, reportOf } from "./failure.js";
+import { checkPath, readProof } from "./subject-map.js";
+
+/** @import { Anchor } from "./anchor.js" */
+/** @import * as api from "./index.js" */
+
+export const UNPROVEN = { first_index: null, entries: null, absent: null, log_size: null, as_of: null };
+
+/** @type {typeof api.verifyProof} */
+export async function verifyProof(file, proof, anchor, options = {}) {
+  const sha256 = await digest(file, options);
+  try {
+    const { proven, signed } = checkProof(sha256, toBytes(proof), readAnchor(anchor, options));
+    return { sha256, valid: true, checked: true, failed: null, ...signed, ...proven };
+  } catch (error) {
+    return { sha256, ...reportOf(error), ...UNPROVEN, batch_time: null, cosigners: [] };
+  }
+}
+
+/** @param {string} sha256 @param {Uint8Array} bytes @param {Anchor} anchor */
+export function checkProof(sha256, bytes, anchor) {
+  const proof = readProof(bytes);
+  const { checkpoint } = proof;
+  const endorse = anchor.ruleFor(checkpoint);
+  if (proof.sha256 !== sha256) throw new Failure("subject", `the proof is about another file, ${proof.sha256}`);
+  checkPath(proof);
+  const { fields, isAgreed, asOf } = endorse(proof.note);
+  if (!isAgreed) throw new Failure("policy", "under this policy, no quorum of members vouches for the subject map");
+
+  const entries = proof.end?.entries;
+  const proven = {
+    first_index: entries ? Number(entries.first) : null,
+    entries: Number(entries?.count ?? 0),
+    // Without this line, the log may have attestations that name the file by another digest.
+    absent: entries ? false : checkpoint.extensions.includes("jurat.digests sha256") || null,
+    log_size: fields.log_size,
+    as_of: asOf,
+  };
+  return { checkpoint, chain: entries?.chain ?? new Uint8Array(32), proven, signed: fields };
+}

@@ -1,0 +1,106 @@
+// Requests to a node or a published log, bounded in time, size and number. No error quotes the URL.
+
+import { fromUtf8, toBase64, utf8 } from "./bytes.js";
+import { Unreadable } from "./failure.js";
+import { fieldsOf, parseJson, textOf } from "./json.js";
+
+/** A node waits up to 30 seconds for a receipt. */
+const TIMEOUT_MS = 45_000;
+/** A bundle has up to 256 entries, each after its length. */
+const MAX_ANSWER_BYTES = 256 * (2 + 65535);
+const MAX_ATTEMPTS = 5;
+const MAX_PAUSE_SECONDS = 30;
+const MAX_DETAIL_CHARACTERS = 500;
+const BUSY = [429, 502, 503, 504];
+/** A bucket that can't be listed answers 403 for a missing file. */
+const MISSING = [403, 404];
+
+/** The log gave no usable answer, which says nothing about a file. @param {string} reason */
+export const unusable = (reason) => new Unreadable("registry", reason);
+
+export class Source {
+  /** @param {string | URL} url @param {AbortSignal} [signal] */
+  constructor(url, signal) {
+    this.url = String(url).endsWith("/") ? String(url) : `${url}/`;
+    this.signal = signal;
+  }
+
+  /** Returns a file, or `null` if there is none. @param {string} path */
+  async file(path) {
+    const answer = await this.request(path);
+    return MISSING.includes(answer.status) ? null : bodyOf(answer);
+  }
+
+  /** Gets a JSON object, or posts a body for one. @param {string} path @param {string} [body] */
+  async json(path, body) {
+    return objectIn(bodyOf(await this.request(path, body)));
+  }
+
+  /** Any request can be repeated, because a log has each entry only once. @param {string} path @param {string} [body] */
+  async request(path, body) {
+    for (let attempt = 1; ; attempt += 1) {
+      const answer = await this.within(TIMEOUT_MS, (signal) => exchange(this.url + path, body, signal));
+      const seconds = Math.max(attempt, Number(answer.headers.get("retry-after")) || 0);
+      if (!BUSY.includes(answer.status) || attempt === MAX_ATTEMPTS || seconds > MAX_PAUSE_SECONDS) return answer;
+      await this.within(seconds * 1000, (signal) => new Promise((done) => signal.addEventListener("abort", done)));
+    }
+  }
+
+  /**
+   * Runs an action with a signal that aborts after a time, or when the caller's does.
+   * @template T
+   * @param {number} milliseconds
+   * @param {(signal: AbortSignal) => Promise<T>} action
+   */
+  async within(milliseconds, action) {
+    const control = new AbortController();
+    const abort = () => control.abort();
+    const timer = setTimeout(abort, milliseconds);
+    this.signal?.addEventListener("abort", abort);
+    try {
+      if (this.signal?.aborted) throw this.signal.reason;
+      return await action(control.signal);
+    } catch (error) {
+      if (this.signal?.aborted) throw this.signal.reason ?? new DOMException("the request was stopped", "AbortError");
+      throw error instanceof Unreadable ? error : unusable("the log can't be reached; check its URL");
+    } finally {
+      clearTimeout(timer);
+      this.signal?.removeEventListener("abort", abort);
+    }
+  }
+}
+
+/** @param {Uint8Array} body */
+export const objectIn = (body) => fieldsOf(parseJson(fromUtf8(body)));
+
+/** @param {{ status: number, body: Uint8Array }} answer */
+function bodyOf({ status, body }) {
+  if (status === 200) return body;
+  const detail = textOf(objectIn(body).detail).slice(0, MAX_DETAIL_CHARACTERS).replace(/\p{C}/gu, " ");
+  throw unusable(`the log answers ${status}${detail && `: ${detail}`}`);
+}
+
+/** @param {string} address @param {string | undefined} body @param {AbortSignal} signal */
+async function exchange(address, body, signal) {
+  const url = new URL(address, globalThis.location?.href);
+  const sent = new Headers(body ? { "content-type": "application/json" } : {});
+  if (url.username || url.password) {
+    sent.set("authorization", `Basic ${toBase64(utf8(decodeURIComponent(`${url.username}:${url.password}`)))}`);
+    Object.assign(url, { username: "", password: "" });
+  }
+  const response = await fetch(url, { method: body ? "POST" : "GET", headers: sent, body, signal });
+
+  const reader = response.body?.getReader();
+  const pieces = [];
+  let length = 0;
+  for (let piece = await reader?.read(); piece?.value; piece = await reader?.read()) {
+    length += piece.value.length;
+    if (length > MAX_ANSWER_BYTES) {
+      await reader?.cancel();
+      throw unusable(`the log's answer has more than ${MAX_ANSWER_BYTES} bytes`);
+    }
+    pieces.push(piece.value);
+  }
+  const { status, headers } = response;
+  return { status, headers, body: new Uint8Array(await new Blob(pieces).arrayBuffer()) };
+}

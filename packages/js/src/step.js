@@ -1,0 +1,169 @@
+// The step that ends an epoch: a change of the council, and the outgoing members' certificate for it.
+
+import { concat, equal, hash, prefixed, u16, u64, utf8 } from "./bytes.js";
+import { holds } from "./ed25519.js";
+import { checkCouncilSize, demand, reserve } from "./genesis.js";
+import { councilQuorum } from "./policy.js";
+import { Reader } from "./reader.js";
+import { isIncluded } from "./tree.js";
+
+/** @import { Member } from "./genesis.js" */
+
+/**
+ * A council, and the state of the log after which it took over.
+ * @typedef {object} Epoch
+ * @property {Uint8Array} network
+ * @property {bigint} number
+ * @property {Member[]} members
+ * @property {number} nextId
+ * @property {bigint} sequence
+ * @property {bigint} size
+ * @property {Uint8Array} root
+ */
+
+const JOIN = 1;
+const LEAVE = 2;
+const REPLACE = 3;
+/** Stands in the place of the number of signatures if the registry approved the change. */
+const BY_PROPOSAL = 255;
+const PROPOSING_OPERATIONS = [13, 20];
+const OUTCOME_OFFSET = 10;
+const OUTCOME_DONE = 1;
+
+/** @param {Uint8Array} bytes */
+const open = (bytes) => new Reader(bytes, "policy");
+
+/** @param {Member} member */
+const voteKey = ({ keys }) => keys[1];
+
+/** @param {Member[]} members */
+const councilDigest = (members) => hash(utf8("jurat/v1/council\n"), ...members.map(voteKey));
+
+/** @param {string} label @param {Epoch} epoch @param {Uint8Array[]} body */
+const labelled = (label, { network }, ...body) => concat(prefixed(`jurat/v1/${label}`), network, ...body);
+
+/**
+ * Verifies a step, and returns the epoch that it begins.
+ * @param {Uint8Array} bytes
+ * @param {Epoch} epoch
+ * @param {Set<string>} used names and keys of all members so far
+ */
+export function followStep(bytes, epoch, used) {
+  const step = open(bytes);
+  const { kind, left, joined, proposal } = readChange(open(step.block(4)), epoch, used);
+  const link = open(step.block(4));
+  const size = step.u64();
+  const root = step.bytes(32);
+  const registry = step.bytes(32);
+  if (joined && proposal) checkAction(provenOperation(open(step.block(4)), epoch, registry, proposal), joined);
+  step.end();
+
+  const members = epoch.members.filter((member) => member !== left).concat(joined ?? []);
+  checkCouncilSize(members.length);
+
+  const change = concat([kind], left ? u16(left.id) : [], joined ? voteKey(joined) : []);
+  demand(equal(link.bytes(change.length), change), "the council certified another change");
+  const sequence = link.u64();
+  const state = concat(hash(utf8("jurat/v1/state\n"), u64(size), root, registry), [1], councilDigest(members));
+  demand(equal(link.bytes(state.length), state), "the council certified another log or other members");
+  demand(size > epoch.size && sequence > epoch.sequence, "an epoch ends before it begins");
+
+  const council = labelled("pbft/checkpoint", epoch, u64(epoch.number), councilDigest(epoch.members));
+  checkQuorum(link, link.number(2), epoch, (id) => concat(council, u16(id), u64(sequence), state));
+  link.end();
+
+  const nextId = epoch.nextId + (joined ? 1 : 0);
+  return { left, joined, next: { ...epoch, number: epoch.number + 1n, members, nextId, sequence, size, root } };
+}
+
+/** @param {Reader} change @param {Epoch} epoch @param {Set<string>} used */
+function readChange(change, epoch, used) {
+  const start = change.rest;
+  demand(change.u64() === epoch.number, "a change is of another epoch");
+  const kind = change.number(1);
+  demand([JOIN, LEAVE, REPLACE].includes(kind), "a change is of a kind that this version doesn't know");
+  const left = kind === JOIN ? undefined : memberWith(change.number(2), epoch);
+  const joined = kind === LEAVE ? undefined : readNewcomer(change, epoch, used);
+
+  const message = labelled("council-change", epoch, change.since(start));
+  const count = change.number(1);
+  const proposal = count === BY_PROPOSAL ? change.bytes(kind === REPLACE ? 64 : 32).subarray(0, 32) : null;
+  if (!proposal) checkQuorum(change, count, epoch, () => message);
+  change.end();
+  return { kind, left, joined, proposal };
+}
+
+/** @param {Reader} change @param {Epoch} epoch @param {Set<string>} used @returns {Member} */
+function readNewcomer(change, epoch, used) {
+  const start = change.rest;
+  const name = change.text();
+  const keys = Array.from({ length: 4 }, () => change.bytes(32));
+  const _peerAddress = change.text();
+  const member = { id: epoch.nextId, name, keys, http: change.text() };
+  reserve(member, used);
+
+  const message = labelled("council-join", epoch, u64(epoch.number), change.since(start));
+  for (const key of keys) demand(holds(change.bytes(64), message, key), `a signature of ${name} does not verify`);
+  return member;
+}
+
+/** @param {number} id @param {Epoch} epoch */
+function memberWith(id, { members, number }) {
+  const member = members.find((member) => member.id === id);
+  demand(member, `epoch ${number} has no member ${id}`);
+  return member;
+}
+
+/** @param {Reader} signatures @param {number} count @param {Epoch} epoch @param {(id: number) => Uint8Array} message */
+function checkQuorum(signatures, count, epoch, message) {
+  demand(count >= councilQuorum(epoch.members.length), `too few members signed the end of epoch ${epoch.number}`);
+  let previous = -1;
+  for (let read = 0; read < count; read += 1) {
+    const member = memberWith(signatures.number(2), epoch);
+    const isValid = member.id > previous && holds(signatures.bytes(64), message(member.id), voteKey(member));
+    demand(isValid, `a signature of ${member.name} is out of order or does not verify`);
+    previous = member.id;
+  }
+}
+
+/**
+ * Verifies that the registry with this digest executed a proposal, and returns the operation that made the proposal.
+ * @param {Reader} proof
+ * @param {Epoch} epoch
+ * @param {Uint8Array} registry
+ * @param {Uint8Array} proposal
+ */
+function provenOperation(proof, epoch, registry, proposal) {
+  const head = proof.block(2);
+  const index = BigInt(proof.number(4));
+  const hashes = Array.from({ length: proof.number(1) }, () => proof.bytes(32));
+  const operation = proof.block(4);
+  const state = proof.rest;
+
+  const digests = [1, 2, 3, 4].map((rules) => hash(utf8(`jurat/v${rules}/registry\n`), epoch.network, head));
+  const table = open(head.subarray(-36));
+  const size = BigInt(table.number(4));
+  const isExecuted =
+    digests.some((digest) => equal(digest, registry)) &&
+    equal(hash(labelled("registry/operation", epoch, operation)), proposal) &&
+    isIncluded({ leaf: hash([0], proposal, state), index, size, root: table.rest, hashes }) &&
+    state[OUTCOME_OFFSET] === OUTCOME_DONE;
+  demand(isExecuted, "nothing proves that the registry approved a newcomer");
+  return open(operation);
+}
+
+/** Checks that an operation proposes to add exactly this member. @param {Reader} operation @param {Member} member */
+function checkAction(operation, { name, keys }) {
+  const [, kind] = operation.bytes(2);
+  const _proposer = operation.text();
+  const _sequence = operation.u64();
+  const _team = operation.text();
+  const _affected = Array.from({ length: operation.number(1) }, () => operation.text());
+  const action = operation.text();
+  const _description = operation.block(2);
+  const payload = open(operation.block(4));
+  const _federation = payload.text();
+
+  const isAddition = PROPOSING_OPERATIONS.includes(kind) && action === "council.add";
+  demand(isAddition && equal(payload.rest, concat(prefixed(name), ...keys)), `the registry did not approve ${name}`);
+}

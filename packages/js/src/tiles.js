@@ -1,0 +1,94 @@
+// A log's tree, read from its tiles (C2SP tlog-tiles) and checked against a checkpoint.
+
+import { equal, hash } from "./bytes.js";
+import { Reader } from "./reader.js";
+import { unusable } from "./source.js";
+import { isIncluded, node } from "./tree.js";
+
+/** @import { Checkpoint } from "./checkpoint.js" */
+/** @import { Source } from "./source.js" */
+
+export const WIDTH = 256n;
+
+/** Returns the size of the left subtree of a tree with at least two leaves. @param {bigint} size */
+const leftSize = (size) => 1n << BigInt((size - 1n).toString(2).length - 1);
+
+const mismatch = () => unusable("the log's tiles don't match its checkpoint");
+
+export class Tiles {
+  /** @param {Source} source @param {Checkpoint} checkpoint */
+  constructor(source, { size, root }) {
+    this.source = source;
+    this.size = size;
+    this.root = root;
+    /** Each tile is fetched once, so the log can't change a hash between two uses. @type {Map<string, Uint8Array>} */
+    this.fetched = new Map();
+    /** @type {{ number: bigint, entries: Uint8Array[] } | null} */
+    this.bundle = null;
+  }
+
+  /** Returns the root that the tree had at an earlier size, above 0. @param {bigint} size */
+  async rootAt(size) {
+    if (size === this.size) return this.root;
+    if (!equal(await this.subtree(0n, this.size, size), this.root)) throw mismatch();
+    return this.subtree(0n, size);
+  }
+
+  /** Returns the inclusion proof of an entry. @param {bigint} index @param {Uint8Array} entry */
+  async prove(index, entry) {
+    const hashes = [];
+    let from = 0n;
+    let to = this.size;
+    while (to - from > 1n) {
+      const middle = from + leftSize(to - from);
+      hashes.unshift(await (index < middle ? this.subtree(middle, to) : this.subtree(from, middle)));
+      if (index < middle) to = middle;
+      else from = middle;
+    }
+    if (!isIncluded({ leaf: hash([0], entry), index, size: this.size, root: this.root, hashes })) throw mismatch();
+    return hashes;
+  }
+
+  /** Returns an entry, unchecked. @param {bigint} index */
+  async entry(index) {
+    const number = index / WIDTH;
+    if (this.bundle?.number !== number) {
+      const reader = new Reader(await this.fetch("entries", number, this.size), "registry");
+      const length = Math.min(Number(WIDTH), Number(this.size - number * WIDTH));
+      this.bundle = { number, entries: Array.from({ length }, () => reader.block(2)) };
+    }
+    return this.bundle.entries[Number(index % WIDTH)];
+  }
+
+  /**
+   * Returns the hash of a range of leaves, made of stored hashes of which none spans `cut`.
+   * @param {bigint} from
+   * @param {bigint} to
+   * @returns {Promise<Uint8Array>}
+   */
+  async subtree(from, to, cut = 0n) {
+    const span = to - from;
+    const level = BigInt(span.toString(2).length - 1) / 8n;
+    if (span !== WIDTH ** level || (from < cut && cut < to)) {
+      const middle = from + leftSize(span);
+      return node(await this.subtree(from, middle, cut), await this.subtree(middle, to, cut));
+    }
+
+    const number = from / span / WIDTH;
+    const tile = this.fetched.get(`${level}/${number}`) ?? (await this.fetch(level, number, this.size / span));
+    this.fetched.set(`${level}/${number}`, tile.slice(0, 32 * Number(WIDTH)));
+    return new Reader(tile.subarray(32 * Number((from / span) % WIDTH)), "registry").bytes(32);
+  }
+
+  /** @param {bigint | "entries"} level @param {bigint} number @param {bigint} count of all items on this level */
+  async fetch(level, number, count) {
+    const digits = String(number).padStart(3 * Math.ceil(String(number).length / 3), "0");
+    const path = `tile/${level}/${digits.replace(/\d{3}(?=\d)/g, "x$&/")}`;
+    const width = count - number * WIDTH;
+
+    // A partial tile may disappear once the full one exists.
+    const tile = (width < WIDTH && (await this.source.file(`${path}.p/${width}`))) || (await this.source.file(path));
+    if (!tile) throw unusable(`the log has no ${path}`);
+    return tile;
+  }
+}

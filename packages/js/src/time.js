@@ -1,0 +1,37 @@
+// The times that cosignatures prove.
+
+import { countMembers, faults, isMemberOf } from "./policy.js";
+
+/** @import { Policy, Witness } from "./policy.js" */
+
+/** The latest time that `jurat verify` writes as a date: the end of the year 9999, in the last of all time zones. */
+const LAST_DATE_MS = 253402207200000n;
+
+/** @param {bigint} time */
+export const formatMilliseconds = (time) => (time > LAST_DATE_MS ? `${time} ms` : new Date(Number(time)).toISOString());
+
+/** @param {bigint} time */
+export const formatSeconds = (time) =>
+  time * 1000n > LAST_DATE_MS ? `${time} s` : formatMilliseconds(time * 1000n).replace(".000Z", "Z");
+
+/**
+ * Of any f + 1 members one is honest, so f liars can't move these times past all honest clocks.
+ * @param {Policy} policy
+ * @param {string} origin
+ * @param {[Witness, bigint][]} lines all verified cosignatures
+ * @param {boolean} isAgreed whether the members vouch for the extension lines
+ */
+export function provenTimes(policy, origin, lines, isAgreed) {
+  const times = lines
+    .filter(([witness, time]) => time > 0n && isMemberOf(origin, witness))
+    .sort(([, one], [, other]) => Number(one - other))
+    .filter(([{ name }], at, all) => all.findIndex(([witness]) => witness.name === name) === at)
+    .map(([, time]) => time);
+
+  const members = countMembers(policy, origin);
+  const faulty = faults(members);
+  if (times.length <= faulty || (members === 1 && !isAgreed)) return { noLaterThan: null, asOf: null };
+
+  // A cosignature's time is rounded down to the second.
+  return { noLaterThan: formatSeconds(times[faulty] + 1n), asOf: formatSeconds(times[times.length - 1 - faulty]) };
+}

@@ -1,0 +1,110 @@
+// What a log knows about a valid receipt: whether it is of this history, and whether its statement was withdrawn.
+
+import { equal, hash, hex, utf8 } from "./bytes.js";
+import { holds } from "./ed25519.js";
+import { Failure, reportOf } from "./failure.js";
+import { withStanding } from "./identity.js";
+import { fieldsOf, valueOrText } from "./json.js";
+import { unusable } from "./source.js";
+import { signedMessage } from "./statement.js";
+
+/** @import { Checkpoint } from "./checkpoint.js" */
+/** @import * as api from "./index.js" */
+/** @import { Lookup, Search } from "./lookup.js" */
+/** @import { Attestation } from "./statement.js" */
+/** @import { Vkey } from "./vkey.js" */
+
+export const WITHDRAWAL_TYPE = "urn:jurat:withdrawal:v1";
+const MAX_CLAIMS = 1000;
+const BLANK = { as_of: null, log_size: null, ignored: 0, index: null, by: null, federation: null, reason: null };
+
+/** The key's name is left out, so that a copy under another name is withdrawn too. @param {Attestation} attestation */
+export const withdrawalSubject = (attestation) =>
+  hex(hash(utf8("jurat/v1/withdrawal\n"), attestation.attestor.key, hash(signedMessage(attestation))));
+
+/**
+ * Decides whether a key may withdraw a signer's statements. Returns `null` if the log doesn't say.
+ * @param {Lookup} lookup
+ * @param {Vkey} key
+ * @param {Vkey} signer
+ * @param {api.Standing} [standing] of the signer
+ */
+export async function mayWithdraw(lookup, key, signer, standing) {
+  if (equal(key.key, signer.key)) return true;
+  if (!standing?.federation) return standing ? false : null;
+  const other = await lookup.standing(key);
+  return other ? other.role === "admin" && other.federation?.id === standing.federation.id : null;
+}
+
+/**
+ * @param {Lookup} lookup
+ * @param {{ verdict: api.Valid, attestation: Attestation, checkpoint: Checkpoint }} checked
+ * @returns {Promise<api.Verdict>}
+ */
+export async function consult(lookup, { verdict, attestation, checkpoint }) {
+  let known = verdict;
+  try {
+    const search = await lookup.open(withdrawalSubject(attestation));
+    await checkHistory(search, checkpoint);
+    const standing = await lookup.standing(attestation.attestor);
+    known = withStanding(verdict, standing);
+
+    const withdrawal = await findWithdrawal(lookup, search, attestation.attestor, standing);
+    if (withdrawal.status === "not-withdrawn") return { ...known, withdrawal };
+    const reason = `the statement was withdrawn by ${withdrawal.federation ?? "its signer"} in entry ${withdrawal.index}`;
+    return { ...known, withdrawal, valid: false, failed: "withdrawn", reason };
+  } catch (error) {
+    const { failed, reason } = reportOf(error);
+    if (failed === "history") throw error;
+    return {
+      ...known,
+      valid: false,
+      checked: false,
+      failed: "withdrawal",
+      reason: `can't tell whether the statement was withdrawn: ${reason}`,
+      withdrawal: { ...BLANK, status: "unknown", reason },
+    };
+  }
+}
+
+/** @param {Search} search @param {Checkpoint} receipt */
+async function checkHistory({ checkpoint, tiles }, { origin, size, root }) {
+  if (checkpoint.origin !== origin) throw unusable(`the log is ${checkpoint.origin}, and the receipt is of ${origin}`);
+  if (checkpoint.size < size) throw unusable(`the log ends at size ${checkpoint.size}, before the receipt's ${size}`);
+  if (!equal(await tiles.rootAt(size), root)) {
+    throw new Failure("history", `the log has another root at size ${size}: keep the receipt as evidence of a fork`);
+  }
+}
+
+/**
+ * @param {Lookup} lookup
+ * @param {Search} search
+ * @param {Vkey} signer
+ * @param {api.Standing} [standing] of the signer
+ * @returns {Promise<api.Withdrawal>}
+ */
+async function findWithdrawal(lookup, search, signer, standing) {
+  const { as_of, log_size } = search.proven;
+  const { entries, complete } = await lookup.entries(search, MAX_CLAIMS);
+  // Strangers can fill the list, but that must not hide the signer's own withdrawal.
+  if (entries.length === MAX_CLAIMS) entries.push(...(await lookup.entries(search, MAX_CLAIMS, signer)).entries);
+  const claims = entries.filter(({ attestation }) => attestation.statement.predicateType === WITHDRAWAL_TYPE);
+
+  let areRolesKnown = true;
+  for (const { index, attestation } of claims) {
+    const { attestor, signature, statement } = attestation;
+    const counts = await mayWithdraw(lookup, attestor, signer, standing);
+    areRolesKnown &&= counts !== null;
+    if (!counts || !holds(signature, signedMessage(attestation), attestor.key)) continue;
+
+    const { reason } = fieldsOf(valueOrText(statement.predicate ?? "{}"));
+    const federation = equal(attestor.key, signer.key) ? null : (standing?.federation?.id ?? null);
+    const claim = { index: Number(index), by: attestor.text, reason: typeof reason === "string" ? reason : null };
+    return { ...BLANK, status: "withdrawn", as_of, log_size, federation, ...claim };
+  }
+
+  if (!search.proof) throw unusable("this copy of the log gives no proofs of absence; ask a node");
+  if (!complete) throw unusable("the list of withdrawals is incomplete");
+  if (!areRolesKnown) throw unusable("the node doesn't say whose key signed a withdrawal");
+  return { ...BLANK, status: "not-withdrawn", as_of, log_size, ignored: claims.length };
+}

@@ -1,0 +1,33 @@
+// One anchor through the changes of a real council.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { readAnchor, updateAnchor, verify } from "../src/index.js";
+
+const { history, conflicting, receipts } = JSON.parse(
+  readFileSync(new URL("../../receipts/changed-council.json", import.meta.url)),
+);
+const until = (epoch) => JSON.stringify({ ...history, epochs: history.epochs.slice(0, epoch) });
+const check = (epoch, anchor, options) => verify(`epoch ${epoch}\n`, receipts[`epoch ${epoch}\n`], anchor, options);
+
+test("an old anchor can't check a late receipt until it is updated", async () => {
+  const old = readAnchor(until(0), { network: history.network });
+  const { valid, checked, failed } = await check(3, old);
+  assert.deepEqual([valid, checked, failed], [false, false, "epoch"]);
+
+  const updated = updateAnchor(old, until(3));
+  for (const epoch of [0, 1, 2, 3]) assert.equal((await check(epoch, updated)).epoch, epoch);
+  assert.equal(updateAnchor(updated, until(1)), updated);
+});
+
+test("a conflicting history and another network are refused", async () => {
+  assert.throws(() => updateAnchor(until(3), JSON.stringify(conflicting)), /conflict from epoch 1/);
+  assert.equal((await check(0, until(3), { network: "0".repeat(64) })).failed, "policy");
+});
+
+test("an empty list of pins accepts nobody", async () => {
+  assert.equal((await check(0, until(0), { attestors: [] })).failed, "attestor");
+  const { valid, pinned } = await check(0, until(0), { attestors: [], strangers: "accept" });
+  assert.deepEqual([valid, pinned], [true, false]);
+});
