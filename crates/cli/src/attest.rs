@@ -1,14 +1,19 @@
 //! `jurat attest`
 
+mod agent;
+mod attestor;
+mod claim;
 mod envelopes;
+mod foreign;
 mod interruption;
+mod manifests;
 mod merge;
 mod pipeline;
 mod place;
 mod receipts;
 mod rounds;
 mod selection;
-mod threads;
+pub(crate) mod threads;
 
 use std::{
     collections::BTreeSet,
@@ -18,11 +23,7 @@ use std::{
 };
 
 use clap::Args;
-use jurat_crypto::{Digest, KeyName, SecretKey, SignatureType, SigningKey, Vkey};
-use jurat_log::{
-    Attestation, Checkpoint, EndorsementError, Note, Policy, STATEMENT_PAYLOAD_TYPE, Statement, Subject,
-    TreeSize,
-};
+use jurat_log::{Attestation, Checkpoint, EndorsementError, Note, Policy, TreeSize};
 use serde::Serialize;
 
 use super::{
@@ -33,6 +34,8 @@ use super::{
     output::Output,
     passphrase::PassphraseArguments,
 };
+pub(super) use attestor::Attestor;
+use claim::Claim;
 use interruption::Interruption;
 use pipeline::{check_places, lines_of, submit_all};
 use place::{Place, Sent};
@@ -49,7 +52,7 @@ const TIMEOUT: Duration = Duration::from_mins(1);
 ///
 /// What is attested is public for ever, in clear: the names of the files, their SHA-256 digests, the
 /// predicate, and the attestor's name and key. --no-names leaves the file names out. The content of the files
-/// is not sent.
+/// is not sent. With --private, the log shows only the attestor and the time.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat attest report.pdf --key ana.key --node http://127.0.0.1:8100\n\
     writes the receipt to report.pdf.jurat, which 'jurat verify' checks offline. A second attestor or log\n\
@@ -57,15 +60,31 @@ const TIMEOUT: Duration = Duration::from_mins(1);
     cosignatures that were added to it. After an interruption, run the command again. Only a command that\n\
     is killed, is interrupted twice or loses its terminal leaves temporary files, .jurat-*, which can be\n\
     deleted.\n\n\
+    Example: jurat attest --manifest photos --key ana.key --node http://127.0.0.1:8100\n\
+    attests a folder as one thing. Keep photos.jurat.json and its receipt: 'jurat verify photos' needs both.\n\n\
     PUBLIC FOR EVER: file names, digests, predicate, attestor. --no-names leaves the file names out.")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(super) struct Arguments {
-    /// Files to attest; with -r also directories
-    #[arg(value_name = "FILE", required_unless_present = "dsse")]
+    /// Files to attest, or their digests as sha256:HEX; with -r, --manifest or --private also directories
+    #[arg(value_name = "FILE", required_unless_present_any = ["dsse", "checksums"])]
     files: Vec<PathBuf>,
+    /// Attest the digests in a list such as SHA256SUMS, without reading the files
+    #[arg(long, value_name = "FILE", conflicts_with = "dsse")]
+    checksums: Option<PathBuf>,
+    /// Keep the statement in FILE.jurat.json and log its digest: for a whole folder, or a large predicate
+    #[arg(long, conflicts_with = "dsse")]
+    manifest: bool,
+    /// Like --manifest, with a random salt: only those who have the manifest can tell what was attested
+    #[arg(long, conflicts_with = "dsse")]
+    private: bool,
+    /// Leave out a name at any depth, such as '*.tmp', or a path in the directory, such as build/cache
+    #[arg(long, value_name = "PATTERN", conflicts_with = "dsse")]
+    exclude: Vec<String>,
     /// Attest every file in the directories except receipts, links, hidden files and secret keys
     #[arg(short, long)]
     recursive: bool,
-    /// The attestor's key file; with --dsse the signer's vkey, if the envelope names it in another way
+    /// The attestor's key file, or the public half of a key in ssh-agent; with --dsse the signer's vkey, if the
+    /// envelope names it in another way
     #[arg(short = 'k', long, value_name = "FILE", required_unless_present = "dsse")]
     key: Option<PathBuf>,
     /// The node to submit to, such as http://127.0.0.1:8100
@@ -80,7 +99,7 @@ pub(super) struct Arguments {
     /// The predicate type, a URI
     #[arg(long = "type", value_name = "URI", default_value = DEFAULT_PREDICATE_TYPE)]
     predicate_type: String,
-    /// The predicate, a JSON object that says what is attested
+    /// The predicate, a JSON object that says what is attested, or @FILE to read it from a file
     #[arg(long, value_name = "JSON")]
     predicate: Option<String>,
     /// Check the receipts against this policy before writing them
@@ -95,6 +114,12 @@ pub(super) struct Arguments {
     dsse: Option<PathBuf>,
     #[command(flatten)]
     passphrase: PassphraseArguments,
+}
+
+impl Arguments {
+    const fn writes_manifests(&self) -> bool {
+        self.manifest || self.private
+    }
 }
 
 /// Failures so far. A file that fails does not stop the others.
@@ -147,47 +172,6 @@ pub(super) struct Attested {
     pub(super) cosigners: Vec<String>,
 }
 
-/// The name and key of an attestor.
-pub(super) struct Attestor {
-    name: KeyName,
-    key: SigningKey,
-}
-
-/// The claim that an attestor makes about files.
-#[derive(Clone, Copy)]
-struct Claim<'a> {
-    predicate_type: &'a str,
-    predicate: Option<&'a str>,
-    with_names: bool,
-}
-
-impl Attestor {
-    pub(super) fn from_secret(secret: SecretKey, path: &Path) -> Result<Self, Failure> {
-        match secret {
-            SecretKey::Key { name, kind: SignatureType::Ed25519, key } => Ok(Self { name, key }),
-            _ => Err(Failure::Unreachable(format!("{} does not hold an attestor's key", path.display()))),
-        }
-    }
-
-    fn vkey(&self) -> Vkey {
-        Vkey::new(self.name.clone(), SignatureType::Ed25519, self.key.verifying_key())
-    }
-
-    /// Attests one file with an in-toto statement about its SHA-256 digest.
-    fn attest(&self, file: &Path, digest: &Digest, claim: Claim<'_>) -> Result<Attestation, Failure> {
-        let subject = if claim.with_names {
-            Subject::file(file.file_name().unwrap_or(file.as_os_str()).to_string_lossy(), digest)
-        } else {
-            Subject::unnamed(digest)
-        };
-        let refused = |error: &dyn std::fmt::Display| Failure::Usage(format!("{}: {error}", file.display()));
-        let payload = Statement::compose(&[subject], claim.predicate_type, claim.predicate, &self.vkey())
-            .map_err(|error| refused(&error))?;
-        Attestation::sign(&self.key, self.name.clone(), STATEMENT_PAYLOAD_TYPE, payload)
-            .map_err(|error| refused(&error))
-    }
-}
-
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let policy = arguments.policy.as_deref().map(files::read_policy).transpose()?;
     let mut failures = Failures { output, of_several: false, first: OnceLock::new() };
@@ -213,7 +197,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         prepared = rounds.prepare(&failures)?;
         check_places(&mut prepared, sent, &failures, (&runtime, &interruption));
     }
-    if arguments.dsse.is_none() && !arguments.no_names && !prepared.is_empty() && !have_receipts(&prepared) {
+    let shows_names = arguments.dsse.is_none() && !arguments.no_names && !arguments.writes_manifests();
+    if shows_names && !prepared.is_empty() && !have_receipts(&prepared) {
         output.complain(
             "what is attested is public for ever: the names and digests of the files, and who attests; \
              --no-names leaves the file names out",
@@ -276,8 +261,8 @@ pub(super) async fn attest_one(
     attestor: &Attestor,
     file: &Path,
 ) -> Result<Attested, Failure> {
-    let claim = Claim { predicate_type: DEFAULT_PREDICATE_TYPE, predicate: None, with_names: true };
-    let attestation = attestor.attest(file, &files::digest(file)?, claim)?;
+    let claim = Claim { predicate_type: DEFAULT_PREDICATE_TYPE.into(), predicate: None, with_names: true };
+    let attestation = attestor.attest(file, &files::digest(file)?, &claim)?;
     let prepared = Prepared { file: file.into(), place: Place::beside(file), attestation };
     let body = prepared.attestation.to_envelope().into_bytes();
     let answer = client.post("/api/v1/attestations?wait=receipt", "application/json", body).await?;

@@ -1,29 +1,30 @@
-//! Reading and writing of the files given to commands.
+//! Reading and hashing of the files given to commands. Every read has a limit.
 
+mod write;
+
+#[cfg(unix)]
+use std::os::unix::fs::MetadataExt;
 use std::{
-    ffi::{OsStr, OsString},
+    ffi::OsStr,
     fs::File,
-    io::{self, Read, Write},
+    io::{self, Read},
     path::{Path, PathBuf},
-    sync::{Mutex, MutexGuard, PoisonError},
 };
 
 use data_encoding::HEXLOWER;
 use jurat_crypto::{Digest, ParseDigestError};
 use jurat_log::{Note, Policy, Receipt, read_saved_text, restore_text};
 use sha2::{Sha256, Sha512, digest::Output};
-use tempfile::{NamedTempFile, TempPath};
+use zeroize::Zeroizing;
 
-use super::{Failure, names, output, secrets::is_secret};
+pub(super) use self::write::*;
+use super::{Failure, names, secrets::is_secret};
 
 /// The extension of receipts. The receipt of a file lies beside it: `NAME.jurat`.
 pub(super) const RECEIPT_SUFFIX: &str = "jurat";
 
 /// Number of bytes of a file that are searched for a secret key.
 const MAX_SECRET_BYTES: usize = 4096;
-
-/// Number of bytes of a file that are read to recognise its kind. No result that is read whole is larger.
-const MAX_RESULT_BYTES: usize = 2 << 20;
 
 /// Returns the path for the receipt of a file.
 pub(super) fn receipt_path(file: &Path) -> PathBuf {
@@ -43,28 +44,57 @@ pub(super) fn sha512(path: &Path) -> Result<String, Failure> {
     hash::<Sha512>(path).map(|hash| HEXLOWER.encode(&hash))
 }
 
+/// Hashes a file. One that changes meanwhile is refused, since it may never have had the bytes that were read.
 fn hash<H: sha2::Digest>(path: &Path) -> Result<Output<H>, Failure> {
-    let unreadable =
-        |error: io::Error| Failure::Unreachable(format!("can't read {}: {error}", path.display()));
-    let mut file = File::open(path).map_err(unreadable)?;
-    let (mut hasher, mut buffer) = (H::new(), vec![0; 4096]);
+    let hashed = File::open(path).and_then(|file| {
+        let before = version(&file)?;
+        let hash = hash_stream::<H>(&file)?;
+        if version(&file)? != before {
+            return Err(io::Error::other(
+                "it changed while it was read; try again when nothing writes to it",
+            ));
+        }
+        Ok(hash)
+    });
+    hashed.map_err(|error| unreadable(path, &error))
+}
+
+pub(super) fn hash_stream<H: sha2::Digest>(mut stream: impl Read) -> io::Result<Output<H>> {
+    let mut hasher = H::new();
+    let mut buffer = vec![0; 4096];
     loop {
-        match file.read(&mut buffer).map_err(unreadable)? {
-            0 => return Ok(hasher.finalize()),
-            read => {
-                hasher.update(&buffer[..read]);
-                // Clearing a large buffer would take longer than hashing a small file.
-                if read == buffer.len() && read < 64 * 1024 {
-                    buffer = vec![0; 64 * 1024];
-                }
-            }
+        let read = stream.read(&mut buffer)?;
+        if read == 0 {
+            return Ok(hasher.finalize());
+        }
+        hasher.update(&buffer[..read]);
+        // Clearing a large buffer would take longer than hashing a small file.
+        if read == buffer.len() && read < 64 * 1024 {
+            buffer = vec![0; 64 * 1024];
         }
     }
 }
 
-/// Parses a digest as printed by any tool; some use capitals.
+/// Returns a value that changes with every write to a regular file.
+fn version(file: &File) -> io::Result<Option<impl PartialEq>> {
+    let metadata = file.metadata()?;
+    // A writer can restore the time of modification, but not that of the last change.
+    #[cfg(unix)]
+    let changed = (MetadataExt::ctime(&metadata), MetadataExt::ctime_nsec(&metadata));
+    #[cfg(not(unix))]
+    let changed = ();
+    Ok(metadata.is_file().then(|| (metadata.len(), metadata.modified().ok(), changed)))
+}
+
+/// Returns the failure for a file that can't be read.
+pub(super) fn unreadable(path: &Path, error: &io::Error) -> Failure {
+    Failure::Unreachable(format!("can't read {}: {error}", path.display()))
+}
+
+/// Parses a digest as printed by any tool; some use capitals, or the prefix `sha256:`.
 pub(super) fn parse_digest(text: &str) -> Result<Digest, ParseDigestError> {
-    text.trim().to_ascii_lowercase().parse()
+    let text = text.trim().to_ascii_lowercase();
+    text.strip_prefix("sha256:").unwrap_or(&text).parse()
 }
 
 /// Parses a digest, or else computes that of the file with this name.
@@ -96,11 +126,14 @@ pub(super) fn name_of(path: &Path) -> Option<String> {
 
 /// Reads a file of at most `limit` bytes with any content, since a sender may choose what to send.
 pub(super) fn read_content(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
+    if path.metadata().is_ok_and(|there| there.is_file() && there.len() > limit as u64) {
+        return Err(too_large(path, limit, what));
+    }
     within(read_start(path, limit + 1, what)?, path, limit, what)
 }
 
 /// Returns true if a file holds a secret key, and false if it can't be read.
-fn holds_secret(path: &Path) -> bool {
+pub(super) fn holds_secret(path: &Path) -> bool {
     path.is_file() && read_start(path, MAX_SECRET_BYTES, "file").is_ok_and(|content| is_secret(&content))
 }
 
@@ -126,10 +159,38 @@ pub(super) fn read_bounded(path: &Path, limit: usize, what: &str) -> Result<Vec<
 }
 
 fn within(content: Vec<u8>, path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
-    if content.len() > limit {
-        return Err(Failure::False(format!("{} is not a {what}: more than {limit} bytes", path.display())));
-    }
-    Ok(content)
+    if content.len() > limit { Err(too_large(path, limit, what)) } else { Ok(content) }
+}
+
+fn too_large(path: &Path, limit: usize, what: &str) -> Failure {
+    Failure::False(format!("{} is not a {what}: more than {limit} bytes", path.display()))
+}
+
+/// Reads a file of at most `limit` bytes in UTF-8 or UTF-16, and keeps its lines and blanks as they are.
+pub(super) fn read_unicode(path: &Path, limit: usize, what: &str) -> Result<String, Failure> {
+    decode(&Zeroizing::new(read_content(path, limit, what)?))
+        .map_err(|reason| Failure::Usage(format!("{}: {reason}", names::shown(path))))
+}
+
+/// Decodes UTF-8 or UTF-16, and removes a byte-order mark.
+pub(super) fn decode(bytes: &[u8]) -> Result<String, String> {
+    let utf16 = |unit: fn([u8; 2]) -> u16| {
+        let (pairs, rest) = bytes.as_chunks();
+        let text: Result<String, _> = char::decode_utf16(pairs.iter().copied().map(unit)).collect();
+        text.ok()
+            .filter(|text| rest.is_empty() && !text.contains('\0'))
+            .ok_or("it is neither UTF-8 nor UTF-16")
+    };
+    let mut text = match bytes {
+        [0xff, 0xfe, ..] | [_, 0, ..] => utf16(u16::from_le_bytes)?,
+        [0xfe, 0xff, ..] | [0, ..] => utf16(u16::from_be_bytes)?,
+        _ => str::from_utf8(bytes).map(String::from).map_err(|error| {
+            let line = bytes[..error.valid_up_to()].split(|byte| *byte == b'\n').count();
+            format!("line {line} is not UTF-8; save it in that encoding")
+        })?,
+    };
+    text.drain(..text.len() - text.trim_start_matches('\u{feff}').len());
+    Ok(text)
 }
 
 /// Reads a text file of at most `limit` bytes whose exact bytes no signature covers: configurations, policies,
@@ -174,171 +235,4 @@ pub(super) fn read_policy(path: &Path) -> Result<Policy, Failure> {
     let content = read_bounded(path, jurat_log::MAX_POLICY_BYTES, "policy")?;
     read_saved_text(&content, Policy::parse)
         .map_err(|error| Failure::Unreachable(format!("{} is not a policy: {error}", path.display())))
-}
-
-/// Creates a directory. An existing one must be empty.
-pub(super) fn make_empty_dir(dir: &Path) -> Result<(), Failure> {
-    let shown = dir.display();
-    let failed = |error: io::Error| Failure::Unreachable(format!("can't make {shown}: {error}"));
-    if dir.exists() && std::fs::read_dir(dir).map_err(failed)?.next().is_some() {
-        let message = format!("{shown} is there already and not empty: choose another directory");
-        return Err(Failure::Unreachable(message));
-    }
-    std::fs::create_dir_all(dir).map_err(failed)
-}
-
-/// Writes a file whole or not at all: into a temporary file beside it, which is then renamed. A link stays, and
-/// its target is written; a device or pipe is written to directly.
-pub(super) fn write_whole(path: &Path, content: &[u8]) -> Result<(), Failure> {
-    // A file named by mistake may be the only copy of a key.
-    if holds_secret(path) {
-        let message = format!("{} holds a secret key, which is never overwritten", path.display());
-        return Err(Failure::Unreachable(message));
-    }
-    let written = match path.metadata() {
-        Ok(there) if !there.is_file() && !there.is_dir() => {
-            File::options().write(true).open(path).and_then(|mut special| special.write_all(content))
-        }
-        Ok(_) => path
-            .canonicalize()
-            .and_then(|path| temporary(&path, content)?.persist(path).map(drop).map_err(Into::into)),
-        Err(_) => temporary(path, content).and_then(|file| file.persist(path).map(drop).map_err(Into::into)),
-    };
-    written.map_err(|error| unwritable(path, &error))
-}
-
-/// Writes a result to a file that the user named. See [`check_place`].
-pub(super) fn write_result(
-    path: &Path,
-    content: &[u8],
-    what: &str,
-    is_one: impl Fn(&[u8]) -> bool,
-) -> Result<(), Failure> {
-    check_place(path, what, is_one)?;
-    write_whole(path, content)
-}
-
-/// Checks that a result can be written: the directory accepts a file, and any existing file is an earlier
-/// result of the same kind. Another file may be the very document that the result is about.
-pub(super) fn check_place(path: &Path, what: &str, is_one: impl Fn(&[u8]) -> bool) -> Result<(), Failure> {
-    if path.is_file() {
-        let there = read_start(path, MAX_RESULT_BYTES, "file")?;
-        if !there.is_empty() && !is_one(&restore_text(&there)) {
-            let shown = path.display();
-            let message = format!("{shown} is there already, and not {what}: choose another place");
-            return Err(Failure::Unreachable(message));
-        }
-    } else if path.exists() && !path.is_dir() {
-        return Ok(());
-    }
-    temporary(path, &[]).map(drop).map_err(|error| unwritable(path, &error))
-}
-
-/// Moves a file out of the way of a new one, and prints its new path.
-pub(super) fn set_aside(path: &Path, output: output::Output) -> Result<(), Failure> {
-    copy_aside(path, output)?;
-    std::fs::remove_file(path).map_err(|error| unwritable(path, &error))
-}
-
-/// Like [`set_aside`], for a file that is about to be replaced. Its name is never free for others to take.
-pub(super) fn copy_aside(path: &Path, output: output::Output) -> Result<(), Failure> {
-    let unwritable = |error: io::Error| unwritable(path, &error);
-    let id = &digest(path)?.to_string()[..8];
-    let mut name = OsString::from(".");
-    name.push(path.file_name().unwrap_or_default());
-    name.push(format!(".{id}"));
-    let aside = path.with_file_name(name);
-    std::fs::copy(path, &aside).and_then(|_| sync(&aside)).map_err(unwritable)?;
-    output.complain(&format!("what was in {} is now in {}", path.display(), aside.display()));
-    Ok(())
-}
-
-/// Like [`write_whole`], but for a new file. Returns false if somebody has created it in the meantime.
-pub(super) fn write_new(path: &Path, content: &[u8]) -> Result<bool, Failure> {
-    let file = temporary(path, content).map_err(|error| unwritable(path, &error))?;
-    put_new(file.into_temp_path(), path)
-}
-
-/// Gives a file its final name. Returns false if that is taken.
-pub(super) fn put_new(file: TempPath, path: &Path) -> Result<bool, Failure> {
-    match file.persist_noclobber(path) {
-        Ok(()) => Ok(true),
-        Err(failed) if failed.error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
-        Err(failed) => Err(unwritable(path, &failed.error)),
-    }
-}
-
-/// Returns the failure for a file that can't be written.
-pub(super) fn unwritable(path: &Path, error: &io::Error) -> Failure {
-    Failure::Unreachable(format!("can't write {}: {}", path.display(), cause(error)))
-}
-
-/// Returns the system's error without the name of the temporary file, which the user never chose.
-pub(super) fn cause(error: &io::Error) -> String {
-    let inner = error.get_ref().and_then(|error| error.source());
-    inner.map_or_else(|| error.to_string(), ToString::to_string)
-}
-
-/// Keeps other threads and processes of `jurat` from replacing files beside this one, until the result is dropped.
-/// On a file system that can't lock directories, only threads are kept out.
-pub(super) fn lock_directory_of(path: &Path) -> (Option<File>, MutexGuard<'static, ()>) {
-    static THREADS: Mutex<()> = Mutex::new(());
-    let threads = THREADS.lock().unwrap_or_else(PoisonError::into_inner);
-    (File::open(directory_of(path)).ok().filter(|directory| directory.lock().is_ok()), threads)
-}
-
-/// Returns the directory of a file.
-pub(super) fn directory_of(path: &Path) -> &Path {
-    path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
-}
-
-/// Creates a file with this content beside its destination and syncs it to the disk. It is removed if it is not
-/// renamed.
-pub(super) fn temporary(path: &Path, content: &[u8]) -> io::Result<NamedTempFile> {
-    let file = unsynced(path, content)?;
-    file.as_file().sync_all()?;
-    Ok(file)
-}
-
-/// Creates a file with this content beside its destination. It may be lost in a power cut.
-pub(super) fn unsynced(path: &Path, content: &[u8]) -> io::Result<NamedTempFile> {
-    let mut builder = tempfile::Builder::new();
-    let mut file =
-        builder.prefix(".jurat-").permissions(default_permissions()).tempfile_in(directory_of(path))?;
-    file.write_all(content)?;
-    Ok(file)
-}
-
-/// Syncs a file to the disk.
-pub(super) fn sync(path: &Path) -> io::Result<()> {
-    File::open(path)?.sync_all()
-}
-
-/// Syncs the file systems of these directories, which is much faster than syncing many files one by one.
-/// Returns false if the system can't do that.
-#[cfg(target_os = "linux")]
-pub(super) fn sync_file_systems<'a>(directories: impl Iterator<Item = &'a Path>) -> io::Result<bool> {
-    let mut synced = std::collections::BTreeSet::new();
-    let mut directories: Vec<_> = directories.map(Path::as_os_str).collect();
-    directories.dedup();
-    for directory in directories {
-        let directory = File::open(directory)?;
-        if synced.insert(std::os::unix::fs::MetadataExt::dev(&directory.metadata()?)) {
-            rustix::fs::syncfs(&directory)?;
-        }
-    }
-    Ok(true)
-}
-
-/// Syncs the file systems of these directories, which is much faster than syncing many files one by one.
-/// Returns false if the system can't do that.
-#[cfg(not(target_os = "linux"))]
-pub(super) fn sync_file_systems<'a>(_: impl Iterator<Item = &'a Path>) -> io::Result<bool> {
-    Ok(false)
-}
-
-/// Permissions of an ordinary new file, before the umask.
-#[cfg(unix)]
-fn default_permissions() -> std::fs::Permissions {
-    std::os::unix::fs::PermissionsExt::from_mode(0o666)
 }

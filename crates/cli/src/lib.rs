@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 mod attest;
+mod checksums;
 mod client;
 mod collusion;
 mod completions;
@@ -19,7 +20,9 @@ mod hashcash;
 mod help;
 mod init;
 mod keygen;
+mod left_out;
 mod log;
+mod manifest;
 mod manual;
 mod mirror;
 mod names;
@@ -38,6 +41,7 @@ mod required_flags;
 mod run;
 mod saved_files;
 mod secrets;
+mod sidecar;
 mod stamping;
 mod status;
 mod text;

@@ -2,6 +2,7 @@
 //! see.
 
 use std::{
+    ffi::OsString,
     io::{self, IsTerminal},
     path::{Path, PathBuf},
 };
@@ -11,10 +12,15 @@ use console::Term;
 use jurat_client::key_file;
 use zeroize::Zeroizing;
 
-use super::Failure;
+use super::{Failure, files, output::Output};
+
+/// The environment variable with the passphrase.
+pub(super) const VARIABLE: &str = "JURAT_PASSPHRASE";
+/// Maximum size of a passphrase file, in bytes.
+const MAX_BYTES: usize = 64 << 10;
 
 /// Arguments for passing a passphrase to a command.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(super) struct PassphraseArguments {
     /// A file whose first line is the key file's passphrase; or set JURAT_PASSPHRASE. Without either, a
     /// terminal is asked
@@ -25,31 +31,61 @@ pub(super) struct PassphraseArguments {
 impl PassphraseArguments {
     /// Returns the given passphrase, if there is one.
     pub(super) fn read(&self) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
-        let text = match &self.passphrase_file {
-            Some(path) => std::fs::read_to_string(path).map_err(|error| {
-                Failure::Unreachable(format!("can't read passphrase file {}: {error}", path.display()))
-            })?,
-            None => match std::env::var("JURAT_PASSPHRASE") {
-                // Compose files and CI set a variable without a value to the empty string.
-                Ok(text) if !text.is_empty() => text,
-                _ => return Ok(None),
-            },
+        self.source()?.map(|bytes| first_line(&bytes)).transpose()
+    }
+
+    /// Returns the content of the file or the variable.
+    fn source(&self) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
+        let bytes = match &self.passphrase_file {
+            Some(path) => Some(files::read_content(path, MAX_BYTES, "passphrase file")?),
+            // Compose files and CI set a variable without a value to the empty string.
+            None => {
+                std::env::var_os(VARIABLE).filter(|text| !text.is_empty()).map(OsString::into_encoded_bytes)
+            }
         };
-        let text = Zeroizing::new(text);
-        match text.lines().next() {
-            Some(line) if !line.is_empty() => Ok(Some(Zeroizing::new(line.as_bytes().to_vec()))),
-            _ => Err(Failure::Usage("the passphrase is empty".into())),
-        }
+        Ok(bytes.map(Zeroizing::new))
     }
 
     /// Returns the passphrase for a key file: the given one or, if the file needs one, one typed on the
     /// terminal.
     pub(super) fn read_for(&self, key: &Path) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
-        let given = self.read()?;
-        if given.is_some() || !can_ask() || !key_file::is_sealed(key) {
-            return Ok(given);
+        let Some(source) = self.source()? else {
+            let is_needed = can_ask() && key_file::is_sealed(key);
+            return is_needed.then(|| ask(&format!("Passphrase for {}: ", key.display()))).transpose();
+        };
+        let given = first_line(&source);
+
+        // Earlier releases sealed keys with the undecoded line, including its byte-order mark.
+        if let Some(line) =
+            str::from_utf8(&source).ok().and_then(|text| text.lines().next()).map(str::as_bytes)
+            && !given.as_ref().is_ok_and(|given| given.as_slice() == line)
+            && key.is_file()
+            && key_file::is_sealed(key)
+            && key_file::read(key, Some(line)).is_ok()
+        {
+            return Ok(Some(Zeroizing::new(line.into())));
         }
-        ask(&format!("Passphrase for {}: ", key.display())).map(Some)
+        given.map(Some)
+    }
+}
+
+/// Returns the passphrase in the environment, for commands that create a node and have no flag for one.
+pub(super) fn for_new_node() -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
+    let passphrase = PassphraseArguments::default().read()?;
+    if passphrase.is_some() {
+        Output::new(false)
+            .complain(&format!("node.key is sealed with {VARIABLE}, which the node needs to start"));
+    }
+    Ok(passphrase)
+}
+
+/// Returns the first line of a text in UTF-8, so that it equals the passphrase as typed on a terminal.
+fn first_line(bytes: &[u8]) -> Result<Zeroizing<Vec<u8>>, Failure> {
+    let text = files::decode(bytes)
+        .map_err(|reason| Failure::Unreachable(format!("can't use the passphrase: {reason}")))?;
+    match Zeroizing::new(text).split(['\n', '\r']).next() {
+        Some(line) if !line.is_empty() => Ok(Zeroizing::new(line.into())),
+        _ => Err(Failure::Usage("the passphrase is empty".into())),
     }
 }
 

@@ -5,14 +5,16 @@ use std::{ffi::OsStr, path::Path};
 use data_encoding::{BASE64, HEXLOWER_PERMISSIVE};
 use jurat_crypto::{KeyName, SecretKey, SignatureType, VerifyingKey, Vkey};
 use jurat_log::restore_text;
+use spki::{ObjectIdentifier, SubjectPublicKeyInfoRef, der::pem};
 
 use super::{Failure, files, secrets::is_secret};
 
 /// Maximum size of a file with a public key, in bytes. One of RSA takes a few hundred.
 const MAX_BYTES: usize = 16 * 1024;
-/// The bytes before the 32 of an Ed25519 key in DER (RFC 8410, section 4).
-const DER_PREFIX: [u8; 12] = [0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00];
-const SSH_ED25519: &[u8] = b"ssh-ed25519";
+/// The algorithms of keys in DER (RFC 8410, RFC 5480 and RFC 3279).
+const ED25519: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.101.112");
+const ECDSA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10045.2.1");
+const RSA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.1.1");
 /// Size of the fields that minisign and signify write before the key, in bytes: "Ed" and 8 bytes of its id.
 const MINISIGN_PREFIX: usize = 10;
 
@@ -45,7 +47,23 @@ impl PublicKey {
             return Err(Failure::Usage(why));
         }
         Self::parse(&files::read_content(path, MAX_BYTES, "public key")?)
-            .map_err(|reason| Failure::False(format!("{}: {reason}", path.display())))
+            .map_err(|reason| refusal(path, reason))
+    }
+
+    /// Refuses a file with a public key that is not of the type Ed25519.
+    pub(super) fn refuse_other_type(path: &Path) -> Result<(), Failure> {
+        match files::read_content(path, MAX_BYTES, "public key").map(|content| Self::parse(&content)) {
+            Ok(Err(reason @ (IS_RSA | IS_ECDSA | IS_OTHER))) => {
+                Err(Failure::unreachable(refusal(path, reason).message()))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns the vkey under which this key attests.
+    pub(super) fn into_attestor(self) -> Result<Vkey, Failure> {
+        let unnamed = || Failure::Usage("this key has no name; 'jurat vkey' gives it one, for --key".into());
+        Ok(Vkey::new(self.name.ok_or_else(unnamed)?, SignatureType::Ed25519, self.key))
     }
 
     /// Parses the content of a file.
@@ -57,8 +75,8 @@ impl PublicKey {
         {
             return Self::raw(raw);
         }
-        if let Some(raw) = content.strip_prefix(&DER_PREFIX) {
-            return Self::raw(raw.try_into().map_err(|_| "the key is not 32 bytes long")?);
+        if let Ok(info) = content.try_into() {
+            return Self::der(&info);
         }
         Self::parse_text(str::from_utf8(&restore_text(content)).map_err(|_| NO_KEY)?)
     }
@@ -88,11 +106,9 @@ impl PublicKey {
                 let name = words.next().and_then(|comment| KeyName::new(comment).ok());
                 Ok(Self { name, ..Self::ssh(key)? })
             }
-            (Some(kind), Some(_))
-                if kind.starts_with("ssh-") || kind.starts_with("ecdsa-") || kind.starts_with("sk-") =>
-            {
-                Err("this SSH key is not of the type ssh-ed25519; attestors and logs sign with Ed25519")
-            }
+            (Some("ssh-rsa"), Some(_)) => Err(IS_RSA),
+            (Some(kind), Some(_)) if kind.starts_with("ecdsa-") => Err(IS_ECDSA),
+            (Some(kind), Some(_)) if kind.starts_with("ssh-") || kind.starts_with("sk-") => Err(IS_OTHER),
             (Some(word), None) => Self::word(word),
             _ => Err(NO_KEY),
         }
@@ -114,36 +130,64 @@ impl PublicKey {
     }
 
     fn pem(text: &str) -> Result<Self, &'static str> {
-        let body = text.strip_prefix("-----BEGIN PUBLIC KEY-----");
-        let body = body.and_then(|body| body.trim_end().strip_suffix("-----END PUBLIC KEY-----"));
-        let body = body.ok_or("this PEM file does not hold one PUBLIC KEY")?;
-        let base64: String = body.split_whitespace().collect();
-        let der = BASE64.decode(base64.as_bytes()).map_err(|_| "the PEM file is damaged")?;
-        let raw = der.strip_prefix(&DER_PREFIX).and_then(|raw| raw.try_into().ok());
-        Self::raw(raw.ok_or("this key is not of the type Ed25519, with which attestors and logs sign")?)
+        const DAMAGED: &str = "the PEM file is damaged";
+        // Keys in YAML are indented, and a shell turns line ends into spaces.
+        let parts = text.split("-----").enumerate().map(|(place, part)| match place {
+            2 => format!("\n{}\n", part.split_whitespace().collect::<String>()),
+            _ => part.into(),
+        });
+        let text = parts.collect::<Vec<_>>().join("-----");
+
+        let mut decoder = pem::Decoder::new_detect_wrap(text.as_bytes()).map_err(|_| DAMAGED)?;
+        if decoder.type_label() != "PUBLIC KEY" {
+            return Err("this PEM file does not hold one PUBLIC KEY");
+        }
+        let mut der = Vec::new();
+        decoder.decode_to_end(&mut der).map_err(|_| DAMAGED)?;
+        Self::der(&der.as_slice().try_into().map_err(|_| DAMAGED)?)
     }
 
-    /// Decodes the base64 of an OpenSSH key: its type and the key, each after its length (RFC 8709, section 4).
+    fn der(info: &SubjectPublicKeyInfoRef<'_>) -> Result<Self, &'static str> {
+        let raw = info.subject_public_key.as_bytes().and_then(|bytes| bytes.try_into().ok());
+        match info.algorithm.oid {
+            ED25519 => Self::raw(raw.ok_or("the key is not 32 bytes long")?),
+            ECDSA => Err(IS_ECDSA),
+            RSA => Err(IS_RSA),
+            _ => Err(IS_OTHER),
+        }
+    }
+
+    /// Decodes the base64 of an OpenSSH key.
     fn ssh(base64: &str) -> Result<Self, &'static str> {
-        const DAMAGED: &str = "the SSH key is damaged";
-        let bytes = BASE64.decode(base64.as_bytes()).map_err(|_| DAMAGED)?;
-        let head = [&11_u32.to_be_bytes(), SSH_ED25519, &32_u32.to_be_bytes()].concat();
-        let raw = bytes.strip_prefix(&*head).and_then(|raw| raw.try_into().ok());
-        Self::raw(raw.ok_or(DAMAGED)?)
+        let key = ssh_key::PublicKey::from_openssh(&format!("ssh-ed25519 {base64}"));
+        Self::raw(key.map_err(|_| "the SSH key is damaged")?.key_data().ed25519().ok_or(IS_OTHER)?.0)
     }
 
     /// Decodes hex or base64 of the key, or minisign's base64.
     fn word(word: &str) -> Result<Self, &'static str> {
         let bytes = HEXLOWER_PERMISSIVE.decode(word.as_bytes()).or_else(|_| BASE64.decode(word.as_bytes()));
         let bytes = bytes.map_err(|_| NO_KEY)?;
+        if let Ok(info) = bytes.as_slice().try_into() {
+            return Self::der(&info);
+        }
         let bytes = match bytes.strip_prefix(b"Ed") {
             Some(_) if bytes.len() == MINISIGN_PREFIX + 32 => &bytes[MINISIGN_PREFIX..],
-            _ => bytes.strip_prefix(&DER_PREFIX).unwrap_or(&bytes),
+            _ => &bytes,
         };
         Self::raw(bytes.try_into().map_err(|_| NO_KEY)?)
     }
 }
 
+fn refusal(path: &Path, reason: &str) -> Failure {
+    let advice = if matches!(reason, IS_RSA | IS_ECDSA | IS_OTHER) { OTHER_TYPES } else { "" };
+    Failure::False(format!("{}: {reason}{advice}", path.display()))
+}
+
+const IS_RSA: &str = "this key is RSA, not Ed25519";
+const IS_ECDSA: &str = "this key is ECDSA, not Ed25519";
+const IS_OTHER: &str = "this key is not of the type Ed25519";
+const OTHER_TYPES: &str = "; make one with 'jurat keygen' or 'ssh-keygen -t ed25519'. A file that another key \
+    signed can be logged by its digest: jurat attest FILE --key KEY --node URL";
 const NO_KEY: &str = "this is not a public key: known are PEM, OpenSSH, minisign, vkey, hex and base64";
 
 #[cfg(test)]
@@ -152,6 +196,8 @@ mod tests {
 
     use super::*;
 
+    const DER_PREFIX: [u8; 12] = [0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00];
+    const SSH_ED25519: &[u8] = b"ssh-ed25519";
     /// The example of RFC 8410, section 10.1.
     const PEM: &str = "-----BEGIN PUBLIC KEY-----\n\
         MCowBQYDK2VwAyEAGb9ECWmEzf6FQbrBZ9w7lshQhqowtrbLDFw4rXAxZuE=\n-----END PUBLIC KEY-----\n";
@@ -172,6 +218,7 @@ mod tests {
             PEM.as_bytes().to_vec(),
             PEM.replace('\n', "\r\n").into(),
             PEM.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            PEM.replace('\n', " ").into(),
             HEX.into(),
             HEX.to_uppercase().into(),
             BASE64.encode(&raw).into(),

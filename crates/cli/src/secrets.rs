@@ -1,13 +1,38 @@
 //! Secrets in the wrong place, such as a key file named as a policy or a key typed as an address. They are
 //! refused with a message that names the mistake, and never printed.
 
+mod embedded;
+
 use std::borrow::Cow;
 
 use jurat_crypto::SECRET_MARKS;
 pub(super) use jurat_crypto::is_secret;
 
-/// Returns a text without the secret keys in it.
+use crate::Failure;
+
+/// Refuses a text for the log, or for a manifest, if it has a secret in it.
+pub(super) fn refuse_in(what: &str, text: &str) -> Result<(), Failure> {
+    let has_passphrase = text.contains(crate::passphrase::VARIABLE)
+        && std::env::var(crate::passphrase::VARIABLE).is_ok_and(|passphrase| {
+            !passphrase.is_empty()
+                && text.contains(serde_json::Value::from(passphrase).to_string().trim_matches('"'))
+        });
+    if has_passphrase || embedded::contains_secret(text) {
+        let message = format!(
+            "{what} contains a secret key, token or passphrase, so it was not sent: take the secret out"
+        );
+        return Err(Failure::Usage(message));
+    }
+    Ok(())
+}
+
+/// Returns a text without Jurat's secret keys, and without those of other programs that this command was given.
 pub(super) fn without_secrets(text: &str) -> Cow<'_, str> {
+    let typed = embedded::TYPED.iter().filter(|piece| text.contains(*piece));
+    typed.fold(without_own_keys(text), |text, piece| text.replace(piece, "(not shown)").into())
+}
+
+fn without_own_keys(text: &str) -> Cow<'_, str> {
     if !SECRET_MARKS.iter().any(|mark| text.contains(mark)) {
         return Cow::Borrowed(text);
     }

@@ -174,7 +174,7 @@ impl Config {
     /// Reads the policy for the served checkpoint, if one is configured.
     pub fn checkpoint_policy(&self) -> Result<Option<Policy>, ConfigError> {
         let Some(path) = &self.http.checkpoint_policy else { return Ok(None) };
-        let text = std::fs::read(path).map_err(|error| ConfigError::Read { path: path.clone(), error })?;
+        let text = read_bounded(path).map_err(|error| ConfigError::Read { path: path.clone(), error })?;
         let policy = read_saved_text(&text, Policy::parse);
         policy.map(Some).map_err(|error| ConfigError::CheckpointPolicy { path: path.clone(), error })
     }
@@ -314,8 +314,22 @@ pub fn share_port(one: SocketAddr, other: SocketAddr) -> bool {
     one.port() == other.port() && one.port() != 0 && share_ip
 }
 
+/// Maximum size of a configuration, a genesis, a council's history or a policy, in bytes.
+const MAX_FILE_BYTES: usize = 16 << 20;
+
+fn read_bounded(path: &Path) -> std::io::Result<Vec<u8>> {
+    use std::io::{Error, ErrorKind, Read};
+
+    let mut bytes = Vec::new();
+    std::fs::File::open(path)?.take(MAX_FILE_BYTES as u64 + 1).read_to_end(&mut bytes)?;
+    if bytes.len() > MAX_FILE_BYTES {
+        return Err(Error::new(ErrorKind::FileTooLarge, format!("it has more than {MAX_FILE_BYTES} bytes")));
+    }
+    Ok(bytes)
+}
+
 fn read(path: &Path) -> Result<String, ConfigError> {
-    let read = std::fs::read(path).and_then(|bytes| {
+    let read = read_bounded(path).and_then(|bytes| {
         // Undo changes that editors make. Configurations and genesis files are not signed byte by byte.
         String::from_utf8(restore_text(&bytes).into_owned())
             .map_err(|error| std::io::Error::new(std::io::ErrorKind::InvalidData, error.utf8_error()))

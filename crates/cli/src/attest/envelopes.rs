@@ -2,11 +2,12 @@
 
 use std::path::Path;
 
-use jurat_crypto::{SignatureType, Vkey};
-use jurat_log::{Attestation, MAX_ENVELOPE_BYTES};
+use jurat_crypto::Vkey;
+use jurat_log::{Attestation, MAX_ENVELOPE_BYTES, StatementError, validate_attestation};
 use serde_json::{Value, json, value::RawValue};
 
-use crate::{Failure, files, public_key::PublicKey};
+use super::foreign;
+use crate::{Failure, files, names, secrets};
 
 /// Maximum size of a file of envelopes, in bytes.
 const MAX_BYTES: usize = 64 << 20;
@@ -27,20 +28,44 @@ pub(super) fn read(path: &Path, attestor: Option<&Vkey>) -> Result<Vec<Attestati
                 error.column()
             ))
         })?;
-        let attestation = match attestor {
-            None => Attestation::from_envelope(envelope.get().as_bytes()).map_err(|error| {
-                let hint = if error.to_string().contains("keyid") {
-                    "; if the envelope names its key in another way, give the attestor's vkey with --key"
-                } else {
-                    ""
-                };
-                format!("{error}{hint}")
-            }),
-            Some(attestor) => signed_by(envelope.get(), attestor),
-        };
-        attestations.push(attestation.map_err(|reason| refused(&format!("envelope {number}: {reason}")))?);
+        let attestation =
+            parse(envelope.get(), attestor).map_err(|reason| match foreign::describe(envelope.get()) {
+                None => refused(&format!("envelope {number}: {reason}")),
+                Some(kind) => refused(&format!(
+                    "envelope {number} is {kind} ({reason}). To log its digest under your own key instead: \
+                 jurat attest {} --key KEY --node URL",
+                    names::shown(path)
+                )),
+            })?;
+        secrets::refuse_in(&format!("envelope {number}"), &String::from_utf8_lossy(attestation.payload()))?;
+        attestations.push(attestation);
     }
     if attestations.is_empty() { Err(refused(&"there is no envelope in it")) } else { Ok(attestations) }
+}
+
+/// Parses an envelope, which may be inside a Sigstore bundle.
+fn parse(document: &str, attestor: Option<&Vkey>) -> Result<Attestation, String> {
+    let inner = foreign::unwrapped(document);
+    let envelope = inner.as_deref().unwrap_or(document);
+    let attestation = match attestor {
+        None => Attestation::from_envelope(envelope.as_bytes()).map_err(|error| {
+            let hint = if error.to_string().contains("keyid") {
+                "; if the envelope names its key in another way, give the attestor's vkey with --key"
+            } else {
+                ""
+            };
+            format!("{error}{hint}")
+        }),
+        Some(attestor) => signed_by(envelope, attestor),
+    }?;
+
+    match validate_attestation(&attestation) {
+        Err(StatementError::Type(kind)) if kind.starts_with(foreign::OLD_STATEMENT) => {
+            Err(StatementError::Type(kind).to_string())
+        }
+        // The node reports other faults for each envelope, and logs the rest.
+        _ => Ok(attestation),
+    }
 }
 
 /// Returns the attestation in an envelope by the signature of this key, whatever the envelope calls the key.
@@ -65,12 +90,4 @@ fn signed_by(envelope: &str, attestor: &Vkey) -> Result<Attestation, String> {
     }
     let reason = wrong.map_or_else(String::new, |error| format!(": {error}"));
     Err(format!("none of its {} signatures is by {attestor}{reason}", signatures.len()))
-}
-
-/// Reads the attestor given with `--key`: a vkey, or a file with one.
-pub(super) fn attestor(key: &Path) -> Result<Vkey, Failure> {
-    let PublicKey { key, name, .. } = PublicKey::read(key)?;
-    let name = name
-        .ok_or_else(|| Failure::Usage("this key has no name; 'jurat vkey' gives it one, for --key".into()))?;
-    Ok(Vkey::new(name, SignatureType::Ed25519, key))
 }

@@ -1,38 +1,50 @@
 //! Comparing and joining two receipts of one entry, so that no cosignature is lost.
 
-use jurat_log::{Checkpoint, Note, NoteSignature, Origin, Policy, Receipt, Statement};
-use serde_json::{Map, Value};
+use jurat_log::{
+    Attestation, BatchStamp, Checkpoint, Note, NoteSignature, Origin, Policy, Receipt, Statement,
+    validate_attestation,
+};
 
 pub(super) fn origin_of(receipt: &str) -> Option<Origin> {
     Some(Checkpoint::parse(note_of(receipt)?.text()).ok()?.origin().clone())
 }
 
-/// Returns true if two statements have the same content, in whichever place they name the attestor.
-pub(super) fn says_the_same(one: &Statement, other: &Statement, attestor: &str) -> bool {
-    let predicate = |statement: &Statement| {
-        let predicate =
-            statement.predicate().and_then(|text| serde_json::from_str::<Map<String, Value>>(text).ok());
-        let mut predicate = predicate.unwrap_or_default();
-        if predicate.get("attestor").is_some_and(|named| named == attestor) {
-            predicate.remove("attestor");
+/// Returns true if two attestations have the same statement, byte for byte. The one exception is the layout of
+/// early releases, which named the attestor outside the predicate.
+pub(super) fn says_the_same(known: &Attestation, wanted: &Attestation) -> bool {
+    let in_current_layout = || {
+        let statement = validate_attestation(known).ok()?;
+        let attestor = statement.attestor()?;
+        if statement.predicate().is_some_and(|predicate| predicate.contains(&attestor.to_string())) {
+            return None;
         }
-        predicate
+        Statement::compose(statement.subjects(), statement.predicate_type(), statement.predicate(), attestor)
+            .ok()
     };
-    one.subjects() == other.subjects()
-        && one.predicate_type() == other.predicate_type()
-        && predicate(one) == predicate(other)
+    known.payload_type() == wanted.payload_type()
+        && (known.payload() == wanted.payload() || in_current_layout().as_deref() == Some(wanted.payload()))
+}
+
+/// Returns true if the first of two receipts of one entry proves an earlier time.
+pub(super) fn is_earlier(one: &str, other: &str) -> bool {
+    let age = |receipt| {
+        let checkpoint = Checkpoint::parse(note_of(receipt)?.text()).ok()?;
+        Some((checkpoint.size(), BatchStamp::of(&checkpoint).ok()?.map(|batch| batch.time.0)))
+    };
+    age(one).zip(age(other)).is_some_and(|(one, other)| one < other)
 }
 
 /// Chooses or joins two receipts of the same entry. Without a policy nobody can tell a false signature from a
 /// true one, so the known receipt stays. With one, cosignatures that were collected for the known receipt stay;
-/// if the checkpoints differ, the one with more signers stays.
+/// if the checkpoints differ, the known one stays if it holds, and is earlier or has more signers.
 pub(super) fn merged(known: &str, new: &str, policy: Option<&Policy>) -> String {
     let (Some(before), Some(now)) = (note_of(known), note_of(new)) else { return new.into() };
     let Some(policy) = policy else { return known.into() };
     let passes = |receipt: &str| note_of(receipt).is_some_and(|note| policy.check(&note).is_ok());
     if before.text() != now.text() {
-        let is_richer = before.signatures().iter().any(|line| !has_line(&now, line)) && passes(known);
-        return if is_richer { known.into() } else { new.into() };
+        let is_richer = before.signatures().iter().any(|line| !has_line(&now, line));
+        let stays = (is_richer || is_earlier(known, new)) && passes(known);
+        return if stays { known.into() } else { new.into() };
     }
     joined(new, known).filter(|receipt| passes(receipt)).unwrap_or_else(|| new.into())
 }

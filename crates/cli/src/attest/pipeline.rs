@@ -38,7 +38,7 @@ const RETRIES: u64 = 8;
 pub(super) fn submit_all(
     client: &Client,
     first: Vec<Prepared>,
-    mut rounds: Rounds<'_>,
+    mut rounds: Rounds,
     policy: Option<&Policy>,
     failures: &Failures,
     (runtime, interruption): (&Runtime, &Interruption),

@@ -5,6 +5,7 @@
 //! FILE.KEYID.jurat        that of another attestor or log, or of another statement
 //! FILE.ID.jurat           further ones, by 8 hex digits of a hash of log and entry
 //! .FILE.ID.jurat          that of earlier content, out of the way of DIR/*
+//! .FILE.jurat.ID          one that was replaced by a later receipt
 //! ```
 
 mod named;
@@ -27,7 +28,7 @@ use tempfile::TempPath;
 
 pub(crate) use self::named::{add_signatures, check_receipt_place, write_receipt};
 pub(super) use self::room::{Sent, retain_writable};
-use super::merge::{merged, origin_of, says_the_same};
+use super::merge::{is_earlier, merged, origin_of, says_the_same};
 use crate::{
     Failure,
     files::{self, RECEIPT_SUFFIX, directory_of, receipt_path},
@@ -105,11 +106,7 @@ impl Place {
             let receipt = Receipt::parse(read(&path).ok()??.as_bytes()).ok()?;
             let known = Attestation::from_envelope(receipt.extra()).ok()?;
             let is_same = known.attestor() == attestor
-                && says_the_same(
-                    &validate_attestation(&known).ok()?,
-                    &validate_attestation(wanted).ok()?,
-                    &attestor.to_string(),
-                )
+                && says_the_same(&known, wanted)
                 && known.verify_signature().is_ok();
             is_same.then_some(known)
         };
@@ -167,10 +164,7 @@ impl Place {
                     return Ok(Kept { path, earlier: None });
                 }
                 Occupant::Same(known) => {
-                    let merged = merged(&known, receipt, policy);
-                    if merged != known {
-                        files::write_whole(&path, merged.as_bytes())?;
-                    }
+                    update(&path, &known, receipt, policy)?;
                     return Ok(Kept { path, earlier: None });
                 }
                 Occupant::Earlier(hidden) if hidden.metadata().is_ok_and(|there| !there.is_file()) => {
@@ -188,7 +182,7 @@ impl Place {
                         // The file had this content once before.
                         Some(older) => {
                             let known = read(&path).map_err(unwritable)?.unwrap_or_default();
-                            files::write_whole(&hidden, merged(&older, &known, policy).as_bytes())?;
+                            update(&hidden, &older, &known, policy)?;
                         }
                     }
                     new.persist(&path).map_err(|error| cant_write(&path, &error.error))?;
@@ -199,6 +193,16 @@ impl Place {
         let first = self.first.display();
         Err(Failure::Unreachable(format!("{first} and the places beside it are taken by other files")))
     }
+}
+
+/// Merges another receipt of the same entry into the `known` one at a path. If the result proves a later time than
+/// one of the two, that one is kept in a hidden file.
+fn update(path: &Path, known: &str, other: &str, policy: Option<&Policy>) -> Result<(), Failure> {
+    let merged = merged(known, other, policy);
+    if let Some(earliest) = [known, other].into_iter().find(|receipt| is_earlier(receipt, &merged)) {
+        files::write_whole(&files::aside_path(path, &Digest::of(earliest.as_bytes())), earliest.as_bytes())?;
+    }
+    if merged == known { Ok(()) } else { files::write_whole(path, merged.as_bytes()) }
 }
 
 /// Marks the places beside files in directories that have no receipts.

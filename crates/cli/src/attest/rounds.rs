@@ -3,16 +3,15 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
-    path::Path,
+    path::{Path, PathBuf},
     vec,
 };
 
-use jurat_client::key_file;
 use jurat_crypto::Digest;
 use jurat_log::{Attestation, Statement, Subject, validate_attestation};
 
 use super::{
-    Arguments, Attestor, Claim, Failures, Prepared, envelopes,
+    Arguments, Attestor, Claim, Failures, Prepared, envelopes, manifests,
     place::{Place, note_vacancies},
     selection::{Selected, Selection},
     threads::{busy_threads, in_parallel},
@@ -20,25 +19,32 @@ use super::{
 use crate::{
     Failure,
     files::{self, directory_of, receipt_path},
+    manifest::{
+        self,
+        exclusions::Exclusions,
+        folder::{Folder, Kind},
+    },
+    public_key::PublicKey,
+    sidecar::{Sidecar, Sidecars, with_own_name},
 };
 
 /// Number of files in a round.
 const FILES_AT_ONCE: usize = 2048;
 
 /// The attestations that a command has yet to prepare.
-pub(super) enum Rounds<'a> {
+pub(super) enum Rounds {
     /// Envelopes that were signed elsewhere.
     Signed(Vec<Prepared>),
     Files {
         attestor: Box<Attestor>,
-        claim: Claim<'a>,
+        claim: Claim,
         placed: vec::IntoIter<(Selected, Place)>,
     },
 }
 
-impl<'a> Rounds<'a> {
+impl Rounds {
     /// Selects the files or reads the envelopes that the user named.
-    pub(super) fn of(arguments: &'a Arguments, failures: &mut Failures) -> Result<Self, Failure> {
+    pub(super) fn of(arguments: &Arguments, failures: &mut Failures) -> Result<Self, Failure> {
         match &arguments.dsse {
             Some(path) => read_envelopes(path, arguments).map(Self::Signed),
             None => select(arguments, failures),
@@ -57,7 +63,7 @@ impl<'a> Rounds<'a> {
     pub(super) fn prepare(&mut self, failures: &Failures) -> Result<Vec<Prepared>, Failure> {
         let (attestor, claim, placed) = match self {
             Self::Signed(prepared) => return Ok(std::mem::take(prepared)),
-            Self::Files { attestor, claim, placed } => (&**attestor, *claim, placed),
+            Self::Files { attestor, claim, placed } => (&**attestor, &*claim, placed),
         };
         let sign = |(Selected { file, digest, .. }, place): (Selected, Place)| {
             let attestation =
@@ -79,7 +85,7 @@ impl<'a> Rounds<'a> {
 
 /// Reads envelopes made elsewhere, and chooses the places of their receipts.
 fn read_envelopes(path: &Path, arguments: &Arguments) -> Result<Vec<Prepared>, Failure> {
-    let attestor = arguments.key.as_deref().map(envelopes::attestor).transpose()?;
+    let attestor = arguments.key.as_deref().map(|key| PublicKey::read(key)?.into_attestor()).transpose()?;
     let attestations = envelopes::read(path, attestor.as_ref())?;
     if let [attestation] = attestations.as_slice() {
         let place =
@@ -90,7 +96,13 @@ fn read_envelopes(path: &Path, arguments: &Arguments) -> Result<Vec<Prepared>, F
     make_directory(arguments.out.as_deref())?;
     // The receipts of several statements about one file get names beside each other.
     let mut taken = BTreeMap::new();
+    let mut located = arguments.out.as_deref().map(|out| locate(out, &attestations)).unwrap_or_default();
     let prepared = attestations.into_iter().zip(1..).map(|(attestation, number)| {
+        if let Some(copies) = subject_name(&attestation).and_then(|subject| located.get_mut(&subject)) {
+            // Copies of a file in several subfolders have equal envelopes, and take turns.
+            copies.rotate_left(1);
+            return Prepared { place: Place::beside(&copies[0]), file: copies[0].clone(), attestation };
+        }
         let numbered = || format!("{}.{number}", path.file_name().unwrap_or_default().to_string_lossy());
         let mut is_free = |name: &String, digest| *taken.entry(name.clone()).or_insert(digest) == digest;
         let name = subject_name(&attestation).filter(|(name, digest)| is_free(name, *digest));
@@ -99,6 +111,20 @@ fn read_envelopes(path: &Path, arguments: &Arguments) -> Result<Vec<Prepared>, F
         Prepared { place: Place::beside(&file), file, attestation }
     });
     Ok(prepared.collect())
+}
+
+/// Finds the attested files below a directory by name and content, since a statement doesn't name the subfolder.
+fn locate(dir: &Path, attestations: &[Attestation]) -> BTreeMap<(String, Option<Digest>), Vec<PathBuf>> {
+    let wanted: BTreeSet<_> = attestations.iter().filter_map(subject_name).map(|(name, _)| name).collect();
+    let folder = Exclusions::typed(&[".*".into()]).and_then(|hidden| Folder::list(dir, &hidden));
+
+    let mut located: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for entry in folder.unwrap_or_default().entries.into_iter().filter(|entry| entry.kind == Kind::File) {
+        if let Some(name) = files::name_of(&entry.path).filter(|name| wanted.contains(name)) {
+            located.entry((name, files::digest(&entry.path).ok())).or_default().push(entry.path);
+        }
+    }
+    located
 }
 
 /// Returns the name and digest of a statement's only file, if a file here can have that name.
@@ -128,76 +154,102 @@ fn make_directory(dir: Option<&Path>) -> Result<(), Failure> {
     })
 }
 
-/// Returns true if a text begins like a URI (RFC 3986, section 3.1).
-fn has_scheme(text: &str) -> bool {
-    text.split_once(':').is_some_and(|(scheme, _)| {
-        scheme.starts_with(|c: char| c.is_ascii_alphabetic())
-            && scheme.chars().all(|c| c.is_ascii_alphanumeric() || "+-.".contains(c))
-    })
-}
-
 /// Selects the files, and chooses the places of their receipts.
-fn select<'a>(arguments: &'a Arguments, failures: &mut Failures) -> Result<Rounds<'a>, Failure> {
-    let key_path = arguments.key.as_deref().unwrap_or(Path::new(""));
-    let passphrase = arguments.passphrase.read_for(key_path)?;
-    let secret =
-        key_file::read(key_path, passphrase.as_ref().map(|p| p.as_slice())).map_err(Failure::unreachable)?;
-    let attestor = Attestor::from_secret(secret, key_path)?;
-    let selection = Selection::of(&arguments.files, arguments.recursive)?;
-    if let Some(left_out) = selection.describe_left_out() {
-        failures.output.complain(&left_out);
+fn select(arguments: &Arguments, failures: &mut Failures) -> Result<Rounds, Failure> {
+    let attestor = Attestor::open(arguments.key.as_deref().unwrap_or(Path::new("")), &arguments.passphrase)?;
+    let mut claim = Claim::of(arguments, failures.output)?;
+
+    let Selection { files, left_out, unreadable, .. } = Selection::of(arguments)?;
+    left_out.report(failures.output);
+    failures.of_several = files.len() + unreadable.len() > 1;
+    for failure in unreadable {
+        failures.note(failure);
     }
-    failures.of_several = selection.files.len() + selection.unreadable.len() > 1;
-    selection.unreadable.into_iter().for_each(|failure| failures.note(failure));
-    if selection.files.is_empty() && failures.first.get().is_none() {
+    if files.is_empty() && failures.first.get().is_none() {
         return Err(Failure::Usage("no file to attest".into()));
     }
-    let claim = Claim {
-        predicate_type: &arguments.predicate_type,
-        predicate: arguments.predicate.as_deref().map(|json| json.trim_start_matches('\u{feff}').trim()),
-        with_names: !arguments.no_names,
-    };
-    if !has_scheme(claim.predicate_type) {
-        failures.output.complain(&format!(
-            "--type {:?} is not a URI, and other in-toto tools may refuse it; take one such as https://example.org/review/v1",
-            claim.predicate_type
-        ));
-    }
-    // A wrong predicate must not wait until all files are read.
-    if let Some(first) = selection.files.first() {
-        Statement::compose(
-            &[Subject::unnamed(&Digest::of(b""))],
-            claim.predicate_type,
-            claim.predicate,
-            &attestor.vkey(),
-        )
-        .map_err(|error| Failure::Usage(format!("{}: {error}", first.file.display())))?;
-    }
-    let many = selection.files.len() > 1 || arguments.files.iter().any(|file| file.is_dir());
-    let (mut names, mut made) = (BTreeSet::new(), None);
-    let mut placed = Vec::with_capacity(selection.files.len());
-    for selected in selection.files {
-        let file = &selected.file;
-        let place = match &arguments.out {
-            None => Place::beside(file),
-            Some(out) if many => {
-                let dir = out.join(&selected.below);
-                if made.replace(dir.as_os_str().to_owned()).is_none_or(|last| last != dir.as_os_str()) {
-                    make_directory(Some(&dir))?;
-                }
-                let beside = dir.join(file.file_name().unwrap_or_default());
-                // These paths are all built alike, so their bytes can be compared, which is much faster.
-                if !names.insert(beside.as_os_str().to_owned()) {
-                    let message =
-                        format!("two files would have the receipt {}", receipt_path(&beside).display());
-                    return Err(Failure::Usage(message));
-                }
-                Place::beside(&beside)
-            }
-            Some(out) => place_of(out, file)?,
-        };
-        placed.push((selected, place));
+
+    let mut placed;
+    if arguments.writes_manifests() {
+        placed = write_manifests(&files, &claim, arguments, failures)?;
+        claim = Claim { predicate_type: manifest::PREDICATE_TYPE.into(), predicate: None, with_names: false };
+    } else {
+        // A statement that the log would refuse must not wait until all files are read.
+        let subjects = [Subject::unnamed(&Digest::of(b""))];
+        Statement::compose(&subjects, &claim.predicate_type, claim.predicate.as_deref(), &attestor.vkey())
+            .map_err(|error| Failure::Usage(error.to_string()))?;
+        let places = places(&files, arguments)?;
+        placed = files.into_iter().zip(places).collect();
     }
     note_vacancies(placed.iter_mut().map(|(_, place)| place));
     Ok(Rounds::Files { attestor: Box::new(attestor), claim, placed: placed.into_iter() })
+}
+
+/// Writes a manifest for each file or folder, and returns the manifests as the files to attest.
+fn write_manifests(
+    files: &[Selected],
+    claim: &Claim,
+    arguments: &Arguments,
+    failures: &Failures,
+) -> Result<Vec<(Selected, Place)>, Failure> {
+    if arguments.out.as_deref().and_then(Sidecar::of).is_some() {
+        return Err(Failure::Usage("a manifest and its receipt are two files: give -o a directory".into()));
+    }
+
+    let mut writer =
+        manifests::Writer { arguments, claim, output: failures.output, sidecars: Sidecars::default() };
+    let mut placed = Vec::new();
+    for (selected, base) in files.iter().zip(bases(files, arguments)?) {
+        match writer.write(selected, &base) {
+            Ok(manifest) => {
+                let place = Place::beside(&manifest.file);
+                placed.push((manifest, place));
+            }
+            Err(failure) => failures.note(failure),
+        }
+    }
+    if arguments.private && !placed.is_empty() {
+        failures.output.complain(
+            "keep the manifest (.jurat.json) safe: nobody can make it again, and handing it over reveals what was attested",
+        );
+    }
+    Ok(placed)
+}
+
+fn places(files: &[Selected], arguments: &Arguments) -> Result<Vec<Place>, Failure> {
+    let is_list = || arguments.checksums.is_some() || arguments.files.iter().any(|file| file.is_dir());
+    match (&arguments.out, files) {
+        (Some(out), [only]) if arguments.files.len() == 1 && !is_list() => {
+            Ok(vec![place_of(out, &only.file)?])
+        }
+        _ => Ok(bases(files, arguments)?.iter().map(|base| Place::beside(base)).collect()),
+    }
+}
+
+/// Returns the paths after which the files' receipts are named, and creates their directories.
+fn bases(files: &[Selected], arguments: &Arguments) -> Result<Vec<PathBuf>, Failure> {
+    let mut bases = Vec::with_capacity(files.len());
+    let mut taken = BTreeSet::new();
+    let mut made = PathBuf::new();
+    let needs_directories =
+        arguments.out.is_some() || (arguments.checksums.is_some() && !arguments.print_dsse);
+    for Selected { file, below, .. } in files {
+        let mut base = if arguments.writes_manifests() { with_own_name(file) } else { file.clone() };
+        if let Some(out) = &arguments.out {
+            base = out.join(below).join(base.file_name().unwrap_or_default());
+        }
+        if needs_directories {
+            // These paths are all built alike, so their bytes can be compared, which is much faster.
+            if !taken.insert(base.as_os_str().to_owned()) {
+                let message = format!("two files would have the receipt {}", receipt_path(&base).display());
+                return Err(Failure::Usage(message));
+            }
+            if made.as_os_str() != directory_of(&base).as_os_str() {
+                made = directory_of(&base).into();
+                make_directory(Some(&made))?;
+            }
+        }
+        bases.push(base);
+    }
+    Ok(bases)
 }

@@ -1,22 +1,25 @@
 //! The selection of files to attest in a directory.
 
 use std::{
+    collections::HashSet,
     fs,
     path::{Path, PathBuf},
 };
 
 use jurat_crypto::Digest;
 
+use super::Arguments;
 use crate::{
-    Failure,
-    files::{self, RECEIPT_SUFFIX},
+    Failure, checksums,
+    files::{self, unreadable},
+    left_out::LeftOut,
+    manifest::{self, Manifest, exclusions::Exclusions},
     secrets::is_secret,
+    sidecar::{Kind, Sidecar},
 };
 
 /// Maximum size of a key file, in bytes. Larger files are not opened to look for a key.
 const MAX_KEY_BYTES: usize = 4096;
-/// Maximum number of skipped files that are listed by name.
-const NAMED: usize = 10;
 
 /// A file to attest.
 #[derive(Debug, PartialEq, Eq)]
@@ -24,7 +27,7 @@ pub(super) struct Selected {
     pub(super) file: PathBuf,
     /// The file's directory, relative to the one that the user named.
     pub(super) below: PathBuf,
-    /// The digest of a file that was read whole to look for a key.
+    /// The digest, if the user gave it or the file was already read.
     pub(super) digest: Option<Digest>,
 }
 
@@ -32,29 +35,78 @@ pub(super) struct Selected {
 #[derive(Debug, Default)]
 pub(super) struct Selection {
     pub(super) files: Vec<Selected>,
-    /// Skipped files, with the reason.
-    left_out: Vec<(PathBuf, &'static str)>,
-    receipts: usize,
+    pub(super) left_out: LeftOut,
+    exclusions: Exclusions,
     /// Files and directories that can't be read.
     pub(super) unreadable: Vec<Failure>,
 }
 
 impl Selection {
-    /// Selects the files that the user named and, with `recursive`, those in directories. They are sorted by
-    /// name, so that every run is the same.
-    pub(super) fn of(paths: &[PathBuf], recursive: bool) -> Result<Self, Failure> {
-        let mut selection = Self::default();
-        for path in paths {
-            if !fs::metadata(path).map_err(|error| unreadable(path, &error))?.is_dir() {
-                selection.files.push(Selected { file: path.clone(), below: PathBuf::new(), digest: None });
-            } else if recursive {
-                selection.add_directory(path, Path::new(""));
-            } else {
-                let message = format!("{} is a directory: add -r to attest what is in it", path.display());
-                return Err(Failure::Usage(message));
+    /// Selects the files that the user named. Those in directories are sorted by name, so that every run is the same.
+    pub(super) fn of(arguments: &Arguments) -> Result<Self, Failure> {
+        let mut selection = Self { exclusions: Exclusions::typed(&arguments.exclude)?, ..Self::default() };
+        let named: HashSet<&PathBuf> = arguments.files.iter().collect();
+        for path in &arguments.files {
+            // `DIR/*` also names the receipts of the last run, even of files that are gone.
+            let is_incidental = |sidecar: &Sidecar| {
+                sidecar.owners().any(|owner| named.contains(&owner))
+                    || (!sidecar.owners().any(|owner| owner.exists())
+                        && named.iter().any(|path| Sidecar::of(path).is_none()))
+            };
+            match Sidecar::of(path).filter(is_incidental) {
+                Some(sidecar) => selection.skip(&sidecar),
+                None => selection.add_named(path, arguments)?,
             }
         }
+        if let Some(list) = &arguments.checksums {
+            selection.add_listed(list)?;
+        }
         Ok(selection)
+    }
+
+    fn add_named(&mut self, path: &Path, arguments: &Arguments) -> Result<(), Failure> {
+        if let Some(digest) = checksums::typed(path) {
+            self.files.push(Selected {
+                file: digest.to_string().into(),
+                below: PathBuf::new(),
+                digest: Some(digest),
+            });
+            return Ok(());
+        }
+
+        let is_dir = fs::metadata(path).map_err(|error| unreadable(path, &error))?.is_dir();
+        if self.exclusions.cover_named(path) {
+            self.left_out.add(path, "excluded");
+        } else if !is_dir || arguments.writes_manifests() {
+            self.files.push(Selected { file: path.into(), below: PathBuf::new(), digest: None });
+        } else if arguments.recursive {
+            self.add_directory(path, Path::new(""));
+        } else {
+            return Err(Failure::Usage(format!(
+                "{} is a directory: add -r to attest what is in it, or --manifest to attest it as one thing",
+                path.display()
+            )));
+        }
+        Ok(())
+    }
+
+    fn add_listed(&mut self, list: &Path) -> Result<(), Failure> {
+        for (name, digest) in checksums::read(list)? {
+            if self.exclusions.cover_path(&name) {
+                self.left_out.add(&name, "excluded");
+            } else {
+                let below = name.parent().unwrap_or(Path::new("")).into();
+                self.files.push(Selected { file: list.with_file_name(name), below, digest: Some(digest) });
+            }
+        }
+        Ok(())
+    }
+
+    fn skip(&mut self, sidecar: &Sidecar) {
+        match sidecar.kind {
+            Kind::Receipt => self.left_out.receipts += 1,
+            Kind::Manifest => self.left_out.add(&sidecar.path, "a manifest"),
+        }
     }
 
     fn add_directory(&mut self, dir: &Path, below: &Path) {
@@ -64,6 +116,8 @@ impl Selection {
             Err(error) => return self.unreadable.push(unreadable(dir, &error)),
         };
         entries.sort_by_cached_key(fs::DirEntry::file_name);
+        let private = attested_privately(&entries);
+
         for entry in entries {
             let (path, name) = (entry.path(), entry.file_name());
             let kind = match entry.file_type() {
@@ -75,6 +129,10 @@ impl Selection {
             };
             let reason = if name.as_encoded_bytes().starts_with(b".") {
                 "hidden"
+            } else if self.exclusions.cover_path(&below.join(&name)) {
+                "excluded"
+            } else if private.contains(&path) {
+                "attested privately; name it to attest it in public"
             } else if kind.is_dir() {
                 self.add_directory(&path, &below.join(&name));
                 continue;
@@ -83,8 +141,8 @@ impl Selection {
                 "a link"
             } else if !kind.is_file() {
                 "not a file"
-            } else if path.extension().is_some_and(|extension| extension == RECEIPT_SUFFIX) {
-                self.receipts += 1;
+            } else if let Some(sidecar) = Sidecar::of(&path) {
+                self.skip(&sidecar);
                 continue;
             } else {
                 let content = read_small(&path, &entry);
@@ -95,25 +153,21 @@ impl Selection {
                 }
                 "a secret key"
             };
-            self.left_out.push((path, reason));
+            self.left_out.add(&path, reason);
         }
     }
+}
 
-    /// Describes the skipped files, if there are any.
-    pub(super) fn describe_left_out(&self) -> Option<String> {
-        let named = self.left_out.iter().take(NAMED);
-        let mut parts: Vec<String> =
-            named.map(|(path, reason)| format!("{} ({reason})", path.display())).collect();
-        if self.left_out.len() > NAMED {
-            parts.push(format!("{} more", self.left_out.len() - NAMED));
-        }
-        match self.receipts {
-            0 => {}
-            1 => parts.push("1 receipt".into()),
-            receipts => parts.push(format!("{receipts} receipts")),
-        }
-        (!parts.is_empty()).then(|| format!("left out: {}", parts.join(", ")))
-    }
+/// Returns the files and folders that have a private manifest among these entries.
+fn attested_privately(entries: &[fs::DirEntry]) -> HashSet<PathBuf> {
+    let is_private =
+        |bytes: Vec<u8>| Manifest::parse(manifest::trimmed(&bytes)).is_ok_and(|known| known.salt.is_some());
+    let sidecars = entries.iter().filter_map(|entry| Sidecar::of(&entry.path()));
+    sidecars
+        .filter(|sidecar| sidecar.kind == Kind::Manifest && sidecar.path.is_file())
+        .filter(|sidecar| manifest::read(&sidecar.path).is_ok_and(is_private))
+        .filter_map(|sidecar| sidecar.owners().find(|owner| owner.exists()))
+        .collect()
 }
 
 /// Reads a file that is small enough to be a key. An error is reported when the file is hashed.
@@ -122,13 +176,16 @@ fn read_small(path: &Path, entry: &fs::DirEntry) -> Option<Vec<u8>> {
     files::read_content(path, MAX_KEY_BYTES, "file").ok()
 }
 
-fn unreadable(path: &Path, error: &std::io::Error) -> Failure {
-    Failure::Unreachable(format!("can't read {}: {error}", path.display()))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn select(path: &Path, flags: &[&str]) -> Result<Selection, Failure> {
+        let words =
+            [&["jurat", "attest", "--key=key", "--print-dsse", path.to_str().unwrap()], flags].concat();
+        let matches = crate::command().get_matches_from(words);
+        Selection::of(&clap::FromArgMatches::from_arg_matches(matches.subcommand().unwrap().1).unwrap())
+    }
 
     #[test]
     fn what_is_left_out_is_named() {
@@ -140,18 +197,18 @@ mod tests {
         }
         fs::write(at("ana.key"), "PRIVATE+KEY+ana+00000000+AAAA\n").unwrap();
         std::os::unix::fs::symlink(at("a"), at("link")).unwrap();
-        let selection = Selection::of(&[dir.path().into()], true).unwrap();
+        let selection = select(dir.path(), &["-r"]).unwrap();
         let files: Vec<_> =
             selection.files.iter().map(|file| (file.file.clone(), file.below.to_str().unwrap())).collect();
         assert_eq!(files, [(at("a"), ""), (at("b"), ""), (at("sub/c"), "sub")]);
         assert_eq!(selection.files[0].digest, Some(Digest::of(b"a")));
-        let said = selection.describe_left_out().unwrap();
+        let said = selection.left_out.describe().unwrap();
         for part in
             [".hidden (hidden)", "ana.key (a secret key)", "link (a link)", ".git (hidden)", "1 receipt"]
         {
             assert!(said.contains(part), "{part} in {said}");
         }
-        assert!(Selection::of(&[dir.path().into()], false).is_err());
-        assert_eq!(Selection::of(&[at("a")], false).unwrap().describe_left_out(), None);
+        assert!(select(dir.path(), &[]).is_err());
+        assert_eq!(select(&at("a"), &[]).unwrap().left_out.describe(), None);
     }
 }

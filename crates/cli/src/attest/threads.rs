@@ -3,12 +3,12 @@
 use std::{num::NonZero, panic::resume_unwind, thread};
 
 /// Returns the number of threads for work that mostly computes, and sometimes waits for the disk.
-pub(super) fn busy_threads() -> usize {
+pub(crate) fn busy_threads() -> usize {
     2 * thread::available_parallelism().map_or(1, NonZero::get)
 }
 
 /// Divides items among threads, and returns their results in order. Each thread gets neighbouring items.
-pub(super) fn in_parallel<T: Send, R: Send>(
+pub(crate) fn in_parallel<T: Send, R: Send>(
     threads: usize,
     mut all: Vec<T>,
     act: impl Fn(Vec<T>) -> Vec<R> + Sync,

@@ -188,6 +188,7 @@ fn write_council(
         let path = names::shown(path);
         move |error: std::io::Error| Failure::Unreachable(format!("can't make {path}: {error}"))
     };
+    let passphrase = crate::passphrase::for_new_node()?;
     files::make_empty_dir(dir)?;
     let urls: Vec<String> = ports.iter().map(|(http, _)| format!("http://{http}")).collect();
     let policy = genesis.policy(&urls).map_err(|error| Failure::False(error.to_string()))?;
@@ -204,7 +205,7 @@ fn write_council(
             files::write_whole(&member_dir.join("genesis.json"), genesis_json.as_bytes())?;
             files::write_whole(&member_dir.join("policy"), policy.to_string().as_bytes())?;
         }
-        write_key(&member_dir, &member.name, seed, None)?;
+        write_key(&member_dir, &member.name, seed, passphrase.as_deref().map(Vec::as_slice))?;
         let others: BTreeMap<&str, String> = genesis
             .members()
             .iter()

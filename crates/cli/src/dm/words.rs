@@ -1,7 +1,7 @@
 //! The eight words of a person outside the council: they identify the person to a reader, and open the answers.
 
 use std::{
-    io::{self, IsTerminal},
+    io::{self, BufRead, IsTerminal, Read},
     path::{Path, PathBuf},
 };
 
@@ -50,11 +50,11 @@ pub(super) fn new() -> Result<Phrase, Failure> {
     Ok(Phrase::from_entropy(&entropy))
 }
 
+/// Maximum size of a file or a line with the words, in bytes.
+const MAX_BYTES: usize = 64 << 10;
+
 fn read_file(path: &Path) -> Result<Zeroizing<String>, Failure> {
-    let text = std::fs::read_to_string(path);
-    let text =
-        text.map_err(|error| Failure::Unreachable(format!("can't read {}: {error}", path.display())))?;
-    let text = Zeroizing::new(text);
+    let text = Zeroizing::new(crate::files::read_unicode(path, MAX_BYTES, "file of words")?);
     Ok(Zeroizing::new(text.lines().next().unwrap_or_default().to_owned()))
 }
 
@@ -68,7 +68,7 @@ fn ask() -> Result<Zeroizing<String>, Failure> {
 
 fn read_line() -> Result<Zeroizing<String>, Failure> {
     let mut line = Zeroizing::new(String::new());
-    let read = io::stdin().read_line(&mut line);
+    let read = io::stdin().lock().take(MAX_BYTES as u64).read_line(&mut line);
     read.map_err(|error| Failure::Unreachable(format!("can't read the words from standard input: {error}")))?;
     Ok(line)
 }

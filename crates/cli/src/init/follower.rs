@@ -55,12 +55,14 @@ pub(super) fn make(
     let witness = follower_witness(log.origin(), &name, &seed).map_err(Failure::Usage)?;
     let http = council::ports(1, base_port)?.first().map(|(http, _)| *http);
     let http = http.ok_or_else(|| Failure::Usage("there is no free port".into()))?;
+    let passphrase = crate::passphrase::for_new_node()?;
     files::make_empty_dir(dir)?;
     let policy = dir.join("policy");
     files::write_whole(&policy, log.policy().to_string().as_bytes())?;
     let key_name = KeyName::new(name.as_str()).map_err(Failure::unreachable)?;
     let secret = SecretKey::Seed { name: key_name, seed };
-    key_file::write(&dir.join("node.key"), &secret, None).map_err(Failure::unreachable)?;
+    key_file::write(&dir.join("node.key"), &secret, passphrase.as_deref().map(Vec::as_slice))
+        .map_err(Failure::unreachable)?;
     let network = council.as_ref().map(|council| council.genesis().network().0.to_string());
     let history = council.map(|council| council.to_json()).unwrap_or_default();
     mirror_dir(&dir.join("mirrors")).add(&log, history.as_bytes()).map_err(Failure::unreachable)?;

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     Failure,
-    attest::merge::{has_line, joined, note_of, origin_of},
+    attest::merge::{has_line, is_earlier, joined, note_of, origin_of},
     files::{self, directory_of},
     output::Output,
 };
@@ -35,13 +35,13 @@ fn check_named(path: &Path) -> Result<(), Failure> {
 }
 
 /// Writes a receipt of any kind of entry to a place that the user named. Cosignatures that were collected for
-/// the same checkpoint stay. The old receipt is set aside if it is about another entry, or has cosignatures that
-/// the new one lacks.
+/// the same checkpoint stay. The old receipt is set aside if it is about another entry, proves an earlier time, or
+/// has cosignatures that the new one lacks.
 pub(crate) fn write_receipt(path: &Path, receipt: &str, output: Output) -> Result<(), Failure> {
-    let _lock = files::lock_directory_of(path);
     if !path.exists() && files::write_new(path, receipt.as_bytes())? {
         return Ok(());
     }
+    let _lock = files::lock_directory_of(path);
     check_named(path)?;
     let known = if path.is_file() { read(path).map_err(|error| cant_write(path, &error))? } else { None };
     let Some(known) = known.filter(|known| !known.is_empty()) else {
@@ -58,7 +58,7 @@ pub(crate) fn write_receipt(path: &Path, receipt: &str, output: Output) -> Resul
             let joined = joined(receipt, &known);
             return files::write_whole(path, joined.as_deref().unwrap_or(receipt).as_bytes());
         }
-        if before.signatures().iter().all(|line| has_line(&now, line)) {
+        if !is_earlier(&known, receipt) && before.signatures().iter().all(|line| has_line(&now, line)) {
             return files::write_whole(path, receipt.as_bytes());
         }
     }

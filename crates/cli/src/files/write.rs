@@ -1,0 +1,210 @@
+//! Writing of files, so that a crash or a mistyped name loses nothing.
+
+use std::{
+    fs::File,
+    io::{self, Write},
+    path::{Path, PathBuf},
+    sync::{Mutex, MutexGuard, PoisonError},
+};
+
+use jurat_crypto::Digest;
+use jurat_log::restore_text;
+use tempfile::{NamedTempFile, TempPath};
+
+use super::{digest, holds_secret, read_start};
+use crate::{Failure, output, sidecar::affixed};
+
+/// Number of bytes of a file that are read to recognise its kind. No result that is read whole is larger.
+const MAX_RESULT_BYTES: usize = 2 << 20;
+
+/// Creates a directory. An existing one must be empty.
+pub(crate) fn make_empty_dir(dir: &Path) -> Result<(), Failure> {
+    let shown = dir.display();
+    let failed = |error: io::Error| Failure::Unreachable(format!("can't make {shown}: {error}"));
+    if dir.exists() && std::fs::read_dir(dir).map_err(failed)?.next().is_some() {
+        let message = format!("{shown} is there already and not empty: choose another directory");
+        return Err(Failure::Unreachable(message));
+    }
+    std::fs::create_dir_all(dir).map_err(failed)
+}
+
+/// Writes a file whole or not at all: into a temporary file beside it, which is then renamed. A link stays, and
+/// its target is written; a device or pipe is written to directly.
+pub(crate) fn write_whole(path: &Path, content: &[u8]) -> Result<(), Failure> {
+    // A file named by mistake may be the only copy of a key.
+    if holds_secret(path) {
+        let message = format!("{} holds a secret key, which is never overwritten", path.display());
+        return Err(Failure::Unreachable(message));
+    }
+    let written = match path.metadata() {
+        Ok(there) if !there.is_file() && !there.is_dir() => {
+            File::options().write(true).open(path).and_then(|mut special| special.write_all(content))
+        }
+        Ok(_) => path
+            .canonicalize()
+            .and_then(|path| temporary(&path, content)?.persist(path).map(drop).map_err(Into::into)),
+        Err(_) => temporary(path, content).and_then(|file| file.persist(path).map(drop).map_err(Into::into)),
+    };
+    written.map_err(|error| unwritable(path, &error))
+}
+
+/// Writes a result to a file that the user named. See [`check_place`].
+pub(crate) fn write_result(
+    path: &Path,
+    content: &[u8],
+    what: &str,
+    is_one: impl Fn(&[u8]) -> bool,
+) -> Result<(), Failure> {
+    check_place(path, what, is_one)?;
+    write_whole(path, content)
+}
+
+/// Checks that a result can be written: the directory accepts a file, and any existing file is an earlier
+/// result of the same kind. Another file may be the very document that the result is about.
+pub(crate) fn check_place(path: &Path, what: &str, is_one: impl Fn(&[u8]) -> bool) -> Result<(), Failure> {
+    if path.is_file() {
+        let there = read_start(path, MAX_RESULT_BYTES, "file")?;
+        if !there.is_empty() && !is_one(&restore_text(&there)) {
+            let shown = path.display();
+            let message = format!("{shown} is there already, and not {what}: choose another place");
+            return Err(Failure::Unreachable(message));
+        }
+    } else if path.exists() && !path.is_dir() {
+        return Ok(());
+    }
+    temporary(path, &[]).map(drop).map_err(|error| unwritable(path, &error))
+}
+
+/// Moves a file out of the way of a new one, and prints its new path.
+pub(crate) fn set_aside(path: &Path, output: output::Output) -> Result<(), Failure> {
+    copy_aside(path, output)?;
+    std::fs::remove_file(path).map_err(|error| unwritable(path, &error))
+}
+
+/// Like [`set_aside`], for a file that is about to be replaced. Its name is never free for others to take.
+pub(crate) fn copy_aside(path: &Path, output: output::Output) -> Result<(), Failure> {
+    let unwritable = |error: io::Error| unwritable(path, &error);
+    let aside = aside_path(path, &digest(path)?);
+    std::fs::copy(path, &aside).and_then(|_| sync(&aside)).map_err(unwritable)?;
+    output.complain(&format!("what was in {} is now in {}", path.display(), aside.display()));
+    Ok(())
+}
+
+/// Returns the hidden path that keeps a file's content with this digest.
+pub(crate) fn aside_path(path: &Path, content: &Digest) -> PathBuf {
+    affixed(".", path, &format!(".{}", &content.to_string()[..8]))
+}
+
+/// Like [`write_whole`], but for a new file. Returns false if somebody has created it in the meantime.
+pub(crate) fn write_new(path: &Path, content: &[u8]) -> Result<bool, Failure> {
+    let file = temporary(path, content).map_err(|error| unwritable(path, &error))?;
+    put_new(file.into_temp_path(), path)
+}
+
+/// Like [`write_new`], for a file that only its owner may read.
+pub(crate) fn write_new_private(path: &Path, content: &[u8]) -> Result<bool, Failure> {
+    let written = NamedTempFile::with_prefix_in(".jurat-", directory_of(path)).and_then(|mut file| {
+        file.write_all(content)?;
+        file.as_file().sync_all()?;
+        Ok(file.into_temp_path())
+    });
+    put_new(written.map_err(|error| unwritable(path, &error))?, path)
+}
+
+/// Gives a file its final name. Returns false if that is taken. The caller must not hold a directory's lock.
+pub(crate) fn put_new(file: TempPath, path: &Path) -> Result<bool, Failure> {
+    match file.persist_noclobber(path) {
+        Ok(()) => Ok(true),
+        Err(failed) if failed.error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
+        // exFAT and some network drives have neither hard links nor a rename that refuses to replace.
+        Err(failed) => {
+            let _lock = lock_directory_of(path);
+            if path.symlink_metadata().is_ok() {
+                return Ok(false);
+            }
+            failed.path.persist(path).map(|()| true).map_err(|failed| unwritable(path, &failed.error))
+        }
+    }
+}
+
+/// Returns the failure for a file that can't be written.
+pub(crate) fn unwritable(path: &Path, error: &io::Error) -> Failure {
+    Failure::Unreachable(format!("can't write {}: {}", path.display(), cause(error)))
+}
+
+/// Returns the system's error without the name of the temporary file, which the user never chose.
+pub(crate) fn cause(error: &io::Error) -> String {
+    let inner = error.get_ref().and_then(|error| error.source());
+    inner.map_or_else(|| error.to_string(), ToString::to_string)
+}
+
+/// Keeps other threads and processes of `jurat` from replacing files beside this one, until the result is dropped.
+/// On a file system that can't lock directories, only threads are kept out.
+pub(crate) fn lock_directory_of(path: &Path) -> (Option<File>, MutexGuard<'static, ()>) {
+    static THREADS: Mutex<()> = Mutex::new(());
+    let threads = THREADS.lock().unwrap_or_else(PoisonError::into_inner);
+    (File::open(directory_of(path)).ok().filter(|directory| directory.lock().is_ok()), threads)
+}
+
+/// Returns the directory of a file.
+pub(crate) fn directory_of(path: &Path) -> &Path {
+    path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
+/// Creates a file with this content beside its destination and syncs it to the disk. It is removed if it is not
+/// renamed.
+pub(crate) fn temporary(path: &Path, content: &[u8]) -> io::Result<NamedTempFile> {
+    let file = unsynced(path, content)?;
+    file.as_file().sync_all()?;
+    Ok(file)
+}
+
+/// Creates a file with this content beside its destination. It may be lost in a power cut.
+pub(crate) fn unsynced(path: &Path, content: &[u8]) -> io::Result<NamedTempFile> {
+    let mut builder = tempfile::Builder::new();
+    // These are the permissions of an ordinary new file, before the umask.
+    #[cfg(unix)]
+    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o666));
+    let mut file = builder.prefix(".jurat-").tempfile_in(directory_of(path))?;
+    file.write_all(content)?;
+    Ok(file)
+}
+
+/// Syncs a file to the disk.
+pub(crate) fn sync(path: &Path) -> io::Result<()> {
+    File::options().read(true).write(cfg!(windows)).open(path)?.sync_all()
+}
+
+/// Makes the name of a new file survive a power cut, on systems that can sync a directory.
+pub(crate) fn sync_directory_of(path: &Path) -> Result<(), Failure> {
+    use io::ErrorKind::{InvalidInput, PermissionDenied, Unsupported};
+    match sync(directory_of(path)) {
+        Err(error) if !matches!(error.kind(), InvalidInput | PermissionDenied | Unsupported) => {
+            Err(unwritable(path, &error))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Syncs the file systems of these directories, which is much faster than syncing many files one by one.
+/// Returns false if the system can't do that.
+#[cfg(target_os = "linux")]
+pub(crate) fn sync_file_systems<'a>(directories: impl Iterator<Item = &'a Path>) -> io::Result<bool> {
+    let mut synced = std::collections::BTreeSet::new();
+    let mut directories: Vec<_> = directories.map(Path::as_os_str).collect();
+    directories.dedup();
+    for directory in directories {
+        let directory = File::open(directory)?;
+        if synced.insert(std::os::unix::fs::MetadataExt::dev(&directory.metadata()?)) {
+            rustix::fs::syncfs(&directory)?;
+        }
+    }
+    Ok(true)
+}
+
+/// Syncs the file systems of these directories, which is much faster than syncing many files one by one.
+/// Returns false if the system can't do that.
+#[cfg(not(target_os = "linux"))]
+pub(crate) fn sync_file_systems<'a>(_: impl Iterator<Item = &'a Path>) -> io::Result<bool> {
+    Ok(false)
+}
