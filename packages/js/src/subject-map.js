@@ -44,6 +44,8 @@ function parseProof(bytes) {
     const [, bit, sibling] = required(/^(\S+) (\S+)$/.exec(line));
     return { bit: parseBit(bit), sibling: required(parseHash(sibling)) };
   });
+  required(branchings.slice(1).every(({ bit }, at) => bit < branchings[at].bit));
+
   const note = parseNote(text.slice(gap + 2));
   return {
     sha256: hex(subject),
@@ -67,6 +69,7 @@ function parseEnd(line, key) {
   if (inner) {
     const bits = parseBit(inner[1]);
     const prefix = required(parseHexHash(inner[2]));
+    required(equal(prefix, prefixOf(prefix, bits)));
     const sides = inner.slice(3).map((side) => required(parseHash(side)));
     return { bits, prefix, hash: hash([0x11, bits], prefix, ...sides), entries: null };
   }

@@ -1,5 +1,38 @@
-"""Verifies Jurat receipts offline: who attested a file, in which log, and who stands behind it."""
+"""Attests files in a Jurat log, finds attestations with proof, and verifies receipts offline."""
 
-from ._verify import Cosignature, Verdict, verify
+from ._anchor import Anchor, read_anchor, update_anchor
+from ._client import Attested, Found, attest, find, withdraw
+from ._identity import Federation, Standing, Voucher, fetch_federation, fingerprint
+from ._key import Key, generate_key, read_key
+from ._manifest import Manifest
+from ._proof import ProofVerdict, verify_proof
+from ._text import Failure
+from ._verdict import Cosignature, Verdict, Withdrawal
+from ._verify import verify
 
-__all__ = ["Cosignature", "Verdict", "verify"]
+__all__ = [
+    "Anchor",
+    "Attested",
+    "Cosignature",
+    "Failure",
+    "Federation",
+    "Found",
+    "Key",
+    "Manifest",
+    "ProofVerdict",
+    "Standing",
+    "Verdict",
+    "Voucher",
+    "Withdrawal",
+    "attest",
+    "fetch_federation",
+    "find",
+    "fingerprint",
+    "generate_key",
+    "read_anchor",
+    "read_key",
+    "update_anchor",
+    "verify",
+    "verify_proof",
+    "withdraw",
+]

@@ -16,6 +16,8 @@ class Checkpoint:
     size: int
     root: bytes
     batch_time: int | None
+    epoch: int | None = None
+    extensions: tuple[str, ...] = ()
 
 
 def parse_checkpoint(text: str) -> Checkpoint:
@@ -34,13 +36,14 @@ def parse_checkpoint(text: str) -> Checkpoint:
         raise _malformed("an extension line can't be empty")
     if sum(len(line.encode()) + 1 for line in extensions) > MAX_EXTENSION_BYTES:
         raise _malformed("the checkpoint's extension lines are too long")
-    return Checkpoint(origin, size, root, _parse_batch_time(extensions))
+    return Checkpoint(origin, size, root, *_parse_batch(extensions), tuple(extensions))
 
 
-def _parse_batch_time(extensions: list[str]) -> int | None:
+def _parse_batch(extensions: list[str]) -> tuple[int | None, int | None]:
+    """The batch's time and epoch."""
     ours = [line for line in extensions if line.startswith((BATCH, REGISTRY))]
     if not ours:
-        return None
+        return None, None
     if len(ours) != 2 or not extensions[0].startswith(BATCH) or not extensions[1].startswith(REGISTRY):
         raise _malformed("the extension lines jurat.batch and jurat.registry come first, once each and in this order")
     numbers = [parse_decimal(number) for number in extensions[0].removeprefix(BATCH).split(" ")]
@@ -48,7 +51,7 @@ def _parse_batch_time(extensions: list[str]) -> int | None:
         raise _malformed("jurat.batch is followed by epoch, sequence and time in milliseconds")
     if parse_hash(extensions[1].removeprefix(REGISTRY)) is None:
         raise _malformed("jurat.registry is followed by 32 bytes in base64")
-    return numbers[2]
+    return numbers[2], numbers[0]
 
 
 def _malformed(reason: str) -> Unreadable:

@@ -1,7 +1,7 @@
 """Signed notes (C2SP signed-note), and the lines by which logs and witnesses sign checkpoints."""
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 
 from cryptography.exceptions import InvalidSignature
@@ -9,7 +9,7 @@ from cryptography.hazmat.primitives.asymmetric.mldsa import MLDSA44PublicKey
 
 from ._checkpoint import parse_checkpoint
 from ._ed25519 import holds
-from ._text import Failure, Unreadable, from_base64
+from ._text import Failure, Unreadable, from_base64, sha256
 from ._vkey import COSIGNER, LOG, Vkey, is_key_name
 
 MAX_NOTE_BYTES = 512 * 1024
@@ -62,22 +62,33 @@ def _parse_line(line: str) -> Line:
     return Line(name, data[:4], data[4:])
 
 
-def signers(note: Note, keys: Sequence[Vkey], refuse: Callable[[Vkey], Failure]) -> dict[Vkey, int]:
+def signers(
+    note: Note, keys: Sequence[Vkey], refuse: Callable[[Vkey], Failure], outside: Collection[Vkey] = ()
+) -> dict[Vkey, int]:
     """The listed keys that have signed a note, each once with its earliest time, which is 0 for logs.
 
     Lines by other keys are ignored; for one by a listed key that does not hold, `refuse` makes the error.
+    The keys in `outside` may also have cosigned the plain checkpoint, without its extension lines.
     """
+    plain = "\n".join(note.text.split("\n")[:3]) + "\n"
+    known = [(key, key.key_id, note.text) for key in keys]
+    known += [(key, _plain_id(key), plain) for key in outside if key.type == COSIGNER]
     signed: dict[Vkey, int] = {}
     for line in note.lines:
         # Names and ids can collide; the line holds if it does for one of the keys that it names.
-        named = [key for key in keys if (key.name, key.key_id) == (line.name, line.key_id)]
-        signer = next((key for key in named if _line_holds(line.data, note.text, key)), None)
+        named = [(key, text) for key, key_id, text in known if (key.name, key_id) == (line.name, line.key_id)]
+        signer = next((key for key, text in named if _line_holds(line.data, text, key)), None)
         if signer:
             time = 0 if signer.type == LOG else int.from_bytes(line.data[:8], "big")
             signed[signer] = min(time, signed.get(signer, time))
         elif named:
-            raise refuse(named[-1])
+            raise refuse(named[-1][0])
     return signed
+
+
+def _plain_id(vkey: Vkey) -> bytes:
+    """The key id under which a note carries a cosignature of the plain checkpoint."""
+    return sha256(vkey.name.encode(), b"\n\xffjurat/v1/plain-cosignature", vkey.key)[:4]
 
 
 def _line_holds(data: bytes, text: str, vkey: Vkey) -> bool:

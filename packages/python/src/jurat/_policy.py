@@ -59,6 +59,11 @@ class Policy:
         is_ml_dsa = [log.type == ML_DSA_COSIGNER for log in self.logs if log.name == origin]
         return max(is_ml_dsa.count(True), is_ml_dsa.count(False))
 
+    def count_members(self, origin: str) -> int:
+        """How many members a log has, by its log keys or its cosigning keys."""
+        names = {witness.name for witness in self.witnesses if is_member_of(origin, witness)}
+        return max(self.log_members(origin), len(names))
+
     def members_agree(self, origin: str, logs: Collection[Vkey], cosigned: Collection[Vkey]) -> bool:
         """Whether a quorum of the log's own members has signed a checkpoint's whole text.
 
@@ -66,12 +71,10 @@ class Policy:
         lines prove anything. One log key may be that of any member. So where the policy names a single member, the lines are
         believed only if its cosignatures are all that the policy asks for.
         """
-        is_member = re.compile(re.escape(origin) + "/[^/]+").fullmatch
         signed = sum(log.name == origin and log.type != ML_DSA_COSIGNER for log in logs)
-        own = [witness for witness in cosigned if is_member(witness.name)]
+        own = [witness for witness in cosigned if is_member_of(origin, witness)]
         cosigners = len({witness.name for witness in own if witness.type == COSIGNER})
-        named = len({witness.name for witness in self.witnesses if is_member(witness.name)})
-        members = max(self.log_members(origin), named)
+        members = self.count_members(origin)
         if members == 1:
             return cosigners == 1 and self.missing(own) == 0
         return max(cosigners, signed) >= council_quorum(members)
@@ -90,6 +93,10 @@ class Policy:
             if members > 1 and self.overlap() <= faults:
                 return f"the policy has quorums with only {self.overlap()} cosigners in common"
         return None
+
+
+def is_member_of(origin: str, witness: Vkey) -> bool:
+    return re.fullmatch(re.escape(origin) + "/[^/]+", witness.name) is not None
 
 
 def council_quorum(members: int) -> int:

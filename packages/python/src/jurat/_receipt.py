@@ -22,22 +22,27 @@ class Receipt:
     note: Note
 
     def includes(self, leaf: bytes, checkpoint: Checkpoint) -> bool:
-        """Whether the hashes lead from a leaf to the checkpoint's root: RFC 9162, section 2.1.3.2."""
-        position, last, reached = self.index, checkpoint.size - 1, leaf
-        if position > last:
+        """Whether the hashes lead from a leaf to the checkpoint's root."""
+        return is_included(leaf, self.index, checkpoint.size, checkpoint.root, self.hashes)
+
+
+def is_included(leaf: bytes, index: int, size: int, root: bytes, hashes: list[bytes]) -> bool:
+    """Whether the hashes lead from a leaf to the root of a tree of this size: RFC 9162, section 2.1.3.2."""
+    position, last, reached = index, size - 1, leaf
+    if position > last:
+        return False
+    for sibling in hashes:
+        if last == 0:
             return False
-        for sibling in self.hashes:
-            if last == 0:
-                return False
-            if position % 2 == 1 or position == last:
-                reached = sha256(b"\1", sibling, reached)
-                # A node at the cut-off edge has no sibling until it is a right child.
-                while position % 2 == 0:
-                    position, last = position >> 1, last >> 1
-            else:
-                reached = sha256(b"\1", reached, sibling)
-            position, last = position >> 1, last >> 1
-        return last == 0 and reached == checkpoint.root
+        if position % 2 == 1 or position == last:
+            reached = sha256(b"\1", sibling, reached)
+            # A node at the cut-off edge has no sibling until it is a right child.
+            while position % 2 == 0:
+                position, last = position >> 1, last >> 1
+        else:
+            reached = sha256(b"\1", reached, sibling)
+        position, last = position >> 1, last >> 1
+    return last == 0 and reached == root
 
 
 def read_receipt(data: bytes) -> Receipt:

@@ -17,8 +17,10 @@ def restore_text(data: bytes) -> bytes:
     """
     decoded = _decode_utf16(data)
     text = data if decoded is None else decoded
-    while text.startswith(UTF8_MARK):
-        text = text[len(UTF8_MARK) :]
+    start = 0
+    while text.startswith(UTF8_MARK, start):
+        start += len(UTF8_MARK)
+    text = text[start:]
     lines = [line.rstrip(b" \t\r") for line in text.split(b"\n" if b"\n" in text else b"\r")]
     restored = b"\n".join(lines).strip(b"\n")
     return restored + b"\n" if restored else restored

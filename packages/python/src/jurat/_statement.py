@@ -4,8 +4,10 @@ import json
 import re
 from dataclasses import dataclass
 
-from ._text import Failure, from_base64, from_utf8, has_control, is_whole, sha256
-from ._vkey import LOG, Vkey, parse_vkey
+from ._json import TOKEN, Object, member_text, parse_pairs
+from ._reader import Reader
+from ._text import Failure, from_base64, from_utf8, has_control, is_whole, sha256, to_base64
+from ._vkey import LOG, Vkey, parse_vkey, write_vkey
 
 MAX_ENVELOPE_BYTES = 128 * 1024
 MAX_ENTRY_BYTES = 65535
@@ -20,17 +22,14 @@ STATEMENT_MEMBERS = ("_type", "subject", "predicateType", "predicate", "attestor
 ESCAPED = r'((?:[^"\\]|\\["\\])*)'
 
 
-class Object(list):
-    """A JSON object as its pairs of names and values, which may have a name twice."""
-
-
 @dataclass(frozen=True)
 class Statement:
     """What an attestor says: digests of the subjects with their names, and whether it names the attestor."""
 
-    subjects: dict[str, str | None]
+    subjects: list[tuple[str | None, str | None]]
     predicate_type: str
     is_named: bool
+    predicate: str | None
 
 
 @dataclass(frozen=True)
@@ -45,12 +44,30 @@ class Attestation:
 
     def signed_message(self) -> bytes:
         """DSSE's pre-authentication encoding."""
-        length = len(self.payload_type.encode())
-        return f"DSSEv1 {length} {self.payload_type} {len(self.payload)} ".encode() + self.payload
+        return signed_message(self.payload_type, self.payload)
 
     def leaf_hash(self) -> bytes:
         """The hash of the attestation as a leaf of the log."""
         return sha256(b"\0", _entry(self.attestor, self.signature, self.payload_type, self.payload))
+
+
+def signed_message(payload_type: str, payload: bytes) -> bytes:
+    return f"DSSEv1 {len(payload_type.encode())} {payload_type} {len(payload)} ".encode() + payload
+
+
+def write_envelope(vkey: str, signature: bytes, payload_type: str, payload: bytes) -> bytes:
+    signatures = [{"keyid": vkey, "sig": to_base64(signature)}]
+    envelope = {"payload": to_base64(payload), "payloadType": payload_type, "signatures": signatures}
+    return json.dumps(envelope, separators=(",", ":"), ensure_ascii=False).encode()
+
+
+def envelope_of(entry: bytes) -> bytes | None:
+    """The envelope of an entry of the log, unless it is of another kind."""
+    fields = Reader(entry, "attestation")
+    if fields.take(2) != b"\1\1":
+        return None
+    vkey = write_vkey(fields.text(), fields.number(1), fields.take(32))
+    return write_envelope(vkey, fields.take(64), fields.text(), fields.rest())
 
 
 def _entry(attestor: Vkey, signature: bytes, payload_type: str, payload: bytes) -> bytes:
@@ -77,7 +94,7 @@ def parse_attestation(data: bytes) -> Attestation:
     if attestor is None or attestor.type != LOG:
         raise _refused("the attestor's key is not a vkey")
     if not PAYLOAD_TYPES.fullmatch(payload_type) or len(payload_type.encode()) > 255 or has_control(payload_type):
-        raise _refused(f"the payload type is {payload_type}; the log takes in-toto Statements")
+        raise _refused("the payload type is not that of in-toto Statements")
     if len(_entry(attestor, signature, payload_type, payload)) > MAX_ENTRY_BYTES:
         raise _refused("the attestation is too long for the log")
     return Attestation(attestor, signature, payload_type, payload, _parse_statement(payload, attestor))
@@ -97,16 +114,15 @@ def _parse_statement(payload: bytes, attestor: Vkey) -> Statement:
         raise _refused("predicate is not an object")
     if statement.get("attestor", attestor.text) != attestor.text:
         raise _refused("the statement names another attestor")
-    # Of two subjects with the same digest the first counts.
-    named = dict(reversed([_parse_subject(subject) for subject in subjects]))
-    is_named = "attestor" in statement or _names(statement.get("predicate"), attestor, payload)
-    return Statement(named, predicate_type, is_named)
+    predicate = member_text(payload.decode(), "predicate")
+    is_named = "attestor" in statement or _names(statement.get("predicate"), attestor, predicate or "")
+    return Statement([_parse_subject(subject) for subject in subjects], predicate_type, is_named, predicate)
 
 
-def _names(predicate: Object | None, attestor: Vkey, payload: bytes) -> bool:
+def _names(predicate: Object | None, attestor: Vkey, written: str) -> bool:
     """Whether a predicate names this attestor. What else it says under that name is its own business."""
     named = [value for name, value in predicate or () if name == "attestor"]
-    is_plain = attestor.key_id.hex().encode() in payload and all(is_whole(name) for name, _ in predicate or ())
+    is_plain = attestor.key_id.hex() in written and all(is_whole(name) for name, _ in predicate or ())
     return named == [attestor.text] and is_plain
 
 
@@ -125,18 +141,13 @@ def _parse_subject(subject: object) -> tuple[str | None, str | None]:
 def _parse_json(payload: bytes) -> object:
     text = from_utf8(payload)
     depth = 0
-    for bracket in re.findall(r'"(?:[^"\\]|\\.)*"|[\[\]{}]', text or "", re.DOTALL):
+    for bracket in TOKEN.findall(text or ""):
         depth += {"[": 1, "{": 1, "]": -1, "}": -1}.get(bracket, 0)
         if depth > MAX_NESTING:
             raise _refused("the statement is nested too deeply")
 
-    def refuse(constant: str) -> None:
-        raise ValueError(constant)
-
     try:
-        # Numbers stay text: nothing here needs them, and some are too long for Python.
-        numbers = {"parse_int": lambda _: 0, "parse_float": lambda _: 0, "parse_constant": refuse}
-        return json.loads(text or "", object_pairs_hook=Object, **numbers)
+        return parse_pairs(text or "")
     except ValueError:
         raise _refused("the statement is not JSON in UTF-8") from None
 

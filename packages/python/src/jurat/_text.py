@@ -34,6 +34,14 @@ def from_base64(text: str) -> bytes | None:
     return data if base64.b64encode(data).decode() == text else None
 
 
+def to_base64(data: bytes) -> str:
+    return base64.b64encode(data).decode()
+
+
+def parse_hex_hash(text: object) -> bytes | None:
+    return bytes.fromhex(text) if isinstance(text, str) and re.fullmatch("[0-9a-f]{64}", text) else None
+
+
 def parse_hash(text: str) -> bytes | None:
     data = from_base64(text) if len(text) == 44 else None
     return data if data is not None and len(data) == 32 else None

@@ -4,7 +4,7 @@ import re
 from dataclasses import dataclass
 
 from ._ed25519 import is_key
-from ._text import from_base64, has_control, is_whole, sha256
+from ._text import from_base64, has_control, is_whole, sha256, to_base64
 
 # What a key signs, the type byte of C2SP signed-note.
 LOG, COSIGNER, ML_DSA_COSIGNER = 0x01, 0x04, 0x06
@@ -29,6 +29,12 @@ def is_key_name(name: str) -> bool:
     if "+" in name or WHITE_SPACE.search(name) or has_control(name) or not is_whole(name):
         return False
     return 0 < len(name.encode()) < 256
+
+
+def write_vkey(name: str, key_type: int, key: bytes) -> str:
+    typed = bytes([key_type]) + key
+    key_id = sha256(name.encode(), b"\n", typed)[:4]
+    return f"{name}+{key_id.hex()}+{to_base64(typed)}"
 
 
 def parse_vkey(text: str) -> Vkey | None:

@@ -1,0 +1,119 @@
+"""Whose signatures count: those in a policy, or those of the members of a checkpoint's epoch."""
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+
+from ._checkpoint import Checkpoint
+from ._content import Content, read
+from ._history import MAX_HISTORY_BYTES, read_history
+from ._note import Note, signers
+from ._policy import Policy, read_policy
+from ._saved import parse_saved
+from ._text import Failure, Unreadable
+from ._time import format_milliseconds, format_seconds, proven_times
+from ._verdict import Cosignature
+from ._vkey import Vkey
+
+# Bytes of white space, byte-order marks and UTF-16 that may come before a history's opening brace.
+PADDING = b"\0\t\n\r \xbb\xbf\xef\xfe\xff"
+
+
+class TooFewSigners(Failure):
+    """Too few known keys have signed, and none of them falsely."""
+
+
+@dataclass(frozen=True)
+class Endorsement:
+    """What the signatures on a checkpoint prove. `is_agreed` says that the members vouch for its extension lines."""
+
+    is_agreed: bool
+    cosignatures: tuple[Cosignature, ...]
+    batch_time: str | None
+    no_later_than: str | None
+    as_of: str | None
+    epoch: int | None = None
+
+
+class Anchor:
+    """A policy or a council's history, from `read_anchor`. Only a history has a `network` and a last `epoch`."""
+
+    def __init__(self, data: bytes) -> None:
+        if len(data) > MAX_HISTORY_BYTES:
+            raise Unreadable("policy", "the policy or history is too long")
+        history = parse_saved(data, read_history) if data.lstrip(PADDING).startswith(b"{") else None
+        self._history = history
+        self._policy = history.policy_of(-1) if history else read_policy(data)
+        self.network = history.network if history else None
+        self.epoch = history.epochs[-1].number if history else None
+
+
+def read_anchor(anchor: Content | Anchor, *, network: str | None = None) -> Anchor:
+    """Reads a policy, or verifies a council's history from its genesis on. Raises `Failure` if it is neither."""
+    if not isinstance(anchor, Anchor):
+        anchor = Anchor(read(anchor, MAX_HISTORY_BYTES))
+    if network is not None and network.lower() != anchor.network:
+        raise Unreadable("policy", "this is not the history of the network that you asked for")
+    return anchor
+
+
+def update_anchor(anchor: Content | Anchor, history: Content | Anchor) -> Anchor:
+    """Returns the longer of two histories. Raises `Failure` if they are of different networks, or conflict."""
+    known = read_anchor(anchor)
+    offered = read_anchor(history, network=known.network)
+    if not known._history or not offered._history:
+        raise Unreadable("policy", "only a council's history can be updated")
+
+    epoch = known._history.first_conflict(offered._history)
+    if epoch is not None:
+        raise Failure("history", f"the histories conflict from epoch {epoch} on: keep both as evidence")
+    return offered if len(offered._history.epochs) > len(known._history.epochs) else known
+
+
+def rule_for(anchor: Anchor, checkpoint: Checkpoint) -> Callable[[Note], Endorsement]:
+    """Returns the check of a checkpoint's signatures. Fails at once if it contradicts the history."""
+    history = anchor._history
+    if not history:
+        return lambda note: _endorse(note, checkpoint, anchor._policy)
+    epoch = history.epoch_of(checkpoint)
+
+    def endorse(note: Note) -> Endorsement:
+        try:
+            return replace(_endorse(note, checkpoint, history.policy_of(epoch)), epoch=epoch)
+        except TooFewSigners:
+            if (checkpoint.epoch or 0) <= epoch:
+                raise
+        problem = f"the checkpoint claims epoch {checkpoint.epoch}, and this history ends with epoch {epoch}"
+        raise Unreadable("epoch", f"{problem}: don't rely on it yet; get a newer history from /api/v1/council")
+
+    return endorse
+
+
+def _endorse(note: Note, checkpoint: Checkpoint, policy: Policy) -> Endorsement:
+    """Checks that the log and a quorum of the policy's witnesses have signed."""
+    origin = checkpoint.origin
+    if not any(log.name == origin for log in policy.logs):
+        raise Failure("log-signature", f"the policy lists no log {origin}")
+    outside = [witness for witness in policy.witnesses if not witness.name.startswith(f"{origin}/")]
+    logs = signers(note, policy.logs, _refusal("log-signature"))
+    cosigned = signers(note, list(policy.witnesses), _refusal("quorum"), outside)
+
+    hint = f"; it is of epoch {checkpoint.epoch}, so check it with the council's history" if checkpoint.epoch else ""
+    if not any(log.name == origin for log in logs):
+        problem = f"no key that the policy lists for {origin} has signed the checkpoint"
+        raise TooFewSigners("log-signature", problem + hint)
+    if missing := policy.missing(cosigned):
+        have = policy.counted(cosigned)
+        raise TooFewSigners("quorum", f"{have} of the {have + missing} needed cosignatures{hint}")
+    if weakness := policy.weakness():
+        raise Failure("policy", weakness)
+
+    is_agreed = policy.members_agree(origin, logs, cosigned)
+    cosignatures = tuple(
+        Cosignature(policy.witnesses[key], format_seconds(time) if time else None) for key, time in cosigned.items()
+    )
+    batch_time = format_milliseconds(checkpoint.batch_time) if is_agreed and checkpoint.batch_time is not None else None
+    return Endorsement(is_agreed, cosignatures, batch_time, *proven_times(policy, origin, cosigned, is_agreed))
+
+
+def _refusal(check: str) -> Callable[[Vkey], Failure]:
+    return lambda key: Failure(check, f"the signature in the name of {key.text} does not verify")

@@ -1,0 +1,82 @@
+"""A council's history (council.json), verified from its genesis on."""
+
+from dataclasses import dataclass
+
+from ._checkpoint import Checkpoint
+from ._genesis import Member, demand, read_genesis
+from ._json import fields_of, items_of, object_in, text_of, without_nulls
+from ._policy import Policy, council_quorum, read_policy
+from ._reader import Reader
+from ._step import Change, Epoch, follow_step
+from ._text import Failure, from_base64
+
+MAX_HISTORY_BYTES = 16 * 1024 * 1024
+
+
+@dataclass(frozen=True)
+class History:
+    origin: str
+    network: str
+    epochs: tuple[Epoch, ...]
+
+    def policy_of(self, epoch: int) -> Policy:
+        members = {member.name: member.vkeys(self.origin) for member in self.epochs[epoch].members}
+        keys = "".join(f"log {vkeys['log']}\nwitness {name} {vkeys['cosign']}\n" for name, vkeys in members.items())
+        group = f"group council {council_quorum(len(members))} {' '.join(members)}"
+        return read_policy(f"{keys}{group}\nquorum council\n".encode())
+
+    def epoch_of(self, checkpoint: Checkpoint) -> int:
+        """The known epoch whose members have to sign a checkpoint.
+
+        The size decides, so that members who left can't sign for the log after them.
+        """
+        size = checkpoint.size
+        epoch = sum(later.size < size for later in self.epochs[1:])
+        later = self.epochs[epoch + 1] if epoch + 1 < len(self.epochs) else None
+        claimed = checkpoint.epoch
+        if claimed is not None and (claimed != epoch if later else claimed < epoch):
+            raise Failure("epoch", f"the checkpoint says epoch {claimed}, and {size} entries are of epoch {epoch}")
+        if later and later.size == size and later.root != checkpoint.root:
+            raise Failure("epoch", f"the checkpoint's root is not the one that the council certified at size {size}")
+        return epoch
+
+    def first_conflict(self, other: "History") -> int | None:
+        """The first epoch on which two histories disagree."""
+        for ours, theirs in zip(self.epochs, other.epochs, strict=False):
+            if ours.root != theirs.root or [*map(Member.encode, ours.members)] != [*map(Member.encode, theirs.members)]:
+                return ours.number
+        return None
+
+
+def read_history(data: bytes) -> History:
+    document = object_in(data)
+    is_history = document.keys() == {"network", "genesis", "epochs"} and isinstance(document["epochs"], list)
+    demand(is_history, "it is not the JSON that a node serves at /api/v1/council")
+    origin, network, founders = read_genesis(fields_of(document["genesis"]))
+    demand(document["network"] == network.hex(), "the network id is not that of the genesis")
+
+    used: set[str | bytes] = set()
+    for founder in founders:
+        founder.reserve(used)
+
+    epochs = [Epoch(network, 0, founders, len(founders))]
+    for fields in map(fields_of, items_of(document["epochs"])):
+        step = Reader(from_base64(text_of(fields.pop("step", None))) or b"")
+        change, epoch = follow_step(step, epochs[-1], used)
+        demand(fields == without_nulls(_describe(change, epoch)), "the readable fields differ from the signed steps")
+        epochs.append(epoch)
+    return History(origin, network.hex(), tuple(epochs))
+
+
+def _describe(change: Change, epoch: Epoch) -> dict[str, object]:
+    def named(member: Member | None) -> object:
+        return member and without_nulls({"id": member.id, "name": member.name, "http": member.http})
+
+    return {
+        "epoch": epoch.number,
+        "after_size": epoch.size,
+        "after_sequence": epoch.sequence,
+        "joined": named(change.joined),
+        "left": named(change.left),
+        "members": [member.name for member in epoch.members],
+    }

@@ -1,0 +1,126 @@
+"""Who signed: fingerprints, the keys that a caller has pinned, and a key's standing in the registry."""
+
+import urllib.parse
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from ._json import fields_of, items_of, text_of
+from ._source import Source, unusable
+from ._text import Failure, parse_hex_hash, sha256
+from ._vkey import LOG, Vkey, parse_vkey
+
+STANDINGS = ("unknown", "in-use", "in-grace", "revoked")
+MAX_PAGES = 1000
+
+
+@dataclass(frozen=True, kw_only=True)
+class Voucher:
+    """The federation that lists a key. Anyone can register one under any name; `admitted` is the council's word."""
+
+    id: str
+    name: str
+    status: str
+    on_council: bool
+    admitted: bool
+
+
+@dataclass(frozen=True, kw_only=True)
+class Standing:
+    """A key in the registry, by a node's word. Keys are in hex, and times in RFC 3339."""
+
+    key: str
+    standing: str
+    """`unknown`, `in-use`, `in-grace` or `revoked`."""
+    federation: Voucher | None
+    role: str | None
+    revoked_at: str | None
+    grace_until: str | None
+    revoked_by: str | None
+    stolen_since: str | None
+    """The revoker's claim. It invalidates no receipt."""
+    successor: str | None
+    log_size: int | None
+    as_of: str | None
+    proven: bool = False
+    signed_after_theft: bool = False
+    """Whether the statement of this verdict may be later than `stolen_since`."""
+
+
+@dataclass(frozen=True)
+class Federation:
+    """A federation's attestors as of some time: vkeys, keys in hex, or what `fetch_federation` gives."""
+
+    id: str
+    keys: Sequence[str | Standing]
+
+
+def _public_key(text: str) -> bytes:
+    vkey = parse_vkey(text.strip())
+    key = vkey.key if vkey and vkey.type == LOG else parse_hex_hash(text.strip().lower())
+    if not key:
+        # The text is not quoted, because it may be a private key.
+        raise ValueError("an attestor is a public key: NAME+ID+KEY, or 64 hex digits")
+    return key
+
+
+def fingerprint(key: str) -> str:
+    """The fingerprint of a vkey, or of a public key in hex."""
+    return sha256(_public_key(key))[:16].hex(" ", 2)
+
+
+def identify(
+    signer: Vkey, attestors: Sequence[str] | None, federations: Sequence[Federation] | None
+) -> str | Standing | None:
+    """Returns the pin with the signer's public key. An empty list of pins accepts nobody."""
+    if attestors is None and federations is None:
+        return None
+    for pin in (*(key for federation in federations or () for key in federation.keys), *(attestors or ())):
+        if _public_key(pin if isinstance(pin, str) else pin.key) == signer.key:
+            return pin
+    key = f"a key that calls itself {signer.name} ({fingerprint(signer.text)})"
+    raise Failure("attestor", f"the file was attested by {key}, not by an attestor that you asked for")
+
+
+def read_standing(fields: dict[str, object]) -> Standing:
+    if fields.get("standing") not in STANDINGS or not parse_hex_hash(fields.get("key")):
+        raise unusable("the node's answer is not a key's standing")
+    texts = {name: text_of(value) for name, value in fields.items()}
+    size = fields.get("log_size")
+    return Standing(
+        key=texts["key"],
+        standing=texts["standing"],
+        federation=_read_voucher(fields["federation"]) if "federation" in fields else None,
+        role=texts.get("role"),
+        revoked_at=texts.get("revoked_at"),
+        grace_until=texts.get("grace_until"),
+        revoked_by=texts.get("revoked_by"),
+        stolen_since=texts.get("stolen_since"),
+        successor=texts.get("successor"),
+        log_size=size if isinstance(size, int) else None,
+        as_of=texts.get("time"),
+    )
+
+
+def _read_voucher(value: object) -> Voucher:
+    fields = fields_of(value)
+    return Voucher(
+        id=text_of(fields.get("id")),
+        name=text_of(fields.get("name")),
+        status=text_of(fields.get("status")),
+        on_council=fields.get("on_council") is True,
+        admitted=fields.get("admitted") is True,
+    )
+
+
+def fetch_federation(id: str, node: str) -> Federation:
+    """Gets a federation's attestors, to pin them. The list is the node's word, so ask a node that you trust."""
+    keys: list[Standing] = []
+    for _ in range(MAX_PAGES):
+        page = Source(node).json(f"api/v1/federations/{urllib.parse.quote(id, safe='')}/attestors?skip={len(keys)}")
+        if _read_voucher(page.get("federation")).id != id:
+            raise unusable("the node's answer is not about this federation")
+        date = {name: page[name] for name in ("time", "log_size") if name in page}
+        keys += (read_standing(fields_of(key) | date) for key in items_of(page.get("attestors")))
+        if "next" not in page:
+            return Federation(id, tuple(keys))
+    raise unusable(f"the federation's keys fill more than {MAX_PAGES} pages")

@@ -1,0 +1,141 @@
+"""The entries of a log about a digest. A node or a look-up file says where to look; each entry is then proven."""
+
+import struct
+import urllib.parse
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from ._anchor import Anchor, rule_for
+from ._checkpoint import parse_checkpoint
+from ._json import fields_of, items_of, object_in, text_of
+from ._note import parse_note
+from ._proof import Proven, check_proof
+from ._receipt import HEADER, read_receipt
+from ._source import Source, unusable
+from ._statement import Attestation, envelope_of, parse_attestation
+from ._subject_map import chain_of, read_proof
+from ._text import Failure, from_utf8, to_base64
+from ._tiles import WIDTH, Tiles
+from ._vkey import Vkey
+
+PAGE_ENTRIES = 1000
+RUN_ENTRIES = 65536
+RECORD = struct.Struct(">4sH")
+MAX_SCANNED_BUNDLES = 1024
+
+
+@dataclass(frozen=True)
+class Entry:
+    index: int
+    envelope: bytes
+    attestation: Attestation
+    hashes: list[bytes]
+
+
+class Search:
+    """A verified checkpoint, with a proof about a digest unless the log is only published."""
+
+    def __init__(self, source: Source, anchor: Anchor, sha256: str) -> None:
+        self.source = source
+        self.sha256 = sha256
+        self._chain: bytes | None = None
+        self._note: str | None = None
+
+        answer = source.file(f"api/v1/subjects/{sha256}/proof")
+        self.proof = None if answer is None else text_of(object_in(answer).get("proof")).encode()
+        self.proven = self._read_latest(anchor) if self.proof is None else self._read_proof(self.proof, anchor)
+        self.tiles = Tiles(source, self.checkpoint)
+
+    def _read_proof(self, data: bytes, anchor: Anchor) -> Proven:
+        proof = read_proof(data)
+        self.checkpoint = proof.checkpoint
+        self._chain = proof.entries.chain if proof.entries else chain_of(())
+        return check_proof(self.sha256, proof, anchor)
+
+    def _read_latest(self, anchor: Anchor) -> Proven:
+        self._note = from_utf8(self.source.file("checkpoint") or b"")
+        if not self._note:
+            raise unusable("there is no log at this URL")
+        note = parse_note(self._note)
+        self.checkpoint = parse_checkpoint(note.text)
+        if self.checkpoint.size == 0:
+            raise unusable("the log says that it is empty, which it can't prove")
+
+        endorsement = rule_for(anchor, self.checkpoint)(note)
+        return Proven(sha256=self.sha256, log_size=self.checkpoint.size, as_of=endorsement.as_of)
+
+    def entries(self, limit: int, attestor: Vkey | None = None) -> list[Entry]:
+        """The oldest entries. An attestor narrows a node's list."""
+        entries: list[Entry] = []
+        for index in self._listed(attestor) if self.proof else self._scanned():
+            if len(entries) >= limit:
+                break
+            data = self.tiles.entry(index)
+            if found := _attestation_about(self.sha256, data):
+                entries.append(Entry(index, *found, self.tiles.prove(index, data)))
+            elif self.proof:
+                raise unusable(f"the node lists entry {index}, which is about something else")
+        return entries
+
+    def are_all(self, entries: list[Entry]) -> bool:
+        return chain_of(entry.index for entry in entries) == self._chain
+
+    def receipt(self, entry: Entry) -> bytes:
+        """An entry's receipt: a node's, which has the earliest time, or one made from tiles."""
+        if self._note:
+            head = (HEADER, f"extra {to_base64(entry.envelope)}", f"index {entry.index}")
+            return "\n".join((*head, *map(to_base64, entry.hashes), "", self._note)).encode()
+        return receipt_in(self.source.json(f"api/v1/receipts/{entry.attestation.leaf_hash().hex()}"), entry.envelope)
+
+    def _listed(self, attestor: Vkey | None) -> Iterator[int]:
+        query = {"subject": self.sha256, "limit": PAGE_ENTRIES}
+        if attestor:
+            query["attestor"] = attestor.text
+        last = -1
+        has_more = self.proven.entries != 0
+        while has_more:
+            page = self.source.json(f"api/v1/attestations?{urllib.parse.urlencode(query)}")
+            indexes = [fields_of(item).get("index") for item in items_of(page.get("attestations"))]
+            for index in indexes:
+                if type(index) is not int or not last < index < self.checkpoint.size:
+                    return
+                last = index
+                yield index
+            has_more = bool(indexes) and "next" in page
+            query["after"] = last
+
+    def _scanned(self) -> Iterator[int]:
+        """Yields the indexes that look-up files lead to, and all indexes of runs that have none."""
+        bundles = set()
+        for run, first in enumerate(range(0, self.checkpoint.size, RUN_ENTRIES)):
+            length = min(RUN_ENTRIES, self.checkpoint.size - first)
+            file = self.source.file(f"find/{run}/{self.sha256[:2]}") if length == RUN_ENTRIES else None
+            for place in range(length) if file is None else places_in(file, self.sha256):
+                bundles.add((first + place) // WIDTH)
+                if len(bundles) > MAX_SCANNED_BUNDLES:
+                    raise unusable("the log is too large to search; ask a node")
+                yield first + place
+
+
+def receipt_in(answer: dict[str, object], envelope: bytes) -> bytes:
+    receipt = text_of(answer.get("receipt")).encode()
+    if read_receipt(receipt).extra != envelope:
+        raise unusable("the node sent another entry's receipt")
+    return receipt
+
+
+def places_in(file: bytes, sha256: str) -> list[int]:
+    records = RECORD.iter_unpack(file[: len(file) - len(file) % RECORD.size])
+    return sorted({place for start, place in records if start.hex() == sha256[2:10]})
+
+
+def _attestation_about(sha256: str, entry: bytes) -> tuple[bytes, Attestation] | None:
+    # Parsing is slow, and a digest is written either out or with escapes.
+    if sha256.encode() not in entry and b"\\u00" not in entry:
+        return None
+    try:
+        envelope = envelope_of(entry) or b""
+        attestation = parse_attestation(envelope)
+    except Failure:
+        return None
+    return (envelope, attestation) if sha256 in dict(attestation.statement.subjects) else None

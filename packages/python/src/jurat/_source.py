@@ -1,0 +1,91 @@
+"""Requests to a node or a published log, bounded in time, size and number. No error quotes the URL."""
+
+import http.client
+import time
+import urllib.error
+import urllib.parse
+import urllib.request
+from dataclasses import dataclass
+
+from ._json import object_in, text_of
+from ._text import Unreadable, parse_decimal, to_base64
+
+# A node waits up to 30 seconds for a receipt.
+TIMEOUT_SECONDS = 45
+# A bundle has up to 256 entries, each after its length.
+MAX_ANSWER_BYTES = 256 * (2 + 65535)
+MAX_ATTEMPTS = 5
+MAX_PAUSE_SECONDS = 30
+MAX_DETAIL_CHARACTERS = 500
+BUSY = (429, 502, 503, 504)
+# A bucket that can't be listed answers 403 for a missing file.
+MISSING = (403, 404)
+
+
+def unusable(reason: str) -> Unreadable:
+    """The log gave no usable answer, which says nothing about a file."""
+    return Unreadable("registry", reason)
+
+
+@dataclass(frozen=True)
+class Answer:
+    status: int
+    retry_after: int
+    body: bytes
+
+    def success(self) -> bytes:
+        if self.status == 200:
+            return self.body
+        detail = text_of(object_in(self.body).get("detail"))[:MAX_DETAIL_CHARACTERS]
+        raise unusable(f"the log answers {self.status}: {''.join(filter(str.isprintable, detail))}".removesuffix(": "))
+
+
+class Source:
+    def __init__(self, url: str) -> None:
+        self._url = url.removesuffix("/")
+
+    def file(self, path: str) -> bytes | None:
+        answer = self._request(path, None)
+        return None if answer.status in MISSING else answer.success()
+
+    def json(self, path: str, body: bytes | None = None) -> dict[str, object]:
+        """Gets a JSON object, or posts a body for one."""
+        return object_in(self._request(path, body).success())
+
+    def _request(self, path: str, body: bytes | None) -> Answer:
+        """Any request can be repeated, because a log has each entry only once."""
+        for attempt in range(1, MAX_ATTEMPTS + 1):
+            try:
+                answer = _exchange(f"{self._url}/{path}", body)
+            except (OSError, ValueError, http.client.HTTPException):
+                raise unusable("the log can't be reached; check its URL") from None
+            if answer.status not in BUSY or attempt == MAX_ATTEMPTS or answer.retry_after > MAX_PAUSE_SECONDS:
+                break
+            time.sleep(max(attempt, answer.retry_after))
+        return answer
+
+
+def _exchange(address: str, body: bytes | None) -> Answer:
+    url = urllib.parse.urlsplit(address)
+    if url.scheme not in ("http", "https"):
+        raise unusable("a log's URL begins with http:// or https://")
+    user, _, host = url.netloc.rpartition("@")
+    headers = {"content-type": "application/json"} if body else {}
+    request = urllib.request.Request(url._replace(netloc=host).geturl(), body, headers)
+    if user:
+        request.add_unredirected_header("authorization", f"Basic {to_base64(urllib.parse.unquote_to_bytes(user))}")
+
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    proxies = urllib.request.ProxyHandler({} if url.hostname in ("localhost", "127.0.0.1", "::1") else None)
+    try:
+        response = urllib.request.build_opener(proxies).open(request, timeout=TIMEOUT_SECONDS)
+    except urllib.error.HTTPError as refusal:
+        response = refusal
+
+    data = bytearray()
+    with response:
+        while piece := response.read1(1 << 16):
+            data += piece
+            if len(data) > MAX_ANSWER_BYTES or time.monotonic() > deadline:
+                raise unusable(f"the log's answer has more than {MAX_ANSWER_BYTES} bytes, or takes too long")
+    return Answer(response.status, parse_decimal(response.headers.get("retry-after", "")) or 0, bytes(data))

@@ -1,0 +1,51 @@
+"""The times that cosignatures prove."""
+
+import datetime
+
+from ._policy import Policy, is_member_of
+from ._vkey import Vkey
+
+# The latest time that `jurat verify` writes as a date: the end of the year 9999, in the last of all time zones.
+LAST_DATE = 253402207200
+
+
+def format_seconds(seconds: int) -> str:
+    if seconds > LAST_DATE:
+        return f"{seconds} s"
+    return datetime.datetime.fromtimestamp(seconds, datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
+
+
+def format_milliseconds(millis: int) -> str:
+    seconds, fraction = divmod(millis, 1000)
+    return f"{millis} ms" if millis > LAST_DATE * 1000 else f"{format_seconds(seconds)[:-1]}.{fraction:03}Z"
+
+
+def may_be_later(time: str | None, other: str) -> bool:
+    """Compares two times in RFC 3339. An unknown time may be later."""
+    try:
+        first, second = (datetime.datetime.fromisoformat(text.replace("Z", "+00:00")) for text in (time or "", other))
+        return first > second
+    except (ValueError, TypeError):
+        return True
+
+
+def proven_times(
+    policy: Policy, origin: str, cosigned: dict[Vkey, int], is_agreed: bool
+) -> tuple[str | None, str | None]:
+    """Returns "no later than" and "as of".
+
+    Of any f + 1 members one is honest, so f liars can't move these times past all honest clocks.
+    """
+    earliest: dict[str, int] = {}
+    for key, time in cosigned.items():
+        if time and is_member_of(origin, key):
+            earliest[key.name] = min(time, earliest.get(key.name, time))
+    times = sorted(earliest.values())
+
+    members = policy.count_members(origin)
+    faulty = (members - 1) // 3
+    if len(times) <= faulty or (members == 1 and not is_agreed):
+        return None, None
+
+    # A cosignature's time is rounded down to the second.
+    return format_seconds(times[faulty] + 1), format_seconds(times[-1 - faulty])

@@ -1,0 +1,107 @@
+"""What a log knows about a valid receipt: whether it is of this history, and whether its statement was withdrawn."""
+
+from dataclasses import replace
+
+from ._anchor import Anchor
+from ._checkpoint import Checkpoint
+from ._ed25519 import holds
+from ._identity import Standing, read_standing
+from ._json import fields_of, object_in, value_or_text
+from ._lookup import Entry, Search
+from ._source import Source, unusable
+from ._statement import Attestation
+from ._text import Failure, sha256
+from ._verdict import Verdict, Withdrawal, with_standing
+from ._vkey import Vkey
+
+WITHDRAWAL_TYPE = "urn:jurat:withdrawal:v1"
+MAX_CLAIMS = 1000
+
+
+def withdrawal_subject(attestation: Attestation) -> str:
+    """The key's name is left out, so that a copy under another name is withdrawn too."""
+    return sha256(b"jurat/v1/withdrawal\n", attestation.attestor.key, sha256(attestation.signed_message())).hex()
+
+
+def standing_of(source: Source, vkey: Vkey) -> Standing | None:
+    """A node's word on a key, if it has this route."""
+    file = source.file(f"api/v1/registry/keys/{vkey.key.hex()}")
+    return None if file is None else read_standing(object_in(file))
+
+
+def may_withdraw(source: Source, key: Vkey, signer: Vkey, standing: Standing | None) -> bool | None:
+    """Whether a key may withdraw the statements of a signer with this standing; `None` if the log doesn't say."""
+    if key.key == signer.key:
+        return True
+    if not standing or not standing.federation:
+        return False if standing else None
+    other = standing_of(source, key)
+    if not other:
+        return None
+    return other.role == "admin" and other.federation is not None and other.federation.id == standing.federation.id
+
+
+def consult(source: Source, anchor: Anchor, verdict: Verdict, attestation: Attestation, receipt: Checkpoint) -> Verdict:
+    try:
+        search = Search(source, anchor, withdrawal_subject(attestation))
+        _check_history(search, receipt)
+        standing = standing_of(source, attestation.attestor)
+        verdict = with_standing(verdict, standing)
+        withdrawal = _find_withdrawal(search, attestation.attestor, standing)
+    except Failure as failure:
+        if failure.check == "history":
+            raise
+        reason = f"can't tell whether the statement was withdrawn: {failure}"
+        withdrawal = Withdrawal(status="unknown", reason=str(failure))
+        return replace(verdict, valid=False, checked=False, failed="withdrawal", reason=reason, withdrawal=withdrawal)
+
+    withdrawal = replace(withdrawal, as_of=search.proven.as_of, log_size=search.proven.log_size)
+    if withdrawal.status == "not-withdrawn":
+        return replace(verdict, withdrawal=withdrawal)
+    reason = f"the statement was withdrawn by {withdrawal.federation or 'its signer'} in entry {withdrawal.index}"
+    return replace(verdict, valid=False, failed="withdrawn", reason=reason, withdrawal=withdrawal)
+
+
+def _check_history(search: Search, receipt: Checkpoint) -> None:
+    log = search.checkpoint
+    size = receipt.size
+    if log.origin != receipt.origin:
+        raise unusable(f"the log is {log.origin}, and the receipt is of {receipt.origin}")
+    if log.size < size:
+        raise unusable(f"the log ends at size {log.size}, before the receipt's {size}")
+    if search.tiles.root_at(size) != receipt.root:
+        raise Failure("history", f"the log has another root at size {size}: keep the receipt as evidence of a fork")
+
+
+def _find_withdrawal(search: Search, signer: Vkey, standing: Standing | None) -> Withdrawal:
+    entries = search.entries(MAX_CLAIMS)
+    # Strangers can fill the list, but that must not hide the signer's own withdrawal.
+    own = search.entries(MAX_CLAIMS, signer) if len(entries) == MAX_CLAIMS else []
+    claims = [entry for entry in entries + own if entry.attestation.statement.predicate_type == WITHDRAWAL_TYPE]
+
+    are_roles_known = True
+    for entry in claims:
+        claim = entry.attestation
+        counts = may_withdraw(search.source, claim.attestor, signer, standing)
+        are_roles_known &= counts is not None
+        if counts and holds(claim.signature, claim.signed_message(), claim.attestor.key):
+            return _withdrawn(entry, None if claim.attestor.key == signer.key else standing)
+
+    if not search.proof:
+        raise unusable("this copy of the log gives no proofs of absence; ask a node")
+    if not search.are_all(entries):
+        raise unusable("the list of withdrawals is incomplete")
+    if not are_roles_known:
+        raise unusable("the node doesn't say whose key signed a withdrawal")
+    return Withdrawal(status="not-withdrawn", ignored=len(claims))
+
+
+def _withdrawn(entry: Entry, overruled: Standing | None) -> Withdrawal:
+    reason = fields_of(value_or_text(entry.attestation.statement.predicate)).get("reason")
+    return Withdrawal(
+        status="withdrawn",
+        index=entry.index,
+        by=entry.attestation.attestor.text,
+        federation=overruled.federation.id if overruled and overruled.federation else None,
+        reason=reason if isinstance(reason, str) else None,
+    )

@@ -1,0 +1,73 @@
+"""One anchor through the changes of a real council, hostile inputs, and secrets in the wrong place."""
+
+import json
+import pathlib
+import traceback
+import unittest
+
+import jurat
+from jurat._json import TOKEN
+from jurat._manifest import is_excluded
+
+COUNCIL = json.loads((pathlib.Path(__file__).parents[2] / "receipts" / "changed-council.json").read_bytes())
+
+
+def until(epoch):
+    return json.dumps({**COUNCIL["history"], "epochs": COUNCIL["history"]["epochs"][:epoch]}).encode()
+
+
+def check(epoch, anchor, **options):
+    file = f"epoch {epoch}\n"
+    return jurat.verify(file.encode(), COUNCIL["receipts"][file].encode(), anchor, **options)
+
+
+class Anchors(unittest.TestCase):
+    def test_an_old_anchor_cannot_check_a_late_receipt_until_it_is_updated(self):
+        old = jurat.read_anchor(until(0), network=COUNCIL["history"]["network"])
+        verdict = check(3, old)
+        self.assertEqual((bool(verdict), verdict.checked, verdict.failed), (False, False, "epoch"))
+
+        updated = jurat.update_anchor(old, until(3))
+        self.assertEqual([check(epoch, updated).epoch for epoch in range(4)], [0, 1, 2, 3])
+        self.assertIs(jurat.update_anchor(updated, until(1)), updated)
+
+    def test_a_conflicting_history_and_another_network_are_refused(self):
+        with self.assertRaisesRegex(jurat.Failure, "conflict from epoch 1"):
+            jurat.update_anchor(until(3), json.dumps(COUNCIL["conflicting"]).encode())
+        self.assertEqual(check(0, until(3), network="0" * 64).failed, "policy")
+
+    def test_an_empty_list_of_pins_accepts_nobody(self):
+        self.assertEqual(check(0, until(0), attestors=[]).failed, "attestor")
+
+    def test_verdicts_can_be_kept_in_sets(self):
+        self.assertEqual(len({check(0, until(0)), check(0, until(1)), check(1, until(1))}), 2)
+
+
+class Hostile(unittest.TestCase):
+    def test_repetitive_inputs_near_the_size_limits_are_refused(self):
+        """With quadratic time, these would run for many minutes."""
+        for unit in (b" ", b"\n", b"\r", b"\xef\xbb\xbf", b"[", b'{"a":', b'\\"', b"a "):
+            text = unit * (500_000 // len(unit)) + b"x\n"
+            self.assertEqual(jurat.verify(b"", text * 2, until(0)).failed, "receipt")
+            self.assertEqual(jurat.verify_proof(b"", text * 2, until(0)).failed, "receipt")
+            self.assertEqual(check(0, text).failed, "policy")
+        self.assertEqual(len(TOKEN.findall('"' + '\\"' * 500_000)), 1)
+        self.assertFalse(is_excluded("a" * 255, ["*a" * 100 + "b"]))
+
+    def test_no_verdict_or_error_quotes_a_secret(self):
+        key = jurat.generate_key("desk")
+        line = key.export()
+        for action in (
+            lambda: (key, vars(key)),
+            lambda: jurat.verify(b"", line, until(0)),
+            lambda: [check(0, start + line) for start in (b"", b"quorum ", b"{")],
+            lambda: check(0, until(0), attestors=[line.decode()]),
+            lambda: jurat.read_key(line.replace(b"desk", b"other")),
+            lambda: jurat.read_key(line.decode()),
+            lambda: jurat.find(b"", line.decode(), until(0)),
+        ):
+            try:
+                shown = repr(action())
+            except (ValueError, OSError):
+                shown = traceback.format_exc()
+            self.assertNotIn(line.decode()[-30:-20], shown)
