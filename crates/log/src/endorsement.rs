@@ -7,7 +7,7 @@ use jurat_crypto::{KeyName, Vkey};
 
 use crate::{
     BatchStamp, Checkpoint, CheckpointError, Note, NoteKey, NoteSignature, Origin, Policy, UnixMillis,
-    UnixSeconds, council_quorum, note_key::LineKey as _,
+    UnixSeconds, council_quorum, foreign_log::all_origins, note_key::LineKey as _,
 };
 
 /// A checkpoint that a policy accepts, with its signers.
@@ -111,17 +111,14 @@ impl Policy {
     }
 
     /// Adds to a checkpoint's note the valid cosignatures of listed witnesses. Lines by keys that have
-    /// already signed the note are skipped.
+    /// already signed the note are skipped. An outside witness may have signed only the first three lines.
     pub fn add_cosignatures(&self, note: &mut Note, lines: Vec<NoteSignature>) {
+        let Ok(checkpoint) = Checkpoint::parse(note.text()) else { return };
+        let keys = self.cosigning_keys(checkpoint.origin());
         for line in lines {
-            let has_signed =
-                note.signatures().iter().any(|known| (known.name(), known.id()) == (line.name(), line.id()));
-            let holds = self
-                .witnesses()
-                .iter()
-                .map(|witness| &witness.vkey)
-                .any(|vkey| vkey.has_made(&line) && vkey.check(&line, note.text()).is_ok());
-            if holds && !has_signed {
+            let mut missing =
+                keys.iter().filter(|key| !note.signatures().iter().any(|known| key.has_made(known)));
+            if let Some(line) = missing.find_map(|key| key.carried(&line, note.text())) {
                 // A full note stays as it is.
                 let _ = note.add(line);
             }
@@ -162,6 +159,7 @@ impl Policy {
         let cosigners = members().filter(|vkey| matches!(vkey, NoteKey::Ed25519(_)) && has_cosigned(vkey));
         let cosigners: BTreeSet<&KeyName> = cosigners.map(NoteKey::name).collect();
         match self.log_members(origin.as_str()).max(named.len()) {
+            0 => false,
             1 => {
                 let witness = |position: usize| &self.witnesses()[position].vkey;
                 let has_it_cosigned =
@@ -190,24 +188,27 @@ impl Policy {
     fn read_signers(&self, note: &Note) -> Result<Signers<'_>, EndorsementError> {
         let checkpoint = Checkpoint::parse(note.text())?;
         let is_origin = |name: &KeyName| name.as_str() == checkpoint.origin().as_str();
-        if !self.origins().any(is_origin) {
+        if !all_origins(self).any(|origin| origin == checkpoint.origin().as_str()) {
             return Err(EndorsementError::UnknownOrigin(checkpoint.origin().clone()));
         }
         // Valid lines by logs of other origins are ignored, as are cosignatures by unlisted keys.
         let logs: Vec<&Vkey> = self.logs().iter().map(|log| &log.vkey).collect();
         let ml_dsa_logs: Vec<&NoteKey> = self.ml_dsa_logs().iter().map(|log| &log.vkey).collect();
-        let witnesses: Vec<&NoteKey> = self.witnesses().iter().map(|witness| &witness.vkey).collect();
+        let witnesses = self.cosigning_keys(checkpoint.origin());
+        let witnesses: Vec<_> = witnesses.iter().collect();
         let bad_log = |vkey: &Vkey| EndorsementError::BadLogSignature(Box::new(vkey.clone()));
         let bad_ml_dsa = |vkey: &NoteKey| EndorsementError::BadMlDsaLogSignature(Box::new(vkey.clone()));
         let bad_witness = |vkey: &NoteKey| EndorsementError::BadCosignature(Box::new(vkey.clone()));
         let signed = note.verify_lines(&logs).map_err(bad_log)?;
         let ml_dsa_signed = note.verify_lines(&ml_dsa_logs).map_err(bad_ml_dsa)?;
-        let cosigned = note.verify_lines(&witnesses).map_err(bad_witness)?;
+        let cosigned = note.verify_lines(&witnesses).map_err(|key| bad_witness(key.vkey))?;
+        let cosigned = cosigned.into_iter().map(|(key, time)| (key.vkey, time)).collect();
+        let foreign = self.foreign_signers(checkpoint.origin(), note)?;
         let logs: Vec<&Vkey> =
             signed.into_iter().map(|(vkey, _)| vkey).filter(|vkey| is_origin(vkey.name())).collect();
         let ml_dsa_logs: Vec<&NoteKey> =
             ml_dsa_signed.into_iter().map(|(vkey, _)| vkey).filter(|vkey| is_origin(vkey.name())).collect();
-        if logs.is_empty() && ml_dsa_logs.is_empty() {
+        if logs.is_empty() && ml_dsa_logs.is_empty() && foreign.is_empty() {
             return Err(EndorsementError::NoLogSignature(checkpoint.origin().clone()));
         }
         Ok(Signers { checkpoint, logs, ml_dsa_logs, cosigned })

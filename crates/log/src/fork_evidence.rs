@@ -22,6 +22,7 @@ use core::{fmt, str};
 use crate::{
     Checkpoint, CheckpointError, ConsistencyProof, EndorsementError, MAX_NOTE_BYTES, Note, NoteError,
     NoteKey, Policy, ProofError,
+    log_key::LogKey,
     text::{parse_decimal, parse_hash, write_hash},
 };
 
@@ -192,6 +193,15 @@ impl ForkEvidence {
         let larger = policy.signers(&self.larger.0).map_err(ForkEvidenceError::Second)?;
         let both = smaller.iter().filter(|key| larger.contains(key)).cloned().collect();
         Ok(ForkSigners { smaller, larger, both })
+    }
+
+    /// Returns the signers of both checkpoints that [`ForkSigners`] omits: ECDSA keys, and keys with another
+    /// name than the origin.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn foreign_signers<'p>(&self, policy: &'p Policy) -> [Vec<&'p LogKey>; 2] {
+        [&self.smaller, &self.larger]
+            .map(|(note, checkpoint)| policy.foreign_signers(checkpoint.origin(), note).unwrap_or_default())
     }
 }
 

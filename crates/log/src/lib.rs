@@ -12,14 +12,18 @@ mod checkpoint;
 mod consistency;
 mod cosignature;
 mod dsse;
+#[cfg(feature = "ecdsa")]
+mod ecdsa;
 mod endorsement;
 mod entry;
+mod foreign_log;
 mod fork_evidence;
 mod frontier;
 mod hash;
 mod inclusion;
 mod inclusion_batch;
 mod json;
+mod log_key;
 mod log_reader;
 mod lookup;
 #[cfg(feature = "ml-dsa")]
@@ -28,6 +32,7 @@ mod nodes;
 pub mod note;
 mod note_key;
 mod note_signature;
+mod plain;
 pub mod policy;
 mod policy_text;
 mod proof;
@@ -56,6 +61,18 @@ pub mod tree;
 mod verify;
 pub mod witness;
 mod witness_answer;
+mod witness_client;
+
+/// Items for the other crates of the workspace. They may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::{
+        foreign_log::{all_log_urls, all_origins},
+        log_key::LogKey,
+        plain::{is_inside, plain_cosignatures, plain_text},
+        witness_client::{Form, NotCosigned, WitnessClient, join_plain, member_urls, plain_checkpoint_path},
+    };
+}
 
 pub use add_checkpoint::{AddCheckpoint, AddCheckpointError, MAX_ADD_CHECKPOINT_BYTES};
 pub use attestation::{Attestation, AttestationError};

@@ -53,7 +53,6 @@ impl NoteSignature {
     }
 
     /// Creates the line of a key that is not a [`Vkey`].
-    #[cfg(feature = "ml-dsa")]
     pub(crate) const fn from_parts(name: KeyName, id: KeyId, bytes: Vec<u8>) -> Self {
         Self { name, id, bytes }
     }

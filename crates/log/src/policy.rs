@@ -10,7 +10,9 @@ pub use crate::{
     council_faults, council_quorum,
 };
 use crate::{
-    NoteKey,
+    NoteKey, Origin,
+    foreign_log::ForeignLog,
+    log_key::LogKey,
     quorum::{Group, Member, QuorumRule},
 };
 
@@ -63,6 +65,7 @@ pub struct PolicyWitness {
 pub struct Policy {
     pub(crate) logs: Vec<PolicyLog>,
     pub(crate) ml_dsa_logs: Vec<PolicyMlDsaLog>,
+    pub(crate) foreign_logs: Vec<ForeignLog>,
     pub(crate) witnesses: Vec<PolicyWitness>,
     pub(crate) group_names: Vec<PolicyWord>,
     pub(crate) rule: QuorumRule,
@@ -76,6 +79,7 @@ pub struct Policy {
 pub struct PolicyDraft {
     logs: Vec<PolicyLog>,
     ml_dsa_logs: Vec<PolicyMlDsaLog>,
+    foreign_logs: Vec<ForeignLog>,
     witnesses: Vec<PolicyWitness>,
     group_names: Vec<PolicyWord>,
     groups: Vec<Group>,
@@ -256,11 +260,21 @@ impl PolicyDraft {
     }
 
     /// Adds a log by a key of any supported type.
-    pub(crate) fn add_log_key(&mut self, vkey: NoteKey, url: Option<PolicyWord>) -> Result<(), PolicyError> {
-        match vkey {
-            NoteKey::Ed25519(vkey) => self.add_log(*vkey, url),
+    pub(crate) fn add_log_key(
+        &mut self,
+        origin: Origin,
+        key: LogKey,
+        url: Option<PolicyWord>,
+    ) -> Result<(), PolicyError> {
+        match key.as_native_of(&origin).cloned() {
+            None => {
+                self.check_log_count()?;
+                self.foreign_logs.push(ForeignLog { origin, key, url });
+                Ok(())
+            }
+            Some(NoteKey::Ed25519(vkey)) => self.add_log(*vkey, url),
             #[cfg(feature = "ml-dsa")]
-            vkey @ NoteKey::MlDsa44(_) => {
+            Some(vkey @ NoteKey::MlDsa44(_)) => {
                 self.check_log_count()?;
                 if self.ml_dsa_logs.iter().any(|log| log.vkey.is_same_key(&vkey)) {
                     return Err(PolicyError::DuplicateKey(vkey));
@@ -272,7 +286,7 @@ impl PolicyDraft {
     }
 
     fn check_log_count(&self) -> Result<(), PolicyError> {
-        let count = self.logs.len() + self.ml_dsa_logs.len();
+        let count = self.logs.len() + self.ml_dsa_logs.len() + self.foreign_logs.len();
         if count == MAX_POLICY_ITEMS { Err(PolicyError::TooMany("logs")) } else { Ok(()) }
     }
 
@@ -333,9 +347,9 @@ impl PolicyDraft {
     /// required.
     pub fn with_quorum(self, name: Option<&PolicyWord>) -> Result<Policy, PolicyError> {
         let top = name.map(|name| self.find(name)).transpose()?;
-        let Self { logs, ml_dsa_logs, witnesses, group_names, groups } = self;
+        let Self { logs, ml_dsa_logs, foreign_logs, witnesses, group_names, groups } = self;
         let rule = QuorumRule { groups, top };
-        Ok(Policy { logs, ml_dsa_logs, witnesses, group_names, rule, is_of_council: false })
+        Ok(Policy { logs, ml_dsa_logs, foreign_logs, witnesses, group_names, rule, is_of_council: false })
     }
 
     /// Returns the witness or group of this name, if it is already defined.
@@ -404,7 +418,7 @@ impl Policy {
         &self.ml_dsa_logs
     }
 
-    /// Origins of all accepted logs, repeated for each key.
+    /// Origins of the [`logs`](Self::logs) and [`ml_dsa_logs`](Self::ml_dsa_logs), repeated for each key.
     pub fn origins(&self) -> impl Iterator<Item = &KeyName> {
         let ml_dsa = self.ml_dsa_logs.iter().map(|log| log.vkey.name());
         self.logs.iter().map(|log| log.vkey.name()).chain(ml_dsa)

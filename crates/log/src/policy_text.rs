@@ -5,24 +5,35 @@
 //! witness <name> <vkey> [<url>]
 //! group <name> all|any|<k> <member>...
 //! quorum <name>|none
+//! origin <text>
 //! ```
+//!
+//! C2SP takes a key's name for the log's origin, which many older logs contradict. `origin` is Jurat's addition: it
+//! names the origin for the `log` lines after it.
 
 use alloc::{
     string::{String, ToString},
     vec::Vec,
 };
-use core::str;
+use core::str::{self, FromStr};
 
 use jurat_crypto::VkeyError;
 
 use crate::{
-    NoteKey, Policy, PolicyDraft, PolicyError, PolicyWord, Threshold, policy::NONE, quorum::Member,
-    text::parse_decimal,
+    NoteKey, Origin, Policy, PolicyDraft, PolicyError, PolicyWord, Threshold, log_key::LogKey, policy::NONE,
+    quorum::Member, text::parse_decimal,
 };
 
 /// Maximum size of a policy file, in bytes: several times the size of 256 logs, witnesses and groups with
 /// long names.
 pub const MAX_POLICY_BYTES: usize = 512 * 1024;
+
+/// Sigsum's policies have the same lines, but their keys lack the names by which signatures are found.
+const HEX_ADVICE: &str = "; convert a key in hex, as in Sigsum's policies, with 'jurat vkey KEY --name NAME', \
+    adding --cosigner for a witness";
+
+const ORIGIN_FORM: PolicyLineError =
+    PolicyLineError::Form("origin <the first line of the log's checkpoints>");
 
 /// An error parsing a policy file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -52,7 +63,7 @@ pub enum PolicyLineError {
     /// The line has a control character other than tab and LF.
     #[error("the control character {0:#04x} is not allowed")]
     Control(u8),
-    /// The first word is not one of the four keywords.
+    /// The first word is not a keyword.
     // The file could contain anything, even a passphrase, so the message does not repeat its words.
     #[error("it does not begin with log, witness, group or quorum")]
     Keyword(PolicyWord),
@@ -60,7 +71,7 @@ pub enum PolicyLineError {
     #[error("expected `{0}`")]
     Form(&'static str),
     /// A key is not a valid vkey.
-    #[error(transparent)]
+    #[error("{0}{advice}", advice = if *.0 == VkeyError::Parts { HEX_ADVICE } else { "" })]
     Vkey(#[from] VkeyError),
     /// A key is not UTF-8.
     #[error("the vkey is not UTF-8")]
@@ -93,8 +104,9 @@ impl Policy {
         };
         let mut draft = PolicyDraft::new();
         let mut quorum = None;
+        let mut origin = None;
         for (line, number) in lines.split(|octet| *octet == b'\n').zip(1..) {
-            parse_line(line, &mut draft, &mut quorum)
+            parse_line(line, &mut draft, &mut quorum, &mut origin)
                 .map_err(|reason| PolicyTextError::Line { number, reason })?;
         }
         let quorum = quorum.ok_or(PolicyTextError::NoQuorum)?;
@@ -114,6 +126,11 @@ impl Policy {
         for log in &self.ml_dsa_logs {
             let url = log.url.as_ref().map(PolicyWord::as_bytes);
             write_line(&mut text, [b"log", log.vkey.to_string().as_bytes()].into_iter().chain(url));
+        }
+        for log in &self.foreign_logs {
+            let url = log.url.as_ref().map(PolicyWord::as_bytes);
+            write_line(&mut text, [b"origin", log.origin.as_str().as_bytes()].into_iter());
+            write_line(&mut text, [b"log", log.key.to_string().as_bytes()].into_iter().chain(url));
         }
         for witness in &self.witnesses {
             let url = witness.url.as_ref().map(PolicyWord::as_bytes);
@@ -159,11 +176,12 @@ fn write_line<'a>(text: &mut Vec<u8>, words: impl Iterator<Item = &'a [u8]>) {
     text.push(b'\n');
 }
 
-/// Parses one line into the draft or the name of the quorum, which may be [`NONE`].
+/// Parses one line into the draft, the name of the quorum, which may be [`NONE`], or the origin of the next logs.
 fn parse_line(
     line: &[u8],
     draft: &mut PolicyDraft,
     quorum: &mut Option<PolicyWord>,
+    origin: &mut Option<Origin>,
 ) -> Result<(), PolicyLineError> {
     if let Some(control) = line.iter().find(|octet| matches!(octet, 0..=8 | 0x0a..=0x1f | 0x7f)) {
         return Err(PolicyLineError::Control(*control));
@@ -177,10 +195,15 @@ fn parse_line(
         (b"group" | b"quorum", [name, ..]) if *name != NONE && !draft.has_witnesses() => {
             return Err(PolicyLineError::NoWitness);
         }
-        (b"log", [key, url @ ..]) if url.len() < 2 => draft.add_log_key(vkey(key)?, optional(url)?)?,
+        (b"origin", _) => *origin = Some(parse_origin(line).ok_or(ORIGIN_FORM)?),
+        (b"log", [key, url @ ..]) if url.len() < 2 => {
+            let key: LogKey = vkey(key)?;
+            let origin = origin.clone().or_else(|| Origin::new(key.name().as_str()).ok());
+            draft.add_log_key(origin.ok_or(ORIGIN_FORM)?, key, optional(url)?)?;
+        }
         (b"log", _) => return Err(PolicyLineError::Form("log <vkey> [<url>]")),
         (b"witness", [name, key, url @ ..]) if url.len() < 2 => {
-            draft.add_witness(PolicyWord::new(*name)?, vkey(key)?, optional(url)?)?;
+            draft.add_witness(PolicyWord::new(*name)?, vkey::<NoteKey>(key)?, optional(url)?)?;
         }
         (b"witness", _) => return Err(PolicyLineError::Form("witness <name> <vkey> [<url>]")),
         (b"group", [name, threshold, members @ ..]) => {
@@ -203,7 +226,13 @@ fn parse_line(
     Ok(())
 }
 
-fn vkey(word: &[u8]) -> Result<NoteKey, PolicyLineError> {
+/// Reads the rest of the line, since an origin may contain spaces.
+fn parse_origin(line: &[u8]) -> Option<Origin> {
+    let origin = line.trim_ascii().strip_prefix(b"origin")?.trim_ascii();
+    Origin::new(str::from_utf8(origin).ok()?).ok()
+}
+
+fn vkey<K: FromStr<Err = VkeyError>>(word: &[u8]) -> Result<K, PolicyLineError> {
     Ok(str::from_utf8(word).map_err(|_| PolicyLineError::VkeyNotUtf8)?.parse()?)
 }
 

@@ -11,6 +11,7 @@
 use alloc::{
     format,
     string::{String, ToString},
+    vec::Vec,
 };
 use core::fmt;
 
@@ -26,7 +27,7 @@ pub use crate::{
 };
 use crate::{
     Checkpoint, CheckpointError, Cosignature, EMPTY_ROOT, Note, NoteError, NoteSignature, NoteVerifyError,
-    Origin, ProofError, TreeSize, UnixSeconds,
+    Origin, ProofError, TreeSize, UnixSeconds, log_key::LogKey, note_key::LineKey as _,
 };
 
 /// A witness's name and keys.
@@ -210,14 +211,26 @@ impl Witness {
         last: Option<&Cosigned>,
         now: UnixSeconds,
     ) -> Result<PendingCosignature, Refusal> {
-        let log_keys = log_keys.into_iter();
+        let log_keys: Vec<LogKey> = log_keys.into_iter().cloned().map(LogKey::from).collect();
+        self.decide_by(request, &log_keys, last, now)
+    }
+
+    /// Like [`decide`](Self::decide), for log keys of any type.
+    #[doc(hidden)]
+    pub fn decide_by(
+        &self,
+        request: &AddCheckpoint,
+        log_keys: &[LogKey],
+        last: Option<&Cosigned>,
+        now: UnixSeconds,
+    ) -> Result<PendingCosignature, Refusal> {
         let (old, proof, checkpoint) = (request.old(), request.proof(), request.checkpoint());
         let (origin, size) = (checkpoint.origin(), checkpoint.size());
-        if log_keys.clone().next().is_none() {
+        if log_keys.is_empty() {
             return Err(Refusal::UnknownOrigin(origin.clone()));
         }
         let untrusted = |reason| Refusal::Untrusted { origin: origin.clone(), reason };
-        request.note().verify(log_keys.clone()).map_err(untrusted)?;
+        LogKey::verify(request.note(), log_keys).map_err(untrusted)?;
         if old > size {
             return Err(Refusal::OldBeyondSize { old, size });
         }
@@ -241,7 +254,7 @@ impl Witness {
         let now = last.map_or(now, |last| self.date_after(&last.note, now));
         let lines = self.cosign(checkpoint, now);
         // The record omits lines by other keys, because they were not verified.
-        let is_trusted = |line: &&NoteSignature| log_keys.clone().any(|vkey| line.is_by(vkey));
+        let is_trusted = |line: &&NoteSignature| log_keys.iter().any(|key| key.has_made(line));
         let trusted = request.note().signatures().iter().filter(is_trusted);
         let mut note = Note::new(request.note().text().clone(), lines.0.clone());
         for line in lines.1.iter().chain(trusted) {

@@ -23,10 +23,10 @@ use std::{
     sync::Arc,
 };
 
-use jurat_crypto::{Digest, KeyName};
+use jurat_crypto::Digest;
 use jurat_log::{
     CheckpointError, MAX_ENTRY_BYTES, MAX_NOTE_BYTES, MAX_POLICY_BYTES, Note, NoteError, Origin, Policy,
-    PolicyTextError, TILE_WIDTH, TileCoord, TileKind, TreeSize,
+    PolicyTextError, TILE_WIDTH, TileCoord, TileKind, TreeSize, internal::all_origins,
 };
 
 use crate::{
@@ -141,8 +141,8 @@ impl MirroredLog {
     /// Creates a mirrored log from a policy that lists exactly one log, and the sources from which to read
     /// it.
     pub fn new(policy: Policy, sources: Vec<String>) -> Result<Self, MirrorDirError> {
-        let name = policy.origins().next().ok_or(MirrorDirError::NoLog)?.as_str();
-        if let Some(other) = policy.origins().map(KeyName::as_str).find(|other| *other != name) {
+        let name = all_origins(&policy).next().ok_or(MirrorDirError::NoLog)?;
+        if let Some(other) = all_origins(&policy).find(|other| *other != name) {
             return Err(MirrorDirError::SeveralLogs { first: name.into(), other: other.into() });
         }
         let origin =

@@ -1,7 +1,9 @@
 //! Storage of a witness's records of other logs, with a directory for each log.
 //!
 //! ```text
-//! <hex SHA-256 of the origin>/keys         the log's keys, one vkey per line
+//! <hex SHA-256 of the origin>/keys         the log's Ed25519 keys that are named after it, one per line
+//! <hex SHA-256 of the origin>/other-keys   the origin, then the log's other keys, one per line
+//! <hex SHA-256 of the origin>/served       of the node's own log: last checkpoint that others cosigned
 //! <hex SHA-256 of the origin>/checkpoint   last checkpoint cosigned by the witness
 //! <hex SHA-256 of the origin>/forks/<hex SHA-256 of the evidence>.evidence
 //! <hex SHA-256 of the origin>/false-subjects/<hex SHA-256 of the checkpoint>.evidence
@@ -17,7 +19,7 @@ use std::{
 };
 
 use jurat_crypto::{Digest, Vkey, VkeyError};
-use jurat_log::{CheckpointError, Origin};
+use jurat_log::{CheckpointError, MAX_NOTE_BYTES, Origin, internal::LogKey};
 
 use crate::{
     DiskError, Kept, MAX_CHECKPOINT_BYTES, Vfs,
@@ -31,7 +33,12 @@ pub const MAX_LOG_KEYS: usize = 100;
 /// Maximum length of a log's vkey string, in bytes: a name of 255 bytes and the rest.
 const MAX_KEY_LINE: usize = 400;
 
+/// Maximum length of a vkey string of any type, in bytes. ML-DSA-44 keys are the longest.
+const MAX_OTHER_KEY_LINE: usize = 2100;
+
 const KEYS: &str = "keys";
+const OTHER_KEYS: &str = "other-keys";
+const SERVED: &str = "served";
 const CHECKPOINT: &str = "checkpoint";
 
 /// An error using a witness's directory.
@@ -124,13 +131,15 @@ impl WitnessDir {
     /// Removes a log's keys; returns false if it had none. The last cosigned checkpoint is kept, and
     /// cosigning continues from there if the log is added again.
     pub fn forget(&self, origin: &Origin) -> Result<bool, WitnessDirError> {
-        let path = self.dir_of(origin).join(KEYS);
-        if self.vfs.file_len(&path)?.is_none() {
-            return Ok(false);
+        let mut was_known = false;
+        for path in [KEYS, OTHER_KEYS].map(|name| self.dir_of(origin).join(name)) {
+            if self.vfs.file_len(&path)?.is_some() {
+                self.vfs.remove_file(&path)?;
+                sync_parent(&*self.vfs, &path)?;
+                was_known = true;
+            }
         }
-        self.vfs.remove_file(&path)?;
-        sync_parent(&*self.vfs, &path)?;
-        Ok(true)
+        Ok(was_known)
     }
 
     /// Returns the keys of a log; empty if the log is unknown.
@@ -140,12 +149,7 @@ impl WitnessDir {
 
     /// Returns all known logs.
     pub fn logs(&self) -> Result<Vec<FollowedLog>, WitnessDirError> {
-        let names = match self.vfs.list(&self.root) {
-            Err(error) if error.is_not_found() => return Ok(Vec::new()),
-            names => names?,
-        };
-        let logs = names.iter().map(|name| self.read_keys(&self.root.join(name)));
-        logs.filter_map(Result::transpose).collect()
+        self.log_dirs()?.iter().filter_map(|dir| self.read_keys(dir).transpose()).collect()
     }
 
     /// Locks the record of a log for reading and replacing it.
@@ -180,6 +184,13 @@ impl WitnessDir {
     /// Returns the record of the log whose origin has this SHA-256 digest, as requested by monitors.
     pub fn record_by_digest(&self, origin: &Digest) -> Result<Option<Vec<u8>>, DiskError> {
         self.read(&self.root.join(origin.to_string()).join(CHECKPOINT))
+    }
+
+    fn log_dirs(&self) -> Result<Vec<PathBuf>, DiskError> {
+        match self.vfs.list(&self.root) {
+            Err(error) if error.is_not_found() => Ok(Vec::new()),
+            names => Ok(names?.iter().map(|name| self.root.join(name)).collect()),
+        }
     }
 
     fn dir_of(&self, origin: &Origin) -> PathBuf {
@@ -219,6 +230,67 @@ impl WitnessDir {
             sync_parent(&*self.vfs, &self.root)?;
         }
         replace(&*self.vfs, path, content)
+    }
+}
+
+/// Methods for the other crates of the workspace.
+#[doc(hidden)]
+impl WitnessDir {
+    /// Adds a key of any type and name to a log.
+    pub fn trust_for(&self, origin: &Origin, key: &LogKey) -> Result<(), WitnessDirError> {
+        if let Some(key) = key.as_member_of(origin) {
+            return self.trust(key).map(drop);
+        }
+
+        let dir = self.dir_of(origin);
+        let keys = self.read_other_keys(&dir)?.map_or_else(Vec::new, |(_, keys)| keys);
+        if keys.contains(key) {
+            return Ok(());
+        }
+        if keys.len() >= MAX_LOG_KEYS {
+            return Err(WitnessDirError::TooManyKeys(origin.clone()));
+        }
+        let lines: String = keys.iter().chain([key]).map(|key| format!("{key}\n")).collect();
+        Ok(self.replace(&dir.join(OTHER_KEYS), format!("{origin}\n{lines}").as_bytes())?)
+    }
+
+    /// Returns a log's keys of all types and names.
+    pub fn all_keys(&self, origin: &Origin) -> Result<Vec<LogKey>, WitnessDirError> {
+        let others = self.read_other_keys(&self.dir_of(origin))?.into_iter().flat_map(|(_, keys)| keys);
+        Ok(self.keys(origin)?.into_iter().map(LogKey::from).chain(others).collect())
+    }
+
+    /// Returns the origins of all logs that have a key.
+    pub fn origins(&self) -> Result<Vec<Origin>, WitnessDirError> {
+        let origin_of = |dir: &PathBuf| match self.read_keys(dir)? {
+            Some(log) => Ok(Some(log.origin)),
+            None => Ok(self.read_other_keys(dir)?.map(|(origin, _)| origin)),
+        };
+        self.log_dirs()?.iter().filter_map(|dir| origin_of(dir).transpose()).collect()
+    }
+
+    /// Stores the last checkpoint of the node's own log that outside witnesses cosigned.
+    pub fn keep_served(&self, origin: &Origin, note: &[u8]) -> Result<(), DiskError> {
+        self.replace(&self.dir_of(origin).join(SERVED), note)
+    }
+
+    /// Returns the checkpoint that [`keep_served`](Self::keep_served) stored.
+    pub fn served(&self, origin: &Origin) -> Result<Vec<u8>, DiskError> {
+        self.vfs.read(&self.dir_of(origin).join(SERVED), MAX_NOTE_BYTES as u64)
+    }
+
+    fn read_other_keys(&self, dir: &Path) -> Result<Option<(Origin, Vec<LogKey>)>, WitnessDirError> {
+        let path = dir.join(OTHER_KEYS);
+        let text = match self.vfs.read(&path, (MAX_LOG_KEYS * MAX_OTHER_KEY_LINE) as u64) {
+            Err(error) if error.is_not_found() => return Ok(None),
+            text => String::from_utf8_lossy(&text?).into_owned(),
+        };
+
+        let Some((name, keys)) = text.split_once('\n') else { return Ok(None) };
+        let origin =
+            Origin::new(name).map_err(|error| WitnessDirError::NotAnOrigin { name: name.into(), error })?;
+        let keys: Result<_, _> = keys.lines().map(str::parse).collect();
+        Ok(Some((origin, keys.map_err(|error| WitnessDirError::Key { path, error })?)))
     }
 }
 

@@ -11,6 +11,7 @@ mod inclusion_batches;
 #[cfg(feature = "ml-dsa")]
 mod ml_dsa;
 mod notes;
+mod plain;
 mod policies;
 mod reader;
 mod receipts;
