@@ -127,7 +127,7 @@ fn verify(arguments: &VerifyArguments, output: Output) -> Result<(), Failure> {
         (Read::Fork(evidence), Some(policy), _) => {
             let policy = files::read_policy(policy)?;
             let signers = evidence.verify(&policy).map_err(|error| proves(file, "no fork", &error))?;
-            let fork = Fork::verified(file, &evidence, &signers);
+            let fork = Fork::verified(file, &evidence, &signers, &policy);
             output.result(&fork, || fork.describe());
         }
         (Read::Lie(evidence), _, Some(council)) => {

@@ -13,7 +13,7 @@ use jurat_client::{
     url::check_onion,
 };
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, Note, Origin, Policy, TILE_WIDTH, TileCoord, TreeSize};
+use jurat_log::{Checkpoint, Note, Origin, Policy, TILE_WIDTH, TileCoord, TreeSize, internal::all_log_urls};
 use jurat_member::CouncilHistory;
 use jurat_server::{Config, LogConfig, LogPeers, LogShown, MAX_MIRRORS, MirrorConfig, Source, SourceError};
 use jurat_store::{MirrorDir, MirrorDirError, MirroredLog, StdFs};
@@ -186,6 +186,9 @@ struct Shown {
     /// The first entry in the copy, if its beginning is missing.
     #[serde(skip_serializing_if = "Option::is_none")]
     first_entry: Option<u64>,
+    /// Time at which the copy last grew.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unchanged_since: Option<String>,
     /// The network of the followed council, if there is one.
     network: Option<String>,
     /// The last known epoch of the followed council.
@@ -338,7 +341,7 @@ fn council_of(dir: &MirrorDir, origin: &Origin) -> Result<Option<CouncilHistory>
 fn absolute(sources: &[String], policy: &Policy) -> Result<Vec<String>, Failure> {
     let mut sources = sources.to_vec();
     if sources.is_empty() {
-        sources = policy.logs().iter().filter_map(|log| Some(log.url.as_ref()?.to_string())).collect();
+        sources = all_log_urls(policy).map(ToString::to_string).collect();
     }
     let absolute = |source: String| match Source::new(&source) {
         Ok(Source::Http(url)) => check_onion(&url).map(|()| url).map_err(Failure::Usage),
@@ -368,6 +371,9 @@ struct Synced<'a> {
     /// The first entry in the copy, if its beginning is missing.
     #[serde(skip_serializing_if = "Option::is_none")]
     first_entry: Option<u64>,
+    /// Time at which the copy last grew.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unchanged_since: Option<String>,
 }
 
 fn sync(arguments: &SyncArguments, output: Output) -> Result<(), Failure> {
@@ -380,7 +386,12 @@ fn sync(arguments: &SyncArguments, output: Output) -> Result<(), Failure> {
     let logs = logs.map_err(Failure::unreachable)?;
     for log in &logs {
         let first_entry = log.log_size.and_then(|size| first_entry(&root, &log.origin, size));
-        output.result(&Synced { log, first_entry }, || describe_synced(log) + &describe_pruned(first_entry));
+        let synced = Synced { log, first_entry, unchanged_since: unchanged_since(&root, &log.origin) };
+        output.result(&synced, || {
+            describe_synced(log)
+                + &describe_age(synced.unchanged_since.as_deref())
+                + &describe_pruned(first_entry)
+        });
     }
     if let Some(log) = logs.iter().find(|log| log.forks > 0) {
         return Err(Failure::False(format!(
@@ -441,6 +452,7 @@ fn show(root: &Path, log: &MirroredLog, output: Output) -> Result<(), Failure> {
         first_entry: checkpoint
             .as_ref()
             .and_then(|checkpoint| first_entry(root, log.origin().as_str(), checkpoint.size().value())),
+        unchanged_since: unchanged_since(root, log.origin().as_str()),
         network: council.as_ref().map(|council| council.genesis().network().0.to_string()),
         epoch: council.as_ref().map(|council| council.epoch().0),
         forks: dir.forks(log.origin()).map_err(Failure::unreachable)?,
@@ -458,6 +470,18 @@ fn first_entry(root: &Path, origin: &str, size: u64) -> Option<u64> {
     (missing > 0).then_some((missing * TILE_WIDTH) as u64)
 }
 
+/// Returns the time at which the copy of a log got its checkpoint. Most logs put no time in their checkpoints, so
+/// only this shows that all sources are stale.
+fn unchanged_since(root: &Path, origin: &str) -> Option<String> {
+    let checkpoint = root.join(Digest::of(origin.as_bytes()).to_string()).join("checkpoint");
+    let written = checkpoint.metadata().ok()?.modified().ok()?.duration_since(std::time::UNIX_EPOCH).ok()?;
+    Some(jurat_client::time::rfc3339_seconds(written.as_secs()))
+}
+
+fn describe_age(unchanged_since: Option<&str>) -> String {
+    unchanged_since.map_or_else(String::new, |time| format!("\n  unchanged since {time}"))
+}
+
 fn describe_pruned(first_entry: Option<u64>) -> String {
     first_entry
         .map_or_else(String::new, |first| format!("\n  PRUNED    the copy lacks the entries before {first}"))
@@ -472,6 +496,7 @@ fn describe(shown: &Shown) -> String {
         (Some(size), Some(root)) => text += &format!("\n  verified  {size} entries, root {root}"),
         _ => text += "\n  verified  nothing yet",
     }
+    text += &describe_age(shown.unchanged_since.as_deref());
     text += &describe_pruned(shown.first_entry);
     if let (Some(network), Some(epoch)) = (&shown.network, shown.epoch) {
         text += &format!("\n  council   network {network}, epoch {epoch}");

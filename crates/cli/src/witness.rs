@@ -6,10 +6,9 @@ use std::{path::PathBuf, sync::Arc};
 
 use clap::{Args, Subcommand};
 use jurat_client::time::rfc3339_seconds;
-use jurat_crypto::Vkey;
-use jurat_log::{Checkpoint, Cosignature, Note, Origin};
+use jurat_log::{Checkpoint, Cosignature, Note, Origin, internal::LogKey};
 use jurat_server::Config;
-use jurat_store::{FollowedLog, StdFs, WitnessDir};
+use jurat_store::{StdFs, WitnessDir};
 use serde::Serialize;
 
 use super::{Failure, output::Output, passphrase::PassphraseArguments};
@@ -27,13 +26,16 @@ pub(super) enum Command {
 /// Let a node cosign a log's checkpoints; takes effect at once
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat witness trust council/node-1 'log.example+67dc3e5d+AYqI..'\n\
-    The key's name is the log's origin. A log may have several keys.")]
+    A log may have several keys: Ed25519, ECDSA on P-256, or ML-DSA-44.")]
 pub(super) struct TrustArguments {
     /// The node's directory, with its node.toml
     dir: PathBuf,
     /// The log's keys
     #[arg(value_name = "VKEY", required = true)]
-    keys: Vec<Vkey>,
+    keys: Vec<LogKey>,
+    /// The first line of the log's checkpoints [default: the key's name]
+    #[arg(long, value_name = "TEXT")]
+    origin: Option<String>,
 }
 
 /// Stop cosigning a log's checkpoints
@@ -94,22 +96,7 @@ struct Shown {
 
 pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
     match command {
-        Command::Trust(arguments) => {
-            let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
-            let own = config.own_log().map_err(Failure::unreachable)?;
-            for key in &arguments.keys {
-                if own.as_ref().is_some_and(|own| key.name().as_str() == own.as_str()) {
-                    let message = "this is the node's own log, whose checkpoints its council cosigns";
-                    return Err(Failure::Usage(message.into()));
-                }
-            }
-            let dir = witness_dir(&config);
-            for key in &arguments.keys {
-                let log = dir.trust(key).map_err(Failure::unreachable)?;
-                show(&dir, &log, output)?;
-            }
-            Ok(())
-        }
+        Command::Trust(arguments) => trust(arguments, output),
         Command::Forget(arguments) => {
             let dir = witness_dir(&Config::read(&arguments.dir).map_err(Failure::unreachable)?);
             let origin =
@@ -124,12 +111,30 @@ pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
         Command::Ask(arguments) => ask::run(arguments, output),
         Command::List(arguments) => {
             let dir = witness_dir(&Config::read(&arguments.dir).map_err(Failure::unreachable)?);
-            for log in dir.logs().map_err(Failure::unreachable)? {
-                show(&dir, &log, output)?;
+            for origin in dir.origins().map_err(Failure::unreachable)? {
+                show(&dir, &origin, output)?;
             }
             Ok(())
         }
     }
+}
+
+fn trust(arguments: &TrustArguments, output: Output) -> Result<(), Failure> {
+    let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    let origin_of = |key: &LogKey| Origin::new(arguments.origin.as_deref().unwrap_or(key.name().as_str()));
+    let origins: Result<Vec<Origin>, _> = arguments.keys.iter().map(origin_of).collect();
+    let origins = origins.map_err(|error| Failure::Usage(error.to_string()))?;
+    if config.own_log().map_err(Failure::unreachable)?.is_some_and(|own| origins.contains(&own)) {
+        let message = "this is the node's own log, whose checkpoints its council cosigns";
+        return Err(Failure::Usage(message.into()));
+    }
+
+    let dir = witness_dir(&config);
+    for (origin, key) in origins.iter().zip(&arguments.keys) {
+        dir.trust_for(origin, key).map_err(Failure::unreachable)?;
+        show(&dir, origin, output)?;
+    }
+    Ok(())
 }
 
 fn keys(arguments: &KeysArguments, output: Output) -> Result<(), Failure> {
@@ -161,8 +166,8 @@ fn witness_dir(config: &Config) -> WitnessDir {
     WitnessDir::new(Arc::new(StdFs), &config.witness)
 }
 
-fn show(dir: &WitnessDir, log: &FollowedLog, output: Output) -> Result<(), Failure> {
-    let record = dir.record(&log.origin).read().map_err(Failure::unreachable)?;
+fn show(dir: &WitnessDir, origin: &Origin, output: Output) -> Result<(), Failure> {
+    let record = dir.record(origin).read().map_err(Failure::unreachable)?;
     let note = record.and_then(|record| Note::parse(&record).ok());
     let checkpoint = note.as_ref().and_then(|note| Checkpoint::parse(note.text()).ok());
     // The witness's own signature comes first in its record.
@@ -170,12 +175,12 @@ fn show(dir: &WitnessDir, log: &FollowedLog, output: Output) -> Result<(), Failu
         .as_ref()
         .and_then(|note| Some(Cosignature::from_bytes(note.signatures().first()?.bytes())?.time()));
     let shown = Shown {
-        origin: log.origin.to_string(),
-        keys: log.keys.iter().map(ToString::to_string).collect(),
+        origin: origin.to_string(),
+        keys: dir.all_keys(origin).map_err(Failure::unreachable)?.iter().map(ToString::to_string).collect(),
         log_size: checkpoint.as_ref().map(|checkpoint| checkpoint.size().value()),
         root: checkpoint.as_ref().map(|checkpoint| checkpoint.root().to_string()),
         time: time.map(|time| rfc3339_seconds(time.value())),
-        forks: dir.forks(&log.origin).map_err(Failure::unreachable)?,
+        forks: dir.forks(origin).map_err(Failure::unreachable)?,
     };
     output.result(&shown, || describe(&shown));
     Ok(())

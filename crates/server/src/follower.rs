@@ -100,12 +100,11 @@ async fn serve_follower(
     let witness = follower_witness(&origin, &config.name, &seed).map_err(RunError::Stopped)?;
     let followed_log = WitnessedLog::Followed(origin.clone(), rules.first_keys().into(), reader.clone());
     let patience = crate::config::duration(config.http.receipt_timeout.max(1));
-    let witnessed = Witnessed::default();
-    let outside = config
-        .checkpoint_policy()?
-        .map(|policy| OutsideWitnesses::new(policy, reader.clone(), outgoing.clone(), witnessed.clone()));
-    let publisher =
-        place.map(|place| Publisher::new(place, &config, reader.clone(), rules.cosigners().clone()));
+    let witnessed = Witnessed::open(&config, &origin, &reader)?;
+    let outside = OutsideWitnesses::new(&witnessed, reader.clone(), outgoing.clone(), None);
+    let publisher = place.map(|place| {
+        Publisher::new(place, &config, reader.clone(), rules.cosigners().clone(), witnessed.clone())
+    });
     let following = Arc::new(Following {
         name: config.name.to_string(),
         origin,
@@ -255,6 +254,7 @@ impl Following {
     /// Returns alarms that need the operator's attention.
     pub(crate) fn alarms(&self) -> Vec<String> {
         let mut alarms = http::fork_alarms(&self.mirrors, &self.witness);
+        alarms.extend(self.log.witnessed.alarm());
         alarms.extend(
             self.shown().and_then(|log| log.error).map(|error| format!("the log is not mirrored: {error}")),
         );

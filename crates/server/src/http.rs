@@ -5,7 +5,7 @@ pub(crate) mod attestations;
 mod bulletin_metrics;
 mod bulletins;
 pub(crate) mod council;
-mod events;
+pub(crate) mod events;
 pub(crate) mod intake;
 mod messages;
 pub(crate) mod metrics;
@@ -13,6 +13,7 @@ pub(crate) mod mirror_metrics;
 pub(crate) mod mirrors;
 pub(crate) mod operations;
 pub(crate) mod pages;
+mod plain_checkpoint;
 pub(crate) mod publish_metrics;
 pub(crate) mod read;
 pub(crate) mod records;
@@ -55,10 +56,11 @@ pub(crate) fn bulletin_turns() -> Arc<Semaphore> {
 }
 
 /// Returns all routes of a node. `openapi.json` describes each of them.
-fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 43] {
+fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 44] {
     [
         ("/", get(read::front_page)),
         ("/checkpoint", get(read::checkpoint)),
+        ("/plain-checkpoint", get(plain_checkpoint::get)),
         ("/tile/{*path}", get(read::tile)),
         ("/records", get(records::records).post(records::submit)),
         ("/consistency-proof", get(records::consistency)),

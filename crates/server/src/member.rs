@@ -17,7 +17,7 @@ use crate::{
     http::{self, LogView, Shared},
     mirror::Mirrors,
     on_disk::{open_data, recover, rehearse, tell_conversion, tell_losses},
-    outside_witnesses::{OutsideWitnesses, Witnessed},
+    outside_witnesses::{OutsideWitnesses, PlainSigner, Witnessed},
     owner_socket,
     publisher::{Place, Publisher},
     sockets::{listen, local_address, reach_proxy},
@@ -92,12 +92,13 @@ async fn serve_member(
         owner_tcp.as_ref().map(|_| bulletins::Token::open(dir.path())).transpose().map_err(unusable)?;
 
     let reader = member.reader.clone();
-    let witnessed = Witnessed::default();
-    let outside = config
-        .checkpoint_policy()?
-        .map(|policy| OutsideWitnesses::new(policy, reader.clone(), outgoing.clone(), witnessed.clone()));
+    let witnessed = Witnessed::open(&config, genesis.origin(), &reader)?;
+    let plain_signer = Arc::new(PlainSigner::new(own.log.name().clone(), &seed));
+    let outside =
+        OutsideWitnesses::new(&witnessed, reader.clone(), outgoing.clone(), Some(plain_signer.clone()));
     let cosigners = Cosigners::Council(member.history.clone());
-    let publisher = place.map(|place| Publisher::new(place, &config, reader.clone(), cosigners));
+    let publisher =
+        place.map(|place| Publisher::new(place, &config, reader.clone(), cosigners, witnessed.clone()));
     let mirrors = Mirrors::new(config.mirrors.clone(), &config.mirror, outgoing);
     let timeouts = Timeouts {
         receipt: crate::config::duration(config.http.receipt_timeout),
@@ -112,6 +113,7 @@ async fn serve_member(
             config.witness.clone(),
         ),
         council,
+        plain_signer,
         member,
         log: LogView {
             reader,

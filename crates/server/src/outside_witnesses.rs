@@ -1,191 +1,253 @@
 //! Cosignatures of witnesses outside the council on the checkpoint that this node serves.
 //!
-//! The operator configures the policy that readers use. Witnesses for which the policy has a URL are asked to
-//! cosign the latest certified checkpoint if they have not done so (C2SP tlog-witness). A checkpoint that
-//! then satisfies the policy is served until a newer one does.
+//! The operator configures the policy that readers use. The node offers one certified checkpoint at a time, the
+//! candidate, to all witnesses for which the policy has a URL. It serves the candidate as soon as that satisfies
+//! the policy, without waiting for spare witnesses. Each witness has at most one request in flight.
+
+mod request;
+mod served;
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::{Arc, PoisonError, RwLock},
+    collections::BTreeMap,
+    error::Error,
+    sync::Arc,
     time::{Duration, Instant},
 };
 
-use http_body_util::Full;
-use hyper::Request;
 use jurat_client::outgoing::Outgoing;
 use jurat_gossip::Backoff;
 use jurat_log::{
-    AddCheckpoint, ConsistencyProof, Note, NoteSignature, Policy, PolicyWitness, TreeSize, WitnessAnswer,
+    Note, NoteKey, NoteSignature, TreeSize,
+    internal::{NotCosigned, WitnessClient, is_inside},
 };
 use jurat_store::LogReader;
-use tokio::{sync::watch, task::JoinSet, time::sleep};
+use tokio::{
+    sync::watch,
+    task::{JoinSet, spawn_blocking},
+    time::{MissedTickBehavior, interval},
+};
 use tracing::warn;
+
+pub(crate) use request::PlainSigner;
+pub(crate) use served::Witnessed;
+
+use request::Requester;
+use served::Served;
 
 /// Interval between checks for a new checkpoint.
 const PAUSE: Duration = Duration::from_secs(1);
-/// Longest delay after witnesses have failed, in milliseconds.
-const LONGEST_PAUSE: u64 = 30_000;
-/// Maximum time for a witness's answer.
-const PATIENCE: Duration = Duration::from_secs(10);
-/// Maximum time for which a checkpoint is served in place of newer ones without enough cosignatures.
-const SHOWN_FOR: Duration = Duration::from_mins(1);
-/// Maximum number of attempts to match the size that a witness saw last. Others may submit checkpoints to it
-/// at the same time.
-const ATTEMPTS: usize = 4;
-/// Maximum size of an answer in bytes. It has only a line or two.
-const MAX_ANSWER: usize = 64 * 1024;
+/// Delay after a witness's first failure, in milliseconds.
+const FIRST_REST: u64 = 500;
+/// Longest delay after a witness's failures, in milliseconds.
+const LONGEST_REST: u64 = 30_000;
 
-/// The last checkpoint that satisfied the policy, if there is one.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Witnessed(Arc<RwLock<Option<Shown>>>);
-
-#[derive(Debug)]
-struct Shown {
-    size: TreeSize,
-    note: Arc<str>,
-    since: Instant,
-}
-
-impl Witnessed {
-    /// Returns the checkpoint to serve while `latest` is the latest certified one.
-    pub(crate) fn or_latest(&self, size: TreeSize, latest: Arc<str>) -> Arc<str> {
-        match &*self.0.read().unwrap_or_else(PoisonError::into_inner) {
-            Some(shown) if shown.size == size || shown.since.elapsed() < SHOWN_FOR => shown.note.clone(),
-            _ => latest,
-        }
-    }
-
-    fn size(&self) -> Option<TreeSize> {
-        self.0.read().unwrap_or_else(PoisonError::into_inner).as_ref().map(|shown| shown.size)
-    }
-
-    fn show(&self, size: TreeSize, note: &Note) {
-        let shown = Shown { size, note: note.to_string().into(), since: Instant::now() };
-        *self.0.write().unwrap_or_else(PoisonError::into_inner) = Some(shown);
-    }
-}
+/// An error that is logged, and whose step is then repeated.
+type Failure = Box<dyn Error + Send + Sync>;
 
 /// Requests cosignatures from the witnesses.
 pub(crate) struct OutsideWitnesses {
-    policy: Policy,
+    served: Arc<Served>,
     reader: LogReader,
-    outgoing: Outgoing,
-    witnessed: Witnessed,
-    /// Size of the log that each witness cosigned last, by its URL.
-    cosigned: BTreeMap<String, TreeSize>,
+    requester: Arc<Requester>,
+    /// The witnesses, by URL.
+    peers: BTreeMap<String, Peer>,
+    requests: JoinSet<Reply>,
+    candidate: Option<Candidate>,
+    /// True if the present lack of cosignatures is in the node's log.
+    has_warned: bool,
+}
+
+/// The checkpoint for which cosignatures are collected.
+struct Candidate {
+    size: TreeSize,
+    note: Note,
+    is_served: bool,
+}
+
+/// A witness at one URL.
+struct Peer {
+    keys: Vec<NoteKey>,
+    /// `None` while a request is in flight.
+    client: Option<WitnessClient>,
+    /// Size of the last candidate that the witness has cosigned, or never will.
+    settled: TreeSize,
+    backoff: Backoff,
+    rests_until: Instant,
+    /// The reason why the last request brought no cosignature.
+    failure: Option<String>,
+}
+
+/// The result of offering one candidate to one witness.
+struct Reply {
+    url: String,
+    size: TreeSize,
+    client: WitnessClient,
+    lines: Result<Vec<NoteSignature>, Failure>,
 }
 
 impl OutsideWitnesses {
-    pub(crate) fn new(policy: Policy, reader: LogReader, outgoing: Outgoing, witnessed: Witnessed) -> Self {
-        Self { policy, reader, outgoing, witnessed, cosigned: BTreeMap::new() }
+    /// Returns `None` if the node has no policy for its checkpoint. Only members have a `signer`.
+    pub(crate) fn new(
+        witnessed: &Witnessed,
+        reader: LogReader,
+        outgoing: Outgoing,
+        signer: Option<Arc<PlainSigner>>,
+    ) -> Option<Self> {
+        let served = witnessed.0.clone()?;
+        let mut peers = BTreeMap::new();
+        for witness in served.policy.witnesses() {
+            if let Some(url) = &witness.url {
+                peers.entry(url.to_string()).or_insert_with(Peer::new).keys.push(witness.vkey.clone());
+            }
+        }
+
+        let requester = Arc::new(Requester::new(served.clone(), reader.clone(), outgoing, signer));
+        Some(Self {
+            served,
+            reader,
+            requester,
+            peers,
+            requests: JoinSet::new(),
+            candidate: None,
+            has_warned: false,
+        })
     }
 
     /// Keeps the served checkpoint cosigned until `stop` changes. Does nothing without a policy.
-    pub(crate) async fn run(asking: Option<Self>, mut stop: watch::Receiver<bool>) {
-        let Some(mut asking) = asking else { return };
-        let mut backoff = Backoff::new(1_000, LONGEST_PAUSE);
+    pub(crate) async fn run(witnesses: Option<Self>, mut stop: watch::Receiver<bool>) {
+        let Some(mut witnesses) = witnesses else { return };
+        let mut ticks = interval(PAUSE);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+
         loop {
-            let renewed = tokio::select! {
-                renewed = asking.renew() => renewed,
+            let step = tokio::select! {
+                _ = ticks.tick() => witnesses.advance(),
+                Some(reply) = witnesses.requests.join_next() => {
+                    reply.map(|reply| witnesses.receive(reply)).map_err(Failure::from)
+                }
                 _ = stop.changed() => return,
             };
-            let pause = match renewed {
-                Ok(()) => {
-                    backoff.succeeded();
-                    PAUSE
-                }
-                Err(reason) => {
-                    if backoff.failures() == 0 {
-                        warn!(
-                            reason,
-                            "the latest checkpoint lacks cosignatures that http.checkpoint_policy asks for"
-                        );
-                    }
-                    Duration::from_millis(backoff.failed(rand::random()))
-                }
-            };
-            tokio::select! {
-                () = sleep(pause) => {}
-                _ = stop.changed() => return,
+            witnesses.ask();
+            if let Err(error) = step.and(witnesses.serve().await) {
+                witnesses.warn(&error);
             }
         }
     }
 
-    /// Requests cosignatures for the latest checkpoint if it is new.
-    async fn renew(&mut self) -> Result<(), String> {
-        let latest = self.reader.latest_checkpoint().map_err(|error| error.to_string())?;
-        let Some((size, note)) = latest.filter(|(size, _)| self.witnessed.size() != Some(*size)) else {
+    /// Makes the latest certified checkpoint the candidate, unless the present one may yet succeed. Witnesses that
+    /// are slower than the log would otherwise never cosign the same checkpoint.
+    fn advance(&mut self) -> Result<(), Failure> {
+        if self.candidate.as_ref().is_some_and(|candidate| !candidate.is_served) && self.awaits_reply() {
             return Ok(());
-        };
-        let mut note = Note::parse(note.as_bytes()).map_err(|error| error.to_string())?;
-        let mut answers = JoinSet::new();
-        for url in missing(&self.policy, &note) {
-            let old = self.cosigned.get(&url).copied().unwrap_or_default();
-            let (reader, outgoing, note) = (self.reader.clone(), self.outgoing.clone(), note.clone());
-            answers.spawn(async move {
-                let answer = ask(&outgoing, &url, &reader, &note, old.min(size), size).await;
-                (url, answer)
+        }
+
+        let Some((size, note)) = self.reader.latest_checkpoint()? else { return Ok(()) };
+        if self.candidate.as_ref().map(|candidate| candidate.size).max(self.served.size()) < Some(size) {
+            self.candidate = Some(Candidate { size, note: Note::parse(note.as_bytes())?, is_served: false });
+            self.served.fall_behind();
+        }
+        Ok(())
+    }
+
+    /// Returns true if a request is in flight to a witness that did not fail last time.
+    fn awaits_reply(&self) -> bool {
+        self.peers.values().any(|peer| peer.client.is_none() && peer.backoff.failures() == 0)
+    }
+
+    /// Offers the candidate to each idle witness whose cosignature it lacks.
+    fn ask(&mut self) {
+        let Some(candidate) = &self.candidate else { return };
+        for (url, peer) in self.peers.iter_mut().filter(|(_, peer)| peer.is_due(candidate)) {
+            let Some(mut client) = peer.client.take() else { continue };
+            // Members cosign any certified checkpoint if the old size is 0.
+            if peer.keys.iter().any(|key| is_inside(key.name(), &self.served.origin)) {
+                client = WitnessClient::default();
+            }
+
+            let requester = self.requester.clone();
+            let url = url.clone();
+            let note = candidate.note.clone();
+            let size = candidate.size;
+            self.requests.spawn(async move {
+                let lines = requester.ask(&mut client, &url, &note, size).await;
+                Reply { url, size, client, lines }
             });
         }
-        let mut failures = Vec::new();
-        while let Some(answer) = answers.join_next().await {
-            match answer {
-                Ok((url, Ok(lines))) => {
-                    self.policy.add_cosignatures(&mut note, lines);
-                    self.cosigned.insert(url, size);
-                }
-                Ok((url, Err(reason))) => failures.push(format!("{url}: {reason}")),
-                Err(error) => failures.push(error.to_string()),
-            }
-        }
-        match self.policy.check(&note) {
-            Ok(_) => {
-                self.witnessed.show(size, &note);
-                Ok(())
-            }
-            Err(error) => Err(failures.into_iter().fold(error.to_string(), |all, next| all + "; " + &next)),
-        }
     }
-}
 
-/// Returns the URLs of those witnesses in the policy that have not signed.
-fn missing(policy: &Policy, note: &Note) -> BTreeSet<String> {
-    let has_signed = |witness: &PolicyWitness| {
-        let (name, id) = (witness.vkey.name(), witness.vkey.id());
-        note.signatures().iter().any(|line| line.name() == name && line.id() == id)
-    };
-    let witnesses = policy.witnesses().iter().filter(|witness| !has_signed(witness));
-    witnesses.filter_map(|witness| Some(witness.url.as_ref()?.to_string())).collect()
-}
+    fn receive(&mut self, reply: Reply) {
+        let Some(peer) = self.peers.get_mut(&reply.url) else { return };
+        peer.client = Some(reply.client);
+        peer.failure = reply.lines.as_ref().err().map(ToString::to_string);
 
-/// Requests a cosignature from one witness, which last saw the log at the size `old`. If the witness names
-/// another size, that one counts.
-async fn ask(
-    outgoing: &Outgoing,
-    url: &str,
-    reader: &LogReader,
-    note: &Note,
-    mut old: TreeSize,
-    size: TreeSize,
-) -> Result<Vec<NoteSignature>, String> {
-    for _ in 0..ATTEMPTS {
-        let proof = match old {
-            TreeSize::EMPTY => ConsistencyProof::default(),
-            old => reader.consistency_proof(old, size).map_err(|error| error.to_string())?,
+        let lines = match reply.lines {
+            Ok(lines) => lines,
+            // Another member was quicker, which is no fault of the witness.
+            Err(error) if matches!(error.downcast_ref(), Some(NotCosigned::Overtaken(_))) => Vec::new(),
+            Err(_) => {
+                peer.rests_until =
+                    Instant::now() + Duration::from_millis(peer.backoff.failed(rand::random()));
+                return;
+            }
         };
-        let body = AddCheckpoint::brief(old, proof, note).map_err(|error| error.to_string())?.to_string();
-        let request = Request::post(format!("{}/add-checkpoint", url.trim_end_matches('/')));
-        let request = request.body(Full::new(body.into())).map_err(|error| error.to_string())?;
-        let (status, body) = outgoing.exchange(request, PATIENCE, MAX_ANSWER).await?;
-        match WitnessAnswer::read(status.as_u16(), &body).map_err(|error| error.to_string())? {
-            WitnessAnswer::Cosigned(lines) => return Ok(lines),
-            WitnessAnswer::ProveFrom(seen) if seen > size => {
-                return Err(format!(
-                    "it has cosigned {seen} entries already, and this checkpoint has {size}"
-                ));
-            }
-            WitnessAnswer::ProveFrom(seen) => old = seen,
+        peer.backoff.succeeded();
+        peer.settled = reply.size;
+
+        if let Some(candidate) = self.candidate.as_mut().filter(|candidate| candidate.size == reply.size) {
+            candidate.is_served &= lines.is_empty();
+            self.served.policy.add_cosignatures(&mut candidate.note, lines);
         }
     }
-    Err("others keep it busy".into())
+
+    /// Serves the candidate if it satisfies the policy. Fails if it does not, and no reply is expected.
+    async fn serve(&mut self) -> Result<(), Failure> {
+        let Some(candidate) = self.candidate.as_mut().filter(|candidate| !candidate.is_served) else {
+            return Ok(());
+        };
+        if let Err(error) = self.served.policy.check(&candidate.note) {
+            return if self.awaits_reply() { Ok(()) } else { Err(error.into()) };
+        }
+
+        let served = self.served.clone();
+        let size = candidate.size;
+        let note = candidate.note.to_string();
+        spawn_blocking(move || served.replace(size, note)).await??;
+        candidate.is_served = true;
+        self.has_warned = false;
+        Ok(())
+    }
+
+    fn warn(&mut self, error: &Failure) {
+        if std::mem::replace(&mut self.has_warned, true) {
+            return;
+        }
+        let failures = self
+            .peers
+            .values()
+            .filter_map(|peer| Some(format!("; {}: {}", peer.keys.first()?.name(), peer.failure.as_ref()?)));
+        let reason = error.to_string() + &failures.collect::<String>();
+        warn!(reason, "the latest checkpoint lacks cosignatures that http.checkpoint_policy asks for");
+    }
+}
+
+impl Peer {
+    fn new() -> Self {
+        Self {
+            keys: Vec::new(),
+            client: Some(WitnessClient::default()),
+            settled: TreeSize::EMPTY,
+            backoff: Backoff::new(FIRST_REST, LONGEST_REST),
+            rests_until: Instant::now(),
+            failure: None,
+        }
+    }
+
+    fn is_due(&self, candidate: &Candidate) -> bool {
+        let lines = candidate.note.signatures();
+        let has_signed =
+            |key: &NoteKey| lines.iter().any(|line| line.id() == key.id() && line.name() == key.name());
+        self.settled < candidate.size
+            && self.rests_until <= Instant::now()
+            && !self.keys.iter().all(has_signed)
+    }
 }

@@ -30,7 +30,7 @@ use tracing::{info, warn};
 pub(crate) use place::{Place, PlaceError};
 pub(crate) use progress::Progress;
 
-use crate::Config;
+use crate::{Config, outside_witnesses::Witnessed};
 use place::PublishError;
 use source::{Source, There};
 
@@ -45,6 +45,7 @@ const STORED: &str = "stored";
 /// Publishes a log at one place.
 pub(crate) struct Publisher {
     source: Source,
+    witnessed: Witnessed,
     place: Place,
     interval: Duration,
     progress: Progress,
@@ -58,12 +59,19 @@ pub(crate) struct Publisher {
 
 impl Publisher {
     /// Creates a publisher for the part of the log that is configured to be public.
-    pub(crate) fn new(place: Place, config: &Config, log: LogReader, cosigners: Cosigners) -> Self {
+    pub(crate) fn new(
+        place: Place,
+        config: &Config,
+        log: LogReader,
+        cosigners: Cosigners,
+        witnessed: Witnessed,
+    ) -> Self {
         let minimum = TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX);
         let interval = config.publish.as_ref().map_or(1, |publish| publish.interval.max(1));
         Self {
             source: Source { log, minimum, cosigners },
             progress: Progress::new(place.to_string()),
+            witnessed,
             place,
             interval: crate::config::duration(interval),
             shown: None,
@@ -106,7 +114,7 @@ impl Publisher {
 
     /// Copies everything that is certified and not published yet.
     fn publish(&mut self, tasks: &Handle, stop: &watch::Receiver<bool>) -> Result<(), PublishError> {
-        let Some((size, text)) = self.source.log.latest_checkpoint()? else { return Ok(()) };
+        let Some((size, text)) = self.witnessed.latest(&self.source.log)? else { return Ok(()) };
         let is_known = self.shown.as_ref() == Some(&text);
         if is_known && self.idle_rounds < IDLE_ROUNDS {
             self.idle_rounds += 1;

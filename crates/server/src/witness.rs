@@ -12,8 +12,8 @@ use jurat_crypto::{Digest, KeyName, KeyUse, Seed, Vkey};
 use jurat_engine::{Handle, unix_millis};
 use jurat_log::{
     AddCheckpoint, AddCheckpointError, Checkpoint, ConsistencyProof, Cosignatures, Cosigned, ForkEvidence,
-    LeafIndex, Note, Origin, RecordError, Refusal, Stored, SubjectProofError, SubjectRoot, TreeSize,
-    UnixSeconds, Witness,
+    LeafIndex, Note, Origin, ProofError, RecordError, Refusal, Stored, SubjectProofError, SubjectRoot,
+    TreeSize, UnixSeconds, Witness, internal::LogKey,
 };
 use jurat_member::MemberName;
 use jurat_store::{DiskError, Kept, LogError, LogReader, StdFs, WitnessDir, WitnessDirError};
@@ -134,11 +134,39 @@ impl From<DiskError> for WitnessError {
 ///
 /// Members with an earlier version of the program show only one member's signature. A witness that has
 /// cosigned such a checkpoint continues to do so until it sees one that more members signed.
-fn check_signers(note: &Note, last: Option<&Cosigned>, keys: &[Vkey]) -> Result<(), WitnessError> {
-    let (have, known) = (note.verify(keys).map_or(0, |signers| signers.len()), keys.len());
-    let need = known.saturating_sub(1) / 3 + 1;
+fn check_signers(
+    request: &AddCheckpoint,
+    last: Option<&Cosigned>,
+    keys: &[LogKey],
+) -> Result<(), WitnessError> {
+    let members = keys.iter().filter_map(|key| key.as_member_of(request.checkpoint().origin()));
+    let known = members.clone().count();
+    let need = known.div_ceil(3);
+    // One signature by a key of any type has been verified already.
+    if need <= 1 {
+        return Ok(());
+    }
+
+    let have = request.note().verify(members).map_or(0, |signers| signers.len());
     let was_enough = last.is_some_and(|last| last.log_signatures() <= have);
     if have >= need || was_enough { Ok(()) } else { Err(WitnessError::TooFewSigners { have, need, known }) }
+}
+
+/// Checks the old size and the proof in a request about the member's own log, of which it has cosigned `latest`
+/// entries. The old size 0 passes too: the member needs no proof, and clients can't name a size above that of an
+/// earlier checkpoint.
+fn check_old_size(request: &AddCheckpoint, latest: TreeSize) -> Result<(), Refusal> {
+    let old = request.old();
+    let size = request.checkpoint().size();
+    let has_proof = !request.proof().hashes().is_empty();
+    match old {
+        TreeSize::EMPTY if has_proof => Err(Refusal::ProofFromNothing),
+        TreeSize::EMPTY => Ok(()),
+        _ if old > size => Err(Refusal::OldBeyondSize { old, size }),
+        _ if old != latest => Err(Refusal::Conflict(latest)),
+        _ if old == size && has_proof => Err(ProofError::TooLong.into()),
+        _ => Ok(()),
+    }
 }
 
 impl NodeWitness {
@@ -188,25 +216,30 @@ impl NodeWitness {
             WitnessedLog::Own(own, log, driver) if own == origin => {
                 return self.cosign_own(log, driver, request);
             }
-            WitnessedLog::Followed(followed, keys, _) if followed == origin => {
-                keys.read().unwrap_or_else(PoisonError::into_inner).clone()
-            }
-            _ => self.0.dir.keys(origin)?,
+            WitnessedLog::Followed(followed, keys, _) if followed == origin => keys
+                .read()
+                .unwrap_or_else(PoisonError::into_inner)
+                .iter()
+                .cloned()
+                .map(LogKey::from)
+                .collect(),
+            _ => self.0.dir.all_keys(origin)?,
         };
         let record = self.0.dir.record(origin);
         let last = record.read()?.map(|bytes| self.0.witness.load(origin, &bytes)).transpose()?;
         let now = UnixSeconds::from(jurat_log::UnixMillis(unix_millis()));
-        let pending = self.0.witness.decide(request, &keys, last.as_ref(), now).inspect_err(|refusal| {
-            if let (Refusal::Inconsistent(_), Some(last)) = (refusal, &last) {
-                self.keep_evidence(request, last);
-            }
-        })?;
+        let pending =
+            self.0.witness.decide_by(request, &keys, last.as_ref(), now).inspect_err(|refusal| {
+                if let (Refusal::Inconsistent(_), Some(last)) = (refusal, &last) {
+                    self.keep_evidence(request, last);
+                }
+            })?;
         // Only now has the log's signature been verified.
         match &self.0.log {
             WitnessedLog::Followed(followed, ..) if followed == origin => {
                 self.compare_with_copy(request.note(), request.checkpoint())?;
             }
-            _ => check_signers(request.note(), last.as_ref(), &keys)?,
+            _ => check_signers(request, last.as_ref(), &keys)?,
         }
         pending.store(|step| {
             record.replace(step.record.to_string().as_bytes())?;
@@ -264,6 +297,8 @@ impl NodeWitness {
         driver: &Handle,
         request: &AddCheckpoint,
     ) -> Result<Cosignatures, WitnessError> {
+        check_old_size(request, log.latest_checkpoint()?.map_or(TreeSize::EMPTY, |(size, _)| size))?;
+
         let (witness, checkpoint) = (&self.0.witness, request.checkpoint());
         let size = checkpoint.size();
         let last = size.value().checked_sub(1).and_then(|last| LeafIndex::new(last).ok());

@@ -3,6 +3,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
+mod foreign;
+mod plain;
+
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -362,9 +365,9 @@ fn the_shown_checkpoint_has_the_cosignatures_of_outside_witnesses() {
         let envelope = ana.attest(name).to_envelope();
         council.http(2).post(target, "application/json", envelope.as_bytes()).unwrap();
         if entries == 1 {
-            // Until a witness has signed there is the council's own checkpoint.
-            until_true("a checkpoint", || shown(0, &council.policy()).is_some());
-            assert_eq!(shown(0, &policy), None);
+            // Until a witness has signed, the node serves no checkpoint.
+            until_true("a warning", || council.log(0).contains("lacks cosignatures"));
+            assert_eq!(council.http(0).get("/checkpoint").unwrap().status, 404);
             trust_log(&council, &other.members()[1].dir);
         }
         until_true("the witness's lines", || {

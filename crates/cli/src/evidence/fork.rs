@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use jurat_log::{Checkpoint, ForkEvidence, ForkSigners, NoteKey};
+use jurat_log::{Checkpoint, ForkEvidence, ForkSigners, NoteKey, Policy, internal::LogKey};
 use serde::Serialize;
 
 use crate::names;
@@ -47,13 +47,25 @@ impl Fork {
     }
 
     /// Describes the proof in verified evidence.
-    pub(super) fn verified(file: &Path, evidence: &ForkEvidence, signers: &ForkSigners) -> Self {
-        let names = |keys: &[NoteKey]| Some(keys.iter().map(ToString::to_string).collect());
+    pub(super) fn verified(
+        file: &Path,
+        evidence: &ForkEvidence,
+        signers: &ForkSigners,
+        policy: &Policy,
+    ) -> Self {
+        let names = |keys: &[NoteKey], foreign: &[&LogKey]| {
+            Some(
+                foreign.iter().map(ToString::to_string).chain(keys.iter().map(ToString::to_string)).collect(),
+            )
+        };
+        let [smaller, larger] = evidence.foreign_signers(policy);
+        let both: Vec<&LogKey> = smaller.iter().copied().filter(|key| larger.contains(key)).collect();
+
         let mut fork = Self::claimed(file, evidence);
         fork.verified = true;
-        fork.checkpoints[0].signers = names(&signers.smaller);
-        fork.checkpoints[1].signers = names(&signers.larger);
-        fork.both = names(&signers.both);
+        fork.checkpoints[0].signers = names(&signers.smaller, &smaller);
+        fork.checkpoints[1].signers = names(&signers.larger, &larger);
+        fork.both = names(&signers.both, &both);
         fork
     }
 

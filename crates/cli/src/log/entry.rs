@@ -36,16 +36,16 @@ struct ShownEntry {
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let log = arguments.log.open()?;
     let bytes = log.entry(arguments.index)?;
-    let not_an_entry = |error: &dyn std::fmt::Display| {
+    let shown = tail::shown_in(&log.checkpoint, arguments.index, &bytes).map_err(|error| {
         Failure::False(format!("entry {} is not one of a Jurat log: {error}", arguments.index))
-    };
-    let decoded = Entry::decode(&bytes).map_err(|error| not_an_entry(&error))?;
+    })?;
+    let decoded = Entry::decode(&bytes);
     let attestation = match &decoded {
-        Entry::Attestation(attestation) => Some(attestation),
+        Ok(Entry::Attestation(attestation)) => Some(attestation),
         _ => None,
     };
     let entry = ShownEntry {
-        shown: tail::shown(arguments.index, &bytes, &decoded).map_err(|error| not_an_entry(&error))?,
+        shown,
         log_size: log.size().value(),
         envelope: attestation.and_then(|a| RawValue::from_string(a.to_envelope()).ok()),
     };

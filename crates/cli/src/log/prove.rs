@@ -43,9 +43,6 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let proof = InclusionProof::generate(&log.reader, index, log.size()).map_err(prove_failure)?;
     let (leaf, root) = (leaf_hash(&bytes), *log.checkpoint.root());
     proof.verify(index, log.size(), &leaf, &root).map_err(|error| Failure::False(error.to_string()))?;
-    let entry = Entry::decode(&bytes).map_err(|error| {
-        Failure::False(format!("can't make a receipt, since this is not an entry of a Jurat log: {error}"))
-    })?;
     let shown = Proof {
         index: index.value(),
         leaf_hash: leaf.to_string(),
@@ -53,8 +50,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         root: root.to_string(),
         hashes: proof.hashes().iter().map(ToString::to_string).collect(),
     };
-    let receipt = match &entry {
-        Entry::Attestation(attestation) => Receipt::new(attestation, index, proof, &log.note),
+    let receipt = match Entry::decode(&bytes) {
+        Ok(Entry::Attestation(attestation)) => Receipt::new(&attestation, index, proof, &log.note),
         // The result is still a C2SP tlog-proof, which 'jurat verify --leaf' checks against the leaf hash.
         _ => Receipt::without_extra(index, proof, &log.note),
     };

@@ -213,7 +213,7 @@ impl Source {
         let bytes = self.fetch("checkpoint", MAX_NOTE_BYTES).map_err(Failure::unreachable)?;
         let bytes = bytes.ok_or_else(|| {
             Failure::Unreachable(
-                "there is no checkpoint: this is not a log, or nothing in it is certified yet".into(),
+                "there is no checkpoint: this is not a log, or nothing in it is certified yet, or its witnesses have not cosigned".into(),
             )
         })?;
         let note = Note::parse(&bytes).map_err(|error| Failure::False(format!("the checkpoint: {error}")))?;

@@ -4,13 +4,14 @@ use std::{path::PathBuf, time::Duration};
 
 use clap::Args;
 use jurat_log::{
-    Checkpoint, Entry, Note, OrderedTime, PrivateCommitment, TILE_WIDTH, TileCoord, TileKind, split_bundle,
-    validate_attestation,
+    BatchStamp, Checkpoint, Entry, Note, OrderedTime, PrivateCommitment, TILE_WIDTH, TileCoord, TileKind,
+    split_bundle, validate_attestation,
 };
 use jurat_member::{CouncilChange, LayoutError};
 use jurat_trust::{Operation, ProposalId, SequenceDomain, SignedOperation};
 use serde::Serialize;
 
+use super::opaque::Opaque;
 use crate::{Failure, client::Client, files, names::printable, output::Output};
 
 /// Show the last entries of a log, and new ones as they come
@@ -54,6 +55,9 @@ pub(crate) struct Shown {
     private: Option<ShownPrivate>,
     #[serde(skip_serializing_if = "Option::is_none")]
     ordered: Option<ShownTime>,
+    /// The bytes of an entry in another program's log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    data: Option<Opaque>,
 }
 
 impl Shown {
@@ -70,6 +74,7 @@ impl Shown {
             operation: None,
             private: None,
             ordered: None,
+            data: None,
         }
     }
 }
@@ -126,20 +131,23 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     crate::runtime()?.block_on(async {
         let mut next = None;
         loop {
-            let size = match checkpoint(&client).await? {
-                None => 0,
+            let latest = match checkpoint(&client).await? {
+                None => None,
                 Some(note) => {
                     if let Some(policy) = &policy {
                         policy.check(&note).map_err(|error| Failure::False(error.to_string()))?;
                     }
                     let checkpoint = Checkpoint::parse(note.text());
-                    checkpoint.map_err(|error| Failure::Unreachable(error.to_string()))?.size().value()
+                    Some(checkpoint.map_err(|error| Failure::Unreachable(error.to_string()))?)
                 }
             };
+            let size = latest.as_ref().map_or(0, |latest| latest.size().value());
             let from = next.unwrap_or(size.saturating_sub(arguments.lines));
             let width = TILE_WIDTH as u64;
-            for bundle in from / width..size.div_ceil(width) {
-                show_bundle(&client, bundle, from, size, output).await?;
+            if let Some(latest) = &latest {
+                for bundle in from / width..size.div_ceil(width) {
+                    show_bundle(&client, bundle, from, latest, output).await?;
+                }
             }
             output.written()?;
             if !arguments.follow {
@@ -170,21 +178,34 @@ async fn show_bundle(
     client: &Client,
     bundle: u64,
     from: u64,
-    size: u64,
+    checkpoint: &Checkpoint,
     output: Output,
 ) -> Result<(), Failure> {
     let nonsense =
         |error: &dyn std::fmt::Display| Failure::Unreachable(format!("the node's entries: {error}"));
-    let size = jurat_log::TreeSize::new(size).map_err(|error| nonsense(&error))?;
-    let Some(coord) = TileCoord::in_tree(TileKind::Entries, bundle, size) else { return Ok(()) };
+    let Some(coord) = TileCoord::in_tree(TileKind::Entries, bundle, checkpoint.size()) else { return Ok(()) };
     let body = client.get(&format!("/{}", coord.path())).await?.success()?;
     let entries = split_bundle(coord, &body).map_err(|error| nonsense(&error))?;
     for (index, bytes) in (bundle * TILE_WIDTH as u64..).zip(entries).filter(|(index, _)| *index >= from) {
-        let entry = Entry::decode(bytes).map_err(|error| nonsense(&error))?;
-        let shown = shown(index, bytes, &entry).map_err(|error| nonsense(&error))?;
+        let shown = shown_in(checkpoint, index, bytes).map_err(|error| nonsense(&error))?;
         output.result(&shown, || describe(&shown));
     }
     Ok(())
+}
+
+/// Returns the description of an entry in the log of this checkpoint, which may be another program's.
+pub(super) fn shown_in(checkpoint: &Checkpoint, index: u64, bytes: &[u8]) -> Result<Shown, Unreadable> {
+    match (Entry::decode(bytes), BatchStamp::of(checkpoint)) {
+        // Any bytes may look like Jurat's short entries by chance, but not like an attestation with its statement.
+        (Ok(Entry::Attestation(attestation)), _) if validate_attestation(&attestation).is_ok() => {
+            shown(index, bytes, &Entry::Attestation(attestation))
+        }
+        (_, Ok(None)) => {
+            let opaque = Shown::new(index, jurat_log::leaf_hash(bytes).to_string(), "opaque");
+            Ok(Shown { data: Some(Opaque(bytes.into())), ..opaque })
+        }
+        (entry, _) => shown(index, bytes, &entry?),
+    }
 }
 
 /// Returns the description of an entry, or an error if its content can't be read.
@@ -241,6 +262,8 @@ pub(crate) fn shown(index: u64, bytes: &[u8], entry: &Entry) -> Result<Shown, Un
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Unreadable {
     #[error(transparent)]
+    Entry(#[from] jurat_log::EntryError),
+    #[error(transparent)]
     Change(#[from] LayoutError),
     #[error(transparent)]
     Operation(#[from] jurat_trust::DecodeError),
@@ -269,6 +292,9 @@ pub(crate) fn describe(shown: &Shown) -> String {
             "{:>8}  (registry)  {federation}, {domain} operation {sequence}{refused}",
             shown.index
         );
+    }
+    if let Some(data) = &shown.data {
+        return format!("{:>8}  {data}", shown.index);
     }
     if let Some(ShownPrivate { commitment, .. }) = &shown.private {
         return format!("{:>8}  (private)  {}..", shown.index, &commitment[..12]);

@@ -1,11 +1,18 @@
 //! `jurat witness ask`
 
-use std::{collections::BTreeMap, ffi::OsString, path::PathBuf, time::Duration};
+use std::{
+    collections::BTreeMap,
+    ffi::{OsStr, OsString},
+    ops::Range,
+    path::PathBuf,
+    time::Duration,
+};
 
 use clap::Args;
 use jurat_log::{
     AddCheckpoint, Checkpoint, ConsistencyProof, MAX_RECEIPT_BYTES, Note, NoteSignature, Origin, Policy,
-    Receipt, TreeSize, WitnessAnswer,
+    Receipt, TreeSize, WitnessAnswerError,
+    internal::{Form, NotCosigned, WitnessClient, join_plain, member_urls, plain_checkpoint_path},
 };
 use serde::Serialize;
 use tokio::runtime::Runtime;
@@ -20,8 +27,8 @@ use crate::{
 };
 
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// Number of attempts with a newer proof, since others may be asking the witness at the same time.
-const ATTEMPTS: usize = 4;
+/// Maximum time for a member's signature on a plain checkpoint.
+const MEMBER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Ask witnesses outside the council to cosign receipts
 #[derive(Debug, Args)]
@@ -71,15 +78,17 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let log = LogArguments::latest_of(&arguments.log).open(None)?;
     let clients: Vec<Client> =
         arguments.witnesses.iter().map(|url| Client::new(url, TIMEOUT)).collect::<Result<_, _>>()?;
-    let runtime = crate::runtime()?;
+    let requester = Requester::new(&arguments.log, &log, &policy)?;
     let (mut lacking, mut may_pass) = (0, false);
     // A witness cosigns nothing smaller than the last size that it saw, so the smallest checkpoint comes first.
     for ((size, _), Group { mut note, receipts }) in group(&arguments.files, log.checkpoint.origin())? {
         log.confirm(&parse(&note)?)?;
         let mut is_unreached = false;
         for client in &clients {
-            match ask(client, &runtime, &log, &note, size) {
-                Ok(lines) => add_lines(&mut note, lines, &policy, log.checkpoint.origin())?,
+            match requester.ask(client, &note, size) {
+                Ok((Form::Whole, lines)) => add_lines(&mut note, lines, &policy, log.checkpoint.origin())?,
+                // A cosignature on the plain checkpoint can be carried only if its key is known.
+                Ok((Form::Plain(_), lines)) => policy.add_cosignatures(&mut note, lines),
                 Err(failure) => {
                     is_unreached |= matches!(failure, Failure::Unreachable(_));
                     output.complain(failure.message());
@@ -145,41 +154,83 @@ fn parse(note: &Note) -> Result<Checkpoint, Failure> {
     Checkpoint::parse(note.text()).map_err(|error| Failure::False(error.to_string()))
 }
 
-/// Asks one witness to cosign (C2SP tlog-witness). Its answer 409 gives the last size that it saw.
-fn ask(
-    client: &Client,
-    runtime: &Runtime,
-    log: &OpenedLog,
-    note: &Note,
-    size: TreeSize,
-) -> Result<Vec<NoteSignature>, Failure> {
-    let mut old = TreeSize::EMPTY;
-    for _ in 0..ATTEMPTS {
-        let proof = match old {
-            TreeSize::EMPTY => ConsistencyProof::default(),
-            old => ConsistencyProof::generate(&log.reader, old, size).map_err(prove_failure)?,
-        };
-        let request =
-            AddCheckpoint::brief(old, proof, note).map_err(|error| Failure::False(error.to_string()))?;
-        let answer =
-            runtime.block_on(client.post("/add-checkpoint", "text/plain", request.to_string().into()))?;
-        // An overloaded witness, or the proxy in front of a stopped one, has refused nothing.
-        let may_pass = answer.status.is_server_error() || answer.status.as_u16() == 429;
-        let failure = if may_pass { Failure::Unreachable } else { Failure::False };
-        let answer = WitnessAnswer::read(answer.status.as_u16(), &answer.body);
-        match answer.map_err(|error| failure(format!("{client}: {error}")))? {
-            WitnessAnswer::Cosigned(lines) => return Ok(lines),
-            WitnessAnswer::ProveFrom(seen) if seen > size => {
-                let message = format!(
-                    "{client}: the witness has cosigned {seen} entries already, and no smaller checkpoint any \
-                     more; make a newer receipt with 'jurat log prove'"
-                );
-                return Err(Failure::False(message));
+/// Sends the requests that a [`WitnessClient`] chooses.
+struct Requester<'a> {
+    log: &'a OpenedLog,
+    policy: &'a Policy,
+    /// URLs of the members that may sign a plain checkpoint.
+    signers: Vec<String>,
+    runtime: Runtime,
+}
+
+impl<'a> Requester<'a> {
+    fn new(source: &OsStr, log: &'a OpenedLog, policy: &'a Policy) -> Result<Self, Failure> {
+        let mut signers = member_urls(policy, log.checkpoint.origin());
+        if let Some(url) = source.to_str().filter(|source| source.contains("://")) {
+            signers.retain(|signer| signer != url);
+            signers.insert(0, url.into());
+        }
+        Ok(Self { log, policy, signers, runtime: crate::runtime()? })
+    }
+
+    /// Asks one witness to cosign. Returns the form that it accepted, and its unverified lines.
+    fn ask(
+        &self,
+        witness: &Client,
+        note: &Note,
+        size: TreeSize,
+    ) -> Result<(Form, Vec<NoteSignature>), Failure> {
+        let failed = |error| not_cosigned(witness, &error);
+        let mut client = WitnessClient::default();
+        client.begin(size, self.signers.len());
+        loop {
+            let (old, form) = client.request().map_err(failed)?;
+            let offered = match &form {
+                Form::Whole => Some(note.clone()),
+                Form::Plain(signers) => self.plain(note, size, signers.clone()),
+            };
+            let Some(offered) = offered else {
+                client.skip();
+                continue;
+            };
+
+            let proof = match old {
+                TreeSize::EMPTY => ConsistencyProof::default(),
+                old => ConsistencyProof::generate(&self.log.reader, old, size).map_err(prove_failure)?,
+            };
+            let request = AddCheckpoint::brief(old, proof, &offered);
+            let request = request.map_err(|error| Failure::False(error.to_string()))?.to_string();
+            let answer =
+                self.runtime.block_on(witness.post("/add-checkpoint", "text/plain", request.into()))?;
+            if let Some(lines) = client.answered(answer.status.as_u16(), &answer.body).map_err(failed)? {
+                return Ok((form, lines));
             }
-            WitnessAnswer::ProveFrom(seen) => old = seen,
         }
     }
-    Err(Failure::Unreachable(format!("{client}: others keep the witness busy; ask again")))
+
+    /// Collects the signatures of some members on the plain form of a checkpoint.
+    fn plain(&self, note: &Note, size: TreeSize, signers: Range<usize>) -> Option<Note> {
+        let answers = self.signers.get(signers)?.iter().filter_map(|url| {
+            let member = Client::new(url, MEMBER_TIMEOUT).ok()?;
+            let answer = self.runtime.block_on(member.get(&plain_checkpoint_path(size))).ok()?;
+            Note::parse(&answer.body).ok()
+        });
+        join_plain(self.policy, note, &answers.collect::<Vec<_>>())
+    }
+}
+
+fn not_cosigned(witness: &Client, error: &NotCosigned) -> Failure {
+    let message = format!("{witness}: {error}");
+    match error {
+        NotCosigned::Overtaken(_) => {
+            Failure::False(message + "; make a newer receipt with 'jurat log prove'")
+        }
+        // An overloaded witness, or the proxy in front of a stopped one, has refused nothing.
+        NotCosigned::Busy | NotCosigned::Answer(WitnessAnswerError::Refused { status: 429 | 500.., .. }) => {
+            Failure::Unreachable(message)
+        }
+        NotCosigned::Answer(_) => Failure::False(message),
+    }
 }
 
 /// Adds a witness's lines to a note, except those of keys that have already signed. One false line in the name

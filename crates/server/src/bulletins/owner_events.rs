@@ -12,7 +12,6 @@ use std::{
 use axum::{
     body::{Body, Bytes},
     extract::State,
-    http::header,
     response::{IntoResponse, Response},
 };
 use hyper::body::Frame;
@@ -44,7 +43,7 @@ pub(super) async fn events(State(bulletins): State<Arc<Bulletins>>) -> Response 
             let _ = timeout(QUIET, changes.changed()).await;
         }
     });
-    ([(header::CONTENT_TYPE, "text/event-stream")], Body::new(Events(waiting))).into_response()
+    (crate::http::events::STREAM_HEADERS, Body::new(Events(waiting))).into_response()
 }
 
 /// The messages and posts that a stream has passed.

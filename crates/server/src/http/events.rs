@@ -11,7 +11,7 @@ use axum::{
     Extension,
     body::Body,
     extract::{Query, State, rejection::QueryRejection},
-    http::{HeaderMap, HeaderValue, StatusCode, header},
+    http::{HeaderMap, StatusCode},
     response::{IntoResponse, Response},
 };
 use hyper::body::{Bytes, Frame};
@@ -32,8 +32,9 @@ const QUIET: Duration = Duration::from_secs(15);
 /// Header in which a reconnecting reader names the last event that it saw (HTML, "Server-sent events").
 const LAST_EVENT_ID: &str = "last-event-id";
 
-const EVENTS: HeaderValue = HeaderValue::from_static("text/event-stream");
-const NO_STORE: HeaderValue = HeaderValue::from_static("no-store");
+/// Headers of an event stream. Without the last one, nginx holds events back until its buffer is full.
+pub(crate) const STREAM_HEADERS: [(&str, &str); 3] =
+    [("content-type", "text/event-stream"), ("cache-control", "no-store"), ("x-accel-buffering", "no")];
 
 /// `GET /api/v1/events?topic=&topic=`: a stream of new bulletins on these topics.
 pub(crate) async fn events(
@@ -56,7 +57,7 @@ pub(crate) async fn events(
     let mut quiet = interval_at(Instant::now() + QUIET, QUIET);
     quiet.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let stream = Stream { queue, bulletins: shared.bulletins.clone(), quiet, greeted: false };
-    ([(header::CONTENT_TYPE, EVENTS), (header::CACHE_CONTROL, NO_STORE)], Body::new(stream)).into_response()
+    (STREAM_HEADERS, Body::new(stream)).into_response()
 }
 
 /// Parses the id of the last event that a reader saw. Browsers send the id of any event, so an id in another

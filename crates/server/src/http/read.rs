@@ -47,12 +47,12 @@ pub(crate) async fn checkpoint(State(log): State<LogView>) -> Response {
     let empty = log.empty_checkpoint.filter(|_| is_empty);
     let text =
         |note: String| ([(header::CONTENT_TYPE, TEXT), (header::CACHE_CONTROL, BRIEF)], note).into_response();
-    match log.reader.latest_checkpoint() {
-        Ok(Some((size, note))) => text(log.witnessed.or_latest(size, note).to_string()),
+    match log.witnessed.latest(&log.reader) {
+        Ok(Some((_, note))) => text(note.to_string()),
         Ok(None) => empty.map_or_else(
             || {
-                Problem::new(StatusCode::NOT_FOUND, "no checkpoint", "nothing is certified yet")
-                    .into_response()
+                let detail = "nothing is certified yet, or cosigned by the witnesses that this node requires";
+                Problem::new(StatusCode::NOT_FOUND, "no checkpoint", detail).into_response()
             },
             |note| text(note.to_string()),
         ),
@@ -141,6 +141,7 @@ fn alarms(shared: &Shared) -> Vec<String> {
         alarms.push(format!("{against} files prove that a member of the council contradicted itself"));
     }
     alarms.extend(fork_alarms(&shared.mirrors, &shared.witness));
+    alarms.extend(shared.log.witnessed.alarm());
     alarms
 }
 

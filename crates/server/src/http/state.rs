@@ -10,7 +10,10 @@ use jurat_store::LogReader;
 use tokio::sync::Semaphore;
 
 use crate::{
-    bulletins::Bulletins, mirror::Mirrors, outside_witnesses::Witnessed, publisher::Progress,
+    bulletins::Bulletins,
+    mirror::Mirrors,
+    outside_witnesses::{PlainSigner, Witnessed},
+    publisher::Progress,
     witness::NodeWitness,
 };
 
@@ -20,6 +23,7 @@ pub(crate) struct Shared {
     pub(crate) council: Arc<dyn Destination>,
     pub(crate) log: LogView,
     pub(crate) witness: NodeWitness,
+    pub(crate) plain_signer: Arc<PlainSigner>,
     pub(crate) mirrors: Mirrors,
     /// Progress of publishing, if the node publishes its log.
     pub(crate) publishing: Option<Progress>,

@@ -1,0 +1,137 @@
+//! Requests for one witness's cosignature, and for the members' signatures on plain checkpoints.
+
+use std::{ops::Range, sync::Arc, time::Duration};
+
+use http_body_util::Full;
+use hyper::Request;
+use jurat_client::outgoing::Outgoing;
+use jurat_crypto::{KeyName, KeyUse, Seed, SigningKey};
+use jurat_log::{
+    AddCheckpoint, ConsistencyProof, Note, NoteSignature, TreeSize,
+    internal::{Form, WitnessClient, join_plain, member_urls, plain_checkpoint_path, plain_text},
+};
+use jurat_store::LogReader;
+use tokio::task::JoinSet;
+
+use super::{Failure, Served};
+
+/// Maximum time for a witness's answer.
+const WITNESS_TIMEOUT: Duration = Duration::from_secs(10);
+/// Maximum time for a member's answer. It is shorter, because the other members may suffice.
+const MEMBER_TIMEOUT: Duration = Duration::from_secs(3);
+/// Maximum size of an answer in bytes. It has only a few lines.
+const MAX_ANSWER: usize = 64 * 1024;
+
+/// A member's log key, for signing plain checkpoints.
+#[derive(Debug)]
+pub(crate) struct PlainSigner {
+    name: KeyName,
+    key: SigningKey,
+}
+
+impl PlainSigner {
+    pub(crate) fn new(name: KeyName, seed: &Seed) -> Self {
+        Self { name, key: seed.signing_key(KeyUse::Log) }
+    }
+
+    /// Signs the first three lines of a checkpoint. It must be a certified one from this node's own store.
+    pub(crate) fn sign(&self, certified: &Note) -> Note {
+        let text = plain_text(certified.text());
+        let signature = text.sign(self.name.clone(), &self.key);
+        Note::new(text, signature)
+    }
+}
+
+/// A member that signs plain checkpoints.
+enum Signer {
+    Own(Arc<PlainSigner>),
+    At(String),
+}
+
+/// Sends the requests that a [`WitnessClient`] chooses.
+pub(super) struct Requester {
+    served: Arc<Served>,
+    reader: LogReader,
+    outgoing: Outgoing,
+    signers: Vec<Signer>,
+}
+
+impl Requester {
+    pub(super) fn new(
+        served: Arc<Served>,
+        reader: LogReader,
+        outgoing: Outgoing,
+        own: Option<Arc<PlainSigner>>,
+    ) -> Self {
+        let others = member_urls(&served.policy, &served.origin).into_iter().map(Signer::At);
+        let signers = own.map(Signer::Own).into_iter().chain(others).collect();
+        Self { served, reader, outgoing, signers }
+    }
+
+    /// Asks a witness to cosign a certified checkpoint. Returns the valid lines that the note lacks.
+    pub(super) async fn ask(
+        &self,
+        client: &mut WitnessClient,
+        url: &str,
+        note: &Note,
+        size: TreeSize,
+    ) -> Result<Vec<NoteSignature>, Failure> {
+        client.begin(size, self.signers.len());
+        loop {
+            let (old, form) = client.request()?;
+            let offered = match form {
+                Form::Whole => Some(note.clone()),
+                Form::Plain(signers) => self.plain(note, size, signers).await,
+            };
+            let Some(offered) = offered else {
+                client.skip();
+                continue;
+            };
+
+            let proof = match old {
+                TreeSize::EMPTY => ConsistencyProof::default(),
+                old => self.reader.consistency_proof(old, size)?,
+            };
+            let body = AddCheckpoint::brief(old, proof, &offered)?.to_string();
+            let request = Request::post(format!("{}/add-checkpoint", url.trim_end_matches('/')));
+            let request = request.body(Full::new(body.into()))?;
+            let (status, body) = self.outgoing.exchange(request, WITNESS_TIMEOUT, MAX_ANSWER).await?;
+            if let Some(lines) = client.answered(status.as_u16(), &body)? {
+                return self.verified(note, lines);
+            }
+        }
+    }
+
+    fn verified(&self, note: &Note, lines: Vec<NoteSignature>) -> Result<Vec<NoteSignature>, Failure> {
+        let mut cosigned = note.clone();
+        self.served.policy.add_cosignatures(&mut cosigned, lines);
+        match &cosigned.signatures()[note.signatures().len()..] {
+            [] => Err("the answer has no new, valid cosignature by a key of the policy".into()),
+            added => Ok(added.to_vec()),
+        }
+    }
+
+    /// Collects the signatures of some members on the plain form of a checkpoint.
+    async fn plain(&self, note: &Note, size: TreeSize, signers: Range<usize>) -> Option<Note> {
+        let mut answers = Vec::new();
+        let mut requests = JoinSet::new();
+        for signer in self.signers.get(signers)? {
+            match signer {
+                Signer::Own(own) => answers.push(own.sign(note)),
+                Signer::At(url) => {
+                    let url = url.trim_end_matches('/').to_owned() + &plain_checkpoint_path(size);
+                    requests.spawn(fetch_note(self.outgoing.clone(), url));
+                }
+            }
+        }
+
+        answers.extend(requests.join_all().await.into_iter().flatten());
+        join_plain(&self.served.policy, note, &answers)
+    }
+}
+
+async fn fetch_note(outgoing: Outgoing, url: String) -> Option<Note> {
+    let request = Request::get(url).body(Full::default()).ok()?;
+    let (_, body) = outgoing.exchange(request, MEMBER_TIMEOUT, MAX_ANSWER).await.ok()?;
+    Note::parse(&body).ok()
+}

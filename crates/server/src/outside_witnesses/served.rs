@@ -1,0 +1,103 @@
+//! The checkpoint that a node serves and publishes.
+
+use std::{
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::{Duration, Instant},
+};
+
+use jurat_log::{Note, NoteSignature, Origin, Policy, TreeSize, internal::plain_cosignatures};
+use jurat_store::{DiskError, LogError, LogReader, StdFs, WitnessDir};
+
+use crate::{Config, ConfigError};
+
+/// Time for which the served checkpoint may stand still behind the log without an alarm.
+const ALARM_AFTER: Duration = Duration::from_mins(1);
+
+/// The source of the checkpoint for readers. It is empty if the node has no `http.checkpoint_policy`.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Witnessed(pub(super) Option<Arc<Served>>);
+
+/// The last checkpoint that satisfied the policy.
+#[derive(Debug)]
+pub(super) struct Served {
+    pub(super) policy: Policy,
+    pub(super) origin: Origin,
+    dir: WitnessDir,
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    checkpoint: Option<(TreeSize, Arc<str>)>,
+    /// Time since which a newer checkpoint has lacked cosignatures.
+    behind_since: Option<Instant>,
+}
+
+impl Witnessed {
+    /// Reads the policy, and the checkpoint that the node served when it stopped.
+    pub(crate) fn open(config: &Config, origin: &Origin, log: &LogReader) -> Result<Self, ConfigError> {
+        let Some(policy) = config.checkpoint_policy()? else { return Ok(Self(None)) };
+        let dir = WitnessDir::new(Arc::new(StdFs), &config.witness);
+        let served = Served { policy, origin: origin.clone(), dir, state: Mutex::default() };
+        served.state().checkpoint = served.stored(log);
+        Ok(Self(Some(Arc::new(served))))
+    }
+
+    /// Returns the latest certified checkpoint; with a policy, the latest one that satisfies it.
+    pub(crate) fn latest(&self, log: &LogReader) -> Result<Option<(TreeSize, Arc<str>)>, LogError> {
+        match &self.0 {
+            Some(served) => Ok(served.state().checkpoint.clone()),
+            None => log.latest_checkpoint(),
+        }
+    }
+
+    /// Returns the cosignatures in a note that are valid on its plain checkpoint.
+    pub(crate) fn plain_cosignatures(&self, note: &Note) -> Vec<NoteSignature> {
+        self.0
+            .as_ref()
+            .map_or_else(Vec::new, |served| plain_cosignatures(&served.policy, &served.origin, note))
+    }
+
+    /// Returns an alarm if missing cosignatures keep new entries from readers.
+    pub(crate) fn alarm(&self) -> Option<String> {
+        let behind = self.0.as_ref()?.state().behind_since?.elapsed();
+        (behind > ALARM_AFTER).then(|| {
+            format!(
+                "new checkpoints have not satisfied http.checkpoint_policy for {} s, so readers don't see the \
+                 latest entries: the node's log names the witnesses that fail",
+                behind.as_secs()
+            )
+        })
+    }
+}
+
+impl Served {
+    pub(super) fn size(&self) -> Option<TreeSize> {
+        self.state().checkpoint.as_ref().map(|(size, _)| *size)
+    }
+
+    /// Records that the log has a newer checkpoint.
+    pub(super) fn fall_behind(&self) {
+        self.state().behind_since.get_or_insert_with(Instant::now);
+    }
+
+    /// Serves a note that satisfies the policy. It is stored first, so that a restart never goes back.
+    pub(super) fn replace(&self, size: TreeSize, note: String) -> Result<(), DiskError> {
+        self.dir.keep_served(&self.origin, note.as_bytes())?;
+        *self.state() = State { checkpoint: Some((size, note.into())), behind_since: None };
+        Ok(())
+    }
+
+    /// Reads the stored checkpoint. One that is damaged, or does not fit the policy and the log, counts as
+    /// missing, since the witnesses can be asked again.
+    fn stored(&self, log: &LogReader) -> Option<(TreeSize, Arc<str>)> {
+        let note = Note::parse(&self.dir.served(&self.origin).ok()?).ok()?;
+        let checkpoint = self.policy.check(&note).ok()?.checkpoint;
+        let size = checkpoint.size();
+        (log.root_at(size).ok()? == *checkpoint.root()).then(|| (size, note.to_string().into()))
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
