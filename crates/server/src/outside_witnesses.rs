@@ -59,6 +59,8 @@ pub(crate) struct OutsideWitnesses {
 
 /// The checkpoint for which cosignatures are collected.
 struct Candidate {
+    /// The council's note. It identifies the candidate, since members may cosign one tree again.
+    certified: Arc<str>,
     size: TreeSize,
     note: Note,
     is_served: bool,
@@ -69,8 +71,8 @@ struct Peer {
     keys: Vec<NoteKey>,
     /// `None` while a request is in flight.
     client: Option<WitnessClient>,
-    /// Size of the last candidate that the witness has cosigned, or never will.
-    settled: TreeSize,
+    /// The last candidate that the witness has cosigned, or never will.
+    settled: Option<Arc<str>>,
     backoff: Backoff,
     rests_until: Instant,
     /// The reason why the last request brought no cosignature.
@@ -80,7 +82,7 @@ struct Peer {
 /// The result of offering one candidate to one witness.
 struct Reply {
     url: String,
-    size: TreeSize,
+    certified: Arc<str>,
     client: WitnessClient,
     lines: Result<Vec<NoteSignature>, Failure>,
 }
@@ -141,11 +143,17 @@ impl OutsideWitnesses {
             return Ok(());
         }
 
-        let Some((size, note)) = self.reader.latest_checkpoint()? else { return Ok(()) };
-        if self.candidate.as_ref().map(|candidate| candidate.size).max(self.served.size()) < Some(size) {
-            self.candidate = Some(Candidate { size, note: Note::parse(note.as_bytes())?, is_served: false });
+        let Some((size, certified)) = self.reader.latest_checkpoint()? else { return Ok(()) };
+        let is_known = self.candidate.as_ref().is_some_and(|candidate| candidate.certified == certified);
+        if is_known || Some(size) < self.served.size() {
+            return Ok(());
+        }
+
+        if Some(size) > self.served.size() {
             self.served.fall_behind();
         }
+        let note = Note::parse(certified.as_bytes())?;
+        self.candidate = Some(Candidate { certified, size, note, is_served: false });
         Ok(())
     }
 
@@ -168,9 +176,10 @@ impl OutsideWitnesses {
             let url = url.clone();
             let note = candidate.note.clone();
             let size = candidate.size;
+            let certified = candidate.certified.clone();
             self.requests.spawn(async move {
                 let lines = requester.ask(&mut client, &url, &note, size).await;
-                Reply { url, size, client, lines }
+                Reply { url, certified, client, lines }
             });
         }
     }
@@ -191,9 +200,11 @@ impl OutsideWitnesses {
             }
         };
         peer.backoff.succeeded();
-        peer.settled = reply.size;
+        peer.settled = Some(reply.certified.clone());
 
-        if let Some(candidate) = self.candidate.as_mut().filter(|candidate| candidate.size == reply.size) {
+        if let Some(candidate) =
+            self.candidate.as_mut().filter(|candidate| candidate.certified == reply.certified)
+        {
             candidate.is_served &= lines.is_empty();
             self.served.policy.add_cosignatures(&mut candidate.note, lines);
         }
@@ -235,7 +246,7 @@ impl Peer {
         Self {
             keys: Vec::new(),
             client: Some(WitnessClient::default()),
-            settled: TreeSize::EMPTY,
+            settled: None,
             backoff: Backoff::new(FIRST_REST, LONGEST_REST),
             rests_until: Instant::now(),
             failure: None,
@@ -246,7 +257,7 @@ impl Peer {
         let lines = candidate.note.signatures();
         let has_signed =
             |key: &NoteKey| lines.iter().any(|line| line.id() == key.id() && line.name() == key.name());
-        self.settled < candidate.size
+        self.settled.as_ref() != Some(&candidate.certified)
             && self.rests_until <= Instant::now()
             && !self.keys.iter().all(has_signed)
     }
