@@ -16,6 +16,7 @@ mod on_disk;
 mod outside_witnesses;
 mod pages;
 mod publisher;
+mod run_mark;
 mod search;
 mod sockets;
 mod startup;

@@ -20,6 +20,7 @@ use crate::{
     outside_witnesses::{OutsideWitnesses, PlainSigner, Witnessed},
     owner_socket,
     publisher::{Place, Publisher},
+    run_mark,
     sockets::{listen, local_address, reach_proxy},
     startup,
     witness::{NodeWitness, WitnessedLog, witness_named},
@@ -73,6 +74,7 @@ async fn serve_member(
     };
     tell_conversion(&config.data);
     let (core, journal) = recover(&dir, &config, &files, &clock)?;
+    run_mark::write(&config, &files);
     let NodeFiles { genesis, council, seed, member: own } = files;
     let (name, addresses) = (own.name.clone(), links.addresses);
     let setup = Setup { name, seed: seed.clone(), clock, council, addresses, announced, dialer };

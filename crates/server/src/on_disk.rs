@@ -12,7 +12,9 @@ use jurat_member::{Core, CouncilHistory, Record, RecoverError, State};
 use jurat_store::{DataDir, FoundJournal, Journal, LogStore, ScratchFs, StdFs, Vfs};
 use tracing::warn;
 
-use crate::{Config, NodeFiles, RunError, add_council_proofs, bulletins, losses, old_data, publisher::Place};
+use crate::{
+    Config, NodeFiles, RunError, add_council_proofs, bulletins, losses, old_data, publisher::Place, run_mark,
+};
 
 /// Contents of a data directory when a node starts.
 #[derive(Debug)]
@@ -78,6 +80,9 @@ pub(crate) fn open_data(vfs: Arc<dyn Vfs>, config: &Config, files: &NodeFiles) -
         return Err(RunError::Stopped(format!(
             "this node's data was set aside: move {aside} back to {data}"
         )));
+    }
+    if is_unused(&config.data) {
+        run_mark::check_first_start(config, files)?;
     }
     let network = files.genesis.network();
     Ok(DataDir::open_for(vfs, &config.data, network, &files.member.link)?)
@@ -179,6 +184,7 @@ fn check_on(
         if config.data.exists() || config.data_aside(files.genesis.network()).exists() {
             open_data(Arc::new(ScratchFs::default()), config, files)?;
         }
+        run_mark::check_first_start(config, files)?;
         let first = CouncilHistory::new(files.genesis.clone()).map_err(RecoverError::from)?;
         config.check_addresses(files.council.as_ref().unwrap_or(&first))?;
         return Ok(None);

@@ -76,10 +76,13 @@ fn used(data: &PathBuf) -> u64 {
     (found.f_blocks - found.f_bfree) * found.f_frsize
 }
 
-/// Removes all data of a stopped member. The directory itself may be a mount, and stays.
+/// Removes all data of a stopped member. The directory itself may be a mount, and stays. The record that the member
+/// has run is removed too, as if its key were restored from a backup.
 pub(super) fn wipe(data: &PathBuf) {
-    for entry in fs::read_dir(data).expect("a directory") {
-        let at = entry.expect("an entry").path();
+    let list = |dir: &PathBuf| fs::read_dir(dir).expect("a directory").map(|entry| entry.expect("an entry"));
+    let marks = list(&data.with_file_name("."))
+        .filter(|entry| entry.file_name().to_string_lossy().starts_with("has-run-"));
+    for at in list(data).chain(marks).map(|entry| entry.path()) {
         let removed = if at.is_dir() { fs::remove_dir_all(&at) } else { fs::remove_file(&at) };
         removed.expect("it is removed");
     }

@@ -306,6 +306,7 @@ fn files_from_before_the_last_signature_are_refused() {
     for _ in 0..2 {
         for said in [
             jurat(["run", path(&dir), "--check"]).stderr,
+            jurat(["run", path(&dir)]).stderr,
             jurat(["log", "fsck", path(&dir)]).stderr,
             jurat(["doctor", path(&dir)]).stdout,
         ] {
@@ -314,6 +315,15 @@ fn files_from_before_the_last_signature_are_refused() {
         fs::create_dir_all(dir.join("data")).unwrap();
         assert!(files(&dir.join("data")).is_empty());
     }
+}
+
+#[test]
+fn a_new_volume_counts_as_empty() {
+    let volume = tempfile::tempdir().unwrap();
+    fs::create_dir(volume.path().join("lost+found")).unwrap();
+    let init = || jurat(["init", path(volume.path()), "--name", "lab"]);
+    init().success();
+    assert!(init().stderr.contains("not empty"));
 }
 
 #[test]

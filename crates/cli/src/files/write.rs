@@ -21,7 +21,10 @@ const MAX_RESULT_BYTES: usize = 2 << 20;
 pub(crate) fn make_empty_dir(dir: &Path) -> Result<(), Failure> {
     let shown = dir.display();
     let failed = |error: io::Error| Failure::Unreachable(format!("can't make {shown}: {error}"));
-    if dir.exists() && std::fs::read_dir(dir).map_err(failed)?.next().is_some() {
+    // A new ext4 volume has this directory.
+    let is_of_volume =
+        |entry: io::Result<std::fs::DirEntry>| entry.is_ok_and(|entry| entry.file_name() == "lost+found");
+    if dir.exists() && !std::fs::read_dir(dir).map_err(failed)?.all(is_of_volume) {
         let message = format!("{shown} is there already and not empty: choose another directory");
         return Err(Failure::Unreachable(message));
     }
