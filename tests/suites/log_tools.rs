@@ -143,7 +143,7 @@ fn a_log_is_copied_restored_pruned_and_imported() {
     assert_eq!(jurat_tests::jurat_in(&inside, ["log", "prune", ".", "--below", "300"]).code, Some(2));
     assert_eq!(jurat(["log", "prune", &council.url(0), "--below", "300"]).code, Some(3));
 
-    // A node that publishes the later part only, and still gives receipts of the earlier.
+    // A node that publishes the later part only, on every route.
     assert!(council.stop(0).success());
     council.run_with(0, |command| {
         command.args(["--http-minimum-index", "300"]);
@@ -151,8 +151,12 @@ fn a_log_is_copied_restored_pruned_and_imported() {
     council.until_answers(0);
     let status = |path: &str| council.http(0).get(path).unwrap().status;
     assert_eq!([status("/tile/0/000"), status("/tile/entries/000"), status("/tile/0/001")], [404, 404, 200]);
-    let receipt = council.http(0).get(&format!("/api/v1/receipts/{}", leaf(9))).unwrap();
-    assert_eq!(receipt.status, 200);
+    assert_eq!(status("/tile/entries/000.p/255"), 404);
+    let receipts = (0..ENTRIES).filter(|file| status(&format!("/api/v1/receipts/{}", leaf(*file))) == 404);
+    assert_eq!(receipts.count(), 300);
+    for search in ["/api/v1/attestations", "/api/v1/attestations?after=5"] {
+        assert_eq!(council.http(0).get(search).unwrap().json()["attestations"][0]["index"], 300);
+    }
 
     let other = Council::start();
     let import = ["import", "--log", path(&earlier), "--node", &other.url(1)];

@@ -6,6 +6,7 @@ mod bulletin_metrics;
 mod bulletins;
 pub(crate) mod council;
 pub(crate) mod events;
+mod hidden;
 pub(crate) mod intake;
 mod messages;
 pub(crate) mod metrics;

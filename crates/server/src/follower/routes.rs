@@ -83,7 +83,7 @@ async fn mirrored_tile(
 ) -> Response {
     let is_followed = origin.parse().ok() == Some(Digest::of(following.origin.as_str().as_bytes()));
     let coord = format!("tile/{path}").parse::<TileCoord>();
-    if is_followed && coord.is_ok_and(|coord| coord.may_be_pruned(following.log.minimum_index)) {
+    if is_followed && coord.is_ok_and(|coord| following.log.hides(coord)) {
         return read::tile(State(following.log.clone()), Path(path), turn, headers).await;
     }
     mirrors::tile(State(following.mirrors.clone()), Path((origin, path)), turn, headers).await
@@ -91,6 +91,7 @@ async fn mirrored_tile(
 
 async fn receipt(State(following): State<Arc<Following>>, Path(leaf_hash): Path<String>) -> Response {
     jurat_http::receipt_response(&leaf_hash, |leaf| {
+        following.log.check_served(leaf)?;
         jurat_http::certified_by(&following.receipts, leaf, || None)
     })
 }

@@ -18,5 +18,8 @@ pub(crate) fn submit(State(Intake(destination)): State<Intake>, request: Request
 /// `GET /api/v1/receipts/<leaf hash>`: the receipt of an entry.
 pub(crate) async fn receipt(State(shared): State<Arc<Shared>>, Path(leaf_hash): Path<String>) -> Response {
     let member = &shared.member;
-    receipt_response(&leaf_hash, |leaf| certified_by(&member.receipts, leaf, || member.why_refused(leaf)))
+    receipt_response(&leaf_hash, |leaf| {
+        shared.log.check_served(leaf)?;
+        certified_by(&member.receipts, leaf, || member.why_refused(leaf))
+    })
 }

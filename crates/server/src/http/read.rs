@@ -75,9 +75,8 @@ pub(crate) async fn tile(
             return Problem::new(StatusCode::NOT_FOUND, "not a tile", format!("{error}")).into_response();
         }
     };
-    if coord.may_be_pruned(log.minimum_index) {
-        let detail = format!("this node publishes entries from {} on", log.minimum_index);
-        return Problem::new(StatusCode::NOT_FOUND, "pruned", detail).into_response();
+    if log.hides(coord) {
+        return log.pruned().into_response();
     }
     // Reading, verifying and compressing a bundle takes too long for a thread that serves sockets.
     let read = tokio::task::spawn_blocking(move || {

@@ -26,7 +26,7 @@ pub(crate) async fn find(
         .map_err(|error| Problem::new(StatusCode::BAD_REQUEST, "not a query", error.body_text()))
         .and_then(|Query(fields)| parse(&fields));
     let asked = match asked {
-        Ok(asked) => asked,
+        Ok(asked) => Search { after: asked.after.max(log.last_hidden()), ..asked },
         Err(problem) => return problem.into_response(),
     };
     // This reads the disk.
