@@ -299,7 +299,9 @@ fn until_stopped<F: Future<Output = Result<(), jurat_server::RunError>>>(
 }
 
 pub(super) fn start_logging(config: &LogConfig) -> Result<(), Failure> {
-    let layer = fmt::layer().with_writer(io::stderr).with_ansi(io::stderr().is_terminal());
+    // Reporting a failed write would panic once the terminal has hung up.
+    let layer =
+        fmt::layer().log_internal_errors(false).with_writer(io::stderr).with_ansi(io::stderr().is_terminal());
     let layer = match config.format {
         LogFormat::Text => layer.with_target(false).boxed(),
         LogFormat::Json => layer.json().boxed(),
@@ -337,6 +339,8 @@ fn log_filter(level: &str) -> Result<Targets, Failure> {
 pub(super) fn wait_for_stop(stop: watch::Sender<bool>, with_stdin: bool) -> impl Future<Output = ()> {
     // The node may answer requests before the task of this future first runs.
     let interrupted = interrupted();
+    #[cfg(unix)]
+    ignore_hangups();
     async move {
         tokio::select! {
             () = interrupted => {}
@@ -344,6 +348,19 @@ pub(super) fn wait_for_stop(stop: watch::Sender<bool>, with_stdin: bool) -> impl
         }
         let _ = stop.send(true);
     }
+}
+
+/// Survives SIGHUP, which operators and logrotate send out of habit. systemd takes death by it for a clean stop, and
+/// would not restart the node.
+#[cfg(unix)]
+fn ignore_hangups() {
+    use tokio::signal::unix::{SignalKind, signal};
+    let Ok(mut hangups) = signal(SignalKind::hangup()) else { return };
+    tokio::spawn(async move {
+        while hangups.recv().await.is_some() {
+            tracing::info!("SIGHUP is ignored: restart the process to apply a new configuration");
+        }
+    });
 }
 
 /// Waits for SIGTERM or SIGINT. They are caught from this call on, not only once the future is awaited.

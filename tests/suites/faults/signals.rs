@@ -1,4 +1,4 @@
-//! SIGSTOP and SIGTERM.
+//! SIGHUP, SIGSTOP and SIGTERM.
 
 use std::{
     sync::Arc,
@@ -6,6 +6,17 @@ use std::{
 };
 
 use jurat_tests::{Council, Load, until_true};
+use rustix::process::{Signal, kill_process};
+
+#[test]
+fn a_hangup_does_not_end_a_node() {
+    let council = Council::found();
+    council.run(0);
+    council.until_answers(0);
+    kill_process(council.pid(0), Signal::HUP).unwrap();
+    until_true("a line in the log", || council.log(0).contains("SIGHUP"));
+    assert_eq!(council.stop(0).code(), Some(0));
+}
 
 /// A member that hangs is no worse than one that is down, even as the primary.
 #[test]

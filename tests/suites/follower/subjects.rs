@@ -96,6 +96,8 @@ fn a_false_subject_map_is_neither_cosigned_nor_shown() {
     let kept: Vec<_> = fs::read_dir(kept).unwrap().map(|file| file.unwrap().path()).collect();
     assert_eq!(kept.len(), 1);
     assert_eq!(fs::read_to_string(&kept[0]).unwrap(), lie.to_string());
+    let doctor = jurat(["doctor", path(&follower.path())]);
+    assert!(doctor.code == Some(1) && doctor.stdout.contains(path(&kept[0])), "{doctor:?}");
 
     // The next true checkpoint is cosigned, and a false map at that size is not.
     attest(&council, 5..7);

@@ -62,6 +62,7 @@ pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Find
     findings.extend(mirrors(config));
     findings.push(evidence(config));
     findings.extend(damaged_peers(config));
+    findings.extend(false_subjects(config));
     Ok(findings)
 }
 
@@ -392,6 +393,17 @@ fn evidence(config: &Config) -> Finding {
             "'jurat evidence show' says whose; send it to all who rely on the log",
         ),
     }
+}
+
+/// Looks for signed checkpoints whose subject maps don't follow from the followed log's entries.
+fn false_subjects(config: &Config) -> Option<Finding> {
+    let mut files = list(&config.witness).into_iter().flat_map(|log| list(&log.join("false-subjects")));
+    let first = files.find(|path| path.extension().is_some_and(|extension| extension == "evidence"))?;
+    Some(Finding::wrong(
+        "evidence",
+        format!("the followed log has signed a false subject map: {}", names::shown(&first)),
+        "don't rely on the log's proofs about files; send this checkpoint to all who do",
+    ))
 }
 
 /// Looks for peer files that were set aside.
