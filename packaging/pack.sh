@@ -35,6 +35,7 @@ tar --create --gzip --file "$out/$name.tar.gz" --directory "$tree/usr" --owner=0
 
 gzip --best --no-name "$tree"/usr/share/man/man1/*.1
 mkdir "$tree/DEBIAN"
+version=$(cd "$here" && ./version.sh "$version")
 sed -e "s,@VERSION@,$version," -e "s,@ARCHITECTURE@,$architecture," -e "s,@REPOSITORY@,$repository," \
     -e "s,@GLIBC@,$(getconf GNU_LIBC_VERSION | cut -d ' ' -f 2)," "$here/debian/control" >"$tree/DEBIAN/control"
 install "$here/debian/postinst" "$here/debian/prerm" "$tree/DEBIAN"

@@ -1,0 +1,99 @@
+//! The tools of operators: nginx with the manual's configuration, and dpkg.
+
+use std::{
+    fs,
+    io::{BufRead as _, BufReader, Write as _},
+    path::Path,
+    process::{Child, Command},
+};
+
+use jurat_tests::{Council, Http, Ports, finish, path, until_true};
+
+use super::skipped;
+
+const MANUAL: &str = include_str!("../../../docs/operating.md");
+
+fn is_installed(program: &str) -> bool {
+    Command::new(program).arg("--version").output().inspect_err(|_| skipped(program)).is_ok()
+}
+
+struct Nginx(Child);
+
+impl Nginx {
+    /// Starts nginx with the manual's configuration, without TLS. The rate is so low that any machine exceeds it.
+    fn start(dir: &Path, port: u16, node: &str) -> Self {
+        let block = MANUAL.split("```nginx").nth(1).unwrap().split("```").next().unwrap();
+        let site = block
+            .replace("443 ssl", &format!("127.0.0.1:{port}"))
+            .replace("ssl_certificate", "#")
+            .replace("20r/s", "1r/m")
+            .replace("http://127.0.0.1:8100", node);
+        let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"];
+        let temporary = temporary.map(|kind| format!("{kind}_temp_path {kind};")).concat();
+        let main = "daemon off; master_process off; pid nginx.pid; events {}";
+        fs::write(dir.join("nginx.conf"), format!("{main} http {{ access_log off; {temporary} {site} }}"))
+            .unwrap();
+        Self(
+            Command::new("nginx")
+                .args(["-p", path(dir), "-e", "nginx.log", "-c", "nginx.conf"])
+                .spawn()
+                .unwrap(),
+        )
+    }
+}
+
+impl Drop for Nginx {
+    fn drop(&mut self) {
+        let _ = self.0.kill().and_then(|()| self.0.wait());
+    }
+}
+
+#[test]
+fn nginx_limits_every_submission_and_passes_events() {
+    if !is_installed("nginx") {
+        return;
+    }
+    let council = Council::found();
+    council.run(0);
+    let ports = Ports::reserve();
+    let _nginx = Nginx::start(council.dir(), ports.base(), &council.url(0));
+    let front = Http::new(([127, 0, 0, 1], ports.base()).into());
+    until_true("nginx and the node", || front.get("/healthz").is_ok_and(|answer| answer.status == 200));
+
+    let mut stream = front.connect().unwrap();
+    write!(stream, "GET /api/v1/events?topic={} HTTP/1.1\r\nHost: log\r\n\r\n", "ab".repeat(32)).unwrap();
+    assert!(BufReader::new(stream).lines().any(|line| line.unwrap() == ": listening"));
+
+    let description = front.get("/openapi.json").unwrap().json();
+    for (route, _) in
+        description["paths"].as_object().unwrap().iter().filter(|(_, route)| route["post"].is_object())
+    {
+        assert!((0..100).any(|_| front.post(route, "text/plain", b"").unwrap().status == 429), "{route}");
+    }
+    assert_eq!(front.get("/checkpoint").unwrap().status, 200);
+}
+
+#[test]
+fn package_versions_rise_with_each_commit() {
+    if !is_installed("git") || !is_installed("dpkg") {
+        return;
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let run = |program: &str, arguments: &str| {
+        let mut command = Command::new(program);
+        command.args(arguments.split(' ')).current_dir(dir.path()).env("GIT_CONFIG_GLOBAL", "/dev/null");
+        finish(command).success().stdout.trim().to_owned()
+    };
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../packaging/version.sh");
+    run("git", "init");
+
+    let mut versions = vec![run(script, "0.1.0"), "0.1.0+ffffffffffff".into()];
+    for _ in 0..11 {
+        run("git", "-c user.name=test -c user.email=test@example.org commit --allow-empty -m change");
+        versions.push(run(script, &format!("0.1.0+{}", run("git", "rev-parse --short=12 HEAD"))));
+    }
+    versions.push(run(script, "0.1.1"));
+    for pair in versions.windows(2) {
+        run("dpkg", &format!("--compare-versions {} lt {}", pair[0], pair[1]));
+    }
+}
