@@ -164,7 +164,7 @@ fn a_council_and_its_mirror_meet_through_the_proxy_alone() {
     let error = refused.json()["sources"][0]["last_error"].clone();
     assert_eq!(refused.code, Some(3));
     assert!(
-        error.as_str().unwrap().contains("can't reach nowhere.onion:80: the host is unreachable"),
+        error.as_str().unwrap().contains("can't reach nowhere.onion:80: SOCKS error: host unreachable"),
         "{error}"
     );
     // Without the proxy nobody is asked.

@@ -17,6 +17,7 @@ mod rules;
 mod signed_post;
 mod topic;
 mod work;
+mod work_json;
 
 pub use board::{
     Accepted, Board, BoardLimits, BulletinKey, Origin, Refusal, Subscriber, TooManySubscriptions,
@@ -37,3 +38,4 @@ pub use rules::Rules;
 pub use signed_post::{MAX_SIGNED_TEXT_BYTES, NotSigned, SignedPost};
 pub use topic::{DeliveryCode, Topic, TopicId};
 pub use work::{Effort, EffortRule, StampSubject, WorkDone, WorkRules};
+pub use work_json::{WorkError, WorkJson};

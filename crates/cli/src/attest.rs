@@ -87,8 +87,9 @@ pub(super) struct Arguments {
     /// envelope names it in another way
     #[arg(short = 'k', long, value_name = "FILE", required_unless_present = "dsse")]
     key: Option<PathBuf>,
-    /// The node to submit to, such as http://127.0.0.1:8100
-    #[arg(long, value_name = "URL", required_unless_present = "print_dsse")]
+    /// The node to submit to, such as http://127.0.0.1:8100. If it fails, the next --node is asked, and then the
+    /// nodes in --policy
+    #[arg(long, value_name = "URL", required_unless_present_any = ["print_dsse", "policy"])]
     node: Option<String>,
     /// Where the receipt goes; for several files, a directory [default: beside each file]
     #[arg(short, long, alias = "output", value_name = "PATH", conflicts_with = "print_dsse")]
@@ -185,8 +186,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         }
         return failures.outcome();
     }
-    let node = arguments.node.as_deref().unwrap_or_default();
-    let client = Client::new(node, TIMEOUT)?;
+    let client = super::client::for_log(arguments.node.as_deref(), policy.as_ref(), TIMEOUT)?;
     let (mut prepared, sent) =
         (Vec::new(), if failures.of_several { Sent::OtherFiles } else { Sent::Nothing });
     let (runtime, interruption) = (super::runtime()?, Interruption::default());

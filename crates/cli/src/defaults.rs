@@ -177,7 +177,7 @@ fn beside(config: &Path, file: &Path) -> PathBuf {
 }
 
 /// Returns the typed command, and its words.
-fn command_of<'a>(root: &'a Command, typed: &[OsString]) -> (&'a Command, String) {
+pub(super) fn command_of<'a>(root: &'a Command, typed: &[OsString]) -> (&'a Command, String) {
     let (mut command, mut path) = (root, Vec::new());
     for word in typed.iter().skip(1).filter(|word| !word.to_string_lossy().starts_with('-')) {
         let Some(below) = command.find_subcommand(word) else { break };

@@ -26,6 +26,7 @@ mod manifest;
 mod manual;
 mod mirror;
 mod names;
+mod network;
 mod operation;
 mod output;
 mod owner;
@@ -231,7 +232,9 @@ pub fn main() -> ExitCode {
 fn read_arguments(defaults: &Defaults) -> Result<Arguments, clap::Error> {
     let command = without_empty_variables(command());
     let typed = defaults.complete(&command, std::env::args_os().collect());
+    let typed = network::join_nodes(&command, typed);
     let matches = command.try_get_matches_from(typed)?;
+    network::use_proxy(&matches)?;
     Arguments::from_arg_matches(&matches)
 }
 
@@ -248,7 +251,7 @@ fn without_empty_variables(command: clap::Command) -> clap::Command {
 /// convention. A key that was typed in a wrong place is not repeated.
 fn explain(error: &clap::Error) -> ExitCode {
     let text = error.render().to_string();
-    let shown = secrets::without_secrets(&text);
+    let shown = jurat_client::internal::without_passwords(&secrets::without_secrets(&text));
     if error.use_stderr() {
         let _ = if *shown == *text { error.print() } else { io::stderr().write_all(shown.as_bytes()) };
         return ExitCode::from(2);
@@ -269,7 +272,7 @@ fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
 #[must_use]
 pub fn command() -> clap::Command {
     let command = Arguments::command().version(jurat_server::version());
-    help::group(command)
+    help::group(network::with_proxy_flag(command, ""))
 }
 
 #[cfg(test)]

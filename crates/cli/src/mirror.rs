@@ -9,6 +9,7 @@ use std::{
 
 use clap::{Args, Subcommand};
 use jurat_client::{
+    internal::without_passwords,
     outgoing::{Outgoing, OutgoingConfig},
     url::check_onion,
 };
@@ -120,9 +121,6 @@ struct OutgoingArguments {
     /// Root certificates (PEM) that are trusted for https, besides those of the machine
     #[arg(long, env = "JURAT_OUTGOING_ROOTS", value_name = "FILE")]
     roots: Option<PathBuf>,
-    /// A SOCKS5 proxy through which all sources are reached
-    #[arg(long, env = "JURAT_OUTGOING_PROXY", value_name = "ADDRESS")]
-    proxy: Option<SocketAddr>,
 }
 
 impl OutgoingArguments {
@@ -132,7 +130,6 @@ impl OutgoingArguments {
         if dir.join("node.toml").exists() {
             outgoing = Config::read(dir).map_err(Failure::unreachable)?.outgoing;
         }
-        outgoing.proxy = self.proxy.or(outgoing.proxy);
         if self.roots.is_some() {
             outgoing.roots.clone_from(&self.roots);
         }
@@ -446,7 +443,7 @@ fn show(root: &Path, log: &MirroredLog, output: Output) -> Result<(), Failure> {
         origin: log.origin().to_string(),
         dir: root.join(digest.to_string()),
         path: format!("/logs/{digest}"),
-        sources: log.sources().to_vec(),
+        sources: log.sources().iter().map(|source| without_passwords(source)).collect(),
         log_size: checkpoint.as_ref().map(|checkpoint| checkpoint.size().value()),
         root: checkpoint.as_ref().map(|checkpoint| checkpoint.root().to_string()),
         first_entry: checkpoint

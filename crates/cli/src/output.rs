@@ -12,6 +12,7 @@ use std::{
 };
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use jurat_client::internal::without_passwords;
 use rustix::io::ioctl_fionread;
 use serde::Serialize;
 use tokio::{io::Interest, net::unix::pipe::Sender, time::timeout};
@@ -116,7 +117,7 @@ impl Output {
     /// Prints one line on standard error, whatever the names in it contain.
     #[expect(clippy::unused_self, reason = "as with `print_bytes`")]
     pub(super) fn complain(self, message: &str) {
-        let line = printable(&without_values(message));
+        let line = printable(&without_passwords(&without_values(message)));
         let _ = writeln!(io::stderr().lock(), "jurat: {}", without_secrets(&line));
     }
 

@@ -1,4 +1,4 @@
-//! A client of one node.
+//! A client of a node, or of several nodes of one log.
 
 mod error;
 mod lines;
@@ -6,14 +6,14 @@ mod receipt;
 
 use std::{fmt, net::SocketAddr, time::Duration};
 
-use http_body_util::{BodyExt, Full, Limited};
-use hyper::{Method, Request, Response, StatusCode, Uri, body::Bytes, body::Incoming, header};
+use http_body_util::{BodyExt, Full};
+use hyper::{Method, Request, Response, StatusCode, body::Bytes, body::Incoming, header};
 use jurat_log::Attestation;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout};
 
 use crate::{
-    outgoing::{Outgoing, OutgoingConfig, root_cause},
-    url::check_onion,
+    internal::{Next, SendError, Servers, without_passwords},
+    outgoing::{Outgoing, OutgoingConfig},
 };
 
 pub use error::{ClientError, Problem};
@@ -26,11 +26,13 @@ const MAX_ANSWER: usize = 256 << 20;
 const LEAST_PROGRESS: usize = 64 << 10;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A client of one node over HTTP. Clones share their connections.
+/// A client of a node over HTTP. Clones share their connections.
+///
+/// It follows redirects, repeats requests while the node is busy, and turns to another node if it knows one.
 #[derive(Debug, Clone)]
 pub struct Client {
     outgoing: Outgoing,
-    node: String,
+    nodes: Servers,
     timeout: Duration,
 }
 
@@ -43,28 +45,79 @@ pub struct Answer {
     pub body: Bytes,
 }
 
+/// A request that can be sent to any node.
+struct Question<'a> {
+    path: &'a str,
+    /// Type and content of a POST.
+    body: Option<(&'a str, Bytes)>,
+    /// True if the time limit starts anew whenever the answer makes progress.
+    is_patient: bool,
+    /// Tells whether a successful answer leaves nothing to ask other nodes for.
+    is_complete: fn(&[u8]) -> bool,
+}
+
+impl<'a> Question<'a> {
+    fn get(path: &'a str) -> Self {
+        Self { path, body: None, is_patient: false, is_complete: |_| true }
+    }
+
+    fn post(path: &'a str, content_type: &'a str, body: Vec<u8>) -> Self {
+        Self { body: Some((content_type, body.into())), ..Self::get(path) }
+    }
+
+    fn to(&self, node: &str) -> Result<Request<Full<Bytes>>, ClientError> {
+        let request = Request::builder().uri(format!("{node}{}", self.path));
+        let request = match &self.body {
+            None => request.body(Full::default()),
+            Some((content_type, body)) => request
+                .method(Method::POST)
+                .header(header::CONTENT_TYPE, *content_type)
+                .body(Full::new(body.clone())),
+        };
+        request.map_err(|error| ClientError::Address(error.to_string()))
+    }
+
+    /// Corrects the step that the status of an answer calls for.
+    fn next(&self, answer: &Answer, by_status: Next) -> Next {
+        if answer.status.is_success() && !(self.is_complete)(&answer.body) {
+            Next::Elsewhere
+        } else if answer.price().is_some() || self.path == "/readyz" {
+            // A higher price, or "not ready", is the news that the caller asked for.
+            Next::Done
+        } else {
+            self.after_failure(by_status)
+        }
+    }
+
+    /// Keeps a message from being sent again if it may have arrived: the node would refuse it as a replay.
+    fn after_failure(&self, next: Next) -> Next {
+        let is_message = self.body.is_some() && self.path.starts_with("/api/v1/messages");
+        if is_message && next == Next::Again { Next::Down } else { next }
+    }
+}
+
 impl Client {
     /// Creates a client of the node at an address such as `http://127.0.0.1:8100`. Each answer has to arrive
-    /// within `timeout`. A node waits up to half a minute for a receipt.
+    /// within `timeout`. A node waits up to half a minute for a receipt. Several nodes of one log are separated by
+    /// commas.
     pub fn new(node: &str, timeout: Duration) -> Result<Self, ClientError> {
         Self::through(None, node, timeout)
     }
 
     /// Like [`new`](Self::new), but connects through a SOCKS5 proxy, which also resolves the node's name.
     pub fn through(proxy: Option<SocketAddr>, node: &str, timeout: Duration) -> Result<Self, ClientError> {
-        let node = node.trim_end_matches('/').to_owned();
-        let uri: Uri =
-            node.parse().map_err(|error| ClientError::Address(format!("{node:?} is not a URL: {error}")))?;
-        if !matches!(uri.scheme_str(), Some("http" | "https")) || uri.host().is_none() {
-            let message = format!("{node:?}: nodes are reached by http://HOST:PORT or https://HOST");
-            return Err(ClientError::Address(message));
+        let nodes = Servers::parse(node).map_err(ClientError::Address)?;
+        let config = OutgoingConfig { proxy, ..OutgoingConfig::default() };
+        let outgoing = Outgoing::with_timeouts(&config, CONNECT_TIMEOUT.min(timeout), timeout)?;
+        Ok(Self { outgoing, nodes, timeout })
+    }
+
+    /// Adds a node that is asked if the others fail, unless its URL is unusable or would go around their proxy.
+    #[doc(hidden)]
+    pub fn add_spare(&mut self, node: &str) {
+        if self.outgoing.may_stand_in(self.nodes.preferred(), node) {
+            let _ = self.nodes.add(node);
         }
-        check_onion(&node).map_err(ClientError::Address)?;
-        // Building a circuit to an onion service takes a while.
-        let connect_timeout = if proxy.is_some() { timeout } else { CONNECT_TIMEOUT.min(timeout) };
-        let outgoing =
-            Outgoing::new(&OutgoingConfig { proxy, ..OutgoingConfig::default() }, connect_timeout)?;
-        Ok(Self { outgoing, node, timeout })
     }
 
     /// Submits an attestation and waits until it is in the log. The returned receipt is checked to be about
@@ -81,12 +134,12 @@ impl Client {
 
     /// Sends a GET request to a path of the node's interface.
     pub async fn get(&self, path: &str) -> Result<Answer, ClientError> {
-        self.ask(Method::GET, path, None).await
+        self.ask(Question::get(path)).await
     }
 
     /// Sends a POST request to a path of the node's interface.
     pub async fn post(&self, path: &str, content_type: &str, body: Vec<u8>) -> Result<Answer, ClientError> {
-        self.ask(Method::POST, path, Some((content_type, body))).await
+        self.ask(Question::post(path, content_type, body)).await
     }
 
     /// Like [`post`](Self::post), for long answers. The time limit covers sending the request and waiting. It starts anew
@@ -97,81 +150,123 @@ impl Client {
         content_type: &str,
         body: Vec<u8>,
     ) -> Result<Answer, ClientError> {
-        let answer = self.within_timeout(self.send(Method::POST, path, Some((content_type, body)))).await?;
-        let (status, mut frames) = (answer.status(), Limited::new(answer.into_body(), MAX_ANSWER));
-        let (mut body, mut deadline) = (Vec::new(), Instant::now() + self.timeout);
-        let stalled = |_| self.unreachable("its answer began, but then came too slowly".into());
-        while let Some(frame) = timeout_at(deadline, frames.frame()).await.map_err(stalled)? {
-            let frame = frame.map_err(|error| self.unreachable(error.to_string()))?;
-            let before = body.len();
-            body.extend_from_slice(frame.data_ref().map_or(&[][..], |bytes| bytes));
-            if body.len() / LEAST_PROGRESS > before / LEAST_PROGRESS {
-                deadline = Instant::now() + self.timeout;
-            }
-        }
-        Ok(Answer { status, body: body.into() })
+        self.post_until(path, content_type, body, |_| true).await
+    }
+
+    /// Like [`post_patiently`](Self::post_patiently), but also asks the other nodes while the answer is not complete.
+    #[doc(hidden)]
+    pub async fn post_until(
+        &self,
+        path: &str,
+        content_type: &str,
+        body: Vec<u8>,
+        is_complete: fn(&[u8]) -> bool,
+    ) -> Result<Answer, ClientError> {
+        self.ask(Question { is_patient: true, is_complete, ..Question::post(path, content_type, body) }).await
     }
 
     /// Returns the lines of a streamed answer, such as that of `/api/v1/events`.
     pub async fn lines(&self, path: &str) -> Result<Lines, ClientError> {
-        let answer = self.within_timeout(self.send(Method::GET, path, None)).await?;
-        if answer.status().is_success() {
-            return Ok(Lines::new(self.node.clone(), answer.into_body()));
-        }
-        Err(self.within_timeout(self.whole(answer)).await?.problem().into())
+        let read = |answer: Response<Incoming>, start| async move {
+            let next = Next::after(&answer);
+            if answer.status().is_success() {
+                return Ok((Ok(answer.into_body()), next));
+            }
+            Ok((Err(self.whole(answer, start, false).await?.problem()), next))
+        };
+        let body = self.ask_nodes(&Question::get(path), read).await??;
+        Ok(Lines::new(self.to_string(), body))
     }
 
-    async fn ask(
-        &self,
-        method: Method,
-        path: &str,
-        body: Option<(&str, Vec<u8>)>,
-    ) -> Result<Answer, ClientError> {
-        self.within_timeout(async { self.whole(self.send(method, path, body).await?).await }).await
+    async fn ask(&self, question: Question<'_>) -> Result<Answer, ClientError> {
+        let question = &question;
+        let read = |answer: Response<Incoming>, start| async move {
+            let by_status = Next::after(&answer);
+            let answer = self.whole(answer, start, question.is_patient).await?;
+            let next = question.next(&answer, by_status);
+            Ok((answer, next))
+        };
+        self.ask_nodes(question, read).await
     }
 
-    async fn send(
+    /// Sends a request until a node's answer stands. `read` gets each answer, and the time at which its request began.
+    async fn ask_nodes<T, F>(
         &self,
-        method: Method,
-        path: &str,
-        body: Option<(&str, Vec<u8>)>,
-    ) -> Result<Response<Incoming>, ClientError> {
-        let mut request = Request::builder().method(method).uri(format!("{}{path}", self.node));
-        let body = match body {
-            None => Full::default(),
-            Some((content_type, body)) => {
-                request = request.header(header::CONTENT_TYPE, content_type);
-                Full::new(body.into())
+        question: &Question<'_>,
+        read: impl Fn(Response<Incoming>, Instant) -> F + Copy,
+    ) -> Result<T, ClientError>
+    where
+        F: Future<Output = Result<(T, Next), SendError>>,
+    {
+        let attempt = |node: String| async move {
+            let request = match question.to(&node) {
+                Ok(request) => request,
+                Err(error) => return (Err(error), Next::Down),
+            };
+            let exchange = async {
+                let start = Instant::now();
+                let answer =
+                    timeout(self.timeout, self.outgoing.send(request)).await.map_err(|_| self.late())??;
+                read(answer, start).await
+            };
+            match Box::pin(exchange).await {
+                Ok((answer, next)) => (Ok(answer), next),
+                Err(SendError { reason, next }) => {
+                    (Err(self.unreachable(&node, reason)), question.after_failure(next))
+                }
             }
         };
-        let request = request.body(body).map_err(|error| ClientError::Address(error.to_string()))?;
-        self.outgoing.request(request).await.map_err(|error| self.unreachable(root_cause(&error)))
+        self.nodes.ask(self.timeout, attempt).await
     }
 
-    async fn whole(&self, answer: Response<Incoming>) -> Result<Answer, ClientError> {
-        let status = answer.status();
-        let body = Limited::new(answer.into_body(), MAX_ANSWER).collect().await;
-        let body = body.map_err(|error| self.unreachable(error.to_string()))?.to_bytes();
-        Ok(Answer { status, body })
-    }
-
-    async fn within_timeout<T>(
+    async fn whole(
         &self,
-        work: impl Future<Output = Result<T, ClientError>>,
-    ) -> Result<T, ClientError> {
-        let late = |_| self.unreachable(format!("no answer within {} s", self.timeout.as_secs()));
-        tokio::time::timeout(self.timeout, work).await.map_err(late)?
+        mut answer: Response<Incoming>,
+        start: Instant,
+        is_patient: bool,
+    ) -> Result<Answer, SendError> {
+        let late = |_| {
+            if is_patient {
+                SendError::down("its answer began, but then came too slowly")
+            } else {
+                self.late()
+            }
+        };
+        let mut since = if is_patient { Instant::now() } else { start };
+        let mut body = Vec::new();
+
+        while let Some(frame) =
+            timeout(self.timeout.saturating_sub(since.elapsed()), answer.frame()).await.map_err(late)?
+        {
+            let bytes = frame.map_err(|error| SendError::broken(&error))?.into_data().unwrap_or_default();
+            let length = body.len() + bytes.len();
+            if length > MAX_ANSWER {
+                return Err(SendError::down(format!("its answer has more than {MAX_ANSWER} bytes")));
+            }
+            if is_patient && length / LEAST_PROGRESS > body.len() / LEAST_PROGRESS {
+                since = Instant::now();
+            }
+            body.extend_from_slice(&bytes);
+        }
+        Ok(Answer { status: answer.status(), body: body.into() })
     }
 
-    fn unreachable(&self, reason: String) -> ClientError {
-        ClientError::Unreachable { node: self.node.clone(), reason }
+    fn late(&self) -> SendError {
+        SendError::down(format!("no answer within {} s", self.timeout.as_secs()))
+    }
+
+    fn unreachable(&self, node: &str, mut reason: String) -> ClientError {
+        if self.nodes.count() > 1 {
+            reason += &format!(" (all {} known nodes were tried)", self.nodes.count());
+        }
+        ClientError::Unreachable { node: without_passwords(node), reason }
     }
 }
 
-/// Formats the client as the node's address.
+/// Formats the client as the address of the node that answered last, without a password.
 impl fmt::Display for Client {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.node)
+        f.write_str(&without_passwords(self.nodes.preferred()))
     }
 }
 
@@ -192,7 +287,12 @@ impl Answer {
     pub fn problem(&self) -> Problem {
         serde_json::from_slice(&self.body).unwrap_or_else(|_| Problem {
             title: format!("the node answered {}", self.status),
-            detail: String::from_utf8_lossy(&self.body).chars().take(200).collect(),
+            detail: match self.status {
+                StatusCode::UNAUTHORIZED => {
+                    "it needs the right password, as USER:PASSWORD@ before the host in its URL".into()
+                }
+                _ => String::from_utf8_lossy(&self.body).chars().take(200).collect(),
+            },
             field: None,
             price: None,
             status: self.status.as_u16(),

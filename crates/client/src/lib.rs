@@ -12,3 +12,14 @@ pub mod time;
 pub mod url;
 
 pub use client::{Answer, Client, ClientError, Lines, LoggedReceipt, Problem, ReceiptChecker};
+
+/// Items for the other crates of the workspace. They may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::outgoing::{
+        failover::{Next, Servers, retry_after},
+        password::without_passwords,
+        proxy::Proxy,
+        redirect::SendError,
+    };
+}

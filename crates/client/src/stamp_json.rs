@@ -1,10 +1,8 @@
 //! Requirements for stamps, as JSON.
 
-use jurat_bulletin::{Effort, Rules};
+use jurat_bulletin::{Effort, Rules, WorkJson};
 use jurat_crypto::NetworkId;
 use serde::{Deserialize, Serialize};
-
-use jurat_member::WorkJson;
 
 /// Requirements for a stamp: its network and the work that it has to show now.
 #[derive(Debug, Clone, Serialize, Deserialize)]

@@ -2,9 +2,11 @@
 
 use std::net::IpAddr;
 
-use data_encoding::BASE32_NOPAD;
 use hyper::Uri;
-use sha3::{Digest, Sha3_256};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+
+/// All characters but the unreserved ones and the colon.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~').remove(b':');
 
 /// Refuses a URL whose host is a mistyped onion name.
 pub fn check_onion(url: &str) -> Result<(), String> {
@@ -47,46 +49,24 @@ fn check_onion_host(address: &str, host: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Returns true if a host is an onion service's name with a mistyped or missing character (Tor's
-/// `rend-spec-v3`, section 6). Labels before the name, as in `www.NAME.onion`, are not checked. Neither are
-/// names of a very different length, which a proxy may resolve by itself.
+/// Returns true if a host is an onion service's name with a mistyped or missing character.
 #[must_use]
 pub fn is_mistyped_onion(host: &str) -> bool {
-    let host = host.trim_end_matches('.').to_ascii_uppercase();
-    let Some(name) = host.strip_suffix(".ONION") else { return false };
-    let name = name.rsplit('.').next().unwrap_or_default();
-    if !(50..=62).contains(&name.len()) {
-        return false;
-    }
-    let decoded = BASE32_NOPAD.decode(name.as_bytes()).unwrap_or_default();
-    let Ok([key @ .., one, two, version]) = <[u8; 35]>::try_from(decoded) else { return true };
-    let checksum = Sha3_256::new().chain_update(".onion checksum").chain_update(key).chain_update([version]);
-    version != 3 || checksum.finalize()[..2] != [one, two]
+    jurat_link::internal::is_mistyped_onion(host)
 }
 
 /// Escapes a value for a path segment or a query. Colons stay, for ids such as `fed:lab`.
 #[must_use]
 pub fn escape(value: &str) -> String {
-    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~:".contains(&byte);
-    let escape = |byte: u8| if plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") };
-    value.bytes().map(escape).collect()
+    utf8_percent_encode(value, ESCAPED).to_string()
 }
 
 /// Decodes an escaped path segment. Returns `None` if an escape is incomplete or the result is not UTF-8.
 pub fn unescape(segment: &str) -> Option<String> {
-    let (mut out, mut rest) = (Vec::with_capacity(segment.len()), segment.as_bytes());
-    while let [first, others @ ..] = rest {
-        rest = others;
-        if *first != b'%' {
-            out.push(*first);
-            continue;
-        }
-        let (digits, others) = rest.split_at_checked(2)?;
-        let [high, low] = [char::from(digits[0]).to_digit(16)?, char::from(digits[1]).to_digit(16)?];
-        out.push(u8::try_from(high * 16 + low).ok()?);
-        rest = others;
-    }
-    String::from_utf8(out).ok()
+    // The library lets incomplete escapes through.
+    let is_complete = |escape: &str| escape.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
+    let decoded = percent_decode_str(segment).decode_utf8().ok()?;
+    segment.split('%').skip(1).all(is_complete).then(|| decoded.into_owned())
 }
 
 #[cfg(test)]

@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeMap, io, pin::Pin, sync::Arc, thread::JoinHandle, time::Instant};
 
-use jurat_client::outgoing::Dialer;
 use jurat_crypto::{KeyUse, Seed};
+use jurat_link::Dialer;
 use jurat_member::{Core, CouncilHistory, MemberName, PeerAddress};
 use jurat_store::{DataDir, Journal};
 use tokio::{

@@ -55,7 +55,10 @@ impl Cosigners {
     }
 
     fn certified(&self, size: TreeSize, note: &Note, checkpoint: &Checkpoint) -> Arc<Certified> {
-        let batch_time = self.batch_time(note, checkpoint).map(|time| jurat_client::time::rfc3339(time.0));
+        let batch_time = self.batch_time(note, checkpoint).and_then(|time| {
+            let time = jiff::Timestamp::from_millisecond(time.0.try_into().ok()?).ok()?;
+            Some(format!("{time:.3}"))
+        });
         Arc::new(Certified::new(size, note.to_string(), batch_time, self.of(note, size)))
     }
 

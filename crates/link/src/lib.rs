@@ -1,10 +1,19 @@
 #![doc = include_str!("../README.md")]
 
 mod channel;
+mod dialer;
 mod elsewhere;
 mod handshake;
+mod onion;
 mod primitives;
 
 pub use channel::{ChannelError, Receiver, Sender, Session};
+pub use dialer::Dialer;
 pub use elsewhere::exchange_networks;
 pub use handshake::{HandshakeError, Identity, Role, shake_hands};
+
+/// Items for the other crates of the workspace. They may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::onion::{check_reachable, is_mistyped_onion, is_onion};
+}

@@ -35,8 +35,8 @@ pub use config::{
 pub use council_proofs::add_council_proofs;
 pub use error::RunError;
 pub use follower::{check_follower, check_follower_with_key, run_follower};
+use jurat_client::outgoing::Outgoing;
 pub use jurat_client::outgoing::OutgoingConfig;
-use jurat_client::outgoing::{Outgoing, root_cause};
 pub use jurat_engine::{
     FollowingStatus, Job, JournalStats, MemberStatus, NoReceipt, OTHER_NETWORK_ADVICE, ProtocolStatus,
     PublishingStatus, ReceiptAnswer, Receipts, Released, SourceShown, Status, StoredLedger, name_build,

@@ -10,8 +10,8 @@ mod bucket;
 mod keys;
 mod place;
 mod progress;
-mod signature;
 mod source;
+mod transport;
 
 use std::{
     io,
@@ -23,6 +23,7 @@ use std::{
 use jurat_engine::Cosigners;
 use jurat_gossip::Backoff;
 use jurat_log::{Checkpoint, LOOKUP_RUN, Note, TreeSize};
+use jurat_member::CouncilHistory;
 use jurat_store::LogReader;
 use tokio::{runtime::Handle, sync::watch, time::timeout};
 use tracing::{info, warn};
@@ -31,16 +32,19 @@ pub(crate) use place::{Place, PlaceError};
 pub(crate) use progress::Progress;
 
 use crate::{Config, outside_witnesses::Witnessed};
-use place::PublishError;
-use source::{Source, There};
+use place::{PublishError, Writer};
+use source::{Page, Source, There};
 
 /// Longest delay after failures, in milliseconds.
 const LONGEST_REST: u64 = 5 * 60 * 1_000;
-/// Rounds without news after which the node compares the place with the log anyway: somebody may have emptied it, or
-/// a late request may have restored an older checkpoint.
+/// Rounds without news after which the node compares the place with the log anyway: somebody may have emptied it.
 const IDLE_ROUNDS: u32 = 30;
 /// File with the size up to which tiles are stored, in the form of an unsigned checkpoint.
 const STORED: &str = "stored";
+/// File with the council's history.
+const HISTORY: &str = "api/v1/council";
+/// Maximum number of times that a round begins again because another node was faster.
+const MAX_RESTARTS: u32 = 8;
 
 /// Publishes a log at one place.
 pub(crate) struct Publisher {
@@ -94,7 +98,7 @@ impl Publisher {
     fn run(mut self, tasks: &Handle, mut stop: watch::Receiver<bool>) {
         let mut backoff = Backoff::new(self.interval.as_secs().saturating_mul(1_000), LONGEST_REST);
         loop {
-            let rest = match self.publish(tasks, &stop) {
+            let rest = match self.publish_among_others(tasks, &stop) {
                 Ok(()) => {
                     backoff.succeeded();
                     self.interval
@@ -112,6 +116,20 @@ impl Publisher {
         }
     }
 
+    fn publish_among_others(
+        &mut self,
+        tasks: &Handle,
+        stop: &watch::Receiver<bool>,
+    ) -> Result<(), PublishError> {
+        for _ in 0..MAX_RESTARTS {
+            match self.publish(tasks, stop) {
+                Err(PublishError::Overtaken(_)) => self.progress.retried(),
+                outcome => return outcome,
+            }
+        }
+        self.publish(tasks, stop)
+    }
+
     /// Copies everything that is certified and not published yet.
     fn publish(&mut self, tasks: &Handle, stop: &watch::Receiver<bool>) -> Result<(), PublishError> {
         let Some((size, text)) = self.witnessed.latest(&self.source.log)? else { return Ok(()) };
@@ -123,7 +141,7 @@ impl Publisher {
         let note = Note::parse(text.as_bytes()).map_err(|_| PublishError::Damaged(size))?;
         let checkpoint = Checkpoint::parse(note.text()).map_err(|_| PublishError::Damaged(size))?;
         let mut writer = self.place.open(&self.progress, tasks, stop)?;
-        let There { shown, stored } = self.source.there(&mut *writer, checkpoint.origin())?;
+        let There { shown, note: theirs, stored } = self.source.there(&mut *writer, checkpoint.origin())?;
         if shown < size || (shown == size && !is_known) {
             // Tiles that another node stored beyond this size don't include the partial tiles of this size.
             let mut at = if stored <= size { stored } else { shown };
@@ -141,12 +159,14 @@ impl Publisher {
             // Publish the pages before the first checkpoint of a new epoch, and where somebody has emptied the place.
             let (epochs, pages) = self.source.pages()?;
             if self.epochs != Some(epochs) || shown == TreeSize::EMPTY {
-                for (name, content) in pages {
-                    writer.put_page(name, content)?;
-                }
+                put_pages(&mut *writer, epochs, pages)?;
                 self.epochs = Some(epochs);
             }
-            writer.publish(&note, shown, size)?;
+            // Another node may have collected more cosignatures for the same tree.
+            let is_better = |theirs: &Note| {
+                theirs.text() == note.text() && theirs.signatures().len() > note.signatures().len()
+            };
+            writer.publish(&theirs.filter(is_better).unwrap_or(note), shown, size)?;
             info!(old = %shown, new = %size, "published");
         }
         self.progress.reached(shown.max(size));
@@ -154,4 +174,17 @@ impl Publisher {
         self.idle_rounds = 0;
         Ok(())
     }
+}
+
+/// Replaces the pages, unless those of another node cover more epochs.
+fn put_pages(writer: &mut dyn Writer, epochs: usize, pages: Vec<Page>) -> Result<(), PublishError> {
+    // The history is written first and read last, so no page that was read is newer than the history that was read.
+    for (name, _) in pages.iter().rev() {
+        let history = writer.page(name)?.filter(|_| *name == HISTORY);
+        let history = history.and_then(|json| CouncilHistory::from_json(&json).ok());
+        if history.is_some_and(|history| history.steps().len() > epochs) {
+            return Ok(());
+        }
+    }
+    pages.into_iter().try_for_each(|(name, content)| writer.put_page(name, content))
 }

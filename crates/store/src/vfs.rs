@@ -2,6 +2,7 @@
 
 #[cfg(feature = "mem-fs")]
 mod mem_fs;
+mod offsets;
 mod scratch_fs;
 mod std_fs;
 

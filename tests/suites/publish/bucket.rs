@@ -12,7 +12,7 @@ use std::{
     time::Duration,
 };
 
-use data_encoding::HEXLOWER;
+use data_encoding::{BASE64, HEXLOWER};
 use sha2::{Digest, Sha256};
 
 /// The keys for writing.
@@ -34,6 +34,10 @@ pub(crate) enum Trick {
     FullAt(&'static str),
     /// No answer at all.
     Silent,
+    /// The next upload of a checkpoint waits for as long as `holds` is true.
+    Slow,
+    /// 501 to conditional writes.
+    Unconditional,
 }
 
 #[derive(Default)]
@@ -43,6 +47,24 @@ pub(crate) struct State {
     pub(crate) writes: BTreeMap<String, usize>,
     pub(crate) reads: usize,
     pub(crate) trick: Trick,
+    pub(crate) holds: bool,
+    /// The size of each checkpoint that was stored.
+    pub(crate) sizes: Vec<u64>,
+}
+
+impl State {
+    fn begins_to_hold(&mut self) -> bool {
+        let begins = self.trick == Trick::Slow;
+        if begins {
+            self.trick = Trick::Honest;
+            self.holds = true;
+        }
+        begins
+    }
+}
+
+fn tag(content: &[u8]) -> String {
+    format!("\"{}\"", HEXLOWER.encode(&Sha256::digest(content)))
 }
 
 /// A store, until the value is dropped.
@@ -96,15 +118,22 @@ fn serve(mut stream: &TcpStream, state: &Mutex<State>, closed: &AtomicBool) -> O
     let mut reader = BufReader::new(stream);
     loop {
         let asked = read(&mut reader)?;
-        while state.lock().unwrap().trick == Trick::Silent {
+        let is_held = asked.method == "PUT"
+            && asked.path.ends_with("/checkpoint")
+            && state.lock().unwrap().begins_to_hold();
+        let waits = |state: &State| state.trick == Trick::Silent || (is_held && state.holds);
+        while waits(&state.lock().unwrap()) {
             if closed.load(Ordering::Relaxed) {
                 return None;
             }
             thread::sleep(Duration::from_millis(20));
         }
         let (status, body) = answer(&asked, &mut state.lock().unwrap());
-        let head =
-            format!("HTTP/1.1 {status}\r\nx-amz-request-id: 1\r\nContent-Length: {}\r\n\r\n", body.len());
+        let tag = tag(if asked.method == "PUT" { &asked.body } else { &body });
+        let head = format!(
+            "HTTP/1.1 {status}\r\nx-amz-request-id: 1\r\nETag: {tag}\r\nContent-Length: {}\r\n\r\n",
+            body.len()
+        );
         stream.write_all(&[head.as_bytes(), &body].concat()).ok()?;
     }
 }
@@ -157,6 +186,22 @@ fn answer(asked: &Asked, state: &mut State) -> Answer {
                     return ("507 Insufficient Storage", b"<Code>StorageFull</Code>".to_vec());
                 }
                 _ => {}
+            }
+            if asked.headers.get("x-amz-checksum-sha256")
+                != Some(&BASE64.encode(&Sha256::digest(&asked.body)))
+            {
+                return denied("BadDigest");
+            }
+            if asked.headers.contains_key("if-match") || asked.headers.contains_key("if-none-match") {
+                if state.trick == Trick::Unconditional {
+                    return ("501 Not Implemented", Vec::new());
+                }
+                if asked.headers.get("if-match") != state.files.get(name).map(|old| tag(old)).as_ref() {
+                    return ("412 Precondition Failed", Vec::new());
+                }
+            }
+            if name == "checkpoint" {
+                state.sizes.push(asked.body.lines().nth(1).unwrap().unwrap().parse().unwrap());
             }
             state.files.insert(name.to_owned(), asked.body.clone());
             ("200 OK", Vec::new())

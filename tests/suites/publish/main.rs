@@ -251,3 +251,43 @@ fn a_follower_goes_on_where_its_store_was_full_and_readers_find_files_by_few_req
     assert_eq!(shown.success().json()["new_size"], 70_000);
     assert!(String::from_utf8_lossy(&store.state().files["checkpoint"]).starts_with(TILED_ORIGIN));
 }
+
+#[test]
+fn a_slow_upload_does_not_take_the_checkpoint_back() {
+    let store = Bucket::start();
+    let council = Council::found();
+    for member in 0..3 {
+        publish(&council.members()[member].dir, &store.url);
+        council.run_with(member, |command| {
+            command.env("AWS_ACCESS_KEY_ID", KEY_ID).env("AWS_SECRET_ACCESS_KEY", SECRET);
+        });
+    }
+    council.run(3);
+    council.until_connected();
+
+    // The first checkpoint creates the file, and later ones replace it.
+    for size in [2, 4] {
+        store.state().trick = Trick::Slow;
+        attest(council.http(0), size - 2..size - 1);
+        until_true("an upload to hang", || store.state().holds);
+        attest(council.http(0), size - 1..size);
+        until_true("another member to overtake it", || store.state().sizes.contains(&(size as u64)));
+        store.state().holds = false;
+        for member in 0..3 {
+            until_published(|| council.status(member).unwrap(), size);
+        }
+    }
+    let sizes = store.state().sizes.clone();
+    assert!(sizes.is_sorted(), "{sizes:?}");
+}
+
+#[test]
+fn a_store_without_conditional_writes_is_used_with_a_warning() {
+    let store = Bucket::start();
+    store.state().trick = Trick::Unconditional;
+    let mut node = Publisher::new(&store.url, &["--origin", "log.example/lab"]);
+    node.start(SECRET);
+    attest(node.http, 0..1);
+    until_published(|| node.status(), 1);
+    assert!(node.log().contains("let only one node publish there"));
+}

@@ -6,7 +6,6 @@ use std::{
     panic::resume_unwind,
     sync::{OnceLock, mpsc},
     thread,
-    time::Duration,
 };
 
 use hyper::body::Bytes;
@@ -22,7 +21,11 @@ use super::{
     receipts,
     rounds::Rounds,
 };
-use crate::{Failure, client::Client, names};
+use crate::{
+    Failure,
+    client::{Client, Problem},
+    names,
+};
 
 /// Maximum number of attestations sent in one request. Larger requests would keep a slow council busy for so long that
 /// its members send entries again.
@@ -31,8 +34,6 @@ const LINES_AT_ONCE: usize = 512;
 const BYTES_AT_ONCE: usize = 4 << 20;
 /// Maximum number of open requests. With one, the members would take turns instead of working together.
 const OPEN_REQUESTS: usize = 4;
-/// Maximum number of times that a request is sent again to a node that has no room for it.
-const RETRIES: u64 = 8;
 
 /// Submits the `first` attestations and those of all later rounds, and writes their receipts.
 pub(super) fn submit_all(
@@ -151,23 +152,24 @@ pub(super) fn check_places(
 
 /// Submits attestations and returns the node's answer. Sending them again does no harm, since a log takes each only once.
 async fn submit(client: &Client, count: usize, body: Vec<u8>) -> Result<Bytes, Failure> {
-    let post =
-        || client.post_patiently("/api/v1/attestations?wait=receipt", "application/x-ndjson", body.clone());
-    let mut answer = post().await?;
-    for _ in 0..RETRIES {
-        let is_busy = |title: &str| matches!(title, "overloaded" | "too many connections");
-        if answer.status.is_success() || !is_busy(&answer.problem().title) {
-            break;
-        }
-        // The delay varies, so that clients that were refused together don't return together.
-        tokio::time::sleep(Duration::from_millis(rand::random_range(1_000..1_500))).await;
-        answer = post().await?;
-    }
-    let answer = answer.success()?;
+    let path = "/api/v1/attestations?wait=receipt";
+    let answer = client.post_until(path, "application/x-ndjson", body, is_settled).await?.success()?;
     match lines_of(&answer).len() {
         lines if lines == count => Ok(answer),
         lines => Err(Failure::Unreachable(format!("the node answered {lines} of {count} attestations"))),
     }
+}
+
+/// Returns false if the node could not get some entry logged, as happens when it is cut off from the other members.
+fn is_settled(answer: &[u8]) -> bool {
+    #[derive(serde::Deserialize)]
+    struct Refusal {
+        error: Problem,
+    }
+    let refusals = lines_of(answer).into_iter().filter(|line| line.contains("\"error\""));
+    refusals
+        .filter_map(|line| serde_json::from_str::<Refusal>(line).ok())
+        .all(|refusal| refusal.error.status < 500)
 }
 
 pub(super) fn lines_of(answer: &[u8]) -> Vec<&str> {

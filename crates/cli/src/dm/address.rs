@@ -5,7 +5,11 @@ use std::time::Duration;
 use clap::Args;
 use jurat_client::message_json::MessageTermsJson;
 
-use crate::{Failure, client::Client, output::Output};
+use crate::{
+    Failure,
+    client::{self, Client},
+    output::Output,
+};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -20,7 +24,7 @@ pub(crate) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let client = Client::new(&arguments.node, TIMEOUT)?;
+    let client = client::for_recipient(&arguments.node, TIMEOUT)?;
     let terms = crate::runtime()?.block_on(ask(&client))?;
     output.result(&terms, || format!("{}  {}", terms.address, terms.stamp.describe()));
     Ok(())

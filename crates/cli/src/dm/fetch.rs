@@ -1,6 +1,6 @@
 //! `jurat dm fetch`
 
-use std::{net::SocketAddr, path::PathBuf, time::Duration};
+use std::{path::PathBuf, time::Duration};
 
 use clap::Args;
 use data_encoding::{BASE64, HEXLOWER};
@@ -45,9 +45,6 @@ pub(crate) struct Arguments {
     /// The key file with which you wrote, if it was one
     #[arg(short = 'k', long, value_name = "FILE")]
     key: Option<PathBuf>,
-    /// Reach the node through this SOCKS5 proxy alone, such as that of Tor, 127.0.0.1:9050
-    #[arg(long, value_name = "ADDRESS")]
-    proxy: Option<SocketAddr>,
     #[command(flatten)]
     passphrase: PassphraseArguments,
 }
@@ -70,7 +67,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     };
     let (mut answers, mut failure, mut reached) = (Vec::new(), None, false);
     for node in &arguments.node {
-        match fetch(node, arguments.proxy, &key) {
+        match fetch(node, &key) {
             Ok(fetched) => {
                 reached = true;
                 answers.extend(fetched);
@@ -109,8 +106,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     Ok(())
 }
 
-fn fetch(node: &str, proxy: Option<SocketAddr>, key: &SigningKey) -> Result<Vec<AnswerLetter>, Failure> {
-    let client = Client::through(proxy, node, TIMEOUT)?;
+fn fetch(node: &str, key: &SigningKey) -> Result<Vec<AnswerLetter>, Failure> {
+    let client = Client::new(node, TIMEOUT)?;
     let answers = crate::runtime()?.block_on(client.get("/api/v1/answers"))?.success()?;
     open_answers(&answers, key)
         .ok_or_else(|| Failure::Unreachable(format!("the answers from {node} are cut short")))

@@ -1,6 +1,6 @@
 //! `jurat dm write`
 
-use std::{net::SocketAddr, num::NonZeroUsize, path::PathBuf, time::Duration};
+use std::{num::NonZeroUsize, path::PathBuf, time::Duration};
 
 use clap::Args;
 use data_encoding::HEXLOWER;
@@ -22,8 +22,7 @@ use super::{
     words::{self, WordsArguments},
 };
 use crate::{
-    Failure,
-    client::Client,
+    Failure, client,
     operation::{public_key, signing_key},
     output::Output,
     passphrase::PassphraseArguments,
@@ -60,9 +59,6 @@ pub(crate) struct Arguments {
     /// the public half
     #[arg(short = 'k', long, value_name = "FILE")]
     key: Option<PathBuf>,
-    /// Reach the node through this SOCKS5 proxy alone, such as that of Tor, 127.0.0.1:9050
-    #[arg(long, value_name = "ADDRESS")]
-    proxy: Option<SocketAddr>,
     /// How many threads search for the stamp [default: one for each processor]
     #[arg(long, value_name = "N")]
     threads: Option<NonZeroUsize>,
@@ -89,7 +85,7 @@ struct Shown {
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let content = arguments.content.read(MAX_MESSAGE_BYTES)?;
     let (key, words) = arguments.signer()?;
-    let client = Client::through(arguments.proxy, &arguments.node, TIMEOUT)?;
+    let client = client::for_recipient(&arguments.node, TIMEOUT)?;
     let terms = crate::runtime()?.block_on(address::ask(&client))?;
     let rules = terms.stamp.rules().ok_or_else(unknown)?;
     let prekey = prekey(arguments, &terms, &rules)?;

@@ -5,6 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use jurat_client::internal::without_passwords;
 use jurat_client::key_file;
 use jurat_crypto::{KeyName, SecretKey, Seed};
 use jurat_log::Origin;
@@ -74,7 +75,7 @@ pub(super) fn make(
         dir: dir.to_owned(),
         http: format!("http://{http}"),
         vkey: witness.vkey().to_string(),
-        sources: log.sources().to_vec(),
+        sources: log.sources().iter().map(|source| without_passwords(source)).collect(),
         network,
     };
     output.result(&made, || describe(&made));

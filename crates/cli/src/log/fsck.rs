@@ -5,6 +5,7 @@ mod other_copy;
 use std::{path::PathBuf, sync::Arc};
 
 use clap::Args;
+use jurat_client::internal::without_passwords;
 use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, Note, TreeSize};
 use jurat_member::{CouncilHistory, Genesis, State};
@@ -160,7 +161,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         more: checked.more,
         repaired,
         source_problems: sources
-            .filter_map(|(from, problem)| Some(format!("{from}: {}", problem?)))
+            .filter_map(|(from, problem)| Some(format!("{}: {}", without_passwords(from), problem?)))
             .collect(),
     };
     output.result(&report, || describe(&report));

@@ -76,7 +76,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             "{} attestations are in the log of {} entries at {}; {} refused, {} entries skipped",
             imported.attestations - imported.refused,
             imported.log_size,
-            arguments.node,
+            client,
             imported.refused,
             imported.skipped
         )

@@ -9,7 +9,10 @@ use std::{
 };
 
 use clap::Args;
-use jurat_client::outgoing::{Outgoing, OutgoingConfig};
+use jurat_client::{
+    internal::Servers,
+    outgoing::{Outgoing, OutgoingConfig},
+};
 use jurat_crypto::Digest;
 use jurat_log::{
     Checkpoint, Fetch, LogReader, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, ReadError, Receipt, TILE_WIDTH,
@@ -195,7 +198,8 @@ pub(crate) fn read_checkpoint(path: &Path) -> Result<Note, Failure> {
 impl Source {
     /// Creates the source for a URL or else a directory.
     fn new(log: &OsStr) -> Result<Self, Failure> {
-        let mut place = match log.to_str() {
+        let servers = log.to_str().and_then(|log| Servers::parse(log).ok());
+        let mut place = match servers.as_ref().map(Servers::preferred).or(log.to_str()) {
             Some(log) => jurat_server::Source::new(log).map_err(|error| Failure::Usage(error.to_string()))?,
             None => jurat_server::Source::Directory(log.into()),
         };
@@ -205,7 +209,11 @@ impl Source {
             *dir = Config::read(dir).map_err(Failure::unreachable)?.data.join("log");
         }
         let outgoing = Outgoing::new(&OutgoingConfig::default(), TIMEOUT).map_err(Failure::unreachable)?;
-        Ok(Self { place, getter: Getter::new(outgoing, TIMEOUT), runtime: Arc::new(crate::runtime()?) })
+        Ok(Self {
+            place,
+            getter: Getter::new(outgoing, TIMEOUT).among(servers),
+            runtime: Arc::new(crate::runtime()?),
+        })
     }
 
     /// Returns the latest checkpoint of the source.

@@ -4,14 +4,16 @@
 //! eavesdroppers, and detects a server other than the requested one.
 
 use std::{
-    fmt, io,
+    fmt,
+    fs::File,
+    io::{self, Read as _},
     path::{Path, PathBuf},
     sync::{Arc, OnceLock},
 };
 
 use rustls::{
     CertificateError, ClientConfig, Error, RootCertStore,
-    crypto::CryptoProvider,
+    crypto::ring,
     pki_types::{CertificateDer, ServerName, pem::PemObject},
 };
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -19,6 +21,8 @@ use tokio_rustls::{TlsConnector, client::TlsStream};
 
 /// Maximum number of certificates in a file of roots.
 const MAX_ROOTS: usize = 4096;
+/// Maximum size of a file of roots in bytes.
+const MAX_ROOTS_BYTES: u64 = 8 << 20;
 
 /// An error establishing a TLS connection. Servers are named as in the URL.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -58,8 +62,8 @@ pub enum TlsError {
         "this machine has no root certificates for https: install ca-certificates, or set outgoing.roots or SSL_CERT_FILE"
     )]
     NoRoots,
-    /// This processor lacks the instructions that the TLS library requires.
-    #[error("https needs a processor with AES and vector instructions, which this one lacks: use http")]
+    /// The TLS library offers no cipher on this machine.
+    #[error("the TLS library offers no cipher on this machine")]
     Processor,
 }
 
@@ -137,7 +141,7 @@ impl Tls {
         if roots.is_empty() {
             return Err(TlsError::NoRoots);
         }
-        let provider = Arc::new(provider().ok_or(TlsError::Processor)?);
+        let provider = Arc::new(ring::default_provider());
         let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
         let config = config.map_err(|_| TlsError::Processor)?;
         let mut config = config.with_root_certificates(roots).with_no_client_auth();
@@ -176,36 +180,16 @@ impl CertificateFault {
 }
 
 fn read_roots(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-    let refused = |error: rustls::pki_types::pem::Error| TlsError::Roots {
-        path: path.into(),
-        reason: match error {
-            rustls::pki_types::pem::Error::Io(error) => error.to_string(),
-            error => error.to_string(),
-        },
-    };
-    let roots = CertificateDer::pem_file_iter(path).map_err(refused)?.take(MAX_ROOTS + 1);
-    let roots = roots.collect::<Result<Vec<_>, _>>().map_err(refused)?;
+    let refused =
+        |reason: &dyn fmt::Display| TlsError::Roots { path: path.into(), reason: reason.to_string() };
+    let mut text = Vec::new();
+    let read = File::open(path).and_then(|file| file.take(MAX_ROOTS_BYTES + 1).read_to_end(&mut text));
+    if read.map_err(|error| refused(&error))? as u64 > MAX_ROOTS_BYTES {
+        return Err(refused(&format!("it has more than {MAX_ROOTS_BYTES} bytes")));
+    }
+
+    let roots = CertificateDer::pem_slice_iter(&text).take(MAX_ROOTS + 1);
+    let roots = roots.collect::<Result<Vec<_>, _>>().map_err(|error| refused(&error))?;
     let (usable, _) = RootCertStore::empty().add_parsable_certificates(roots.iter().cloned());
     if usable == 0 || usable > MAX_ROOTS { Err(TlsError::RootCount(path.into())) } else { Ok(roots) }
-}
-
-/// Returns the cryptography for TLS, or `None` if this processor can't run it: the library would abort the
-/// process.
-#[cfg(target_arch = "x86_64")]
-fn provider() -> Option<CryptoProvider> {
-    use std::arch::is_x86_feature_detected as has;
-    let all = has!("aes") && has!("pclmulqdq") && has!("bmi1") && has!("bmi2") && has!("adx");
-    (all && has!("avx") && has!("avx2")).then(rustls_graviola::default_provider)
-}
-
-#[cfg(target_arch = "aarch64")]
-fn provider() -> Option<CryptoProvider> {
-    use std::arch::is_aarch64_feature_detected as has;
-    let all = has!("aes") && has!("sha2") && has!("pmull") && has!("neon");
-    all.then(rustls_graviola::default_provider)
-}
-
-#[cfg(not(any(target_arch = "x86_64", target_arch = "aarch64")))]
-fn provider() -> Option<CryptoProvider> {
-    None
 }

@@ -8,10 +8,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_client::outgoing::Dialer;
 use jurat_codec::{self as codec, MAX_ENCODED};
 use jurat_crypto::{KeyUse, NetworkId, Seed, VerifyingKey};
 use jurat_gossip::{Budget, Verdict};
+use jurat_link::Dialer;
 use jurat_link::{ChannelError, HandshakeError, Role, Session, exchange_networks, shake_hands};
 use jurat_member::{BulletinMessage, EntryBytes, Event, Frame, Incompatible, ProtocolVersion};
 use jurat_pbft::ReplicaId;

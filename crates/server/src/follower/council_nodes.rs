@@ -12,6 +12,7 @@ use std::{
 use axum::http::StatusCode;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::{Request, body::Bytes, header};
+use jurat_client::internal::without_passwords;
 use jurat_engine::unix_millis;
 use jurat_gossip::{Backoff, retry_after};
 use jurat_http::Problem;
@@ -22,7 +23,7 @@ use tokio::{
 };
 use tracing::warn;
 
-use crate::{Outgoing, Source, root_cause};
+use crate::{Outgoing, Source};
 
 /// Maximum number of requests passed on at a time. Clients of further ones are asked to retry.
 const AT_ONCE: usize = 64;
@@ -164,7 +165,10 @@ impl CouncilNodes {
                     return Err(problem);
                 }
                 Attempt::Failed { error, retry_after } => {
-                    warn!(node = node.url, error, retry_after, "a submission could not be passed on");
+                    warn!(
+                        node = without_passwords(&node.url),
+                        error, retry_after, "a submission could not be passed on"
+                    );
                     self.counts.failures.fetch_add(1, Ordering::Relaxed);
                     node.failed(&error, retry_after);
                 }
@@ -195,15 +199,14 @@ impl CouncilNodes {
             |error: &dyn std::fmt::Display| Attempt::Failed { error: error.to_string(), retry_after: 0 };
         let request = Request::post(format!("{}{path}", node.url))
             .header(header::CONTENT_TYPE, content_type)
-            .header(header::USER_AGENT, concat!("jurat/", env!("CARGO_PKG_VERSION")))
             .body(Full::new(body));
         let request = match request {
             Ok(request) => request,
             Err(error) => return failed(&error),
         };
-        let answer = match self.outgoing.request(request).await {
+        let answer = match self.outgoing.send(request).await {
             Ok(answer) => answer,
-            Err(error) => return failed(&root_cause(&error)),
+            Err(error) => return failed(&error),
         };
         let status = answer.status();
         let asked_for = answer.headers().get(header::RETRY_AFTER).and_then(|value| value.to_str().ok());
@@ -232,7 +235,8 @@ impl CouncilNodes {
         let rests = nodes.iter().filter_map(|node| node.lock().rests_until);
         let rest = rests.min().map_or(0, |until| until.saturating_duration_since(now).as_secs() + 1);
         let told = nodes.iter().take(ERRORS_TOLD);
-        let told: Vec<String> = told.map(|node| format!("{}: {}", node.url, node.lock().error)).collect();
+        let told: Vec<String> =
+            told.map(|node| format!("{}: {}", without_passwords(&node.url), node.lock().error)).collect();
         let detail = match told.as_slice() {
             [] => "this node follows a copy of the log, and knows no node of the council to pass submissions on to: submit to a member".into(),
             told => format!(

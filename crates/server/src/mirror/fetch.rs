@@ -13,11 +13,14 @@ use std::{
 use flate2::read::GzDecoder;
 use http_body_util::{BodyExt, Full};
 use hyper::{
-    HeaderMap, Request, StatusCode, Uri,
+    HeaderMap, Request, Response, StatusCode, Uri,
     body::{Bytes, Incoming},
     header,
 };
-use jurat_client::outgoing::{Outgoing, root_cause};
+use jurat_client::{
+    internal::{Next, Servers, without_passwords},
+    outgoing::{Outgoing, root_cause},
+};
 use jurat_engine::unix_millis;
 use jurat_gossip::{GetFailure, retry_after};
 use jurat_log::UnixMillis;
@@ -45,7 +48,7 @@ pub enum Source {
 impl fmt::Display for Source {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Http(url) => f.write_str(url),
+            Self::Http(url) => f.write_str(&without_passwords(url)),
             Self::Directory(dir) => dir.display().fmt(f),
         }
     }
@@ -68,6 +71,8 @@ pub struct Getter {
     outgoing: Outgoing,
     timeout: Duration,
     room: Arc<Semaphore>,
+    /// The servers of a command, which can't wait for a later round as a mirror does.
+    servers: Option<Servers>,
 }
 
 impl Source {
@@ -77,13 +82,13 @@ impl Source {
             return Ok(Self::Directory(text.into()));
         }
         let url = text.trim_end_matches('/');
-        let uri: Uri = url.parse().map_err(|_| SourceError::Url(text.into()))?;
+        let uri: Uri = url.parse().map_err(|_| SourceError::Url(without_passwords(text)))?;
         if !matches!(uri.scheme_str(), Some("http" | "https")) {
-            return Err(SourceError::Scheme(text.into()));
+            return Err(SourceError::Scheme(without_passwords(text)));
         }
         match (uri.host(), uri.query()) {
             (Some(_), None) => Ok(Self::Http(url.into())),
-            _ => Err(SourceError::Url(text.into())),
+            _ => Err(SourceError::Url(without_passwords(text))),
         }
     }
 }
@@ -92,7 +97,14 @@ impl Getter {
     /// Creates a getter. `timeout` limits the time until a source answers, and the time for each part of the
     /// answer.
     pub fn new(outgoing: Outgoing, timeout: Duration) -> Self {
-        Self { outgoing, timeout, room: Arc::new(Semaphore::new(MAX_AT_ONCE)) }
+        Self { outgoing, timeout, room: Arc::new(Semaphore::new(MAX_AT_ONCE)), servers: None }
+    }
+
+    /// Sends all HTTP requests to these servers, with retries and failover.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn among(self, servers: Option<Servers>) -> Self {
+        Self { servers, ..self }
     }
 
     /// Returns the time limit for downloads that are usually short.
@@ -109,7 +121,13 @@ impl Getter {
     ) -> Result<Option<Vec<u8>>, GetFailure> {
         let _room = self.room.acquire().await.map_err(|error| failure(&error))?;
         match source {
-            Source::Http(prefix) => self.get_http(&format!("{prefix}/{path}"), limit).await,
+            Source::Http(prefix) => {
+                let attempt = |prefix: String| Box::pin(self.get_http(format!("{prefix}/{path}"), limit));
+                match &self.servers {
+                    Some(servers) => servers.ask(self.timeout, attempt).await,
+                    None => attempt(prefix.clone()).await.0,
+                }
+            }
             Source::Directory(dir) => {
                 let file = dir.join(path);
                 let read = tokio::task::spawn_blocking(move || read_file(&file, limit));
@@ -122,17 +140,31 @@ impl Getter {
         }
     }
 
-    async fn get_http(&self, url: &str, limit: usize) -> Result<Option<Vec<u8>>, GetFailure> {
-        let request = Request::get(url)
-            .header(header::ACCEPT_ENCODING, "gzip, identity")
-            .header(header::USER_AGENT, concat!("jurat/", env!("CARGO_PKG_VERSION")))
-            .body(Full::<Bytes>::default())
-            .map_err(|error| failure(&error))?;
-        let answer = match timeout(self.timeout, self.outgoing.request(request)).await {
-            Ok(Ok(answer)) => answer,
-            Ok(Err(error)) => return Err(failure(&root_cause(&error))),
-            Err(_) => return Err(self.silent(url)),
+    async fn get_http(&self, url: String, limit: usize) -> (Result<Option<Vec<u8>>, GetFailure>, Next) {
+        let request = Request::get(&url).header(header::ACCEPT_ENCODING, "gzip, identity");
+        let request = match request.body(Full::<Bytes>::default()) {
+            Ok(request) => request,
+            Err(error) => return (Err(failure(&error)), Next::Down),
         };
+
+        let url = without_passwords(&url);
+        let answer = match timeout(self.timeout, self.outgoing.send(request)).await {
+            Ok(Ok(answer)) => answer,
+            Ok(Err(error)) => return (Err(failure(&error)), error.next),
+            Err(_) => return (Err(self.silent(&url)), Next::Down),
+        };
+        match (Next::after(&answer), self.content(&url, answer, limit).await) {
+            (Next::Done, Err(error)) => (Err(error), Next::Elsewhere),
+            (next, content) => (content, next),
+        }
+    }
+
+    async fn content(
+        &self,
+        url: &str,
+        answer: Response<Incoming>,
+        limit: usize,
+    ) -> Result<Option<Vec<u8>>, GetFailure> {
         match answer.status() {
             StatusCode::OK => {}
             StatusCode::NOT_FOUND | StatusCode::GONE => return Ok(None),

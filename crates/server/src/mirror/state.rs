@@ -1,5 +1,6 @@
 //! The states of mirrored logs, as shown by the node.
 
+use jurat_client::internal::without_passwords;
 use jurat_client::time::rfc3339;
 use jurat_crypto::Digest;
 use jurat_engine::SourceShown;
@@ -71,7 +72,7 @@ impl LogShown {
         self.last_success =
             follower.sources().filter_map(|source| source.last_success).map(|time| time.0).max();
         let shown = log.sources().iter().zip(follower.sources()).map(|(source, state)| SourceShown {
-            source: source.clone(),
+            source: without_passwords(source),
             log_size: state.size.map(jurat_log::TreeSize::value),
             as_of: state.as_of.map(|time| rfc3339(time.0)),
             last_success: state.last_success.map(|time| rfc3339(time.0)),

@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use jurat_client::internal::without_passwords;
 use jurat_client::time::rfc3339;
 use jurat_engine::{Clock, unix_millis};
 use jurat_gossip::{
@@ -199,7 +200,8 @@ impl Worker<'_> {
         writer: &mut MirrorWriter,
     ) -> Result<Option<Stored>, DiskError> {
         let log = self.log.origin();
-        let named = |source: usize| self.log.sources().get(source).map_or("", String::as_str);
+        let named =
+            |source: usize| without_passwords(self.log.sources().get(source).map_or("", String::as_str));
         match output {
             FollowOutput::Get { request, from: Supplier::Stored, path, .. } => {
                 let stored = path.parse::<TileCoord>().ok().map(|coord| writer.tile(coord)).transpose()?;

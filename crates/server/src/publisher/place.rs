@@ -8,31 +8,35 @@ use std::{
 };
 
 use hyper::Uri;
-use jurat_client::outgoing::Outgoing;
-use jurat_log::{MAX_NOTE_BYTES, Note, Origin, TreeSize};
-use jurat_member::GenesisError;
+use jurat_client::{internal::Servers, outgoing::Outgoing};
+use jurat_log::{Note, Origin, TreeSize};
+use jurat_member::{GenesisError, MAX_HISTORY_BYTES};
 use jurat_store::{DiskError, LogError, MirrorDirError, MirrorWriter, StdFs};
 use tokio::{runtime::Handle, sync::watch};
 
 use super::{
-    bucket::{Bucket, BucketError},
+    bucket::Bucket,
     keys::{Keys, KeysError},
     progress::Progress,
+    transport::StoreError,
 };
 use crate::Config;
+
+/// Maximum size of a file that is read back, in bytes. The council's history is the largest.
+pub(super) const MAX_PAGE_BYTES: usize = MAX_HISTORY_BYTES;
 
 /// A file, with its path below the place.
 pub(super) type File = (String, Vec<u8>);
 
 /// Stores a log's files in the order in which readers may see them.
 pub(super) trait Writer {
-    /// Reads a file of at most [`MAX_NOTE_BYTES`]. Returns `None` if it doesn't exist.
+    /// Reads a file of at most [`MAX_PAGE_BYTES`]. Returns `None` if it doesn't exist.
     fn page(&mut self, name: &str) -> Result<Option<Vec<u8>>, PublishError>;
 
     /// Stores files that never change, in any order.
     fn put(&mut self, files: Vec<File>) -> Result<(), PublishError>;
 
-    /// Replaces a file after everything before it is stored.
+    /// Replaces a file after everything before it is stored. Fails if another node has replaced it since it was read.
     fn put_page(&mut self, name: &str, content: Vec<u8>) -> Result<(), PublishError>;
 
     /// Replaces the checkpoint, and then removes partial tiles of the `old` size that are full at the `new`
@@ -53,8 +57,10 @@ pub(super) enum PublishError {
     Directory(#[from] MirrorDirError),
     #[error(transparent)]
     Keys(#[from] KeysError),
-    #[error(transparent)]
-    Bucket(#[from] BucketError),
+    #[error("{0}: {1}")]
+    Store(String, StoreError),
+    #[error("{0}: the store says again and again that somebody else has just replaced it")]
+    Overtaken(String),
     #[error("the log {0} is published there: name another place in publish.to")]
     OtherLog(Origin),
     #[error(
@@ -78,7 +84,7 @@ impl PublishError {
     /// Returns the delay that the place requests before the next attempt.
     pub(super) fn retry_after(&self) -> Duration {
         match self {
-            Self::Bucket(error) => error.retry_after(),
+            Self::Store(_, StoreError::Refused { retry_after, .. }) => *retry_after,
             _ => Duration::ZERO,
         }
     }
@@ -98,6 +104,8 @@ pub(crate) enum PlaceError {
          -._~/ behind the host, and no keys, which go into publish.keys or the environment"
     )]
     Url,
+    #[error("publish.region must be a name such as eu-central-1")]
+    Region,
     #[error(transparent)]
     Keys(#[from] KeysError),
 }
@@ -135,9 +143,17 @@ impl Place {
             }
             return Ok(Some(Self::Directory(publish.to.clone())));
         };
-        let (url, host) = read_url(url).ok_or(PlaceError::Url)?;
+        let folder = read_url(url).ok_or(PlaceError::Url)?;
+        if !publish.region.bytes().all(|byte| byte.is_ascii_graphic()) {
+            return Err(PlaceError::Region);
+        }
         Keys::read(publish.keys.as_deref())?;
-        Ok(Some(Self::Bucket(Bucket::new(publish, url, host, outgoing.clone(), config.mirror.timeout()))))
+        Ok(Some(Self::Bucket(Bucket::new(
+            publish.clone(),
+            folder,
+            outgoing.clone(),
+            config.mirror.timeout(),
+        ))))
     }
 
     /// Opens the place for a round.
@@ -165,8 +181,8 @@ impl fmt::Display for Place {
     }
 }
 
-/// Parses a URL. Returns it without final slashes, and the host as in the `Host` header.
-fn read_url(text: &str) -> Option<(String, String)> {
+/// Parses a URL. Returns it in the spelling that is signed: with the host in lower case, and without the usual port.
+fn read_url(text: &str) -> Option<Servers> {
     let text = text.trim_end_matches('/');
     let url: Uri = text.parse().ok()?;
     let usual_port = match url.scheme_str()? {
@@ -180,7 +196,8 @@ fn read_url(text: &str) -> Option<(String, String)> {
         return None;
     }
     let port = url.port_u16().filter(|port| *port != usual_port);
-    Some((text.into(), port.map_or_else(|| host.into(), |port| format!("{host}:{port}"))))
+    let port = port.map(|port| format!(":{port}")).unwrap_or_default();
+    Servers::parse(&format!("{}://{}{port}{}", url.scheme_str()?, host.to_lowercase(), url.path())).ok()
 }
 
 /// A directory that is served by a web server.
@@ -188,7 +205,7 @@ struct Directory(MirrorWriter, Progress);
 
 impl Writer for Directory {
     fn page(&mut self, name: &str) -> Result<Option<Vec<u8>>, PublishError> {
-        Ok(self.0.page(name, MAX_NOTE_BYTES)?)
+        Ok(self.0.page(name, MAX_PAGE_BYTES)?)
     }
 
     fn put(&mut self, files: Vec<File>) -> Result<(), PublishError> {
@@ -214,13 +231,10 @@ mod tests {
 
     #[test]
     fn a_url_names_a_place_and_no_keys() {
-        let read = |text| read_url(text).map(|(url, host)| format!("{url} {host}"));
-        assert_eq!(
-            read("https://S3.example:443/b/log//").unwrap(),
-            "https://S3.example:443/b/log S3.example"
-        );
-        assert_eq!(read("http://127.0.0.1:9000/b").unwrap(), "http://127.0.0.1:9000/b 127.0.0.1:9000");
-        assert_eq!(read("http://[::1]:443").unwrap(), "http://[::1]:443 [::1]:443");
+        let read = |text| read_url(text).map(|folder| folder.preferred().to_owned());
+        assert_eq!(read("https://S3.example:443/b/log//").unwrap(), "https://s3.example/b/log");
+        assert_eq!(read("http://127.0.0.1:9000/b").unwrap(), "http://127.0.0.1:9000/b");
+        assert_eq!(read("http://[::1]:443").unwrap(), "http://[::1]:443");
         for wrong in [
             "s3://b/log",
             "https://key:secret@s3.example/b",

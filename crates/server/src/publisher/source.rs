@@ -7,13 +7,13 @@ use jurat_store::{LogError, LogReader};
 use tokio::sync::watch;
 
 use super::{
-    STORED,
+    HISTORY, STORED,
     place::{File, PublishError, Writer},
 };
 use crate::pages::policies_of;
 
 /// Path and content of a file.
-type Page = (&'static str, Vec<u8>);
+pub(super) type Page = (&'static str, Vec<u8>);
 
 /// Maximum number of files that are stored together.
 const FILES_AT_ONCE: usize = 64;
@@ -31,6 +31,8 @@ pub(super) struct Source {
 pub(super) struct There {
     /// Size of the published checkpoint.
     pub(super) shown: TreeSize,
+    /// The published checkpoint.
+    pub(super) note: Option<Note>,
     /// Size up to which all tiles are stored.
     pub(super) stored: TreeSize,
 }
@@ -39,10 +41,11 @@ impl Source {
     /// Reads the state of the log at a place. Fails if another log is published there, which is left
     /// unchanged.
     pub(super) fn there(&self, writer: &mut dyn Writer, origin: &Origin) -> Result<There, PublishError> {
-        let shown = match writer.page("checkpoint")? {
+        let note = writer.page("checkpoint")?.map(|note| Note::parse(&note));
+        let note = note.transpose().map_err(|_| PublishError::NotALog)?;
+        let shown = match &note {
             None => TreeSize::EMPTY,
             Some(note) => {
-                let note = Note::parse(&note).map_err(|_| PublishError::NotALog)?;
                 let checkpoint = Checkpoint::parse(note.text()).map_err(|_| PublishError::NotALog)?;
                 if checkpoint.origin() != origin {
                     return Err(PublishError::OtherLog(checkpoint.origin().clone()));
@@ -58,7 +61,7 @@ impl Source {
             let is_ours = checkpoint.origin() == origin && self.has(&checkpoint).ok()?;
             is_ours.then_some(checkpoint.size())
         });
-        Ok(There { shown, stored: stored.unwrap_or_default().max(shown) })
+        Ok(There { shown, note, stored: stored.unwrap_or_default().max(shown) })
     }
 
     /// Returns false if a checkpoint is known not to belong to this log.
@@ -121,7 +124,7 @@ impl Source {
                 (0, vec![EpochPolicy { policy: policy.to_bytes(), end: None }], None)
             }
         };
-        let history = history.map(|history| ("api/v1/council", history.into_bytes()));
+        let history = history.map(|history| (HISTORY, history.into_bytes()));
         let page = ("verify.html", jurat_pages::verify_page(&policies).into_bytes());
         Ok((epochs, history.into_iter().chain([page]).collect()))
     }

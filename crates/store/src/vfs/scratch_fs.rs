@@ -4,12 +4,11 @@ use std::{
     collections::BTreeMap,
     fs::{File, OpenOptions, TryLockError},
     io,
-    os::unix::fs::FileExt as _,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use super::{Lock, StdFs, Vfs, VfsFile};
+use super::{Lock, StdFs, Vfs, VfsFile, offsets::FileExt as _};
 use crate::DiskError;
 
 /// Size of the unit in which changed parts of a file are copied, in bytes.

@@ -3,14 +3,13 @@
 use std::{
     fs::{self, File, OpenOptions, TryLockError},
     io::{self, Read as _},
-    os::unix::fs::FileExt as _,
     panic::resume_unwind,
     path::{Path, PathBuf},
     sync::atomic::{AtomicUsize, Ordering},
     thread,
 };
 
-use super::{Lock, Vfs, VfsFile};
+use super::{Lock, Vfs, VfsFile, offsets::FileExt as _};
 use crate::DiskError;
 
 /// The operating system's file system. It works only on Unix, because `std` can't sync directories elsewhere.

@@ -11,10 +11,8 @@ use tokio::{
     net::TcpStream,
 };
 
-use crate::url::is_mistyped_onion;
+use crate::onion::check_reachable;
 
-/// Top-level domain of onion services. Only an onion proxy can resolve such names (RFC 7686).
-const ONION: &str = ".onion";
 /// Maximum length of a host name in SOCKS5.
 const MAX_NAME: usize = 255;
 
@@ -47,18 +45,9 @@ impl Dialer {
 
     /// Connects to a host name or an IP address.
     pub async fn connect_to(self, host: &str, port: u16) -> io::Result<TcpStream> {
-        if is_mistyped_onion(host) {
-            let message = format!("{host} is not an onion address: a character is wrong or missing");
-            return Err(io::Error::new(ErrorKind::InvalidInput, message));
-        }
+        check_reachable(host, self.is_proxied())?;
         let stream = match self.proxy {
             Some(proxy) => through(proxy, host, port).await?,
-            // A DNS lookup would reveal the service to others.
-            None if is_onion(host) => {
-                let message =
-                    format!("{host} is an onion service: set outgoing.proxy, or give a command --proxy");
-                return Err(io::Error::new(ErrorKind::Unsupported, message));
-            }
             None => TcpStream::connect((host, port)).await?,
         };
         stream.set_nodelay(true)?;
@@ -72,10 +61,6 @@ impl Dialer {
             None => Ok(()),
         }
     }
-}
-
-fn is_onion(host: &str) -> bool {
-    host.trim_end_matches('.').to_ascii_lowercase().ends_with(ONION)
 }
 
 /// Connects to the proxy and agrees on access without a password.

@@ -1,0 +1,179 @@
+//! The choice of a proxy for each URL.
+//!
+//! A proxy that was named for the process or in the settings carries everything. Otherwise the usual variables apply, except
+//! to loopback. A variable that can't be understood fails the request, since its owner may depend on not being seen.
+
+use std::{
+    env, fmt,
+    net::{IpAddr, SocketAddr},
+    str::FromStr,
+    sync::OnceLock,
+};
+
+use hyper::Uri;
+use hyper_util::client::proxy::matcher::{Intercept, Matcher};
+use jurat_link::internal::check_reachable;
+
+/// The proxy of the whole process. It is global so that no part of a command can forget it.
+static OF_PROCESS: OnceLock<Proxy> = OnceLock::new();
+
+/// A SOCKS5 or HTTP proxy. Both kinds resolve the names of servers.
+#[derive(Clone, Debug)]
+pub struct Proxy(pub(super) Intercept);
+
+impl Proxy {
+    /// Sends the requests of all clients that are created later through this proxy. Only the first call counts.
+    pub fn use_for_process(self) {
+        OF_PROCESS.get_or_init(|| self);
+    }
+
+    fn parse(text: &str, usual_scheme: &str) -> Result<Self, String> {
+        let (scheme, rest) = text.split_once("://").unwrap_or((usual_scheme, text));
+        let url = format!("{scheme}://{rest}");
+        let is_known = url::Url::parse(&url).is_ok_and(|url| match scheme {
+            "socks5" | "socks5h" => url.port().is_some(),
+            scheme => matches!(scheme, "http" | "https"),
+        });
+
+        let proxy = Matcher::builder().all(url).build().intercept(&Uri::from_static("http://any"));
+        let expected = "a proxy is socks5://HOST:PORT, http://HOST:PORT or https://HOST:PORT";
+        proxy.filter(|_| is_known).map(Self).ok_or_else(|| expected.into())
+    }
+
+    pub(super) fn is_socks(&self) -> bool {
+        matches!(self.0.uri().scheme_str(), Some("socks5" | "socks5h"))
+    }
+
+    /// Returns true if the proxy is given the requests for this URL, instead of a tunnel to open.
+    pub(super) fn forwards(&self, url: &Uri) -> bool {
+        !self.is_socks() && url.scheme_str() == Some("http")
+    }
+}
+
+/// Parses a URL, or the `HOST:PORT` of a SOCKS5 proxy.
+impl FromStr for Proxy {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        Self::parse(text, "socks5")
+    }
+}
+
+impl fmt::Display for Proxy {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.uri().authority().map_or(Ok(()), |address| address.fmt(f))
+    }
+}
+
+/// A proxy, a direct connection, or the reason why there is no way.
+type Route = Result<Option<Proxy>, String>;
+
+/// The proxies of one client.
+#[derive(Debug)]
+pub(super) struct Routes {
+    http: Route,
+    https: Route,
+    /// Matches the hosts that `NO_PROXY` doesn't name. `None` if the proxy was named, and has no exceptions.
+    covered: Option<Matcher>,
+}
+
+impl Routes {
+    pub(super) fn new(setting: Option<SocketAddr>) -> Self {
+        let named = OF_PROCESS.get().cloned().map(Ok).or_else(|| Some(setting?.to_string().parse()));
+        match named.transpose() {
+            Ok(None) => Self::of_variables(|name| Some(env::var_os(name)?.to_string_lossy().into_owned())),
+            named => Self { http: named.clone(), https: named, covered: None },
+        }
+    }
+
+    fn of_variables(variable: impl Fn(&str) -> Option<String>) -> Self {
+        // Under CGI, a stranger's header `Proxy` arrives as `HTTP_PROXY`.
+        let is_trusted = |name: &String| name != "HTTP_PROXY" || variable("REQUEST_METHOD").is_none();
+        let read = |name: &str| {
+            let mut names = [name.to_owned(), name.to_uppercase()].into_iter().filter(is_trusted);
+            names.find_map(|name| Some((variable(&name).filter(|value| !value.is_empty())?, name)))
+        };
+
+        let exceptions = read("no_proxy").map(|(value, _)| value).unwrap_or_default();
+        let route = |name| match read(name).or_else(|| read("all_proxy")).filter(|_| exceptions != "*") {
+            None => Ok(None),
+            Some((value, name)) => {
+                Proxy::parse(&value, "http").map(Some).map_err(|error| format!("{name}: {error}"))
+            }
+        };
+        let covered = Matcher::builder().all("http://any").no(&exceptions).build();
+        Self { http: route("http_proxy"), https: route("https_proxy"), covered: Some(covered) }
+    }
+
+    pub(super) fn to(&self, url: &Uri) -> Route {
+        let host = url.host().unwrap_or_default();
+        let proxy = match &self.covered {
+            Some(covered) if is_loopback(host) || covered.intercept(url).is_none() => None,
+            _ if url.scheme_str() == Some("https") => self.https.clone()?,
+            _ => self.http.clone()?,
+        };
+
+        // An office's proxy would ask its name server for an onion name.
+        let may_be_tor = proxy.as_ref().is_some_and(|proxy| proxy.is_socks() || self.covered.is_none());
+        check_reachable(host, may_be_tor).map_err(|error| error.to_string())?;
+        Ok(proxy)
+    }
+
+    /// Returns true if a client that is told to ask `named` would leave its proxy by asking `other`.
+    pub(super) fn goes_around(&self, named: &Uri, other: &Uri) -> bool {
+        !matches!(self.to(named), Ok(None)) && matches!(self.to(other), Ok(None))
+    }
+}
+
+/// Returns the IP address that the host of a URL spells out.
+pub(super) fn address_of(host: &str) -> Option<IpAddr> {
+    Some(host.trim_matches(['[', ']']).parse::<IpAddr>().ok()?.to_canonical())
+}
+
+/// Returns true if the host of a URL stands for this machine.
+pub(super) fn is_loopback(host: &str) -> bool {
+    let last_label = host.trim_end_matches('.').rsplit('.').next().unwrap_or_default();
+    last_label.eq_ignore_ascii_case("localhost")
+        || address_of(host).is_some_and(|address| address.is_loopback() || address.is_unspecified())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn routes(variables: &str) -> Routes {
+        Routes::of_variables(|name| {
+            variables.split(' ').find_map(|pair| Some(pair.strip_prefix(name)?[1..].into()))
+        })
+    }
+
+    #[test]
+    fn variables_choose_the_proxy_and_a_wrong_one_is_never_skipped() {
+        for (variables, url, expected) in [
+            ("HTTPS_PROXY=a:1 ALL_PROXY=b:2", "https://log.example", "a:1"),
+            ("HTTPS_PROXY=a:1 ALL_PROXY=b:2", "http://log.example", "b:2"),
+            ("https_proxy= HTTPS_PROXY=http://me:secret@a:1", "https://log.example", "a:1"),
+            ("ALL_PROXY=a:1 NO_PROXY=.example", "https://log.example", "direct"),
+            ("ALL_PROXY=a:1 NO_PROXY=*", "https://192.0.2.1", "direct"),
+            ("ALL_PROXY=a:1", "https://127.0.0.1", "direct"),
+            ("ALL_PROXY=a:1", "http://[::1]:8100", "direct"),
+            ("ALL_PROXY=sock5://a:1", "http://localhost", "direct"),
+            ("ALL_PROXY=sock5://a:1", "http://log.example", "ALL_PROXY: a proxy is"),
+            ("HTTP_PROXY=a:1 REQUEST_METHOD=GET", "http://log.example", "direct"),
+            ("ALL_PROXY=a:1", "http://x.onion", "x.onion is an onion service"),
+            ("ALL_PROXY=socks5://a:1", "http://x.onion", "a:1"),
+        ] {
+            let route = routes(variables).to(&Uri::from_static(url));
+            let found = route.map(|proxy| proxy.map_or("direct".into(), |proxy| proxy.to_string()));
+            assert!(found.unwrap_or_else(|error| error).starts_with(expected), "{variables} {url}");
+        }
+    }
+
+    #[test]
+    fn a_way_around_the_proxy_is_noticed() {
+        let [secure, plain] = ["https://a.example", "http://b.example"].map(Uri::from_static);
+        assert!(routes("HTTPS_PROXY=a:1").goes_around(&secure, &plain));
+        assert!(!routes("ALL_PROXY=a:1").goes_around(&secure, &plain));
+        assert!(!routes("").goes_around(&secure, &plain));
+    }
+}

@@ -1,0 +1,138 @@
+//! The node's HTTP client in the form that `object_store` requires, so that publishing has the same proxy, roots and
+//! retries as everything else.
+
+use std::time::Duration;
+
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::{Method, Request, Response, StatusCode, body::Bytes, header};
+use jurat_client::{
+    internal::{Next, Servers, retry_after},
+    outgoing::{Outgoing, root_cause},
+};
+use object_store::{
+    ClientOptions,
+    client::{HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService},
+};
+use tokio::time::timeout;
+
+use super::{place::MAX_PAGE_BYTES, progress::Progress};
+
+/// Minimum speed in bytes per second. A large file gets additional time at this speed.
+const LEAST_BYTES_PER_SECOND: usize = 16 * 1024;
+/// Maximum length of a store's error message in characters.
+const MAX_REASON: usize = 200;
+
+/// The reason why a request has failed.
+#[derive(Clone, Debug, thiserror::Error)]
+pub(super) enum StoreError {
+    #[error("the store answers {status}{reason}")]
+    Refused { status: StatusCode, reason: String, retry_after: Duration },
+    #[error("{0}")]
+    Other(String),
+}
+
+impl StoreError {
+    /// Finds the reason in an error of the library, whose own text may quote a URL with a token.
+    pub(super) fn of(error: &object_store::Error) -> Self {
+        let mut causes = std::iter::successors(Some(error as &dyn std::error::Error), |cause| cause.source());
+        let own = causes.find_map(|cause| cause.downcast_ref::<Self>()).cloned();
+        own.unwrap_or_else(|| Self::Other(root_cause(error).chars().take(MAX_REASON).collect()))
+    }
+}
+
+/// Sends the requests of one store. It follows no redirects, because a signature covers the host and the path.
+#[derive(Clone, Debug)]
+pub(super) struct Transport {
+    pub(super) outgoing: Outgoing,
+    pub(super) store: Servers,
+    pub(super) patience: Duration,
+    pub(super) progress: Progress,
+}
+
+impl Transport {
+    async fn attempt(&self, request: &Request<Bytes>) -> (Result<Response<Bytes>, StoreError>, Next) {
+        let patience =
+            self.patience + Duration::from_secs((request.body().len() / LEAST_BYTES_PER_SECOND) as u64);
+        let late = |_| Err(format!("no answer within {} s", patience.as_secs()));
+        let answer = match timeout(patience, self.exchange(request)).await.unwrap_or_else(late) {
+            Ok(answer) => answer,
+            Err(reason) => return (Err(StoreError::Other(reason)), Next::Again),
+        };
+
+        let status = answer.status();
+        let has = |name| request.headers().contains_key(name);
+        let is_expected = match status {
+            StatusCode::NOT_FOUND => request.method() != Method::PUT || has(header::IF_MATCH),
+            StatusCode::CONFLICT | StatusCode::PRECONDITION_FAILED => {
+                has(header::IF_MATCH) || has(header::IF_NONE_MATCH)
+            }
+            status => status.is_success(),
+        };
+        if is_expected {
+            return (Ok(answer), Next::Done);
+        }
+
+        let next = match Next::after(&answer) {
+            // S3 asks its clients to repeat a request after an internal error.
+            Next::Elsewhere if status == StatusCode::INTERNAL_SERVER_ERROR => Next::Again,
+            next => next,
+        };
+        let reason = explanation(&String::from_utf8_lossy(answer.body()));
+        (Err(StoreError::Refused { status, reason, retry_after: retry_after(answer.headers()) }), next)
+    }
+
+    async fn exchange(&self, request: &Request<Bytes>) -> Result<Response<Bytes>, String> {
+        let answer = self.outgoing.request(request.clone().map(Full::new)).await;
+        let (mut head, body) = answer.map_err(|error| root_cause(&error))?.into_parts();
+        let body =
+            Limited::new(body, MAX_PAGE_BYTES).collect().await.map_err(|error| error.to_string())?.to_bytes();
+        // The library needs the length, which an answer in chunks lacks.
+        head.headers.insert(header::CONTENT_LENGTH, body.len().into());
+        Ok(Response::from_parts(head, body))
+    }
+}
+
+#[async_trait::async_trait]
+impl HttpService for Transport {
+    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        let (head, body) = request.into_parts();
+        let request = Request::from_parts(head, body.collect().await?.to_bytes());
+
+        let mut is_repeated = false;
+        let attempt = |_| {
+            if std::mem::replace(&mut is_repeated, true) {
+                self.progress.retried();
+            }
+            self.attempt(&request)
+        };
+        let answer = self.store.ask(self.patience, attempt).await;
+        Ok(answer.map_err(|error| HttpError::new(HttpErrorKind::Unknown, error))?.map(Into::into))
+    }
+}
+
+impl HttpConnector for Transport {
+    fn connect(&self, _: &ClientOptions) -> object_store::Result<HttpClient> {
+        Ok(HttpClient::new(self.clone()))
+    }
+}
+
+/// Extracts the error message from the XML of a store's answer.
+fn explanation(xml: &str) -> String {
+    let part = |name: &str| Some(xml.split_once(&format!("<{name}>"))?.1.split_once("</")?.0);
+    let parts = [part("Code"), part("Message")].into_iter().flatten();
+    let text: String = parts.map(|part| format!(": {part}")).collect();
+    text.chars().filter(|char| !char.is_control()).take(MAX_REASON).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_store_explains_itself_briefly() {
+        let xml = "<?xml version=\"1.0\"?>\n<Error><Code>AccessDenied</Code><Message>Access\nDenied</Message></Error>";
+        assert_eq!(explanation(xml), ": AccessDenied: AccessDenied");
+        assert_eq!(explanation("<html>"), "");
+        assert_eq!(explanation(&format!("<Code>{}</Code>", "x".repeat(1_000))).len(), MAX_REASON);
+    }
+}

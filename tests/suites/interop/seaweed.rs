@@ -1,0 +1,94 @@
+//! Three members publish to one bucket of a real S3 store, SeaweedFS.
+
+use std::{
+    fs,
+    path::Path,
+    process::{Child, Command, Stdio},
+};
+
+use jurat_tests::{Attestor, Council, Http, Ports, jurat, path, until, until_true};
+
+const IDENTITIES: &str = r#"{"identities": [
+    {"name": "anonymous", "actions": ["Read"]},
+    {"name": "node", "actions": ["Admin", "Read", "Write"], "credentials": [{"accessKey": "id", "secretKey": "example"}]}
+]}"#;
+
+/// A store on loopback, until the value is dropped. It creates a bucket with its first upload.
+struct Store(Child);
+
+impl Store {
+    fn start(dir: &Path, ports: &Ports) -> Option<Self> {
+        fs::write(dir.join("s3.json"), IDENTITIES).unwrap();
+        let mut weed = Command::new("weed");
+        weed.args([
+            "-logtostderr",
+            "server",
+            "-ip=127.0.0.1",
+            "-master.telemetry=false",
+            "-dir=.",
+            "-volume.max=32",
+        ]);
+        weed.args([
+            "-s3",
+            "-s3.config=s3.json",
+            "-s3.port.iceberg=0",
+            "-s3.localSocket=s3.sock",
+            "-filer.localSocket=filer.sock",
+        ]);
+        for (part, port) in ["s3", "master", "volume", "filer"].into_iter().zip(ports.base()..) {
+            weed.arg(format!("-{part}.port={port}")).arg(format!("-{part}.port.grpc={}", port + 4));
+        }
+        weed.current_dir(dir).stdout(Stdio::null()).stderr(Stdio::null()).spawn().ok().map(Self)
+    }
+}
+
+impl Drop for Store {
+    fn drop(&mut self) {
+        let _ = self.0.kill().and_then(|()| self.0.wait());
+    }
+}
+
+#[test]
+fn a_log_with_three_publishers_only_grows() {
+    let ports = Ports::reserve();
+    let dir = tempfile::tempdir().unwrap();
+    let Some(_store) = Store::start(dir.path(), &ports) else { return crate::skipped("weed") };
+    let store = Http::new(([127, 0, 0, 1], ports.base()).into());
+    until_true("the store to answer", || store.get("/healthz").is_ok());
+
+    let url = format!("http://127.0.0.1:{}/bucket/log", ports.base());
+    let council = Council::found();
+    for member in 0..3 {
+        let config = council.members()[member].dir.join("node.toml");
+        let text = fs::read_to_string(&config).unwrap();
+        fs::write(config, format!("{text}\n[publish]\nto = \"{url}\"\ninterval = 1\n")).unwrap();
+        council.run_with(member, |command| {
+            command
+                .env("AWS_ACCESS_KEY_ID", "id")
+                .env("AWS_SECRET_ACCESS_KEY", "example")
+                .env_remove("AWS_SESSION_TOKEN");
+        });
+    }
+    council.run(3);
+    council.until_connected();
+
+    let mut sizes = Vec::<u64>::new();
+    let mut entries = 0;
+    until("twelve published checkpoints", || {
+        crate::attest(&council, 3, &Attestor::named(&format!("lab.example/{entries}")), 5);
+        entries += 5;
+        let checkpoint = store.get("/bucket/log/checkpoint").unwrap();
+        sizes.extend(checkpoint.text().lines().nth(1).and_then(|size| size.parse::<u64>().ok()));
+        sizes.dedup();
+        if sizes.len() < 12 { Err(council.status(0).unwrap()["publishing"].to_string()) } else { Ok(()) }
+    });
+    assert!(sizes.is_sorted(), "{sizes:?}");
+
+    for member in 0..3 {
+        until_true("the whole log", || council.status(member).unwrap()["publishing"]["log_size"] == entries);
+        assert!(!council.log(member).contains("no conditional writes"));
+    }
+    let mirror = council.dir().join("mirror");
+    jurat(["mirror", "add", path(&mirror), &url, "--council", &url]).success();
+    assert_eq!(jurat(["mirror", "sync", path(&mirror), "--json"]).success().json()["log_size"], entries);
+}
