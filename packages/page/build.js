@@ -9,13 +9,18 @@ import { build } from "esbuild";
 const SOURCE = new URL("src/", import.meta.url);
 const OUTPUT = new URL("../../crates/pages/assets/", import.meta.url);
 
-/** Each page, and where it may send requests. */
-const PAGES = { node: "'self'", verify: "'none'" };
+/** Each page, where it may send requests, and its styles. */
+const PAGES = {
+  node: { connect: "'self'", styles: ["page.css", "verdict.css", "node.css"] },
+  verify: { connect: "'none'", styles: ["page.css", "verdict.css"] },
+};
 
 const read = (name) => readFileSync(new URL(name, SOURCE), "utf8");
 
-/** The licence of the libraries in each page, which wants to stand beside them. */
-const LICENCE = readFileSync(new URL("../node_modules/@noble/curves/LICENSE", import.meta.url), "utf8").trim();
+/** The licences of the libraries in the pages, which require their text in every copy. */
+const LICENCE = ["@noble/curves/LICENSE", "@noble/ciphers/LICENSE", "client-zip/LICENSE.txt"]
+  .map((path) => readFileSync(new URL(`../node_modules/${path}`, import.meta.url), "utf8").trim())
+  .join("\n\n");
 
 /** One script without imports, for browsers from 2021 on; licences of what is in it stay. */
 async function bundle(entry) {
@@ -47,8 +52,9 @@ function contentSecurityPolicy(script, style, connect) {
   ].join("; ");
 }
 
-for (const [name, connect] of Object.entries(PAGES)) {
-  const [script, style] = [await bundle(`${name}.js`), read("page.css")];
+for (const [name, { connect, styles }] of Object.entries(PAGES)) {
+  const script = await bundle(`${name}.js`);
+  const style = styles.map(read).join("\n");
   const parts = { script, style, licence: LICENCE, csp: contentSecurityPolicy(script, style, connect) };
   const page = read(`${name}.html`).replace(/{{(\w+)}}/g, (_, part) => parts[part]);
   const place = new URL(`${name}.html`, OUTPUT);

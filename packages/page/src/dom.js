@@ -1,95 +1,124 @@
 // Making elements without markup: whatever a file or a node says stays text.
 
-import { digest } from "jurat";
+import { printable } from "./text.js";
 
-/** Control characters, and those that turn a text around or can't be seen. */
-const HIDDEN = /[\p{Cc}\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff]/gu;
+/** @typedef {Node | string | null | undefined | false} Child */
 
 /**
- * A text of others in which nothing is hidden, as the program prints it: without this, a name could read as somebody
- * else's.
+ * An element with properties and children. Strings become `printable` text, and empty children are left out.
+ * @template {keyof HTMLElementTagNameMap} Name
+ * @param {Name} name
+ * @param {Partial<HTMLElementTagNameMap[Name]>} properties
+ * @param {Child[]} children
+ * @returns {HTMLElementTagNameMap[Name]}
  */
-export const printable = (text) => text.replace(HIDDEN, (character) => `\\u{${character.codePointAt(0).toString(16)}}`);
-
-/** An element with properties and children; a child that is a string becomes [`printable`] text, `null` nothing. */
 export function element(name, properties = {}, ...children) {
   const made = Object.assign(document.createElement(name), properties);
-  const shown = children.filter((child) => child !== null);
-  made.append(...shown.map((child) => (typeof child === "string" ? printable(child) : child)));
+  for (const child of children) if (child) made.append(typeof child === "string" ? printable(child) : child);
   return made;
 }
 
-/** A list of terms, each with what it means here. */
+/** @param {Child[]} children */
+export const span = (...children) => element("span", {}, ...children);
+
+/** @param {Child[]} children */
+export const paragraph = (...children) => element("p", {}, ...children);
+
+/** @param {Child[]} children */
+export const hint = (...children) => element("p", { className: "hint" }, ...children);
+
+/** Someone else's text. Its writing direction can't reorder the words around it. @param {string} text */
+export const isolated = (text) => element("bdi", {}, text);
+
+/** Someone else's text, with its line breaks. @param {string} text */
+export const lines = (text) =>
+  element("span", { className: "lines", dir: "auto", textContent: text.split(/\r?\n/).map(printable).join("\n") });
+
+/** @param {string} text */
+export const code = (text) => element("code", { dir: "ltr" }, text);
+
+/** @param {string} text @param {() => void} onclick */
+export const button = (text, onclick) => element("button", { type: "button", onclick }, text);
+
+/** @param {unknown} error */
+export const messageOf = (error) => (error instanceof Error ? error.message : String(error));
+
+/** @param {unknown} error */
+export const problem = (error) => element("p", { className: "notice unsure" }, messageOf(error));
+
+/** A list of terms and their values, without the terms that have none. @param {[string, Child][]} rows */
 export const definitions = (rows) =>
-  element("dl", {}, ...rows.flatMap(([term, value]) => [element("dt", {}, term), element("dd", {}, value)]));
+  element(
+    "dl",
+    {},
+    ...rows.flatMap(([term, value]) => (value ? [element("dt", {}, term), element("dd", {}, value)] : [])),
+  );
 
-export const byId = (id) => document.getElementById(id);
+/** A link that saves a file. @param {BlobPart} content @param {string} download */
+export function saveLink(content, download, text = `Save ${download}`) {
+  const href = URL.createObjectURL(new Blob([content], { type: "application/octet-stream" }));
+  return element("a", { className: "button", href, download: printable(download) }, text);
+}
 
-/** A date and time in the reader's own language and time zone, with the zone's name. */
+/** A link that saves a receipt under its file's name. @param {string} receipt @param {string} name */
+export const receiptLink = (receipt, name) => saveLink(receipt, `${name.split(/[\\/]/).pop()}.jurat`);
+
+/**
+ * A list that shows its items in portions, and says how many are left.
+ * @template T
+ * @param {T[]} items
+ * @param {(item: T) => Child} show
+ */
+export function longList(items, show, portion = 200) {
+  const list = element("ul");
+  const more = button("", extend);
+  function extend() {
+    const shown = list.childElementCount;
+    list.append(...items.slice(shown, shown + portion).map((item) => element("li", {}, show(item))));
+    more.textContent = `Show more (${list.childElementCount} of ${items.length} are shown)`;
+    more.hidden = list.childElementCount === items.length;
+  }
+  extend();
+  return element("div", {}, list, !more.hidden && more);
+}
+
+/** @param {string} id */
+export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
+
+/** @param {string} id */
+export const field = (id) => /** @type {HTMLInputElement} */ (byId(id));
+
+/** Fills a place and scrolls it into view. @param {HTMLElement} place @param {Node[]} children */
+export function reveal(place, ...children) {
+  place.replaceChildren(...children);
+  place.hidden = false;
+  const { top, bottom } = place.getBoundingClientRect();
+  if (top < 0 || bottom > innerHeight) place.scrollIntoView();
+}
+
+/** A date and time in the reader's own language and time zone, with the zone's name. @param {string} rfc3339 */
 export function localTime(rfc3339) {
   const date = new Date(rfc3339);
   const isDate = !Number.isNaN(date.getTime());
   if (!isDate) return rfc3339;
   // Some languages write dates with marks of direction.
   const textContent = date.toLocaleString(undefined, { dateStyle: "long", timeStyle: "long" });
-  return element("time", { dateTime: rfc3339, textContent });
+  return element("time", { dateTime: rfc3339, dir: "auto", textContent });
 }
 
+/** @type {WeakMap<HTMLElement, string>} */
 const filled = new WeakMap();
 
-/** Fills a place if what it is to show has changed: else whoever reads there would lose focus, or hear it again. */
+/**
+ * Fills a place only if its value has changed, so that a reader keeps the focus and doesn't hear it again.
+ * @template T
+ * @param {HTMLElement} place
+ * @param {T} value
+ * @param {(value: T) => Node[]} make
+ */
 export function fill(place, value, make) {
   const shown = JSON.stringify(value);
   if (filled.get(place) === shown) return;
   filled.set(place, shown);
   place.replaceChildren(...make(value));
-}
-
-/** Shows a file as the one chosen in a field. */
-export function setFile(field, file) {
-  const transfer = new DataTransfer();
-  transfer.items.add(file);
-  field.files = transfer.files;
-}
-
-/**
- * Calls `take` when a file is chosen in a field. The field is emptied first: Chromium reports no change when the same
- * file is chosen again, even if its content has changed. After a reload or "back", browsers fill fields without a word.
- */
-export function onChoice(field, take) {
-  let previous;
-  field.addEventListener("click", () => {
-    [previous] = field.files;
-    field.value = "";
-  });
-  field.addEventListener("cancel", () => previous && setFile(field, previous));
-  field.addEventListener("change", take);
-  addEventListener("pageshow", (event) => event.persisted || field.files.length === 0 || take(event));
-}
-
-/** Lets files be dropped anywhere on the page. */
-export function onDrop(take) {
-  const { classList } = document.documentElement;
-  addEventListener("dragover", (event) => {
-    event.preventDefault();
-    classList.add("dropping");
-  });
-  addEventListener("dragleave", () => classList.remove("dropping"));
-  addEventListener("drop", (event) => {
-    event.preventDefault();
-    classList.remove("dropping");
-    take([...event.dataTransfer.files]);
-  });
-}
-
-/** The digest of a file, with progress in `place`: an element that holds a bar and is hidden otherwise. */
-export async function readDigest(file, place, signal) {
-  const bar = place.querySelector("progress");
-  bar.value = 0;
-  place.hidden = false;
-  try {
-    return await digest(file, { signal, progress: (bytes) => (bar.value = file.size === 0 ? 1 : bytes / file.size) });
-  } finally {
-    if (!signal.aborted) place.hidden = true;
-  }
 }

@@ -1,68 +1,165 @@
-// A verdict in plain words.
+// One verdict in plain words: who signed, what they said, and what happened since.
 
-import { definitions, element, localTime } from "./dom.js";
+import {
+  code,
+  definitions,
+  element,
+  hint,
+  isolated,
+  localTime,
+  longList,
+  paragraph,
+  receiptLink,
+  span,
+} from "./dom.js";
+import { outcomeOf, signed } from "./outcome.js";
+import { describeFederation, describeRevocation, isSignedBefore, nameIn, signerOf } from "./signer.js";
+import { folded, otherName, showStatement, signedName, statementOf } from "./statement.js";
+import { count } from "./text.js";
 
-/** What each failed check means to somebody who has a document and a receipt. */
-const EXPLANATIONS = {
-  receipt: [
-    "The receipt can't be read",
-    "This file is not a receipt, or it was damaged on its way. Ask for the receipt again; its name ends with .jurat.",
-  ],
-  attestation: ["The receipt is not genuine", "What it says was altered after it was signed."],
-  "attestor-signature": ["The receipt is not genuine", "Whoever is named in it did not sign this statement."],
-  subject: [
-    "This is not the document that was vouched for",
-    "Either the document was changed, if only by saving it again, or the receipt belongs to another file.",
-  ],
-  inclusion: ["The receipt is not genuine", "The record that it refers to doesn't have this statement."],
-  "log-signature": [
-    "The policy doesn't know this record",
-    "The receipt is from a record that the policy doesn't list, or its signature is forged.",
-  ],
-  quorum: [
-    "Too few organisations stand behind this receipt",
-    "Not enough of the organisations that the policy asks for have confirmed the record.",
-  ],
-  epoch: [
-    "The receipt is not genuine",
-    "It was signed by organisations that did not keep the record at that time.",
-  ],
-  policy: [
-    "The policy can't be relied on",
-    "It is not a policy, or it would let a few organisations forge a record together. Ask for another one.",
-  ],
-};
+/** @import { Manifest, Valid, Verdict } from "jurat" */
+/** @import { Child } from "./dom.js" */
+/** @import { Claim, Outcome } from "./outcome.js" */
+/** @import { Signer } from "./signer.js" */
 
-/** Fills the verdict's place on the page. */
-export function showVerdict(place, verdict, fileName) {
-  const name = element("strong", {}, fileName);
-  place.className = `verdict ${verdict.valid ? "good" : verdict.checked ? "bad" : "unsure"}`;
-  place.replaceChildren(...(verdict.valid ? confirmation(verdict, name) : refusal(verdict, name)));
-  place.hidden = false;
+const STALE_MS = 60 * 60 * 1000;
+
+/** @param {Child[]} children */
+export const notice = (...children) => element("p", { className: "notice" }, ...children);
+
+/** @param {string} text */
+export const named = (text) => element("strong", {}, isolated(text));
+
+/** @param {string} title @param {Child[]} children */
+export const details = (title, ...children) => element("details", {}, element("summary", {}, title), ...children);
+
+/** @param {Outcome} outcome @param {Child[]} children */
+export const card = ({ tone, title, advice }, ...children) =>
+  element(
+    "article",
+    { className: `verdict ${tone}` },
+    element("header", {}, element("div", {}, element("h2", {}, title), advice && paragraph(advice))),
+    element("div", {}, ...children),
+  );
+
+/** The time up to which a proof holds. A node could replay an old one. @param {string | null} time */
+export function asOf(time) {
+  if (time === null) return span("as of an unknown time");
+  const isStale = Date.now() - Date.parse(time) > STALE_MS;
+  return span("as of ", localTime(time), isStale && named(" (over an hour ago: newer entries may be missing)"));
 }
 
-function refusal({ failed, reason }, name) {
-  const [title, explanation] = EXPLANATIONS[failed];
-  const details = element("details", {}, element("summary", {}, "Details"), element("p", {}, `${failed}: ${reason}`));
-  return [element("h2", {}, `\u2717 ${title}`), element("p", {}, name), element("p", {}, explanation), details];
+/** @param {Claim} claim @param {string} path */
+export function explain(claim, path) {
+  const { verdict, receipt } = claim;
+  const sound = signed(verdict);
+  const link = sound && typeof receipt === "string" && receiptLink(receipt, path);
+  return card(outcomeOf(claim), ...(sound ? confirmation(sound, path) : refusal(verdict, path)), link);
 }
 
-function confirmation(verdict, name) {
-  const { attestor, name_signed: isNameSigned, batch_time: time, origin, index, log_size: size } = verdict;
-  const [who] = attestor.split("+");
-  const details = [
-    ["Record", `${origin}, entry ${index} of ${size}`],
-    ["Key", element("code", {}, attestor)],
-    ["Kind of statement", element("code", {}, verdict.predicate_type)],
-  ];
+/** @param {Verdict} verdict @param {string} path */
+const refusal = (verdict, path) => [
+  paragraph(named(path)),
+  ...differences(verdict.manifest),
+  !verdict.valid && details("Details", paragraph(`${verdict.failed}: `, isolated(verdict.reason))),
+];
+
+/** @param {Manifest} [manifest] */
+function differences(manifest) {
+  const { changed = [], missing = [], added = [], excluded = [] } = manifest ?? {};
+  const lists = { Changed: changed, Missing: missing, Added: added, "Not covered by the signature": excluded };
+  return Object.entries(lists)
+    .filter(([, paths]) => paths.length > 0)
+    .flatMap(([title, paths]) => [element("h3", {}, `${title}: ${paths.length}`), longList(paths, isolated, 20)]);
+}
+
+/** @param {Valid} verdict @param {string} path */
+function confirmation(verdict, path) {
+  const { manifest, pinned, no_later_than: time } = verdict;
+  const signer = signerOf(verdict);
+  const name = signedName(verdict);
+  const formerName = otherName(verdict, path);
+
   return [
-    element("h2", {}, "\u2713 The document is unchanged"),
-    element("p", {}, name, " is exactly the file that ", element("strong", {}, who), " vouched for."),
+    withdrawal(verdict),
+    revocation(verdict, signer),
+    !pinned && stranger(verdict, signer),
+    formerName && notice("The file was signed under another name: ", named(formerName)),
+    showStatement(statementOf(verdict), pinned ? "The signer's words" : "The unknown key's words"),
+    paragraph(named(path), ` is unchanged since ${pinned ? "it was signed" : "this key signed it"}.`),
+    ...differences(manifest),
     definitions([
-      ["Vouched for by", isNameSigned ? who : `${who} (the name is not covered by the signature, only the key is)`],
-      ["On record", time === null ? "the policy proves no time" : element("span", {}, "no later than ", localTime(time))],
-      ["Confirmed by", verdict.cosigners.join(", ")],
+      ["Signed as", name && isolated(name)],
+      ["Manifest", manifest && `${manifest.private ? "Private; lists" : "Lists"} ${count(manifest.subjects, "file")}`],
+      ["Federation", federation(signer)],
+      ["On record", time ? span("no later than ", localTime(time)) : "The receipt proves no time"],
+      ["Record kept by", span(...verdict.cosigners.flatMap((name, at) => [at > 0 && ", ", isolated(name)]))],
+      ["Fingerprint", pinned && code(verdict.fingerprint)],
+      ["Withdrawn?", withdrawalStatus(verdict)],
+      ["Key revoked?", verdict.withdrawal && !signer.standing && "Not checked: this log doesn't say."],
     ]),
-    element("details", {}, element("summary", {}, "Details"), definitions(details)),
+    details("Details", technical(verdict)),
   ];
 }
+
+/** @param {Valid} verdict @param {Signer} signer */
+const stranger = ({ attestor, fingerprint, name_signed: isNameSigned }, { isNamesake }) =>
+  element(
+    "div",
+    {},
+    paragraph(
+      "The signer is a key that calls itself \u201c",
+      isolated(nameIn(attestor)),
+      "\u201d. ",
+      isNamesake ? named("It is not the key that this page knows by that name.") : "Anyone can choose any name.",
+      !isNameSigned && " The signature doesn't cover the name.",
+    ),
+    definitions([["Fingerprint", code(fingerprint)]]),
+    hint("Get the real signer's fingerprint from them, and compare all of it."),
+  );
+
+/** @param {Signer} signer */
+function federation({ federation: pinned, standing }) {
+  const voucher = standing?.federation ?? pinned;
+  if (!voucher) return null;
+  const source = pinned?.as_of ? span(" This page has its keys as of ", localTime(pinned.as_of), ".") : null;
+  return span(describeFederation(voucher), pinned ? source : " This is the registry's word; the page can't prove it.");
+}
+
+/** @param {Valid} verdict @param {Signer} signer */
+function revocation(verdict, { standing, isRevoked }) {
+  if (!standing?.revoked_at) return null;
+  if (!isRevoked) return hint(describeRevocation(standing));
+
+  const order = isSignedBefore(verdict, standing.stolen_since ?? standing.revoked_at)
+    ? "This statement was on record before that."
+    : "This statement may have been signed after that.";
+  return element("figure", {}, describeRevocation(standing), " ", named(order));
+}
+
+/** @param {Valid} verdict */
+function withdrawal({ withdrawal }) {
+  if (withdrawal?.status === "unknown") {
+    return notice("Can't check whether the statement was withdrawn: ", isolated(withdrawal.reason ?? ""), ".");
+  }
+  if (withdrawal?.status !== "withdrawn") return null;
+
+  const title = `Withdrawn by ${withdrawal.federation ?? "its signer"}, in entry ${withdrawal.index}`;
+  const reason = definitions([["reason", folded(withdrawal.reason ?? "None was given.")]]);
+  return element("figure", {}, element("figcaption", {}, title), reason);
+}
+
+/** @param {Valid} verdict */
+function withdrawalStatus({ withdrawal }) {
+  if (!withdrawal) return "Not checked. Only the log knows of later withdrawals and revocations.";
+  return withdrawal.status === "not-withdrawn" && span("Not withdrawn ", asOf(withdrawal.as_of));
+}
+
+/** @param {Valid} verdict */
+const technical = (verdict) =>
+  definitions([
+    ["Record", span(isolated(verdict.origin), `, entry ${verdict.index} of ${verdict.log_size}`)],
+    ["Key", span(code(verdict.attestor), !verdict.name_signed && " (the signature doesn't cover the name)")],
+    ["Type", code(verdict.predicate_type)],
+    ["Predicate", verdict.predicate_text && code(verdict.predicate_text)],
+  ]);

@@ -7,11 +7,14 @@ import { showSearch } from "./node/search.js";
 import { showStatus } from "./node/status.js";
 import { listTopics, showTopics } from "./node/topics.js";
 import { byId } from "./dom.js";
+import { loadAnchor } from "./trust.js";
 
 /** How often what changes is asked for again, while somebody looks. */
 const REFRESH = 5000;
 
 byId("unsupported").hidden = true;
+byId("insecure").hidden = isSecureContext;
+loadAnchor();
 showSearch();
 showAttesting();
 showTopics();

@@ -1,125 +1,122 @@
-// The page that checks a document against its receipt.
+// The page that checks files against their receipts.
 
-import { describePolicy } from "jurat";
-import { decodeUtf16 } from "../../js/src/saved.js";
-import { byId, onChoice, onDrop, printable, setFile } from "./dom.js";
-import { showVerdict } from "./explain.js";
-import { builtIn, check } from "./policies.js";
+import { readAnchor } from "jurat";
+import { MAX_HISTORY_BYTES } from "../../js/src/history.js";
+import { button, byId, element, field, hint, messageOf, paragraph, problem, reveal } from "./dom.js";
+import { onChoice, onDrop, Task } from "./files.js";
+import { report } from "./report.js";
+import { council, extendHistory, hasOwnAnchor, loadAnchor, refreshHistory, settings } from "./trust.js";
+import { checkAll } from "./verify/checks.js";
+import { beginning, classify, extend } from "./verify/selection.js";
+import { describeTrust } from "./verify/trusted.js";
 
-const SLOTS = ["document", "receipt", "policy"];
-/** All receipts and policies are shorter, so more of a file need not be read to know that it is something else. */
-const LONGEST = 1024 * 1024 + 1;
+/** @import { Picked } from "./files.js" */
+/** @import { Chosen } from "./verify/selection.js" */
 
-const hasPolicy = builtIn.length > 0;
-const chosen = { document: null, receipt: null, policy: null };
-let running = new AbortController();
+const task = new Task(byId("busy"));
+const log = logAddress();
 
-const beginning = (file) => file.slice(0, LONGEST).arrayBuffer();
+/** Choices are applied in their order, however long each takes to read. @type {Promise<Chosen[]>} */
+let selection = Promise.resolve([]);
 
-/**
- * What a file is by what stands in it. A page with a policy of its own takes no other: whoever sends a forged
- * receipt could send a policy along that approves of it.
- */
-async function kindOf(file) {
-  const bytes = new Uint8Array(await beginning(file));
-  const text = new TextDecoder().decode(decodeUtf16(bytes) ?? bytes).trimStart();
-  if (text.startsWith("c2sp.org/tlog-proof@")) return "receipt";
-  const isPolicy = /^log\s+\S+\+[0-9a-f]{8}\+/m.test(text) && /^quorum\s/m.test(text);
-  return isPolicy && !hasPolicy ? "policy" : "document";
+/** A page that was saved to a disk has no log beside it. */
+function logAddress() {
+  const url = settings.log ? new URL(settings.log, location.href) : null;
+  return url?.protocol.startsWith("http") ? url : null;
 }
 
-function put(slot, file) {
-  chosen[slot] = file;
-  setFile(byId(slot), file);
+/** @param {Promise<Picked[]>} picked @param {Chosen["kind"]} expected */
+function take(picked, expected) {
+  const earlier = selection;
+  const taken = Promise.all([earlier, picked]).then(async ([chosen, files]) => {
+    const added = [];
+    for (const file of files) added.push(await classify(file, expected));
+    return { refusals: await adoptAnchors(added), chosen: extend(chosen, added) };
+  });
+  selection = taken.then(
+    ({ chosen }) => chosen,
+    () => earlier,
+  );
+
+  show(async (signal) => {
+    const { refusals, chosen } = await taken;
+    return [...refusals, ...(await check(chosen, signal))];
+  });
 }
 
-/** Puts dropped files where they belong, and checks. Of several documents the receipt's own counts. */
-async function take(files) {
-  const found = { document: [], receipt: [], policy: [] };
-  for (const file of files) found[await kindOf(file)].push(file);
-  const [receipt = chosen.receipt] = found.receipt;
-  found.document.sort((file) => (`${file.name}.jurat` === receipt?.name ? -1 : 0));
-  for (const slot of SLOTS) if (found[slot].length > 0) put(slot, found[slot][0]);
-  await recheck();
-}
-
-/** Takes a file chosen for a slot; one that is clearly something else goes into its own slot if that is empty. */
-async function choose(slot) {
-  const [file] = byId(slot).files;
-  const kind = file ? await kindOf(file) : slot;
-  const isElsewhere = kind !== slot && kind !== "document" && chosen[kind] === null;
-  if (isElsewhere) {
-    byId(slot).value = "";
-    put(kind, file);
-  } else {
-    chosen[slot] = file ?? null;
+/** Uses the policies and histories among the files, and says why if it can't. @param {Chosen[]} added */
+async function adoptAnchors(added) {
+  const refusals = [];
+  for (const { kind, path, file } of added.filter(({ kind }) => kind === "policy" || kind === "history")) {
+    try {
+      const bytes = await beginning(file, MAX_HISTORY_BYTES + 1);
+      const isBundled = council.anchor && added.length > 1;
+      if (kind === "history" && council.anchor?.network) extendHistory(bytes);
+      else if (hasOwnAnchor || isBundled) throw new Error("this page already has a policy");
+      else council.anchor = readAnchor(bytes);
+    } catch (error) {
+      refusals.push(problem(`${path} was not used as a policy: ${messageOf(error)}.`));
+    }
   }
-  await recheck();
+  return refusals;
 }
 
-/** Checks once everything is there. A check that is under way is given up. */
-async function recheck() {
-  running.abort();
-  running = new AbortController();
-  const { signal } = running;
-  const verdict = byId("verdict");
-  verdict.hidden = true;
-  byId("busy").hidden = true;
-  const { document: file, receipt, policy } = chosen;
-  const missing = SLOTS.find((slot) => !chosen[slot] && !(slot === "policy" && hasPolicy));
-  if (missing) return showMissing(verdict, missing);
-  try {
-    const policies = hasPolicy ? builtIn : [{ policy: await beginning(policy) }];
-    const result = await check(file, await beginning(receipt), policies, {
-      signal,
-      progress: (bytes) => showProgress(bytes, file.size),
+/** @param {Chosen[]} chosen @param {AbortSignal} signal @param {string} [node] */
+async function check(chosen, signal, node) {
+  if (!council.anchor && !hasOwnAnchor) return [paragraph("Now choose the policy.")];
+
+  const { results, skipped } = await checkAll(chosen, task, { signal, node });
+  if (results.length === 0) return [report(results, skipped), paragraph("Now choose the files to check.")];
+  return [report(results, skipped), ...(log ? [offerLookup(log)] : [])];
+}
+
+/** @param {URL} url */
+function offerLookup(url) {
+  const ask = () =>
+    show(async (signal) => {
+      task.report(signal, "Asking the log", 0);
+      await refreshHistory(url.href, signal);
+      return check(await selection, signal, url.href);
     });
-    if (!signal.aborted) showVerdict(verdict, result, file.name);
-  } catch (error) {
-    if (!signal.aborted) showUnreadable(verdict, error);
-  } finally {
-    if (!signal.aborted) byId("busy").hidden = true;
-  }
+  return element(
+    "div",
+    {},
+    Object.assign(button("Ask the log", ask), { id: "ask", className: "primary" }),
+    hint(
+      `Finds receipts, withdrawals and revoked keys. ${url.host} learns which files you ask about, but doesn't get them.`,
+    ),
+  );
 }
 
-function showMissing(place, slot) {
-  const isStarted = SLOTS.some((other) => chosen[other]);
-  place.className = "hint";
-  place.textContent = `Now choose the ${slot}.`;
-  place.hidden = !isStarted;
-}
+/** @param {(signal: AbortSignal) => Promise<Node[]>} work */
+function show(work) {
+  const place = byId("verdict");
+  const hadFocus = place.contains(document.activeElement);
+  place.hidden = true;
+  place.replaceChildren();
 
-function showProgress(bytes, size) {
-  const mib = (number) => (number / 1024 / 1024).toFixed(0);
-  byId("busy").hidden = false;
-  byId("progress").value = size === 0 ? 1 : bytes / size;
-  byId("done").textContent = `${mib(bytes)} of ${mib(size)} MiB`;
+  /** @param {Node[]} parts */
+  const done = (parts) => {
+    byId("trusted").replaceChildren(describeTrust());
+    reveal(place, ...parts);
+    if (hadFocus) place.focus({ preventScroll: true });
+  };
+  task.run(work, done, (error) => done([problem(error)]));
 }
-
-/** The browser can't read a file: it is a folder, or was moved, changed or taken away since it was chosen. */
-function showUnreadable(place, error) {
-  place.className = "verdict unsure";
-  place.textContent = `This can't be read. If it is a file and no folder, choose it again. (${error.message})`;
-  place.hidden = false;
-}
-
-/** Lets an action take files, and says so if one can't be read. */
-const reading =
-  (action) =>
-  (...taken) =>
-    action(...taken).catch((error) => showUnreadable(byId("verdict"), error));
 
 function start() {
+  loadAnchor();
   byId("unsupported").hidden = true;
+  byId("insecure").hidden = isSecureContext || location.protocol !== "http:";
   byId("form").hidden = false;
-  if (hasPolicy) {
-    const { witnesses, fewest } = describePolicy(builtIn[builtIn.length - 1].policy);
-    byId("policy-file").hidden = true;
-    byId("trusted").hidden = false;
-    byId("trusted").textContent = `This page trusts a record that at least ${fewest} of these have confirmed: ${printable(witnesses.join(", "))}.`;
-  }
-  for (const slot of SLOTS) onChoice(byId(slot), reading(() => choose(slot)));
-  onDrop(reading(take));
+  byId("policy-file").hidden = hasOwnAnchor;
+  byId("trusted").replaceChildren(describeTrust());
+
+  onChoice(field("document"), (files) => take(files, "document"));
+  onChoice(field("folder"), (files) => take(files, "document"));
+  onChoice(field("receipt"), (files) => take(files, "receipt"));
+  onChoice(field("policy"), (files) => take(files, "policy"));
+  onDrop(document.documentElement, (files) => take(files, "document"));
 }
 
 start();

@@ -1,18 +1,22 @@
 // A real Chromium with a page in it, for the tests.
 
+import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { chromium } from "playwright-core";
 
 const PLACES = [process.env.CHROMIUM, "/usr/bin/chromium", "/usr/bin/google-chrome"];
+/** Browsers trust plain HTTP from 127.0.0.1, but not from another name for it. */
+const HOSTS = "MAP node.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1";
 
 export async function launch() {
   const executablePath = PLACES.find((place) => place && existsSync(place));
-  return chromium.launch({ executablePath, args: ["--no-sandbox"] });
+  return chromium.launch({ executablePath, args: ["--no-sandbox", `--host-resolver-rules=${HOSTS}`, "--no-proxy-server"] });
 }
 
 /** Opens a page, and gathers whatever should not happen: requests, errors, dialogs, broken policies. */
 export async function open(browser, url, options = {}) {
   const page = await browser.newPage(options);
+  page.setDefaultTimeout(120_000);
   const surprises = [];
   // Playwright catches the choice of files only as long as somebody listens, and takes a moment to begin.
   page.on("filechooser", () => {});
@@ -27,17 +31,43 @@ export async function open(browser, url, options = {}) {
 }
 
 /** Drops files on the page as a person would. */
-export async function drop(page, files) {
+export async function drop(page, files, place = "body") {
   const transfer = await page.evaluateHandle((files) => {
     const transfer = new DataTransfer();
     for (const [name, text] of files) transfer.items.add(new File([text], name));
     return transfer;
   }, files);
-  await page.dispatchEvent("body", "drop", { dataTransfer: transfer });
+  await page.dispatchEvent(place, "drop", { dataTransfer: transfer });
 }
 
+/** Drops files and folders from the disk. */
+export async function dropPaths(page, files) {
+  const session = await page.context().newCDPSession(page);
+  const data = { items: [], files, dragOperationsMask: 1 };
+  for (const type of ["dragEnter", "dragOver", "drop"]) {
+    await session.send("Input.dispatchDragEvent", { type, x: 100, y: 100, data });
+  }
+}
+
+/** Waits for the leading verdict, asserts its colour and words, and returns its text. */
+export async function expectVerdict(page, tone, ...patterns) {
+  const card = page.locator(".verdict").first();
+  const text = await card.innerText();
+  assert.equal(await card.getAttribute("class"), `verdict ${tone}`, text);
+  for (const pattern of patterns) assert.match(text, pattern);
+  return text;
+}
+
+/** Clicks on something that downloads a file, and saves that. */
+export async function save(control, path) {
+  const [download] = await Promise.all([control.page().waitForEvent("download"), control.click()]);
+  await download.saveAs(path);
+}
+
+export const closePages = (browser) => Promise.all(browser.contexts().map((context) => context.close()));
+
 /** Keeps a picture for people to look at, if a folder for them is named. */
-export async function picture(page, name) {
+export async function picture(page, name, fullPage = true) {
   const folder = process.env.JURAT_PICTURES;
-  if (folder) await page.screenshot({ path: `${folder}/${name}.png`, fullPage: true });
+  if (folder) await page.screenshot({ path: `${folder}/${name}.png`, fullPage });
 }

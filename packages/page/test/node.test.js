@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { after, before, test } from "node:test";
+import { after, afterEach, before, test } from "node:test";
+import { generateKey } from "jurat";
 import { concat, hash, utf8 } from "../../js/src/bytes.js";
-import { makeKey } from "../src/node/key.js";
-import { launch, open, picture } from "./browser.js";
+import { closePages, drop, dropPaths, expectVerdict, launch, open, picture, save } from "./browser.js";
 
 const JURAT = process.env.JURAT_BIN ?? new URL("../../../target/debug/jurat", import.meta.url).pathname;
 
@@ -41,6 +41,8 @@ before(async () => {
   browser = await launch();
 });
 
+afterEach(() => closePages(browser));
+
 after(async () => {
   await browser?.close();
   const ended = new Promise((resolve) => node.once("exit", resolve));
@@ -64,11 +66,11 @@ test("the page says how the log does, and who attested a file", async () => {
   const { page, surprises } = await open(browser, url);
   await page.getByRole("heading", { name: "log.example/lab" }).waitFor();
   await page.locator("#latest").getByText("press.example", { exact: true }).waitFor();
-  await page.getByLabel("File", { exact: true }).first().setInputFiles(file("mine.txt", "known to the log"));
-  await page.getByText("is exactly the file that press.example vouched for").waitFor();
+  await page.getByLabel("Look up files").setInputFiles(file("mine.txt", "known to the log"));
+  await expectVerdict(page, "unsure", /calls itself “press.example”/, /another name: known.txt/, /Not withdrawn as of/);
   await picture(page, "node-found");
-  await page.getByLabel("File", { exact: true }).first().setInputFiles(file("other.txt", "unknown"));
-  await page.getByText("This log has nothing about").waitFor();
+  await page.getByLabel("Look up files").setInputFiles(file("other.txt", "unknown"));
+  await expectVerdict(page, "unchecked", /This log has nothing about/, /proven as of/, /not files inside manifests/);
   assert.deepEqual(surprises, []);
 });
 
@@ -101,13 +103,70 @@ test("a node that lies about a receipt, or has none, convinces nobody", async ()
   jurat("attest", "other.txt", "--key", "press.key", "--node", url);
   const receipt = readFileSync(join(folder, "other.txt.jurat"), "utf8");
   await page.route("**/api/v1/receipts/*", (route) => route.fulfill({ json: { receipt } }));
-  const choose = () => page.getByLabel("File", { exact: true }).first().setInputFiles(file("mine.txt", "known to the log"));
+  const choose = () => page.getByLabel("Look up files").setInputFiles(file("mine.txt", "known to the log"));
   await choose();
-  await page.getByText("This is not the document that was vouched for").waitFor();
-  await page.route("**/api/v1/receipts/*", (route) => route.fulfill({ status: 503, json: {} }));
+  await expectVerdict(page, "unchecked", /Can't tell/, /another entry's receipt/);
+  await page.route("**/api/v1/receipts/*", (route) => route.fulfill({ status: 500, json: {} }));
   await choose();
-  await page.locator("#found .entries").getByText("press.example", { exact: true }).waitFor();
-  assert.equal(await page.locator("#found .good").count(), 0);
+  await expectVerdict(page, "unchecked", /Can't tell/, /answers 500/);
+});
+
+test("an empty list, or the proof about another file, is not taken for absence", async () => {
+  const { page } = await open(browser, url);
+  await page.route(/subject=/, (route) => route.fulfill({ json: { attestations: [] } }));
+  await drop(page, [["mine.txt", "known to the log"]]);
+  await expectVerdict(page, "unchecked", /Can't tell/, /has 1 statement about this file, but only 0/);
+  const json = await (await fetch(`${url}/api/v1/subjects/${"0".repeat(64)}/proof`)).json();
+  await page.route("**/proof", (route) => route.fulfill({ json }));
+  await drop(page, [["mine.txt", "known to the log"]]);
+  await expectVerdict(page, "unchecked", /Can't tell/, /answer can't be checked/);
+});
+
+test("files that are dropped for attesting send nothing, and a refusal loses no other receipt", async () => {
+  const { page } = await open(browser, url);
+  const sent = [];
+  page.on("request", (request) => /subject|wait=/.test(request.url()) && sent.push(request.url()));
+  await page.locator("#key-file").setInputFiles(join(folder, "press.key"));
+  await drop(page, ["one", "two", "three"].map((text) => ["image.jpg", text]), "#attested");
+  await page.getByLabel("Caption").fill("fabricated");
+  await page.getByLabel("This is a finding").check();
+  await page.locator("#preview").waitFor();
+  assert.deepEqual(sent, []);
+
+  await page.route(/wait=/, (route) => route.fulfill({ status: 403, json: { detail: "not today" } }), { times: 1 });
+  await page.getByRole("button", { name: "Attest 3 files" }).click();
+  await expectVerdict(page, "unchecked", /1 of 3 files/, /2 with a statement to read/, /finding: fabricated/);
+  await save(page.getByRole("link", { name: "Save 2 files" }), join(folder, "two.zip"));
+  assert.ok(readFileSync(join(folder, "two.zip")).includes("2/image.jpg.jurat"));
+});
+
+test("a statement is withdrawn in the browser, and attesting it again doesn't hide that", async () => {
+  const { page } = await open(browser, url);
+  writeFileSync(join(folder, "error.txt"), "an error");
+  await page.locator("#key-file").setInputFiles(join(folder, "press.key"));
+  await page.locator("#own-key code").first().waitFor();
+  await page.locator("#attest").evaluate((section) => section.scrollIntoView());
+  await dropPaths(page, [join(folder, "error.txt")]);
+  const attest = () => page.getByRole("button", { name: "Attest 1 file" }).click();
+  await attest();
+  await expectVerdict(page, "good");
+
+  await drop(page, [["error.txt", "an error"]]);
+  await page.getByText("Withdraw your 1 statement").click();
+  await page.getByLabel("Reason").fill("Wrong date");
+  await page.getByRole("button", { name: "Withdraw for good" }).click();
+  await page.locator("#found .withdrawn").getByText("Wrong date").waitFor();
+  await attest();
+  await page.locator("#attested-result .withdrawn").waitFor();
+});
+
+test("plain HTTP brings a warning, except from this machine", async () => {
+  for (const path of ["/", "/verify.html"]) {
+    for (const host of ["127.0.0.1", "node.test"]) {
+      const { page } = await open(browser, url.replace("127.0.0.1", host) + path);
+      assert.equal(await page.getByText("came over plain HTTP").isVisible(), host === "node.test");
+    }
+  }
 });
 
 test("only the file that was chosen last can be attested, once it is read", async () => {
@@ -162,7 +221,7 @@ test("the page works where the browser keeps nothing, or a damaged key", async (
       },
     });
   for (const [prepare, told] of [
-    [blocked, "This browser doesn't keep the key"],
+    [blocked, "Closing this page would lose it"],
     [() => localStorage.getItem("jurat-key") ?? localStorage.setItem("jurat-key", "damaged"), "not an attestor's key file"],
   ]) {
     const context = await browser.newContext();
@@ -187,33 +246,65 @@ test("the keyboard alone is enough to attest a file", async () => {
   await page.keyboard.type("kim.example");
   await press("Enter");
   await page.locator("#own-key").getByText("kim.example+").waitFor();
-  assert.equal(await focused(), "save-key");
-  for (const id of ["forget-key", "attested"]) {
+  assert.equal(await focused(), "new-passphrase");
+  for (const id of ["repeated-passphrase", "protect-key", "forget-key", "attested"]) {
     await press("Tab");
     assert.equal(await focused(), id);
   }
   const [chooser] = await Promise.all([page.waitForEvent("filechooser"), press("Space")]);
   await chooser.setFiles(file("typed.txt", "attested by keys"));
   await page.locator("#preview").waitFor();
-  await press("Tab");
-  await press("Tab");
+  for (let stops = 0; stops < 5; stops += 1) await press("Tab");
   await press("Enter");
-  await page.locator("#attested-result").getByText("is exactly the file that kim.example vouched for").waitFor();
-  await page.waitForFunction(() => document.activeElement.id === "submit");
+  await page.locator("#attested-result").getByText("Signed by your key kim.example").waitFor();
+  await page.waitForFunction(() => document.activeElement.download === "typed.txt.jurat");
   assert.deepEqual(surprises, []);
 });
 
-test("a key stays in the browser until it is forgotten", async () => {
-  const context = await browser.newContext();
-  const { page } = await open(context, url);
-  await page.locator("#key-file").setInputFiles(join(folder, "press.key"));
-  await page.getByText("press.example+").first().waitFor();
+test("a key is kept only under its passphrase, and forgotten only after a question", async () => {
+  const { page, surprises } = await open(browser, url);
+  const stored = () => page.evaluate(() => localStorage.getItem("jurat-key"));
+  const press = (name) => page.getByRole("button", { name }).click();
+  await page.getByLabel("Your name").fill("Ana Ruiz");
+  await press("Make a key");
+  const vkey = await page.locator("#own-key").getByText("Ana_Ruiz+").innerText();
+  await Promise.all([page.waitForEvent("dialog"), press("Forget the key")]);
+  assert.match(surprises.pop(), /never saved/);
+  assert.equal(await stored(), null);
+
+  const passphrase = "ein längerer Satz";
+  await page.getByLabel("New passphrase").fill(passphrase);
+  await press("Protect and save");
+  await page.getByText("The two passphrases differ").waitFor();
+  for (const label of ["New passphrase", "Repeat it"]) await page.getByLabel(label).fill(passphrase);
+  await save(page.getByRole("button", { name: "Protect and save" }), join(folder, "ana.key"));
+  assert.match(await stored(), /^JURAT\+SEALED\+/);
+  chmodSync(join(folder, "ana.key"), 0o600);
+  writeFileSync(join(folder, "passphrase"), passphrase, { mode: 0o600 });
+  writeFileSync(join(folder, "sealed.txt"), "signed with the browser's key");
+  jurat("attest", "sealed.txt", "--key", "ana.key", "--passphrase-file", "passphrase", "--node", url);
+  jurat("verify", "sealed.txt", "--policy", "log/policy", "--attestor", vkey);
+
+  await page.reload();
+  for (const [typed, shown] of [["a guess", "the passphrase is wrong"], [passphrase, vkey]]) {
+    await page.getByLabel("Passphrase", { exact: true }).fill(typed);
+    await press("Unlock");
+    await page.locator("#key").getByText(shown).waitFor();
+  }
+  page.removeAllListeners("dialog");
+  page.once("dialog", (dialog) => dialog.accept());
+  await press("Forget the key");
+  await page.getByRole("button", { name: "Make a key" }).waitFor();
+  assert.equal(await stored(), null);
+  assert.deepEqual(surprises, []);
+});
+
+test("a key that the browser has without a passphrase still opens, with a warning", async () => {
+  const { page } = await open(browser, url);
+  await page.evaluate((text) => localStorage.setItem("jurat-key", text), readFileSync(join(folder, "press.key"), "utf8"));
   await page.reload();
   await page.locator("#own-key").getByText("press.example+").waitFor();
-  await page.getByRole("button", { name: "Forget the key" }).click();
-  await page.reload();
-  await page.getByRole("button", { name: "Make a key" }).waitFor();
-  await context.close();
+  await page.getByText("keeps the key without a passphrase").waitFor();
 });
 
 test("bulletins of a topic appear as they are posted", async () => {
@@ -236,7 +327,7 @@ function writeLog(name, key, entry) {
   const leaf = hash([0], utf8(entry));
   const text = `${key.name}\n1\n${Buffer.from(leaf).toString("base64")}\n`;
   const id = Buffer.from(key.vkey.split("+")[1], "hex");
-  const signature = Buffer.concat([id, Buffer.from(key.sign(utf8(text)), "base64")]).toString("base64");
+  const signature = Buffer.concat([id, key.sign(utf8(text))]).toString("base64");
   const files = {
     "tile/0/000.p/1": leaf,
     "tile/entries/000.p/1": concat([0, entry.length], utf8(entry)),
@@ -249,7 +340,7 @@ function writeLog(name, key, entry) {
 }
 
 test("a log that has forked is an alarm that nobody overlooks", async () => {
-  const key = makeKey("log.example/forked");
+  const key = generateKey("log.example/forked");
   writeLog("one", key, "one history");
   writeLog("other", key, "another history");
   writeFileSync(join(folder, "forked.policy"), `log ${key.vkey}\nquorum none\n`);

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, before, test } from "node:test";
+import { after, afterEach, before, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { drop, launch, open, picture } from "./browser.js";
+import { closePages, drop, expectVerdict, launch, open, picture } from "./browser.js";
 
 const read = (path) => readFileSync(new URL(path, import.meta.url), "utf8");
 const { files, receipts, policies } = JSON.parse(read("../../receipts/sources.json"));
@@ -18,6 +18,7 @@ before(async () => {
   browser = await launch();
   folder = mkdtempSync(join(tmpdir(), "jurat-page-"));
 });
+afterEach(() => closePages(browser));
 after(async () => {
   await browser.close();
   rmSync(folder, { recursive: true });
@@ -40,8 +41,8 @@ test("three files are dropped, and the verdict names who stands behind the first
   const { page, surprises } = await open(browser, place());
   await picture(page, "verify-empty");
   await drop(page, [POLICY, RECEIPT, REPORT]);
-  await page.getByText("The document is unchanged").waitFor();
-  await picture(page, "verify-good");
+  await page.getByText("is unchanged since").waitFor();
+  await picture(page, "verify-unknown");
   await page.getByText("Details").click();
   const verdict = await text(page, "#verdict");
   for (const part of ["report.txt", "lab-board.example", "node-1, node-2, node-3, node-4", "entry 412 of 413"]) {
@@ -57,14 +58,14 @@ test("files are chosen one after the other with the keyboard", async () => {
     const [chooser] = await Promise.all([page.waitForEvent("filechooser"), page.keyboard.press("Space")]);
     await chooser.setFiles({ name, mimeType: "", buffer: Buffer.from(content) });
   }
-  await page.getByText("The document is unchanged").waitFor();
+  await page.getByText("is unchanged since").waitFor();
   assert.deepEqual(surprises, []);
 });
 
 test("a changed document, a forged receipt and an unreadable one are told apart", async () => {
   const { page, surprises } = await open(browser, place(policies.council));
   const cases = [
-    [["report.txt", `${files.one} `], RECEIPT, "This is not the document that was vouched for", "verify-changed"],
+    [["report.txt", `${files.one} `], RECEIPT, "This is not the file that was signed", "verify-changed"],
     [REPORT, ["report.txt.jurat", receipts.one.replace("index 412", "index 411")], "The receipt is not genuine", "verify-forged"],
     [REPORT, ["report.txt.jurat", receipts.one.slice(0, 500)], "The receipt can't be read", "verify-unreadable"],
   ];
@@ -80,16 +81,16 @@ test("a document that was changed and chosen again is checked again", async () =
   const { page, surprises } = await open(browser, place(policies.council));
   const path = join(folder, "report.txt");
   const choose = async () => {
-    const [chooser] = await Promise.all([page.waitForEvent("filechooser"), page.getByLabel("Document", { exact: true }).click()]);
+    const [chooser] = await Promise.all([page.waitForEvent("filechooser"), page.getByLabel("Choose files").click()]);
     await chooser.setFiles(path);
   };
   await drop(page, [RECEIPT]);
   writeFileSync(path, files.one);
   await choose();
-  await page.getByText("The document is unchanged").waitFor();
+  await page.getByText("is unchanged since").waitFor();
   writeFileSync(path, `${files.one} `);
   await choose();
-  await page.getByText("This is not the document that was vouched for").waitFor();
+  await page.getByText("This is not the file that was signed").waitFor();
   assert.deepEqual(surprises, []);
 });
 
@@ -98,19 +99,29 @@ test("a policy saved in UTF-16 is recognised when it is dropped", async () => {
   // No byte-order mark: with one, `Blob.text` decodes UTF-16 in Chromium, but not in Firefox.
   const saved = new Uint8Array(Buffer.from(policies.council.replaceAll("\n", "\r\n"), "utf16le"));
   await drop(page, [["council.policy", saved], RECEIPT, REPORT]);
-  await page.getByText("The document is unchanged").waitFor();
+  await page.getByText("is unchanged since").waitFor();
   assert.deepEqual(surprises, []);
 });
 
-test("a folder can't be checked, and the page says so", async () => {
+test("each of many files gets a line, and a long list says how much of it is shown", async () => {
   const { page, surprises } = await open(browser, place(policies.council));
-  const session = await page.context().newCDPSession(page);
-  const data = { items: [], files: [folder], dragOperationsMask: 1 };
-  for (const type of ["dragEnter", "dragOver", "drop"]) {
-    await session.send("Input.dispatchDragEvent", { type, x: 100, y: 100, data });
-  }
-  await page.getByText("This can't be read. If it is a file and no folder").waitFor();
+  const others = Array.from({ length: 210 }, (_, at) => [`${at}.txt`, `${at}`]);
+  await drop(page, [...others, ["copy.txt", files.one], ["report.txt", "changed"], RECEIPT]);
+  await expectVerdict(page, "bad", /1 of 212 files changed/, /1 signed by an unknown key · 210 not confirmed/);
+  await page.getByRole("button", { name: "200 of 212 are shown" }).click();
+  assert.equal(await page.locator(".row").count(), 212);
+  await page.locator(".row.unsure > summary").click();
+  await page.getByText("copy.txt is unchanged since").waitFor();
+  assert.match(await text(page, ".row.unsure > summary"), /Signed by an unknown key/);
   assert.deepEqual(surprises, []);
+});
+
+test("a receipt from an earlier check says nothing against the next file", async () => {
+  const { page } = await open(browser, place(policies.council));
+  await drop(page, [REPORT, RECEIPT]);
+  await expectVerdict(page, "unsure");
+  await drop(page, [["other.txt", "other"]]);
+  await expectVerdict(page, "unchecked", /No receipt for this file/);
 });
 
 test("a film in the receipt's place is no receipt, and is not read whole", async () => {
@@ -119,7 +130,7 @@ test("a film in the receipt's place is no receipt, and is not read whole", async
   writeFileSync(film, "");
   truncateSync(film, 5 * 1024 ** 3);
   await drop(page, [REPORT]);
-  await page.getByLabel("Receipt", { exact: true }).setInputFiles(film);
+  await page.getByLabel("Add receipts").setInputFiles(film);
   await page.getByText("The receipt can't be read").waitFor();
   assert.deepEqual(surprises, []);
 });
@@ -128,12 +139,12 @@ test("files that the browser puts in again after 'back' are checked", async () =
   const { page, surprises } = await open(browser, place(policies.council));
   const names = ["report.txt", "report.txt.jurat"].map((name) => join(folder, name));
   [files.one, receipts.one].forEach((content, at) => writeFileSync(names[at], content));
-  await page.getByLabel("Document", { exact: true }).setInputFiles(names[0]);
-  await page.getByLabel("Receipt", { exact: true }).setInputFiles(names[1]);
-  await page.getByText("The document is unchanged").waitFor();
+  await page.getByLabel("Choose files").setInputFiles(names[0]);
+  await page.getByLabel("Add receipts").setInputFiles(names[1]);
+  await page.getByText("is unchanged since").waitFor();
   await page.goto("about:blank");
   await page.goBack();
-  await page.getByText("The document is unchanged").waitFor();
+  await page.getByText("is unchanged since").waitFor();
   assert.deepEqual(surprises, []);
 });
 
@@ -148,7 +159,7 @@ test("a browser from 2021 is enough", async () => {
   });
   const { page, surprises } = await open(context, place(policies.council));
   await drop(page, [REPORT, RECEIPT]);
-  await page.getByText("The document is unchanged").waitFor();
+  await page.getByText("is unchanged since").waitFor();
   assert.deepEqual(surprises, []);
   await context.close();
 });
@@ -157,7 +168,7 @@ test("markup in a file's name stays text, and what would turn it around is shown
   const { page, surprises } = await open(browser, place(policies.council));
   const name = "<img src=x onerror=alert(1)><script>alert(2)</script>";
   await drop(page, [[`${name}\u202efdp.exe`, files.one], RECEIPT]);
-  await page.getByText("The document is unchanged").waitFor();
+  await page.getByText("is unchanged since").waitFor();
   assert.ok((await text(page, "#verdict")).includes(`${name}\\u{202e}fdp.exe`));
   assert.equal(await page.locator("#verdict img, #verdict script").count(), 0);
   assert.deepEqual(surprises, []);
@@ -175,7 +186,7 @@ test("on a narrow screen in the dark nothing is cut off", async () => {
   const options = { viewport: { width: 320, height: 640 }, colorScheme: "dark" };
   const { page } = await open(browser, place(policies.council), options);
   await drop(page, [REPORT, RECEIPT]);
-  await page.getByText("The document is unchanged").waitFor();
+  await page.getByText("is unchanged since").waitFor();
   const width = await page.evaluate(() => document.documentElement.scrollWidth);
   assert.ok(width <= 320, `${width} pixels`);
   await picture(page, "verify-narrow-dark");
@@ -185,8 +196,8 @@ test("a large file is read in pieces, with progress", async () => {
   const { page } = await open(browser, place(policies.council));
   const large = join(folder, "film.mp4");
   writeFileSync(large, Buffer.alloc(100 * 1024 * 1024));
-  await page.getByLabel("Receipt", { exact: true }).setInputFiles({ name: "film.mp4.jurat", mimeType: "", buffer: Buffer.from(receipts.one) });
-  await page.getByLabel("Document", { exact: true }).setInputFiles(large);
+  await page.getByLabel("Add receipts").setInputFiles({ name: "film.mp4.jurat", mimeType: "", buffer: Buffer.from(receipts.one) });
+  await page.getByLabel("Choose files").setInputFiles(large);
   await page.getByText("of 100 MiB").waitFor();
-  await page.getByText("This is not the document that was vouched for").waitFor();
+  await page.getByText("This is not the file that was signed").waitFor();
 });

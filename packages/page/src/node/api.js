@@ -19,12 +19,6 @@ export async function get(path, read) {
 /** An answer's JSON. An error has the node's own explanation. */
 export const ask = (path) => get(path, readJson);
 
-/** Sends JSON, and waits for the answer as long as the node takes. */
-export async function send(path, value) {
-  const headers = { "content-type": "application/json" };
-  return readJson(await fetch(path, { method: "POST", headers, body: JSON.stringify(value) }));
-}
-
 async function readJson(response) {
   const answer = await response.json().catch(() => ({}));
   if (!response.ok) throw new Error(answer.detail ?? `the node answers ${response.status}`);

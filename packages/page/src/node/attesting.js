@@ -1,136 +1,181 @@
-// Attesting a file: what becomes public is shown before anything is sent.
+// Attesting files: whatever becomes public is shown before anything is sent.
 
-import { concat, utf8 } from "../../../js/src/bytes.js";
-import { byId, definitions, element, onChoice, readDigest } from "../dom.js";
-import { showVerdict } from "../explain.js";
-import { builtIn, check } from "../policies.js";
-import { send } from "./api.js";
-import { receiptLink } from "./entries.js";
-import { makeKey, readKey } from "./key.js";
+import { attest, verify } from "jurat";
+import {
+  byId,
+  code,
+  definitions,
+  element,
+  field,
+  isolated,
+  lines,
+  longList,
+  messageOf,
+  paragraph,
+  problem,
+  reveal,
+  span,
+} from "../dom.js";
+import { notice } from "../explain.js";
+import { baseName, onChoice, onDrop, Task, withoutClutter } from "../files.js";
+import { unchecked } from "../outcome.js";
+import { report } from "../report.js";
+import { nameIn, publicKeyIn } from "../signer.js";
+import { count } from "../text.js";
+import { anchor, refreshHistory, settings } from "../trust.js";
+import { download } from "./download.js";
+import { ownKey, showKey } from "./key.js";
 
-const STORED = "jurat-key";
-const PAYLOAD_TYPE = "application/vnd.in-toto+json";
+/** @import { Key } from "jurat" */
+/** @import { Picked } from "../files.js" */
+/** @import { Result } from "../outcome.js" */
 
-let key = null;
-/** The file with its digest, once it is hashed. */
-let chosen = null;
-let reading = new AbortController();
+/** A node that refuses this many files in a row won't take the rest either. */
+const MAX_FAILURES_IN_A_ROW = 3;
 
-/** Changes what this browser keeps of the key, and returns it. Where it blocks cookies, it keeps nothing. */
-function kept(change = () => {}) {
-  try {
-    change(localStorage);
-    return localStorage.getItem(STORED);
-  } catch {
-    return null;
-  }
-}
+const task = new Task(byId("attested-busy"));
+const builtInPins = settings.attestors;
+
+/** @type {(Picked & { sha256: string })[]} */
+let chosen = [];
 
 export function showAttesting() {
-  const guard = (action) => async (event) => {
+  onChoice(field("attested"), choose);
+  onChoice(field("attested-folder"), choose);
+  onDrop(byId("attest"), choose);
+  for (const id of ["caption", "is-finding", "with-name"]) byId(id).addEventListener("input", preview);
+  byId("attest-form").addEventListener("submit", (event) => {
     event.preventDefault();
-    byId("attested-result").replaceChildren();
-    try {
-      await action();
-    } catch (error) {
-      byId("attested-result").replaceChildren(element("p", { className: "verdict unsure" }, error.message));
-    }
-  };
-  // The focus goes on to what takes the place of the button that was pressed.
-  const change = (taken) => {
-    useKey(taken);
-    byId(taken ? "save-key" : "key-name").focus();
-  };
-  const make = () => change(makeKey(byId("key-name").value.trim()));
-  byId("make-key").addEventListener("click", guard(make));
-  onChoice(byId("key-file"), guard(async () => change(readKey(await byId("key-file").files[0].text()))));
-  byId("forget-key").addEventListener("click", guard(() => change(null)));
-  onChoice(byId("attested"), guard(choose));
-  byId("with-name").addEventListener("change", preview);
-  // The Enter key in the field for the name submits the form, too.
-  byId("attest-form").addEventListener("submit", guard(() => (key ? attest() : make())));
-  showKey();
-  const stored = kept();
-  if (stored) guard(() => useKey(readKey(stored)))(new Event("load"));
+    submit();
+  });
+  showKey(useKey);
 }
 
-/** Takes a key, and keeps it in this browser until it is forgotten. */
-function useKey(taken) {
-  key = taken;
-  // Else a reload would take the file once more.
-  byId("key-file").value = "";
-  const isKept = kept((storage) => (key ? storage.setItem(STORED, key.line) : storage.removeItem(STORED))) !== null;
-  showKey(isKept);
+/** The page knows its reader's own key. */
+function useKey() {
+  const vkey = ownKey()?.vkey;
+  const own = vkey ? [{ key: publicKeyIn(vkey), vkey, label: `your key ${nameIn(vkey)}` }] : [];
+  settings.attestors = [...builtInPins, ...own];
+  preview();
 }
 
-function showKey(isKept = false) {
-  byId("no-key").hidden = key !== null;
-  byId("has-key").hidden = key === null;
-  byId("own-key").replaceChildren(
-    key ? element("code", {}, key.vkey) : "You sign with a key of your own. This browser keeps it; save its file, too.",
-    key && !isKept ? " This browser doesn't keep the key: save its file before you leave this page." : "",
+/** @param {unknown} error */
+const showProblem = (error) => reveal(byId("attested-result"), problem(error));
+
+/** Nothing can be attested while files are read, least of all those chosen before. @param {Promise<Picked[]>} picked */
+function choose(picked) {
+  if (field("statement").disabled) return;
+  chosen = [];
+  byId("attested-result").replaceChildren();
+  byId("attested-count").textContent = "";
+  preview();
+
+  task.run(
+    async (signal) => read(await picked, signal),
+    ({ files, skipped }) => {
+      const rest = skipped.length > 0 ? ` Hidden files and receipts that are left out: ${skipped.length}.` : "";
+      byId("attested-count").textContent = `${count(files.length, "file")} chosen.${rest}`;
+      chosen = files;
+      preview();
+    },
+    showProblem,
   );
-  if (key) byId("save-key").href = URL.createObjectURL(new Blob([key.line]));
-  preview();
 }
 
-/** Reads the chosen file. Nothing can be attested until it is read, least of all the file that was chosen before. */
-async function choose() {
-  reading.abort();
-  reading = new AbortController();
-  const { signal } = reading;
-  chosen = null;
-  preview();
-  const [file] = byId("attested").files;
-  try {
-    const sha256 = file && (await readDigest(file, byId("attested-busy"), signal));
-    if (file && !signal.aborted) chosen = { file, sha256 };
-  } catch (error) {
-    if (!signal.aborted) throw error;
-  }
-  preview();
+/** @param {Picked[]} picked @param {AbortSignal} signal */
+async function read(picked, signal) {
+  const { wanted, skipped } = withoutClutter(picked);
+  const files = (await task.hash(wanted, signal)).map(({ sha256, ...one }) => {
+    if (sha256 === null) throw new Error(`${one.path} can't be read. Choose the files again.`);
+    return { ...one, sha256 };
+  });
+  return { files, skipped };
+}
+
+/** @param {string} path */
+const publicName = (path) => (field("with-name").checked ? baseName(path) : null);
+
+function predicate() {
+  const text = field("caption").value.trim();
+  return text ? { [field("is-finding").checked ? "finding" : "caption"]: text } : {};
 }
 
 function preview() {
-  byId("preview").hidden = !key || !chosen;
-  if (!key || !chosen) return;
-  const facts = [
-    ["Your name and public key", key.vkey],
-    ["The file's digest", chosen.sha256],
-    ["The file's name", byId("with-name").checked ? chosen.file.name : "stays private"],
+  const key = ownKey();
+  field("caption").required = field("is-finding").checked;
+  byId("needs-key").hidden = key !== undefined || chosen.length === 0;
+  byId("preview").hidden = !key || chosen.length === 0;
+  if (!key) return;
+
+  const { caption, finding } = predicate();
+  const digests = longList(chosen, ({ path, sha256 }) => span(isolated(publicName(path) ?? ""), " ", code(sha256)), 20);
+  const facts = definitions([
+    ["Your name and key", code(key.vkey)],
+    ["Your caption", caption && lines(caption)],
+    ["Your finding", finding && lines(finding)],
+    ["Each file's name", field("with-name").checked ? "becomes public" : "stays private"],
     ["The time", "when the council orders it"],
-  ];
-  byId("public").replaceChildren(definitions(facts));
+    ["Each file's digest", element("div", { className: "digests" }, digests)],
+  ]);
+  byId("public").replaceChildren(facts);
+  byId("submit").textContent = `Attest ${count(chosen.length, "file")}`;
 }
 
-/** The envelope of a statement about the chosen file. */
-function envelope() {
-  const name = byId("with-name").checked ? { name: chosen.file.name } : {};
-  const statement = JSON.stringify({
-    _type: "https://in-toto.io/Statement/v1",
-    subject: [{ ...name, digest: { sha256: chosen.sha256 } }],
-    predicateType: "urn:jurat:attestation:v1",
-    predicate: { attestor: key.vkey },
-  });
-  const payload = utf8(statement);
-  const message = concat(utf8(`DSSEv1 ${PAYLOAD_TYPE.length} ${PAYLOAD_TYPE} ${payload.length} `), payload);
-  const base64 = btoa(Array.from(payload, (byte) => String.fromCharCode(byte)).join(""));
-  return { payload: base64, payloadType: PAYLOAD_TYPE, signatures: [{ keyid: key.vkey, sig: key.sign(message) }] };
+async function submit() {
+  const key = ownKey();
+  if (!key || chosen.length === 0) return;
+  if (field("is-finding").checked && !predicate().finding) return showProblem("Write your finding first.");
+
+  const place = byId("attested-result");
+  const steps = ["key", "statement", "preview"].map(field);
+  place.replaceChildren();
+  for (const step of steps) step.disabled = true;
+  await task.run(
+    (signal) => attestAll(key, signal),
+    (shown) => reveal(place, shown),
+    showProblem,
+  );
+
+  for (const step of steps) step.disabled = false;
+  (place.querySelector("a") ?? byId("submit")).focus({ preventScroll: true });
 }
 
-async function attest() {
-  if (!chosen) throw new Error("Choose the file first.");
-  const { file, sha256 } = chosen;
-  byId("submit").disabled = true;
-  try {
-    const { receipt } = await send("api/v1/attestations?wait=receipt", envelope());
-    const place = element("div");
-    showVerdict(place, await check({ sha256 }, receipt, builtIn), file.name);
-    const advice = element("p", {}, "Keep the receipt beside the file. Whoever gets both can check them without this node.");
-    byId("attested-result").replaceChildren(place, receiptLink(receipt, file.name), advice);
-  } finally {
-    byId("submit").disabled = false;
-    // A button that is disabled loses the focus.
-    if (document.activeElement === document.body) byId("submit").focus();
+/** Each file gets its own statement, so that it can be published and withdrawn alone. @param {Key} key @param {AbortSignal} signal */
+async function attestAll(key, signal) {
+  await refreshHistory(".", signal);
+
+  /** @type {Result[]} */
+  const results = [];
+  const attested = [];
+  let failures = 0;
+  for (const { path, file, sha256 } of chosen) {
+    await task.step(signal, "Attesting", results.length, chosen.length);
+    try {
+      if (failures >= MAX_FAILURES_IN_A_ROW) throw new Error("It was not sent, because the files before it failed.");
+      const { receipt } = await attest({ sha256 }, key, ".", anchor(), {
+        name: publicName(path),
+        predicate: predicate(),
+        signal,
+      });
+      // The log answers a repeated statement with its first receipt, even if it was withdrawn since.
+      const verdict = await verify({ sha256 }, receipt, anchor(), { attestors: [key.vkey], node: ".", signal });
+      results.push({ path, claims: [{ receipt: new TextEncoder().encode(receipt), verdict }] });
+      attested.push({ path, file, receipt });
+      failures = 0;
+    } catch (error) {
+      results.push({ path, claims: [], instead: unchecked("No receipt", messageOf(error)) });
+      failures += 1;
+    }
   }
+
+  const missing = chosen.length - attested.length;
+  return element(
+    "div",
+    {},
+    missing > 0 &&
+      notice(`${count(missing, "file")} got no receipt. It is safe to try again: nothing is logged twice.`),
+    attested.length > 0 && (await download(attested)),
+    attested.length > 0 && paragraph("Keep each receipt beside its file. Anyone who has both can check them offline."),
+    report(results),
+  );
 }

@@ -1,6 +1,7 @@
 // Attestations as the log has them.
 
-import { byId, element, localTime } from "../dom.js";
+import { fingerprint } from "jurat";
+import { byId, code, element, hint, isolated, localTime, receiptLink } from "../dom.js";
 import { ask } from "./api.js";
 
 const SHOWN = 20;
@@ -19,25 +20,27 @@ export async function showEntries(size) {
   place.querySelector(".none")?.remove();
   place.prepend(...added.reverse().map((attestation) => Object.assign(entry(attestation), { id: `entry-${attestation.index}` })));
   while (place.childElementCount > SHOWN) place.lastElementChild.remove();
+  const scope = size > SHOWN ? `Only the latest of ${size.toLocaleString()} entries are shown. ` : "";
+  byId("latest-scope").textContent = `${scope}This list is the node's word, and each key chooses its own name.`;
   say("No attestations among the latest entries.");
 }
 
 /** One attestation: who, what and when, with its receipt to save. */
-export function entry(attestation) {
+function entry(attestation) {
   const { index, attestor, batch_time: time, subjects, predicate_type: kind } = attestation;
   const files = subjects.map(({ name, sha256 }) =>
-    element("li", {}, name ?? "a file without a name", " ", element("code", {}, sha256 ?? "without SHA-256")),
+    element("li", {}, isolated(name ?? "a file without a name"), " ", element("code", {}, sha256 ?? "without SHA-256")),
   );
   return element(
     "li",
     {},
-    element("strong", {}, attestor.split("+")[0]),
-    " \u2013 ",
-    localTime(time),
+    "A key that calls itself ",
+    element("strong", {}, isolated(attestor.split("+")[0])),
+    hint(code(fingerprint(attestor)), " \u2013 ", localTime(time)),
     element(
       "details",
       {},
-      element("summary", {}, `Entry ${index}: ${subjects.length === 1 ? (subjects[0].name ?? "a file") : `${subjects.length} files`}`),
+      element("summary", {}, `Entry ${index}: `, isolated(subjects.length === 1 ? (subjects[0].name ?? "a file") : `${subjects.length} files`)),
       element("ul", {}, ...files),
       element("p", {}, "Key: ", element("code", {}, attestor)),
       element("p", {}, "Kind of statement: ", element("code", {}, kind)),
@@ -59,11 +62,4 @@ function saveReceipt({ leaf_hash: leaf, index, subjects }) {
     }
   });
   return button;
-}
-
-/** A link that saves a receipt beside its file. */
-export function receiptLink(receipt, name) {
-  const href = URL.createObjectURL(new Blob([receipt], { type: "application/octet-stream" }));
-  const download = `${name.split(/[\\/]/).pop()}.jurat`;
-  return element("a", { className: "button", href, download }, `Save ${download}`);
 }

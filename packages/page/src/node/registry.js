@@ -1,6 +1,7 @@
 // Federations, who trusts whom, and what waits for whom.
 
-import { byId, element, fill, localTime, printable } from "../dom.js";
+import { byId, element, fill, isolated, localTime } from "../dom.js";
+import { printable } from "../text.js";
 import { ask } from "./api.js";
 
 const MOST_DRAWN = 24;
@@ -79,15 +80,21 @@ function draw({ federations, trust }) {
 }
 
 async function showProposals() {
-  const { proposals = [] } = await ask("api/v1/proposals?limit=100").catch(() => ({}));
-  const pending = proposals.filter(({ status }) => status === "pending").slice(0, MOST_PROPOSALS);
+  const { proposals = [], next, error } = await ask("api/v1/proposals?limit=100").catch((error) => ({ error }));
+  if (error) return byId("proposals").replaceChildren(element("li", {}, `The proposals can't be shown: ${error.message}`));
+  const pending = proposals.filter(({ status }) => status === "pending");
   const shown = await Promise.all(
-    pending.map(async ({ id, proposer, action, description, expires_at: expires }) => {
+    pending.slice(0, MOST_PROPOSALS).map(async ({ id, proposer, action, description, expires_at: expires }) => {
       const needs = await ask(`api/v1/proposals/${id}/requirements`).catch(() => ({ missing: [] }));
       const witness = needs.external_witness_needed && !needs.external_witness_present ? ["a witness"] : [];
       const waits = [...needs.missing, ...witness].join(", ") || "nobody";
-      return element("li", {}, element("strong", {}, action), ` by ${proposer}: ${description}. Waits for ${waits}, until `, localTime(expires));
+      return element("li", {}, element("strong", {}, action), ` by ${proposer}: `, isolated(description), `. Waits for ${waits}, until `, localTime(expires));
     }),
   );
-  byId("proposals").replaceChildren(...(shown.length > 0 ? shown : [element("li", {}, "No proposal is pending.")]));
+  const notes = [
+    pending.length === 0 && !next && "No proposal is pending.",
+    pending.length > shown.length && `${pending.length - shown.length} more are pending, and not shown.`,
+    next && `Only the newest ${proposals.length} proposals were searched for pending ones.`,
+  ];
+  byId("proposals").replaceChildren(...shown, ...notes.filter(Boolean).map((note) => element("li", {}, note)));
 }

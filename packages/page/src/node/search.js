@@ -1,55 +1,47 @@
-// Who attested a file. The file is hashed here, and each receipt is checked here.
+// Who attested a file. Files are hashed here, and each of the node's answers is checked here.
 
-import { byId, element, onChoice, onDrop, readDigest } from "../dom.js";
-import { showVerdict } from "../explain.js";
-import { builtIn, check } from "../policies.js";
-import { ask } from "./api.js";
-import { entry, receiptLink } from "./entries.js";
+import { find } from "jurat";
+import { byId, element, field, problem, reveal } from "../dom.js";
+import { onChoice, onDrop, Task, withoutClutter } from "../files.js";
+import { UNREADABLE } from "../outcome.js";
+import { report } from "../report.js";
+import { pins } from "../signer.js";
+import { anchor, refreshHistory } from "../trust.js";
+import { offerWithdrawal } from "./withdrawal.js";
 
-/** Receipts that are fetched and checked; more are only listed. */
-const MOST_CHECKED = 10;
+/** @import { Picked } from "../files.js" */
 
-let running = new AbortController();
+const task = new Task(byId("busy"));
 
 export function showSearch() {
-  onChoice(byId("file"), () => byId("file").files[0] && search(byId("file").files[0]));
-  onDrop(([file]) => {
-    if (!file) return;
-    location.hash = "who";
-    search(file);
-  });
+  onChoice(field("file"), search);
+  onChoice(field("folder"), search);
+  onDrop(document.documentElement, search);
 }
 
-async function search(file) {
-  running.abort();
-  running = new AbortController();
-  const { signal } = running;
-  byId("found").replaceChildren();
-  try {
-    const sha256 = await readDigest(file, byId("busy"), signal);
-    const { attestations } = await ask(`api/v1/attestations?subject=${sha256}`);
-    const shown = await Promise.all(attestations.map((attestation, at) => found(file, sha256, attestation, at)));
-    if (!signal.aborted) byId("found").replaceChildren(...(shown.length > 0 ? shown : [nobody(file, sha256)]));
-  } catch (error) {
-    if (!signal.aborted) byId("found").replaceChildren(element("p", { className: "verdict unsure" }, error.message));
-  }
-}
-
-const nobody = (file, sha256) =>
-  element(
-    "div",
-    { className: "verdict unsure" },
-    element("p", {}, "This log has nothing about ", element("strong", {}, file.name), "."),
-    element("p", {}, "SHA-256: ", element("code", {}, sha256)),
+/** @param {Promise<Picked[]>} picked */
+function search(picked) {
+  const place = byId("found");
+  place.replaceChildren();
+  task.run(
+    async (signal) => lookUp(await picked, signal),
+    (shown) => reveal(place, shown),
+    (error) => reveal(place, problem(error)),
   );
+}
 
-/** The verdict on an attestation's receipt, or what the node says of one without a receipt or among too many. */
-async function found(file, sha256, attestation, at) {
-  const answer = at < MOST_CHECKED ? await ask(`api/v1/receipts/${attestation.leaf_hash}`).catch(() => null) : null;
-  if (!answer) return element("ul", { className: "entries" }, entry(attestation));
-  const place = element("div");
-  const { receipt } = answer;
-  showVerdict(place, await check({ sha256 }, receipt, builtIn), file.name);
-  place.append(receiptLink(receipt, file.name));
-  return place;
+/** @param {Picked[]} picked @param {AbortSignal} signal */
+async function lookUp(picked, signal) {
+  const { wanted, skipped } = withoutClutter(picked);
+  const files = await task.hash(wanted, signal);
+  await refreshHistory(".", signal);
+
+  const results = [];
+  for (const { path, sha256 } of files) {
+    await task.step(signal, "Looking up", results.length, files.length);
+    const found = sha256 && (await find({ sha256 }, ".", anchor(), { ...pins(), name: path, signal }));
+    results.push(found ? { path, found, claims: found.attestations } : { path, claims: [], instead: UNREADABLE });
+  }
+  const withdrawal = offerWithdrawal(results, () => search(Promise.resolve(picked)));
+  return element("div", {}, report(results, skipped), withdrawal);
 }

@@ -1,6 +1,7 @@
 // How the node and its council do.
 
-import { byId, element, fill, localTime, printable } from "../dom.js";
+import { byId, element, fill, isolated, localTime } from "../dom.js";
+import { printable } from "../text.js";
 import { ask, get } from "./api.js";
 
 /** Shows the status and returns it; nothing if the node doesn't answer. */
@@ -11,7 +12,7 @@ export async function showStatus() {
   ]);
   byId("lost").hidden = status !== null;
   if (!status) return null;
-  document.title = `${status.name} \u2013 ${status.origin}`;
+  document.title = printable(`${status.name} \u2013 ${status.origin}`);
   byId("log").textContent = printable(status.origin);
   showAlarms(status.alarms);
   const [, , , time] = /^jurat\.batch (\d+) (\d+) (\d+)$/m.exec(note) ?? [];
@@ -35,10 +36,10 @@ function council({ members, has_quorum: hasQuorum, quorum, waiting_for: waitingF
 }
 
 function member({ name, connected }) {
-  return element("li", { className: connected ? "up" : "down" }, `${name} `, element("span", {}, connected ? "up" : "down"));
+  return element("li", { className: connected ? "up" : "down" }, isolated(name), " ", element("span", {}, connected ? "up" : "down"));
 }
 
 const showAlarms = (alarms) =>
   fill(byId("alarms"), alarms, () =>
-    alarms.map((alarm) => element("p", { className: "verdict bad" }, element("strong", {}, "Alarm: "), alarm)),
+    alarms.map((alarm) => element("p", { className: "notice bad" }, element("strong", {}, "Alarm: "), alarm)),
   );

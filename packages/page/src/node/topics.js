@@ -1,10 +1,13 @@
 // Bulletins of a topic, the newest first, and new ones as they come.
 
 import { digest } from "jurat";
-import { byId, element, fill, localTime } from "../dom.js";
+import { byId, element, fill, lines, localTime } from "../dom.js";
 import { ask } from "./api.js";
 
 const SHOWN = 100;
+/** A proxy may hold back the start of a stream. */
+const STREAM_PATIENCE_MS = 3000;
+const CUT_SHORT = "This topic has more bulletins than are shown. Use `jurat topic query` for the rest.";
 
 /** Names that somebody typed here, by the topics' ids: a node knows only those. */
 const names = new Map();
@@ -24,14 +27,15 @@ export function showTopics() {
 
 /** Lists the topics that have bulletins. */
 export async function listTopics() {
-  const { topics } = await ask("api/v1/topics?limit=100").catch(() => ({ topics: [] }));
+  const { topics, next } = await ask("api/v1/topics?limit=100").catch(() => ({ topics: [] }));
   const known = topics.map(({ topic, bulletins }) => [topic, `${names.get(topic) ?? `${topic.slice(0, 12)}\u2026`} (${bulletins})`]);
   const button = ([topic, text]) => {
     const made = element("button", { type: "button", title: topic }, text);
     made.addEventListener("click", () => show(topic));
     return element("li", {}, made);
   };
-  fill(byId("known-topics"), known, () => known.map(button));
+  const more = next ? [element("li", {}, `Only the first ${known.length} topics are listed. Enter another one by name.`)] : [];
+  fill(byId("known-topics"), [known, next], () => [...known.map(button), ...more]);
 }
 
 function show(topic) {
@@ -46,20 +50,29 @@ async function read(topic) {
   const add = (bulletin) => {
     if (seen.has(bulletin.content_id)) return;
     seen.add(bulletin.content_id);
-    place.prepend(element("li", {}, localTime(bulletin.time), element("p", { textContent: text(bulletin.content) })));
-    if (place.childElementCount > SHOWN) place.lastElementChild.remove();
+    place.prepend(element("li", {}, localTime(bulletin.time), element("p", {}, lines(text(bulletin.content)))));
+    if (place.childElementCount <= SHOWN) return;
+    place.lastElementChild.remove();
+    byId("bulletins-scope").textContent = CUT_SHORT;
   };
   place.replaceChildren();
+  byId("bulletins-scope").textContent = "";
   const own = new EventSource(`api/v1/events?topic=${topic}`);
   stream = own;
   // Those that come before the list are newer than what is in it.
   let early = [];
   own.addEventListener("bulletin", ({ data }) => (early ? early.push(JSON.parse(data)) : add(JSON.parse(data))));
-  const { bulletins } = await ask(`api/v1/topics/${topic}?limit=${SHOWN}`);
+  // A bulletin that arrives between the list and the start of the stream would be in neither.
+  await new Promise((resolve) => {
+    own.onopen = own.onerror = resolve;
+    setTimeout(resolve, STREAM_PATIENCE_MS);
+  });
+  const { bulletins, next } = await ask(`api/v1/topics/${topic}?limit=${SHOWN}`);
   // Somebody may have chosen another topic meanwhile.
   if (stream !== own) return;
   bulletins.concat(early).forEach(add);
   early = null;
+  if (next) byId("bulletins-scope").textContent = CUT_SHORT;
 }
 
 /** What a bulletin says, if it is text. */

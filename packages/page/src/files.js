@@ -1,0 +1,189 @@
+// Files and folders that a reader chooses or drops, and their digests.
+
+import { digest } from "jurat";
+import { element } from "./dom.js";
+
+/** @typedef {{ path: string, file: File }} Picked A file; its path begins with the chosen folder, if there is one. */
+/** @typedef {(files: Promise<Picked[]>) => void} Receiver */
+
+/** As many as a manifest can list. */
+const MAX_FILES = 500_000;
+const MIB = 1024 * 1024;
+
+/** @param {string} path */
+export const baseName = (path) => path.slice(path.lastIndexOf("/") + 1);
+
+/** Whether a file is hidden inside a folder, or was put there by a file manager. @param {Picked} picked */
+export const isHidden = ({ path }) => /\/(\.|Thumbs\.db$|desktop\.ini$)/.test(path);
+
+/** Sets aside hidden files, and receipts that come with other files. @param {Picked[]} picked */
+export function withoutClutter(picked) {
+  /** @param {Picked} one */
+  const isClutter = (one) => isHidden(one) || (picked.length > 1 && one.path.endsWith(".jurat"));
+  return { wanted: picked.filter((one) => !isClutter(one)), skipped: picked.filter(isClutter).map(({ path }) => path) };
+}
+
+/** @param {File} file @returns {Picked} */
+const pick = (file) => ({ path: file.webkitRelativePath || file.name, file });
+
+/** @param {Picked[]} files */
+function sorted(files) {
+  const { compare } = new Intl.Collator(undefined, { numeric: true });
+  return files.sort((one, other) => compare(one.path, other.path));
+}
+
+/**
+ * Passes on the files that are chosen in a field.
+ * @param {HTMLInputElement} field
+ * @param {Receiver} receive
+ */
+export function onChoice(field, receive) {
+  const pass = () => field.files?.length && receive(Promise.resolve(sorted(Array.from(field.files, pick))));
+
+  // Chromium reports no change when the same file is chosen again, even if its content has changed.
+  field.addEventListener("click", () => {
+    field.value = "";
+  });
+  field.addEventListener("change", pass);
+  // After a reload or "back", browsers refill the field without an event.
+  addEventListener("pageshow", (event) => event.persisted || pass());
+}
+
+/**
+ * Passes on the files and folders that are dropped on an element. Elements around it don't get them.
+ * @param {HTMLElement} place
+ * @param {Receiver} receive
+ */
+export function onDrop(place, receive) {
+  /** @param {DragEvent} event */
+  const claim = (event) => {
+    event.preventDefault();
+    event.stopPropagation();
+    place.classList.toggle("dropping", event.type === "dragover");
+  };
+
+  place.addEventListener("dragover", claim);
+  place.addEventListener("dragleave", claim);
+  place.addEventListener("drop", (event) => {
+    claim(event);
+    if (event.dataTransfer?.files.length) receive(dropped(event.dataTransfer));
+  });
+}
+
+/** @param {DataTransfer} transfer */
+async function dropped(transfer) {
+  // The browser empties the list of items as soon as the event's handler returns.
+  const items = Array.from(transfer.items, (item) => ({ entry: item.webkitGetAsEntry(), file: item.getAsFile() }));
+
+  /** @type {Picked[]} */
+  const files = [];
+  for (const { entry, file } of items) {
+    if (entry?.isDirectory) await walk(entry, files);
+    else if (file) files.push(pick(file));
+  }
+  if (files.length === 0) throw new Error("The folder is empty.");
+  return sorted(files);
+}
+
+/** @param {FileSystemEntry} entry @param {Picked[]} files */
+async function walk(entry, files) {
+  if (files.length >= MAX_FILES) throw new Error(`This page takes at most ${MAX_FILES.toLocaleString()} files.`);
+  const path = entry.fullPath.slice(1);
+  /** @template T @param {(done: (value: T) => void, failed: () => void) => void} start @returns {Promise<T>} */
+  const read = (start) =>
+    new Promise((resolve, reject) =>
+      start(resolve, () => reject(new Error(`The browser can't read ${path}. Try the button "Choose a folder".`))),
+    );
+
+  if (entry.isFile) {
+    const file = await read((done, failed) => /** @type {FileSystemFileEntry} */ (entry).file(done, failed));
+    files.push({ path, file });
+    return;
+  }
+
+  // Each call returns only a part of a large folder.
+  const reader = /** @type {FileSystemDirectoryEntry} */ (entry).createReader();
+  for (;;) {
+    /** @type {FileSystemEntry[]} */
+    const children = await read((done, failed) => reader.readEntries(done, failed));
+    if (children.length === 0) return;
+    for (const child of children) await walk(child, files);
+  }
+}
+
+/** Work that shows its progress, and that the reader's next choice cancels. */
+export class Task {
+  /** @param {HTMLElement} place */
+  constructor(place) {
+    this.place = place;
+    this.controller = new AbortController();
+    this.label = element("span");
+    this.bar = element("progress");
+    place.append(element("label", {}, this.label, this.bar));
+  }
+
+  /**
+   * Cancels earlier work and starts this one. Cancelled work shows neither its result nor its error.
+   * @template T
+   * @param {(signal: AbortSignal) => Promise<T>} work
+   * @param {(result: T) => void} done
+   * @param {(error: unknown) => void} failed
+   */
+  async run(work, done, failed) {
+    this.controller.abort();
+    this.controller = new AbortController();
+    const { signal } = this.controller;
+    try {
+      const result = await work(signal);
+      if (signal.aborted) return;
+      this.place.hidden = true;
+      done(result);
+    } catch (error) {
+      if (signal.aborted) return;
+      this.place.hidden = true;
+      failed(error);
+    }
+  }
+
+  /** Shows progress, or throws if the work was cancelled. @param {AbortSignal} signal @param {string} text @param {number} share */
+  report(signal, text, share) {
+    if (signal.aborted) throw new Error("cancelled");
+    this.place.hidden = false;
+    this.label.textContent = text;
+    this.bar.value = share;
+  }
+
+  /**
+   * Reports the next of several files, and lets the browser paint.
+   * @param {AbortSignal} signal
+   * @param {string} action
+   * @param {number} done
+   * @param {number} total
+   */
+  async step(signal, action, done, total) {
+    this.report(signal, `${action} ${done + 1} of ${total}`, done / total);
+    // Timers are slow in a tab that isn't shown.
+    if (!document.hidden) await new Promise((resolve) => setTimeout(resolve));
+  }
+
+  /** Hashes files. The digest of one that can't be read is `null`. @param {Picked[]} files @param {AbortSignal} signal */
+  async hash(files, signal) {
+    const total = files.reduce((sum, { file }) => sum + file.size, 0);
+    const hashed = [];
+    let before = 0;
+    /** @param {number} bytes */
+    const progress = (bytes) => {
+      const text = `Reading: ${Math.round((before + bytes) / MIB)} of ${Math.ceil(total / MIB)} MiB`;
+      this.report(signal, text, (before + bytes) / Math.max(total, 1));
+    };
+
+    for (const picked of files) {
+      progress(0);
+      hashed.push({ ...picked, sha256: await digest(picked.file, { signal, progress }).catch(() => null) });
+      before += picked.file.size;
+    }
+    // This throws if the last file was cancelled, which must not pass for unreadable.
+    progress(0);
+    return hashed;
+  }
+}

@@ -1,0 +1,29 @@
+// Other people's text, with nothing hidden in it.
+
+/** Characters that can't be seen, break a line or change the direction of writing. */
+const HIDDEN = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}\u2800]/u;
+const JOINER = /\u200c|\u200d/u;
+/** Persian, Indic scripts and emoji are spelt with joiners. Between these characters, one could only disguise a name. */
+const NEVER_JOINED = /[\0-\u05ff\p{sc=Latin}\p{sc=Greek}\p{sc=Cyrillic}\p{sc=Han}\s]/u;
+const EMOJI_STYLE = "\ufe0f";
+
+const joins = (character = " ") => !NEVER_JOINED.test(character) && !HIDDEN.test(character);
+
+/** Whether an invisible character is part of a word's spelling. @param {string[]} characters @param {number} at */
+function isSpelling(characters, at) {
+  const before = characters[at - 1] ?? " ";
+  if (characters[at] === EMOJI_STYLE) return /\p{Extended_Pictographic}/u.test(before);
+  return JOINER.test(characters[at]) && (joins(before) || before === EMOJI_STYLE) && joins(characters[at + 1]);
+}
+
+/** Writes hidden characters as escapes, so that no name can pass for another. @param {string} text */
+export function printable(text) {
+  if (!HIDDEN.test(text)) return text;
+  const shown = [...text].map((character, at, all) =>
+    HIDDEN.test(character) && !isSpelling(all, at) ? `\\u{${character.codePointAt(0)?.toString(16)}}` : character,
+  );
+  return shown.join("");
+}
+
+/** "1 file" or "2 files". @param {number} number @param {string} noun */
+export const count = (number, noun) => `${number.toLocaleString()} ${noun}${number === 1 ? "" : "s"}`;

@@ -1,0 +1,125 @@
+// Whom a page trusts: the council and the signers that it was built with.
+
+import { readAnchor, updateAnchor } from "jurat";
+import { equal, fromOctets, parseDecimal, parseHash, toBytes } from "../../js/src/bytes.js";
+import { parseCheckpoint } from "../../js/src/checkpoint.js";
+import { Failure } from "../../js/src/failure.js";
+import { readReceipt } from "../../js/src/receipt.js";
+import { decodeUtf16 } from "../../js/src/saved.js";
+import { Source } from "../../js/src/source.js";
+import { messageOf } from "./dom.js";
+
+/** @import { Anchor, Federation, Standing, Text, Verdict } from "jurat" */
+
+/** @typedef {{ key: string, vkey?: string | null, label?: string | null, standing?: Standing | null }} Pin */
+/**
+ * @typedef {object} Settings What the program puts into a page.
+ * @property {string | null} [history] The text of council.json.
+ * @property {string | null} [made]
+ * @property {string | null} [log] The address of a node or a published log.
+ * @property {Pin[]} attestors
+ * @property {(Omit<Federation, "keys"> & { keys: Standing[] })[]} federations
+ */
+
+/** @param {string} selector */
+const embedded = (selector) =>
+  Array.from(/** @type {NodeListOf<HTMLMetaElement>} */ (document.querySelectorAll(selector)))
+    .filter(({ content }) => content)
+    .map(({ content, dataset }) => ({ bytes: fromOctets(atob(content)), dataset }));
+
+/** @type {Settings} */
+export const settings = Object.assign(
+  { attestors: [], federations: [] },
+  ...embedded("meta[name=jurat-page]").map(({ bytes }) => JSON.parse(new TextDecoder().decode(bytes))),
+);
+
+/** A page without a history has a policy for each epoch, and the size and root at which all but the last ended. */
+const epochs = embedded("meta[name=jurat-policy]").map(({ bytes, dataset }) => ({
+  policy: bytes,
+  size: parseDecimal(dataset.size ?? ""),
+  root: parseHash(dataset.root ?? ""),
+}));
+
+/** Such a page takes no other policy: a forger could send one along with the receipt. */
+export const hasOwnAnchor = Boolean(settings.history) || epochs.length > 0;
+
+/** @type {{ anchor?: Anchor, conflict?: string, flaw?: string }} */
+export const council = {};
+
+/** The present anchor. Throws if there is none. */
+export function anchor() {
+  if (council.anchor) return council.anchor;
+  throw new Error(`This page has no policy that it can rely on. ${council.flaw ?? ""}`);
+}
+
+const storageName = () => `jurat-history-${council.anchor?.network}`;
+
+/** Reads the built-in anchor, and the newest history that this browser has seen. */
+export function loadAnchor() {
+  try {
+    if (hasOwnAnchor) council.anchor = readAnchor(settings.history ?? epochs[epochs.length - 1].policy);
+    const kept = council.anchor?.network && localStorage.getItem(storageName());
+    if (kept) extendHistory(toBytes(kept));
+  } catch (error) {
+    council.flaw = messageOf(error);
+  }
+}
+
+/** Adopts a history that continues the known one, and records one that conflicts. @param {Uint8Array} history */
+export function extendHistory(history) {
+  const known = anchor();
+  try {
+    council.anchor = updateAnchor(known, history);
+    if (council.anchor === known) return;
+    localStorage.setItem(storageName(), new TextDecoder().decode(decodeUtf16(history) ?? history));
+  } catch (error) {
+    // A browser that stores nothing throws a `DOMException`; the history then lasts for this visit.
+    if (error instanceof Failure && error.check === "history") council.conflict = error.message;
+    else if (!(error instanceof DOMException)) throw error;
+  }
+}
+
+/** Gets the newest history from a log. @param {string} log @param {AbortSignal} signal */
+export async function refreshHistory(log, signal) {
+  if (!anchor().network) return;
+  try {
+    const history = await new Source(log, signal).file("api/v1/council");
+    if (history) extendHistory(history);
+  } catch (error) {
+    // The known history still holds, and a verdict that needs a newer one says so.
+    if (!(error instanceof Failure)) throw error;
+  }
+}
+
+/**
+ * Runs a check under the anchor for a receipt.
+ * @param {Text} receipt
+ * @param {(anchor: Text | Anchor) => Promise<Verdict>} check
+ * @returns {Promise<Verdict>}
+ */
+export async function underAnchor(receipt, check) {
+  const checkpoint = !settings.history && epochs.length > 1 && checkpointOf(receipt);
+  if (!checkpoint) return check(anchor());
+
+  const { size, root, batch } = checkpoint;
+  const at = epochs.slice(0, -1).filter((epoch) => epoch.size !== null && epoch.size < size).length;
+  const { policy, ...end } = epochs[at];
+  const verdict = await check(policy);
+  const claimed = batch ? Number(batch.epoch) : at;
+
+  const isLater = end.size === null && claimed > at;
+  const isRefused = isLater
+    ? verdict.failed === "quorum" || verdict.failed === "log-signature"
+    : claimed !== at || (size === end.size && !equal(root, end.root));
+  const reason = `the checkpoint claims epoch ${claimed}, and does not fit the epochs that this page knows`;
+  return isRefused ? { ...verdict, valid: false, checked: !isLater, failed: "epoch", reason } : verdict;
+}
+
+/** @param {Text} receipt */
+function checkpointOf(receipt) {
+  try {
+    return parseCheckpoint(readReceipt(toBytes(receipt)).note.text);
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,134 @@
+// Checking the chosen files against their receipts, and against the log if the reader asks for that.
+
+import { find, verify, verifyFolder } from "jurat";
+import { toBytes } from "../../../js/src/bytes.js";
+import { children, fieldsOf, textOf } from "../../../js/src/json.js";
+import { readReceipt } from "../../../js/src/receipt.js";
+import { parseAttestation } from "../../../js/src/statement.js";
+import { WITHDRAWAL_TYPE, withdrawalSubject } from "../../../js/src/withdrawal.js";
+import { signed, UNREADABLE, unchecked } from "../outcome.js";
+import { pins } from "../signer.js";
+import { anchor, underAnchor } from "../trust.js";
+import { match } from "./matching.js";
+
+/** @import { VerifyOptions, Withdrawal } from "jurat" */
+/** @import { Task } from "../files.js" */
+/** @import { Claim, Result } from "../outcome.js" */
+/** @import { Evidence, Match } from "./matching.js" */
+/** @import { Chosen, Receipt } from "./selection.js" */
+
+const NO_FILE = unchecked("The file for this receipt is missing", "Choose the file together with its receipt.");
+const HAS_LINKS = unchecked(
+  "Can't check this folder in a browser",
+  "Its files match, but it also has symbolic links, which browsers can't read. Use jurat verify.",
+);
+
+/**
+ * @param {Chosen[]} chosen
+ * @param {Task} task
+ * @param {{ signal: AbortSignal, node?: string }} options Without `node`, no request is sent.
+ */
+export async function checkAll(chosen, task, options) {
+  const unread = chosen.filter(({ sha256, receipt }) => sha256 === undefined && !receipt);
+  for (const [at, { sha256 }] of (await task.hash(unread, options.signal)).entries()) unread[at].sha256 = sha256;
+
+  const { matches, orphans, skipped } = await match(chosen);
+  // A single file and a single receipt are meant for each other, whatever their names.
+  if (matches.length === 1 && matches[0].evidence.length === 0 && orphans.length === 1) {
+    matches[0].evidence = orphans.splice(0);
+  }
+  const withdrawals = chosen.flatMap(({ receipt }) => (receipt?.type === WITHDRAWAL_TYPE ? [receipt] : []));
+
+  /** @type {Result[]} */
+  const results = [];
+  for (const one of matches) {
+    await task.step(options.signal, "Checking", results.length, matches.length);
+    const result = await checkMatch(one, { ...pins(), ...options, name: one.path });
+    for (const claim of result.claims) await applyWithdrawals(claim, withdrawals);
+    results.push(result);
+  }
+  for (const { source } of orphans) results.push({ path: source.path, claims: [], instead: NO_FILE });
+  return { results: matches.length > 0 ? results : [], skipped };
+}
+
+/** @param {Match} match @param {VerifyOptions} options @returns {Promise<Result>} */
+async function checkMatch(match, options) {
+  const { path, sha256, contents } = match;
+  if (!sha256 && !contents) return { path, claims: [], instead: UNREADABLE };
+
+  /** @type {Claim[]} */
+  const claims = [];
+  for (const evidence of match.evidence) claims.push(await checkEvidence(match, evidence, options));
+  const isConfirmed = claims.some(({ verdict }) => signed(verdict));
+  if (!isConfirmed && claims.some((claim, at) => differsOnlyInLinks(claim, match.evidence[at]))) {
+    return { path, claims: [], instead: HAS_LINKS };
+  }
+  if (!options.node || !sha256) return { path, claims };
+  // The digest of a privately attested file would tell the node what its manifest keeps secret.
+  if (claims.some(({ verdict }) => verdict.manifest?.private)) return { path, claims };
+
+  const found = await find({ sha256 }, options.node, anchor(), options);
+  const known = new Set(claims.map(({ verdict }) => verdict.index));
+  const all = [...claims, ...found.attestations.filter(({ verdict }) => !known.has(verdict.index))];
+  const isFromCopy = found.checked && found.proof === null;
+  return { path, found, claims: all.map((claim) => ({ ...claim, isFromCopy })) };
+}
+
+/** @param {Match} match @param {Evidence} evidence @param {VerifyOptions} options @returns {Promise<Claim>} */
+async function checkEvidence({ path, sha256, contents }, { receipt, manifest }, options) {
+  const entries = contents?.map((one) => ({
+    path: one.path.slice(path.length),
+    file: one.sha256 ? { sha256: one.sha256 } : one.file,
+  }));
+  const verdict = await underAnchor(receipt, (trusted) =>
+    entries && manifest
+      ? verifyFolder(entries, manifest, receipt, trusted, options)
+      : verify({ sha256: sha256 ?? "" }, receipt, trusted, { ...options, manifest }),
+  );
+  if (manifest && verdict.manifest?.predicate) verdict.manifest.predicate = predicateText(manifest);
+  return { receipt, verdict };
+}
+
+/** A verified manifest's predicate as it was signed: parsing rounds long numbers. @param {Uint8Array} manifest */
+function predicateText(manifest) {
+  const parts = children(new TextDecoder().decode(manifest).trim());
+  return parts[parts.findIndex((part, at) => at % 2 === 0 && JSON.parse(part) === "predicate") + 1];
+}
+
+/** A browser follows or skips a link, so a link always seems to differ. @param {Claim} claim @param {Evidence} evidence */
+function differsOnlyInLinks({ verdict }, { subjects }) {
+  if (verdict.failed !== "folder" || !verdict.manifest) return false;
+  const { missing, added, changed } = verdict.manifest;
+  const links = new Set(subjects.filter(({ sha256 }) => sha256 === null).map(({ name }) => name));
+  /** @param {string} path */
+  const isLinked = (path) => [...path.matchAll(/\/|$/g)].some(({ index }) => links.has(path.slice(0, index)));
+  return [...missing, ...added, ...changed].every(isLinked);
+}
+
+/** Applies the withdrawals whose receipts the reader has. @param {Claim} claim @param {Receipt[]} withdrawals */
+async function applyWithdrawals(claim, withdrawals) {
+  const { verdict } = claim;
+  if (withdrawals.length === 0 || !signed(verdict) || verdict.failed === "withdrawn") return;
+  const sha256 = withdrawalSubject(parseAttestation(readReceipt(toBytes(claim.receipt)).extra));
+
+  for (const { bytes } of withdrawals.filter(({ digests }) => digests.includes(sha256))) {
+    const other = await underAnchor(bytes, (trusted) => verify({ sha256 }, bytes, trusted));
+    const isOwn = other.fingerprint === verdict.fingerprint;
+    if (!other.valid || (!isOwn && verdict.withdrawal)) continue;
+
+    const doubt = "another key has signed a withdrawal, and only the log can tell whether it had the right";
+    const reason = isOwn ? textOf(fieldsOf(other.predicate).reason) : doubt;
+    const entry = { index: other.index, by: other.attestor, log_size: other.log_size, reason: reason || null };
+    /** @type {Withdrawal} */
+    const withdrawal = { ...entry, status: isOwn ? "withdrawn" : "unknown", as_of: null, ignored: 0, federation: null };
+    claim.verdict = {
+      ...verdict,
+      valid: false,
+      checked: isOwn,
+      failed: isOwn ? "withdrawn" : "withdrawal",
+      reason,
+      withdrawal,
+    };
+    if (isOwn) return;
+  }
+}

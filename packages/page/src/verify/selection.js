@@ -1,0 +1,82 @@
+// What a reader has chosen so far, sorted by what the files contain.
+
+import { readReceipt } from "../../../js/src/receipt.js";
+import { decodeUtf16 } from "../../../js/src/saved.js";
+import { parseAttestation } from "../../../js/src/statement.js";
+
+/** @import { Picked } from "../files.js" */
+
+/**
+ * @typedef {object} Sorting
+ * @property {"document" | "receipt" | "manifest" | "policy" | "history"} kind
+ * @property {Receipt} [receipt]
+ * @property {string | null} [sha256] Set once the file is hashed; `null` if it can't be read.
+ * @property {boolean} [isLeftOver] Whether it was chosen for earlier documents.
+ */
+/** @typedef {Picked & Sorting} Chosen */
+/** @typedef {{ bytes: Uint8Array, type: string | null, digests: string[] }} Receipt What a receipt claims, unchecked. */
+
+export const MANIFEST_SUFFIX = /(\.[0-9a-f]{8})?\.jurat\.json$/i;
+export const RECEIPT_SUFFIX = /(\.[0-9a-f]{8})?\.jurat$/i;
+
+const SNIFFED_BYTES = 16 * 1024;
+/** One more than a receipt can have. */
+const RECEIPT_BYTES = 1024 * 1024 + 1;
+
+/** @param {Blob} file @param {number} length */
+export const beginning = async (file, length) => new Uint8Array(await file.slice(0, length).arrayBuffer());
+
+/**
+ * @param {Picked} picked
+ * @param {Chosen["kind"]} expected The kind that the reader was asked for.
+ * @returns {Promise<Chosen>}
+ */
+export async function classify(picked, expected) {
+  const bytes = await beginning(picked.file, SNIFFED_BYTES).catch(() => null);
+  if (!bytes) return { ...picked, kind: "document", sha256: null };
+
+  const kind = kindOf(picked.path, new TextDecoder().decode(decodeUtf16(bytes) ?? bytes).trimStart(), expected);
+  if (kind !== "receipt") return { ...picked, kind };
+  return { ...picked, kind, receipt: describe(await beginning(picked.file, RECEIPT_BYTES)) };
+}
+
+/** @param {string} path @param {string} text @param {Chosen["kind"]} expected @returns {Chosen["kind"]} */
+function kindOf(path, text, expected) {
+  const isJson = text.startsWith("{");
+  if (text.startsWith("c2sp.org/tlog-proof@") || RECEIPT_SUFFIX.test(path)) return "receipt";
+  if (MANIFEST_SUFFIX.test(path)) return "manifest";
+  if (isJson && /"genesis"\s*:\s*\{/.test(text) && /"(network|epochs)"\s*:/.test(text)) return "history";
+  if (/^log[ \t]+[^\s+]+\+[0-9a-f]{8}\+/m.test(text)) return "policy";
+  return isJson && expected === "receipt" ? "manifest" : expected;
+}
+
+/** @param {Uint8Array} bytes @returns {Receipt} */
+function describe(bytes) {
+  try {
+    const { subjects, predicateType } = parseAttestation(readReceipt(bytes).extra).statement;
+    return { bytes, type: predicateType, digests: subjects.flatMap(({ sha256 }) => sha256 ?? []) };
+  } catch {
+    // The verdict says what is wrong with it.
+    return { bytes, type: null, digests: [] };
+  }
+}
+
+/** @param {Chosen} chosen */
+export const isDocument = ({ kind }) => kind === "document";
+
+/**
+ * Adds a choice to the earlier ones. Receipts add up, so that they can be chosen one by one. New documents replace
+ * earlier ones, and start afresh if they come with receipts.
+ * @param {Chosen[]} earlier
+ * @param {Chosen[]} added
+ * @returns {Chosen[]}
+ */
+export function extend(earlier, added) {
+  const paths = new Set(added.map(({ path }) => path));
+  const kept = earlier.filter(({ path }) => !paths.has(path));
+  if (!added.some(isDocument) || !earlier.some(isDocument)) return [...kept, ...added];
+  if (added.some(({ receipt }) => receipt)) return added;
+
+  const leftOver = kept.filter((chosen) => !isDocument(chosen)).map((chosen) => ({ ...chosen, isLeftOver: true }));
+  return [...leftOver, ...added];
+}
