@@ -8,7 +8,7 @@
 //! | `registry.rules` | version of the rules (1) |
 //! | `policy.set` | number of values (1), for each: parameter (1), value (4, big-endian); parameters ascend |
 //!
-//! Actions of other types are only recorded, whatever their payload.
+//! [`Admission`](crate::Admission) is one more. Actions of other types are only recorded, whatever their payload.
 
 use alloc::{boxed::Box, vec::Vec};
 
@@ -149,7 +149,7 @@ pub enum Action {
     Recover(Box<Recovery>),
     /// Makes the registry judge by newer rules.
     AdoptRules(RegistryRules),
-    /// Adopts a version of the rules that only later programs know. Members with this program record the
+    /// Adopts a version of the rules after the third. Members whose program doesn't know it record the
     /// proposal like the others, and stop if it is approved: see [`Registry::later_rules`](crate::Registry::later_rules).
     AdoptLaterRules(u8),
 }

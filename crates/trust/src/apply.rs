@@ -12,6 +12,7 @@ use crate::{
     keys::{Key, Role},
     operation::{Act, CheckedOperation, Draft, Operation},
     proposal::Proposal,
+    revocation::Notice,
     table::Index,
     trust::{Pace, Trust},
 };
@@ -19,7 +20,16 @@ use crate::{
 /// A planned change, with all records already looked up.
 #[derive(Debug)]
 pub(crate) enum Step<'a> {
-    Register(&'a Registration),
+    Register {
+        registration: &'a Registration,
+        is_sponsored: bool,
+    },
+    RevokeItself(Notice),
+    RevokeChain {
+        first: Index<Key>,
+        last: Index<Key>,
+        stolen_since: Option<OrderedTime>,
+    },
     Configure(&'a Settings),
     AddTeam(&'a NewTeam),
     SetTeam {
@@ -84,17 +94,20 @@ pub(crate) enum Step<'a> {
     },
 }
 
-/// A planned change with its author. A registration has no author yet.
-struct Plan<'a> {
-    author: Option<Index<Federation>>,
+/// A planned change with its author. Registrations and self-revocations have none.
+pub(crate) struct Plan<'a> {
+    pub(crate) author: Option<Index<Federation>>,
     in_grace: Vec<KeyBytes>,
-    step: Step<'a>,
+    pub(crate) step: Step<'a>,
 }
 
 impl Registry {
     /// Applies an operation at the time that was ordered with it. If the operation is refused, nothing has
     /// changed, not even the time.
     pub fn apply(&mut self, operation: &CheckedOperation, at: OrderedTime) -> Result<Vec<Event>, Rejection> {
+        if let Some(roster) = &operation.roster {
+            self.set_roster(roster.clone());
+        }
         let plan = self.plan(operation, at)?;
         let mut events = self.advance(at)?;
         if self.rules.are_second() {
@@ -109,13 +122,31 @@ impl Registry {
         self.plan(operation, at).map(|_| ())
     }
 
-    fn plan<'a>(&self, checked: &'a CheckedOperation, at: OrderedTime) -> Result<Plan<'a>, Rejection> {
+    pub(crate) fn plan<'a>(
+        &self,
+        checked: &'a CheckedOperation,
+        at: OrderedTime,
+    ) -> Result<Plan<'a>, Rejection> {
         if at < self.time() {
             return Err(Rejection::TimeWentBack { from: self.time(), to: at });
         }
         if checked.network != self.network() {
             return Err(Rejection::OtherNetwork);
         }
+        if !self.rules.are_fourth() {
+            return self.plan_act(checked, at);
+        }
+
+        if let Some((key, terms)) = checked.operation.as_self_revocation() {
+            let step = self.plan_self_revocation(checked, key.into(), terms, at)?;
+            return Ok(Plan { author: None, in_grace: Vec::new(), step });
+        }
+        let plan = self.plan_act(checked, at)?;
+        self.require_room(checked, plan.author, &plan.step)?;
+        Ok(plan)
+    }
+
+    fn plan_act<'a>(&self, checked: &'a CheckedOperation, at: OrderedTime) -> Result<Plan<'a>, Rejection> {
         let Operation { federation: id, sequence, act } = &checked.operation;
         if let Act::Register(registration) = act {
             let step = self.plan_registration(checked, registration)?;
@@ -228,8 +259,10 @@ impl Registry {
     ) {
         let Operation { federation: id, sequence, act } = &checked.operation;
         let Some(author) = author else {
-            if let Step::Register(registration) = step {
-                self.register(checked, registration, at, events);
+            match step {
+                Step::Register { registration, .. } => self.register(checked, registration, at, events),
+                Step::RevokeItself(notice) => self.revoke_itself(notice, events),
+                _ => {}
             }
             return;
         };
@@ -237,7 +270,10 @@ impl Registry {
         let signed = |key| Event::SignedInGrace { federation: id.clone(), key };
         events.extend(in_grace.into_iter().map(signed));
         match step {
-            Step::Register(_) => {}
+            Step::Register { .. } | Step::RevokeItself(_) => {}
+            Step::RevokeChain { first, last, stolen_since } => {
+                self.revoke_chain(first, last, stolen_since, events)
+            }
             Step::Configure(settings) => {
                 let federation = self.federations.at_mut(author);
                 // This can't be changed later: whoever has a stolen key must not be able to disable the

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use jurat_crypto::VerifyingKey;
 
 use crate::{
-    FederationId, KeyBytes, KeyGroup, OrderedTime, Registry, RegistryRules, Rejection, SequenceDomain,
+    FederationId, KeyBytes, KeyGroup, OrderedTime, Registry, Rejection, RulesVersion, SequenceDomain,
     federation::Federation, keys::Role, operation::CheckedOperation, sequence::highest_after, table::Index,
 };
 
@@ -93,7 +93,7 @@ impl Registry {
         }
         for key in keys {
             let bytes = KeyBytes::from(key);
-            if self.keys.find(&bytes).is_some() {
+            if self.keys.is_taken(&bytes) {
                 return Err(Rejection::KeyInUse(bytes));
             }
             if operation.signers.binary_search(key.as_bytes()).is_err() {
@@ -106,7 +106,7 @@ impl Registry {
 
 /// Checks that a sequence number is above the last one, and not so far above it that it uses up the domain.
 pub(crate) fn require_sequence(
-    rules: RegistryRules,
+    rules: RulesVersion,
     federation: &FederationId,
     last: u64,
     domain: SequenceDomain,

@@ -11,7 +11,7 @@ use alloc::{
 use serde::Serialize;
 
 use crate::{
-    FederationId, OrderedTime, Parameter, ProposalId, ProposalStatus, Registry, RegistryRules, Rejection,
+    FederationId, OrderedTime, Parameter, ProposalId, ProposalStatus, Registry, Rejection, RulesVersion,
     Score, Status,
     federation::Federation,
     policy::{MAX_WINDOW_DAYS, Policy},
@@ -29,7 +29,8 @@ impl Times {
         while self.0.front().is_some_and(|time| *time < oldest) {
             self.0.pop_front();
         }
-        self.0.push_back(at);
+        // Under the fourth rules, proposals begin to count in the order of their approval.
+        self.0.insert(self.0.partition_point(|time| *time <= at), at);
     }
 
     /// Removes an event, unless it is too old to be listed.
@@ -104,7 +105,7 @@ impl Windows {
         &self,
         one: Index<Federation>,
         other: Index<Federation>,
-        (rules, from): (RegistryRules, OrderedTime),
+        (rules, from): (RulesVersion, OrderedTime),
     ) -> Figures {
         let (there, back) = (self.pairs.get(&(one, other)), self.pairs.get(&(other, one)));
         let all = self.made_since(one, from) + self.made_since(other, from);
@@ -118,7 +119,7 @@ impl Windows {
     /// Returns the figures of all pairs, each once, the lower index first.
     fn all(
         &self,
-        (rules, from): (RegistryRules, OrderedTime),
+        (rules, from): (RulesVersion, OrderedTime),
     ) -> impl Iterator<Item = (Index<Federation>, Index<Federation>, Figures)> + '_ {
         let made: BTreeMap<_, _> =
             self.made.iter().map(|(index, times)| (*index, times.since(from))).collect();
@@ -148,7 +149,7 @@ impl Windows {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 pub struct Figures {
     /// Number of proposals of either federation that affect the other. Under the [second
-    /// rules](RegistryRules::Second), only proposals that affect nobody else count, and only as far as the
+    /// rules](crate::RegistryRules::Second), only proposals that affect nobody else count, and only as far as the
     /// other side did the same: five in one direction and two in the other count as four.
     pub mutual_proposals: u64,
     /// Number of proposals of both federations. The second rules leave out proposals for actions that the
@@ -165,7 +166,7 @@ impl Figures {
         there: Option<&Towards>,
         back: Option<&Towards>,
         all_proposals: u64,
-        (rules, from): (RegistryRules, OrderedTime),
+        (rules, from): (RulesVersion, OrderedTime),
     ) -> Self {
         let count = |towards: Option<&Towards>, times: fn(&Towards) -> &Times| {
             towards.map_or(0, |towards| times(towards).since(from))
@@ -205,19 +206,19 @@ impl Figures {
             && self.mutual_proposals * 10_000 >= value(Parameter::MUTUAL_SHARE) * self.all_proposals
     }
 
-    fn proposals_flag(&self, (rules, policy): (RegistryRules, &Policy)) -> bool {
+    fn proposals_flag(&self, (rules, policy): (RulesVersion, &Policy)) -> bool {
         let are_many = self.mutual_proposals >= u64::from(policy.value(Parameter::MUTUAL_PROPOSALS));
         if rules.are_second() { are_many && self.is_most(policy) } else { are_many || self.is_most(policy) }
     }
 
-    fn approvals_flag(&self, (rules, policy): (RegistryRules, &Policy)) -> bool {
+    fn approvals_flag(&self, (rules, policy): (RulesVersion, &Policy)) -> bool {
         let value = |parameter| u64::from(policy.value(parameter));
         self.approvals_given + self.approvals_received >= value(Parameter::APPROVALS_LEAST)
             && self.exceeds(value(Parameter::APPROVAL_HIGH))
             && (!rules.are_second() || self.is_most(policy))
     }
 
-    fn flag(&self, judged_by: (RegistryRules, &Policy)) -> bool {
+    fn flag(&self, judged_by: (RulesVersion, &Policy)) -> bool {
         self.proposals_flag(judged_by) || self.approvals_flag(judged_by)
     }
 
@@ -301,26 +302,50 @@ pub enum Risk {
 }
 
 impl Registry {
-    fn window(&self, at: OrderedTime) -> (RegistryRules, OrderedTime) {
+    fn window(&self, at: OrderedTime) -> (RulesVersion, OrderedTime) {
         (self.rules, at.minus_days(self.policy.value(Parameter::WINDOW_DAYS).into()))
     }
 
-    const fn judged_by(&self) -> (RegistryRules, &Policy) {
+    const fn judged_by(&self) -> (RulesVersion, &Policy) {
         (self.rules, &self.policy)
     }
 
     /// Returns the federations that a proposal serves besides its proposer, or `None` if it does not count in
     /// this check.
     pub(crate) fn served_by(&self, proposal: &Proposal) -> Option<Vec<Index<Federation>>> {
+        let is_unanswered =
+            proposal.affected.len() == 1 || proposal.approvals.len() < proposal.affected.len();
+        if self.rules.are_fourth() && is_unanswered { None } else { self.served_once_approved(proposal) }
+    }
+
+    fn served_once_approved(&self, proposal: &Proposal) -> Option<Vec<Index<Federation>>> {
         let others = || proposal.affected.iter().copied().filter(|other| *other != proposal.proposer);
         if !self.rules.are_second() {
             return Some(others().collect());
         }
         let stands = matches!(proposal.status, ProposalStatus::Pending | ProposalStatus::Approved);
-        if !stands || proposal.obeyed().is_some() {
+        if !stands || proposal.draft().is_some_and(|draft| self.executes(&draft)) {
             return None;
         }
         Some(if proposal.affected.len() == 2 { others().collect() } else { Vec::new() })
+    }
+
+    /// Counts a federation's first approval of a proposal. Under the fourth rules, the last approval also makes
+    /// the proposal itself count.
+    pub(crate) fn count_approval(&mut self, index: Index<Proposal>, by: Index<Federation>, at: OrderedTime) {
+        let proposal = self.proposals.at(index);
+        let Some(served) = self.served_by(proposal) else { return };
+        if !self.rules.are_fourth() {
+            if served.contains(&by) {
+                self.indexes.windows.approved(by, proposal.proposer, at);
+            }
+            return;
+        }
+
+        self.indexes.windows.proposed(proposal.proposer, &served, proposal.created_at);
+        for approval in proposal.approvals.iter().filter(|approval| served.contains(&approval.federation)) {
+            self.indexes.windows.approved(approval.federation, proposal.proposer, approval.at);
+        }
     }
 
     /// Stops counting a proposal that was withdrawn, rejected or expired.
@@ -420,8 +445,9 @@ impl Registry {
         if now.approvals_given + now.approvals_received < value(Parameter::APPROVALS_LEAST) {
             return Ok(Risk::LowNotEnoughHistory);
         }
-        let counts =
-            self.served_by(self.proposals.at(index)).is_some_and(|served| served.contains(&approver));
+        let counts = self
+            .served_once_approved(self.proposals.at(index))
+            .is_some_and(|served| served.contains(&approver));
         // Under the first rules, every approver is treated as if the proposal affected it.
         let more = u64::from(counts || !self.rules.are_second());
         let after = Figures { approvals_given: now.approvals_given + more, ..now };

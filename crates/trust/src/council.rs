@@ -10,7 +10,7 @@ use jurat_crypto::{Digest, VerifyingKey};
 
 use crate::{
     Action, ActionError, DecodeError, Event, FederationId, KeyBytes, MAX_EVIDENCE, OrderedTime, Outcome,
-    ProposalId, Registry, Rejection, Status,
+    ProposalId, Registry, RegistryRules, Rejection, RulesVersion, Status,
     apply::Step,
     federation::Federation,
     operation::CheckedOperation,
@@ -26,7 +26,7 @@ pub const MAX_SEATS: usize = 64;
 pub struct CouncilSeat {
     /// The link key, which identifies the node to its peers.
     pub link: KeyBytes,
-    /// The proposal that added the node; `None` for a founder.
+    /// The proposal that added the node; `None` for a founder, or if members signed for it.
     pub added_by: Option<ProposalId>,
     /// The proposal that removed the node.
     pub removed_by: Option<ProposalId>,
@@ -58,7 +58,7 @@ pub const MIN_COUNCIL: usize = 4;
 
 /// Returns the smallest number of members such that any two groups of this size share an honest one: ceil((n
 /// + f + 1) / 2) with f = floor((n - 1) / 3).
-const fn quorum(members: usize) -> usize {
+pub(crate) const fn quorum(members: usize) -> usize {
     let faulty = members.saturating_sub(1) / 3;
     (members + faulty + 1).div_ceil(2)
 }
@@ -67,17 +67,8 @@ impl Registry {
     /// Returns the federations whose nodes order the log, by id: the founders and those added later, without
     /// those that were removed.
     pub fn council(&self) -> impl Iterator<Item = &FederationId> {
-        let members = self.indexes.federations.iter().filter(|(_, index)| self.is_on_council(**index));
-        members.map(|(id, _)| id)
-    }
-
-    pub(crate) fn is_on_council(&self, index: Index<Federation>) -> bool {
-        self.federations.at(index).is_on_council()
-    }
-
-    /// Returns the number of the council's federations that form a quorum.
-    pub(crate) fn council_quorum(&self) -> usize {
-        quorum(self.voters())
+        let holders = self.seated().into_iter().flatten();
+        holders.map(|index| &self.federations.at(index).id).collect::<BTreeSet<_>>().into_iter()
     }
 
     pub(crate) fn require_council_quorum(
@@ -86,12 +77,14 @@ impl Registry {
         affected: &[Index<Federation>],
     ) -> Result<(), Rejection> {
         let subject = action.subject().map(|subject| self.find(subject)).transpose()?;
-        let counts = |index: &&Index<Federation>| self.is_on_council(**index) && Some(**index) != subject;
-        let (present, needed) = (affected.iter().filter(counts).count(), self.council_quorum());
-        if present < needed {
-            return Err(Rejection::CouncilQuorum { action: action.name(), present, needed });
+        let verdict = self.votes().require_quorum(action.name(), affected, subject);
+
+        // Under earlier rules, former members may hold the votes. The present ones must be able to end that.
+        let members = self.votes_of_members().filter(|_| *action == RulesVersion::FOURTH.adoption());
+        match members.map(|votes| votes.require_quorum(action.name(), affected, subject)) {
+            Some(Ok(())) => Ok(()),
+            _ => verdict,
         }
-        Ok(())
     }
 
     /// Checks that the approvers of an action are still a quorum. A proposal can stay pending for years, and former
@@ -104,21 +97,7 @@ impl Registry {
         if !self.rules.are_third() {
             return Ok(());
         }
-        let stays = |index: &Index<Federation>| self.federations.at(*index).status != Status::Dissolved;
-        let approvers: Vec<_> = approvers.iter().copied().filter(stays).collect();
-        self.require_council_quorum(action, &approvers).map_err(|_| ActionError::QuorumLost(action.name()))
-    }
-
-    /// Returns the number of the council's federations that can vote. Dissolved federations can't, though
-    /// their nodes stay until they are removed. Suspended and quarantined ones still count: otherwise a few
-    /// could stop the others one by one.
-    fn voters(&self) -> usize {
-        if !self.rules.are_second() {
-            return self.indexes.council;
-        }
-        let members: BTreeSet<_> = self.indexes.seats.values().copied().collect();
-        let stays = |index: &Index<Federation>| self.federations.at(*index).status != Status::Dissolved;
-        members.into_iter().filter(|index| self.is_on_council(*index) && stays(index)).count()
+        self.require_council_quorum(action, approvers).map_err(|_| ActionError::QuorumLost(action.name()))
     }
 
     /// Checks that an action can be carried out now.
@@ -140,7 +119,7 @@ impl Registry {
             Action::CouncilAdd(member) => {
                 let federation = &member.federation;
                 match status_of(federation)? {
-                    Status::Active if self.is_on_council(find(federation)?) => {
+                    Status::Active if self.decided_seat_of(find(federation)?).is_some() => {
                         Err(ActionError::Membership { federation: federation.clone(), member: true })
                     }
                     Status::Active => {
@@ -151,16 +130,22 @@ impl Registry {
                         if self.federations.at(index).seats.len() >= MAX_SEATS {
                             return Err(ActionError::TooManySeats(federation.clone()));
                         }
-                        check_size(self.indexes.council + 1)
+                        check_size(self.decided_seats().len() + 1)
                     }
                     status => Err(refuse(federation, status)),
                 }
             }
             Action::CouncilRemove(federation) => {
-                if !self.is_on_council(find(federation)?) {
+                let index = find(federation)?;
+                let Some(link) = self.decided_seat_of(index) else {
                     return Err(ActionError::Membership { federation: federation.clone(), member: false });
+                };
+                if !self.indexes.seats.contains_key(&link)
+                    && self.federations.at(index).seats.len() >= MAX_SEATS
+                {
+                    return Err(ActionError::TooManySeats(federation.clone()));
                 }
-                check_size(self.indexes.council - 1)
+                check_size(self.decided_seats().len() - 1)
             }
             Action::Suspend(federation) => match status_of(federation)? {
                 Status::Active => Ok(()),
@@ -181,14 +166,34 @@ impl Registry {
                     return Err(ActionError::NotRecoverable(federation.clone()));
                 }
                 let mut keys = recovery.admin.keys().iter().map(KeyBytes::from);
-                let taken = keys.find(|key| self.keys.find(key).is_some());
+                let taken = keys.find(|key| self.keys.is_taken(key));
                 taken.map_or(Ok(()), |key| Err(ActionError::KeyTaken(key)))
             }
-            Action::AdoptRules(asked) if *asked <= self.rules => {
-                Err(ActionError::OldRules { asked: *asked, current: self.rules })
-            }
-            Action::AdoptRules(_) | Action::AdoptLaterRules(_) => Ok(()),
+            Action::AdoptRules(asked) => self.check_adoption(name, asked.number()),
+            Action::AdoptLaterRules(number) => self.check_adoption(name, *number),
         }
+    }
+
+    fn check_adoption(&self, action: &'static str, number: u8) -> Result<(), ActionError> {
+        if number > self.rules.number() {
+            return Ok(());
+        }
+        if let Some(asked) = RegistryRules::numbered(number).filter(|_| !self.rules.are_fourth()) {
+            return Err(ActionError::OldRules { asked, current: self.rules.base() });
+        }
+        let problem = DecodeError::Value { what: "successor of the rules in force", value: number.into() };
+        Err(ActionError::Payload { action, problem: problem.into() })
+    }
+
+    /// Records that a proposal removed a federation's seat. A member that joined by signatures has no record yet.
+    fn remove_seat(&mut self, index: Index<Federation>, proposal: ProposalId) {
+        let Some(link) = self.decided_seat_of(index) else { return };
+        let seats = &mut self.federations.at_mut(index).seats;
+        match seats.iter_mut().rfind(|seat| seat.link == link) {
+            Some(seat) => seat.removed_by = Some(proposal),
+            None => seats.push(CouncilSeat { link, added_by: None, removed_by: Some(proposal) }),
+        }
+        self.indexes.seats.insert(link, index);
     }
 
     /// Executes an action that [`check_action`](Self::check_action) accepted.
@@ -200,15 +205,11 @@ impl Registry {
                     let seat = CouncilSeat { link, added_by: Some(proposal), removed_by: None };
                     self.federations.at_mut(index).seats.push(seat);
                     self.indexes.seats.insert(link, index);
-                    self.indexes.council += 1;
                 }
             }
             Action::CouncilRemove(federation) => {
-                if let Ok(index) = self.find(federation)
-                    && let Some(seat) = self.federations.at_mut(index).seats.last_mut()
-                {
-                    seat.removed_by = Some(proposal);
-                    self.indexes.council -= 1;
+                if let Ok(index) = self.find(federation) {
+                    self.remove_seat(index, proposal);
                 }
             }
             Action::Suspend(federation) => self.set_status(federation, Status::Suspended),
@@ -223,8 +224,11 @@ impl Registry {
                     self.replace_admins(index, &recovery.admin);
                 }
             }
-            Action::AdoptRules(rules) => self.adopt(*rules),
-            Action::AdoptLaterRules(number) => self.later_rules = Some(*number),
+            Action::AdoptRules(rules) => self.adopt((*rules).into()),
+            Action::AdoptLaterRules(number) => match RulesVersion::numbered(*number) {
+                Some(rules) => self.adopt(rules),
+                None => self.later_rules = Some(*number),
+            },
         }
     }
 
@@ -277,7 +281,7 @@ impl Registry {
         evidence: &[u8],
     ) -> Result<Step<'static>, Rejection> {
         let accused = operation.accused.ok_or(Rejection::UnverifiedEvidence)?;
-        let federation = *self.indexes.seats.get(&accused).ok_or(Rejection::UnknownMember(accused))?;
+        let federation = self.federation_of_member(&accused).ok_or(Rejection::UnknownMember(accused))?;
         let evidence = Digest::of(evidence);
         self.check_evidence(federation, &evidence)?;
         Ok(Step::Quarantine { federation, evidence })

@@ -34,7 +34,7 @@ impl Registry {
         if affected.len() > MAX_AFFECTED {
             return Err(Rejection::TooManyAffected(affected.len()));
         }
-        let serves_pair = affected.len() == 2 && !matches!(obeyed, Ok(Some(_)));
+        let serves_pair = affected.len() == 2 && !self.executes(draft);
         let suspect = if serves_pair || !self.rules.are_second() {
             self.check_reciprocity(author, &affected, at)?
         } else {
@@ -52,6 +52,9 @@ impl Registry {
             self.check_action(action)?;
             self.require_council_quorum(action, &affected)?;
         }
+        if let Some(admission) = self.admission_in(draft)? {
+            self.check_admission(&admission, &affected)?;
+        }
         if !self.proposals.has_room(1) {
             return Err(Rejection::Full("proposals"));
         }
@@ -68,12 +71,12 @@ impl Registry {
     ) -> Index<Proposal> {
         let asks = |index: &Index<Federation>| self.federations.at(*index).settings.requires_external_witness;
         let witness_required = draft.witness() == WitnessRule::Required
-            || (affected.iter().any(asks) && self.has_possible_witness(draft, &affected));
+            || (affected.iter().any(asks) && self.has_possible_witness(author, draft, &affected));
         self.activity.at_mut(Index::new(author.value())).proposals += 1;
         let index = self.proposals.next_index();
         self.insert_proposal(Proposal {
             id: ProposalId(operation.id),
-            body: operation.body.as_slice().into(),
+            body: self.body_of(operation, draft),
             proposer: author,
             affected,
             created_at: at,
@@ -152,14 +155,15 @@ impl Registry {
         at: OrderedTime,
         events: &mut Vec<Event>,
     ) {
+        let is_new = !self.proposals.at(index).is_approved_by(author);
         let proposal = self.proposals.at_mut(index);
         match proposal.approvals.iter_mut().find(|approval| approval.federation == author) {
             Some(approval) => approval.teams |= teams,
             None => proposal.approvals.push(Approval { federation: author, teams, at }),
         }
-        let (id, proposer) = (proposal.id, proposal.proposer);
-        if self.served_by(self.proposals.at(index)).is_some_and(|served| served.contains(&author)) {
-            self.indexes.windows.approved(author, proposer, at);
+        let id = proposal.id;
+        if is_new {
+            self.count_approval(index, author, at);
         }
         events.push(Event::ProposalApprovedBy {
             proposal: id,
@@ -175,7 +179,7 @@ impl Registry {
         }
         self.end(index, ProposalStatus::Approved, events);
         let (id, obeyed) = (self.proposals.at(index).id, self.proposals.at(index).obeyed());
-        let Some(action) = obeyed else { return };
+        let Some(action) = obeyed else { return self.complete_admission(index) };
         let approvers = &self.proposals.at(index).affected;
         let verdict = self.check_action(&action).and_then(|()| self.check_approvers(&action, approvers));
         self.proposals.at_mut(index).outcome = match verdict {
@@ -189,6 +193,14 @@ impl Registry {
                 Outcome::Void
             }
         };
+    }
+
+    fn complete_admission(&mut self, index: Index<Proposal>) {
+        let proposal = self.proposals.at(index);
+        if let Some(Ok(Some(admission))) = proposal.draft().map(|draft| self.admission_in(&draft)) {
+            let approvers = proposal.affected.clone();
+            self.proposals.at_mut(index).outcome = self.carry_out_admission(&admission, &approvers);
+        }
     }
 
     /// Gives a pending proposal its final status.

@@ -23,6 +23,9 @@ pub const MAX_FEDERATIONS: u32 = 1 << 16;
 /// Maximum number of pieces of evidence kept against a federation.
 pub const MAX_EVIDENCE: usize = 64;
 
+/// Added to the encoded status of a federation that the council admitted.
+const ADMITTED: u8 = 0x80;
+
 /// Status of a federation.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -47,8 +50,8 @@ impl Status {
         }
     }
 
-    fn read(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        match reader.u8("status")? {
+    fn of_byte(byte: u8) -> Result<Self, DecodeError> {
+        match byte {
             0 => Ok(Self::Active),
             1 => Ok(Self::Suspended),
             2 => Ok(Self::Quarantined),
@@ -75,7 +78,9 @@ pub(crate) struct Federation {
     pub(crate) id: FederationId,
     pub(crate) created_at: OrderedTime,
     pub(crate) status: Status,
-    /// Its memberships in the council, past ones included. Only the last can be current.
+    /// True if the council admitted it.
+    pub(crate) admitted: bool,
+    /// Its memberships in the council, past ones included.
     pub(crate) seats: Vec<CouncilSeat>,
     pub(crate) settings: Settings,
     pub(crate) threshold: u8,
@@ -109,7 +114,7 @@ impl Federation {
     pub(crate) fn layout(&self, out: &mut Vec<u8>) {
         out.short(self.id.as_str());
         out.u64(self.created_at.0);
-        out.u8(self.status.byte());
+        out.u8(self.status.byte() | if self.admitted { ADMITTED } else { 0 });
         out.list(&self.seats, |out, seat| seat.layout(out));
         self.settings.layout(out);
         out.u8(self.threshold);
@@ -118,10 +123,14 @@ impl Federation {
     }
 
     pub(crate) fn read(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let id = reader.federation()?;
+        let created_at = reader.time("creation")?;
+        let status = reader.u8("status")?;
         Ok(Self {
-            id: reader.federation()?,
-            created_at: reader.time("creation")?,
-            status: Status::read(reader)?,
+            id,
+            created_at,
+            status: Status::of_byte(status & !ADMITTED)?,
+            admitted: status & ADMITTED != 0,
             seats: reader.list("places on the council", MAX_SEATS, CouncilSeat::read)?,
             settings: Settings::read(reader)?,
             threshold: reader.u8("threshold")?,
@@ -274,10 +283,12 @@ impl Registry {
         keys.sort_unstable();
         self.require_newcomers(operation, &keys)?;
         let foreign = |signer: &&[u8; 32]| keys.binary_search_by(|key| key.as_bytes().cmp(signer)).is_err();
-        if let Some(signer) = operation.signers.iter().find(foreign) {
+        let sponsor = operation.signers.iter().find(|signer| self.is_sponsor(&KeyBytes(**signer)));
+        let is_stray = |signer: &&[u8; 32]| !self.rules.are_fourth() || !self.is_sponsor(&KeyBytes(**signer));
+        if let Some(signer) = operation.signers.iter().filter(foreign).find(is_stray) {
             return Err(Rejection::StraySigner(KeyBytes(*signer)));
         }
-        Ok(Step::Register(registration))
+        Ok(Step::Register { registration, is_sponsored: sponsor.is_some() })
     }
 
     pub(crate) fn register(
@@ -292,6 +303,7 @@ impl Registry {
             id: operation.operation.federation.clone(),
             created_at: at,
             status: Status::Active,
+            admitted: false,
             seats: Vec::new(),
             settings: settings.clone(),
             threshold: admin.threshold(),
@@ -366,7 +378,7 @@ impl Registry {
             created_at: federation.created_at,
             status: federation.status,
             operational: federation.is_operational(),
-            on_council: federation.is_on_council(),
+            on_council: self.is_on_council(index),
             settings: federation.settings.clone(),
             threshold: federation.threshold,
             admin_keys: keys(&links.admins),

@@ -61,7 +61,7 @@ impl Registry {
                 id: id.clone(),
                 name: settings.name.clone(),
                 status: *status,
-                on_council: federation.is_on_council(),
+                on_council: self.is_on_council(index),
                 reputation: self.reputation_of(index),
             }
         });

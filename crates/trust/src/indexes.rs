@@ -9,6 +9,7 @@ use crate::{
     FederationId, KeyBytes, OrderedTime, ProposalId, ProposalStatus,
     collusion::Windows,
     federation::Federation,
+    growth::{FEDERATION_BYTES, TRUST_BYTES, proposal_bytes},
     keys::{Key, Role},
     proposal::Proposal,
     table::Index,
@@ -27,6 +28,8 @@ pub(crate) struct Links {
     pub(crate) proposed: Vec<Index<Proposal>>,
     /// Pending proposals that affect the federation.
     pub(crate) awaiting: BTreeSet<Index<Proposal>>,
+    /// Weight of the federation's records, in bytes.
+    pub(crate) weight: u64,
 }
 
 impl Links {
@@ -59,28 +62,38 @@ pub(crate) struct Indexes {
     pub(crate) windows: Windows,
     /// The federation of each link key that a member has, or had, as far as the registry knows.
     pub(crate) seats: BTreeMap<KeyBytes, Index<Federation>>,
-    /// Number of federations on the council.
-    pub(crate) council: usize,
+    /// The federations that the council admitted.
+    pub(crate) admitted: BTreeSet<Index<Federation>>,
+    /// Weight of the records of all federations, in bytes.
+    pub(crate) weight: u64,
 }
 
 impl Indexes {
+    pub(crate) fn charge(&mut self, federation: Index<Federation>, bytes: u64) {
+        self.links[federation.place()].weight += bytes;
+        self.weight += bytes;
+    }
+
     pub(crate) fn add_federation(&mut self, index: Index<Federation>, federation: &Federation) {
         self.federations.insert(federation.id.clone(), index);
         let teams = federation.teams.iter().map(|_| Vec::new()).collect();
         self.links.push(Links { teams, ..Links::default() });
-        self.council += usize::from(federation.is_on_council());
+        self.charge(index, FEDERATION_BYTES);
+        self.admitted.extend(federation.admitted.then_some(index));
         self.seats.extend(federation.seats.iter().map(|seat| (seat.link, index)));
     }
 
     pub(crate) fn add_trust(&mut self, index: Index<Trust>, trust: &Trust) {
         self.trusts.insert((trust.source, trust.target), index);
         self.links[trust.target.place()].trusted_by.push(index);
+        self.charge(trust.source, TRUST_BYTES);
     }
 
     /// Indexes a proposal, but not its collusion windows, which need their times in order.
     pub(crate) fn add_proposal(&mut self, index: Index<Proposal>, proposal: &Proposal) {
         self.proposals.insert(proposal.id, index);
         self.links[proposal.proposer.place()].proposed.push(index);
+        self.charge(proposal.proposer, proposal_bytes(proposal.body.full_length, proposal.affected.len()));
         if proposal.status == ProposalStatus::Pending {
             self.deadlines.insert((proposal.expires_at, index));
             for federation in &proposal.affected {

@@ -6,8 +6,10 @@ use jurat_crypto::VerifyingKey;
 
 use crate::{
     Event, FederationId, KeyBytes, KeyGroup, KeyStanding, OrderedTime, Registry, Rejection, Revocation,
+    RevocationTerms,
     apply::Step,
     federation::Federation,
+    growth::KEY_BYTES,
     keys::{Key, MAX_ATTESTORS, MAX_GRACE_DAYS, ROTATION_INTERVAL_DAYS, Role},
     operation::{CheckedOperation, KeySet, MAX_KEYS, Rotation},
     table::Index,
@@ -99,6 +101,9 @@ impl Registry {
         grace_until: OrderedTime,
     ) -> Result<Step<'a>, Rejection> {
         let index = self.known_key(author, key)?;
+        if let Some(terms) = RevocationTerms::read(grace_until).filter(|_| self.rules.are_fourth()) {
+            return self.plan_revocation_on_terms(author, index, terms);
+        }
         if let Some(Revocation { grace_until: known, .. }) = self.keys.table.at(index).revocation {
             let works = self.rules.are_third() && at <= known;
             let sooner = works.then(|| self.end_of_grace(at, grace_until)).transpose()?;
@@ -108,21 +113,26 @@ impl Registry {
             };
         }
         let grace_until = self.end_of_grace(at, grace_until)?;
+        self.require_spare_key(author, self.keys.table.at(index).role)?;
+        Ok(Step::RevokeKey { key: index, grace_until })
+    }
+
+    /// Checks that a group can lose one of its keys in use, and still meet its threshold.
+    pub(crate) fn require_spare_key(&self, author: Index<Federation>, role: Role) -> Result<(), Rejection> {
         let federation = self.federations.at(author);
-        let role = self.keys.table.at(index).role;
         let (group, threshold) = match role {
             Role::Admin => (KeyGroup::Admin, federation.threshold),
             Role::Team(place) => {
                 let team = &federation.teams[usize::from(place)];
                 (KeyGroup::Team(team.id.clone()), team.threshold)
             }
-            Role::Attestor => return Ok(Step::RevokeKey { key: index, grace_until }),
+            Role::Attestor => return Ok(()),
         };
         let keys = self.keys_in_use(author, role).len() - 1;
         if keys < threshold.into() {
             return Err(Rejection::ThresholdOutOfReach { group, keys, threshold });
         }
-        Ok(Step::RevokeKey { key: index, grace_until })
+        Ok(())
     }
 
     /// Returns the last moment at which a key's signatures count if it is replaced or revoked at this time.
@@ -207,6 +217,9 @@ impl Registry {
         revocation: Revocation,
         events: &mut Vec<Event>,
     ) {
+        if self.rules.are_fourth() {
+            self.note_revocation(index, None);
+        }
         let mut revoked = alloc::vec![index];
         if self.rules.are_third() {
             // The person could otherwise go on signing with an earlier key that is still in its grace period.
@@ -250,7 +263,7 @@ impl Registry {
 
     /// Takes a key out of use, and returns the recorded revocation. Shortening a grace period keeps the original
     /// time of revocation.
-    fn retire_key(&mut self, index: Index<Key>, revocation: Revocation) -> Revocation {
+    pub(crate) fn retire_key(&mut self, index: Index<Key>, revocation: Revocation) -> Revocation {
         let key = self.keys.table.at_mut(index);
         let revoked_at = key.revocation.map_or(revocation.revoked_at, |known| known.revoked_at);
         let revocation = Revocation { revoked_at, ..revocation };
@@ -268,6 +281,7 @@ impl Registry {
         predecessor: Option<Index<Key>>,
     ) {
         let index = self.keys.add(key, author, role, predecessor);
+        self.indexes.charge(author, KEY_BYTES);
         self.indexes.links[author.place()].keys_mut(role).push(index);
     }
 
@@ -277,7 +291,7 @@ impl Registry {
 }
 
 /// Returns the end of an empty grace period, which does not even cover operations of the same batch.
-const fn just_before(at: OrderedTime) -> OrderedTime {
+pub(crate) const fn just_before(at: OrderedTime) -> OrderedTime {
     OrderedTime(at.0.saturating_sub(1))
 }
 

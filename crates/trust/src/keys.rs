@@ -11,8 +11,9 @@ use jurat_crypto::VerifyingKey;
 use serde::{Serialize, Serializer};
 
 use crate::{
-    DecodeError, OrderedTime,
+    DecodeError, OrderedTime, Revoker,
     federation::Federation,
+    revocation::Notice,
     table::{Index, Record, Table},
     wire::{self, Read, Reader, Write},
 };
@@ -147,17 +148,38 @@ pub(crate) struct Keys {
     by_key: BTreeMap<KeyBytes, Index<Key>>,
     /// The keys that followed a person's first key, oldest first.
     successors: BTreeMap<Index<Key>, Vec<Index<Key>>>,
+    /// Revocations under the fourth rules, also of keys that were never registered.
+    pub(crate) notices: Table<Notice>,
+    notices_by_key: BTreeMap<(KeyBytes, Revoker), Index<Notice>>,
 }
 
 impl PartialEq for Keys {
     fn eq(&self, other: &Self) -> bool {
-        self.table == other.table
+        self.table == other.table && self.notices == other.notices
     }
 }
 
 impl Keys {
     pub(crate) fn find(&self, key: &KeyBytes) -> Option<Index<Key>> {
         self.by_key.get(key).copied()
+    }
+
+    /// Returns true if a key was registered or has revoked itself, so that nobody can register it.
+    pub(crate) fn is_taken(&self, key: &KeyBytes) -> bool {
+        self.by_key.contains_key(key) || self.notice(*key, Revoker::Itself).is_some()
+    }
+
+    pub(crate) fn notice(&self, key: KeyBytes, revoker: Revoker) -> Option<&Notice> {
+        self.notices_by_key.get(&(key, revoker)).map(|index| self.notices.at(*index))
+    }
+
+    /// Adds a notice. A later one by the same revoker only corrects the claim.
+    pub(crate) fn record(&mut self, notice: Notice) {
+        let known = self.notices_by_key.entry((notice.key, notice.revoker));
+        let index = *known.or_insert_with(|| self.notices.push(notice));
+        if notice.stolen_since.is_some() {
+            self.notices.at_mut(index).stolen_since = notice.stolen_since;
+        }
     }
 
     /// Adds a stored key. Returns false if it was there already.
@@ -192,7 +214,9 @@ impl Keys {
 
     pub(crate) fn standing(&self, key: &KeyBytes, at: OrderedTime) -> KeyStanding {
         match self.find(key).map(|index| self.table.at(index).revocation) {
-            None => KeyStanding::Unknown,
+            None => self
+                .notice(*key, Revoker::Itself)
+                .map_or(KeyStanding::Unknown, |notice| KeyStanding::Revoked(notice.revocation())),
             Some(None) => KeyStanding::InUse,
             Some(Some(revocation)) if at <= revocation.grace_until => KeyStanding::InGrace(revocation),
             Some(Some(revocation)) => KeyStanding::Revoked(revocation),

@@ -4,6 +4,7 @@
 extern crate alloc;
 
 mod action;
+mod admission;
 mod apply;
 mod authority;
 mod bootstrap;
@@ -14,17 +15,23 @@ mod drawing;
 mod event;
 mod federation;
 mod graph;
+mod growth;
 mod indexes;
 mod key_changes;
+mod key_report;
 mod keys;
+mod membership;
 mod operation;
 mod policy;
+mod precaution;
 mod proof;
 mod proposal;
+mod proposal_body;
 mod registry;
 mod rejection;
 mod reputation;
 mod resolution;
+mod revocation;
 mod rules;
 mod score;
 mod sequence;
@@ -38,6 +45,7 @@ mod wire;
 mod witness;
 
 pub use action::{Action, ActionError, MAX_PAYLOAD_BYTES, NewMember, Recovery};
+pub use admission::Admission;
 pub use bootstrap::{BootstrapStatus, Caps, NextLevel};
 pub use collusion::{CollusionReport, Figures, Health, Reciprocity, Risk};
 pub use council::{CouncilSeat, MAX_COUNCIL, MAX_SEATS, MIN_COUNCIL};
@@ -45,6 +53,7 @@ pub use event::Event;
 pub use federation::{FederationView, MAX_EVIDENCE, MAX_FEDERATIONS, Status};
 pub use graph::{GraphFederation, GraphTrust, TrustGraph};
 pub use key_changes::RetiredKey;
+pub use key_report::{KeyReport, KeyRole, Voucher};
 pub use keys::{KeyBytes, KeyStanding, MAX_ATTESTORS, MAX_GRACE_DAYS, Revocation};
 pub use operation::{
     Act, CheckedOperation, Checks, DEFAULT_MIN_TEAM_COUNT, Draft, KeyGroup, KeySet, MAX_ACCUSATION_BYTES,
@@ -60,7 +69,8 @@ pub use proposal::{
 pub use registry::{Registry, Size};
 pub use rejection::Rejection;
 pub use resolution::BULLETIN_PRICE;
-pub use rules::RegistryRules;
+pub use revocation::{RevocationTerms, Revoker};
+pub use rules::{RegistryRules, RulesVersion};
 pub use score::{Score, ScoreError};
 pub use sequence::{MAX_SEQUENCE_STEP, SequenceDomain};
 pub use snapshot::SnapshotError;
@@ -73,3 +83,9 @@ pub use time::{MILLIS_PER_DAY, OrderedTime};
 pub use trust::{Relationship, TrustView};
 pub use wire::DecodeError;
 pub use witness::{EligibleWitness, Requirements};
+
+/// Items for the other crates of Jurat. They may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::{membership::Roster, snapshot::Revision};
+}

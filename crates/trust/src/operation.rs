@@ -74,7 +74,7 @@ pub enum Act {
     RevokeKey {
         /// The key.
         key: VerifyingKey,
-        /// Last moment at which the key's signatures count.
+        /// Last moment at which the key's signatures count, or [terms](crate::RevocationTerms).
         grace_until: OrderedTime,
     },
     /// Establishes trust in another federation, or changes the relationship.
@@ -368,6 +368,10 @@ impl Draft {
     #[must_use]
     pub fn with_witness(self, witness: WitnessRule) -> Self {
         Self { witness: Some(witness), ..self }
+    }
+
+    pub(crate) fn without_payload(self) -> Self {
+        Self { payload: Vec::new(), ..self }
     }
 
     /// Returns the requirement of a witness.

@@ -13,7 +13,7 @@ use alloc::{boxed::Box, vec::Vec};
 use jurat_crypto::{Digest, NetworkId};
 
 use crate::{
-    Action, DecodeError, Outcome, ProposalId, Registry, RegistryRules,
+    Action, DecodeError, Outcome, ProposalId, Registry, RulesVersion,
     operation::{Act, OPERATION, Operation},
     table::node_hash,
     wire::{Read, Reader, Write},
@@ -72,7 +72,7 @@ impl Registry {
             head,
             number: index.value(),
             path,
-            operation: record.body.clone(),
+            operation: record.body.bytes.clone(),
             state: state.into(),
         })
     }
@@ -87,7 +87,7 @@ impl ActionProof {
         digest: &Digest,
     ) -> Result<(ProposalId, Action), ActionProofError> {
         let is_of = |rules| Registry::digest_of(rules, network, &self.head) == *digest;
-        if !RegistryRules::ALL.into_iter().any(is_of) {
+        if !RulesVersion::all().any(is_of) {
             return Err(ActionProofError::OtherRegistry(*digest));
         }
         let id = ProposalId(Digest::of(&OPERATION.message(network, &self.operation)));

@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 use crate::{
     Action, ActionType, DecodeError, Description, FederationId, OrderedTime, Registry, TeamId,
     federation::Federation,
-    operation::{Act, Draft, MAX_AFFECTED, OPERATION, Operation},
+    operation::{Act, Draft, MAX_AFFECTED, Operation},
+    proposal_body::Body,
     table::{Index, Record},
     wire::{Read, Reader, Write},
 };
@@ -118,7 +119,7 @@ pub(crate) struct Witnessed {
 pub(crate) struct Proposal {
     pub(crate) id: ProposalId,
     /// The operation that created the proposal. The proposal's id is its digest.
-    pub(crate) body: Box<[u8]>,
+    pub(crate) body: Body,
     pub(crate) proposer: Index<Federation>,
     /// The proposer and the federations named in the body, ascending and without duplicates.
     pub(crate) affected: Box<[Index<Federation>]>,
@@ -152,7 +153,7 @@ impl Proposal {
 
     /// Returns the draft from which the proposal was created.
     pub(crate) fn draft(&self) -> Option<Draft> {
-        match Operation::decode(&self.body).ok()?.act {
+        match Operation::decode(&self.body.bytes).ok()?.act {
             Act::Propose(draft) => Some(draft),
             _ => None,
         }
@@ -194,9 +195,8 @@ impl Proposal {
         find: impl Fn(&FederationId) -> Option<Index<Federation>>,
     ) -> Result<Self, DecodeError> {
         const UNKNOWN: DecodeError = DecodeError::None("federation of the proposal");
-        let length = usize::try_from(reader.u32("length of the proposal")?).unwrap_or(usize::MAX);
-        let body = reader.bytes(length, "proposal")?;
-        let operation = Operation::decode(body)?;
+        let (id, body) = Body::read(reader, network)?;
+        let operation = Operation::decode(&body.bytes)?;
         let Act::Propose(draft) = &operation.act else {
             return Err(DecodeError::None("draft"));
         };
@@ -223,8 +223,8 @@ impl Proposal {
             Ok(Witnessed { federation, team: reader.u8("team")?, at: reader.time("testimony")? })
         })?;
         Ok(Self {
-            id: ProposalId(Digest::of(&OPERATION.message(network, body))),
-            body: body.into(),
+            id,
+            body,
             proposer,
             affected: collapse(affected),
             created_at,
@@ -304,7 +304,7 @@ pub struct ProposalView {
     pub action: ActionType,
     /// The proposer's description, for people.
     pub description: Description,
-    /// Parameters of the action.
+    /// Parameters of the action; empty if a node [left them to its log](Registry::entry_with_payload).
     pub payload: Vec<u8>,
     /// Time at which the proposal was made.
     pub created_at: OrderedTime,

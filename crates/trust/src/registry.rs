@@ -6,10 +6,11 @@ use jurat_crypto::{Digest, NetworkId, VerifyingKey};
 
 use crate::{
     CouncilSeat, Event, FederationId, KeyBytes, Name, OrderedTime, Policy, RegistryRules, Rejection,
-    Settings, Status,
+    RulesVersion, Settings, Status,
     federation::{Activity, Federation},
     indexes::Indexes,
     keys::{Keys, Role},
+    membership::Roster,
     proposal::Proposal,
     table::{Index, Table},
     trust::Trust,
@@ -24,7 +25,9 @@ pub struct Registry {
     asked_at: OrderedTime,
     /// The version of adopted rules that this program doesn't know. Not part of the state.
     pub(crate) later_rules: Option<u8>,
-    pub(crate) rules: RegistryRules,
+    /// The members that order the log. Not part of the state: it follows from the council's history.
+    pub(crate) roster: Option<Roster>,
+    pub(crate) rules: RulesVersion,
     pub(crate) policy: Policy,
     pub(crate) federations: Table<Federation>,
     /// Has a record for each federation, at the same index.
@@ -54,12 +57,13 @@ impl Eq for Registry {}
 
 impl Registry {
     /// Creates a registry without federations.
-    pub(crate) fn empty(network: NetworkId, rules: RegistryRules, time: OrderedTime, policy: Policy) -> Self {
+    pub(crate) fn empty(network: NetworkId, rules: RulesVersion, time: OrderedTime, policy: Policy) -> Self {
         Self {
             network,
             time,
             asked_at: OrderedTime(0),
             later_rules: None,
+            roster: None,
             rules,
             policy,
             federations: Table::default(),
@@ -87,6 +91,15 @@ impl Registry {
         network: NetworkId,
         founders: impl IntoIterator<Item = (FederationId, VerifyingKey)>,
     ) -> Result<Self, Rejection> {
+        Self::founded_with(rules.into(), network, founders)
+    }
+
+    /// Like [`founded_under`](Self::founded_under), for any version of the rules.
+    pub fn founded_with(
+        rules: RulesVersion,
+        network: NetworkId,
+        founders: impl IntoIterator<Item = (FederationId, VerifyingKey)>,
+    ) -> Result<Self, Rejection> {
         let mut registry = Self::empty(network, rules, OrderedTime(0), Policy::default());
         for (id, key) in founders {
             let key = KeyBytes::from(&key);
@@ -102,6 +115,7 @@ impl Registry {
                 id,
                 created_at: OrderedTime(0),
                 status: Status::Active,
+                admitted: false,
                 seats: alloc::vec![CouncilSeat { link: key, added_by: None, removed_by: None }],
                 settings: Settings::new(name),
                 threshold: 1,
@@ -138,8 +152,14 @@ impl Registry {
 
     /// Returns the version of the rules by which the registry judges.
     #[must_use]
-    pub const fn rules(&self) -> RegistryRules {
+    pub const fn version(&self) -> RulesVersion {
         self.rules
+    }
+
+    /// Returns the [base](RulesVersion::base) of the registry's [version](Self::version).
+    #[must_use]
+    pub const fn rules(&self) -> RegistryRules {
+        self.rules.base()
     }
 
     /// Sets the time for which queries are answered. In a quiet network the last batch may be days old, while
@@ -175,8 +195,8 @@ impl Registry {
     /// byte.
     ///
     /// ```text
-    /// digest = H( "jurat/v1/registry" LF (v2 under the second rules, v3 under the third) || network id(32) || time (u64) || policy (u32 each)
-    ///          || for federations, activity, keys, trust, proposals: number of records (u32) || root(32) )
+    /// digest = H( "jurat/v1/registry" LF (vN under version N of the rules) || network id(32) || time (u64) || policy (u32 each)
+    ///          || for federations, activity, keys, trust, notices (from version 4), proposals: number of records (u32) || root(32) )
     /// ```
     ///
     /// The roots are Merkle tree hashes over the records. Only records that changed since the last
@@ -187,13 +207,9 @@ impl Registry {
     }
 
     /// Returns the digest of a network's registry with this state under these rules.
-    pub(crate) fn digest_of(rules: RegistryRules, network: NetworkId, committed: &[u8]) -> Digest {
-        let label: &[u8] = match rules {
-            RegistryRules::First => b"jurat/v1/registry\n",
-            RegistryRules::Second => b"jurat/v2/registry\n",
-            RegistryRules::Third => b"jurat/v3/registry\n",
-        };
-        Digest::of_parts(&[label, network.0.as_bytes(), committed])
+    pub(crate) fn digest_of(rules: RulesVersion, network: NetworkId, committed: &[u8]) -> Digest {
+        let label = alloc::format!("jurat/v{rules}/registry\n");
+        Digest::of_parts(&[label.as_bytes(), network.0.as_bytes(), committed])
     }
 
     /// Returns the input of the digest after the network id.
@@ -204,6 +220,9 @@ impl Registry {
         self.activity.commitment(&mut out);
         self.keys.table.commitment(&mut out);
         self.trusts.commitment(&mut out);
+        if self.rules.are_fourth() {
+            self.keys.notices.commitment(&mut out);
+        }
         self.proposals.commitment(&mut out);
         out
     }
@@ -214,6 +233,7 @@ impl Registry {
         self.federations.settle();
         self.activity.settle();
         self.keys.table.settle();
+        self.keys.notices.settle();
         self.trusts.settle();
         self.proposals.settle();
         self.digest()
@@ -233,7 +253,7 @@ impl Registry {
     }
 
     /// Switches to newer rules. Founders become as old as the oldest record.
-    pub(crate) fn adopt(&mut self, rules: RegistryRules) {
+    pub(crate) fn adopt(&mut self, rules: RulesVersion) {
         self.rules = rules;
         let registered = self.federations.iter().map(|(_, federation)| federation.created_at);
         let proposed = self.proposals.iter().next().map(|(_, proposal)| proposal.created_at);

@@ -17,13 +17,14 @@ impl Registry {
     /// certified digests stay valid.
     #[must_use]
     pub fn resolution(&self, action: &ActionType) -> Option<Vec<u8>> {
-        let needed = self.council_quorum();
+        let needed = self.votes().quorum();
+        let seated = self.seated();
         let approved = |proposal: &&Proposal| {
             let name = action.as_str().as_bytes();
             proposal.status == ProposalStatus::Approved
+                && seated.iter().flatten().filter(|holder| proposal.affected.contains(holder)).count() >= needed
                 // Avoids decoding nearly all other proposals.
-                && proposal.body.windows(name.len()).any(|part| part == name)
-                && proposal.affected.iter().filter(|index| self.is_on_council(**index)).count() >= needed
+                && proposal.body.bytes.windows(name.len()).any(|part| part == name)
         };
         let approved = self.proposals.newest_first().filter(approved);
         let mut drafts = approved.filter_map(Proposal::draft);

@@ -6,7 +6,9 @@
 
 use core::fmt;
 
-/// A version of the rules.
+use crate::Action;
+
+/// One of the first three versions of the rules. [`RulesVersion`] names the later ones too.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum RegistryRules {
     /// The first version. Networks begin with it if their genesis names no version.
@@ -41,7 +43,7 @@ pub enum RegistryRules {
 impl RegistryRules {
     /// All versions, oldest first.
     pub const ALL: [Self; 3] = [Self::First, Self::Second, Self::Third];
-    /// The version with which new networks should begin.
+    /// The last version that this type names. New networks begin with [`RulesVersion::LATEST`].
     pub const LATEST: Self = Self::Third;
 
     /// Returns the version's number.
@@ -50,25 +52,94 @@ impl RegistryRules {
         self as u8
     }
 
-    /// Returns the version with this number, or `None` if this program doesn't know it.
+    /// Returns the version with this number, or `None` if this type doesn't name it.
     #[must_use]
     pub fn numbered(number: u8) -> Option<Self> {
         Self::ALL.into_iter().find(|rules| rules.number() == number)
-    }
-
-    /// Returns true if the changes of the second version apply.
-    pub(crate) fn are_second(self) -> bool {
-        self >= Self::Second
-    }
-
-    /// Returns true if the changes of the third version apply.
-    pub(crate) fn are_third(self) -> bool {
-        self >= Self::Third
     }
 }
 
 impl fmt::Display for RegistryRules {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.number().fmt(f)
+    }
+}
+
+/// Any version of the rules that this program knows.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub struct RulesVersion(u8);
+
+impl RulesVersion {
+    /// The fourth version. It differs from the [third](RegistryRules::Third) as follows:
+    ///
+    /// - Any key can [revoke itself](crate::Operation::self_revocation). A revocation can claim a time of theft,
+    ///   and a federation's can include the key's successors.
+    /// - The council can [admit](crate::Admission) a federation.
+    /// - The votes are those of the members that order the log, however they joined or left.
+    /// - The records of each federation, and of all strangers together, have a maximum size.
+    /// - A stranger's registration doesn't make the council's proposals wait for a witness.
+    /// - A proposal counts for collusion once all affected federations approved it, and never if it affects only
+    ///   its proposer.
+    pub const FOURTH: Self = Self(4);
+    /// The version with which new networks should begin.
+    pub const LATEST: Self = Self::FOURTH;
+
+    /// Returns the version's number.
+    #[must_use]
+    pub const fn number(self) -> u8 {
+        self.0
+    }
+
+    /// Returns the version with this number, or `None` if this program doesn't know it.
+    #[must_use]
+    pub fn numbered(number: u8) -> Option<Self> {
+        Self::all().find(|version| version.0 == number)
+    }
+
+    /// Returns this version if [`RegistryRules`] names it, and otherwise the third, on which it builds.
+    #[must_use]
+    pub const fn base(self) -> RegistryRules {
+        match self.0 {
+            1 => RegistryRules::First,
+            2 => RegistryRules::Second,
+            _ => RegistryRules::Third,
+        }
+    }
+
+    /// Returns the action that adopts this version.
+    #[must_use]
+    pub fn adoption(self) -> Action {
+        RegistryRules::numbered(self.0).map_or(Action::AdoptLaterRules(self.0), Action::AdoptRules)
+    }
+
+    pub(crate) fn all() -> impl Iterator<Item = Self> {
+        (1..=Self::LATEST.0).map(Self)
+    }
+
+    /// Returns true if the changes of the second version apply.
+    pub(crate) const fn are_second(self) -> bool {
+        self.0 >= 2
+    }
+
+    /// Returns true if the changes of the third version apply.
+    pub(crate) const fn are_third(self) -> bool {
+        self.0 >= 3
+    }
+
+    /// Returns true if the changes of the fourth version apply.
+    pub(crate) const fn are_fourth(self) -> bool {
+        self.0 >= 4
+    }
+}
+
+impl From<RegistryRules> for RulesVersion {
+    fn from(rules: RegistryRules) -> Self {
+        Self(rules.number())
+    }
+}
+
+impl fmt::Display for RulesVersion {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
     }
 }

@@ -4,7 +4,7 @@ use core::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::RegistryRules;
+use crate::RulesVersion;
 
 /// Maximum distance between a sequence number and the last one, so that no single operation can use up a
 /// domain's numbers. It leaves room for times in milliseconds as sequence numbers.
@@ -14,7 +14,7 @@ pub const MAX_SEQUENCE_STEP: u64 = 1 << 48;
 const MAX_HIGH_SEQUENCE_STEP: u64 = 1 << 16;
 
 /// Returns the highest sequence number that may follow `last`.
-pub(crate) fn highest_after(last: u64, rules: RegistryRules) -> u64 {
+pub(crate) fn highest_after(last: u64, rules: RulesVersion) -> u64 {
     if rules.are_third() {
         last.saturating_add(MAX_HIGH_SEQUENCE_STEP).max(MAX_SEQUENCE_STEP)
     } else {

@@ -6,6 +6,7 @@
 //!         || number (u32) || keys
 //!         || number (u32) || trust relations
 //!         || number (u32) || for each proposal: length (u32) || operation that made it || state
+//!         || from the fourth rules on: number (u32) || notices
 //! ```
 //!
 //! Records are in the order of their indexes and encoded as they are hashed. Proposals are an exception: the
@@ -17,12 +18,14 @@ use jurat_crypto::{Digest, NetworkId};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 
 use crate::{
-    DecodeError, OrderedTime, Policy, ProposalStatus, Registry, RegistryRules,
+    DecodeError, OrderedTime, Policy, ProposalStatus, Registry, RulesVersion,
     collusion::Windows,
     federation::{Activity, Federation},
+    growth::KEY_BYTES,
     keys::{Key, Role},
     proposal::Proposal,
-    table::{Index, Record},
+    revocation::Notice,
+    table::{Index, Record, Table},
     trust::Trust,
     wire::{Read, Reader, Write},
 };
@@ -46,51 +49,127 @@ pub enum SnapshotError {
     },
 }
 
+/// Maximum weight of a registry that a node stores whole, in bytes.
+const MAX_WHOLE_BYTES: u64 = 1 << 20;
+
+/// A moment in the life of one registry in memory. The default is before its first record.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct Revision(u64);
+
+/// Writes a snapshot as numbered parts. Each table is a section: its length, and then its records.
+struct Parts<'a> {
+    sink: &'a mut dyn FnMut(u64, &[u8]),
+    since: u64,
+    section: u64,
+    buffer: Vec<u8>,
+}
+
+impl Parts<'_> {
+    fn write(&mut self, place: u32, layout: impl FnOnce(&mut Vec<u8>)) {
+        self.buffer.clear();
+        layout(&mut self.buffer);
+        (self.sink)((self.section << 32) | u64::from(place), &self.buffer);
+    }
+
+    fn begin_section(&mut self, records: u32) {
+        self.section += 1;
+        self.write(0, |out| out.u32(records));
+    }
+
+    fn table<T>(&mut self, table: &Table<T>, layout: fn(&T, &mut Vec<u8>)) {
+        self.begin_section(table.len());
+        for (index, record) in table.iter() {
+            if table.has_changed_since(index, self.since) {
+                self.write(index.value() + 1, |out| layout(record, out));
+            }
+        }
+    }
+}
+
 impl Registry {
     /// Encodes the whole state. Snapshots are as large as the state, so take one occasionally, not with every
     /// batch.
     #[must_use]
     pub fn snapshot(&self) -> Vec<u8> {
-        let mut out = alloc::vec![self.rules.number()];
-        out.bytes(self.network.0.as_bytes());
-        out.u64(self.time.0);
-        self.policy.layout(&mut out);
-        out.u32(self.federations.len());
-        for (index, federation) in self.federations.iter() {
-            federation.layout(&mut out);
-            self.activity.at(Index::new(index.value())).leaf(&mut out);
-        }
-        out.u32(self.keys.table.len());
-        for (_, key) in self.keys.table.iter() {
-            key.leaf(&mut out);
-        }
-        out.u32(self.trusts.len());
-        for (_, trust) in self.trusts.iter() {
-            trust.layout(&mut out);
-        }
-        out.u32(self.proposals.len());
-        for (_, proposal) in self.proposals.iter() {
-            out.u32(u32::try_from(proposal.body.len()).unwrap_or(u32::MAX));
-            out.bytes(&proposal.body);
-            proposal.layout(&mut out);
-        }
-        out
+        let mut snapshot = Vec::new();
+        self.write_parts(Revision::default(), &mut |_, part| snapshot.extend_from_slice(part));
+        snapshot
     }
 
-    /// Restores the registry from a snapshot if its state has this certified digest.
+    /// Returns true if a node stores the registry in parts, and without long payloads. Earlier programs can't read
+    /// that form, so a small registry under their rules stays whole, and its operator can return to them.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_stored_in_parts(&self) -> bool {
+        self.rules.are_fourth() || self.indexes.weight > MAX_WHOLE_BYTES
+    }
+
+    /// Passes on the parts of the snapshot that changed after a revision, and returns the present revision. Parts
+    /// have numbers above 0. The latest part of each number, in the order of the numbers, makes the snapshot.
+    #[doc(hidden)]
+    pub fn write_parts(&self, Revision(since): Revision, sink: &mut dyn FnMut(u64, &[u8])) -> Revision {
+        let mut parts = Parts { sink, since, section: 0, buffer: Vec::new() };
+        parts.write(1, |out| {
+            out.u8(self.rules.number());
+            out.bytes(self.network.0.as_bytes());
+            out.u64(self.time.0);
+            self.policy.layout(out);
+        });
+
+        parts.begin_section(self.federations.len());
+        for (index, federation) in self.federations.iter() {
+            let activity = Index::new(index.value());
+            if self.federations.has_changed_since(index, since)
+                || self.activity.has_changed_since(activity, since)
+            {
+                parts.write(index.value() + 1, |out| {
+                    federation.layout(out);
+                    self.activity.at(activity).leaf(out);
+                });
+            }
+        }
+        parts.table(&self.keys.table, Key::leaf);
+        parts.table(&self.trusts, Trust::layout);
+        parts.table(&self.proposals, |proposal, out| {
+            proposal.body.layout(proposal.id, out);
+            proposal.layout(out);
+        });
+        if self.rules.are_fourth() {
+            parts.table(&self.keys.notices, Notice::leaf);
+        }
+
+        // All tables are settled together, so they have the same revision.
+        Revision(self.federations.revision())
+    }
+
+    /// Restores the registry from a snapshot if its state has this certified digest. Proposals must have their
+    /// payloads, since the digest doesn't vouch for them otherwise.
     pub fn restore(bytes: &[u8], certified: &Digest) -> Result<Self, SnapshotError> {
-        let mut registry = Self::read(bytes)?;
-        let actual = registry.settle();
+        let registry = Self::read(bytes)?;
+        if registry.proposals.iter().any(|(_, proposal)| proposal.body.entry.is_some()) {
+            return Err(SnapshotError::Inconsistent("proposals, which lack their payloads"));
+        }
+        registry.with_digest(certified)
+    }
+
+    /// Like [`restore`](Self::restore), for a snapshot from the node's own disk, which may leave payloads to the log.
+    #[doc(hidden)]
+    pub fn restore_own(bytes: &[u8], digest: &Digest) -> Result<Self, SnapshotError> {
+        Self::read(bytes)?.with_digest(digest)
+    }
+
+    fn with_digest(mut self, certified: &Digest) -> Result<Self, SnapshotError> {
+        let actual = self.settle();
         if actual != *certified {
             return Err(SnapshotError::Digest { expected: *certified, actual });
         }
-        Ok(registry)
+        Ok(self)
     }
 
     fn read(bytes: &[u8]) -> Result<Self, SnapshotError> {
         let mut reader = Reader::new(bytes);
         let version = reader.u8("version")?;
-        let rules = RegistryRules::numbered(version).ok_or(DecodeError::Version(version))?;
+        let rules = RulesVersion::numbered(version).ok_or(DecodeError::Version(version))?;
         let network = NetworkId(reader.digest("network id")?);
         let time = reader.time("time")?;
         let mut registry = Self::empty(network, rules, time, Policy::read(&mut reader)?);
@@ -116,6 +195,15 @@ impl Registry {
             let proposal = Proposal::read(&mut reader, network, find)?;
             registry.restore_proposal(proposal)?;
         }
+        if rules.are_fourth() {
+            for _ in 0..reader.u32("number of notices")? {
+                let notice = Notice::read(&mut reader)?;
+                if registry.keys.notice(notice.key, notice.revoker).is_some() {
+                    return Err(SnapshotError::Inconsistent("notices"));
+                }
+                registry.keys.record(notice);
+            }
+        }
         reader.end()?;
         registry.restore_windows();
         Ok(registry)
@@ -139,6 +227,7 @@ impl Registry {
         if key.revocation.is_none() {
             self.indexes.links[federation.place()].keys_mut(role).push(index);
         }
+        self.indexes.charge(federation, KEY_BYTES);
         if self.keys.restore(key) { Ok(()) } else { Err(WRONG) }
     }
 

@@ -76,12 +76,21 @@ pub(crate) struct Table<T> {
     levels: Vec<Vec<[u8; 32]>>,
     /// Records that changed since the last `settle`, without duplicates.
     changed: Vec<u32>,
-    is_changed: Vec<bool>,
+    /// Number of calls of `settle`.
+    revision: u64,
+    /// For each record, the first revision that has its present content.
+    changed_in: Vec<u64>,
 }
 
 impl<T> Default for Table<T> {
     fn default() -> Self {
-        Self { records: Vec::new(), levels: Vec::new(), changed: Vec::new(), is_changed: Vec::new() }
+        Self {
+            records: Vec::new(),
+            levels: Vec::new(),
+            changed: Vec::new(),
+            revision: 0,
+            changed_in: Vec::new(),
+        }
     }
 }
 
@@ -120,7 +129,7 @@ impl<T> Table<T> {
     pub(crate) fn push(&mut self, record: T) -> Index<T> {
         let index = self.next_index();
         self.records.push(record);
-        self.is_changed.push(true);
+        self.changed_in.push(self.revision + 1);
         self.changed.push(index.0);
         index
     }
@@ -131,10 +140,18 @@ impl<T> Table<T> {
 
     pub(crate) fn at_mut(&mut self, index: Index<T>) -> &mut T {
         let place = index.place();
-        if !core::mem::replace(&mut self.is_changed[place], true) {
+        if core::mem::replace(&mut self.changed_in[place], self.revision + 1) <= self.revision {
             self.changed.push(index.0);
         }
         &mut self.records[place]
+    }
+
+    pub(crate) const fn revision(&self) -> u64 {
+        self.revision
+    }
+
+    pub(crate) fn has_changed_since(&self, index: Index<T>, revision: u64) -> bool {
+        self.changed_in[index.place()] > revision
     }
 
     pub(crate) fn newest_first(&self) -> impl Iterator<Item = &T> {
@@ -179,9 +196,8 @@ impl<T: Record> Table<T> {
                 }
             }
         }
-        for index in self.changed.drain(..) {
-            self.is_changed[index as usize] = false;
-        }
+        self.changed.clear();
+        self.revision += 1;
     }
 
     /// Computes all hashes that differ from the stored ones, by level and ascending.

@@ -6,7 +6,7 @@ use core::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    DecodeError, Event, FederationId, OrderedTime, Parameter, Policy, Registry, RegistryRules, Rejection,
+    DecodeError, Event, FederationId, OrderedTime, Parameter, Policy, Registry, Rejection, RulesVersion,
     Score, Status,
     apply::Step,
     bootstrap::Caps,
@@ -154,14 +154,14 @@ impl Trust {
     }
 
     /// Returns true if a successful interaction at this time would earn trust.
-    pub(crate) fn success_counts(&self, rules: RegistryRules, at: OrderedTime) -> bool {
+    pub(crate) fn success_counts(&self, rules: RulesVersion, at: OrderedTime) -> bool {
         !rules.are_second()
             || at >= self.pace.counted_at.plus_days(1)
             || self.pace.counted_at == OrderedTime(0)
     }
 
     /// Returns the first time from `at` on at which a successful interaction counts.
-    pub(crate) fn next_success(&self, rules: RegistryRules, at: OrderedTime) -> OrderedTime {
+    pub(crate) fn next_success(&self, rules: RulesVersion, at: OrderedTime) -> OrderedTime {
         if self.success_counts(rules, at) { at } else { self.pace.counted_at.plus_days(1) }
     }
 
@@ -175,7 +175,7 @@ impl Trust {
     pub(crate) fn interact(
         &mut self,
         successful: bool,
-        (rules, policy): (RegistryRules, &Policy),
+        (rules, policy): (RulesVersion, &Policy),
         target_created: OrderedTime,
         at: OrderedTime,
     ) {

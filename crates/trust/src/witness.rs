@@ -37,7 +37,9 @@ impl Registry {
         if proposal.affected.binary_search(&author).is_ok() {
             return Err(Rejection::AffectedWitness { proposal: *id, federation: federation() });
         }
-        if self.rules.are_second() && self.subject_of(proposal.obeyed().as_ref()) == Some(author) {
+        if self.rules.are_second()
+            && proposal.draft().and_then(|draft| self.subject_in(&draft)) == Some(author)
+        {
             return Err(Rejection::AccusedWitness { proposal: *id, federation: federation() });
         }
         let trust = self.indexes.trusts.get(&(proposal.proposer, author)).map(|index| self.trusts.at(*index));
@@ -59,21 +61,42 @@ impl Registry {
         Ok(index)
     }
 
-    fn subject_of(&self, action: Option<&Action>) -> Option<Index<Federation>> {
+    fn subject_in(&self, draft: &Draft) -> Option<Index<Federation>> {
+        match self.admission_in(draft) {
+            Ok(Some(admission)) => self.find(&admission.federation).ok(),
+            _ => self.subject_of(draft.obeyed().ok().flatten().as_ref()),
+        }
+    }
+
+    pub(crate) fn subject_of(&self, action: Option<&Action>) -> Option<Index<Federation>> {
         self.find(action?.subject()?).ok()
     }
 
     /// Returns true if there is a federation that could witness a proposal, provided that its proposer trusts
-    /// it.
-    pub(crate) fn has_possible_witness(&self, draft: &Draft, affected: &[Index<Federation>]) -> bool {
+    /// it. From the fourth rules on, a stranger counts for a vote of the council only if it has that trust.
+    pub(crate) fn has_possible_witness(
+        &self,
+        proposer: Index<Federation>,
+        draft: &Draft,
+        affected: &[Index<Federation>],
+    ) -> bool {
         if !self.rules.are_second() {
             return true;
         }
-        let subject = self.subject_of(draft.obeyed().ok().flatten().as_ref());
-        self.federations.iter().any(|(index, federation)| {
+        let subject = self.subject_in(draft);
+        let could_witness = |index: Index<Federation>| {
+            let federation = self.federations.at(index);
             let is_outside = affected.binary_search(&index).is_err() && Some(index) != subject;
             is_outside && federation.status == Status::Active && federation.is_operational()
-        })
+        };
+        if !self.rules.are_fourth() || self.votes().require_quorum("", affected, subject).is_err() {
+            return self.federations.iter().map(|(index, _)| index).any(could_witness);
+        }
+
+        let least = self.policy.score(Parameter::WITNESS_LEAST);
+        let trusts = self.outgoing(Some(proposer)).map(|index| self.trusts.at(index));
+        let trusted = trusts.filter(|trust| trust.lets_witness(least)).map(|trust| trust.target);
+        self.known_federations().into_iter().chain(trusted).any(could_witness)
     }
 
     pub(crate) fn witness(

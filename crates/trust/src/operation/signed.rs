@@ -7,6 +7,7 @@ use jurat_crypto::{Digest, Domain, NetworkId, Signature, SigningKey, VerifyError
 use super::{MAX_OPERATION_BYTES, Operation};
 use crate::{
     DecodeError, KeyBytes,
+    membership::Roster,
     wire::{Read, Reader, Write, ascending},
 };
 
@@ -156,7 +157,16 @@ impl SignedOperation {
         let body = self.operation.encode();
         let id = Digest::of(&OPERATION.message(network, &body));
         let signers = self.signatures.iter().map(|signature| *signature.key.as_bytes()).collect();
-        CheckedOperation { network, id, body, operation: self.operation, signers, accused: None }
+        CheckedOperation {
+            network,
+            id,
+            body,
+            operation: self.operation,
+            signers,
+            accused: None,
+            entry: None,
+            roster: None,
+        }
     }
 }
 
@@ -171,6 +181,10 @@ pub struct CheckedOperation {
     pub(crate) signers: Vec<[u8; 32]>,
     /// Link key of the member that is convicted by the evidence of an accusation.
     pub(crate) accused: Option<KeyBytes>,
+    /// Leaf hash of the operation's entry, if the caller can read it from a log.
+    pub(crate) entry: Option<Digest>,
+    /// The members that ordered the operation.
+    pub(crate) roster: Option<Roster>,
 }
 
 impl CheckedOperation {
@@ -186,6 +200,20 @@ impl CheckedOperation {
     #[must_use]
     pub fn accusing(self, member: &VerifyingKey) -> Self {
         Self { accused: Some(KeyBytes::from(member)), ..self }
+    }
+
+    /// Names the operation's entry in the caller's log, so that the registry need not keep a long payload.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn logged_as(self, leaf: Digest) -> Self {
+        Self { entry: Some(leaf), ..self }
+    }
+
+    /// Adds the members that ordered the operation, whose votes count.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn ordered_by(self, roster: Roster) -> Self {
+        Self { roster: Some(roster), ..self }
     }
 
     /// Returns the [id](Operation::id) of the operation.

@@ -85,9 +85,9 @@ impl World {
     }
 
     /// Like [`new`](Self::new), but under the given rules.
-    pub(crate) fn under(rules: RegistryRules) -> Self {
+    pub(crate) fn under(rules: impl Into<jurat_trust::RulesVersion>) -> Self {
         let founders = ["a", "b", "c", "d"].map(|name| (fed(name), public(&admin_key(name))));
-        let registry = Registry::founded_under(rules, network(), founders).unwrap();
+        let registry = Registry::founded_with(rules.into(), network(), founders).unwrap();
         let mut world = Self { registry, now: OrderedTime(START) };
         for name in ["a", "b", "c", "d"] {
             for team in registration(name).teams {

@@ -1,0 +1,214 @@
+//! Revocations of the fourth rules: by a key itself, with a claim of theft, and together with successors.
+//!
+//! They are spelled as [`Act::RevokeKey`] with values that all earlier rules refuse. So an earlier program can
+//! decode them, and agrees with this one for as long as the earlier rules apply.
+
+use alloc::vec::Vec;
+
+use jurat_crypto::VerifyingKey;
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    Act, CheckedOperation, DecodeError, Event, FederationId, KeyBytes, Operation, OrderedTime, Registry,
+    Rejection, Revocation, TextError,
+    apply::Step,
+    federation::Federation,
+    key_changes::just_before,
+    keys::Key,
+    table::{Index, Record},
+    wire::{Read, Reader, Write},
+};
+
+/// Stands in the place of the federation when a key revokes itself.
+const NO_FEDERATION: &str = "-";
+/// Marks a value of `grace_until` as terms.
+const TERMS: u64 = 1 << 63;
+const WITH_SUCCESSORS: u64 = 1 << 62;
+const TIME_BITS: u64 = WITH_SUCCESSORS - 1;
+/// Number of notices from which keys without a federation can't revoke themselves. Such keys cost nothing.
+const MAX_NOTICES: u32 = 1 << 20;
+
+/// The terms of a revocation that takes effect at once.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
+pub struct RevocationTerms {
+    /// The revoker's claim that somebody else has had the key since this time. It invalidates no receipt.
+    pub stolen_since: Option<OrderedTime>,
+    /// True if the keys that replaced this one are revoked too.
+    pub with_successors: bool,
+}
+
+impl RevocationTerms {
+    /// Creates terms. The Unix epoch counts as no claim.
+    #[must_use]
+    pub fn new(stolen_since: Option<OrderedTime>, with_successors: bool) -> Self {
+        let stolen_since =
+            stolen_since.filter(|time| time.0 > 0).map(|time| time.min(OrderedTime(TIME_BITS)));
+        Self { stolen_since, with_successors }
+    }
+
+    /// Reads the terms in the `grace_until` of [`Act::RevokeKey`]. Returns `None` for an ordinary time.
+    #[must_use]
+    pub fn read(OrderedTime(bits): OrderedTime) -> Option<Self> {
+        (bits & TERMS != 0)
+            .then(|| Self::new(Some(OrderedTime(bits & TIME_BITS)), bits & WITH_SUCCESSORS != 0))
+    }
+
+    /// Returns the act that revokes a key on these terms.
+    #[must_use]
+    pub fn revoke(self, key: VerifyingKey) -> Act {
+        let successors = if self.with_successors { WITH_SUCCESSORS } else { 0 };
+        let since = self.stolen_since.map_or(0, |time| time.0.min(TIME_BITS));
+        Act::RevokeKey { key, grace_until: OrderedTime(TERMS | successors | since) }
+    }
+}
+
+impl Operation {
+    /// Creates the operation by which a key revokes itself. Only that key signs it. It names no federation and
+    /// has no sequence number, so it can be signed years before it is needed.
+    pub fn self_revocation(key: VerifyingKey, stolen_since: Option<OrderedTime>) -> Result<Self, TextError> {
+        let act = RevocationTerms::new(stolen_since, false).revoke(key);
+        Ok(Self { federation: FederationId::new(NO_FEDERATION)?, sequence: 0, act })
+    }
+
+    /// Returns the key and the terms if this is a [self-revocation](Self::self_revocation).
+    #[must_use]
+    pub fn as_self_revocation(&self) -> Option<(&VerifyingKey, RevocationTerms)> {
+        let Act::RevokeKey { key, grace_until } = &self.act else { return None };
+        let terms = RevocationTerms::read(*grace_until).filter(|terms| !terms.with_successors)?;
+        (self.sequence == 0 && self.federation.as_str() == NO_FEDERATION).then_some((key, terms))
+    }
+}
+
+/// The author of a revocation.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum Revoker {
+    /// A holder of the key, who may be its owner or a thief.
+    Itself,
+    /// The key's federation.
+    Federation,
+}
+
+/// The record of a revocation and its claim. A key has at most one from each revoker.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Notice {
+    pub(crate) key: KeyBytes,
+    pub(crate) revoker: Revoker,
+    pub(crate) at: OrderedTime,
+    pub(crate) stolen_since: Option<OrderedTime>,
+}
+
+impl Record for Notice {
+    fn leaf(&self, out: &mut Vec<u8>) {
+        out.bytes(&self.key.0);
+        out.bool(self.revoker == Revoker::Federation);
+        out.u64(self.at.0);
+        out.u64(self.stolen_since.map_or(0, |time| time.0));
+    }
+}
+
+impl Notice {
+    pub(crate) fn read(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        Ok(Self {
+            key: KeyBytes(*reader.array("revoked key")?),
+            revoker: if reader.bool("revoker")? { Revoker::Federation } else { Revoker::Itself },
+            at: reader.time("revocation")?,
+            stolen_since: Some(reader.time("claim of theft")?).filter(|time| time.0 > 0),
+        })
+    }
+
+    pub(crate) const fn revocation(&self) -> Revocation {
+        Revocation { revoked_at: self.at, grace_until: just_before(self.at) }
+    }
+}
+
+impl Registry {
+    /// Plans a key's revocation of itself. No threshold stands in its way: a thief could otherwise save a stolen
+    /// key by registering it as the only admin of a federation.
+    pub(crate) fn plan_self_revocation(
+        &self,
+        operation: &CheckedOperation,
+        key: KeyBytes,
+        terms: RevocationTerms,
+        at: OrderedTime,
+    ) -> Result<Step<'static>, Rejection> {
+        if !operation.signers.contains(&key.0) {
+            return Err(Rejection::MissingSignature(key));
+        }
+        if let Some(stray) = operation.signers.iter().find(|signer| **signer != key.0) {
+            return Err(Rejection::StraySigner(KeyBytes(*stray)));
+        }
+        if let Some(known) = self.keys.notice(key, Revoker::Itself) {
+            return Err(Rejection::RevokedKey { key, grace_until: known.revocation().grace_until });
+        }
+        if self.keys.find(&key).is_none() && self.keys.notices.len() >= MAX_NOTICES {
+            return Err(Rejection::Full(
+                "revocations of keys without a federation; have a federation add the key",
+            ));
+        }
+
+        Ok(Step::RevokeItself(Notice { key, revoker: Revoker::Itself, at, stolen_since: terms.stolen_since }))
+    }
+
+    pub(crate) fn revoke_itself(&mut self, notice: Notice, events: &mut Vec<Event>) {
+        if let Some(index) = self.keys.find(&notice.key) {
+            self.stop_key(index, notice.at, events);
+        }
+        self.keys.record(notice);
+    }
+
+    /// Plans a federation's revocation on terms. The key may be retired already, since a theft is often
+    /// discovered later.
+    pub(crate) fn plan_revocation_on_terms(
+        &self,
+        author: Index<Federation>,
+        key: Index<Key>,
+        terms: RevocationTerms,
+    ) -> Result<Step<'static>, Rejection> {
+        let last = self.keys.chain(key).next_back().filter(|_| terms.with_successors).unwrap_or(key);
+        if self.keys.table.at(last).revocation.is_none() {
+            self.require_spare_key(author, self.keys.table.at(last).role)?;
+        }
+        Ok(Step::RevokeChain { first: key, last, stolen_since: terms.stolen_since })
+    }
+
+    /// Revokes a person's keys from `first` to `last`, and ends the grace periods of the earlier ones.
+    pub(crate) fn revoke_chain(
+        &mut self,
+        first: Index<Key>,
+        last: Index<Key>,
+        stolen_since: Option<OrderedTime>,
+        events: &mut Vec<Event>,
+    ) {
+        let chain: Vec<_> = self.keys.chain(first).take_while(|index| *index <= last).collect();
+        for index in chain {
+            self.stop_key(index, self.time, events);
+            if index >= first {
+                self.note_revocation(index, stolen_since);
+            }
+        }
+    }
+
+    /// Records that a key's federation revoked it.
+    pub(crate) fn note_revocation(&mut self, index: Index<Key>, stolen_since: Option<OrderedTime>) {
+        let key = self.keys.table.at(index).bytes;
+        self.keys.record(Notice { key, revoker: Revoker::Federation, at: self.time, stolen_since });
+    }
+
+    /// Takes a key out of use at once, unless it has stopped working already.
+    fn stop_key(&mut self, index: Index<Key>, at: OrderedTime, events: &mut Vec<Event>) {
+        let Key { bytes: key, federation, revocation, .. } = *self.keys.table.at(index);
+        if revocation.is_some_and(|known| known.grace_until < at) {
+            return;
+        }
+
+        let revocation = self.retire_key(index, Revocation { revoked_at: at, grace_until: just_before(at) });
+        events.push(Event::KeyRevoked {
+            federation: self.federations.at(federation).id.clone(),
+            key,
+            revocation,
+        });
+    }
+}

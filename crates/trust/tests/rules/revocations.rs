@@ -1,0 +1,112 @@
+//! Stolen keys under the fourth rules.
+
+use jurat_trust::{
+    Act, Event, KeyReport, KeyStanding, Operation, OrderedTime, RegistryRules, Rejection, RevocationTerms,
+    Revoker, Rotation, RulesVersion,
+};
+
+use crate::{
+    fourth_rules::restored,
+    world::{START, World, public, signed, trust},
+};
+
+const THEFT: Option<OrderedTime> = Some(OrderedTime(START - 5));
+
+pub(crate) fn revoke_itself(
+    world: &mut World,
+    key: &str,
+    since: Option<OrderedTime>,
+) -> Result<Vec<Event>, Rejection> {
+    world.apply(&signed(Operation::self_revocation(public(key), since).unwrap(), &[key.into()]))
+}
+
+pub(crate) fn vouch(world: &mut World, by: &str, key: &str) -> Result<Vec<Event>, Rejection> {
+    world.run_signed(by, Act::AddAttestors { keys: vec![public(key)] }, &[&format!("{by}/admin"), key])
+}
+
+fn rotate(world: &mut World, old: &str, new: &str) {
+    world.pass_days(1);
+    let rotation = Rotation { old: public(old), new: public(new), grace_until: world.now.plus_days(30) };
+    world.run_signed("a", Act::RotateKey(rotation.into()), &[old, new]).unwrap();
+}
+
+fn report(world: &World, key: &str) -> KeyReport {
+    restored(world).key_report(&(&public(key)).into())
+}
+
+fn is_revoked(world: &World, key: &str) -> bool {
+    matches!(report(world, key).standing, KeyStanding::Revoked(_))
+}
+
+#[test]
+fn an_unregistered_key_revokes_itself_once_and_for_good() {
+    let mut world = World::under(RulesVersion::FOURTH);
+    for signers in [vec![], vec!["a/admin".into()], vec!["ana".into(), "ben".into()]] {
+        let operation = Operation::self_revocation(public("ana"), None).unwrap();
+        assert!(world.apply(&signed(operation, &signers)).is_err());
+    }
+
+    revoke_itself(&mut world, "ana", THEFT).unwrap();
+    let KeyReport { federation, revoked_by, stolen_since, .. } = report(&world, "ana");
+    assert_eq!((federation, revoked_by, stolen_since), (None, Some(Revoker::Itself), THEFT));
+    assert!(is_revoked(&world, "ana"));
+    assert!(matches!(revoke_itself(&mut world, "ana", None), Err(Rejection::RevokedKey { .. })));
+    assert!(matches!(vouch(&mut world, "a", "ana"), Err(Rejection::KeyInUse(_))));
+}
+
+#[test]
+fn earlier_rules_refuse_all_revocations_with_terms() {
+    for mut world in RegistryRules::ALL.map(World::under) {
+        vouch(&mut world, "a", "ana").unwrap();
+        assert!(revoke_itself(&mut world, "ana", None).is_err());
+        assert!(world.run("a", RevocationTerms::new(THEFT, true).revoke(public("ana"))).is_err());
+    }
+}
+
+#[test]
+fn a_key_revokes_only_itself_and_admins_end_its_successors() {
+    let mut world = World::under(RulesVersion::FOURTH);
+    let keys = ["old", "ana", "thief", "thief again"];
+    vouch(&mut world, "a", "old").unwrap();
+    for pair in keys.windows(2) {
+        rotate(&mut world, pair[0], pair[1]);
+    }
+    let with_successors = RevocationTerms::new(THEFT, true).revoke(public("ana"));
+    let overreach = Operation {
+        act: with_successors.clone(),
+        ..Operation::self_revocation(public("ana"), None).unwrap()
+    };
+    assert!(world.apply(&signed(overreach, &["ana".into()])).is_err());
+
+    revoke_itself(&mut world, "ana", None).unwrap();
+    assert_eq!(keys.map(|key| is_revoked(&world, key)), [false, true, false, false]);
+    assert_eq!(report(&world, "ana").successor, Some((&public("thief again")).into()));
+
+    assert!(matches!(world.run("b", with_successors.clone()), Err(Rejection::UnknownKey { .. })));
+    world.run("a", with_successors).unwrap();
+    assert_eq!(keys.map(|key| is_revoked(&world, key)), [true; 4]);
+    assert_eq!(keys.map(|key| report(&world, key).stolen_since), [None, THEFT, THEFT, THEFT]);
+}
+
+#[test]
+fn admins_keep_their_threshold_but_no_federation_shields_a_key_from_itself() {
+    let mut world = World::under(RulesVersion::FOURTH);
+    rotate(&mut world, "a/team-1", "thief");
+    let refused = world.run("a", RevocationTerms::new(None, true).revoke(public("a/team-1")));
+    assert!(matches!(refused, Err(Rejection::ThresholdOutOfReach { .. })));
+
+    revoke_itself(&mut world, "e/admin", None).unwrap();
+    assert!(matches!(world.run("e", trust("a", 1_000)), Err(Rejection::RevokedKey { .. })));
+}
+
+#[test]
+fn only_an_admitted_federation_overrules_the_claim_of_a_key() {
+    let other = Some(OrderedTime(START - 1));
+    for (federation, shown) in [("a", other), ("e", THEFT)] {
+        let mut world = World::under(RulesVersion::FOURTH);
+        vouch(&mut world, federation, "ana").unwrap();
+        revoke_itself(&mut world, "ana", THEFT).unwrap();
+        world.run(federation, RevocationTerms::new(other, false).revoke(public("ana"))).unwrap();
+        assert_eq!(report(&world, "ana").stolen_since, shown);
+    }
+}
