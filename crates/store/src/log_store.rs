@@ -13,6 +13,7 @@ mod reader;
 mod rows;
 mod scrub;
 mod shared;
+mod snapshot;
 mod sorted_file;
 mod subjects;
 mod tile_cache;
@@ -36,6 +37,7 @@ use self::{
     memory::{Flush, Memory},
     new_entries::Bundle,
     shared::Shared,
+    snapshot::SnapshotChange,
     subjects::subjects_of,
 };
 pub use self::{
@@ -311,14 +313,39 @@ impl LogStore {
         state: impl Into<Arc<[u8]>>,
         snapshot: Option<Arc<[u8]>>,
     ) -> Result<Option<FlushPlan>, LogError> {
-        let state = state.into();
-        let snapshot_len = snapshot.as_ref().map_or(0, |snapshot| snapshot.len());
-        for (what, len, max) in
-            [("the state", state.len(), MAX_STATE_BYTES), ("the snapshot", snapshot_len, MAX_SNAPSHOT_BYTES)]
+        if let Some(len) =
+            snapshot.as_ref().map(|snapshot| snapshot.len()).filter(|len| *len > MAX_SNAPSHOT_BYTES)
         {
-            if len > max {
-                return Err(LogError::TooLong { what, len, max });
-            }
+            return Err(LogError::TooLong { what: "the snapshot", len, max: MAX_SNAPSHOT_BYTES });
+        }
+        self.plan(state.into(), snapshot.map(SnapshotChange::Whole))
+    }
+
+    /// Like [`plan_flush`](Self::plan_flush), for a snapshot of any size that consists of numbered parts. Parts that
+    /// are not given keep their content, and [`snapshot`](Self::snapshot) joins all in the order of their numbers.
+    #[doc(hidden)]
+    pub fn plan_flush_in_parts(
+        &mut self,
+        state: Vec<u8>,
+        parts: Vec<(u64, Vec<u8>)>,
+    ) -> Result<Option<FlushPlan>, LogError> {
+        self.plan(state.into(), Some(SnapshotChange::Parts(parts)))
+    }
+
+    /// Returns true if a planned flush is not written yet. Until then, further plans ignore their arguments.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_unwritten_plan(&self) -> bool {
+        self.shared.memory().frozen.is_some()
+    }
+
+    fn plan(
+        &mut self,
+        state: Arc<[u8]>,
+        snapshot: Option<SnapshotChange>,
+    ) -> Result<Option<FlushPlan>, LogError> {
+        if state.len() > MAX_STATE_BYTES {
+            return Err(LogError::TooLong { what: "the state", len: state.len(), max: MAX_STATE_BYTES });
         }
         let memory = self.shared.memory();
         match memory.flush {

@@ -51,8 +51,6 @@ const CHECKPOINTS: TableDefinition<'_, u64, &str> = TableDefinition::new("checkp
 /// A single row: size, root, last sequence, size at the previous flush, and the caller's state.
 type State = (u64, &'static [u8; 32], Option<u64>, u64, &'static [u8]);
 const STATE: TableDefinition<'_, (), State> = TableDefinition::new("state");
-/// A single row with the caller's snapshot. It has its own table because it may be large.
-const SNAPSHOT: TableDefinition<'_, (), &[u8]> = TableDefinition::new("snapshot");
 
 pub(super) struct Index {
     // Declared first, so that the views are closed before the database, and the database before the lock is
@@ -129,10 +127,7 @@ impl Index {
     }
 
     pub(super) fn snapshot(&self) -> Result<Option<Arc<[u8]>>, LogError> {
-        let read = || {
-            let table = self.database.begin_read()?.open_table(SNAPSHOT)?;
-            Ok(table.get(())?.map(|row| Arc::from(row.value())))
-        };
+        let read = || super::snapshot::read(&self.database.begin_read()?);
         self.done(read())
     }
 
@@ -159,7 +154,7 @@ impl Index {
             let row = (end.size.value(), end.root.as_bytes(), end.sequence, previous.value(), &**state);
             transaction.open_table(STATE)?.insert((), row)?;
             if let Some(snapshot) = snapshot {
-                transaction.open_table(SNAPSHOT)?.insert((), &**snapshot)?;
+                snapshot.write(transaction)?;
             }
             Ok(())
         })?;
@@ -312,7 +307,7 @@ fn make_tables(transaction: &redb::WriteTransaction) -> Result<(), redb::Error> 
     transaction.open_table(BATCHES)?;
     transaction.open_table(CHECKPOINTS)?;
     transaction.open_table(STATE)?;
-    transaction.open_table(SNAPSHOT)?;
+    transaction.open_table(super::snapshot::WHOLE)?;
     Ok(())
 }
 

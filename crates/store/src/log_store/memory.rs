@@ -9,6 +9,7 @@ use super::{
     Batch, LogEntry, LogError, LogHead, MAX_UNFLUSHED_BYTES, SequenceRecord,
     index::SubjectFlush,
     new_entries::{Bundle, NewEntries},
+    snapshot::SnapshotChange,
 };
 
 /// The state in memory. It is locked only for short moments, never while the disk is accessed.
@@ -53,7 +54,7 @@ pub(super) struct Frozen {
     /// The caller's state.
     pub(super) state: Arc<[u8]>,
     /// The caller's snapshot, if it has changed.
-    pub(super) snapshot: Option<Arc<[u8]>>,
+    pub(super) snapshot: Option<SnapshotChange>,
 }
 
 /// State of the flush.
@@ -146,7 +147,7 @@ impl Memory {
     pub(super) fn freeze(
         &mut self,
         state: Arc<[u8]>,
-        snapshot: Option<Arc<[u8]>>,
+        snapshot: Option<SnapshotChange>,
         subjects: Option<SubjectFlush>,
     ) -> Option<Arc<Frozen>> {
         if self.frozen.is_none() {
