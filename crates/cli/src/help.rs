@@ -5,11 +5,11 @@ use std::fmt::Write;
 use clap::Command;
 use jurat_member::Versions;
 use jurat_store::DataDir;
-use jurat_trust::RegistryRules;
+use jurat_trust::RulesVersion;
 
 /// The purposes of the program, and the commands for each in their usual order.
 const GROUPS: &[(&str, &[&str])] = &[
-    ("Attest and verify", &["attest", "verify", "find", "page", "keygen", "vkey"]),
+    ("Attest and verify", &["attest", "verify", "find", "page", "keygen", "vkey", "revoke"]),
     ("Run a node", &["demo", "council", "init", "run", "status", "doctor"]),
     ("Read, copy and watch logs", &["log", "mirror", "peer", "witness", "evidence"]),
     ("Manage trust", &["federation", "trust", "pending", "proposal", "collusion", "registry", "operation"]),
@@ -31,7 +31,7 @@ pub(super) fn group(command: Command) -> Command {
         }
     }
     // These are not part of `--version`, whose single line scripts read.
-    let (protocol, rules, format) = (Versions::OWN, RegistryRules::LATEST, DataDir::FORMAT);
+    let (protocol, rules, format) = (Versions::OWN, RulesVersion::LATEST, DataDir::FORMAT);
     let command = command.after_help(format!(
         "{header}Compatibility:{header:#}\n  protocol between members: {protocol}\n  \
          rules of the registry: up to version {rules}\n  data directories: format {format}"

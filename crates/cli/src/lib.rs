@@ -39,6 +39,7 @@ mod public_key;
 mod registry;
 #[cfg(test)]
 mod required_flags;
+mod revoke;
 mod run;
 mod saved_files;
 mod secrets;
@@ -105,6 +106,7 @@ enum Command {
     #[command(subcommand)]
     Trust(trust::Command),
     Pending(pending::Arguments),
+    Revoke(revoke::Arguments),
     #[command(subcommand)]
     Proposal(proposal::Command),
     #[command(subcommand)]
@@ -196,6 +198,7 @@ pub fn main() -> ExitCode {
         Command::Evidence(command) => evidence::run(command, output),
         Command::Federation(command) => federation::run(command, output),
         Command::Trust(command) => trust::run(command, output),
+        Command::Revoke(arguments) => revoke::run(arguments, output),
         Command::Pending(arguments) => pending::run(arguments, output),
         Command::Proposal(command) => proposal::run(command, output),
         Command::Collusion(command) => collusion::run(command, output),

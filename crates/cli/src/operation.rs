@@ -14,9 +14,11 @@ use std::path::Path;
 use clap::Subcommand;
 use jurat_crypto::Digest;
 
-pub(super) use arguments::{By, GraceArguments, federation_id, now, public_key, team, team_id, time};
+pub(super) use arguments::{
+    By, GraceArguments, federation_id, now, past_time, public_key, team, team_id, time,
+};
 pub(super) use asking::{AskArguments, ask, ask_for_id, signing_key};
-pub(super) use words::{action_in_words, price_in_words};
+pub(super) use words::{action_in_words, resolution_in_words};
 
 use super::{Failure, output::Output};
 

@@ -6,16 +6,18 @@ mod show;
 mod source;
 mod typed_key;
 mod typed_proposal;
+mod upkeep;
 
 use clap::Subcommand;
 
 use super::{Failure, output::Output};
 
 pub(super) use replaying::{LogChoice, Replayed};
-pub(super) use source::{OpenRegistry, RegistryArguments, RegistrySource, ask_node};
+pub(super) use source::{OpenRegistry, RegistryArguments, RegistrySource, ask_node, if_offered};
 pub(super) use typed_key::TypedKey;
 use typed_proposal::LEAST_DIGITS;
 pub(super) use typed_proposal::{TypedProposal, short};
+pub(super) use upkeep::upkeep;
 
 /// Show the registry, or rebuild it from a log
 #[derive(Debug, Subcommand)]

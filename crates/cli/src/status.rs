@@ -28,7 +28,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     super::runtime()?.block_on(async {
         loop {
             let status = fetch(&client).await?;
-            output.result(&status, || describe(&status));
+            let upkeep = crate::registry::upkeep(&client).await;
+            let notes: String =
+                upkeep.iter().map(|(found, advice)| format!("\nnote: {found}; {advice}")).collect();
+            output.result(&status, || describe(&status) + &notes);
             output.written()?;
             if !arguments.watch {
                 return Ok(());

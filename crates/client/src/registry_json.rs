@@ -7,6 +7,7 @@
 
 mod collusion;
 mod federation;
+mod key;
 mod proposal;
 mod query;
 #[cfg(test)]
@@ -23,6 +24,7 @@ pub use collusion::{CollusionReport, PartnerReport, ReciprocityReport, RiskAnswe
 pub use federation::{
     FederationBrief, FederationPage, FederationShown, RetiredKeyShown, Sequences, TeamShown,
 };
+pub use key::{AttestorPage, KeyQuery, KeyShown};
 pub use proposal::{
     ApprovalShown, ProposalBrief, ProposalPage, ProposalShown, RejectionShown, RequirementsShown,
     TestimonyShown,
@@ -83,7 +85,7 @@ impl Summary {
         Self {
             network: registry.network().to_string(),
             registry_digest: registry.digest().to_string(),
-            rules: registry.rules().number(),
+            rules: registry.version().number(),
             federations: size.federations,
             trusts: size.trusts,
             proposals: size.proposals,

@@ -319,8 +319,7 @@ impl Driver {
 
     /// Plans a flush of the log. Returns false if there is nothing to store.
     fn store(&mut self) -> Result<bool, Stopped> {
-        let state = self.core.state(self.core.ledger().stored_operations());
-        let plan = self.core.ledger_mut().plan_flush(state).map_err(|e| Stopped::Disk(e.to_string()))?;
+        let plan = StoredLedger::plan_flush_of(&mut self.core).map_err(|e| Stopped::Disk(e.to_string()))?;
         match plan {
             None => Ok(false),
             Some(plan) => {
@@ -358,6 +357,7 @@ impl Driver {
             self.shared.peers.update(self.core.history(), self.core.learner());
         }
         if let Some(history) = council {
+            self.shared.registry.set_council(&history);
             self.history.send_replace(history);
             say_where_it_stands(&self.core);
         }

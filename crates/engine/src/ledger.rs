@@ -10,8 +10,9 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, SubjectRoot, TreeSize, UnixMillis};
-use jurat_member::{Appended, CheckedEntry, EntryBytes, Ledger, LedgerError, StateToStore};
+use jurat_member::{Appended, CheckedEntry, Core, EntryBytes, Ledger, LedgerError, StateToStore};
 use jurat_store::{Batch, FlushPlan, LogEntry, LogError, LogReader, LogStore};
+use jurat_trust::internal::Revision;
 
 /// The log of this node's data directory.
 #[derive(Debug)]
@@ -21,6 +22,8 @@ pub struct StoredLedger {
     certified: TreeSize,
     /// Number of operations in the registry when it was last stored since the start.
     operations: Option<u64>,
+    /// Revision of the registry up to which its parts are stored.
+    revision: Revision,
 }
 
 /// Maximum size of the entries, and of the data derived from them, that wait to be stored, in bytes. A disk
@@ -33,7 +36,7 @@ impl StoredLedger {
     pub fn new(store: LogStore) -> Result<Self, LogError> {
         let reader = store.reader();
         let certified = reader.latest_checkpoint()?.map_or(TreeSize::EMPTY, |(size, _)| size);
-        Ok(Self { store, reader, certified, operations: None })
+        Ok(Self { store, reader, certified, operations: None, revision: Revision::default() })
     }
 
     /// Returns a reader of the log.
@@ -45,9 +48,39 @@ impl StoredLedger {
     /// Plans a flush of everything appended so far. Returns `None` if there is nothing to store, or if a
     /// flush is under way.
     pub fn plan_flush(&mut self, state: StateToStore) -> Result<Option<FlushPlan>, LogError> {
+        if state.snapshot.is_some() {
+            self.revision = Revision::default();
+        }
         let plan = self.store.plan_flush(state.state, state.snapshot.map(Into::into))?;
         if plan.is_some() {
             self.operations = Some(state.operations);
+        }
+        Ok(plan)
+    }
+
+    /// Like [`plan_flush`](Self::plan_flush) with the core's state, but writes only those records of the registry
+    /// that changed.
+    #[doc(hidden)]
+    pub fn plan_flush_of(core: &mut Core<Self>) -> Result<Option<FlushPlan>, LogError> {
+        let stored = core.ledger().operations;
+        let applied = core.counters().applied_operations;
+        if stored == Some(applied) || !core.registry().is_stored_in_parts() {
+            let state = core.state(stored);
+            return core.ledger_mut().plan_flush(state);
+        }
+
+        let state = core.state(Some(applied)).state;
+        let mut parts = vec![(0, core.registry().digest().as_bytes().to_vec())];
+        let revision = core
+            .registry()
+            .write_parts(core.ledger().revision, &mut |number, part| parts.push((number, part.into())));
+
+        let ledger = core.ledger_mut();
+        let takes_parts = !ledger.store.has_unwritten_plan();
+        let plan = ledger.store.plan_flush_in_parts(state, parts)?;
+        if takes_parts && plan.is_some() {
+            ledger.operations = Some(applied);
+            ledger.revision = revision;
         }
         Ok(plan)
     }

@@ -8,8 +8,8 @@ use std::sync::{Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use jurat_crypto::Digest;
 use jurat_log::TreeSize;
-use jurat_member::{Core, Ledger, RegistryStep};
-use jurat_trust::{OrderedTime, Registry};
+use jurat_member::{Core, CouncilHistory, Ledger, RegistryStep};
+use jurat_trust::{OrderedTime, Registry, internal::Roster};
 use tracing::error;
 
 use crate::clock::unix_millis;
@@ -34,14 +34,27 @@ pub struct RegistryView {
     /// Operations executed since the last update. The lock is held only for moments, so the core never waits
     /// for a reader.
     pending: Mutex<Vec<RegistryStep>>,
+    /// The present members, whose votes the answers count.
+    roster: Mutex<Roster>,
 }
 
 impl RegistryView {
     /// Copies the core's present registry.
     pub(crate) fn new<L: Ledger>(core: &Core<L>) -> Self {
         let (size, root) = core.view().head;
-        let seen = Seen { registry: core.registry().clone(), size, root };
-        Self { seen: RwLock::new(seen), pending: Mutex::default() }
+        let roster = core.history().roster(core.history().epoch());
+        let mut seen = Seen { registry: core.registry().clone(), size, root };
+        seen.registry.set_roster(roster.clone());
+        Self { seen: RwLock::new(seen), pending: Mutex::default(), roster: Mutex::new(roster) }
+    }
+
+    /// Notes a change of the council.
+    pub(crate) fn set_council(&self, history: &CouncilHistory) {
+        *self.roster.lock().unwrap_or_else(PoisonError::into_inner) = history.roster(history.epoch());
+    }
+
+    fn roster(&self) -> Roster {
+        self.roster.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Queues executed batches.
@@ -67,8 +80,12 @@ impl RegistryView {
     /// on a thread that serves sockets.
     pub fn read(&self) -> RwLockReadGuard<'_, Seen> {
         let is_behind = !self.pending.lock().unwrap_or_else(PoisonError::into_inner).is_empty();
-        let answers_for = self.seen.read().unwrap_or_else(PoisonError::into_inner).registry.now().0;
-        if is_behind || answers_for + FRESH_MS < unix_millis() {
+        let seen = self.seen.read().unwrap_or_else(PoisonError::into_inner);
+        let is_stale = seen.registry.now().0 + FRESH_MS < unix_millis()
+            || seen.registry.roster() != Some(&self.roster());
+        drop(seen);
+
+        if is_behind || is_stale {
             self.replay(self.seen.write().unwrap_or_else(PoisonError::into_inner));
         }
         self.seen.read().unwrap_or_else(PoisonError::into_inner)
@@ -92,6 +109,7 @@ impl RegistryView {
             }
             (seen.size, seen.root) = (size, root);
         }
+        seen.registry.set_roster(self.roster());
         seen.registry.settle();
         seen.registry.answer_as_of(OrderedTime(unix_millis()));
     }

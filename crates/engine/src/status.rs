@@ -6,7 +6,7 @@ use jurat_member::{
     ClockTrouble, Core, Counters, Incompatible, Ledger, MemberName, ProtocolVersion, Standing,
 };
 use jurat_pbft::Refusal;
-use jurat_trust::RegistryRules;
+use jurat_trust::RulesVersion;
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -235,7 +235,7 @@ impl MemberStatus {
     fn own(name: String) -> Self {
         let greeting = Greeting {
             program: Some(version().into()),
-            registry_rules: Some(RegistryRules::LATEST.number()),
+            registry_rules: Some(RulesVersion::LATEST.number()),
             agreed: Ok(ProtocolVersion::NEWEST),
         };
         Self { connected: true, silence: Some(0), ..Self::of_peer(name, Some(greeting)) }
@@ -354,7 +354,7 @@ impl Detail {
             uptime,
             version: version().into(),
             protocol: Some(ProtocolStatus::OWN),
-            registry_rules: Some(RegistryRules::LATEST.number()),
+            registry_rules: Some(RulesVersion::LATEST.number()),
         };
         Self {
             status,

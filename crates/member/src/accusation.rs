@@ -1,25 +1,38 @@
-//! Judges accusations: determines the member that evidence convicts, from the council's history.
+//! The facts that the registry takes from the council's history: who votes, and whom evidence convicts.
 
 use std::sync::Arc;
 
 use jurat_crypto::VerifyingKey;
-use jurat_pbft::{Evidence, Sequence};
-use jurat_trust::{Act, CheckedOperation};
+use jurat_pbft::{Epoch, Evidence, Sequence};
+use jurat_trust::{Act, CheckedOperation, internal::Roster};
 
 use super::CouncilHistory;
 
-/// Returns the operation as it must be applied at this sequence. If it is an accusation with valid evidence
-/// under the councils up to this sequence, the convicted member is added.
+/// Returns the operation as it must be applied at this sequence, with the members of that time. If it is an
+/// accusation with valid evidence under the councils up to this sequence, the convicted member is added.
 #[must_use]
 pub fn judge_evidence(
     operation: &Arc<CheckedOperation>,
     history: &CouncilHistory,
     sequence: Sequence,
 ) -> Arc<CheckedOperation> {
-    let Act::Accuse { evidence } = &operation.operation().act else { return operation.clone() };
-    match convicted(evidence, history, sequence) {
-        Some(link) => Arc::new(CheckedOperation::clone(operation).accusing(link)),
-        None => operation.clone(),
+    let roster = history.roster(history.chain().council_at(sequence).epoch());
+    let ordered = CheckedOperation::clone(operation).ordered_by(roster);
+
+    let Act::Accuse { evidence } = &operation.operation().act else { return Arc::new(ordered) };
+    Arc::new(match convicted(evidence, history, sequence) {
+        Some(link) => ordered.accusing(link),
+        None => ordered,
+    })
+}
+
+impl CouncilHistory {
+    /// Returns the members and the former members as of an epoch.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn roster(&self, epoch: Epoch) -> Roster {
+        let seats = self.seats().filter(|seat| seat.joined <= epoch);
+        seats.map(|seat| (seat.member.link.key().into(), seat.is_member_in(epoch))).collect()
     }
 }
 

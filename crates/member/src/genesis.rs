@@ -8,7 +8,7 @@ use jurat_bulletin::{Rules, WorkRules};
 use jurat_crypto::{Digest, KeyName, KeyUse, NetworkId, Seed, SignatureType, VerifyingKey, Vkey};
 use jurat_log::{CouncilMember, Origin, Policy, PolicyError, PolicyWord};
 use jurat_pbft::{Council, CouncilError, Epoch, MAX_MEMBERS, ReplicaId, quorum};
-use jurat_trust::{FederationId, Registry, RegistryRules};
+use jurat_trust::{FederationId, Registry, RegistryRules, RulesVersion};
 use serde::{Deserialize, Serialize};
 
 pub use work::{WorkError, WorkJson};
@@ -136,7 +136,7 @@ pub struct Genesis {
     origin: Origin,
     members: Vec<Member>,
     work: WorkRules,
-    registry_rules: RegistryRules,
+    registry_rules: RulesVersion,
     network: NetworkId,
 }
 
@@ -164,8 +164,8 @@ impl TryFrom<GenesisFile> for Genesis {
             None => Ok(genesis),
             // The first version must be omitted, so that the genesis has one spelling, as its network has one
             // id.
-            Some(number) => match RegistryRules::numbered(number) {
-                Some(rules) if rules != RegistryRules::First => Ok(genesis.with_registry_rules(rules)),
+            Some(number) => match RulesVersion::numbered(number) {
+                Some(rules) if rules.base() != RegistryRules::First => Ok(genesis.with_rules_version(rules)),
                 _ => Err(GenesisError::RegistryRules(number)),
             },
         }
@@ -176,7 +176,7 @@ impl From<Genesis> for GenesisFile {
     fn from(genesis: Genesis) -> Self {
         let work = Some(WorkJson::new(&genesis.work));
         let rules = genesis.registry_rules;
-        let registry_rules = (rules != RegistryRules::First).then(|| rules.number());
+        let registry_rules = (rules.base() != RegistryRules::First).then(|| rules.number());
         Self { origin: genesis.origin.as_str().to_owned(), members: genesis.members, work, registry_rules }
     }
 }
@@ -195,7 +195,7 @@ impl Genesis {
             origin,
             members,
             work,
-            registry_rules: RegistryRules::First,
+            registry_rules: RegistryRules::First.into(),
         };
         genesis.check()?;
         genesis.network = genesis.derive_network();
@@ -205,13 +205,19 @@ impl Genesis {
         Ok(genesis)
     }
 
-    /// Sets the rules with which the registry begins. New networks use the [latest](RegistryRules::LATEST)
+    /// Sets the rules with which the registry begins. New networks use the [latest](RulesVersion::LATEST)
     /// ones. The version is included in the network's id.
     #[must_use]
-    pub fn with_registry_rules(self, registry_rules: RegistryRules) -> Self {
+    pub fn with_rules_version(self, registry_rules: RulesVersion) -> Self {
         let mut genesis = Self { registry_rules, ..self };
         genesis.network = genesis.derive_network();
         genesis
+    }
+
+    /// Like [`with_rules_version`](Self::with_rules_version), for the first three versions.
+    #[must_use]
+    pub fn with_registry_rules(self, registry_rules: RegistryRules) -> Self {
+        self.with_rules_version(registry_rules.into())
     }
 
     fn check(&self) -> Result<(), GenesisError> {
@@ -268,7 +274,7 @@ impl Genesis {
         if self.work != WorkRules::default() {
             out.extend_from_slice(&work::hashed(&self.work));
         }
-        if self.registry_rules != RegistryRules::First {
+        if self.registry_rules() != RegistryRules::First {
             out.extend_from_slice(b"registry");
             out.push(self.registry_rules.number());
         }
@@ -289,8 +295,14 @@ impl Genesis {
 
     /// Rules with which the network's registry begins.
     #[must_use]
-    pub const fn registry_rules(&self) -> RegistryRules {
+    pub const fn rules_version(&self) -> RulesVersion {
         self.registry_rules
+    }
+
+    /// The [base](RulesVersion::base) of the [rules](Self::rules_version) with which the registry begins.
+    #[must_use]
+    pub const fn registry_rules(&self) -> RegistryRules {
+        self.registry_rules.base()
     }
 
     /// Origin of the council's log.
@@ -340,7 +352,7 @@ impl Genesis {
         });
         let founders: Vec<_> = founders.collect::<Result<_, _>>()?;
         let name = self.members[0].name.clone();
-        Registry::founded_under(self.registry_rules, self.network, founders)
+        Registry::founded_with(self.registry_rules, self.network, founders)
             .map_err(|_| GenesisError::SameName(name))
     }
 }

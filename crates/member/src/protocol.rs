@@ -32,7 +32,7 @@ use std::fmt;
 
 use jurat_crypto::NetworkId;
 use jurat_pbft::Message;
-use jurat_trust::RegistryRules;
+use jurat_trust::RulesVersion;
 
 use super::{BulletinMessage, Frame};
 
@@ -213,7 +213,7 @@ impl Hello {
     #[must_use]
     pub fn new(versions: Versions, program: &str) -> Self {
         let printable = program.chars().filter(char::is_ascii_graphic);
-        let registry_rules = Some(RegistryRules::LATEST.number());
+        let registry_rules = Some(RulesVersion::LATEST.number());
         Self { versions, registry_rules, program: printable.take(MAX_PROGRAM).collect() }
     }
 

@@ -108,7 +108,7 @@ impl State {
         let (position, expected) = Self::split(state)?;
         let mut reader = Reader::new(snapshot.ok_or(StateError::NoRegistry)?);
         let own = reader.digest("registry").map_err(|_| StateError::Short("registry"))?;
-        let mut registry = Registry::restore(reader.rest(), &own)?;
+        let mut registry = Registry::restore_own(reader.rest(), &own)?;
         // Everything but the time is changed only by operations, after which a new snapshot is stored. A time
         // before the snapshot's has no effect here, so the digests then differ.
         let _ = registry.advance(OrderedTime(position.time));

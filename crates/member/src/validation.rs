@@ -223,7 +223,7 @@ fn read(
             if signatures.is_some() {
                 verify_operation(&operation, network)?;
             }
-            Content::Operation(Arc::new(operation.assume_checked(network)))
+            Content::Operation(Arc::new(operation.assume_checked(network).logged_as(leaf)))
         }
         Entry::PrivateCommitment(private) => return Ok(CheckedEntry::commitment(private)),
         Entry::CouncilChange(change) => {

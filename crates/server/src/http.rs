@@ -57,7 +57,7 @@ pub(crate) fn bulletin_turns() -> Arc<Semaphore> {
 }
 
 /// Returns all routes of a node. `openapi.json` describes each of them.
-fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 44] {
+fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 46] {
     [
         ("/", get(read::front_page)),
         ("/checkpoint", get(read::checkpoint)),
@@ -78,9 +78,11 @@ fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 44] {
         ("/api/v1/operations", post(operations::submit)),
         ("/api/v1/registry", get(registry::answer)),
         ("/api/v1/registry/sequences/{federation}", get(registry::answer)),
+        ("/api/v1/registry/keys/{key}", get(registry::answer)),
         ("/api/v1/federations", get(registry::answer)),
         ("/api/v1/federations/{federation}", get(registry::answer)),
         ("/api/v1/federations/{federation}/witnesses", get(registry::answer)),
+        ("/api/v1/federations/{federation}/attestors", get(registry::answer)),
         ("/api/v1/trust", get(registry::answer)),
         ("/api/v1/trust/graph", get(registry::answer)),
         ("/api/v1/trust/{source}/{target}/bootstrap", get(registry::answer)),

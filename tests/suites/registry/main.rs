@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
 mod ordering;
+mod storage;
 
 use jurat_tests::{Answer, Http};
 use serde_json::Value;

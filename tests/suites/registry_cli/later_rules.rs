@@ -1,13 +1,15 @@
 //! A council adopts rules that only later programs know.
 
-use std::fs;
+use std::{fs, sync::Arc};
 
 use data_encoding::BASE64;
+use jurat::core::{EntryBytes, Record};
 use jurat_crypto::{KeyName, SignatureType, SigningKey, Vkey};
 use jurat_log::{
     Checkpoint, Entry, Note, OpaqueOperation, RightEdge, TileCoord, TileKind, TreeSize, leaf_hash,
     push_entry, split_bundle,
 };
+use jurat_store::{DataDir, Journal, StdFs};
 use jurat_tests::{Council, Federation, until};
 use jurat_trust::{Act, Action, Description, Draft, Name, OrderedTime, ProposalId, Settings, WitnessRule};
 
@@ -16,13 +18,34 @@ use crate::Office;
 const OPERATIONS: &str = "/api/v1/operations?wait=receipt";
 const REASON: &str = "adopted version 255 of the registry's rules, which this program doesn't know";
 
+/// Has the council order an operation that this program refuses from clients: a member finds it in its journal, as
+/// if a later program had accepted it there.
+fn order_anyway(council: &Council, operation: Vec<u8>) {
+    let answer = council.http(0).post(OPERATIONS, "application/octet-stream", &operation).unwrap();
+    assert!(answer.text().contains("upgrade all members first"), "{}", answer.text());
+
+    assert!(council.stop(1).success());
+    let entry = Entry::RegistryOperation(OpaqueOperation::new(operation).unwrap()).encode();
+    let dir =
+        DataDir::open(Arc::new(StdFs), &council.members()[1].dir.join("data"), council.network()).unwrap();
+    let mut journal = Journal::open(&dir).unwrap().journal;
+    journal.append(&jurat::codec::encode(&Record::Entries(vec![EntryBytes(entry.into())]))).unwrap();
+    journal.sync().unwrap();
+    drop((journal, dir));
+    council.run(1);
+}
+
 /// Proposes the rules, and approves them except for the last approval, which is returned.
 fn propose(office: &Office) -> Vec<u8> {
     let council = &office.council;
     let submit = |operation: Vec<u8>| {
         let answer = council.http(0).post(OPERATIONS, "application/octet-stream", &operation).unwrap();
         assert_eq!(answer.status, 200, "{}", answer.text());
-        answer.json()["log_size"].as_u64().unwrap()
+    };
+    let order = |operation: Vec<u8>| {
+        let size = office.ask("registry show")["log_size"].as_u64().unwrap();
+        order_anyway(council, operation);
+        council.until_same_log(size + 2);
     };
     let quorum = [0, 1, 2].map(|member| Federation::founder(council, member));
     for founder in &quorum {
@@ -40,12 +63,12 @@ fn propose(office: &Office) -> Vec<u8> {
         action.payload(),
         OrderedTime(4_000_000_000_000),
     );
-    submit(proposer.decides(1, Act::Propose(draft.unwrap().with_witness(WitnessRule::BySettings))));
+    order(proposer.decides(1, Act::Propose(draft.unwrap().with_witness(WitnessRule::BySettings))));
     let proposal: ProposalId =
         office.ask("proposal list")["proposals"][0]["id"].as_str().unwrap().parse().unwrap();
     let approval = |by: &Federation| by.decides(1, Act::Approve { proposal, teams: vec![by.team()] });
     // The pending proposal stops nobody.
-    council.until_same_log(submit(approval(second)));
+    order(approval(second));
     approval(last)
 }
 
@@ -68,13 +91,16 @@ fn next_halt(council: &Council, halts: &mut [usize; 4]) -> usize {
 fn members_stop_at_the_adoption_and_again_when_restarted() {
     let office = Office::open();
     let (council, last) = (&office.council, propose(&office));
-    let answer = council.http(0).post(OPERATIONS, "application/octet-stream", &last);
-    assert!(!answer.is_ok_and(|answer| answer.status == 200), "nobody may certify the adoption");
+    let certified = || fs::read(council.members()[1].dir.join("data/log/checkpoint")).unwrap();
+    let before = council.until_same_log(1);
+    order_anyway(council, last);
     // A member can stop before its last vote is sent, so the others may need its restart to reach the decision.
     let mut halts = [0; 4];
     while !halts.contains(&2) {
         council.run(next_halt(council, &mut halts));
     }
+    let checkpoint = Checkpoint::parse(Note::parse(&certified()).unwrap().text()).unwrap();
+    assert!(checkpoint.size().value() <= before, "nobody may certify the adoption");
 }
 
 /// No program can continue the log yet, so the test extends a copy and signs it with keys of its own.

@@ -8,7 +8,9 @@ mod later_rules;
 mod people;
 mod replay;
 mod signing;
+mod stolen_keys;
 mod tutorial;
+mod votes;
 
 use std::{
     fs,

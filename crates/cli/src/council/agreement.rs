@@ -48,7 +48,7 @@ impl Agreement {
             network: genesis.network().to_string(),
             words: spoken_id::spoken(genesis.network()),
             quorum: genesis.council()?.quorum(),
-            registry_rules: genesis.registry_rules().number(),
+            registry_rules: genesis.rules_version().number(),
             work: WorkJson::new(&genesis.rules().work),
             members: members.collect(),
         })

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use jurat_member::{Genesis, Member};
-use jurat_trust::RegistryRules;
+use jurat_trust::RulesVersion;
 use serde::Serialize;
 
 use super::{
@@ -48,7 +48,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let Some(first) = files.first() else { return Err(Failure::Usage("give the member files".into())) };
     let genesis = Genesis::with_work(first.founder.origin().clone(), members, arguments.work.rules()?)
         .map_err(|error| refused(&error))?
-        .with_registry_rules(RegistryRules::LATEST);
+        .with_rules_version(RulesVersion::LATEST);
     let agreement = Agreement::new(&genesis, &files).map_err(|error| refused(&error))?;
     let is_earlier = |there: &[u8]| {
         serde_json::from_slice::<Genesis>(there).is_ok_and(|earlier| earlier.origin() == genesis.origin())

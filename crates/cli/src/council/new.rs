@@ -11,7 +11,7 @@ use clap::Args;
 use jurat_client::key_file;
 use jurat_crypto::Seed;
 use jurat_member::{Genesis, Member, MemberName};
-use jurat_trust::RegistryRules;
+use jurat_trust::RulesVersion;
 use serde::Serialize;
 
 use super::{
@@ -138,7 +138,7 @@ fn found(arguments: &Arguments, layout: Layout) -> Result<Founded, Failure> {
     // Refuse an invalid council before anything is written.
     let genesis = Genesis::with_work(origin, members, arguments.work.rules()?)
         .map_err(|error| usage(&error))?
-        .with_registry_rules(RegistryRules::LATEST);
+        .with_rules_version(RulesVersion::LATEST);
     let ports = ports(count, arguments.base_port)?;
     write_council(&arguments.dir, layout, &genesis, &seeds, &ports)
 }

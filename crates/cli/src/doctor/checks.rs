@@ -49,6 +49,7 @@ pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Find
         Some(status) => {
             findings.extend(other_networks(status));
             findings.push(council(status));
+            findings.extend(registry(config)?);
         }
         None => {
             findings.push(port("HTTP port", config.http.listen, "http.listen"));
@@ -73,6 +74,12 @@ fn ask_node(config: &Config) -> Result<Option<(Status, Option<CouncilHistory>)>,
         let Ok(status) = status::fetch(&client).await else { return Ok(None) };
         Ok(Some((status, fetch_history(&client).await.ok())))
     })
+}
+
+fn registry(config: &Config) -> Result<Vec<Finding>, Failure> {
+    let client = Client::new(&format!("http://{}", config.http.listen), PATIENCE)?;
+    let upkeep = crate::runtime()?.block_on(crate::registry::upkeep(&client));
+    Ok(upkeep.into_iter().map(|(found, advice)| Finding::warning("registry", found, advice)).collect())
 }
 
 fn configuration(config: &Config, passphrase: Option<&[u8]>) -> Finding {

@@ -1,17 +1,19 @@
 //! `jurat federation add-keys`, `add-attestors`, `rotate-key` and `revoke-key`
 
 use clap::Args;
-use jurat_client::registry_json::{AsOf, FederationShown, Query, RetiredKeyShown};
+use jurat_client::registry_json::{FederationShown, Query};
 use jurat_crypto::VerifyingKey;
-use jurat_trust::{Act, FederationId, KeyBytes, KeyGroup, OrderedTime, RegistryRules, Rotation, TeamId};
+use jurat_trust::{
+    Act, FederationId, KeyBytes, KeyGroup, OrderedTime, RegistryRules, RevocationTerms, Rotation,
+    RulesVersion, TeamId,
+};
 
 use crate::{
     Failure,
-    client::Client,
     defaults::KeyNames,
-    operation::{AskArguments, By, GraceArguments, ask, public_key, team_id},
+    operation::{AskArguments, By, GraceArguments, ask, past_time, public_key, team_id},
     output::Output,
-    registry::{TypedKey, ask_node},
+    registry::{OpenRegistry, TypedKey, if_offered},
 };
 
 /// Add keys to the admin group or a team, and say how many must sign; the new keys sign too
@@ -70,7 +72,7 @@ pub(super) fn add_attestors(arguments: &AttestorArguments, output: Output) -> Re
     Whatever the old key is for: admin, team or attestor. The new key can be rotated after a day."
 )]
 pub(crate) struct RotateArguments {
-    /// The old key: a vkey, hex, a file with one of them, or the first digits of an admin's or team's key
+    /// The old key: a vkey, hex, a file with one of them, or its first digits
     #[arg(value_parser = TypedKey::new)]
     old: TypedKey,
     /// The new key
@@ -99,9 +101,15 @@ pub(super) fn rotate(arguments: &RotateArguments, output: Output) -> Result<(), 
     otherwise. Without a node, the version is taken from the genesis."
 )]
 pub(crate) struct RevokeArguments {
-    /// The key: a vkey, hex, a file with one of them, or the first digits of an admin's or team's key
+    /// The key: a vkey, hex, a file with one of them, or its first digits
     #[arg(value_name = "KEY", value_parser = TypedKey::new)]
     revoked: TypedKey,
+    /// Tell readers that somebody else has had the key since this time; its receipts stay valid
+    #[arg(long, value_name = "TIME", value_parser = past_time, conflicts_with_all = ["until", "grace"])]
+    stolen_since: Option<OrderedTime>,
+    /// Also revoke all keys that replaced it, as a thief may have rotated it
+    #[arg(long, conflicts_with_all = ["until", "grace"])]
+    with_successors: bool,
     #[command(flatten)]
     grace: GraceArguments,
     #[command(flatten)]
@@ -110,44 +118,94 @@ pub(crate) struct RevokeArguments {
     ask: AskArguments,
 }
 
+impl RevokeArguments {
+    /// Returns the terms that the user asked for. No receipt can be undone, so a past `--until` can only be a claim.
+    fn terms(&self, rules: u8, output: Output) -> Result<Option<RevocationTerms>, Failure> {
+        if self.stolen_since.is_some() || self.with_successors {
+            self.ask.require_fourth_rules("--stolen-since or --with-successors")?;
+            return Ok(Some(RevocationTerms::new(self.stolen_since, self.with_successors)));
+        }
+
+        let Some(past) = self.grace.past() else { return Ok(None) };
+        if rules >= RulesVersion::FOURTH.number() {
+            output.complain(&format!("{past} has passed, so --until is recorded as --stolen-since"));
+            return Ok(Some(RevocationTerms::new(Some(past), false)));
+        }
+        if rules >= RegistryRules::Second.number() {
+            output.complain(&format!(
+                "{past} has passed, and version {rules} of the rules doesn't record it: the key stops now"
+            ));
+        }
+        Ok(None)
+    }
+}
+
 pub(super) fn revoke(arguments: &RevokeArguments, output: Output) -> Result<(), Failure> {
-    let (federation, client) = (&arguments.by.federation, arguments.ask.client()?);
+    let federation = &arguments.by.federation;
     let rules = arguments.ask.rules()?;
+    let terms = arguments.terms(rules, output)?;
+    let key = arguments.revoked.find(arguments.ask.client()?, federation)?;
+
+    let node = arguments.ask.client()?.map(OpenRegistry::Node);
+    let retirement =
+        node.map(|node| Retirement::of(&node, federation, &key)).transpose()?.unwrap_or_default();
+    if let Some(successor) = &retirement.successor {
+        // A thief needs nobody's consent to rotate a key.
+        let fate = if arguments.with_successors {
+            "is revoked too"
+        } else {
+            "stays in use: if the rightful holder doesn't have that key, revoke it too, or use --with-successors"
+        };
+        output.complain(&format!(
+            "this key was replaced by {}, which {fate}",
+            KeyNames::read().beside(successor)
+        ));
+    }
+    if let Some(until) = retirement.works_until.filter(|_| rules < RegistryRules::Third.number()) {
+        return Err(Failure::False(format!(
+            "the key was replaced or revoked and works until {until}: version {rules} of the registry's rules can't end \
+             that sooner, version {latest} can ('jurat proposal create --adopt-rules {latest}')",
+            latest = RegistryRules::Third
+        )));
+    }
+
     let grace_until = match arguments.grace.given() {
         Some(until) => until,
         // Any time in the past will do.
         None if rules >= RegistryRules::Second.number() => OrderedTime(0),
         None => arguments.grace.end(),
     };
-    let key = arguments.revoked.find(arguments.ask.client()?, federation)?;
-    let retired = client.map(|client| retired(&client, federation, &key)).transpose()?.flatten();
-    if let Some(successor) = retired.as_ref().and_then(|retired| retired.successor.as_ref()) {
-        // A thief needs nobody's consent to rotate a key.
-        output.complain(&format!(
-            "this key was replaced by {}, which stays in use: if the rightful holder doesn't have that key, revoke it too",
-            KeyNames::read().beside(successor)
-        ));
-    }
-    if let Some(retired) = retired.filter(|retired| retired.works && rules < RegistryRules::Third.number()) {
-        return Err(Failure::False(format!(
-            "the key was replaced or revoked and works until {}: version {rules} of the registry's rules can't end \
-             that sooner, version {latest} can ('jurat proposal create --adopt-rules {latest}')",
-            retired.works_until,
-            latest = RegistryRules::Third
-        )));
-    }
-    ask(federation, Act::RevokeKey { key, grace_until }, &arguments.ask, output)
+    // An absurd number of days must stay a time that the registry refuses, and not turn into terms.
+    let grace_until = grace_until.min(OrderedTime(u64::MAX / 2));
+    let act = terms.map_or(Act::RevokeKey { key, grace_until }, |terms| terms.revoke(key));
+    ask(federation, act, &arguments.ask, output)
 }
 
-/// Returns the record of an admin's or team's key if it was replaced or revoked.
-fn retired(
-    client: &Client,
-    federation: &FederationId,
-    key: &VerifyingKey,
-) -> Result<Option<RetiredKeyShown>, Failure> {
-    let key = KeyBytes::from(key).to_string();
-    let shown: AsOf<FederationShown> = ask_node(client, &Query::Federation(federation.clone()))?;
-    Ok(shown.answer.retired_keys.into_iter().find(|retired| retired.key == key))
+/// The remains of a key's earlier rotation or revocation.
+#[derive(Default)]
+struct Retirement {
+    /// The key in use that replaced it, hex.
+    successor: Option<String>,
+    /// End of its grace period, if that still runs.
+    works_until: Option<String>,
+}
+
+impl Retirement {
+    fn of(node: &OpenRegistry, federation: &FederationId, key: &VerifyingKey) -> Result<Self, Failure> {
+        if let Some(shown) = if_offered(node.key(key))? {
+            let works_until = shown.grace_until.filter(|_| shown.standing == "in-grace");
+            return Ok(Self { successor: shown.successor, works_until });
+        }
+
+        // Nodes with earlier programs report only the keys of admins and teams.
+        let key = KeyBytes::from(key).to_string();
+        let shown: FederationShown = node.ask(&Query::Federation(federation.clone()))?.answer;
+        let retired = shown.retired_keys.into_iter().find(|retired| retired.key == key);
+        Ok(retired.map_or_else(Self::default, |retired| Self {
+            successor: retired.successor,
+            works_until: retired.works.then_some(retired.works_until),
+        }))
+    }
 }
 
 /// Sorts keys, as operations require.

@@ -1,11 +1,17 @@
 //! `jurat federation show`
 
 use clap::Args;
-use jurat_client::registry_json::{AsOf, FederationShown, Query};
+use jurat_client::registry_json::{AsOf, FederationShown, KeyShown, Query};
 use jurat_trust::FederationId;
+use serde::Serialize;
 
 use crate::{
-    Failure, defaults::KeyNames, operation::federation_id, output::Output, registry::RegistryArguments,
+    Failure,
+    defaults::KeyNames,
+    names::printable,
+    operation::federation_id,
+    output::Output,
+    registry::{RegistryArguments, if_offered},
 };
 
 /// Show a federation: its rules, teams and keys
@@ -19,21 +25,42 @@ pub(crate) struct Arguments {
     registry: RegistryArguments,
 }
 
+/// A federation, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct Details {
+    #[serde(flatten)]
+    shown: AsOf<FederationShown>,
+    /// True if it has a seat, or if the council admitted it.
+    admitted: bool,
+    /// Its attestors' keys; null if the node doesn't list them.
+    attestors: Option<Vec<KeyShown>>,
+}
+
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let query = Query::Federation(arguments.federation.clone());
-    let shown: AsOf<FederationShown> = arguments.registry.open()?.ask(&query)?;
-    output.result(&shown, || describe(&shown, &KeyNames::read()));
+    let registry = arguments.registry.open()?;
+    let shown: AsOf<FederationShown> = registry.ask(&Query::Federation(arguments.federation.clone()))?;
+    let page = if_offered(registry.attestors(&arguments.federation))?;
+
+    let admitted = page.as_ref().map_or(shown.answer.on_council, |page| page.federation.admitted);
+    let details = Details { shown, admitted, attestors: page.map(|page| page.attestors) };
+    output.result(&details, || describe(&details, &KeyNames::read()));
     Ok(())
 }
 
-fn describe(shown: &AsOf<FederationShown>, names: &KeyNames) -> String {
+fn describe(Details { shown, admitted, attestors }: &Details, names: &KeyNames) -> String {
     let federation = &shown.answer;
     let operational = if federation.operational {
         String::new()
     } else {
         format!(", not operational: it needs {} active teams", federation.min_team_count)
     };
-    let council = if federation.on_council { ", on the council" } else { "" };
+    let council = if federation.on_council {
+        ", on the council"
+    } else if *admitted {
+        ", admitted by the council"
+    } else {
+        ", not admitted by the council"
+    };
     let recovery = if federation.recoverable { "by the council" } else { "none" };
     let witness = if federation.requires_external_witness { "needed" } else { "not needed" };
     let mut text = format!(
@@ -72,10 +99,27 @@ fn describe(shown: &AsOf<FederationShown>, names: &KeyNames) -> String {
             text += &format!("\n    replaced by {}", names.beside(successor));
         }
     }
+    text += &attestors.as_ref().map_or_else(
+        || "\n  attestors    this node's program doesn't list them".into(),
+        |attestors| describe_attestors(attestors, names),
+    );
     for evidence in &federation.evidence {
         text += &format!("\n  quarantined for evidence {evidence}");
     }
     text + &format!("\nas of {} entries, {}", shown.log_size, shown.time)
+}
+
+fn describe_attestors(attestors: &[KeyShown], names: &KeyNames) -> String {
+    let in_use = attestors.iter().filter(|attestor| attestor.revoked_at.is_none()).count();
+    let mut text = format!("\n  attestors    {in_use} in use, {} retired", attestors.len() - in_use);
+    for attestor in attestors {
+        text += &format!("\n    {}", printable(&names.beside(&attestor.key)));
+        let successor = attestor.successor.as_ref().map(|key| format!("replaced by {}", names.beside(key)));
+        for line in attestor.revocation_in_words().into_iter().chain(successor) {
+            text += &format!("\n      {}", printable(&line));
+        }
+    }
+    text
 }
 
 fn keys(keys: &[String], names: &KeyNames) -> String {

@@ -36,6 +36,11 @@ impl GraceArguments {
         self.given().unwrap_or_else(|| OrderedTime(now().0.saturating_add(DEFAULT_GRACE_MS)))
     }
 
+    /// Returns the time of `--until` if it has passed.
+    pub(crate) fn past(&self) -> Option<OrderedTime> {
+        self.until.filter(|until| (OrderedTime(1)..now()).contains(until))
+    }
+
     /// Returns the end of the grace period, if the user gave one.
     pub(crate) fn given(&self) -> Option<OrderedTime> {
         self.until.or_else(|| self.grace.map(|days| now().plus_days(days)))
@@ -59,6 +64,12 @@ pub(crate) fn team_id(text: &str) -> Result<TeamId, TextError> {
 pub(crate) fn time(text: &str) -> Result<OrderedTime, String> {
     let time = parse_rfc3339(text).or_else(|| parse_rfc3339(&format!("{text}T00:00:00Z")));
     time.map(OrderedTime).ok_or_else(|| "a time is written as 2026-11-20T08:00:00Z, or 2026-11-20".into())
+}
+
+/// Parses a [`time`] that has passed.
+pub(crate) fn past_time(text: &str) -> Result<OrderedTime, String> {
+    let time = time(text)?;
+    if time > now() { Err(format!("{time} is in the future")) } else { Ok(time.max(OrderedTime(1))) }
 }
 
 /// Parses a public key: a vkey, 64 hex digits, another program's format, or a file with one of them.

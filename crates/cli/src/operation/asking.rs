@@ -16,7 +16,10 @@ use jurat_client::{
 use jurat_crypto::{Digest, KeyUse, SecretKey, SigningKey};
 use jurat_member::CouncilHistory;
 use jurat_server::Config;
-use jurat_trust::{Act, FederationId, Operation, ProposalId, RegistryRules, SequenceDomain, SignedOperation};
+use jurat_trust::{
+    Act, FederationId, Operation, ProposalId, RegistryRules, RevocationTerms, RulesVersion, SequenceDomain,
+    SignedOperation,
+};
 use serde::Serialize;
 
 use super::{
@@ -128,9 +131,54 @@ impl AskArguments {
     pub(crate) fn rules(&self) -> Result<u8, Failure> {
         Ok(match (self.client()?, &self.council) {
             (Some(client), _) => ask_node::<Summary>(&client, &Query::Summary)?.answer.rules,
-            (None, Some(council)) => read_history(council)?.genesis().registry_rules().number(),
+            (None, Some(council)) => read_history(council)?.genesis().rules_version().number(),
             (None, None) => RegistryRules::First.number(),
         })
+    }
+
+    /// Fails if the node's rules are older than the fourth. Without a node, the rules in force are not known.
+    pub(crate) fn require_fourth_rules(&self, what: &str) -> Result<(), Failure> {
+        if self.node.is_some() { require_fourth_rules(self.rules()?, what) } else { Ok(()) }
+    }
+
+    /// Reads the key of a command that takes exactly one.
+    pub(crate) fn only_key(&self) -> Result<SigningKey, Failure> {
+        let [path] = self.keys.as_slice() else {
+            return Err(Failure::Usage("give exactly one --key".into()));
+        };
+        signing_key(path, &self.passphrase)
+    }
+
+    /// Signs a complete operation with one key, and submits it or writes it to its file.
+    pub(crate) fn sign_and_deliver(
+        &self,
+        operation: Operation,
+        key: &SigningKey,
+        output: Output,
+    ) -> Result<(), Failure> {
+        let client = self.client()?;
+        let network = self.history(client.as_ref())?.genesis().network();
+        let mut signed = SignedOperation::new(operation).map_err(Failure::unreachable)?;
+        signed.sign(key, network).map_err(Failure::unreachable)?;
+        self.deliver(&mut OperationFile { network, signed }, client, output)
+    }
+
+    fn deliver(
+        &self,
+        file: &mut OperationFile,
+        client: Option<Client>,
+        output: Output,
+    ) -> Result<(), Failure> {
+        match (&self.sign_only, client) {
+            (Some(path), client) => {
+                file.write_new(path, output)?;
+                show_written(path, file, client.as_ref(), output)
+            }
+            (None, Some(client)) => {
+                submit(file, &client, self.receipt.as_deref(), self.policy.as_deref(), output)
+            }
+            (None, None) => Err(Failure::Usage("say where it goes: --node URL, or --sign-only FILE".into())),
+        }
     }
 
     /// Returns the history of the network that the operation is for.
@@ -192,17 +240,19 @@ pub(crate) fn ask_for_id(
     } else {
         sign(&mut file, &arguments.keys, &arguments.passphrase)?;
     }
-    let done = match (&arguments.sign_only, client) {
-        (Some(path), client) => {
-            file.write_new(path, output)?;
-            show_written(path, &file, client.as_ref(), output)
-        }
-        (None, Some(client)) => {
-            submit(&file, &client, arguments.receipt.as_deref(), arguments.policy.as_deref(), output)
-        }
-        (None, None) => Err(Failure::Usage("say where it goes: --node URL, or --sign-only FILE".into())),
-    };
-    done.map(|()| file.id())
+    arguments.deliver(&mut file, client, output).map(|()| file.id())
+}
+
+/// Fails with advice if the rules in force are older than the fourth.
+fn require_fourth_rules(rules: u8, what: &str) -> Result<(), Failure> {
+    let fourth = RulesVersion::FOURTH;
+    if rules >= fourth.number() {
+        return Ok(());
+    }
+    Err(Failure::False(format!(
+        "{what} needs version {fourth} of the registry's rules, and this log has version {rules}: its council has to \
+         adopt them first ('jurat proposal create --adopt-rules {fourth}')"
+    )))
 }
 
 /// Signs with all of these keys.
@@ -266,9 +316,9 @@ fn known_federation(
     file: &OperationFile,
     client: Option<&Client>,
 ) -> Result<Option<FederationShown>, Failure> {
-    let Operation { federation, act, .. } = file.operation();
+    let federation = &file.operation().federation;
     match client {
-        Some(client) if !matches!(act, Act::Register(_)) => {
+        Some(client) if file.has_federation() => {
             let known: AsOf<FederationShown> = ask_node(client, &Query::Federation(federation.clone()))?;
             Ok(Some(known.answer))
         }
@@ -302,7 +352,7 @@ pub(super) fn show_written(
         let path = names::shown(path);
         // Without the federation, more signatures may be needed than those of the keys in the operation.
         let act = &file.operation().act;
-        let complete = known.is_some() || matches!(act, Act::Register(_) | Act::RotateKey(_));
+        let complete = known.is_some() || !file.has_federation() || matches!(act, Act::RotateKey(_));
         if !complete || !needs.iter().all(Need::is_met) {
             text += &format!("\nothers sign with: jurat operation sign {path} --key FILE");
         }
@@ -323,7 +373,11 @@ pub(super) fn submit(
     receipt.map(check_receipt_place).transpose()?;
     policy.as_ref().map(|policy| check_log(client, policy)).transpose()?;
     let Operation { federation, sequence, act } = file.operation();
-    let is_repeated = last_sequence(client, federation, act).is_ok_and(|last| last >= *sequence);
+    if matches!(act, Act::RevokeKey { grace_until, .. } if RevocationTerms::read(*grace_until).is_some()) {
+        require_fourth_rules(ask_node::<Summary>(client, &Query::Summary)?.answer.rules, "this revocation")?;
+    }
+    let is_repeated =
+        *sequence > 0 && last_sequence(client, federation, act).is_ok_and(|last| last >= *sequence);
     let body = file.signed.encode();
     let leaf = file.to_entry().map_err(|error| Failure::Usage(error.to_string()))?.leaf_hash();
     let path = "/api/v1/operations?wait=receipt";

@@ -6,7 +6,7 @@ use std::path::Path;
 use data_encoding::{BASE64, HEXLOWER};
 use jurat_crypto::{Digest, NetworkId, Signature, VerifyingKey};
 use jurat_log::{Entry, EntryError, OpaqueOperation};
-use jurat_trust::{FederationId, Operation, OperationSignature, SequenceDomain, SignedOperation};
+use jurat_trust::{Act, FederationId, Operation, OperationSignature, SequenceDomain, SignedOperation};
 use serde::{Deserialize, Serialize};
 
 use super::words;
@@ -52,6 +52,11 @@ struct SignatureLine {
 impl OperationFile {
     pub(super) const fn operation(&self) -> &Operation {
         self.signed.operation()
+    }
+
+    /// Returns true if the operation is by a federation that the registry should know already.
+    pub(super) fn has_federation(&self) -> bool {
+        !matches!(self.operation().act, Act::Register(_)) && self.operation().as_self_revocation().is_none()
     }
 
     /// Returns the operation's id.
@@ -117,8 +122,10 @@ impl OperationFile {
     pub(super) fn describe(&self) -> String {
         let Operation { sequence, act, .. } = self.operation();
         let words = words::explain(self.operation()).join("\n  ");
-        let domain = act.domain();
-        format!("{words}\n  operation {}, {domain} sequence {sequence}, network {}", self.id(), self.network)
+        let is_numbered = self.operation().as_self_revocation().is_none();
+        let number =
+            if is_numbered { format!(", {} sequence {sequence}", act.domain()) } else { String::new() };
+        format!("{words}\n  operation {}{number}, network {}", self.id(), self.network)
     }
 
     /// Returns the first line of the operation's description.
@@ -166,7 +173,7 @@ impl SignatureLine {
 #[cfg(test)]
 mod tests {
     use jurat_crypto::SigningKey;
-    use jurat_trust::{Act, Score};
+    use jurat_trust::Score;
 
     use super::*;
 

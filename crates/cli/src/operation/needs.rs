@@ -76,6 +76,10 @@ pub(super) fn needs(file: &OperationFile, federation: Option<&FederationShown>) 
             needs.push(all("old and new key", &[rotation.old, rotation.new]));
             false
         }
+        Act::RevokeKey { key, .. } if !file.has_federation() => {
+            needs.push(all("the key itself", &[*key]));
+            false
+        }
         Act::AddTeam(team) => {
             needs.push(brought(team));
             true

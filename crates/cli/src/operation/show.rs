@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use jurat_client::registry_json::{FederationShown, Query, Summary};
-use jurat_trust::{Act, FederationId, SequenceDomain};
+use jurat_trust::{FederationId, SequenceDomain};
 use serde::Serialize;
 
 use super::{
@@ -54,7 +54,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         }
     }
     let federation = match registry {
-        Some(registry) if !matches!(operation.act, Act::Register(_)) => {
+        Some(registry) if file.has_federation() => {
             Some(registry.ask::<FederationShown>(&Query::Federation(operation.federation.clone()))?.answer)
         }
         _ => None,

@@ -4,25 +4,36 @@ use jurat_client::time::rfc3339;
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_pbft::Evidence;
 use jurat_trust::{
-    Act, Action, ActionType, BULLETIN_PRICE, Draft, FederationId, KeyBytes, KeySet, Operation, OrderedTime,
-    Settings, TeamId, WitnessRule,
+    Act, Action, ActionType, Admission, BULLETIN_PRICE, Draft, FederationId, KeyBytes, KeySet, Operation,
+    OrderedTime, RevocationTerms, RulesVersion, Settings, TeamId, WitnessRule,
 };
 
-/// Like [`describe`], and also explains a price of bulletins, which the file's words call a payload.
+/// Like [`describe`], and also explains the actions that the file's words call a payload.
 pub(super) fn explain(operation: &Operation) -> Vec<String> {
     let mut lines = describe(operation);
     if let Act::Propose(draft) = &operation.act
-        && let Some(price) = price_in_words(&draft.action, draft.payload())
+        && let Some(effect) = resolution_in_words(&draft.action, draft.payload())
     {
         lines.pop();
-        lines.push(format!("once approved: {price}"));
+        lines.push(format!("once approved: {effect}"));
     }
     lines
 }
 
+/// Describes the effect of a proposal that [`action_in_words`] doesn't know.
+pub(crate) fn resolution_in_words(action: &ActionType, payload: &[u8]) -> Option<String> {
+    if let Ok(Some(Admission { federation, admitted, .. })) = Admission::read(action, payload) {
+        return Some(format!(
+            "the council {} {federation}",
+            if admitted { "admits" } else { "ends the admission of" }
+        ));
+    }
+    price_in_words(action, payload)
+}
+
 /// Describes the effect of a proposal if it sets the price of bulletins. Nodes obey that, although the registry only
 /// records it.
-pub(crate) fn price_in_words(action: &ActionType, payload: &[u8]) -> Option<String> {
+fn price_in_words(action: &ActionType, payload: &[u8]) -> Option<String> {
     (action.as_str() == BULLETIN_PRICE).then(|| {
         let price = payload.try_into().map(u32::from_be_bytes);
         let price =
@@ -34,6 +45,27 @@ pub(crate) fn price_in_words(action: &ActionType, payload: &[u8]) -> Option<Stri
 /// Describes an operation: a line, and details that a signer must have seen. Operation files contain these words and are
 /// refused if they differ, so they must not change.
 pub(super) fn describe(operation: &Operation) -> Vec<String> {
+    revocation_in_words(operation).unwrap_or_else(|| act_in_words(operation))
+}
+
+/// Describes a revocation with terms.
+fn revocation_in_words(operation: &Operation) -> Option<Vec<String>> {
+    let Act::RevokeKey { key, grace_until } = &operation.act else { return None };
+    let terms = RevocationTerms::read(*grace_until)?;
+    let first = match (operation.as_self_revocation(), terms.with_successors) {
+        (Some(_), _) => "a key revokes itself, for good".into(),
+        (None, true) => format!("{} revokes a key and all keys that replaced it", operation.federation),
+        (None, false) => format!("{} revokes a key", operation.federation),
+    };
+
+    let mut lines = vec![first, format!("key {}, which stops working at once", hex(key))];
+    lines.extend(
+        terms.stolen_since.map(|since| format!("claims that it was stolen since {}", rfc3339(since.0))),
+    );
+    Some(lines)
+}
+
+fn act_in_words(operation: &Operation) -> Vec<String> {
     let Operation { federation: by, act, .. } = operation;
     let mut lines = Vec::new();
     let first = match act {
@@ -173,6 +205,9 @@ pub(crate) fn action_in_words(action: &Action) -> String {
             format!("{federation} loses all its admin keys and gets {keys}, of which {threshold} must sign")
         }
         Action::AdoptRules(rules) => format!("the registry judges by version {rules} of its rules"),
+        Action::AdoptLaterRules(rules) if RulesVersion::numbered(*rules).is_some() => {
+            format!("the registry judges by version {rules} of its rules")
+        }
         Action::AdoptLaterRules(rules) => {
             format!(
                 "the registry judges by version {rules} of its rules, which this program doesn't know: members with it stop"

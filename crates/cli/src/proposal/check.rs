@@ -5,7 +5,7 @@ use data_encoding::BASE64;
 use jurat_client::registry_json::{
     AsOf, EligibleWitnesses, ProposalShown, Query, RequirementsShown, RiskAnswer, WitnessScore,
 };
-use jurat_trust::{Action, FederationId, ProposalId, ProposalStatus, Requirements};
+use jurat_trust::{Action, Admission, FederationId, ProposalId, ProposalStatus, Requirements};
 use serde::Serialize;
 
 use crate::{
@@ -49,7 +49,11 @@ impl Checked {
             let payload = BASE64.decode(shown.answer.payload.as_bytes()).unwrap_or_default();
             let action = Action::read(&shown.answer.action, &payload).ok().flatten();
             // The subject of the proposal can't witness it, either.
-            let subject = action.as_ref().and_then(Action::subject);
+            let admission = Admission::read(&shown.answer.action, &payload).ok().flatten();
+            let subject = action
+                .as_ref()
+                .and_then(Action::subject)
+                .or(admission.as_ref().map(|admission| &admission.federation));
             let excluded = checked.needs().affected.iter().chain(subject).cloned().collect();
             let proposer = shown.answer.proposer;
             let eligible = Query::Witnesses { proposer, excluded, least: None };

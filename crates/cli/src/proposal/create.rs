@@ -9,9 +9,9 @@ use jurat_crypto::VerifyingKey;
 use jurat_member::{CouncilChange, WorkJson};
 use jurat_server::MemberStatus;
 use jurat_trust::{
-    Act, Action, ActionType, BULLETIN_PRICE, Description, Draft, FederationId, KeySet, MAX_PAYLOAD_BYTES,
-    NewMember, OrderedTime, Parameter, PolicyChange, ProposalId, ProposalStatus, Recovery, RegistryRules,
-    TeamId, TextError, WitnessRule,
+    Act, Action, ActionType, Admission, BULLETIN_PRICE, Description, Draft, FederationId, KeySet,
+    MAX_PAYLOAD_BYTES, NewMember, OrderedTime, Parameter, PolicyChange, ProposalId, ProposalStatus, Recovery,
+    RulesVersion, TeamId, TextError, WitnessRule,
 };
 
 use super::check::Checked;
@@ -71,7 +71,9 @@ enum Witness {
 }
 
 /// The flags of each action.
-const ACTIONS: [&[&str]; 9] = [
+const ACTIONS: [&[&str]; 11] = [
+    &["admit"],
+    &["end_admission"],
     &["action", "payload"],
     &["suspend"],
     &["reinstate"],
@@ -99,6 +101,12 @@ struct What {
     /// The action's payload, as bytes
     #[arg(long, value_name = "FILE", requires = "action", conflicts_with_all = actions_except("action"))]
     payload: Option<PathBuf>,
+    /// Admit a federation: readers see that the council knows it
+    #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what")]
+    admit: Option<FederationId>,
+    /// End the admission of a federation
+    #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what")]
+    end_admission: Option<FederationId>,
     /// Stop a federation for a while
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what")]
     suspend: Option<FederationId>,
@@ -121,9 +129,9 @@ struct What {
     /// quorum of the council's federations among the affected
     #[arg(long, value_name = "EFFORT", group = "what")]
     bulletin_price: Option<u32>,
-    /// Have the registry judge by a newer version of its rules, such as 3
+    /// Have the registry judge by a newer version of its rules, such as 4
     #[arg(long, value_name = "VERSION", value_parser = rules, group = "what")]
-    adopt_rules: Option<RegistryRules>,
+    adopt_rules: Option<RulesVersion>,
     /// Add the node of a federation to the council
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what", requires = "member")]
     council_add: Option<FederationId>,
@@ -155,12 +163,17 @@ fn parameter(text: &str) -> Result<(Parameter, u32), String> {
     Ok((parameter, value))
 }
 
-fn rules(text: &str) -> Result<RegistryRules, String> {
-    let known = text.parse().ok().and_then(RegistryRules::numbered);
-    known.ok_or_else(|| format!("this program knows the rules up to version {}", RegistryRules::LATEST))
+fn rules(text: &str) -> Result<RulesVersion, String> {
+    let known = text.parse().ok().and_then(RulesVersion::numbered);
+    known.ok_or_else(|| format!("this program knows the rules up to version {}", RulesVersion::LATEST))
 }
 
 impl What {
+    fn admission(&self) -> Option<Admission> {
+        let federation = self.admit.as_ref().or(self.end_admission.as_ref())?;
+        Some(Admission::new(federation.clone(), self.admit.is_some()))
+    }
+
     /// Returns the action's type and payload.
     fn read(&self) -> Result<(ActionType, Vec<u8>), Failure> {
         let action = if let Some(action) = &self.action {
@@ -173,6 +186,11 @@ impl What {
             let action =
                 ActionType::new(BULLETIN_PRICE).map_err(|error| Failure::Usage(error.to_string()))?;
             return Ok((action, effort.to_be_bytes().into()));
+        } else if let Some(admission) = self.admission() {
+            return Ok((
+                ActionType::new(Admission::TYPE).map_err(Failure::unreachable)?,
+                admission.payload(),
+            ));
         } else if let Some(federation) = &self.suspend {
             Action::Suspend(federation.clone())
         } else if let Some(federation) = &self.reinstate {
@@ -182,7 +200,7 @@ impl What {
             let admin = admin.map_err(|error| Failure::Usage(error.to_string()))?;
             Action::Recover(Recovery { federation: federation.clone(), admin }.into())
         } else if let Some(rules) = self.adopt_rules {
-            Action::AdoptRules(rules)
+            rules.adoption()
         } else if let Some(federation) = &self.council_remove {
             Action::CouncilRemove(federation.clone())
         } else if let (Some(federation), Some(member)) = (&self.council_add, &self.member) {
@@ -208,7 +226,7 @@ fn member_of(federation: &FederationId, request: &CouncilChange) -> Result<NewMe
 }
 
 /// Returns the members whose programs don't know these rules, and those that have not reported their version.
-fn unprepared(members: &[MemberStatus], rules: RegistryRules) -> [Vec<&str>; 2] {
+fn unprepared(members: &[MemberStatus], rules: RulesVersion) -> [Vec<&str>; 2] {
     let knows = |member: &MemberStatus| member.registry_rules.is_some_and(|known| known >= rules.number());
     let lacking = members.iter().filter(|member| !knows(member));
     let (older, silent): (Vec<_>, Vec<_>) = lacking.partition(|member| member.version.is_some());
@@ -216,7 +234,7 @@ fn unprepared(members: &[MemberStatus], rules: RegistryRules) -> [Vec<&str>; 2] 
 }
 
 /// Refuses to propose rules that a member's program does not know: it would stop where the others adopt them.
-fn check_members(rules: RegistryRules, ask: &AskArguments, output: Output) -> Result<(), Failure> {
+fn check_members(rules: RulesVersion, ask: &AskArguments, output: Output) -> Result<(), Failure> {
     let Some(client) = ask.client()? else { return Ok(()) };
     let members = crate::runtime()?.block_on(status::fetch(&client))?.members;
     let [older, silent] = unprepared(&members, rules);
@@ -260,6 +278,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
     if let Some(rules) = arguments.what.adopt_rules {
         check_members(rules, &arguments.ask, output)?;
+    }
+    if arguments.what.admission().is_some() {
+        arguments.ask.require_fourth_rules("an admission")?;
     }
     let (action, payload) = arguments.what.read()?;
     let expires = arguments.expires.unwrap_or_else(|| now().plus_days(DEFAULT_DAYS));
@@ -320,6 +341,9 @@ mod tests {
             member("older", Some("0.1.0"), None),
             member("down", None, None),
         ];
-        assert_eq!(unprepared(&members, RegistryRules::Third), [vec!["old", "older"], vec!["down"]]);
+        assert_eq!(
+            unprepared(&members, RulesVersion::numbered(3).unwrap()),
+            [vec!["old", "older"], vec!["down"]]
+        );
     }
 }

@@ -8,7 +8,7 @@ use jurat_trust::{Action, FederationId, Outcome, TeamId};
 
 use crate::{
     Failure,
-    operation::{action_in_words, price_in_words},
+    operation::{action_in_words, resolution_in_words},
     output::Output,
     registry::{RegistryArguments, TypedProposal},
 };
@@ -73,8 +73,8 @@ fn describe(shown: &AsOf<ProposalShown>) -> String {
 /// Describes the effect of an approval, which is determined here from the payload.
 fn effect(proposal: &ProposalShown) -> String {
     let payload = BASE64.decode(proposal.payload.as_bytes()).unwrap_or_default();
-    if let Some(price) = price_in_words(&proposal.action, &payload) {
-        return format!("{}: {price}", proposal.action);
+    if let Some(effect) = resolution_in_words(&proposal.action, &payload) {
+        return format!("{}: {effect}", proposal.action);
     }
     match Action::read(&proposal.action, &payload) {
         Ok(Some(action)) => format!("{}: {}", proposal.action, action_in_words(&action)),

@@ -15,8 +15,8 @@ use jurat_log::{
     validate_attestation,
 };
 use jurat_member::{CouncilHistory, OrderRefusal, judge_attestation, judge_evidence};
-use jurat_pbft::Sequence;
-use jurat_trust::{OrderedTime, Registry, SignedOperation};
+use jurat_pbft::{Epoch, Sequence};
+use jurat_trust::{OrderedTime, Registry, RulesVersion, SignedOperation};
 use serde::Serialize;
 
 use crate::{
@@ -108,6 +108,14 @@ impl LogChoice {
             for (place, entry) in (first..).zip(opened.bundle(index)?) {
                 fold.take(place, &entry)
                     .map_err(|reason| Failure::False(format!("entry {place}: {reason}")))?;
+                if stamp.epoch > history.epoch().0 && fold.registry.version() >= RulesVersion::FOURTH {
+                    return Err(Failure::Unreachable(format!(
+                        "the log is in epoch {}, and the council's history ends in epoch {}: the registry's votes depend \
+                         on it, so give a newer council.json",
+                        stamp.epoch,
+                        history.epoch()
+                    )));
+                }
                 // The old rules would misjudge the following entries, and call an honest log false.
                 if let Some(rules) = fold.registry.later_rules() {
                     return Err(Failure::Unreachable(format!(
@@ -123,6 +131,9 @@ impl LogChoice {
                 "the log has operations of later batches than its checkpoint's".into(),
             ));
         }
+        // A checkpoint that ends an epoch contains the change, so the next council holds the seats.
+        let changes = history.steps().iter().filter(|step| step.size <= opened.checkpoint.size()).count();
+        registry.set_roster(history.roster(Epoch(changes as u64)));
         registry
             .advance(OrderedTime(stamp.time.0))
             .map_err(|error| Failure::False(format!("the checkpoint's time: {error}")))?;

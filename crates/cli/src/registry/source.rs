@@ -4,14 +4,18 @@ use std::{ffi::OsString, time::Duration};
 
 use clap::Args;
 use hyper::StatusCode;
-use jurat_client::registry_json::{AsOf, Query};
-use jurat_trust::{Registry, TrustGraph};
+use jurat_client::registry_json::{AsOf, AttestorPage, KeyQuery, KeyShown, MAX_PAGE, Query, QueryError};
+use jurat_crypto::VerifyingKey;
+use jurat_trust::{FederationId, Registry, TrustGraph};
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 
 use super::replaying::{LogChoice, Replayed};
 use crate::{Failure, client::Client};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
+/// Maximum number of pages of one federation's attestors. No federation has room for so many keys.
+const MAX_ATTESTOR_PAGES: usize = 1_000;
 
 /// Optional arguments for the source of the registry.
 #[derive(Debug, Args)]
@@ -66,11 +70,46 @@ impl RegistryArguments {
 impl OpenRegistry {
     /// Returns the answer to a query. The caller chooses the type that belongs to it.
     pub(crate) fn ask<T: DeserializeOwned>(&self, query: &Query) -> Result<AsOf<T>, Failure> {
+        self.answer(&query.path(), |registry| query.answer(registry))
+    }
+
+    /// Returns the holder and the standing of any key.
+    pub(crate) fn key(&self, key: &VerifyingKey) -> Result<AsOf<KeyShown>, Failure> {
+        let query = KeyQuery::Key(key.into());
+        self.answer(&query.path(), |registry| query.answer(registry))
+    }
+
+    /// Returns all attestors' keys of a federation, retired ones included.
+    pub(crate) fn attestors(&self, federation: &FederationId) -> Result<AsOf<AttestorPage>, Failure> {
+        let mut attestors = Vec::new();
+        for _ in 0..MAX_ATTESTOR_PAGES {
+            let query = KeyQuery::Attestors {
+                federation: federation.clone(),
+                skip: attestors.len(),
+                limit: MAX_PAGE,
+            };
+            let mut page: AsOf<AttestorPage> =
+                self.answer(&query.path(), |registry| query.answer(registry))?;
+            attestors.append(&mut page.answer.attestors);
+            if page.answer.next.is_none() {
+                page.answer.attestors = attestors;
+                return Ok(page);
+            }
+        }
+        Err(Failure::Unreachable(format!("the list of the attestors of {federation} does not end")))
+    }
+
+    fn answer<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        answer_of: impl FnOnce(&Registry) -> Result<Value, QueryError>,
+    ) -> Result<AsOf<T>, Failure> {
         match self {
-            Self::Node(client) => ask_node(client, query),
+            Self::Node(client) => get(client, path),
             Self::Replayed(replayed) => {
                 let Replayed { registry, checkpoint, .. } = &**replayed;
-                let answer = answer_of(registry, query)?;
+                let answer = answer_of(registry).map_err(|error| Failure::False(error.to_string()))?;
+                let answer = serde_json::from_value(answer).map_err(Failure::unreachable)?;
                 Ok(AsOf::new(checkpoint.size().value(), checkpoint.root(), registry, answer))
             }
         }
@@ -91,14 +130,21 @@ impl OpenRegistry {
     }
 }
 
-fn answer_of<T: DeserializeOwned>(registry: &Registry, query: &Query) -> Result<T, Failure> {
-    let answer = query.answer(registry).map_err(|error| Failure::False(error.to_string()))?;
-    serde_json::from_value(answer).map_err(Failure::unreachable)
+/// Returns `None` for an answer that a node lacks because its program is older than the query.
+pub(crate) fn if_offered<T>(answer: Result<AsOf<T>, Failure>) -> Result<Option<T>, Failure> {
+    match answer {
+        Err(Failure::False(_)) => Ok(None),
+        answer => Ok(Some(answer?.answer)),
+    }
 }
 
 /// Asks a node.
 pub(crate) fn ask_node<T: DeserializeOwned>(client: &Client, query: &Query) -> Result<AsOf<T>, Failure> {
-    let answer = crate::runtime()?.block_on(client.get(&query.path()))?;
+    get(client, &query.path())
+}
+
+fn get<T: DeserializeOwned>(client: &Client, path: &str) -> Result<AsOf<T>, Failure> {
+    let answer = crate::runtime()?.block_on(client.get(path))?;
     if answer.status == StatusCode::NOT_FOUND {
         // The node is there, but the subject of the query is not.
         return Err(Failure::False(answer.problem().detail));

@@ -6,7 +6,7 @@ use jurat_client::registry_json::{AsOf, FederationShown, Query};
 use jurat_crypto::VerifyingKey;
 use jurat_trust::FederationId;
 
-use super::{LEAST_DIGITS, ask_node, short};
+use super::{LEAST_DIGITS, OpenRegistry, ask_node, if_offered, short};
 use crate::{Failure, client::Client, operation::public_key};
 
 /// A key as the user typed it.
@@ -30,8 +30,8 @@ impl TypedKey {
         }
     }
 
-    /// Returns the matching key among those of a federation's admins and teams. Replaced keys that still work
-    /// count, too.
+    /// Returns the matching key among those of a federation's admins, teams and attestors. Replaced keys that
+    /// still work count, too.
     pub(crate) fn find(&self, client: Option<Client>, of: &FederationId) -> Result<VerifyingKey, Failure> {
         let start = match self {
             Self::Whole(key) => return Ok(*key),
@@ -47,6 +47,8 @@ impl TypedKey {
         let in_grace = retired_keys.into_iter().filter(|retired| retired.works).map(|retired| retired.key);
         let of_teams = teams.into_iter().flat_map(|team| team.keys);
         let mut found: Vec<String> = admin_keys.into_iter().chain(of_teams).chain(in_grace).collect();
+        let attestors = if_offered(OpenRegistry::Node(client).attestors(of))?;
+        found.extend(attestors.into_iter().flat_map(|page| page.attestors).map(|attestor| attestor.key));
         found.retain(|key| key.starts_with(start.as_str()));
         found.sort_unstable();
         found.dedup();
@@ -59,7 +61,7 @@ impl TypedKey {
                 })
             }
             [] => Err(Failure::False(format!(
-                "{of} uses no key {start}.. for its admins or teams; 'jurat federation show {of}' has them all"
+                "{of} uses no key {start}.. for its admins, teams or attestors; 'jurat federation show {of}' has them all"
             ))),
             several => {
                 let several: Vec<&str> = several.iter().map(|key| short(key)).collect();

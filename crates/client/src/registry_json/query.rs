@@ -18,7 +18,7 @@ pub const MAX_GRAPH_TRUSTS: u32 = 20_000;
 pub const ROUTES: [&str; 5] =
     ["/api/v1/registry", "/api/v1/federations", "/api/v1/trust", "/api/v1/proposals", "/api/v1/collusion"];
 
-const PREFIX: &str = "/api/v1/";
+pub(super) const PREFIX: &str = "/api/v1/";
 const DEFAULT_LIMIT: usize = 100;
 
 /// A query to the registry.
@@ -145,7 +145,7 @@ pub enum QueryError {
 }
 
 /// The fields of a query string. Each is removed when it is read.
-struct Fields(Vec<(String, String)>);
+pub(super) struct Fields(Vec<(String, String)>);
 
 impl Fields {
     /// Splits and unescapes a query string. A plus sign stays a plus sign, since ids may contain one.
@@ -167,11 +167,11 @@ impl Fields {
         self.take(field).map(|id| federation_id(field, &id)).transpose()
     }
 
-    fn number(&mut self, field: &'static str) -> Result<Option<usize>, QueryError> {
+    pub(super) fn number(&mut self, field: &'static str) -> Result<Option<usize>, QueryError> {
         self.take(field).map(|text| text.parse().map_err(|error| wrong(field, &error))).transpose()
     }
 
-    fn limit(&mut self) -> Result<usize, QueryError> {
+    pub(super) fn limit(&mut self) -> Result<usize, QueryError> {
         match self.number("limit")?.unwrap_or(DEFAULT_LIMIT) {
             limit @ 1..=MAX_PAGE => Ok(limit),
             _ => Err(wrong("limit", &format!("it is 1 to {MAX_PAGE}"))),
@@ -179,16 +179,16 @@ impl Fields {
     }
 
     /// Fails if a field was not read: the query does not have it.
-    fn finish(self) -> Result<(), QueryError> {
+    pub(super) fn finish(self) -> Result<(), QueryError> {
         self.0.into_iter().next().map_or(Ok(()), |(name, _)| Err(QueryError::Stray(name)))
     }
 }
 
-fn wrong(field: &'static str, reason: &dyn std::fmt::Display) -> QueryError {
+pub(super) fn wrong(field: &'static str, reason: &dyn std::fmt::Display) -> QueryError {
     QueryError::Field { field, reason: reason.to_string() }
 }
 
-fn federation_id(field: &'static str, id: &str) -> Result<FederationId, QueryError> {
+pub(super) fn federation_id(field: &'static str, id: &str) -> Result<FederationId, QueryError> {
     FederationId::new(id).map_err(|error| wrong(field, &error))
 }
 
@@ -196,16 +196,19 @@ fn proposal_id(id: &str) -> Result<ProposalId, QueryError> {
     id.parse().map_err(|error| wrong("proposal", &error))
 }
 
+/// Splits a path into its unescaped segments after the prefix, and the fields of its query string.
+pub(super) fn split(path_and_query: &str) -> Result<(Vec<String>, Fields), QueryError> {
+    let (path, query) = path_and_query.split_once('?').unwrap_or((path_and_query, ""));
+    let path = path.strip_prefix(PREFIX).ok_or(QueryError::Unknown)?;
+    let segments: Option<Vec<String>> = path.split('/').map(unescape).collect();
+    segments.zip(Fields::parse(query)).ok_or_else(|| wrong("path", &"it has an invalid % escape"))
+}
+
 impl Query {
     /// Parses a path with its query string, both still escaped.
     pub fn parse(path_and_query: &str) -> Result<Self, QueryError> {
-        let garbled = || wrong("path", &"it has an invalid % escape");
-        let (path, query) = path_and_query.split_once('?').unwrap_or((path_and_query, ""));
-        let path = path.strip_prefix(PREFIX).ok_or(QueryError::Unknown)?;
-        let segments: Vec<String> =
-            path.split('/').map(unescape).collect::<Option<_>>().ok_or_else(garbled)?;
+        let (segments, mut fields) = split(path_and_query)?;
         let segments: Vec<&str> = segments.iter().map(String::as_str).collect();
-        let mut fields = Fields::parse(query).ok_or_else(garbled)?;
         let id = |id| federation_id("federation", id);
         let query = match segments[..] {
             ["registry"] => Self::Summary,
@@ -365,6 +368,6 @@ impl Query {
 }
 
 /// Converts an answer to JSON. This can't fail: answers consist of strings, numbers and lists of them.
-fn json(answer: &impl Serialize) -> Value {
+pub(super) fn json(answer: &impl Serialize) -> Value {
     serde_json::to_value(answer).unwrap_or_default()
 }

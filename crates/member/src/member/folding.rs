@@ -27,7 +27,7 @@ pub(super) struct Folded {
 
 impl CheckedEntry {
     /// Checks whether this entry would take effect if it were ordered now. Only the actual order decides;
-    /// this check merely saves clients from waiting.
+    /// this check saves clients from waiting, and [protects the node](Registry::check_before_ordering).
     pub fn judge(
         &self,
         registry: &Registry,
@@ -38,7 +38,7 @@ impl CheckedEntry {
             Content::Attestation(key) => judge_by_key(registry, *key, || self.check_findable()),
             Content::Operation(operation) => {
                 let operation = judge_evidence(operation, history, Sequence(u64::MAX));
-                Ok(registry.check(&operation, at)?)
+                Ok(registry.check_before_ordering(&operation, at)?)
             }
             Content::PrivateCommitment | Content::CouncilChange | Content::OrderedTime => Ok(()),
         }

@@ -7,9 +7,12 @@ use axum::{
     http::{StatusCode, Uri, header},
     response::{IntoResponse, Response},
 };
-use jurat_client::registry_json::{AsOf, Query, QueryError};
+use data_encoding::BASE64;
+use jurat_client::registry_json::{AsOf, KeyQuery, Query, QueryError};
+use jurat_crypto::Digest;
 use jurat_http::Problem;
-use jurat_trust::Rejection;
+use jurat_log::Entry;
+use jurat_trust::{Act, Registry, Rejection, SignedOperation};
 use serde_json::Value;
 
 use super::{
@@ -20,7 +23,7 @@ use super::{
 /// Maximum number of concurrent queries. Each occupies a thread.
 pub(crate) const AT_ONCE: usize = 4;
 
-/// `GET /api/v1/registry` and the other queries to the registry: see [`Query`].
+/// `GET /api/v1/registry` and the other queries to the registry: see [`Query`] and [`KeyQuery`].
 pub(crate) async fn answer(State(shared): State<Arc<Shared>>, uri: Uri) -> Response {
     match ask(&shared, &uri).await {
         Ok(answer) => {
@@ -31,20 +34,58 @@ pub(crate) async fn answer(State(shared): State<Arc<Shared>>, uri: Uri) -> Respo
 }
 
 async fn ask(shared: &Arc<Shared>, uri: &Uri) -> Result<String, Problem> {
-    let asked = uri.path_and_query().map_or(uri.path(), |asked| asked.as_str());
-    let query = Query::parse(asked).map_err(|error| problem(&error))?;
+    let asked = uri.path_and_query().map_or(uri.path(), |asked| asked.as_str()).to_owned();
     let failed = |error: &dyn std::fmt::Display| Problem::internal(error);
     let turn = shared.registry_turns.clone().acquire_owned().await.map_err(|error| failed(&error))?;
-    let view = shared.member.registry.clone();
+
+    let shared = shared.clone();
     let answered = tokio::task::spawn_blocking(move || {
         let _turn = turn;
-        let seen = view.read();
-        let answer: Value = query.answer(&seen.registry)?;
-        Ok(AsOf::new(seen.size.value(), &seen.root, &seen.registry, answer))
+        let seen = shared.member.registry.read();
+        let answer = answer_of(&shared, &seen.registry, &asked);
+        answer.map(|answer| AsOf::new(seen.size.value(), &seen.root, &seen.registry, answer))
     });
-    let answer =
-        answered.await.map_err(|error| failed(&error))?.map_err(|error: QueryError| problem(&error))?;
+    let answer = answered.await.map_err(|error| failed(&error))??;
     serde_json::to_string(&answer).map_err(|error| failed(&error))
+}
+
+/// Answers a query from the registry, and adds the parts that only the log or the council's history has.
+fn answer_of(shared: &Shared, registry: &Registry, asked: &str) -> Result<Value, Problem> {
+    let query = match Query::parse(asked) {
+        Err(QueryError::Unknown) => {
+            return KeyQuery::parse(asked)
+                .and_then(|query| query.answer(registry))
+                .map_err(|error| problem(&error));
+        }
+        query => query.map_err(|error| problem(&error))?,
+    };
+    let mut answer = query.answer(registry).map_err(|error| problem(&error))?;
+
+    if let Query::Proposal(id) = &query
+        && let Some(leaf) = registry.entry_with_payload(id)
+    {
+        answer["payload"] = logged_payload(shared, &leaf).map_err(|error| Problem::internal(&error))?.into();
+    }
+    if query == Query::Summary {
+        let (voteless, former) = registry.membership_gaps();
+        let history = shared.member.history.borrow().clone();
+        let seats = history.seats().filter(|seat| voteless.contains(&seat.member.link.key().into()));
+        answer["members_without_vote"] = seats.map(|seat| seat.member.link.to_string()).collect();
+        answer["votes_of_former_members"] = former.into();
+    }
+    Ok(answer)
+}
+
+/// Reads a proposal's payload from the entry that made it, in base64.
+fn logged_payload(shared: &Shared, leaf: &Digest) -> Result<String, Box<dyn std::error::Error>> {
+    let log = &shared.member.reader;
+    if let Some(index) = log.index_of(leaf)?
+        && let Entry::RegistryOperation(operation) = Entry::decode(&log.entry(index)?)?
+        && let Act::Propose(draft) = &SignedOperation::decode(operation.as_bytes())?.operation().act
+    {
+        return Ok(BASE64.encode(draft.payload()));
+    }
+    Err(format!("the log has no proposal with leaf hash {leaf}").into())
 }
 
 fn problem(error: &QueryError) -> Problem {

@@ -1,0 +1,51 @@
+//! The work that a council has to do on its registry, for `status` and `doctor`.
+
+use jurat_client::registry_json::Query;
+use jurat_trust::RulesVersion;
+use serde::Deserialize;
+
+use crate::{client::Client, names::printable};
+
+/// The fields of a node's summary that call for action. Earlier programs lack the last two.
+#[derive(Debug, Deserialize)]
+struct Summary {
+    rules: u8,
+    #[serde(default)]
+    members_without_vote: Vec<String>,
+    #[serde(default)]
+    votes_of_former_members: usize,
+}
+
+/// Returns findings with their advice. A node without a registry, such as a follower, has none.
+pub(crate) async fn upkeep(client: &Client) -> Vec<(String, String)> {
+    let Some(summary) = summary(client).await else { return Vec::new() };
+    let latest = RulesVersion::LATEST;
+    let adopt = format!("upgrade all members, then run 'jurat proposal create --adopt-rules {latest}'");
+
+    let mut findings = Vec::new();
+    if !summary.members_without_vote.is_empty() {
+        findings.push((
+            format!(
+                "members without a vote in the registry: {}",
+                printable(&summary.members_without_vote.join(", "))
+            ),
+            "each makes this link key an admin key of its federation: docs/registry.md, \"Who votes\"".into(),
+        ));
+    }
+    if summary.votes_of_former_members > 0 {
+        findings.push((
+            format!("former members still hold {} of the registry's votes", summary.votes_of_former_members),
+            adopt,
+        ));
+    } else if summary.rules < latest.number() {
+        findings.push((
+            format!("the registry uses version {} of its rules, and {latest} is available", summary.rules),
+            adopt,
+        ));
+    }
+    findings
+}
+
+async fn summary(client: &Client) -> Option<Summary> {
+    serde_json::from_slice(&client.get(&Query::Summary.path()).await.ok()?.success().ok()?).ok()
+}
