@@ -272,7 +272,7 @@ impl Registry {
         match step {
             Step::Register { .. } | Step::RevokeItself(_) => {}
             Step::RevokeChain { first, last, stolen_since } => {
-                self.revoke_chain(first, last, stolen_since, events)
+                self.revoke_chain(first, last, stolen_since, events);
             }
             Step::Configure(settings) => {
                 let federation = self.federations.at_mut(author);

@@ -21,9 +21,9 @@ use crate::{
 
 /// Stands in the place of the federation when a key revokes itself.
 const NO_FEDERATION: &str = "-";
-/// Marks a value of `grace_until` as terms.
-const TERMS: u64 = 1 << 63;
-const WITH_SUCCESSORS: u64 = 1 << 62;
+/// Marks a value of `grace_until` as terms. The pattern is one that nobody would write for "never".
+const TERMS: u64 = 0xa5a0 << 48;
+const WITH_SUCCESSORS: u64 = 1 << 48;
 const TIME_BITS: u64 = WITH_SUCCESSORS - 1;
 /// Number of notices from which keys without a federation can't revoke themselves. Such keys cost nothing.
 const MAX_NOTICES: u32 = 1 << 20;
@@ -50,7 +50,7 @@ impl RevocationTerms {
     /// Reads the terms in the `grace_until` of [`Act::RevokeKey`]. Returns `None` for an ordinary time.
     #[must_use]
     pub fn read(OrderedTime(bits): OrderedTime) -> Option<Self> {
-        (bits & TERMS != 0)
+        (bits & !(WITH_SUCCESSORS | TIME_BITS) == TERMS)
             .then(|| Self::new(Some(OrderedTime(bits & TIME_BITS)), bits & WITH_SUCCESSORS != 0))
     }
 
