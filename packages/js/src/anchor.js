@@ -36,13 +36,19 @@ export class Anchor {
     this.fewest = missing(this.policy, new Map());
   }
 
-  /** Returns the check of a checkpoint's signatures. Fails at once if it contradicts the history. @param {Checkpoint} checkpoint */
+  /**
+   * Returns the check of a checkpoint's signatures. Fails at once if it contradicts the history.
+   * @param {Checkpoint} checkpoint
+   */
   ruleFor(checkpoint) {
     const { history } = this;
-    if (!history) return (/** @type {Note} */ note) => ({ ...endorse(note, checkpoint, this.policy), council: {} });
+    const claimed = checkpoint.batch?.epoch ?? 0n;
+    if (!history) {
+      const hint = claimed ? `; the checkpoint is of epoch ${claimed}: use council.json in place of a policy` : "";
+      return (/** @type {Note} */ note) => ({ ...endorse(note, checkpoint, this.policy, hint), council: {} });
+    }
 
     const epoch = epochOf(history, checkpoint);
-    const claimed = checkpoint.batch?.epoch ?? 0n;
     return (/** @type {Note} */ note) => {
       try {
         return { ...endorse(note, checkpoint, policyOf(history, epoch)), council: { epoch, network: history.network } };
@@ -87,7 +93,7 @@ export function describePolicy(anchor) {
  * @param {Checkpoint} checkpoint
  * @param {Policy} policy
  */
-function endorse(note, { origin, size, batch }, policy) {
+function endorse(note, { origin, size, batch }, policy, hint = "") {
   if (!policy.logs.some(({ name }) => name === origin)) {
     throw new Failure("log-signature", `the policy lists no log ${origin}`);
   }
@@ -96,7 +102,6 @@ function endorse(note, { origin, size, batch }, policy) {
   /** @type {Map<Witness, bigint>} */
   const cosigned = signers(note, policy.witnesses, refusal("quorum"), outside);
 
-  const hint = batch?.epoch ? `; it is of epoch ${batch.epoch}, so check it with the council's history` : "";
   if (!logs.some(({ name }) => name === origin)) {
     throw new TooFewSigners(
       "log-signature",

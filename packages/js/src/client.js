@@ -19,7 +19,13 @@ import { mayWithdraw, WITHDRAWAL_TYPE, withdrawalSubject } from "./withdrawal.js
 const PAYLOAD_TYPE = "application/vnd.in-toto+json";
 const DEFAULT_TYPE = "urn:jurat:attestation:v1";
 const DEFAULT_LIMIT = 100;
-const SECRET = /(PRIVATE\+KEY|JURAT\+SEED|JURAT\+SEALED)\+[^\s+]{1,255}\+|PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1/;
+/** Jurat's keys; armoured keys; age's keys and keys in bare base64; tokens of GitHub, GitLab and PyPI. */
+const SECRETS = [
+  /(PRIVATE\+KEY|JURAT\+SEED|JURAT\+SEALED)\+[^\s+]{1,255}\+/,
+  /PRIVATE KEY( BLOCK)?-----/,
+  /(AGE-SECRET-KEY-|MC4CAQAwBQYDK2V|b3BlbnNzaC1rZXktdj|UFJJVkFURStLRVkr)[\w+/]{20}/,
+  /\b(ghp_|ghs_|github_pat_|glpat-|pypi-AgE)[\w-]{20}/,
+];
 
 /** @type {typeof api.attest} */
 export async function attest(file, key, node, anchor, options = {}) {
@@ -43,8 +49,9 @@ function sign(subject, key, { type = DEFAULT_TYPE, predicate = {} }) {
     predicateType: type,
     predicate: { attestor: key.vkey, ...predicate },
   });
-  if (SECRET.test(statement))
+  if (SECRETS.some((secret) => secret.test(statement))) {
     throw new Failure("attestation", "the statement has a secret key in it, and the log is public");
+  }
 
   const unsigned = { payloadType: PAYLOAD_TYPE, payload: utf8(statement) };
   const envelope = writeEnvelope(key.vkey, { ...unsigned, signature: key.sign(signedMessage(unsigned)) });

@@ -32,7 +32,10 @@ export class Lookup {
     this.anchor = anchor;
   }
 
-  /** Gets a verified checkpoint, with a proof about the digest unless the log is only published. @param {string} sha256 */
+  /**
+   * Gets a verified checkpoint, with a proof about the digest unless the log is only published.
+   * @param {string} sha256
+   */
   async open(sha256) {
     const answer = await this.source.file(`api/v1/subjects/${sha256}/proof`);
     const proof = answer && textOf(objectIn(answer).proof);
@@ -98,14 +101,19 @@ export class Lookup {
       const file = isWhole && (await this.source.file(`find/${first / RUN_ENTRIES}/${sha256.slice(0, 2)}`));
       for (const place of file ? placesIn(file, sha256) : Array(Number(isWhole ? RUN_ENTRIES : size - first)).keys()) {
         const index = first + BigInt(place);
-        if (bundles.add(index / WIDTH).size > MAX_SCANNED_BUNDLES)
+        if (bundles.add(index / WIDTH).size > MAX_SCANNED_BUNDLES) {
           throw unusable("the log is too large to search; ask a node");
+        }
         yield index;
       }
     }
   }
 
-  /** Returns an entry's receipt: a node's, which has the earliest time, or one made from tiles. @param {Search} search @param {Entry} entry */
+  /**
+   * Returns an entry's receipt: a node's, which has the earliest time, or one made from tiles.
+   * @param {Search} search
+   * @param {Entry} entry
+   */
   async receipt({ note }, { index, envelope, attestation, hashes }) {
     if (note) {
       const head = ["c2sp.org/tlog-proof@v1", `extra ${toBase64(envelope)}`, `index ${index}`];

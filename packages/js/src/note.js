@@ -63,7 +63,10 @@ export function signers({ text, signatures }, keys, refuse, outside = []) {
 /** @param {string} text */
 const plainText = (text) => `${text.split("\n", 3).join("\n")}\n`;
 
-/** The key id under which a note carries a cosignature of the plain checkpoint. @param {import("./vkey.js").Vkey} vkey */
+/**
+ * The key id under which a note carries a cosignature of the plain checkpoint.
+ * @param {import("./vkey.js").Vkey} vkey
+ */
 const plainId = ({ name, key }) => hex(hash(utf8(`${name}\n`), [0xff], utf8("jurat/v1/plain-cosignature"), key).subarray(0, 4));
 
 function lineHolds(bytes, text, { type, name, key }) {

@@ -36,7 +36,11 @@ export class Source {
     return objectIn(bodyOf(await this.request(path, body)));
   }
 
-  /** Any request can be repeated, because a log has each entry only once. @param {string} path @param {string} [body] */
+  /**
+   * Any request can be repeated, because a log has each entry only once.
+   * @param {string} path
+   * @param {string} [body]
+   */
   async request(path, body) {
     for (let attempt = 1; ; attempt += 1) {
       const answer = await this.within(TIMEOUT_MS, (signal) => exchange(this.url + path, body, signal));

@@ -83,7 +83,10 @@ function parseEnd(line, key) {
   return { bits: KEY_BITS, prefix, hash: hash([0x10], prefix, u64(first), u64(count), chain), entries };
 }
 
-/** Checks that a proof leads to the map's root in its checkpoint, whose signatures are not checked. @param {SubjectProof} proof */
+/**
+ * Checks that a proof leads to the map's root in its checkpoint, whose signatures are not checked.
+ * @param {SubjectProof} proof
+ */
 export function checkPath(proof) {
   const lines = proof.checkpoint.extensions.filter((line) => line.startsWith(ROOT_LINE));
   if (lines.length === 0) throw new Failure("inclusion", "the checkpoint commits to no subject map");

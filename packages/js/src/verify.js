@@ -33,7 +33,8 @@ export async function verify(file, receipt, anchor, options = {}) {
 
     const { checked, manifest, shown } = await checkManifest(options.manifest, receipt, trusted, options);
     const subject = subjectFor(manifest.subjects, await digest(file, options), name);
-    return { ...(await conclude(checked, trusted, options)), manifest: { ...shown, name: subject.name } };
+    const verdict = await conclude(checked, trusted, options);
+    return { ...verdict, renamed: subject.renamed, manifest: { ...shown, name: subject.name } };
   } catch (error) {
     return refused(error);
   }
@@ -144,16 +145,16 @@ async function checkManifest(given, receipt, anchor, options) {
 
   const check = async (/** @type {Uint8Array} */ bytes) => {
     const sha256 = await digest(bytes);
-    return { bytes, sha256, checked: await checkReceipt({ sha256 }, receipt, anchor, { ...options, name: null }) };
+    return { sha256, checked: await checkReceipt({ sha256 }, receipt, anchor, { ...options, name: null }) };
   };
-  const { bytes, sha256, checked } = await check(saved).catch((error) =>
+  const { sha256, checked } = await check(saved).catch((error) =>
     reportOf(error).failed === "subject" ? check(unedited(saved)) : Promise.reject(error),
   );
   if (checked.verdict.predicate_type !== MANIFEST_TYPE) {
     throw new Failure("manifest", "the manifest was attested only as a file, which does not endorse its contents");
   }
 
-  const manifest = parseManifest(bytes);
+  const manifest = parseManifest(unedited(saved));
   checkType(manifest.summary.predicate_type, options);
   const shown = { sha256, ...manifest.summary, name: null, missing: [], added: [], changed: [], excluded: [] };
   return { checked, manifest, shown };
@@ -161,8 +162,7 @@ async function checkManifest(given, receipt, anchor, options) {
 
 /** @param {string} signed @param {api.Demands} demands */
 function checkType(signed, { type = signed }) {
-  if (type !== signed)
-    throw new Failure("type", `the attestation is of the type ${signed}, not the one that you asked for`);
+  if (type !== signed) throw new Failure("type", `the attestation is of another type, ${signed}`);
 }
 
 /** @param {string} path */

@@ -73,7 +73,8 @@ def rule_for(anchor: Anchor, checkpoint: Checkpoint) -> Callable[[Note], Endorse
     """Returns the check of a checkpoint's signatures. Fails at once if it contradicts the history."""
     history = anchor._history
     if not history:
-        return lambda note: _endorse(note, checkpoint, anchor._policy)
+        hint = f"; the checkpoint is of epoch {checkpoint.epoch}: use council.json in place of a policy"
+        return lambda note: _endorse(note, checkpoint, anchor._policy, hint if checkpoint.epoch else "")
     epoch = history.epoch_of(checkpoint)
 
     def endorse(note: Note) -> Endorsement:
@@ -88,7 +89,7 @@ def rule_for(anchor: Anchor, checkpoint: Checkpoint) -> Callable[[Note], Endorse
     return endorse
 
 
-def _endorse(note: Note, checkpoint: Checkpoint, policy: Policy) -> Endorsement:
+def _endorse(note: Note, checkpoint: Checkpoint, policy: Policy, hint: str = "") -> Endorsement:
     """Checks that the log and a quorum of the policy's witnesses have signed."""
     origin = checkpoint.origin
     if not any(log.name == origin for log in policy.logs):
@@ -97,7 +98,6 @@ def _endorse(note: Note, checkpoint: Checkpoint, policy: Policy) -> Endorsement:
     logs = signers(note, policy.logs, _refusal("log-signature"))
     cosigned = signers(note, list(policy.witnesses), _refusal("quorum"), outside)
 
-    hint = f"; it is of epoch {checkpoint.epoch}, so check it with the council's history" if checkpoint.epoch else ""
     if not any(log.name == origin for log in logs):
         problem = f"no key that the policy lists for {origin} has signed the checkpoint"
         raise TooFewSigners("log-signature", problem + hint)

@@ -9,8 +9,12 @@ Path = str | os.PathLike[str]
 Content = bytes | Path
 
 PIECE_BYTES = 1 << 20
+# Jurat's keys; armoured keys; age's keys and keys in bare base64; tokens of GitHub, GitLab and PyPI.
 SECRET = re.compile(
-    r"(PRIVATE\+KEY|JURAT\+SEED|JURAT\+SEALED)\+[^\s+]{1,255}\+|PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1"
+    r"(PRIVATE\+KEY|JURAT\+SEED|JURAT\+SEALED)\+[^\s+]{1,255}\+"
+    r"|PRIVATE KEY( BLOCK)?-----"
+    r"|(AGE-SECRET-KEY-|MC4CAQAwBQYDK2V|b3BlbnNzaC1rZXktdj|UFJJVkFURStLRVkr)[\w+/]{20}"
+    r"|\b(ghp_|ghs_|github_pat_|glpat-|pypi-AgE)[\w-]{20}"
 )
 
 
@@ -42,7 +46,10 @@ def name_of(file: Content) -> str | None:
 
 
 def _open(path: Path) -> BinaryIO:
-    # The system's error would quote the path.
-    if SECRET.search(str(path)):
-        raise OSError("a secret key was given as a path; content has to be bytes")
-    return open(path, "rb")
+    try:
+        return open(path, "rb")
+    except OSError:
+        # The system's error quotes the path.
+        if SECRET.search(str(path)):
+            raise OSError("a secret key was given as a path; content has to be bytes") from None
+        raise

@@ -66,7 +66,7 @@ def unedited(data: bytes) -> bytes:
 
 def parse_manifest(data: bytes) -> tuple[Manifest, list[Subject]]:
     try:
-        text = data.decode()
+        text = unedited(data).decode()
         statement = parse_pairs(text)
     except ValueError:
         raise _invalid("it is not JSON in UTF-8") from None

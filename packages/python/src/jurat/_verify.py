@@ -84,17 +84,19 @@ class Demands:
         manifest, subjects = parse_manifest(data)
         self._check_type(manifest.predicate_type)
 
+        renamed = False
         if isinstance(file, str | os.PathLike) and os.path.isdir(file):
             manifest = compare_folder(manifest, subjects, file)
         else:
-            signed, _ = _subject_for(((subject.sha256, subject.name) for subject in subjects), digest(file), name)
+            listed = ((subject.sha256, subject.name) for subject in subjects)
+            signed, renamed = _subject_for(listed, digest(file), name)
             manifest = replace(manifest, name=signed)
 
         if manifest.missing or manifest.added or manifest.changed:
             counts = f"{len(manifest.missing)} missing, {len(manifest.added)} added, {len(manifest.changed)} changed"
             reason = f"the folder differs from its manifest: {counts}"
             return Verdict(valid=False, failed="folder", reason=reason, manifest=manifest)
-        return replace(self._conclude(checked), manifest=manifest)
+        return replace(self._conclude(checked), renamed=renamed, manifest=manifest)
 
     def _check_manifest(self, saved: bytes, receipt: bytes) -> tuple[Checked, bytes]:
         if len(saved) > MAX_MANIFEST_BYTES:
