@@ -11,9 +11,9 @@ use std::{
 use jurat_crypto::{Digest, KeyName, KeyUse, Seed, Vkey};
 use jurat_engine::{Handle, unix_millis};
 use jurat_log::{
-    AddCheckpoint, AddCheckpointError, Checkpoint, ConsistencyProof, Cosignatures, Cosigned, ForkEvidence,
-    LeafIndex, Note, Origin, ProofError, RecordError, Refusal, Stored, SubjectProofError, SubjectRoot,
-    TreeSize, UnixSeconds, Witness, internal::LogKey,
+    AddCheckpoint, AddCheckpointError, BatchStamp, Checkpoint, ConsistencyProof, Cosignatures, Cosigned,
+    ForkEvidence, LeafIndex, Note, Origin, ProofError, RecordError, Refusal, Stored, SubjectProofError,
+    SubjectRoot, TreeSize, UnixSeconds, Witness, internal::LogKey,
 };
 use jurat_member::MemberName;
 use jurat_store::{DiskError, Kept, LogError, LogReader, StdFs, WitnessDir, WitnessDirError};
@@ -66,8 +66,8 @@ pub(crate) enum WitnessError {
     /// The rules for witnesses forbid the cosignature.
     #[error(transparent)]
     Refused(#[from] Refusal),
-    /// The checkpoint is not one that the council certified, as far as this member knows.
-    #[error("the council has certified no such checkpoint of {size} entries, as far as this member knows")]
+    /// The checkpoint is not one that the council certified, as far as this node knows.
+    #[error("the council has certified no such checkpoint of {size} entries, as far as this node knows")]
     NotCertified {
         /// Size of the log in the request.
         size: TreeSize,
@@ -150,6 +150,16 @@ fn check_signers(
     let have = request.note().verify(members).map_or(0, |signers| signers.len());
     let was_enough = last.is_some_and(|last| last.log_signatures() <= have);
     if have >= need || was_enough { Ok(()) } else { Err(WitnessError::TooFewSigners { have, need, known }) }
+}
+
+/// Refuses the plain checkpoint of a followed council. Anyone can get one from a member, and it would replace the
+/// record in which the follower vouches for the subject map.
+fn check_stamped(checkpoint: &Checkpoint, last: Option<&Cosigned>) -> Result<(), WitnessError> {
+    let is_stamped = |checkpoint: &Checkpoint| matches!(BatchStamp::of(checkpoint), Ok(Some(_)));
+    if last.is_some_and(|last| is_stamped(last.checkpoint())) && !is_stamped(checkpoint) {
+        return Err(WitnessError::NotCertified { size: checkpoint.size() });
+    }
+    Ok(())
 }
 
 /// Checks the old size and the proof in a request about the member's own log, of which it has cosigned `latest`
@@ -238,6 +248,7 @@ impl NodeWitness {
         match &self.0.log {
             WitnessedLog::Followed(followed, ..) if followed == origin => {
                 self.compare_with_copy(request.note(), request.checkpoint())?;
+                check_stamped(request.checkpoint(), last.as_ref())?;
             }
             _ => check_signers(request, last.as_ref(), &keys)?,
         }

@@ -108,4 +108,8 @@ fn a_false_subject_map_is_neither_cosigned_nor_shown() {
     assert_eq!(answer.status, 422, "{}", answer.text());
     assert!(answer.text().contains("does not follow"), "{}", answer.text());
     assert!(follower.status()["alarms"].to_string().contains("2 checkpoints"));
+
+    // A plain checkpoint would displace the cosignature on the subject map.
+    let plain = format!("old 7\n\n{}", council.http(0).get("/plain-checkpoint?size=7").unwrap().text());
+    assert_eq!(follower.http.post("/add-checkpoint", "text/plain", plain.as_bytes()).unwrap().status, 422);
 }

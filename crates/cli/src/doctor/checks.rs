@@ -60,6 +60,7 @@ pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Find
     let history = running.as_ref().and_then(|(_, history)| history.as_ref()).or(history.as_deref());
     findings.extend(members(config, history, status));
     findings.extend(status.and_then(|status| status.publishing.as_ref()).map(publishing));
+    findings.extend(status.and_then(outside_witnesses));
     findings.extend(mirrors(config));
     findings.push(evidence(config));
     findings.extend(damaged_peers(config));
@@ -365,6 +366,13 @@ fn publishing(publishing: &PublishingStatus) -> Finding {
             "the node tries again by itself; readers there see the last checkpoint meanwhile",
         ),
     }
+}
+
+/// Reports that the served checkpoint stands still for lack of cosignatures.
+fn outside_witnesses(status: &Status) -> Option<Finding> {
+    let alarm = status.alarms.iter().find(|alarm| alarm.contains("http.checkpoint_policy"))?;
+    let advice = "bring the witnesses back, or restart the node with a policy that can be satisfied";
+    Some(Finding::wrong("witnesses", alarm.clone(), advice))
 }
 
 /// Checks that each mirrored log can be read.
