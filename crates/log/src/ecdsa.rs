@@ -10,7 +10,7 @@
 //! In both types, the key is a `SubjectPublicKeyInfo` in DER.
 
 use alloc::{string::String, vec::Vec};
-use core::{fmt, str::FromStr};
+use core::fmt;
 
 use data_encoding::{BASE64, HEXLOWER};
 use jurat_crypto::{Digest, KeyId, KeyName, VerifyError, VkeyError};
@@ -42,6 +42,32 @@ pub(crate) struct EcdsaVkey {
 }
 
 impl EcdsaVkey {
+    /// Parses a vkey string.
+    pub(crate) fn parse(text: &str) -> Result<Self, VkeyError> {
+        let (name, rest) = text.split_once('+').ok_or(VkeyError::Parts)?;
+        let (stated, typed) = rest.split_once('+').ok_or(VkeyError::Parts)?;
+        let stated = HEXLOWER.decode(stated.as_bytes()).ok().and_then(|id| id.try_into().ok());
+        let stated = KeyId(stated.ok_or(VkeyError::IdSyntax)?);
+        let typed = decode_base64(&BASE64, typed).ok_or(VkeyError::Base64)?;
+        let (&kind, der) = typed.split_first().ok_or(VkeyError::Base64)?;
+
+        let hash = match kind {
+            NOTE => Digest::of(der),
+            TREE_HEAD => Digest::of(&[name.as_bytes(), &[b'\n', kind], Digest::of(der).as_bytes()].concat()),
+            _ => return Err(VkeyError::UnknownType(kind)),
+        };
+        let id = KeyId(core::array::from_fn(|position| hash.as_bytes()[position]));
+        if id != stated {
+            return Err(VkeyError::WrongId { stated, derived: id });
+        }
+        if der.len() != KEY_BYTES {
+            return Err(VkeyError::Length { needed: KEY_BYTES, actual: der.len() });
+        }
+
+        let key = VerifyingKey::from_public_key_der(der).map_err(|_| VkeyError::UnknownType(kind))?;
+        Ok(Self { name: KeyName::new(name)?, id, kind, key, text: text.into() })
+    }
+
     /// Splits a signature of type 0x05 into the signed tree head and the signature in DER.
     fn tree_head<'s>(&self, signature: &'s [u8], text: &NoteText) -> Option<(Vec<u8>, &'s [u8])> {
         let checkpoint = Checkpoint::parse(text).ok()?;
@@ -71,35 +97,6 @@ impl LineKey for EcdsaVkey {
         };
         let signature = Signature::from_der(der).map_err(|_| VerifyError)?;
         self.key.verify(&message, &signature).map(|()| None).map_err(|_| VerifyError)
-    }
-}
-
-impl FromStr for EcdsaVkey {
-    type Err = VkeyError;
-
-    fn from_str(text: &str) -> Result<Self, VkeyError> {
-        let (name, rest) = text.split_once('+').ok_or(VkeyError::Parts)?;
-        let (stated, typed) = rest.split_once('+').ok_or(VkeyError::Parts)?;
-        let stated = HEXLOWER.decode(stated.as_bytes()).ok().and_then(|id| id.try_into().ok());
-        let stated = KeyId(stated.ok_or(VkeyError::IdSyntax)?);
-        let typed = decode_base64(&BASE64, typed).ok_or(VkeyError::Base64)?;
-        let (&kind, der) = typed.split_first().ok_or(VkeyError::Base64)?;
-
-        let hash = match kind {
-            NOTE => Digest::of(der),
-            TREE_HEAD => Digest::of(&[name.as_bytes(), &[b'\n', kind], Digest::of(der).as_bytes()].concat()),
-            _ => return Err(VkeyError::UnknownType(kind)),
-        };
-        let id = KeyId(core::array::from_fn(|position| hash.as_bytes()[position]));
-        if id != stated {
-            return Err(VkeyError::WrongId { stated, derived: id });
-        }
-        if der.len() != KEY_BYTES {
-            return Err(VkeyError::Length { needed: KEY_BYTES, actual: der.len() });
-        }
-
-        let key = VerifyingKey::from_public_key_der(der).map_err(|_| VkeyError::UnknownType(kind))?;
-        Ok(Self { name: KeyName::new(name)?, id, kind, key, text: text.into() })
     }
 }
 

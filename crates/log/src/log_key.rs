@@ -96,7 +96,7 @@ impl FromStr for LogKey {
     fn from_str(text: &str) -> Result<Self, VkeyError> {
         match text.parse() {
             #[cfg(feature = "ecdsa")]
-            Err(VkeyError::UnknownType(_)) => Ok(Self(Kind::Ecdsa(Box::new(text.parse()?)))),
+            Err(VkeyError::UnknownType(_)) => Ok(Self(Kind::Ecdsa(Box::new(EcdsaVkey::parse(text)?)))),
             parsed => parsed.map(Kind::Note).map(Self),
         }
     }

@@ -2,6 +2,7 @@
 
 use data_encoding::BASE64;
 use jurat_crypto::{Digest, KeyId, KeyName, PassphraseCost, SecretKey, Vkey};
+use jurat_log::internal::LogKey;
 
 use super::{Seed, fixtures, seed};
 
@@ -13,7 +14,8 @@ pub(super) fn vkey(input: &[u8]) -> Option<()> {
     });
     let name = text.parse::<KeyName>().map(|name| assert_eq!(name.to_string(), text));
     let digest = text.parse::<Digest>().map(|digest| assert_eq!(digest.to_string(), text));
-    vkey.ok().or(name.ok()).or(digest.ok())
+    let log_key = text.parse::<LogKey>().map(|key| assert_eq!(key.to_string(), text));
+    vkey.ok().or(log_key.ok()).or(name.ok()).or(digest.ok())
 }
 
 pub(super) fn vkey_seeds() -> Vec<Seed> {
