@@ -390,7 +390,7 @@ fn a_pruned_log_is_mirrored_from_its_first_kept_entry() {
     assert_eq!(sync()["log_size"], 70_400);
     let entry = ["log", "entry", "66000", "--log", path(&copy), "--policy", path(&policy)];
     // It is another program's entry, and was read and checked.
-    assert!(jurat(entry).stderr.contains("entry 66000 is"), "{entry:?}");
+    assert!(jurat(entry).success().stdout.contains("entry 66000"), "{entry:?}");
 
     // A source that has the beginning is asked for it. A log with a gap does not count as pruned.
     fs::remove_dir_all(&copy).unwrap();
