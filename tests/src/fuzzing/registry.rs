@@ -3,14 +3,14 @@
 use std::sync::LazyLock;
 
 use jurat::{
-    registry_json::{Query, WhichProposals},
+    registry_json::{KeyQuery, Query, WhichProposals},
     time::{parse_rfc3339, rfc3339},
 };
 use jurat_crypto::{Digest, NetworkId, SigningKey};
 use jurat_trust::{
     Act, ActionType, Description, Draft, FederationId, KeySet, MILLIS_PER_DAY, Name, NewTeam, Operation,
-    OrderedTime, ProposalId, Registration, Registry, Relationship, Score, Settings, SignedOperation,
-    SnapshotError, TeamId,
+    OrderedTime, ProposalId, Registration, Registry, Relationship, RulesVersion, Score, Settings,
+    SignedOperation, SnapshotError, TeamId,
 };
 
 use super::{Seed, fixtures, seed};
@@ -41,6 +41,10 @@ pub(super) fn query(input: &[u8]) -> Option<()> {
     if let Some(time) = parse_rfc3339(text) {
         assert_eq!(parse_rfc3339(&rfc3339(time)), Some(time));
     }
+    if let Ok(query) = KeyQuery::parse(text) {
+        assert_eq!(KeyQuery::parse(&query.path()), Ok(query.clone()));
+        return query.answer(&REGISTRY).is_ok().then_some(());
+    }
     let query = Query::parse(text).ok()?;
     assert_eq!(Query::parse(&query.path()), Ok(query.clone()));
     query.answer(&REGISTRY).is_ok().then_some(())
@@ -63,14 +67,32 @@ pub(super) fn query_seeds() -> Vec<Seed> {
             },
         ),
     ]
+    .into_iter()
     .map(|(name, query)| seed(name, query.path()))
-    .into()
+    .chain([
+        seed("key", format!("/api/v1/registry/keys/{}", "07".repeat(32))),
+        seed("attestors", "/api/v1/federations/fed:ada/attestors?skip=1".to_owned()),
+    ])
+    .collect()
 }
 
 /// Applies operations one after the other. Each follows the number of days that pass before it (1 byte) and its
 /// length (2). A refused operation changes nothing, and the state can always be stored and read.
 pub(super) fn history_of_operations(input: &[u8]) -> Option<()> {
-    let mut registry = fixtures::genesis().registry().expect("a registry");
+    apply_all(fixtures::genesis().registry().expect("a registry"), input)
+        .or(apply_all(under_latest_rules(), input))
+}
+
+/// Returns the founders' registry in the same network, under the latest rules.
+fn under_latest_rules() -> Registry {
+    let genesis = fixtures::genesis();
+    let founders = genesis.members().iter().map(|member| {
+        (FederationId::new(format!("fed:{}", member.name)).expect("an id"), *member.link.key())
+    });
+    Registry::founded_with(RulesVersion::LATEST, network(), founders).expect("a registry")
+}
+
+fn apply_all(mut registry: Registry, input: &[u8]) -> Option<()> {
     let (mut rest, mut time, mut applied) = (input, fixtures::TIME, None);
     while let Some(([days, high, low], after)) = rest.split_first_chunk() {
         let (bytes, after) = after.split_at_checked(u16::from_be_bytes([*high, *low]).into())?;
@@ -120,7 +142,16 @@ pub(super) fn snapshot_seeds() -> Vec<Seed> {
         let operation = signed.assume_checked(network());
         registry.apply(&operation, OrderedTime(fixtures::TIME)).expect("it holds");
     }
-    vec![seed("founded", founded), seed("approved", registry.snapshot())]
+
+    let key = SigningKey::from_seed(&[99; 32]);
+    let revocation =
+        Operation::self_revocation(key.verifying_key(), Some(OrderedTime(1))).expect("an operation");
+    let mut signed = SignedOperation::new(revocation).expect("an operation");
+    signed.sign(&key, network()).expect("one signature");
+    let mut latest = under_latest_rules();
+    latest.apply(&signed.assume_checked(network()), OrderedTime(fixtures::TIME)).expect("it holds");
+
+    vec![seed("founded", founded), seed("approved", registry.snapshot()), seed("revoked", latest.snapshot())]
 }
 
 fn network() -> NetworkId {
