@@ -39,6 +39,7 @@ pub(crate) struct RegistryArguments {
 }
 
 /// A registry that can be queried.
+#[expect(clippy::large_enum_variant, reason = "a command has only one")]
 pub(crate) enum OpenRegistry {
     Node(Client),
     Replayed(Box<Replayed>),
