@@ -43,7 +43,7 @@ pub(super) use place::{add_signatures, check_receipt_place, write_receipt};
 use rounds::Rounds;
 
 /// The default predicate type: the attestor vouches for these files.
-const DEFAULT_PREDICATE_TYPE: &str = "urn:jurat:attestation:v1";
+pub(crate) const DEFAULT_PREDICATE_TYPE: &str = "urn:jurat:attestation:v1";
 /// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no
 /// receipt.
 const TIMEOUT: Duration = Duration::from_mins(1);

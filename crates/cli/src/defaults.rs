@@ -18,7 +18,7 @@ use super::{Failure, files, public_key::PublicKey};
 const MAX_BYTES: usize = 64 << 10;
 
 /// Commands that use a node if there is one, but must also work without a network.
-const WORK_OFFLINE: &[&str] = &["operation sign", "operation show"];
+const WORK_OFFLINE: &[&str] = &["verify", "operation sign", "operation show"];
 /// Commands that require a policy.
 const NEED_POLICY: &[&str] = &["verify", "log export", "log import", "registry replay", "witness ask"];
 
@@ -133,9 +133,10 @@ impl Defaults {
         let needs_log = takes("--log").is_some_and(|log| takes("--node") != Some(log))
             && ["--policy", "--network", "--checkpoint", "--at"].into_iter().any(is_typed);
         let needs_council = path == "verify" && is_typed("--network");
-        let elsewhere =
-            needs_log || is_typed("--log") || is_typed("--council") || WORK_OFFLINE.contains(&&*path);
-        let replays = takes("--node").is_some() && is_typed("--log") && !is_typed("--council");
+        let names_other_source = (needs_log || is_typed("--council")) && path != "find";
+        let elsewhere = names_other_source || is_typed("--log") || WORK_OFFLINE.contains(&&*path);
+        let replays =
+            path != "verify" && takes("--node").is_some() && is_typed("--log") && !is_typed("--council");
         let wanted = [
             ("--node", self.node.as_ref().map(OsString::from), takes("--node").is_some() && !elsewhere),
             (
@@ -147,7 +148,7 @@ impl Defaults {
             (
                 "--key",
                 self.attestor_key.as_ref().map(OsString::from),
-                path == "attest" && !is_typed("--dsse"),
+                matches!(&*path, "attest" | "withdraw") && !is_typed("--dsse"),
             ),
             ("--as", self.federation.as_ref().map(OsString::from), requires("--as")),
             ("--team", self.team.as_ref().map(OsString::from), requires("--team")),

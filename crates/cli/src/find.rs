@@ -1,20 +1,29 @@
 //! `jurat find`
 
+mod at_node;
+mod follow;
 mod in_log;
+mod row;
+mod scan;
 
 use std::{
     ffi::{OsStr, OsString},
     path::{Path, PathBuf},
-    time::Duration,
 };
 
 use clap::Args;
-use jurat_client::{time::parse_rfc3339, url::escape};
+use jurat_client::time::parse_rfc3339;
 use jurat_crypto::{Digest, Vkey};
-use jurat_log::{SearchTerm, SubjectProof};
-use jurat_server::{Found, FoundAttestation, MAX_SEARCH_RESULTS, ProvenSubject};
+use jurat_log::{Attestation, SubjectProof, validate_attestation};
+use jurat_server::ProvenSubject;
 
-use super::{Failure, client::Client, files, names, output::Output};
+use super::{
+    Failure, files,
+    lookup::{Node, by_attestor},
+    names,
+    output::Output,
+    verify::Trust,
+};
 
 /// Find who attested a file, or what someone attested, and when
 #[derive(Debug, Args)]
@@ -24,7 +33,9 @@ use super::{Failure, client::Client, files, names, output::Output};
     keeps a proof of what the log has about the file, or that it has nothing, for\n\
     'jurat verify report.pdf --proof report.proof --policy council.policy'.\n\n\
     Example: jurat find report.pdf --log https://s3.example/bucket/log --policy council.policy\n\
-    reads a published log or a copy, and needs no node. Each entry shown is checked against the checkpoint.")]
+    reads a published log or a copy, and needs no node. Each entry shown is checked against the checkpoint.\n\n\
+    Example: jurat find ana.pub --follow --node http://127.0.0.1:8100 --council council.json\n\
+    shows everything that this key signs, under any name. A search for a key reads the whole log.")]
 pub(super) struct Arguments {
     /// A file, a SHA-256 digest in hex, or an attestor's vkey
     #[arg(value_name = "FILE|DIGEST|ATTESTOR")]
@@ -36,8 +47,17 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "URL|DIR", conflicts_with_all = ["node", "since", "until", "prove"])]
     log: Option<OsString>,
     /// Refuse a log whose checkpoint this policy does not accept
-    #[arg(short = 'p', long, value_name = "FILE", requires = "log", conflicts_with_all = ["node", "since", "until", "prove", "out", "size"])]
+    #[arg(short = 'p', long, value_name = "FILE", conflicts_with_all = PROOF_FLAGS)]
     policy: Option<PathBuf>,
+    /// Or one that the members in this history of the council have not signed
+    #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy", conflicts_with_all = PROOF_FLAGS)]
+    council: Option<PathBuf>,
+    /// Keep showing what a key signs, from where the last run stopped; the key may be in a file
+    #[arg(short, long, conflicts_with_all = PROOF_FLAGS, conflicts_with_all = RANGE_FLAGS)]
+    follow: bool,
+    /// Where --follow keeps its position [default: in ~/.local/state/jurat]
+    #[arg(long, value_name = "FILE", requires = "follow", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = RANGE_FLAGS)]
+    position: Option<PathBuf>,
     /// Only attestations ordered at this time or later, such as 2026-11-20T08:00:00Z
     #[arg(long, value_name = "TIME", value_parser = time)]
     since: Option<String>,
@@ -59,7 +79,9 @@ pub(super) struct Arguments {
     size: Option<u64>,
 }
 
-const TIMEOUT: Duration = Duration::from_secs(30);
+const PROOF_FLAGS: [&str; 3] = ["prove", "out", "size"];
+const RANGE_FLAGS: [&str; 3] = ["since", "until", "limit"];
+const SCOPE: &str = "this covers only files attested by their own digest, not files inside manifests (folders, private attestations)";
 const MAX_VKEY_FILE_BYTES: usize = 1024;
 
 fn time(text: &str) -> Result<String, String> {
@@ -73,23 +95,60 @@ enum What {
     Attestor(Vkey),
 }
 
+/// The extent of a printed list.
+struct Listed {
+    shown: usize,
+    /// True if the search stopped at its limit.
+    is_cut: bool,
+}
+
+impl Arguments {
+    /// Reads the required signers, if the user named any.
+    fn trust(&self, log: &OsStr) -> Result<Option<Trust>, Failure> {
+        let mut trust = Trust::read(self.policy.as_deref(), self.council.as_deref(), None)?;
+        trust.iter_mut().try_for_each(|trust| trust.update(log))?;
+        Ok(trust)
+    }
+}
+
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let shown = match (&arguments.node, &arguments.log, &arguments.out) {
-        (Some(node), _, Some(out)) => return prove(arguments, node, out, output),
-        (Some(node), ..) => ask(arguments, node, output),
-        (None, log, _) => {
-            let term = What::read(&arguments.what)?.term();
-            in_log::run(arguments, log.as_deref().unwrap_or_default(), term, output)
-        }
-    }?;
-    if shown == 0 && is_vkey_file(Path::new(&arguments.what)) {
+    let node = arguments.node.as_deref();
+    let place = node.map(OsStr::new).or(arguments.log.as_deref()).unwrap_or_default();
+    if let Some((node, out)) = node.zip(arguments.out.as_deref()) {
+        return prove(arguments, node, out, output);
+    }
+    if arguments.follow {
+        return follow::run(
+            arguments,
+            place,
+            &crate::verify::public_key("--follow", &arguments.what)?.key,
+            output,
+        );
+    }
+
+    let what = What::read(&arguments.what)?;
+    let Listed { shown, is_cut } = match node {
+        Some(node) => at_node::run(arguments, node, &what, output)?,
+        None => in_log::run(arguments, place, &what, output)?,
+    };
+    if is_cut {
+        output.complain(&format!("the list stops at the oldest {shown}; raise --limit for more"));
+    }
+    if shown > 0 {
+        return Ok(());
+    }
+
+    if is_vkey_file(Path::new(&arguments.what)) {
         let file = names::shown(Path::new(&arguments.what));
         output.complain(&format!("{file} was looked up as a document; to find what its key attested, give the vkey that it contains"));
     }
-    // The source may have left something out.
-    let nothing =
-        "nothing found, which proves nothing; of a file, 'jurat find --prove' gets a proof from a node";
-    if shown == 0 { Err(Failure::False(nothing.into())) } else { Ok(()) }
+    Err(Failure::False(match what {
+        What::Attestor(_) => "nothing found for this key".into(),
+        // The source may have left something out.
+        What::File(_) => format!(
+            "nothing found, which proves nothing; 'jurat find --prove' gets a proof from a node; {SCOPE}"
+        ),
+    }))
 }
 
 /// Returns true if a file holds a vkey and nothing else.
@@ -98,49 +157,13 @@ fn is_vkey_file(path: &Path) -> bool {
     path.is_file() && files::read_text(path, MAX_VKEY_FILE_BYTES, "key").is_ok_and(is_vkey)
 }
 
-/// Prints the results of a node. Returns their number.
-fn ask(arguments: &Arguments, node: &str, output: Output) -> Result<usize, Failure> {
-    let mut query = What::read(&arguments.what)?.query();
-    for (name, value) in [("since", &arguments.since), ("until", &arguments.until)] {
-        if let Some(value) = value {
-            query += &format!("&{name}={}", escape(value));
-        }
-    }
-    let client = Client::new(node, TIMEOUT)?;
-    super::runtime()?.block_on(async {
-        let (mut left, mut after) = (arguments.limit, None);
-        while left > 0 {
-            let limit = left.min(MAX_SEARCH_RESULTS);
-            let from = after.map_or_else(String::new, |after: u64| format!("&after={after}"));
-            let body = client.get(&format!("/api/v1/attestations?{query}&limit={limit}{from}")).await?;
-            let found: Found = serde_json::from_slice(&body.success()?).map_err(|error| {
-                Failure::Unreachable(format!("the node's answer makes no sense: {error}"))
-            })?;
-            for attestation in found.attestations.iter().take(left) {
-                output.result(attestation, || describe(attestation));
-            }
-            left -= found.attestations.len().min(left);
-            match found.next {
-                // Stop if the node does not advance; otherwise it would be asked for ever.
-                Some(next) if after.is_none_or(|after| next > after) => after = Some(next),
-                _ => break,
-            }
-        }
-        Ok::<_, Failure>(arguments.limit - left)
-    })
-}
-
 /// Fetches the node's proof about a file and writes it.
 fn prove(arguments: &Arguments, node: &str, out: &Path, output: Output) -> Result<(), Failure> {
     let digest = files::digest_or_hex(&arguments.what)?;
     let is_earlier = |there: &[u8]| SubjectProof::parse(there).is_ok_and(|proof| *proof.subject() == digest);
     files::check_place(out, "a proof about this file", is_earlier)?;
     let size = arguments.size.map_or_else(String::new, |size| format!("?size={size}"));
-    let client = Client::new(node, TIMEOUT)?;
-    let path = format!("/api/v1/subjects/{digest}/proof{size}");
-    let body = super::runtime()?.block_on(async { client.get(&path).await?.success() })?;
-    let proven: ProvenSubject = serde_json::from_slice(&body)
-        .map_err(|error| Failure::Unreachable(format!("the node's answer makes no sense: {error}")))?;
+    let proven: ProvenSubject = Node::new(node)?.get(&format!("/api/v1/subjects/{digest}/proof{size}"))?;
     files::write_whole(out, proven.proof.as_bytes())?;
     output.result(&proven, || {
         let time =
@@ -150,7 +173,7 @@ fn prove(arguments: &Arguments, node: &str, out: &Path, output: Output) -> Resul
             None => "no attestation names it".into(),
         };
         format!(
-            "{digest}: {what} before size {}{time}\n  proof        {}",
+            "{digest}: {what} before size {}{time}\n  proof        {}\n  note         {SCOPE}",
             proven.log_size,
             names::shown(out)
         )
@@ -180,23 +203,16 @@ impl What {
     fn query(&self) -> String {
         match self {
             Self::File(digest) => format!("subject={digest}"),
-            Self::Attestor(attestor) => format!("attestor={}", escape(&attestor.to_string())),
+            Self::Attestor(attestor) => by_attestor(attestor),
         }
     }
 
-    /// Returns the term as a log's look-up files have it.
-    fn term(&self) -> SearchTerm {
+    fn matches(&self, attestation: &Attestation) -> bool {
         match self {
-            Self::File(digest) => SearchTerm::Subject(*digest),
-            Self::Attestor(attestor) => SearchTerm::attestor(attestor),
+            Self::File(digest) => {
+                validate_attestation(attestation).is_ok_and(|statement| statement.subject(digest).is_some())
+            }
+            Self::Attestor(attestor) => attestor.key() == attestation.attestor().key(),
         }
     }
-}
-
-fn describe(found: &FoundAttestation) -> String {
-    let subjects = found.subjects.iter();
-    let names: Vec<String> =
-        subjects.map(|subject| names::printable(subject.name.as_deref().unwrap_or("(unnamed)"))).collect();
-    let attestor = found.attestor.split('+').next().unwrap_or_default();
-    format!("{:>8}  {}  {attestor}  {}", found.index, found.batch_time, names.join(", "))
 }

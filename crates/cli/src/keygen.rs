@@ -54,10 +54,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     output.result(&made, || made.vkey.clone());
     if !output.is_json() {
         output.complain(&format!(
-            "wrote {}; whoever has this file can attest as {name}. What you attest with it is public for \
+            "wrote {}, fingerprint {}; whoever has this file can attest as {name}. What you attest with it is public for \
              ever: this name, and the names and digests of the files; 'jurat attest --no-names' leaves the \
              file names out",
-            names::shown(&made.key)
+            names::shown(&made.key), jurat_log::internal::fingerprint(vkey.key())
         ));
     }
     Ok(())

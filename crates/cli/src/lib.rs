@@ -22,6 +22,7 @@ mod init;
 mod keygen;
 mod left_out;
 mod log;
+mod lookup;
 mod manifest;
 mod manual;
 mod mirror;
@@ -45,12 +46,15 @@ mod saved_files;
 mod secrets;
 mod sidecar;
 mod stamping;
+mod statement;
 mod status;
 mod text;
 mod topic;
 mod trust;
 mod verify;
 mod vkey;
+mod withdraw;
+mod withdrawal;
 mod witness;
 
 use std::{
@@ -85,6 +89,7 @@ enum Command {
     Run(run::Arguments),
     Attest(attest::Arguments),
     Verify(verify::Arguments),
+    Withdraw(withdraw::Arguments),
     Find(find::Arguments),
     Page(page::Arguments),
     Status(status::Arguments),
@@ -186,6 +191,7 @@ pub fn main() -> ExitCode {
         Command::Run(arguments) => run::run(arguments),
         Command::Attest(arguments) => attest::run(arguments, output),
         Command::Verify(arguments) => verify::run(arguments, output),
+        Command::Withdraw(arguments) => withdraw::run(arguments, output),
         Command::Find(arguments) => find::run(arguments, output),
         Command::Page(arguments) => page::run(arguments, output),
         Command::Status(arguments) => status::run(arguments, output),

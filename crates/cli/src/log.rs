@@ -16,7 +16,6 @@ use clap::Subcommand;
 use super::{Failure, output::Output};
 pub(super) use prove::prove_failure;
 pub(super) use source::{LogArguments, OpenedLog, read_checkpoint};
-pub(super) use tail::{describe as describe_entry, shown as shown_entry};
 
 /// Read, check and copy a log
 #[derive(Debug, Subcommand)]

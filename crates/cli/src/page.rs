@@ -1,19 +1,32 @@
 //! `jurat page`
 
-use std::path::PathBuf;
+use std::{
+    ffi::{OsStr, OsString},
+    path::PathBuf,
+};
 
 use clap::Args;
-use jurat_log::Policy;
-use jurat_pages::EpochPolicy;
+use hyper::Uri;
+use jurat_client::time::rfc3339;
+use jurat_crypto::{SignatureType, Vkey};
+use jurat_log::{Policy, internal::fingerprint};
+use jurat_server::internal::{PageSettings, PinnedAttestor, PinnedFederation};
+use jurat_trust::{FederationId, KeyBytes};
 use serde::Serialize;
 
 use super::{
     Failure,
-    council::{TypedNetwork, read_pinned_history},
-    files, names,
+    council::TypedNetwork,
+    files,
+    lookup::{Lookup, describe_federation},
+    names,
+    operation::{federation_id, now},
     output::Output,
+    public_key::PublicKey,
+    registry::LogChoice,
+    secrets::is_secret,
+    verify::{Trust, public_key},
 };
-use jurat_server::policies_of;
 
 /// Write verify.html: a page that checks receipts in any browser, offline
 #[derive(Debug, Args)]
@@ -21,7 +34,9 @@ use jurat_server::policies_of;
     writes a page that trusts this council. Put it on your site, or send it by mail: it is one file and sends no \
     request. Without --policy its readers bring a policy of their own.\n\n\
     Example: jurat page --council council.json -o verify.html\n\
-    does the same for a council whose members have changed, with receipts of every epoch.")]
+    does the same for a council whose members have changed, with receipts of every epoch.\n\n\
+    Example: jurat page --council council.json --attestor 'The Paper, photo desk=desk.pub'\n\
+    shows green for this key alone. A page shows any key that it doesn't know in amber.")]
 pub(super) struct Arguments {
     /// The policy to build in, as 'jurat council policy' prints it
     #[arg(short = 'p', long, value_name = "FILE")]
@@ -32,6 +47,18 @@ pub(super) struct Arguments {
     /// Refuse a history of any network but this one: its id, or its words in quotes
     #[arg(long, value_name = "ID", requires = "council", conflicts_with = "policy", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
+    /// Pin this vkey, or the one in a file; readers see the label
+    #[arg(long, value_name = "[LABEL=]VKEY")]
+    attestor: Vec<OsString>,
+    /// Pin the attestors that this federation has at present
+    #[arg(long, value_name = "ID", requires = "registry", value_parser = federation_id)]
+    federation: Vec<FederationId>,
+    /// Read the federations' keys, and revocations of pinned keys, from the log at this URL or in this directory
+    #[arg(long, value_name = "URL|DIR")]
+    registry: Option<OsString>,
+    /// Let readers look up receipts and withdrawals at this node or published log, when they ask
+    #[arg(long, value_name = "URL", value_parser = lookup_url)]
+    lookup: Option<String>,
     /// Where to write the page
     #[arg(short, long = "out", alias = "output", value_name = "FILE", default_value = "verify.html")]
     output: PathBuf,
@@ -46,18 +73,108 @@ struct Written<'a> {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let policies = match (&arguments.policy, &arguments.council) {
-        (Some(path), _) => vec![EpochPolicy { policy: strong(&files::read_policy(path)?)?, end: None }],
-        (None, Some(path)) => {
-            policies_of(&read_pinned_history(path, arguments.network)?).map_err(Failure::unreachable)?
-        }
-        (None, None) => Vec::new(),
+    let mut trust =
+        Trust::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
+    let lookup = arguments.registry.as_ref().map(|log| replay(arguments, log, trust.as_mut())).transpose()?;
+    if let Some(warning) = lookup.as_ref().and_then(Lookup::staleness) {
+        output.complain(&warning);
+    }
+
+    let mut settings = match &trust {
+        Some(Trust::Policy(policy)) => PageSettings::of_policy(strong(policy)?),
+        Some(Trust::Council(history)) => PageSettings::of_history(history),
+        None => PageSettings::default(),
     };
-    let page = jurat_pages::verify_page(&policies);
+    settings.made = Some(rfc3339(now().0));
+    settings.log.clone_from(&arguments.lookup);
+    for typed in &arguments.attestor {
+        settings.attestors.push(pin_attestor(typed, lookup.as_ref(), output)?);
+    }
+    for id in &arguments.federation {
+        settings.federations.push(pin_federation(id, lookup.as_ref(), output)?);
+    }
+    if settings.attestors.is_empty() && settings.federations.is_empty() {
+        output.say("no key is pinned, so every signer is shown as unknown; see --attestor and --federation");
+    }
+
+    let page = settings.verify_page();
     files::write_result(&arguments.output, page.as_bytes(), "such a page", is_page)?;
     let written = Written { file: &arguments.output, bytes: page.len() };
     output.result(&written, || format!("wrote {}: open it in a browser", names::shown(&arguments.output)));
     Ok(())
+}
+
+fn replay(arguments: &Arguments, log: &OsStr, trust: Option<&mut Trust>) -> Result<Lookup, Failure> {
+    let trust = trust.ok_or_else(|| Failure::Usage("--registry needs --council or --policy".into()))?;
+    trust.update(log)?;
+    let council = arguments.council.clone().map(Into::into);
+    Lookup::replay(log, &LogChoice::signed_by(arguments.policy.clone(), council, arguments.network), trust)
+}
+
+fn pin_attestor(typed: &OsStr, lookup: Option<&Lookup>, output: Output) -> Result<PinnedAttestor, Failure> {
+    let (label, PublicKey { key, name, .. }) = labelled_key(typed)?;
+    let standing = lookup.and_then(|lookup| lookup.key(&key)).map(|record| record.answer);
+
+    let shown = label.or(name.as_ref().map(jurat_crypto::KeyName::as_str)).unwrap_or("a key");
+    output.say(&format!("pinned {}: {}", names::printable(shown), fingerprint(&key)));
+    if let Some(words) = standing.iter().find_map(|standing| standing.revocation_in_words()) {
+        output.complain(&format!("{shown} was {words}"));
+    }
+    Ok(PinnedAttestor {
+        key: KeyBytes::from(&key),
+        vkey: name.map(|name| Vkey::new(name, SignatureType::Ed25519, key).to_string()),
+        label: label.map(Into::into),
+        standing,
+    })
+}
+
+/// Splits `[LABEL=]KEY`. Labels, keys and file names may all contain `=`.
+fn labelled_key(typed: &OsStr) -> Result<(Option<&str>, PublicKey), Failure> {
+    public_key("--attestor", typed).map(|key| (None, key)).or_else(|failure| {
+        let text = typed.to_str().unwrap_or_default();
+        let split = text.match_indices('=').find_map(|(place, _)| {
+            let label = text.get(..place)?.trim();
+            let key = PublicKey::read(text.get(place + 1..)?).ok()?;
+            (!label.is_empty() && !is_secret(label.as_bytes())).then_some((Some(label), key))
+        });
+        split.ok_or(failure)
+    })
+}
+
+fn pin_federation(
+    id: &FederationId,
+    lookup: Option<&Lookup>,
+    output: Output,
+) -> Result<PinnedFederation, Failure> {
+    let Some(lookup @ Lookup { registry: Some(registry), .. }) = lookup else {
+        return Err(Failure::Usage("--federation needs --registry".into()));
+    };
+    let page = registry.attestors(id)?.answer;
+    output.say(&format!(
+        "pinned the attestors of {}, {} in all; make the page again when they change",
+        describe_federation(&page.federation),
+        page.attestors.len()
+    ));
+    Ok(PinnedFederation {
+        federation: page.federation,
+        as_of: lookup.as_of(),
+        log_size: lookup.size(),
+        keys: page.attestors,
+    })
+}
+
+/// Checks a URL that becomes public, and part of the page's content security policy.
+fn lookup_url(text: &str) -> Result<String, &'static str> {
+    let is_plain = |url: Uri| {
+        let is_host =
+            |host: &str| host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-:".contains(&byte));
+        matches!(url.scheme_str(), Some("http" | "https"))
+            && url.authority().is_some_and(|host| is_host(host.as_str()))
+    };
+    if text == "." || (!text.contains(['?', '#']) && text.parse().is_ok_and(is_plain)) {
+        return Ok(text.trim_end_matches('/').into());
+    }
+    Err("give a URL such as https://log.example, without a password or query, or . for the page's own folder")
 }
 
 /// A text that every such page contains: the selector of its policy.
@@ -68,8 +185,8 @@ fn is_page(content: &[u8]) -> bool {
     content.starts_with(b"<!doctype html>") && content.windows(MARK.len()).any(|text| text == MARK)
 }
 
-/// Returns the text of a policy, if that is strong enough for receipts to prove anything.
-fn strong(policy: &Policy) -> Result<Vec<u8>, Failure> {
+/// Returns a policy if it is strong enough for receipts to prove anything.
+fn strong(policy: &Policy) -> Result<&Policy, Failure> {
     let weakness = if policy.fewest_cosignatures() == 0 {
         Some("it asks for no cosignature".into())
     } else {
@@ -77,6 +194,6 @@ fn strong(policy: &Policy) -> Result<Vec<u8>, Failure> {
     };
     match weakness {
         Some(weakness) => Err(Failure::False(format!("no receipt holds under this policy: {weakness}"))),
-        None => Ok(policy.to_bytes()),
+        None => Ok(policy),
     }
 }

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use jurat_client::registry_json::{
-    AsOf, FederationShown, MAX_PAGE, ProposalBrief, ProposalPage, Query, TrustPage, WhichProposals,
+    FederationShown, MAX_PAGE, ProposalBrief, ProposalPage, Query, TrustPage, WhichProposals,
 };
 use jurat_trust::{ActionType, Description, FederationId, ProposalId, Status};
 use serde::Serialize;
@@ -14,6 +14,9 @@ use super::{
     proposal::Checked,
     registry::{OpenRegistry, RegistryArguments, short},
 };
+
+/// Maximum number of pages that are read of one list.
+const MAX_PAGES: usize = 1000;
 
 /// Show what waits for your federation: proposals to decide or to witness, and its own that wait for others
 #[derive(Debug, Args)]
@@ -88,16 +91,33 @@ fn pending(registry: &OpenRegistry, own: &FederationId) -> Result<Pending, Failu
 
 /// Returns the pending proposals that affect a federation, the newest first.
 fn awaiting(registry: &OpenRegistry, affected: &FederationId) -> Result<Vec<ProposalBrief>, Failure> {
-    let query =
-        Query::Proposals { which: WhichProposals::Awaiting(affected.clone()), skip: 0, limit: MAX_PAGE };
-    registry.ask::<ProposalPage>(&query).map(|page| page.answer.proposals)
+    all_pages(|skip| {
+        let query =
+            Query::Proposals { which: WhichProposals::Awaiting(affected.clone()), skip, limit: MAX_PAGE };
+        registry.ask::<ProposalPage>(&query).map(|page| (page.answer.proposals, page.answer.next))
+    })
+}
+
+/// Joins the pages of a list. `page` takes the number of items to skip, and returns that of the next page.
+fn all_pages<T>(page: impl Fn(usize) -> Result<(Vec<T>, Option<usize>), Failure>) -> Result<Vec<T>, Failure> {
+    let mut all = Vec::new();
+    let mut skip = 0;
+    for _ in 0..MAX_PAGES {
+        let (items, next) = page(skip)?;
+        all.extend(items);
+        let Some(next) = next else { return Ok(all) };
+        skip = next;
+    }
+    Err(Failure::Unreachable(format!("the registry's list has more than {MAX_PAGES} pages")))
 }
 
 /// Returns the federations that let this one witness for them.
 fn trusting(registry: &OpenRegistry, own: &FederationId) -> Result<Vec<FederationId>, Failure> {
-    let query = Query::Trust { source: None, target: Some(own.clone()), skip: 0, limit: MAX_PAGE };
-    let page: AsOf<TrustPage> = registry.ask(&query)?;
-    let trusting = page.answer.trust.into_iter().filter(|trust| trust.witness_allowed);
+    let relations = all_pages(|skip| {
+        let query = Query::Trust { source: None, target: Some(own.clone()), skip, limit: MAX_PAGE };
+        registry.ask::<TrustPage>(&query).map(|page| (page.answer.trust, page.answer.next))
+    })?;
+    let trusting = relations.into_iter().filter(|trust| trust.witness_allowed);
     Ok(trusting.map(|trust| trust.source).collect())
 }
 

@@ -1,7 +1,6 @@
 //! `jurat verify`
 
 mod absence;
-mod attestor_key;
 mod indirect;
 mod leaf;
 mod subject;
@@ -17,20 +16,34 @@ use std::{
 use clap::Args;
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{
-    Check, EndorsementError, Failed, MAX_RECEIPT_BYTES, Policy, Receipt, Verified, verify_receipt,
+    Attestation, Check, EndorsementError, Failed, MAX_RECEIPT_BYTES, Policy, Receipt, Verified,
+    internal::CosignedTimes, verify_receipt,
 };
+use jurat_trust::{FederationId, KeyRole};
 
 use super::{
-    Failure, council::TypedNetwork, files, names, output::Output, public_key::PublicKey, registry::Replayed,
+    Failure,
+    council::TypedNetwork,
+    files,
+    lookup::{Lookup, federation_of},
+    names,
+    operation::federation_id,
+    output::Output,
+    public_key::PublicKey,
+    registry::LogChoice,
+    withdrawal::Withdrawal,
 };
 
-use attestor_key::AttestorKey;
 use targets::Target;
-use trust::{Rule, Trust};
+use trust::Rule;
+pub(crate) use trust::{Trust, checkpoint, update_history};
 use verdict::{Tally, Verdict, describe};
 
 /// Flags that make sense only with receipts, and not with a proof.
-const RECEIPT_FLAGS: [&str; 6] = ["recursive", "attestor", "predicate_type", "receipt", "leaf", "registry"];
+const RECEIPT_FLAGS: [&str; 8] =
+    ["federation", "node", "recursive", "attestor", "predicate_type", "receipt", "leaf", "registry"];
+/// The reason for refusing a receipt that the log contradicts.
+const FORKED: &str = "the receipt belongs to another history than this log, although both are signed: keep it as evidence of a fork";
 /// Advice for a receipt of other content, beside one that holds.
 const OUTDATED: &str =
     "\n  another receipt holds: if this one is for an older version of the file, move it away";
@@ -46,7 +59,7 @@ const OUTDATED: &str =
     Example: jurat verify --leaf 3a5f... --receipt letter.jurat --policy council.policy\n\
     checks that the log has the commitment of a message; 'jurat log prove INDEX -o letter.jurat' makes the receipt.\n\n\
     Example: jurat verify report.pdf --council council.json --registry http://127.0.0.1:8100\n\
-    also reports whether the attestor's key was revoked since. What was ordered while it worked stays valid.\n\n\
+    also checks that the statement was not withdrawn, and reports who vouches for the key and whether it was revoked.\n\n\
     A council.json verifies from its genesis on: compare the network's id with the one that you know, or give --network.")]
 pub(super) struct Arguments {
     /// The attested files, their receipts, or directories with both; with --proof also a SHA-256 digest in hex
@@ -59,6 +72,9 @@ pub(super) struct Arguments {
     /// Accept only attestations by this vkey, or the one in a file; if repeated, by any of them
     #[arg(long, value_name = "VKEY", conflicts_with_all = ["leaf", "proof"])]
     attestor: Vec<OsString>,
+    /// Accept only attestations by the attestors of this federation, or by another pinned key
+    #[arg(long, value_name = "ID", requires = "registry", conflicts_with_all = ["leaf", "proof", "node"], value_parser = federation_id)]
+    federation: Vec<FederationId>,
     /// Accept only this predicate type, a URI
     #[arg(long = "type", value_name = "URI", conflicts_with_all = ["leaf", "proof"])]
     predicate_type: Option<String>,
@@ -88,10 +104,12 @@ pub(super) struct Arguments {
     /// Refuse a history of any network but this one: its id, or its words in quotes
     #[arg(long, value_name = "ID", requires = "council", conflicts_with = "policy", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
-    /// Also report whether the attestor's key was revoked since: rebuilds the registry from the log at this
-    /// URL or in this directory
+    /// Also check for withdrawals and revocations: reads the whole log at this URL or in this directory
     #[arg(long, value_name = "URL|DIR", conflicts_with = "proof")]
     registry: Option<OsString>,
+    /// Or ask this node for a proof that the statement was not withdrawn; what it says of keys is not proven
+    #[arg(long, value_name = "URL", conflicts_with_all = ["leaf", "proof", "registry"])]
+    node: Option<String>,
 }
 
 /// Checks one receipt under a policy. The outer error means that a file can't be read.
@@ -109,10 +127,10 @@ pub(super) fn verify(
 struct Demands<'a> {
     arguments: &'a Arguments,
     trust: Trust,
-    /// The keys of which one must have attested; any key may if there are none.
+    /// The pinned keys.
     attestors: Vec<VerifyingKey>,
-    /// The registry for `--registry`, or the reason why it can't be used.
-    registry: Option<Result<Replayed, Failure>>,
+    /// The log of `--registry` or `--node`, or the reason why it can't be used.
+    lookup: Option<Result<Lookup, Failure>>,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
@@ -128,7 +146,11 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         };
         return subject::run(what, proof, arguments, output);
     }
-    let attestors = arguments.attestor.iter().map(|key| attestor(key)).collect::<Result<_, _>>()?;
+    let attestors = arguments
+        .attestor
+        .iter()
+        .map(|key| public_key("--attestor", key).map(|read| read.key))
+        .collect::<Result<_, _>>()?;
     let mut targets = match (&arguments.receipt, arguments.files.as_slice()) {
         (Some(receipt), [file]) => {
             vec![Target { file: file.clone(), receipts: [receipt.clone()].into(), problem: None }]
@@ -159,11 +181,11 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             return tally.outcome();
         }
     };
-    let registry = match attestor_key::registry(arguments) {
-        Err(failure @ Failure::Usage(_)) => return Err(failure),
-        registry => registry.transpose(),
-    };
-    let demands = Demands { arguments, trust, attestors, registry };
+    let lookup = open_log(arguments, &trust, output);
+    if let Some(Err(failure @ Failure::Usage(_))) = lookup {
+        return Err(failure);
+    }
+    let demands = Demands { arguments, trust, attestors, lookup };
     for target in &targets {
         for (verdict, text) in demands.judge(target) {
             tally.count(verdict.checked, verdict.valid);
@@ -177,17 +199,43 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 }
 
 /// Reads a typed key, or one in a file. The typed text is not repeated, since it could be a private key.
-fn attestor(key: &OsStr) -> Result<VerifyingKey, Failure> {
-    PublicKey::read(key).map(|read| read.key).map_err(|_| {
-        let message =
-            "--attestor takes a public key, as 'jurat keygen' prints it: NAME+ID+KEY, or a file with one";
-        Failure::Usage(message.into())
+pub(crate) fn public_key(flag: &str, key: &OsStr) -> Result<PublicKey, Failure> {
+    PublicKey::read(key).map_err(|_| {
+        Failure::Usage(format!(
+            "{flag} takes a public key, as 'jurat keygen' prints it: NAME+ID+KEY, or a file with one"
+        ))
     })
+}
+
+/// Opens the log, if the user named one. Its signers are judged like those of the receipts.
+fn open_log(arguments: &Arguments, trust: &Trust, output: Output) -> Option<Result<Lookup, Failure>> {
+    let lookup = match &arguments.registry {
+        Some(log) => {
+            let council = arguments.council.clone().map(Into::into);
+            Lookup::replay(
+                log,
+                &LogChoice::signed_by(arguments.policy.clone(), council, arguments.network),
+                trust,
+            )
+        }
+        None => Lookup::open(arguments.node.as_ref()?, Some(trust)),
+    };
+    if let Some(warning) = lookup.as_ref().ok().and_then(Lookup::staleness) {
+        output.complain(&warning);
+    }
+    Some(lookup)
+}
+
+/// A genuine receipt that meets the requirements.
+struct Holds {
+    verified: Verified,
+    rule: Rule,
+    attestation: Attestation,
 }
 
 /// The result of checking one receipt.
 enum Judged {
-    Holds(Box<(Verified, Rule)>),
+    Holds(Box<Holds>),
     /// The receipt is valid, but does not meet the requirements.
     Other(Verdict),
     /// The receipt belongs to a log that the policy doesn't list.
@@ -230,11 +278,8 @@ impl Demands<'_> {
             };
             verdict.receipt = receipt;
             let is_outdated = is_met && verdict.failed == Some(Check::Subject.as_str());
-            let text = match holds.filter(|_| verdict.valid) {
-                Some(holds) => {
-                    let key = verdict.attestor_key.as_ref().map(|key| format!("\n{}", key.describe()));
-                    describe(&verdict, &holds.0, &holds.1) + &key.unwrap_or_default()
-                }
+            let text = match holds {
+                Some(holds) => describe(&verdict, &holds),
                 None if is_outdated => verdict.complaint() + OUTDATED,
                 None => verdict.complaint(),
             };
@@ -244,26 +289,29 @@ impl Demands<'_> {
     }
 
     fn judge_receipt(&self, file: &Path, receipt: &Path, sha256: &Digest) -> Judged {
-        let unchecked = |failure: &Failure| {
-            Judged::Fails(Verdict::unchecked(file, "receipt", failure.message().to_owned()))
-        };
         // Reading one byte more than the limit is enough to refuse the file.
-        let bytes = match files::read_up_to(receipt, MAX_RECEIPT_BYTES + 1, "receipt") {
-            Ok(bytes) => files::restore_signed(bytes, files::is_receipt),
-            Err(failure) => return unchecked(&failure),
-        };
-        let parsed = Receipt::parse(&bytes).ok();
-        let checkpoint = parsed.and_then(|receipt| trust::checkpoint(receipt.checkpoint()));
+        match files::read_up_to(receipt, MAX_RECEIPT_BYTES + 1, "receipt") {
+            Ok(bytes) => {
+                self.judge_bytes(file, receipt, &files::restore_signed(bytes, files::is_receipt), sha256)
+            }
+            Err(failure) => Judged::Fails(Verdict::unchecked(file, "receipt", failure.message().into())),
+        }
+    }
+
+    fn judge_bytes(&self, file: &Path, receipt: &Path, bytes: &[u8], sha256: &Digest) -> Judged {
+        let unchecked = |reason: &str| Judged::Fails(Verdict::unchecked(file, "receipt", reason.into()));
+        let parsed = Receipt::parse(bytes).ok();
+        let checkpoint = parsed.as_ref().and_then(|receipt| checkpoint(receipt.checkpoint()));
         let rule = match self.trust.rule(checkpoint.as_ref()) {
             Ok(Ok(rule)) => rule,
             Ok(Err(reason)) => return Judged::Fails(Verdict::bad(file, "epoch", reason)),
-            Err(failure) => return unchecked(&failure),
+            Err(failure) => return unchecked(failure.message()),
         };
-        let verified = match verify_receipt(&bytes, sha256, &rule.policy) {
+        let verified = match verify_receipt(bytes, sha256, &rule.policy) {
             Ok(verified) => verified,
             Err(failed) => {
                 if matches!(failed, Failed::Subject { .. } | Failed::Envelope(_))
-                    && let Some(reason) = indirect::explain(file, receipt, &bytes)
+                    && let Some(reason) = indirect::explain(file, receipt, bytes)
                 {
                     return Judged::Fails(Verdict::unchecked(file, "receipt", reason));
                 }
@@ -275,38 +323,77 @@ impl Demands<'_> {
                 return if is_foreign { Judged::Foreign(verdict) } else { Judged::Fails(verdict) };
             }
         };
-        match self.missing(&verified) {
-            Some((check, reason)) => Judged::Other(Verdict::bad(file, check, reason)),
-            None => Judged::Holds(Box::new((verified, rule))),
+        if let Some((check, reason)) = self.missing(&verified) {
+            return Judged::Other(Verdict::bad(file, check, reason));
         }
+        match Attestation::from_envelope(parsed.as_ref().map(Receipt::extra).unwrap_or_default()) {
+            Ok(attestation) => Judged::Holds(Box::new(Holds { verified, rule, attestation })),
+            Err(error) => unchecked(&error.to_string()),
+        }
+    }
+
+    /// Returns whether the signer's key is pinned, or `None` if only a log that can't be used could tell.
+    fn is_pinned(&self, verified: &Verified) -> Option<bool> {
+        let key = verified.attestor.key();
+        let federations = &self.arguments.federation;
+        if self.attestors.contains(key) || federations.is_empty() {
+            return Some(self.attestors.contains(key));
+        }
+        let lookup = self.lookup.as_ref()?.as_ref().ok()?;
+        if lookup.mismatch(&verified.endorsement.checkpoint).is_some() {
+            return None;
+        }
+        let is_theirs =
+            |record: &_| federation_of(record, KeyRole::Attestor).is_some_and(|id| federations.contains(id));
+        Some(lookup.key(key).is_some_and(|record| is_theirs(&record.answer)))
     }
 
     /// Returns the requirement that a receipt does not meet.
     fn missing(&self, verified: &Verified) -> Option<(&'static str, String)> {
         let by = &verified.attestor;
-        if !self.attestors.is_empty() && self.attestors.iter().all(|wanted| wanted != by.key()) {
-            return Some((
-                "attestor",
-                format!("the file was attested by {by}, not by an attestor that you asked for"),
-            ));
+        let has_pins = !self.attestors.is_empty() || !self.arguments.federation.is_empty();
+        if has_pins && self.is_pinned(verified) == Some(false) {
+            let reason = format!(
+                "the file was attested by a key that calls itself {by}, not by an attestor that you asked for"
+            );
+            return Some(("attestor", reason));
         }
         let (wanted, is) = (self.arguments.predicate_type.as_ref()?, verified.statement.predicate_type());
         (wanted != is).then(|| ("type", format!("the attestation is of the type {is}, not {wanted}")))
     }
 
-    /// Returns the verdict on a valid receipt, unless the requested registry is too old for it.
-    fn good(&self, file: &Path, (verified, rule): &(Verified, Rule)) -> Verdict {
-        let replayed = match &self.registry {
-            None => return Verdict::good(file, verified, rule),
-            Some(Ok(replayed)) => replayed,
-            Some(Err(Failure::False(reason))) => return Verdict::bad(file, "registry", reason.clone()),
-            Some(Err(failure)) => return Verdict::unchecked(file, "registry", failure.message().into()),
+    /// Returns the verdict on a genuine receipt, with what the log says about it if the user named one.
+    fn good(&self, file: &Path, holds: &Holds) -> Verdict {
+        let Holds { verified, rule, attestation } = holds;
+        let mut verdict = Verdict::good(file, holds);
+        verdict.pinned = self.is_pinned(verified) == Some(true);
+
+        let is_replayed = self.arguments.registry.is_some();
+        let unknown = |verdict: Verdict, reason: &str| {
+            if is_replayed {
+                Verdict::unchecked(file, "registry", reason.into())
+            } else {
+                verdict.with_withdrawal(Withdrawal::unknown(reason))
+            }
         };
-        if let Some(reason) = attestor_key::mismatch(&verified.endorsement.checkpoint, replayed) {
-            return Verdict::unchecked(file, "registry", reason);
+        let lookup = match &self.lookup {
+            None => return verdict,
+            Some(Ok(lookup)) => lookup,
+            Some(Err(Failure::False(reason))) if is_replayed => {
+                return Verdict::bad(file, "registry", reason.clone());
+            }
+            Some(Err(failure)) => return unknown(verdict, failure.message()),
+        };
+        match lookup.has_in_history(&verified.endorsement.checkpoint) {
+            Ok(true) => {}
+            Ok(false) => return Verdict::bad(file, "history", FORKED.into()),
+            Err(reason) => return unknown(verdict, &reason),
         }
-        let mut verdict = Verdict::good(file, verified, rule);
-        verdict.attestor_key = Some(AttestorKey::of(verified.attestor.key(), replayed));
-        verdict
+
+        let existed_by =
+            CosignedTimes::of(&verified.endorsement, &rule.policy).map(|times| times.no_later_than);
+        verdict.attestor_key =
+            lookup.standing(verified.attestor.key(), existed_by.or(verified.batch.map(|batch| batch.time)));
+        verdict.with_withdrawal(lookup.withdrawal(attestation))
     }
 }

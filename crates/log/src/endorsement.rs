@@ -172,7 +172,7 @@ impl Policy {
 
     /// Returns true if a witness of this name is a member of the council that keeps the log. Members are
     /// named `origin/member`.
-    fn is_member(&self, name: &KeyName, origin: &Origin) -> bool {
+    pub(crate) fn is_member(&self, name: &KeyName, origin: &Origin) -> bool {
         let member = name.as_str().strip_prefix(origin.as_str()).and_then(|rest| rest.strip_prefix('/'));
         self.is_of_council || member.is_some_and(|member| !member.is_empty() && !member.contains('/'))
     }

@@ -6,11 +6,13 @@ extern crate alloc;
 mod add_checkpoint;
 mod attestation;
 mod attestation_view;
+mod attribution;
 mod batch_stamp;
 mod bundle;
 mod checkpoint;
 mod consistency;
 mod cosignature;
+mod cosigned_times;
 mod dsse;
 #[cfg(feature = "ecdsa")]
 mod ecdsa;
@@ -66,6 +68,8 @@ mod witness_client;
 /// Items for the other crates of the workspace. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::attribution::{WITHDRAWAL_TYPE, fingerprint, key_and_payload, withdrawal_subject};
+    pub use crate::cosigned_times::CosignedTimes;
     pub use crate::{
         foreign_log::{all_log_urls, all_origins},
         log_key::LogKey,

@@ -4,6 +4,7 @@ mod answers;
 pub(crate) mod attestations;
 mod bulletin_metrics;
 mod bulletins;
+pub(crate) mod cors;
 pub(crate) mod council;
 pub(crate) mod events;
 mod hidden;
@@ -57,7 +58,7 @@ pub(crate) fn bulletin_turns() -> Arc<Semaphore> {
 }
 
 /// Returns all routes of a node. `openapi.json` describes each of them.
-fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 46] {
+fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 47] {
     [
         ("/", get(read::front_page)),
         ("/checkpoint", get(read::checkpoint)),
@@ -101,6 +102,7 @@ fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 46] {
         ("/api/v1/answers", get(answers::all)),
         ("/api/v1/events", get(events::events)),
         ("/status", get(read::status)),
+        ("/verify.html", get(pages::verify_page)),
         ("/healthz", get(read::healthz)),
         ("/readyz", get(read::readyz)),
         ("/metrics", get(metrics::metrics)),
@@ -116,6 +118,7 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         .route_layer(axum::middleware::from_fn_with_state(shared.clone(), request_metrics::time))
         .fallback(read::not_found)
         .method_not_allowed_fallback(read::wrong_method)
+        .layer(axum::middleware::from_fn(cors::allow_reads))
         .with_state(shared)
 }
 
@@ -130,6 +133,7 @@ pub(crate) fn mirror_router(mirrors: Mirrors) -> Router {
         .route("/metrics", get(mirror_metrics::metrics))
         .fallback(mirrors::not_found)
         .method_not_allowed_fallback(read::wrong_method)
+        .layer(axum::middleware::from_fn(cors::allow_reads))
         .with_state(mirrors)
 }
 

@@ -52,3 +52,9 @@ pub use search::{Found, FoundAttestation, FoundSubject, MAX_SEARCH_RESULTS, Sear
 pub use sockets::Listening;
 pub use subjects::{NoProof, ProvenSubject, prove};
 pub use witness::{follower_witness, witness_named};
+
+/// Items for this workspace only, which may change in any version.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation};
+}

@@ -157,7 +157,7 @@ impl Publisher {
                 at = end;
             }
             // Publish the pages before the first checkpoint of a new epoch, and where somebody has emptied the place.
-            let (epochs, pages) = self.source.pages()?;
+            let (epochs, pages) = self.source.pages();
             if self.epochs != Some(epochs) || shown == TreeSize::EMPTY {
                 put_pages(&mut *writer, epochs, pages)?;
                 self.epochs = Some(epochs);

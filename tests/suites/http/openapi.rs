@@ -178,6 +178,7 @@ fn what_is_described_is_what_is_answered() {
         message(&writer.stamped(writer.message("cheap"), 0)),
         get("/api/v1/events", "/api/v1/events"),
         get("/status", "/status"),
+        get("/verify.html", "/verify.html"),
         get("/healthz", "/healthz"),
         get("/readyz", "/readyz"),
         get("/metrics", "/metrics"),

@@ -107,7 +107,7 @@ fn a_proof_holds_offline_until_anything_is_changed() {
         } else {
             "first attested by entry 0"
         };
-        assert!(told.contains(finding) && told.contains(", batch time 20"), "{told}");
+        assert!(told.contains(finding) && told.contains(", as of 20"), "{told}");
         let verdict = verify(&["--json"]).success().json();
         assert_eq!(verdict["entries"], u64::from(!absent), "{verdict}");
         assert_eq!(verify(&["--absent"]).code, Some(i32::from(!absent)));

@@ -31,6 +31,7 @@ run stopped --check
 attest report.txt --key ana.key --node {node}
 verify report.txt --policy council/policy
 find report.txt --node {node}
+withdraw report.txt --reason wrong --key ana.key --node {node}
 status --node {node}
 page --policy council/policy -o page-{n}.html
 doctor council/node-1

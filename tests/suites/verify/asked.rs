@@ -51,7 +51,7 @@ fn a_policy_that_asks_for_other_signatures_proves_no_time() {
     let paper = Paper::new("log.example/paper", 1);
     paper.attest("a", "a.jurat", &Claim::by("ana"));
     let agreed = paper.verify(["a"]).success().stdout.clone();
-    assert!(agreed.contains("no later than 2026-01-01T00:00:00.000Z, agreed by the council"), "{agreed}");
+    assert!(agreed.contains("no later than 2026-01-01T00:00:01Z, by the members' clocks"), "{agreed}");
     fs::write(paper.path("pq"), paper.ml_dsa_policy()).unwrap();
     let say = |more: &[&str]| {
         let arguments = ["verify", "a", "--policy", "pq"].iter().chain(more);
@@ -59,7 +59,13 @@ fn a_policy_that_asks_for_other_signatures_proves_no_time() {
     };
     let verdict = say(&["--json"]).success().json();
     assert_eq!((&verdict["valid"], &verdict["batch_time"]), (&json!(true), &Value::Null));
+    assert_eq!(verdict["no_later_than"], "2026-01-01T00:00:01Z", "the members date these cosignatures, too");
+
+    // A single member could be the one that lies.
+    let policy = paper.ml_dsa_policy();
+    let first = |kind| policy.lines().find(|line| line.starts_with(kind)).unwrap();
+    fs::write(paper.path("pq"), format!("{}\n{}\nquorum q0\n", first("log"), first("witness"))).unwrap();
     let text = say(&[]).success().stdout.clone();
     assert!(text.contains("this policy proves no time"), "{text}");
-    assert!(!text.contains("agreed by the council"), "{text}");
+    assert!(!text.contains("no later than"), "{text}");
 }

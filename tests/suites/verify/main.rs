@@ -6,9 +6,13 @@
 mod absence;
 mod asked;
 mod fixture;
+mod identity;
 mod many;
+mod monitor;
+mod newsroom;
 mod paper;
 mod saved;
+mod withdrawal;
 
 use std::{fs, path::PathBuf};
 

@@ -1,58 +1,144 @@
 //! Search for attestations in the files of a log, without a node.
 
-use std::ffi::OsStr;
+use std::{collections::BTreeSet, ffi::OsStr};
 
+use jurat_crypto::{Digest, Vkey};
 use jurat_log::{
-    Entry, Fetch as _, LOOKUP_RUN, MAX_LOOKUP_BYTES, SearchTerm, TILE_WIDTH, looked_up, lookup_path,
+    Attestation, Entry, Fetch as _, LOOKUP_RUN, MAX_LOOKUP_BYTES, SearchTerm, TILE_WIDTH,
+    internal::withdrawal_subject, looked_up, lookup_path,
 };
 
-use super::Arguments;
+use super::{Arguments, Listed, What, row::Row, scan};
 use crate::{
     Failure,
-    log::{LogArguments, describe_entry, shown_entry},
+    log::OpenedLog,
+    lookup::{Claims, Lookup},
     output::Output,
+    withdrawal::SeenClaims,
 };
 
-/// Prints the entries of a log that match a term. Returns their number.
+const WIDTH: u64 = TILE_WIDTH as u64;
+
+/// The matches of a search, up to its limit.
+#[derive(Default)]
+struct Matches {
+    entries: Vec<(u64, Attestation)>,
+    is_cut: bool,
+}
+
+/// Prints the matching entries of a log.
 pub(super) fn run(
     arguments: &Arguments,
-    log: &OsStr,
-    term: SearchTerm,
+    place: &OsStr,
+    what: &What,
     output: Output,
-) -> Result<usize, Failure> {
-    let mut log = LogArguments::latest_of(log).open(arguments.policy.as_deref())?;
-    let mut source = log.reader.source_mut().clone();
-    let (size, width, mut shown) = (log.checkpoint.size().value(), TILE_WIDTH as u64, 0);
-    for first in (0..size).step_by(usize::try_from(LOOKUP_RUN).unwrap_or(usize::MAX)) {
-        // The last run, which is still growing, has no look-up files. Neither have logs that no node has
-        // published.
-        let (path, is_whole) = (lookup_path(first / LOOKUP_RUN, term), first + LOOKUP_RUN <= size);
-        let file = is_whole.then(|| source.fetch(&path, MAX_LOOKUP_BYTES)).transpose();
-        let places = file.map_err(Failure::unreachable)?.flatten().and_then(|file| looked_up(&file, term));
-        let mut bundles: Vec<u64> = match places {
-            Some(places) => places.iter().map(|place| (first + u64::from(*place)) / width).collect(),
-            None => (first / width..size.min(first + LOOKUP_RUN).div_ceil(width)).collect(),
-        };
-        bundles.dedup();
-        for bundle in bundles {
-            if shown == arguments.limit {
-                return Ok(shown);
-            }
-            for (index, bytes) in (bundle * width..).zip(log.bundle(bundle)?) {
-                // Look-up files may also lead to entries that don't match.
-                if !SearchTerm::of_entry(&bytes).contains(&term) {
-                    continue;
-                }
-                if shown == arguments.limit {
-                    return Ok(shown);
-                }
-                let entry = Entry::decode(&bytes).map_err(|error| Failure::False(error.to_string()))?;
-                let entry = shown_entry(index, &bytes, &entry);
-                let entry = entry.map_err(|error| Failure::False(error.to_string()))?;
-                output.result(&entry, || describe_entry(&entry));
-                shown += 1;
-            }
+) -> Result<Listed, Failure> {
+    let mut lookup = Lookup::of_log(place, arguments.trust(place)?.as_ref())?;
+    if let Some(warning) = lookup.staleness() {
+        output.complain(&warning);
+    }
+
+    let matches = match what {
+        What::Attestor(attestor) => by_key(&mut lookup, attestor, arguments.limit)?,
+        What::File(digest) => by_subject(&mut lookup, digest, arguments.limit)?,
+    };
+    for (index, attestation) in &matches.entries {
+        Row::looked_up(*index, attestation, None, &lookup).print(output);
+    }
+    Ok(Listed { shown: matches.entries.len(), is_cut: matches.is_cut })
+}
+
+fn by_key(lookup: &mut Lookup, attestor: &Vkey, limit: usize) -> Result<Matches, Failure> {
+    let mut matches = Matches::default();
+    let mut seen = SeenClaims::default();
+    scan::each_entry(&mut lookup.log, 0, |index, entry| {
+        seen.note(index, entry);
+        if !matches.is_cut
+            && let Some(attestation) = scan::signed_by(attestor.key(), entry)
+        {
+            matches.add(index, attestation, limit);
+        }
+        Ok(())
+    })?;
+    lookup.claims = Claims::All(seen);
+    Ok(matches)
+}
+
+fn by_subject(lookup: &mut Lookup, digest: &Digest, limit: usize) -> Result<Matches, Failure> {
+    let mut search = Search { log: &mut lookup.log, read: BTreeSet::new(), seen: SeenClaims::default() };
+    let matches = search.about(digest, limit)?;
+    for (_, attestation) in &matches.entries {
+        if matches.is_cut || search.has_read_all() {
+            break;
+        }
+        search.about(&withdrawal_subject(attestation), usize::MAX)?;
+    }
+
+    // Look-up files are not signed, so they can show a withdrawal, but not that there is none.
+    lookup.claims =
+        if search.has_read_all() { Claims::All(search.seen) } else { Claims::Partial(search.seen) };
+    Ok(matches)
+}
+
+impl Matches {
+    fn add(&mut self, index: u64, attestation: Attestation, limit: usize) {
+        if self.entries.len() < limit {
+            self.entries.push((index, attestation));
+        } else {
+            self.is_cut = true;
         }
     }
-    Ok(shown)
+}
+
+/// A search with look-up files. It reads no bundle twice, and notes the withdrawals that it passes.
+struct Search<'a> {
+    log: &'a mut OpenedLog,
+    read: BTreeSet<u64>,
+    seen: SeenClaims,
+}
+
+impl Search<'_> {
+    fn has_read_all(&self) -> bool {
+        self.read.len() as u64 == self.log.bundles()
+    }
+
+    fn about(&mut self, digest: &Digest, limit: usize) -> Result<Matches, Failure> {
+        let term = SearchTerm::Subject(*digest);
+        let mut matches = Matches::default();
+        for run in 0..self.log.checkpoint.size().value().div_ceil(LOOKUP_RUN) {
+            for bundle in self.candidates(run, term)? {
+                if matches.entries.len() == limit {
+                    return Ok(Matches { is_cut: true, ..matches });
+                }
+                self.read.insert(bundle);
+                for (index, entry) in (bundle * WIDTH..).zip(self.log.bundle(bundle)?) {
+                    self.seen.note(index, &entry);
+                    // Look-up files may also lead to entries that don't match.
+                    if SearchTerm::of_entry(&entry).contains(&term)
+                        && let Ok(Entry::Attestation(attestation)) = Entry::decode(&entry)
+                    {
+                        matches.add(index, attestation, limit);
+                    }
+                }
+            }
+        }
+        Ok(matches)
+    }
+
+    /// Returns the unread bundles of a run that may match a term.
+    fn candidates(&mut self, run: u64, term: SearchTerm) -> Result<BTreeSet<u64>, Failure> {
+        let size = self.log.checkpoint.size().value();
+        let first = run * LOOKUP_RUN;
+        // The last run, which is still growing, has no look-up files. Neither have logs that no node has published.
+        let is_whole = first + LOOKUP_RUN <= size;
+        let file =
+            is_whole.then(|| self.log.reader.source_mut().fetch(&lookup_path(run, term), MAX_LOOKUP_BYTES));
+        let file = file.transpose().map_err(Failure::unreachable)?.flatten();
+
+        let bundles: BTreeSet<u64> = match file.and_then(|file| looked_up(&file, term)) {
+            Some(places) => places.iter().map(|place| (first + u64::from(*place)) / WIDTH).collect(),
+            None => (first / WIDTH..size.min(first + LOOKUP_RUN).div_ceil(WIDTH)).collect(),
+        };
+        Ok(&bundles - &self.read)
+    }
 }

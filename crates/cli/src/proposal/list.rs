@@ -50,9 +50,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         match page.answer.next {
             // Stop if the node does not advance; otherwise it would be asked for ever.
             Some(next) if next > skip => skip = next,
-            _ => break,
+            _ => return Ok(()),
         }
     }
+    output.complain(&format!("the list stops at {end}; raise --limit for more"));
     Ok(())
 }
 

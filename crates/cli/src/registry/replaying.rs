@@ -11,8 +11,7 @@ use std::{
 use clap::Args;
 use jurat_crypto::{Digest, KeyCache};
 use jurat_log::{
-    Attestation, BatchStamp, Checkpoint, Entry, OpaqueOperation, RefusedEntry, UnixMillis,
-    validate_attestation,
+    Attestation, BatchStamp, Checkpoint, Entry, OpaqueOperation, RefusedEntry, validate_attestation,
 };
 use jurat_member::{CouncilHistory, OrderRefusal, judge_attestation, judge_evidence};
 use jurat_pbft::{Epoch, Sequence};
@@ -24,6 +23,7 @@ use crate::{
     council::{TypedNetwork, read_pinned_history},
     files,
     log::{LogArguments, OpenedLog},
+    verify::{Trust, update_history},
 };
 
 /// Arguments that select a part of a log, and the required signers of its checkpoint.
@@ -74,25 +74,35 @@ impl LogChoice {
 
     /// Reads the whole log and rebuilds the registry.
     pub(crate) fn replay(&self, log: &OsStr) -> Result<Replayed, Failure> {
+        self.replay_with(log, &mut |_, _| {}).map(|(replayed, _)| replayed)
+    }
+
+    /// Like [`replay`](Self::replay), but shows each entry to `visit`, and also returns the log.
+    pub(crate) fn replay_with(
+        &self,
+        log: &OsStr,
+        visit: &mut dyn FnMut(u64, &[u8]),
+    ) -> Result<(Replayed, OpenedLog), Failure> {
         if self.policy.is_none() && self.council.is_none() {
             return Err(Failure::Usage(
                 "say who must have signed the log: --policy FILE, or --council council.json".into(),
             ));
         }
-        let history = match &self.council {
+        let mut history = match &self.council {
             Some(council) => read_pinned_history(council, self.network)?,
             None => read_pinned_history(log, self.network).map_err(|failure| {
                 failure
                     .map(|message| format!("{message}; give the genesis with --council, instead of --policy"))
             })?,
         };
+        update_history(&mut history, log)?;
         let arguments = LogArguments::of(log, self.checkpoint.clone());
         let opened = match self.at {
             Some(size) => arguments.open_at(size, self.policy.as_deref())?,
             None => arguments.open(self.policy.as_deref())?,
         };
         match &self.policy {
-            None => check_signers(&opened, &history)?,
+            None => drop(Trust::Council(Box::new(history.clone())).endorse(&opened.note)?),
             Some(policy) => check_agreed(&opened, policy)?,
         }
         let stamp = BatchStamp::of(&opened.checkpoint).map_err(|error| Failure::False(error.to_string()))?;
@@ -106,6 +116,7 @@ impl LogChoice {
         for index in 0..opened.bundles() {
             let first = index * jurat_log::TILE_WIDTH as u64;
             for (place, entry) in (first..).zip(opened.bundle(index)?) {
+                visit(place, &entry);
                 fold.take(place, &entry)
                     .map_err(|reason| Failure::False(format!("entry {place}: {reason}")))?;
                 if stamp.epoch > history.epoch().0 && fold.registry.version() >= RulesVersion::FOURTH {
@@ -137,17 +148,9 @@ impl LogChoice {
         registry
             .advance(OrderedTime(stamp.time.0))
             .map_err(|error| Failure::False(format!("the checkpoint's time: {error}")))?;
-        Ok(Replayed { registry, checkpoint: opened.checkpoint, stamp, operations, refusals, refused })
+        let checkpoint = opened.checkpoint.clone();
+        Ok((Replayed { registry, checkpoint, stamp, operations, refusals, refused }, opened))
     }
-}
-
-/// Checks that the members of the checkpoint's epoch have signed it.
-fn check_signers(opened: &OpenedLog, history: &CouncilHistory) -> Result<(), Failure> {
-    let not_signed = |error: &dyn std::fmt::Display| Failure::False(format!("the checkpoint: {error}"));
-    let epoch = history.epoch_of(&opened.checkpoint).map_err(|error| not_signed(&error))?;
-    let policy = history.policy_of(epoch).map_err(Failure::unreachable)?;
-    let policy = policy.ok_or_else(|| not_signed(&format!("no policy of epoch {epoch}")))?;
-    policy.check(&opened.note).map(|_| ()).map_err(|error| not_signed(&error))
 }
 
 /// Checks that the council has agreed on the checkpoint's statement about the registry. The policy's signatures
@@ -168,11 +171,6 @@ impl Replayed {
     /// The digest of the rebuilt registry.
     pub(super) fn digest(&self) -> Digest {
         self.registry.digest()
-    }
-
-    /// Time of the checkpoint's batch, as agreed by the council.
-    pub(crate) const fn time(&self) -> UnixMillis {
-        self.stamp.time
     }
 
     /// Compares the result with the certified one.

@@ -49,9 +49,24 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         fields.iter().filter_map(|(name, value)| Some(format!("&{name}={}", escape(value.as_ref()?))));
     let filter: String = fields.collect();
     let most = arguments.limit.unwrap_or(usize::MAX);
-    crate::runtime()?.block_on(each(&client, &arguments.at.id(), &filter, most, |bulletin| {
-        output.result(bulletin, || describe(bulletin));
-    }))
+    // One more than the limit shows whether there are more.
+    let mut seen = 0;
+    crate::runtime()?.block_on(each(
+        &client,
+        &arguments.at.id(),
+        &filter,
+        most.saturating_add(1),
+        |bulletin| {
+            seen += 1;
+            if seen <= most {
+                output.result(bulletin, || describe(bulletin));
+            }
+        },
+    ))?;
+    if seen > most {
+        output.complain(&format!("the list stops at {most}; raise --limit for more"));
+    }
+    Ok(())
 }
 
 /// Passes the bulletins of a topic to `take`, at most `most` of them. `filter` is a part of the query.

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::{
     Arguments, trust,
-    verdict::{complaint, cosigned_by, name, ordered},
+    verdict::{complaint, cosigned_by, name, no_later_than, ordered},
 };
 use crate::{Failure, files, names, output::Output};
 
@@ -27,6 +27,7 @@ struct LeafVerdict {
     #[serde(skip_serializing_if = "Option::is_none")]
     origin: Option<String>,
     batch_time: Option<String>,
+    no_later_than: Option<String>,
     cosigners: Vec<String>,
 }
 
@@ -51,6 +52,7 @@ pub(super) fn run(
         log_size: None,
         origin: None,
         batch_time: None,
+        no_later_than: None,
         cosigners: Vec::new(),
     };
     let (verified, policy) = match verified {
@@ -73,9 +75,10 @@ pub(super) fn run(
     verdict.log_size = Some(size.value());
     verdict.origin = Some(origin.to_string());
     verdict.batch_time = verified.batch.map(|batch| rfc3339(batch.time.0));
+    verdict.no_later_than = no_later_than(endorsement, &policy);
     verdict.cosigners = endorsement.cosigners.iter().map(|cosigner| name(cosigner, &policy)).collect();
     output.result(&verdict, || {
-        let (ordered, cosigned) = (ordered(verified.batch, endorsement), cosigned_by(endorsement, &policy));
+        let (ordered, cosigned) = (ordered(endorsement, &policy), cosigned_by(endorsement, &policy));
         let origin = names::printable(origin.as_str());
         format!("{leaf}: valid\n{ordered}  log          {origin}, entry {index} of {size}\n{cosigned}")
     });

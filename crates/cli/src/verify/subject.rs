@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::{
     Arguments, absence, trust,
-    verdict::{complaint, cosigned_by, name},
+    verdict::{as_of, complaint, cosigned_by, name},
 };
 use crate::{Failure, files, names, output::Output};
 
@@ -29,6 +29,7 @@ struct SubjectVerdict {
     #[serde(skip_serializing_if = "Option::is_none")]
     origin: Option<String>,
     batch_time: Option<String>,
+    as_of: Option<String>,
     cosigners: Vec<String>,
 }
 
@@ -51,6 +52,7 @@ pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Outp
         log_size: None,
         origin: None,
         batch_time: None,
+        as_of: None,
         cosigners: Vec::new(),
     };
     let (verified, policy) = match verified {
@@ -86,6 +88,7 @@ pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Outp
     verdict.log_size = Some(endorsement.checkpoint.size().value());
     verdict.origin = Some(endorsement.checkpoint.origin().to_string());
     verdict.batch_time = batch.map(|batch| rfc3339(batch.time.0));
+    verdict.as_of = as_of(endorsement, &policy);
     verdict.cosigners = endorsement.cosigners.iter().map(|cosigner| name(cosigner, &policy)).collect();
     output.result(&verdict, || describe(what, &verified, &policy));
     match entries {
@@ -102,9 +105,9 @@ fn is_proof(bytes: &[u8]) -> bool {
 }
 
 fn describe(what: &Path, verified: &VerifiedSubject, policy: &Policy) -> String {
-    let VerifiedSubject { entries, endorsement, batch } = verified;
+    let VerifiedSubject { entries, endorsement, .. } = verified;
     let size = endorsement.checkpoint.size();
-    let time = batch.map_or_else(String::new, |batch| format!(", batch time {}", rfc3339(batch.time.0)));
+    let time = as_of(endorsement, policy).map_or_else(String::new, |time| format!(", as of {time}"));
     let finding = match entries {
         None => format!("no attestation in this log names its SHA-256 digest before size {size}{time}"),
         Some(entries) => {

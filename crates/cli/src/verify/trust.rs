@@ -1,14 +1,24 @@
 //! The signatures that count: always the same, or those of the members of the checkpoint's epoch.
 
-use jurat_log::{BatchStamp, Check, Checkpoint, Failed, Note, Policy};
+use std::{ffi::OsStr, path::Path};
+
+use jurat_log::{
+    BatchStamp, Check, Checkpoint, Endorsement, EndorsementError, Failed, Note, Policy,
+    internal::CosignedTimes,
+};
 use jurat_member::CouncilHistory;
 use jurat_pbft::Epoch;
 
 use super::Arguments;
-use crate::{Failure, council::read_pinned_history, files, secrets::without_values};
+use crate::{
+    Failure,
+    council::{TypedNetwork, read_history, read_pinned_history},
+    files,
+    secrets::without_values,
+};
 
 /// The signers that a receipt must have.
-pub(super) enum Trust {
+pub(crate) enum Trust {
     /// The signers in a policy, for all checkpoints.
     Policy(Policy),
     /// The members of the checkpoint's epoch.
@@ -27,7 +37,7 @@ pub(super) struct Rule {
 pub(super) struct FailedCheck {
     pub(super) check: &'static str,
     pub(super) reason: String,
-    /// False if the policy or the receipt can't be parsed, which says nothing about the file.
+    /// False if the policy or the receipt can't be parsed, or the history is too old. That says nothing about the file.
     pub(super) checked: bool,
 }
 
@@ -56,12 +66,60 @@ pub(super) fn check<T>(
 
 impl Trust {
     pub(super) fn of(arguments: &Arguments) -> Result<Self, Failure> {
-        let Some(path) = &arguments.council else {
-            let policy = arguments.policy.as_deref().ok_or_else(|| Failure::Usage("no --policy".into()))?;
-            return files::read_policy(policy).map(Self::Policy);
-        };
-        let history = read_pinned_history(path, arguments.network)?;
-        Ok(Self::Council(Box::new(history)))
+        let trust = Self::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
+        let mut trust = trust.ok_or_else(|| Failure::Usage("no --policy".into()))?;
+        if let Some(source) = arguments.registry.as_deref().or(arguments.node.as_deref().map(OsStr::new)) {
+            trust.update(source)?;
+        }
+        Ok(trust)
+    }
+
+    /// Reads a council's history or else a policy, if there is either.
+    pub(crate) fn read(
+        policy: Option<&Path>,
+        council: Option<&Path>,
+        network: Option<TypedNetwork>,
+    ) -> Result<Option<Self>, Failure> {
+        match council {
+            Some(path) => Ok(Some(Self::Council(Box::new(read_pinned_history(path, network)?)))),
+            None => Ok(policy.map(files::read_policy).transpose()?.map(Self::Policy)),
+        }
+    }
+
+    /// Learns the council's later epochs from a source of the log.
+    pub(crate) fn update(&mut self, source: &OsStr) -> Result<(), Failure> {
+        match self {
+            Self::Policy(_) => Ok(()),
+            Self::Council(history) => update_history(history, source),
+        }
+    }
+
+    pub(crate) fn network(&self) -> Option<String> {
+        match self {
+            Self::Policy(_) => None,
+            Self::Council(history) => Some(history.genesis().network().to_string()),
+        }
+    }
+
+    /// Checks the signatures of a log's checkpoint, and returns the times that they prove.
+    pub(crate) fn endorse(&self, note: &Note) -> Result<(Endorsement, Option<CosignedTimes>), Failure> {
+        let about = |reason: String| format!("the checkpoint: {reason}");
+        let checkpoint = Checkpoint::parse(note.text()).ok();
+        let rule = self.rule(checkpoint.as_ref())?.map_err(|reason| Failure::False(about(reason)))?;
+        let endorsement = rule.policy.check(note).map_err(|error| {
+            let FailedCheck { reason, checked, .. } = self.explain(&error.into(), checkpoint.as_ref());
+            if checked { Failure::False(about(reason)) } else { Failure::Unreachable(about(reason)) }
+        })?;
+        let times = CosignedTimes::of(&endorsement, &rule.policy);
+        Ok((endorsement, times))
+    }
+
+    /// Returns the epoch that a checkpoint claims, if it lies beyond the history and the checkpoint's size fits that.
+    fn later_epoch(&self, checkpoint: Option<&Checkpoint>) -> Option<u64> {
+        let (Self::Council(history), Some(checkpoint)) = (self, checkpoint) else { return None };
+        let claimed = BatchStamp::of(checkpoint).ok()??.epoch;
+        let fits = history.steps().last().is_none_or(|step| step.size < checkpoint.size());
+        (fits && claimed > history.epoch().0).then_some(claimed)
     }
 
     /// Returns the rule for a checkpoint; the inner error is the reason why there is none. Without a checkpoint
@@ -73,6 +131,8 @@ impl Trust {
         };
         let epoch = match checkpoint.map_or(Ok(Epoch(0)), |checkpoint| history.epoch_of(checkpoint)) {
             Ok(epoch) => epoch,
+            // Enough of the last known members may still be on the council.
+            Err(_) if self.later_epoch(checkpoint).is_some() => history.epoch(),
             Err(error) => return Ok(Err(error.to_string())),
         };
         let policy = history.policy_of(epoch).map_err(Failure::unreachable)?;
@@ -82,6 +142,16 @@ impl Trust {
 
     /// Explains a failed check, and mentions possible faults of the policy.
     pub(super) fn explain(&self, failed: &Failed, checkpoint: Option<&Checkpoint>) -> FailedCheck {
+        if let Failed::Endorsement(EndorsementError::NoLogSignature(_) | EndorsementError::NoQuorum { .. }) =
+            failed
+            && let Some(epoch) = self.later_epoch(checkpoint)
+        {
+            let reason = format!(
+                "don't rely on it yet: it claims epoch {epoch}, whose members your history of the council doesn't \
+                 know; take a newer council.json from a node's /api/v1/council"
+            );
+            return FailedCheck { check: "epoch", reason, checked: false };
+        }
         let (check, checked) = (failed.check().as_str(), failed.check() != Check::Receipt);
         FailedCheck { check, reason: self.reason(failed, checkpoint), checked }
     }
@@ -103,7 +173,28 @@ impl Trust {
     }
 }
 
+/// Replaces a history by the longer one of a source, if it has one. The source needs no trust, since each step is
+/// signed by the council before it.
+pub(crate) fn update_history(known: &mut CouncilHistory, source: &OsStr) -> Result<(), Failure> {
+    let offered =
+        read_history(source).ok().filter(|offered| offered.genesis().network() == known.genesis().network());
+    let Some(offered) = offered else { return Ok(()) };
+
+    let mut steps = known.steps().iter().zip(offered.steps());
+    if let Some(epoch) = steps.position(|(ours, theirs)| (ours.size, ours.root) != (theirs.size, theirs.root))
+    {
+        return Err(Failure::False(format!(
+            "the source's history of the council conflicts with yours at the end of epoch {epoch}: keep both, and \
+             ask the council's members"
+        )));
+    }
+    if offered.epoch() > known.epoch() {
+        *known = offered;
+    }
+    Ok(())
+}
+
 /// Parses the checkpoint in a note, without verifying it.
-pub(super) fn checkpoint(note: &str) -> Option<Checkpoint> {
+pub(crate) fn checkpoint(note: &str) -> Option<Checkpoint> {
     Checkpoint::parse(Note::parse(note.as_bytes()).ok()?.text()).ok()
 }

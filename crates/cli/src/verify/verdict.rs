@@ -6,18 +6,26 @@ use std::{
 };
 
 use jurat_client::time::{rfc3339, rfc3339_seconds};
-use jurat_log::{BatchStamp, Cosigner, Endorsement, Policy, Verified};
+use jurat_log::{
+    Cosigner, Endorsement, Policy, Verified,
+    internal::{CosignedTimes, fingerprint},
+};
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::value::RawValue;
 
-use super::{attestor_key::AttestorKey, trust::Rule};
-use crate::{Failure, names, secrets::without_values};
-
-/// Maximum number of characters of a predicate that people are shown; `--json` has all of it.
-const SHOWN_PREDICATE: usize = 400;
+use super::{Holds, trust::Rule};
+use crate::{
+    Failure,
+    lookup::AttestorKey,
+    names,
+    secrets::without_values,
+    statement::{claim, is_renamed, predicate_json, signed_name},
+    withdrawal::{Status, Withdrawal},
+};
 
 /// A verdict, as `--json` prints it.
 #[derive(Debug, Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a field of the JSON")]
 pub(super) struct Verdict {
     #[serde(serialize_with = "names::serialize")]
     pub(super) file: PathBuf,
@@ -33,15 +41,23 @@ pub(super) struct Verdict {
     /// True if the signature covers the attestor's name; it always covers the key.
     #[serde(skip_serializing_if = "Option::is_none")]
     name_signed: Option<bool>,
+    fingerprint: Option<String>,
+    /// True if the reader named the key, or its federation.
+    pub(super) pinned: bool,
+    /// The name under which the file was attested.
+    subject_name: Option<String>,
+    /// True if the file has another name than the signed one.
+    renamed: bool,
     /// The type of the attestor's claim.
     predicate_type: Option<String>,
     /// The attestor's claim.
-    predicate: Option<Value>,
+    predicate: Option<Box<RawValue>>,
     index: Option<u64>,
     log_size: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     origin: Option<String>,
     batch_time: Option<String>,
+    no_later_than: Option<String>,
     cosigners: Vec<String>,
     /// The epoch whose members had to sign, with --council.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -49,9 +65,12 @@ pub(super) struct Verdict {
     /// The network whose genesis all checks are based on, with --council.
     #[serde(skip_serializing_if = "Option::is_none")]
     network: Option<String>,
-    /// The standing of the attestor's key, with --registry.
+    /// The standing of the attestor's key, with --registry or --node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) attestor_key: Option<AttestorKey>,
+    /// Whether the statement was withdrawn, with --registry or --node.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    withdrawal: Option<Withdrawal>,
     /// The receipt, if the file has several.
     #[serde(skip_serializing_if = "Option::is_none", serialize_with = "optional_path")]
     pub(super) receipt: Option<PathBuf>,
@@ -97,19 +116,21 @@ impl Tally {
 }
 
 impl Verdict {
-    pub(super) fn good(file: &Path, verified: &Verified, rule: &Rule) -> Self {
+    pub(super) fn good(file: &Path, Holds { verified, rule, .. }: &Holds) -> Self {
         let Rule { policy, council } = rule;
         let checkpoint = &verified.endorsement.checkpoint;
-        let predicate = verified.statement.predicate();
-        // A number that no double can represent is shown as text.
-        let predicate =
-            predicate.map(|text| serde_json::from_str(text).unwrap_or_else(|_| Value::String(text.into())));
+        let signed_name =
+            verified.subject.sha256().and_then(|sha256| signed_name(&verified.statement, &sha256, file));
         Self {
             valid: true,
             attestor: Some(verified.attestor.to_string()),
             name_signed: Some(verified.name_is_signed()),
             predicate_type: Some(verified.statement.predicate_type().into()),
-            predicate,
+            predicate: verified.statement.predicate().and_then(predicate_json),
+            fingerprint: Some(fingerprint(verified.attestor.key())),
+            subject_name: signed_name.map(Into::into),
+            renamed: signed_name.is_some_and(|name| is_renamed(name, file)),
+            no_later_than: no_later_than(&verified.endorsement, policy),
             index: Some(verified.index.value()),
             log_size: Some(checkpoint.size().value()),
             origin: Some(checkpoint.origin().to_string()),
@@ -119,6 +140,17 @@ impl Verdict {
             network: council.as_ref().map(|(_, network)| network.clone()),
             ..Self::empty(file)
         }
+    }
+
+    /// Adds what the log shows about a withdrawal. Only a statement that is known to stand stays valid.
+    pub(super) fn with_withdrawal(mut self, withdrawal: Withdrawal) -> Self {
+        if withdrawal.status != Status::NotWithdrawn {
+            self.valid = false;
+            self.checked = withdrawal.status == Status::Withdrawn;
+            self.failed = Some(if self.checked { "withdrawn" } else { "withdrawal" });
+            self.reason = Some(withdrawal.describe());
+        }
+        Self { withdrawal: Some(withdrawal), ..self }
     }
 
     pub(super) fn bad(file: &Path, check: &'static str, reason: String) -> Self {
@@ -142,6 +174,12 @@ impl Verdict {
             reason: None,
             attestor: None,
             name_signed: None,
+            fingerprint: None,
+            pinned: false,
+            subject_name: None,
+            renamed: false,
+            no_later_than: None,
+            withdrawal: None,
             predicate_type: None,
             predicate: None,
             index: None,
@@ -181,62 +219,93 @@ pub(super) fn name(cosigner: &Cosigner, policy: &Policy) -> String {
     witness.map_or_else(|| cosigner.vkey.name().to_string(), |witness| witness.name.to_string())
 }
 
-/// Describes a valid receipt, for people.
-pub(super) fn describe(verdict: &Verdict, verified: &Verified, rule: &Rule) -> String {
-    let Rule { policy, council } = rule;
-    let (statement, checkpoint) = (&verified.statement, &verified.endorsement.checkpoint);
-    let name_note =
-        if verified.name_is_signed() { "" } else { "  (the signature covers the key, not the name)" };
+/// Describes the verdict on a genuine receipt, for people.
+pub(super) fn describe(verdict: &Verdict, Holds { verified, rule, .. }: &Holds) -> String {
+    let outcome = match verdict.withdrawal.as_ref().map(|withdrawal| withdrawal.status) {
+        Some(Status::Withdrawn) => "WITHDRAWN",
+        Some(Status::Unknown) => "can't check",
+        _ if verdict.valid => "valid",
+        _ => return verdict.complaint(),
+    };
     let receipt = verdict.receipt.as_ref().map(|receipt| format!(" by {}", names::shown(receipt)));
-    let mut text = format!(
-        "{}{}: valid\n  attested by  {}{name_note}\n  statement    {}\n",
-        names::shown(&verdict.file),
-        receipt.unwrap_or_default(),
-        names::printable(&verified.attestor.to_string()),
-        names::printable(statement.predicate_type())
-    );
-    if let Some(claim) = verdict.predicate.as_ref().and_then(|predicate| claim(predicate, verified)) {
-        text += &format!("  says         {}\n", shortened(&claim));
+    let mut text = format!("{}{}: {outcome}\n", names::shown(&verdict.file), receipt.unwrap_or_default());
+
+    text += &signer(verdict, verified);
+    text += &statement(verdict, verified);
+
+    let checkpoint = &verified.endorsement.checkpoint;
+    text += &ordered(&verified.endorsement, &rule.policy);
+    text +=
+        &line("log", &format!("{}, entry {} of {}", checkpoint.origin(), verified.index, checkpoint.size()));
+    if let Some((epoch, network)) = &rule.council {
+        text += &line("council", &format!("epoch {epoch} of network {network}"));
     }
-    text += &ordered(verified.batch, &verified.endorsement);
-    text += &format!(
-        "  log          {}, entry {} of {}\n",
-        names::printable(checkpoint.origin().as_str()),
-        verified.index,
-        checkpoint.size()
-    );
-    if let Some((epoch, network)) = council {
-        text += &format!("  council      epoch {epoch} of network {network}\n");
-    }
-    text + &cosigned_by(&verified.endorsement, policy)
+    text + &cosigned_by(&verified.endorsement, &rule.policy)
 }
 
-/// Returns the content of a predicate without the attestor, if there is anything else.
-fn claim(predicate: &Value, verified: &Verified) -> Option<String> {
-    let Value::Object(members) = predicate else { return Some(predicate.to_string()) };
-    let mut members = members.clone();
-    if members.get("attestor").is_some_and(|named| *named == verified.attestor.to_string()) {
-        members.remove("attestor");
-    }
-    (!members.is_empty()).then(|| Value::Object(members).to_string())
+/// Formats a labelled line of a verdict. No value can start another line.
+pub(super) fn line(label: &str, value: &str) -> String {
+    format!("  {label:<13}{}\n", names::printable(value))
 }
 
-fn shortened(predicate: &str) -> String {
-    let start: String = predicate.chars().take(SHOWN_PREDICATE).collect();
-    let rest = if start.len() < predicate.len() { " ... (all of it with --json)" } else { "" };
-    names::printable(&start) + rest
-}
+fn signer(verdict: &Verdict, verified: &Verified) -> String {
+    let attestor = &verified.attestor;
+    let identity = if verdict.pinned {
+        "a key that you pinned".into()
+    } else {
+        format!("NOT CHECKED: a key that calls itself {}; --attestor pins one", attestor.name())
+    };
+    let note = if verified.name_is_signed() { "" } else { "  (the signature covers the key, not the name)" };
 
-/// Returns the time at which the entry was ordered, or a note that nobody vouches for the one in the
-/// checkpoint.
-pub(super) fn ordered(batch: Option<BatchStamp>, endorsement: &Endorsement) -> String {
-    match batch {
-        Some(batch) => {
-            format!("  ordered      no later than {}, agreed by the council\n", rfc3339(batch.time.0))
+    let mut text = line("identity", &identity);
+    text += &line("fingerprint", &fingerprint(attestor.key()));
+    text += &line("attested by", &format!("{attestor}{note}"));
+    match &verdict.attestor_key {
+        Some(key) => text.extend(key.lines().iter().map(|(label, value)| line(label, value))),
+        None if verdict.withdrawal.is_some() => {
+            text += &line("key", "the node can't say whether it was revoked")
         }
+        None => {}
+    }
+    text
+}
+
+fn statement(verdict: &Verdict, verified: &Verified) -> String {
+    let mut text = match verdict.subject_name.as_deref().map(|name| names::shown(Path::new(name))) {
+        Some(name) if verdict.renamed => {
+            line("WARNING", &format!("the file was attested under another name: {name}"))
+        }
+        Some(name) => line("signed name", &name),
+        None => String::new(),
+    };
+    text += &line("statement", verified.statement.predicate_type());
+    if let Some(claim) =
+        verified.statement.predicate().and_then(|predicate| claim(predicate, &verified.attestor))
+    {
+        text += &line("says", &claim);
+    }
+    if let Some(withdrawal) = &verdict.withdrawal {
+        text += &line("status", &withdrawal.describe());
+    }
+    text
+}
+
+/// Returns the time by which a checkpoint's entries existed, if enough members have dated it.
+pub(super) fn no_later_than(endorsement: &Endorsement, policy: &Policy) -> Option<String> {
+    CosignedTimes::of(endorsement, policy).map(|times| rfc3339_seconds(times.no_later_than.0 / 1000))
+}
+
+/// Returns the time up to which a checkpoint shows the whole log, if enough members have dated it.
+pub(super) fn as_of(endorsement: &Endorsement, policy: &Policy) -> Option<String> {
+    CosignedTimes::of(endorsement, policy).map(|times| rfc3339_seconds(times.as_of.0 / 1000))
+}
+
+/// Returns the line with the time by which the entry was ordered.
+pub(super) fn ordered(endorsement: &Endorsement, policy: &Policy) -> String {
+    match no_later_than(endorsement, policy) {
+        Some(time) => line("ordered", &format!("no later than {time}, by the members' clocks")),
         None if endorsement.checkpoint.extension_lines().next().is_some() => {
-            "  ordered      this policy proves no time: a quorum of the council's own cosignatures does\n"
-                .into()
+            line("ordered", "this policy proves no time: too few of the council's own cosignatures count")
         }
         None => String::new(),
     }

@@ -16,10 +16,10 @@ use jurat_log::TileCoord;
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 
 use crate::http::{
-    LogView, attestations, council, intake::Intake, metrics, mirror_metrics::MirrorMetrics, mirrors,
+    LogView, attestations, cors, council, intake::Intake, metrics, mirror_metrics::MirrorMetrics, mirrors,
     operations, pages, publish_metrics::PublishMetrics, read, records, search, subjects, witness,
 };
-use crate::{follower::Following, mirror::Mirrors, witness::NodeWitness};
+use crate::{follower::Following, mirror::Mirrors, pages::PageSettings, witness::NodeWitness};
 
 impl FromRef<Arc<Following>> for LogView {
     fn from_ref(following: &Arc<Following>) -> Self {
@@ -65,12 +65,14 @@ pub(crate) fn router(following: Arc<Following>) -> Router {
         .route("/api/v1/operations", post(operations::submit))
         .route("/api/v1/subjects/{sha256}/proof", get(subjects::proof))
         .route("/status", get(status))
+        .route("/verify.html", get(verify_page))
         .route("/healthz", get(read::healthz))
         .route("/readyz", get(readyz))
         .route("/metrics", get(all_metrics))
         .route("/openapi.json", get(read::openapi))
         .fallback(not_found)
         .method_not_allowed_fallback(read::wrong_method)
+        .layer(axum::middleware::from_fn(cors::allow_reads))
         .with_state(following)
 }
 
@@ -122,9 +124,17 @@ async fn readyz(State(following): State<Arc<Following>>) -> Response {
     }
 }
 
+fn page_settings(following: &Following) -> PageSettings {
+    PageSettings::of_cosigners(following.rules.cosigners()).with_log(".")
+}
+
+async fn verify_page(State(following): State<Arc<Following>>) -> Response {
+    pages::html(page_settings(&following).verify_page())
+}
+
 async fn front_page(State(following): State<Arc<Following>>, headers: HeaderMap) -> Response {
     if pages::is_browser(&headers) {
-        return pages::page(following.rules.history().as_deref());
+        return pages::html(page_settings(&following).node_page());
     }
     let status = following.status();
     let alarms: String = status.alarms.iter().map(|alarm| format!("ALARM: {alarm}\n\n")).collect();

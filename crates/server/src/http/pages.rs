@@ -1,14 +1,15 @@
-//! The node's page for browsers. Programs that request `/` get text instead.
+//! The node's pages for browsers. Programs that request `/` get text instead.
+
+use std::sync::Arc;
 
 use axum::{
+    extract::State,
     http::{HeaderMap, HeaderName, HeaderValue, header},
     response::{IntoResponse, Response},
 };
-use jurat_member::CouncilHistory;
-use jurat_pages::EpochPolicy;
 
-use super::read::BRIEF;
-use crate::pages::policies_of;
+use super::{Shared, read::BRIEF};
+use crate::pages::PageSettings;
 
 pub(crate) const HTML: HeaderValue = HeaderValue::from_static("text/html; charset=utf-8");
 /// Headers in addition to the policy in the page itself. They stop other sites from showing the page in a
@@ -26,18 +27,25 @@ pub(crate) fn is_browser(headers: &HeaderMap) -> bool {
     accepted.flat_map(|value| value.split(',')).any(|kind| kind.trim_start().starts_with("text/html"))
 }
 
-/// Returns the page with the policies by which it checks this node's answers.
-pub(crate) fn page(history: Option<&CouncilHistory>) -> Response {
-    // The genesis was checked at the start of the node, so this doesn't fail. Without a policy the page would
-    // accept no receipt.
-    let policies: Vec<EpochPolicy> =
-        history.and_then(|history| policies_of(history).ok()).unwrap_or_default();
+/// Returns the settings by which a member's pages check its answers.
+pub(crate) fn settings(shared: &Shared) -> PageSettings {
+    let history = shared.member.history.borrow().clone();
+    PageSettings::of_history(&history).with_log(".")
+}
+
+/// `GET /verify.html`: the page that checks files.
+pub(crate) async fn verify_page(State(shared): State<Arc<Shared>>) -> Response {
+    html(settings(&shared).verify_page())
+}
+
+/// Answers with a page.
+pub(crate) fn html(page: String) -> Response {
     let kind = [
         (header::CONTENT_TYPE, HTML),
         (header::CACHE_CONTROL, BRIEF),
         (header::VARY, HeaderValue::from_static("accept")),
     ];
-    (kind, SAFETY, jurat_pages::node_page(&policies)).into_response()
+    (kind, SAFETY, page).into_response()
 }
 
 #[cfg(test)]

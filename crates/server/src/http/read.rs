@@ -209,7 +209,7 @@ const READY_LAG: u64 = 16;
 /// `GET /`: a page for browsers, or a few lines of text for programs.
 pub(crate) async fn front_page(State(shared): State<Arc<Shared>>, headers: HeaderMap) -> Response {
     if pages::is_browser(&headers) {
-        return pages::page(Some(&shared.member.history.borrow().clone()));
+        return pages::html(pages::settings(&shared).node_page());
     }
     let status = &shared.member.detail().status;
     let alarms: String = alarms(&shared).iter().map(|alarm| format!("ALARM: {alarm}\n\n")).collect();

@@ -10,7 +10,7 @@ use std::{
 use hyper::Uri;
 use jurat_client::{internal::Servers, outgoing::Outgoing};
 use jurat_log::{Note, Origin, TreeSize};
-use jurat_member::{GenesisError, MAX_HISTORY_BYTES};
+use jurat_member::MAX_HISTORY_BYTES;
 use jurat_store::{DiskError, LogError, MirrorDirError, MirrorWriter, StdFs};
 use tokio::{runtime::Handle, sync::watch};
 
@@ -51,8 +51,6 @@ pub(super) enum PublishError {
     Log(#[from] LogError),
     #[error("the checkpoint of {0} entries can't be read")]
     Damaged(TreeSize),
-    #[error(transparent)]
-    Council(#[from] GenesisError),
     #[error(transparent)]
     Directory(#[from] MirrorDirError),
     #[error(transparent)]

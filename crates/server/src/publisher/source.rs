@@ -2,7 +2,6 @@
 
 use jurat_engine::Cosigners;
 use jurat_log::{Checkpoint, LOOKUP_RUN, LookupRun, Note, NoteText, Origin, SearchTerm, TileCoord, TreeSize};
-use jurat_pages::EpochPolicy;
 use jurat_store::{LogError, LogReader};
 use tokio::sync::watch;
 
@@ -10,7 +9,7 @@ use super::{
     HISTORY, STORED,
     place::{File, PublishError, Writer},
 };
-use crate::pages::policies_of;
+use crate::pages::PageSettings;
 
 /// Path and content of a file.
 pub(super) type Page = (&'static str, Vec<u8>);
@@ -114,18 +113,16 @@ impl Source {
 
     /// Creates the files that readers need besides the log: the log's policy or the council's history, and a
     /// page that checks receipts. Also returns the number of epochs that they cover.
-    pub(super) fn pages(&self) -> Result<(usize, Vec<Page>), PublishError> {
-        let (epochs, policies, history) = match &self.cosigners {
+    pub(super) fn pages(&self) -> (usize, Vec<Page>) {
+        let (epochs, settings, history) = match &self.cosigners {
             Cosigners::Council(history) => {
                 let history = history.borrow().clone();
-                (history.steps().len(), policies_of(&history)?, Some(history.to_json()))
+                (history.steps().len(), PageSettings::of_history(&history), Some(history.to_json()))
             }
-            Cosigners::Policy(policy) => {
-                (0, vec![EpochPolicy { policy: policy.to_bytes(), end: None }], None)
-            }
+            Cosigners::Policy(policy) => (0, PageSettings::of_policy(policy), None),
         };
         let history = history.map(|history| (HISTORY, history.into_bytes()));
-        let page = ("verify.html", jurat_pages::verify_page(&policies).into_bytes());
-        Ok((epochs, history.into_iter().chain([page]).collect()))
+        let page = ("verify.html", settings.with_log(".").verify_page().into_bytes());
+        (epochs, history.into_iter().chain([page]).collect())
     }
 }

@@ -1,0 +1,117 @@
+//! Search for attestations in a node's index. Its results are compared with the log's entries.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jurat_client::url::escape;
+use jurat_crypto::Vkey;
+use jurat_server::FoundAttestation;
+
+use super::{Arguments, Listed, What, row::Row, scan};
+use crate::{
+    Failure,
+    lookup::{Claims, Lookup, Node, by_attestor},
+    output::Output,
+    withdrawal::SeenClaims,
+};
+
+/// The uses of a key in a log.
+#[derive(Default)]
+struct Uses {
+    /// One query for each name under which the key signed.
+    queries: BTreeSet<String>,
+    /// The first entries that the key signed.
+    indexes: Vec<u64>,
+}
+
+/// Prints the results of a node.
+pub(super) fn run(arguments: &Arguments, url: &str, what: &What, output: Output) -> Result<Listed, Failure> {
+    let node = Node::new(url)?;
+    let trust = arguments.trust(url.as_ref())?;
+    // A node's index also answers while the node serves no checkpoint, and for entries that it hides.
+    let mut lookup = match Lookup::open(url, trust.as_ref()) {
+        Err(Failure::Unreachable(reason)) if trust.is_none() => Err(reason),
+        lookup => Ok(lookup?),
+    };
+    if let Some(warning) = lookup.as_ref().ok().and_then(Lookup::staleness) {
+        output.complain(&warning);
+    }
+
+    let mut uses = Uses { queries: [what.query()].into(), indexes: Vec::new() };
+    let gap = match (what, &mut lookup) {
+        (What::File(_), _) => None,
+        (What::Attestor(_), Err(reason)) => Some(reason.clone()),
+        (What::Attestor(attestor), Ok(lookup)) => match uses.scan(lookup, attestor, arguments.limit) {
+            Err(Failure::Unreachable(reason)) => Some(reason),
+            scanned => scanned.map(|()| None)?,
+        },
+    };
+    let found = uses.search(&node, arguments)?;
+    if let Some(gap) = gap {
+        output.complain(&format!("entries that this key signed under other names may be missing: {gap}"));
+    }
+
+    let listed = Listed { shown: found.len().min(arguments.limit), is_cut: found.len() > arguments.limit };
+    for found in found.into_values().take(arguments.limit) {
+        let row = match &lookup {
+            Ok(lookup) => confirm(found, what, lookup)?,
+            Err(reason) => Row::unconfirmed(found, reason)?,
+        };
+        row.print(output);
+    }
+    Ok(listed)
+}
+
+fn confirm(found: FoundAttestation, what: &What, lookup: &Lookup) -> Result<Row, Failure> {
+    let attestation = match lookup.attestation(found.index) {
+        Err(Failure::Unreachable(reason)) => return Row::unconfirmed(found, &reason),
+        attestation => attestation?,
+    };
+    if !what.matches(&attestation) {
+        return Err(Failure::False(format!("the node lists entry {}, which does not match", found.index)));
+    }
+    Ok(Row::looked_up(found.index, &attestation, Some(found.batch_time), lookup))
+}
+
+impl Uses {
+    fn scan(&mut self, lookup: &mut Lookup, attestor: &Vkey, limit: usize) -> Result<(), Failure> {
+        let mut seen = SeenClaims::default();
+        scan::each_entry(&mut lookup.log, 0, |index, entry| {
+            seen.note(index, entry);
+            if let Some(attestation) = scan::signed_by(attestor.key(), entry) {
+                self.queries.insert(by_attestor(attestation.attestor()));
+                if self.indexes.len() <= limit {
+                    self.indexes.push(index);
+                }
+            }
+            Ok(())
+        })?;
+        lookup.claims = Claims::All(seen);
+        Ok(())
+    }
+
+    /// Merges the results of all queries. It keeps one more than the limit, which shows that there are more.
+    fn search(&self, node: &Node, arguments: &Arguments) -> Result<BTreeMap<u64, FoundAttestation>, Failure> {
+        let times = [("since", &arguments.since), ("until", &arguments.until)];
+        let times: String = times
+            .iter()
+            .filter_map(|(name, time)| Some(format!("&{name}={}", escape(time.as_ref()?))))
+            .collect();
+        let limit = arguments.limit.saturating_add(1);
+
+        let mut found = BTreeMap::new();
+        for query in &self.queries {
+            found.extend(
+                node.search(&format!("{query}{times}"), limit)?.into_iter().map(|one| (one.index, one)),
+            );
+            while found.len() > limit {
+                found.pop_last();
+            }
+        }
+        match self.indexes.iter().find(|index| times.is_empty() && !found.contains_key(index)) {
+            Some(index) => Err(Failure::False(format!(
+                "the node leaves out entry {index}, which this key signed: use --log instead of --node"
+            ))),
+            None => Ok(found),
+        }
+    }
+}

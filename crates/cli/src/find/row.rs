@@ -1,0 +1,127 @@
+//! One result of a search: who signed, what they said, and what became of it.
+
+use jurat_client::time::parse_rfc3339;
+use jurat_crypto::Vkey;
+use jurat_log::{
+    Attestation, Entry, Statement, Subject, UnixMillis, internal::fingerprint, validate_attestation,
+};
+use jurat_server::{FoundAttestation, FoundSubject};
+use serde::Serialize;
+use serde_json::value::RawValue;
+
+use crate::{
+    Failure,
+    attest::DEFAULT_PREDICATE_TYPE,
+    lookup::{AttestorKey, Lookup},
+    names::printable,
+    output::Output,
+    statement::{claim, predicate_json},
+    withdrawal::{Status, Withdrawal},
+};
+
+/// An attestation, as `--json` prints it.
+#[derive(Serialize)]
+pub(super) struct Row {
+    index: u64,
+    leaf_hash: String,
+    kind: &'static str,
+    #[serde(serialize_with = "as_text")]
+    attestor: Vkey,
+    fingerprint: String,
+    /// Only nodes know the time of each batch.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    batch_time: Option<String>,
+    predicate_type: Option<String>,
+    predicate: Option<Box<RawValue>>,
+    subjects: Vec<FoundSubject>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    attestor_key: Option<AttestorKey>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    withdrawal: Option<Withdrawal>,
+}
+
+fn as_text<S: serde::Serializer>(vkey: &Vkey, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_str(vkey)
+}
+
+impl Row {
+    /// Describes an entry by itself.
+    pub(super) fn of_entry(index: u64, attestation: &Attestation) -> Self {
+        let statement = validate_attestation(attestation).ok();
+        let subject = |subject: &Subject| FoundSubject {
+            name: subject.name().map(Into::into),
+            sha256: subject.sha256().map(|digest| digest.to_string()),
+        };
+        Self {
+            index,
+            leaf_hash: Entry::Attestation(attestation.clone()).leaf_hash().to_string(),
+            kind: "attestation",
+            attestor: attestation.attestor().clone(),
+            fingerprint: fingerprint(attestation.attestor().key()),
+            batch_time: None,
+            predicate_type: statement.as_ref().map(|statement| statement.predicate_type().into()),
+            predicate: statement.as_ref().and_then(Statement::predicate).and_then(predicate_json),
+            subjects: statement.iter().flat_map(Statement::subjects).map(subject).collect(),
+            attestor_key: None,
+            withdrawal: None,
+        }
+    }
+
+    /// Describes a node's result whose entry can't be read, for the given reason.
+    pub(super) fn unconfirmed(found: FoundAttestation, reason: &str) -> Result<Self, Failure> {
+        let attestor: Vkey = found.attestor.parse().map_err(Failure::unreachable)?;
+        Ok(Self {
+            index: found.index,
+            leaf_hash: found.leaf_hash,
+            kind: "attestation",
+            fingerprint: fingerprint(attestor.key()),
+            attestor,
+            batch_time: Some(found.batch_time),
+            predicate_type: Some(found.predicate_type),
+            predicate: None,
+            subjects: found.subjects,
+            attestor_key: None,
+            withdrawal: Some(Withdrawal::unknown(reason)),
+        })
+    }
+
+    /// Describes an entry with its withdrawal and the standing of its key.
+    pub(super) fn looked_up(
+        index: u64,
+        attestation: &Attestation,
+        batch_time: Option<String>,
+        lookup: &Lookup,
+    ) -> Self {
+        let time = batch_time.as_deref().and_then(parse_rfc3339).map(UnixMillis);
+        Self {
+            batch_time,
+            attestor_key: lookup.standing(attestation.attestor().key(), time),
+            withdrawal: Some(lookup.withdrawal(attestation)),
+            ..Self::of_entry(index, attestation)
+        }
+    }
+
+    pub(super) fn print(&self, output: Output) {
+        output.result(self, || printable(&self.describe()));
+    }
+
+    /// Puts the program's findings before all text that the signer chose, which therefore can't imitate them.
+    fn describe(&self) -> String {
+        let withdrawal =
+            self.withdrawal.iter().filter(|withdrawal| withdrawal.status != Status::NotWithdrawn);
+        let notes =
+            self.attestor_key.iter().flat_map(AttestorKey::notes).chain(withdrawal.map(Withdrawal::describe));
+        let names: Vec<&str> =
+            self.subjects.iter().map(|subject| subject.name.as_deref().unwrap_or("(unnamed)")).collect();
+
+        let mut cells = vec![format!("{:>8}", self.index)];
+        cells.extend(self.batch_time.clone());
+        cells.push(self.fingerprint.clone());
+        cells.extend(notes.map(|note| format!("[{note}]")));
+        cells.push(format!("\"{}\"", self.attestor.name()));
+        cells.push(names.join(", "));
+        cells.extend(self.predicate_type.clone().filter(|kind| kind != DEFAULT_PREDICATE_TYPE));
+        cells.extend(self.predicate.as_ref().and_then(|predicate| claim(predicate.get(), &self.attestor)));
+        cells.join("  ")
+    }
+}

@@ -1,0 +1,59 @@
+//! One pass over a log's entries. Indexes know a key only together with its name, and can leave entries out.
+
+use std::{sync::mpsc, thread};
+
+use jurat_crypto::VerifyingKey;
+use jurat_log::{Attestation, Entry, LogReader, TILE_WIDTH, internal::key_and_payload};
+
+use crate::{Failure, log::OpenedLog};
+
+/// Maximum number of bundles that are fetched and checked at a time.
+const MAX_READERS: usize = 8;
+/// Number of bundles for which another reader is worth the tiles that it fetches to start.
+const BUNDLES_PER_READER: usize = 8;
+
+/// Visits each entry from an index on, in order, after checking it against the checkpoint.
+pub(super) fn each_entry(
+    log: &mut OpenedLog,
+    from: u64,
+    mut visit: impl FnMut(u64, &[u8]) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let width = TILE_WIDTH as u64;
+    let bundles = from / width..log.bundles();
+    let others = bundles.clone().step_by(BUNDLES_PER_READER).take(MAX_READERS).skip(1);
+    let mut others = others.map(|_| another_reader(log)).collect::<Result<Vec<_>, _>>()?;
+    let stride = others.len() + 1;
+
+    thread::scope(|scope| {
+        let mut queues = Vec::new();
+        for (turn, reader) in others.iter_mut().chain([log]).enumerate() {
+            let (sender, receiver) = mpsc::sync_channel(0);
+            let mut share = bundles.clone().skip(turn).step_by(stride);
+            scope.spawn(move || share.all(|bundle| sender.send(reader.bundle(bundle)).is_ok()));
+            queues.push(receiver);
+        }
+
+        for (bundle, queue) in bundles.clone().zip(queues.iter().cycle()) {
+            let entries = queue.recv().map_err(Failure::unreachable)??;
+            for (index, entry) in (bundle * width..).zip(entries).filter(|(index, _)| *index >= from) {
+                visit(index, &entry)?;
+            }
+        }
+        Ok(())
+    })
+}
+
+fn another_reader(log: &mut OpenedLog) -> Result<OpenedLog, Failure> {
+    let reader =
+        LogReader::open(&log.checkpoint, log.reader.source_mut().clone()).map_err(Failure::unreachable)?;
+    Ok(OpenedLog { note: log.note.clone(), checkpoint: log.checkpoint.clone(), reader })
+}
+
+/// Decodes an entry if it is an attestation by this key, under any name.
+pub(super) fn signed_by(key: &VerifyingKey, entry: &[u8]) -> Option<Attestation> {
+    key_and_payload(entry).filter(|(signer, _)| *signer == key.as_bytes())?;
+    match Entry::decode(entry) {
+        Ok(Entry::Attestation(attestation)) => Some(attestation),
+        _ => None,
+    }
+}

@@ -1,0 +1,105 @@
+//! Searches at a node, and proofs that their results are complete.
+
+use std::time::Duration;
+
+use jurat_client::url::escape;
+use jurat_crypto::{Digest, Vkey};
+use jurat_log::{Checkpoint, LeafIndex, SubjectProof, SubjectRoot};
+use jurat_server::{Found, FoundAttestation, MAX_SEARCH_RESULTS, ProvenSubject};
+use serde::de::DeserializeOwned;
+use tokio::runtime::Runtime;
+
+use crate::{Failure, client::Client};
+
+pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
+/// Maximum number of pages without a result in one search. Each covers thousands of entries.
+const MAX_EMPTY_PAGES: usize = 1000;
+
+/// A blocking client of a node.
+pub(crate) struct Node {
+    client: Client,
+    runtime: Runtime,
+}
+
+/// A node's list of the entries about a subject.
+pub(crate) struct EntryList {
+    pub(crate) indexes: Vec<u64>,
+    /// True if the subject map proves that these are all.
+    pub(crate) is_complete: bool,
+}
+
+/// Returns the query for the attestations of a key under one name.
+pub(crate) fn by_attestor(attestor: &Vkey) -> String {
+    format!("attestor={}", escape(&attestor.to_string()))
+}
+
+impl Node {
+    pub(crate) fn new(url: &str) -> Result<Self, Failure> {
+        Ok(Self { client: Client::new(url, TIMEOUT)?, runtime: crate::runtime()? })
+    }
+
+    pub(crate) fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
+        let body = self.runtime.block_on(self.client.get(path))?.success()?;
+        serde_json::from_slice(&body).map_err(nonsense)
+    }
+
+    /// Returns the first `limit` results of a query.
+    pub(crate) fn search(&self, query: &str, limit: usize) -> Result<Vec<FoundAttestation>, Failure> {
+        let mut results = Vec::new();
+        let mut after = None;
+        let mut empty_pages = 0;
+        while results.len() < limit {
+            let wanted = (limit - results.len()).min(MAX_SEARCH_RESULTS);
+            let from = after.map_or_else(String::new, |after: u64| format!("&after={after}"));
+            let page: Found = self.get(&format!("/api/v1/attestations?{query}&limit={wanted}{from}"))?;
+            empty_pages += usize::from(page.attestations.is_empty());
+            results.extend(page.attestations.into_iter().take(wanted));
+
+            if page.next.is_none() {
+                break;
+            }
+            if page.next <= after || empty_pages > MAX_EMPTY_PAGES {
+                return Err(nonsense("its list does not end"));
+            }
+            after = page.next;
+        }
+        Ok(results)
+    }
+
+    /// Lists the entries about a subject that a checkpoint covers. Strangers can make the list too long to read,
+    /// so the entries of `preferred` are then fetched separately.
+    pub(crate) fn entries_about(
+        &self,
+        subject: &Digest,
+        preferred: Option<&Vkey>,
+        checkpoint: &Checkpoint,
+    ) -> Result<EntryList, Failure> {
+        let size = checkpoint.size().value();
+        let proven: ProvenSubject = self.get(&format!("/api/v1/subjects/{subject}/proof?size={size}"))?;
+        let proof = SubjectProof::parse(proven.proof.as_bytes()).map_err(nonsense)?;
+        if proof.subject() != subject {
+            return Err(nonsense("its proof is about another subject"));
+        }
+        let Some(entries) =
+            SubjectRoot::of(checkpoint).and_then(|root| proof.verify(&root)).map_err(nonsense)?
+        else {
+            return Ok(EntryList { indexes: Vec::new(), is_complete: true });
+        };
+
+        let covered = |query: String| -> Result<Vec<u64>, Failure> {
+            let found = self.search(&query, MAX_SEARCH_RESULTS)?;
+            Ok(found.iter().map(|found| found.index).filter(|index| *index < size).collect())
+        };
+        let mut indexes = covered(format!("subject={subject}"))?;
+        let leaves: Vec<LeafIndex> = indexes.iter().filter_map(|index| LeafIndex::new(*index).ok()).collect();
+        let is_complete = entries.are(&leaves);
+        if let Some(attestor) = preferred.filter(|_| !is_complete) {
+            indexes.extend(covered(format!("subject={subject}&{}", by_attestor(attestor)))?);
+        }
+        Ok(EntryList { indexes, is_complete })
+    }
+}
+
+fn nonsense(error: impl std::fmt::Display) -> Failure {
+    Failure::Unreachable(format!("the node's answer makes no sense: {error}"))
+}

@@ -1,0 +1,149 @@
+//! `jurat withdraw`
+
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use clap::{Args, builder::NonEmptyStringValueParser};
+use jurat_client::ReceiptChecker;
+use jurat_crypto::{KeyName, SecretKey, SignatureType, Vkey};
+use jurat_log::{
+    Attestation, MAX_RECEIPT_BYTES, Receipt, Statement, Subject,
+    internal::{WITHDRAWAL_TYPE, withdrawal_subject},
+};
+use serde::Serialize;
+use serde_json::json;
+
+use crate::{
+    Failure, attest::Attestor, client::Client, files, lookup::Lookup, names, operation::signing_key,
+    output::Output, passphrase::PassphraseArguments, verify::checkpoint, withdrawal::Claim,
+};
+
+const TIMEOUT: Duration = Duration::from_mins(1);
+
+/// Withdraw a statement, publicly and for good
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: jurat withdraw photo.jpg.jurat --reason 'wrong caption' --key ana.key --node http://127.0.0.1:8100\n\
+    The statement stays in the log. 'jurat find' and 'jurat verify --node' show that it was withdrawn."
+)]
+pub(super) struct Arguments {
+    /// The receipt of the statement, or the file beside that receipt
+    #[arg(value_name = "RECEIPT|FILE")]
+    receipt: PathBuf,
+    /// The reason, which readers are shown
+    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    reason: String,
+    /// The key that signed the statement, or an admin key of its federation; a node's directory has its admin key
+    #[arg(short, long, value_name = "FILE")]
+    key: PathBuf,
+    /// The node to send it to, such as http://127.0.0.1:8100
+    #[arg(long, value_name = "URL")]
+    node: String,
+    /// Where to write the receipt of the withdrawal
+    #[arg(short, long, value_name = "FILE")]
+    out: Option<PathBuf>,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
+}
+
+/// The logged withdrawal, as `--json` prints it.
+#[derive(Serialize)]
+struct Withdrawn {
+    withdrawn_index: u64,
+    index: u64,
+    leaf_hash: String,
+    subject: String,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let (receipt, statement) = read_receipt(&arguments.receipt)?;
+    let signer = open_signer(&arguments.key, &arguments.passphrase)?;
+    let client = Client::new(&arguments.node, TIMEOUT)?;
+    check_effect(&receipt, &statement, &signer.vkey(), &arguments.node)
+        .map_err(|failure| failure.map(|message| format!("{message}; nothing was sent")))?;
+
+    let subject = withdrawal_subject(&statement);
+    let predicate = json!({ "reason": arguments.reason }).to_string();
+    let payload =
+        Statement::compose(&[Subject::unnamed(&subject)], WITHDRAWAL_TYPE, Some(&predicate), &signer.vkey());
+    let withdrawal = signer.sign(payload.map_err(|error| Failure::Usage(error.to_string()))?)?;
+    if let Some(out) = &arguments.out {
+        let envelope = withdrawal.to_envelope();
+        let is_same =
+            |there: &[u8]| Receipt::parse(there).is_ok_and(|there| there.extra() == envelope.as_bytes());
+        files::check_place(out, "the receipt of this withdrawal", is_same)?;
+    }
+
+    let logged = crate::runtime()?.block_on(client.attest(&withdrawal))?;
+    ReceiptChecker::new(None).check(&logged, &withdrawal).map_err(Failure::False)?;
+    let withdrawn = Withdrawn {
+        withdrawn_index: receipt.index().value(),
+        index: logged.index,
+        leaf_hash: logged.leaf_hash,
+        subject: subject.to_string(),
+    };
+    output.result(&withdrawn, || {
+        format!("entry {} is withdrawn by entry {}", receipt.index(), withdrawn.index)
+    });
+    arguments.out.as_ref().map_or(Ok(()), |out| files::write_whole(out, logged.receipt.as_bytes()))
+}
+
+fn open_signer(path: &Path, passphrase: &PassphraseArguments) -> Result<Attestor, Failure> {
+    if !path.is_dir() {
+        return Attestor::open(path, passphrase);
+    }
+    // A node's admin key has no name of its own.
+    let name = KeyName::new("admin").map_err(Failure::unreachable)?;
+    let key = signing_key(path, passphrase)?;
+    Attestor::from_secret(SecretKey::Key { name, kind: SignatureType::Ed25519, key }, path)
+}
+
+fn read_receipt(given: &Path) -> Result<(Receipt, Attestation), Failure> {
+    let beside = files::receipt_path(given);
+    let is_receipt = given.extension() == beside.extension() || !beside.exists();
+    let path = if is_receipt { given } else { &beside };
+    let bytes =
+        files::restore_signed(files::read_up_to(path, MAX_RECEIPT_BYTES + 1, "receipt")?, files::is_receipt);
+
+    let unreadable =
+        || Failure::Unreachable(format!("{} is not the receipt of an attestation", names::shown(path)));
+    let receipt = Receipt::parse(&bytes).map_err(|_| unreadable())?;
+    let attestation = Attestation::from_envelope(receipt.extra()).map_err(|_| unreadable())?;
+    Ok((receipt, attestation))
+}
+
+/// Refuses a withdrawal that readers would ignore. The log itself accepts any.
+fn check_effect(receipt: &Receipt, statement: &Attestation, by: &Vkey, node: &str) -> Result<(), Failure> {
+    if Claim::of(receipt.index().value(), statement).is_some() {
+        return Err(Failure::False(
+            "a withdrawal is final: attest the file again, with another predicate".into(),
+        ));
+    }
+    if statement.verify_signature().is_err() {
+        return Err(Failure::False(
+            "the attestor's signature does not verify: the receipt was altered".into(),
+        ));
+    }
+
+    let lookup = Lookup::open(node, None)?;
+    let origin = lookup.log.checkpoint.origin();
+    if checkpoint(receipt.checkpoint()).is_none_or(|checkpoint| checkpoint.origin() != origin) {
+        return Err(Failure::False(format!("the receipt does not belong to this node's log, {origin}")));
+    }
+
+    let signer = statement.attestor();
+    if by.key() == signer.key() {
+        return Ok(());
+    }
+    match lookup.administers(by.key(), signer.key()) {
+        Ok(Some(_)) => Ok(()),
+        Ok(None) => {
+            Err(Failure::False(format!("only {signer} or an admin of its federation can withdraw this")))
+        }
+        Err(_) => Err(Failure::Unreachable(
+            "the node can't say whether this is an admin's key: ask a member".into(),
+        )),
+    }
+}

@@ -1,0 +1,131 @@
+//! Withdrawals of statements: how they are recognised, and what a log shows about them.
+
+use std::collections::BTreeMap;
+
+use jurat_crypto::{Digest, Vkey};
+use jurat_log::{
+    Attestation, Entry, Subject,
+    internal::{WITHDRAWAL_TYPE, key_and_payload},
+    validate_attestation,
+};
+use jurat_trust::FederationId;
+use serde::Serialize;
+use serde_json::value::RawValue;
+
+use crate::statement::shortened;
+
+/// A logged withdrawal. Anyone can log one, so it counts only once its signer is checked.
+#[derive(Debug)]
+pub(crate) struct Claim {
+    pub(crate) index: u64,
+    pub(crate) by: Vkey,
+    pub(crate) subjects: Vec<Digest>,
+    pub(crate) reason: Option<String>,
+}
+
+impl Claim {
+    /// Reads an attestation as a withdrawal, if it is one.
+    pub(crate) fn of(index: u64, attestation: &Attestation) -> Option<Self> {
+        let statement = validate_attestation(attestation).ok()?;
+        (statement.predicate_type() == WITHDRAWAL_TYPE).then(|| Self {
+            index,
+            by: attestation.attestor().clone(),
+            subjects: statement.subjects().iter().filter_map(Subject::sha256).collect(),
+            reason: statement.predicate().and_then(reason_in),
+        })
+    }
+
+    /// Reads an encoded entry as a withdrawal. A text search rules out most entries without parsing them.
+    fn of_entry(index: u64, entry: &[u8]) -> Option<Self> {
+        let (_, payload) = key_and_payload(entry)?;
+        let text = str::from_utf8(payload).ok()?;
+        // JSON may spell the type with escapes.
+        if !text.contains(WITHDRAWAL_TYPE) && !text.contains("\\u00") {
+            return None;
+        }
+        let Ok(Entry::Attestation(attestation)) = Entry::decode(entry) else { return None };
+        Self::of(index, &attestation)
+    }
+}
+
+fn reason_in(predicate: &str) -> Option<String> {
+    let members: BTreeMap<String, &RawValue> = serde_json::from_str(predicate).ok()?;
+    serde_json::from_str(members.get("reason")?.get()).ok()
+}
+
+/// The positions of the withdrawals that were seen while reading a log, by subject.
+#[derive(Debug, Default)]
+pub(crate) struct SeenClaims(BTreeMap<Digest, Vec<u64>>);
+
+impl SeenClaims {
+    /// Remembers an entry if it is a withdrawal.
+    pub(crate) fn note(&mut self, index: u64, entry: &[u8]) {
+        for subject in Claim::of_entry(index, entry).into_iter().flat_map(|claim| claim.subjects) {
+            let indexes = self.0.entry(subject).or_default();
+            if let Err(place) = indexes.binary_search(&index) {
+                indexes.insert(place, index);
+            }
+        }
+    }
+
+    pub(crate) fn about(&self, subject: &Digest) -> Vec<u64> {
+        self.0.get(subject).cloned().unwrap_or_default()
+    }
+}
+
+/// Whether a statement was withdrawn.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Status {
+    NotWithdrawn,
+    Withdrawn,
+    #[default]
+    Unknown,
+}
+
+/// The result of looking for a statement's withdrawal, as `--json` prints it.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct Withdrawal {
+    pub(crate) status: Status,
+    pub(crate) as_of: Option<String>,
+    pub(crate) log_size: Option<u64>,
+    /// Number of withdrawals by keys that have no right to make one.
+    pub(crate) ignored: u64,
+    pub(crate) index: Option<u64>,
+    pub(crate) by: Option<String>,
+    /// The signer's federation, if one of its admins withdrew the statement.
+    pub(crate) federation: Option<FederationId>,
+    /// The withdrawer's reason, or the reason why the status is unknown.
+    pub(crate) reason: Option<String>,
+}
+
+impl Withdrawal {
+    pub(crate) fn unknown(reason: &str) -> Self {
+        Self { reason: Some(reason.into()), ..Self::default() }
+    }
+
+    pub(crate) fn describe(&self) -> String {
+        let reason = shortened(self.reason.as_deref().unwrap_or("no reason given"));
+        match self.status {
+            Status::Unknown => format!("can't check whether it was withdrawn: {reason}"),
+            Status::Withdrawn => {
+                let by = self
+                    .federation
+                    .as_ref()
+                    .map_or_else(|| "its signer".into(), |id| format!("an admin of {id}"));
+                format!("WITHDRAWN by {by} in entry {}: {reason}", self.index.unwrap_or_default())
+            }
+            Status::NotWithdrawn => {
+                let as_of = self.as_of.as_ref().map(|time| format!(" as of {time},")).unwrap_or_default();
+                let text = format!(
+                    "not withdrawn{as_of} when the log had {} entries",
+                    self.log_size.unwrap_or_default()
+                );
+                match self.ignored {
+                    0 => text,
+                    ignored => format!("{text}; withdrawals by other keys, which don't count: {ignored}"),
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,132 @@
+//! Withdrawals count if the signer or their federation made them, and no node can hide the signer's.
+
+use std::{
+    fs,
+    io::{BufRead, BufReader, Write},
+    net::TcpListener,
+    thread,
+};
+
+use jurat_crypto::{Digest, KeyName, Vkey};
+use jurat_log::{Attestation, Receipt, STATEMENT_PAYLOAD_TYPE};
+use jurat_tests::{Attestor, Http};
+use serde_json::json;
+
+use crate::newsroom::{Newsroom, outcome};
+
+const SOURCES: [&str; 2] = ["--node {node}", "--registry {node}"];
+
+/// Builds a withdrawal by docs/formats.md.
+fn withdrawal(of: &Attestation, by: &Attestor, predicate_type: &str) -> Attestation {
+    let signed = Digest::of(&of.signed_message());
+    let subject =
+        Digest::of_parts(&[b"jurat/v1/withdrawal\n", of.attestor().key().as_bytes(), signed.as_bytes()]);
+    let statement = format!(
+        r#"{{"_type":"https://in-toto.io/Statement/v1","subject":[{{"digest":{{"sha256":"{subject}"}}}}],"predicateType":"{predicate_type}"}}"#
+    );
+    by.sign(STATEMENT_PAYLOAD_TYPE, statement.as_bytes())
+}
+
+/// Serves a node's answers, except that searches find nothing. Returns its URL.
+fn censor(node: Http) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    thread::spawn(move || {
+        for mut stream in listener.incoming().flatten() {
+            let lines = BufReader::new(&stream).lines().map_while(Result::ok);
+            let head: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
+            let Some(path) = head.first().and_then(|line| line.split(' ').nth(1)) else { continue };
+            let filter = if path.starts_with("/api/v1/attestations?") { "&after=999999" } else { "" };
+            let answer = node.get(&format!("{path}{filter}")).unwrap();
+            let head = format!(
+                "HTTP/1.1 {} -\r\nConnection: close\r\nContent-Length: {}\r\n\r\n",
+                answer.status,
+                answer.body.len()
+            );
+            let _ = stream.write_all(&[head.as_bytes(), &answer.body].concat());
+        }
+    });
+    url
+}
+
+#[test]
+fn only_the_signer_and_their_admins_withdraw() {
+    let room = Newsroom::start();
+    room.enrol("desk");
+    room.enrol("namesake");
+    room.attest("other", "desk");
+    let refused = room.run("withdraw photo --reason x --key namesake.key --node {node}");
+    assert!(refused.code == Some(1) && refused.stderr.contains("nothing was sent"), "{refused:?}");
+
+    let receipt = Receipt::parse(room.read("photo.jurat").as_bytes()).unwrap();
+    let photo = Attestation::from_envelope(receipt.extra()).unwrap();
+    room.log(
+        &withdrawal(&photo, &Attestor::named("paper.example/desk"), "urn:jurat:withdrawal:v1"),
+        "forged",
+    );
+    for source in SOURCES {
+        let found = room.verify(&format!("photo {source} --json")).success().json()["withdrawal"].take();
+        assert_eq!((&found["status"], &found["ignored"]), (&json!("not-withdrawn"), &json!(1)));
+        assert!(found["as_of"].is_string());
+    }
+
+    room.submit("withdraw photo.jurat --reason miscaptioned --key desk.key -o withdrawal");
+    room.submit("withdraw other --reason staged --key {admin}");
+    for (file, reason, federation) in
+        [("photo", "miscaptioned", None), ("other", "staged", Some("fed:node-1"))]
+    {
+        for source in SOURCES {
+            let verdict = room.verify(&format!("{file} {source} --json"));
+            assert_eq!(outcome(&verdict), "1 withdrawn");
+            let found = &verdict.json()["withdrawal"];
+            assert_eq!((&found["reason"], &found["federation"]), (&json!(reason), &json!(federation)));
+        }
+        for source in ["--node", "--log"] {
+            let found = room.run(&format!("find {file} {source} {{node}}"));
+            assert!(found.stdout.contains("[WITHDRAWN") && found.stdout.contains(reason), "{found:?}");
+        }
+    }
+    assert!(room.verify("photo --node {node}").stdout.starts_with("photo: WITHDRAWN\n"));
+    assert_eq!(outcome(&room.verify("photo --json")), "0 valid");
+    assert_eq!(outcome(&room.verify("photo --receipt withdrawal --json")), "1 subject");
+    assert_eq!(room.run("withdraw withdrawal --reason x --key desk.key --node {node}").code, Some(1));
+
+    let censor = censor(room.council.http(0));
+    assert_eq!(outcome(&room.verify(&format!("photo --node {censor} --json"))), "3 withdrawal");
+    assert_eq!(outcome(&room.verify(&format!("photo --registry {censor} --json"))), "1 withdrawn");
+    let listed = room.run(&format!("find {} --node {censor}", room.read("desk.pub")));
+    assert!(listed.code == Some(1) && listed.stderr.contains("leaves out entry"), "{listed:?}");
+}
+
+#[test]
+fn a_copy_under_another_name_is_found_and_withdrawn() {
+    let room = Newsroom::start();
+    let ana = Attestor::named("ana");
+    let original = ana.attest("release");
+    let alias = Vkey::new(KeyName::new("alias").unwrap(), ana.vkey().kind(), *ana.vkey().key());
+    let copy = Attestation::new(
+        alias.clone(),
+        original.payload_type(),
+        original.payload().to_vec(),
+        *original.signature(),
+    );
+    fs::write(room.path("release"), "release").unwrap();
+    room.log(&copy.unwrap(), "release.jurat");
+
+    let escaped = format!("urn:jurat:{}u0077ithdrawal:v1", '\\');
+    for (predicate_type, receipt, expected) in
+        [("urn:other", "first", "0 valid"), (&escaped, "second", "1 withdrawn")]
+    {
+        room.log(&withdrawal(&original, &ana, predicate_type), receipt);
+        for source in SOURCES {
+            assert_eq!(outcome(&room.verify(&format!("release {source} --json"))), expected);
+        }
+    }
+    for (source, limit) in [("--node", 2), ("--node", 3), ("--log", 2), ("--log", 3)] {
+        let found = room.run(&format!("find {} {source} {{node}} -n {limit} --json", ana.vkey()));
+        let rows = found.success().json_lines();
+        assert_eq!((rows.len(), found.stderr.contains("--limit")), (limit, limit < 3));
+        assert_eq!(rows[0]["attestor"], alias.to_string());
+        assert_eq!(rows[0]["withdrawal"]["status"], "withdrawn");
+    }
+}
