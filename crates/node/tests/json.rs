@@ -110,15 +110,15 @@ fn commands_print_what_the_page_shows() {
     let (registry, letters) = (registry(dir, &node), letters(dir));
     let leaf = leaf(dir, &node, &letters[2].1);
     let source = source(dir, &node);
+    let withdrawn =
+        jurat(dir, &format!("withdraw report.txt --reason wrong --key ana.key --node {node} --json"));
     drop(running);
     let fsck = jurat(dir, "log fsck council/node-1 --json");
-    let outputs = outputs
-        .into_iter()
-        .chain(bulletins)
-        .chain(registry)
-        .chain(letters)
-        .chain(source)
-        .chain([leaf, ("jurat log fsck", vec![fsck])]);
+    let outputs = outputs.into_iter().chain(bulletins).chain(registry).chain(letters).chain(source).chain([
+        leaf,
+        ("jurat withdraw", vec![withdrawn]),
+        ("jurat log fsck", vec![fsck]),
+    ]);
     for (command, printed) in outputs {
         let section = section(command);
         let examples = examples(section);
