@@ -51,8 +51,9 @@ impl StoredLedger {
         if state.snapshot.is_some() {
             self.revision = Revision::default();
         }
+        let takes_state = !self.store.has_unwritten_plan();
         let plan = self.store.plan_flush(state.state, state.snapshot.map(Into::into))?;
-        if plan.is_some() {
+        if takes_state && plan.is_some() {
             self.operations = Some(state.operations);
         }
         Ok(plan)

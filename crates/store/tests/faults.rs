@@ -89,12 +89,19 @@ impl Node {
 
     fn plan(&mut self, model: &Model) -> Result<Option<FlushPlan>, Box<dyn Error>> {
         let counts: Vec<[u8; 8]> = model.sequences.iter().map(|(_, count)| count.to_be_bytes()).collect();
-        // Every second sequence has a new snapshot; otherwise the existing one is kept.
+        // The fifth sequence keeps the existing snapshot, and all others have a new one.
         let number = model.sequences.len() as u64;
-        let snapshot: Option<Arc<[u8]>> = number.is_multiple_of(2).then(|| Arc::from(number.to_be_bytes()));
+        let snapshot: Option<Arc<[u8]>> = (number != 5).then(|| Arc::from(number.to_be_bytes()));
         let stored = self.store.snapshot()?;
         let named = snapshot.clone().or(stored).unwrap_or_else(|| Arc::from([0; 8]));
-        Ok(self.store.plan_flush([&counts.concat(), &*named].concat(), snapshot)?)
+        let state = [&counts.concat(), &*named].concat();
+
+        // The snapshot changes between its two forms, so that faults hit both changes.
+        if number == 4 || number == 7 {
+            let parts = (0..).zip(named.chunks(3).map(<[u8]>::to_vec)).collect();
+            return Ok(self.store.plan_flush_in_parts(state, parts)?);
+        }
+        Ok(self.store.plan_flush(state, snapshot)?)
     }
 
     fn flush(&mut self, promised: &mut Promised) -> Result<(), Box<dyn Error>> {

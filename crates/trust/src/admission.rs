@@ -5,6 +5,7 @@ use alloc::{collections::BTreeSet, vec::Vec};
 use crate::{
     ActionError, ActionType, DecodeError, Draft, FederationId, Outcome, Registry, Rejection,
     federation::Federation,
+    membership::Roster,
     table::Index,
     wire::{Read, Reader, Write},
 };
@@ -94,6 +95,13 @@ impl Registry {
 
     /// Returns the federations that have a seat or were admitted. All others are strangers.
     pub(crate) fn known_federations(&self) -> BTreeSet<Index<Federation>> {
-        self.seated().into_iter().flatten().chain(self.indexes.admitted.iter().copied()).collect()
+        // Under earlier rules, members may lack a seat. Strangers must not use up the room that they need to mend that.
+        let members = self.roster.iter().flat_map(Roster::members).map(|link| self.holder_of(link));
+        self.seated()
+            .into_iter()
+            .chain(members)
+            .flatten()
+            .chain(self.indexes.admitted.iter().copied())
+            .collect()
     }
 }

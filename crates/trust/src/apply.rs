@@ -142,6 +142,9 @@ impl Registry {
             return Ok(Plan { author: None, in_grace: Vec::new(), step });
         }
         let plan = self.plan_act(checked, at)?;
+        if let Some(author) = plan.author {
+            self.refuse_former_members(author, checked)?;
+        }
         self.require_room(checked, plan.author, &plan.step)?;
         Ok(plan)
     }

@@ -77,14 +77,7 @@ impl Registry {
         affected: &[Index<Federation>],
     ) -> Result<(), Rejection> {
         let subject = action.subject().map(|subject| self.find(subject)).transpose()?;
-        let verdict = self.votes().require_quorum(action.name(), affected, subject);
-
-        // Under earlier rules, former members may hold the votes. The present ones must be able to end that.
-        let members = self.votes_of_members().filter(|_| *action == RulesVersion::FOURTH.adoption());
-        match members.map(|votes| votes.require_quorum(action.name(), affected, subject)) {
-            Some(Ok(())) => Ok(()),
-            _ => verdict,
-        }
+        self.votes().require_quorum(action.name(), affected, subject)
     }
 
     /// Checks that the approvers of an action are still a quorum. A proposal can stay pending for years, and former

@@ -179,7 +179,10 @@ impl Registry {
         }
         self.end(index, ProposalStatus::Approved, events);
         let (id, obeyed) = (self.proposals.at(index).id, self.proposals.at(index).obeyed());
-        let Some(action) = obeyed else { return self.complete_admission(index) };
+        let Some(action) = obeyed else {
+            self.complete_admission(index);
+            return self.complete_reclaim(index, events);
+        };
         let approvers = &self.proposals.at(index).affected;
         let verdict = self.check_action(&action).and_then(|()| self.check_approvers(&action, approvers));
         self.proposals.at_mut(index).outcome = match verdict {

@@ -27,6 +27,7 @@ mod precaution;
 mod proof;
 mod proposal;
 mod proposal_body;
+mod reclaim;
 mod registry;
 mod rejection;
 mod reputation;
@@ -87,5 +88,5 @@ pub use witness::{EligibleWitness, Requirements};
 /// Items for the other crates of Jurat. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::{membership::Roster, snapshot::Revision};
+    pub use crate::{membership::Roster, reclaim::RECLAIM_VOTES, snapshot::Revision};
 }

@@ -10,7 +10,8 @@ use alloc::{
 };
 
 use crate::{
-    KeyBytes, Registry, Rejection, Status, council::quorum, federation::Federation, keys::Role, table::Index,
+    CheckedOperation, KeyBytes, Registry, Rejection, Status, council::quorum, federation::Federation,
+    keys::Role, table::Index,
 };
 
 /// The link keys of all members up to an epoch, each with true if it is a member in that epoch.
@@ -92,7 +93,7 @@ impl Registry {
 
     /// Returns the federation with a seat for this link key, or else the one that made it an admin key. The
     /// latter took the signatures of both the node and the federation.
-    fn holder_of(&self, link: &KeyBytes) -> Option<Index<Federation>> {
+    pub(crate) fn holder_of(&self, link: &KeyBytes) -> Option<Index<Federation>> {
         self.indexes.seats.get(link).copied().or_else(|| {
             let key = self.keys.table.at(self.keys.find(link)?);
             (key.role == Role::Admin).then_some(key.federation)
@@ -112,6 +113,25 @@ impl Registry {
             Some(roster) => roster.members().any(|link| self.holder_of(link) == Some(index)),
             None => self.federations.at(index).is_on_council(),
         }
+    }
+
+    /// Checks that no former member's link key signs for a federation with a vote. Such a key stays an admin key when
+    /// its node is replaced. It goes on working only if the other admins can't meet the threshold.
+    pub(crate) fn refuse_former_members(
+        &self,
+        author: Index<Federation>,
+        operation: &CheckedOperation,
+    ) -> Result<(), Rejection> {
+        let Some(roster) = self.binding_roster() else { return Ok(()) };
+        let mut signers = operation.signers.iter().copied().map(KeyBytes);
+        let Some(former) = signers.find(|signer| roster.has_left(signer)) else { return Ok(()) };
+
+        let admins = self.indexes.links[author.place()].admins.iter();
+        let others = admins.filter(|admin| !roster.has_left(&self.keys.table.at(**admin).bytes)).count();
+        if self.is_on_council(author) && others >= usize::from(self.federations.at(author).threshold) {
+            return Err(Rejection::StraySigner(former));
+        }
+        Ok(())
     }
 
     /// Returns the link keys of the seats that no proposal has removed.

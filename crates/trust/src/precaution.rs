@@ -17,6 +17,11 @@ impl Registry {
         at: OrderedTime,
     ) -> Result<(), Rejection> {
         let Plan { author, step, .. } = self.plan(operation, at)?;
+        if let Step::Propose { draft, affected, .. } = &step
+            && self.reclaims_votes(draft)
+        {
+            self.check_reclaim(affected)?;
+        }
         self.require_room(operation, author, &step)?;
 
         let (action, affected) = match &step {

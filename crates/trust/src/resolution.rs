@@ -14,7 +14,7 @@ impl Registry {
     /// federations approved it. The type is one that the registry only records.
     ///
     /// All nodes get the same result from the same registry. The registry's state is not affected, so
-    /// certified digests stay valid.
+    /// certified digests stay valid. The payload is empty if a node [left it to its log](Self::entry_with_payload).
     #[must_use]
     pub fn resolution(&self, action: &ActionType) -> Option<Vec<u8>> {
         let needed = self.votes().quorum();

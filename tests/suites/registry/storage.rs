@@ -71,6 +71,10 @@ fn payloads_stay_out_of_the_stored_state_and_an_abandoned_flush_loses_nothing() 
             if sequence % 7 != 0 {
                 plan.write().unwrap();
             }
+            if sequence % 7 == 1 && sequence > 1 {
+                // That was the abandoned plan, which lacks the last operation.
+                assert_eq!(core.ledger().stored_operations(), Some(sequence - 1));
+            }
         }
         let expected = core.registry().clone();
         drop(core);

@@ -11,7 +11,7 @@ use jurat_server::MemberStatus;
 use jurat_trust::{
     Act, Action, ActionType, Admission, BULLETIN_PRICE, Description, Draft, FederationId, KeySet,
     MAX_PAYLOAD_BYTES, NewMember, OrderedTime, Parameter, PolicyChange, ProposalId, ProposalStatus, Recovery,
-    RulesVersion, TeamId, TextError, WitnessRule,
+    RulesVersion, TeamId, TextError, WitnessRule, internal::RECLAIM_VOTES,
 };
 
 use super::check::Checked;
@@ -59,6 +59,13 @@ pub(crate) struct Arguments {
     what: What,
     #[command(flatten)]
     ask: AskArguments,
+}
+
+impl Arguments {
+    /// Returns the number of these federations that the proposal affects.
+    fn affected_among(&self, federations: &[FederationId]) -> usize {
+        federations.iter().filter(|id| **id == self.by.federation || self.affects.contains(id)).count()
+    }
 }
 
 /// The witness rule of a proposal.
@@ -254,6 +261,19 @@ fn check_members(rules: RulesVersion, ask: &AskArguments, output: Output) -> Res
     )))
 }
 
+/// Returns true if the proposal adopts the fourth rules without a quorum of the votes that earlier rules count. The
+/// node then checks it against the members that order the log.
+fn must_reclaim_votes(arguments: &Arguments) -> Result<bool, Failure> {
+    if arguments.what.adopt_rules != Some(RulesVersion::FOURTH) {
+        return Ok(false);
+    }
+    let Some(client) = arguments.ask.client()? else { return Ok(false) };
+
+    let summary = ask_node::<Summary>(&client, &Query::Summary)?.answer;
+    let has_quorum = arguments.affected_among(&summary.council) >= jurat_pbft::quorum(summary.council.len());
+    Ok(summary.rules < RulesVersion::FOURTH.number() && !has_quorum)
+}
+
 /// Refuses a price that no node would adopt, and warns if too few of the council are asked to approve it.
 fn check_price(effort: u32, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let client = arguments.ask.client()?;
@@ -262,8 +282,8 @@ fn check_price(effort: u32, arguments: &Arguments, output: Output) -> Result<(),
     possible.map_err(|error| Failure::Usage(format!("--bulletin-price: {error}")))?;
     let Some(client) = client else { return Ok(()) };
     let council = ask_node::<Summary>(&client, &Query::Summary)?.answer.council;
-    let is_affected = |id: &&FederationId| **id == arguments.by.federation || arguments.affects.contains(id);
-    let (affected, needed) = (council.iter().filter(is_affected).count(), jurat_pbft::quorum(council.len()));
+    let affected = arguments.affected_among(&council);
+    let needed = jurat_pbft::quorum(council.len());
     if affected < needed {
         output.complain(&format!(
             "the price changes only if the proposal affects a quorum of the council's federations, {needed} unless some are dissolved, and it affects {affected}: name them with --affects"
@@ -282,7 +302,11 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     if arguments.what.admission().is_some() {
         arguments.ask.require_fourth_rules("an admission")?;
     }
-    let (action, payload) = arguments.what.read()?;
+    let (action, payload) = if must_reclaim_votes(arguments)? {
+        (ActionType::new(RECLAIM_VOTES).map_err(Failure::unreachable)?, Vec::new())
+    } else {
+        arguments.what.read()?
+    };
     let expires = arguments.expires.unwrap_or_else(|| now().plus_days(DEFAULT_DAYS));
     let (team, affects) = (arguments.team.clone(), arguments.affects.clone());
     let draft = Draft::new(team, affects, action, arguments.description.clone(), payload, expires)

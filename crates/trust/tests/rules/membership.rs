@@ -1,10 +1,13 @@
 //! The votes follow the members that order the log. Here, a member's link key is its federation's admin key.
 
-use jurat_trust::{Act, Action, Outcome, RegistryRules, Rejection, RulesVersion, WitnessRule};
+use jurat_trust::{
+    Act, Action, KeyGroup, Outcome, RegistryRules, Rejection, RulesVersion, WitnessRule,
+    internal::RECLAIM_VOTES,
+};
 
 use crate::{
     fourth_rules::{decide, restored},
-    world::{World, admin_key, fed, public, trust},
+    world::{World, admin_key, fed, public, signed, trust},
 };
 
 fn seat(world: &mut World, members: &[&str], former: &[&str]) {
@@ -50,23 +53,65 @@ fn a_proposal_removes_a_member_that_joined_by_signatures() {
 }
 
 #[test]
-fn present_members_alone_mend_two_different_lists() {
-    let mut world = World::under(RegistryRules::Third);
-    seat(&mut world, &["a", "d", "e", "f"], &["b", "c"]);
-    assert_eq!(world.registry.membership_gaps().1, 2);
-    let action = RulesVersion::FOURTH.adoption();
-    let proposal = |others: &[&str]| {
-        let draft =
-            world.draft(others, action.name(), action.payload()).with_witness(WitnessRule::BySettings);
-        world.ready("a", Act::Propose(draft))
+fn a_replaced_link_key_stops_signing_for_the_federation_of_its_successor() {
+    let mut world = World::under(RulesVersion::FOURTH);
+    seat(&mut world, &["a", "b", "c", "new"], &["d"]);
+    let mut run = |act: Act, names: &[&str]| {
+        let keys: Vec<_> = names.iter().map(|name| admin_key(name)).collect();
+        let operation = signed(world.operation("d", act), &keys);
+        world.apply(&operation)
     };
-    assert_eq!(world.registry.check(&proposal(&["b", "c"]), world.now), Ok(()));
-    assert!(world.registry.check_before_ordering(&proposal(&["b", "c"]), world.now).is_err());
-    assert_eq!(world.registry.check_before_ordering(&proposal(&["e", "f"]), world.now), Ok(()));
 
+    let add = Act::ChangeKeys { group: KeyGroup::Admin, add: vec![public(&admin_key("new"))], threshold: 1 };
+    run(add, &["d", "new"]).unwrap();
+    assert!(matches!(run(trust("a", 1_000), &["d"]), Err(Rejection::StraySigner(_))));
+    run(trust("a", 1_000), &["new"]).unwrap();
+}
+
+/// A registry under earlier rules, in which the former members `b` and `c` still have votes.
+fn with_two_lists(rules: RegistryRules) -> World {
+    let mut world = World::under(rules);
+    seat(&mut world, &["a", "d", "e", "f"], &["b", "c"]);
     world.run("a", trust("d", 5_000)).unwrap();
-    let id = decide(&mut world, &["e", "f"], action.name(), action.payload()).unwrap();
-    world.witness("d", id).unwrap();
-    assert_eq!(world.registry.version(), RulesVersion::FOURTH);
-    assert_eq!(world.registry.membership_gaps(), (Vec::new(), 0));
+    world
+}
+
+#[test]
+fn nobody_adopts_rules_by_naming_the_members_or_with_the_votes_of_former_ones() {
+    let world = with_two_lists(RegistryRules::Third);
+    let action = RulesVersion::FOURTH.adoption();
+    let proposal = |by: &str, others: &[&str], name: &str| {
+        let draft = world.draft(others, name, action.payload()).with_witness(WitnessRule::BySettings);
+        world.ready(by, Act::Propose(draft))
+    };
+
+    // Earlier programs refuse this one.
+    let refused = world.registry.check(&proposal("b", &["a", "e", "f"], action.name()), world.now);
+    assert!(matches!(refused, Err(Rejection::CouncilQuorum { present: 2, needed: 3, .. })));
+    for name in [action.name(), RECLAIM_VOTES] {
+        let by_former = proposal("a", &["b", "c"], name);
+        assert_eq!(world.registry.check(&by_former, world.now), Ok(()));
+        assert!(world.registry.check_before_ordering(&by_former, world.now).is_err());
+    }
+}
+
+#[test]
+fn only_the_approvals_of_a_quorum_of_present_members_mend_two_different_lists() {
+    for rules in RegistryRules::ALL {
+        for (others, version, outcome, former_votes) in [
+            (["b", "c"], rules.into(), Outcome::None, 2),
+            (["b", "e"], rules.into(), Outcome::None, 2),
+            (["e", "f"], RulesVersion::FOURTH, Outcome::Done, 0),
+        ] {
+            let mut world = with_two_lists(rules);
+            let id = decide(&mut world, &others, RECLAIM_VOTES, Vec::new()).unwrap();
+            world.approve("a", id).unwrap();
+            assert_eq!(world.registry.version(), rules.into());
+
+            world.witness("d", id).unwrap();
+            assert_eq!(restored(&world).version(), version);
+            assert_eq!(world.registry.proposal(&id).unwrap().outcome, outcome);
+            assert_eq!(world.registry.membership_gaps().1, former_votes);
+        }
+    }
 }
