@@ -13,6 +13,7 @@ mod configuration;
 mod councils;
 mod entries;
 mod exchange;
+mod files;
 mod fixtures;
 mod forge;
 mod gates;
@@ -97,6 +98,8 @@ pub const TARGETS: &[Target] = &[
         seeds: requests::plain_request_seeds,
         memory: DECODER,
     },
+    Target { name: "folder_manifest", body: files::manifest, seeds: files::manifest_seeds, memory: DECODER },
+    Target { name: "checksums", body: files::checksums, seeds: files::checksums_seeds, memory: DECODER },
     Target { name: "note", body: notes::note, seeds: notes::note_seeds, memory: DECODER },
     Target {
         name: "signature_lines",

@@ -20,7 +20,7 @@ pub(crate) fn read(path: &Path) -> Result<Vec<(PathBuf, Digest)>, Failure> {
     parse(&text).map_err(|reason| Failure::Usage(format!("{}, {reason}", names::shown(path))))
 }
 
-fn parse(text: &str) -> Result<Vec<(PathBuf, Digest)>, String> {
+pub(crate) fn parse(text: &str) -> Result<Vec<(PathBuf, Digest)>, String> {
     let line_end = if text.contains('\n') { '\n' } else { '\r' };
     let lines = text.split(line_end).map(str::trim_ascii);
     let is_remark = |line: &str| {

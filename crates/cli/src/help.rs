@@ -9,7 +9,10 @@ use jurat_trust::RulesVersion;
 
 /// The purposes of the program, and the commands for each in their usual order.
 const GROUPS: &[(&str, &[&str])] = &[
-    ("Attest and verify", &["attest", "verify", "find", "withdraw", "page", "keygen", "vkey", "revoke"]),
+    (
+        "Attest and verify",
+        &["attest", "verify", "find", "withdraw", "pack", "page", "keygen", "vkey", "revoke"],
+    ),
     ("Run a node", &["demo", "council", "init", "run", "status", "doctor"]),
     ("Read, copy and watch logs", &["log", "mirror", "peer", "witness", "evidence"]),
     ("Manage trust", &["federation", "trust", "pending", "proposal", "collusion", "registry", "operation"]),

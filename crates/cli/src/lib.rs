@@ -19,6 +19,8 @@ mod handler;
 mod hashcash;
 mod help;
 mod init;
+#[doc(hidden)]
+pub mod internal;
 mod keygen;
 mod left_out;
 mod log;
@@ -31,6 +33,7 @@ mod network;
 mod operation;
 mod output;
 mod owner;
+mod pack;
 mod page;
 mod passphrase;
 mod peer;
@@ -91,6 +94,7 @@ enum Command {
     Verify(verify::Arguments),
     Withdraw(withdraw::Arguments),
     Find(find::Arguments),
+    Pack(pack::Arguments),
     Page(page::Arguments),
     Status(status::Arguments),
     Doctor(doctor::Arguments),
@@ -193,6 +197,7 @@ pub fn main() -> ExitCode {
         Command::Verify(arguments) => verify::run(arguments, output),
         Command::Withdraw(arguments) => withdraw::run(arguments, output),
         Command::Find(arguments) => find::run(arguments, output),
+        Command::Pack(arguments) => pack::run(arguments, output),
         Command::Page(arguments) => page::run(arguments, output),
         Command::Status(arguments) => status::run(arguments, output),
         Command::Doctor(arguments) => doctor::run(arguments, output),

@@ -21,6 +21,8 @@ pub(crate) const PREDICATE_TYPE: &str = "urn:jurat:manifest:v1";
 pub(crate) const MAX_BYTES: usize = 256 << 20;
 /// Maximum number of files and links in a manifest.
 pub(crate) const MAX_SUBJECTS: usize = 500_000;
+/// The limit of every search and proof by digest.
+pub(crate) const NOT_DISCOVERED: &str = "this covers only files attested by their own digest, not files inside manifests (folders, private attestations)";
 
 const STATEMENT_TYPE: &str = "https://in-toto.io/Statement/v1";
 
@@ -44,7 +46,7 @@ pub(crate) struct Item {
 }
 
 /// The digest of a file's bytes, or of the text of a link.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Content {
     File(Digest),
     Link(Digest),

@@ -8,6 +8,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use jurat_crypto::Digest;
+
 use crate::files::{RECEIPT_SUFFIX, directory_of};
 
 /// The end of a manifest's name: `NAME.jurat.json`.
@@ -64,8 +66,8 @@ impl Sidecars {
     }
 
     /// Returns the sidecars of all directories that were listed, sorted by path.
-    pub(crate) fn into_all(self) -> Vec<Sidecar> {
-        let mut all: Vec<_> = self.0.into_values().flat_map(HashMap::into_values).flatten().collect();
+    pub(crate) fn all(&self) -> Vec<Sidecar> {
+        let mut all: Vec<_> = self.0.values().flat_map(HashMap::values).flatten().cloned().collect();
         all.sort_by(|one, other| one.path.as_os_str().cmp(other.path.as_os_str()));
         all.dedup_by(|one, other| one.path == other.path);
         all
@@ -105,6 +107,11 @@ pub(crate) fn with_own_name(path: &Path) -> PathBuf {
 pub(crate) fn affixed(before: &str, path: &Path, after: &str) -> PathBuf {
     let parts = [before.as_ref(), path.file_name().unwrap_or_default(), after.as_ref()];
     path.with_file_name(parts.into_iter().collect::<OsString>())
+}
+
+/// Returns the path for a manifest with this digest, if the usual one is taken.
+pub(crate) fn further_manifest(base: &Path, digest: &Digest) -> PathBuf {
+    affixed("", base, &format!(".{}{MANIFEST_SUFFIX}", &digest.to_string()[..8]))
 }
 
 pub(crate) fn is_hidden(path: &Path) -> bool {

@@ -1,8 +1,14 @@
 //! `jurat verify`
 
 mod absence;
+mod completeness;
+mod finding;
 mod indirect;
 mod leaf;
+mod manifest;
+mod matching;
+mod pack;
+mod pool;
 mod subject;
 mod targets;
 mod trust;
@@ -16,7 +22,7 @@ use std::{
 use clap::Args;
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{
-    Attestation, Check, EndorsementError, Failed, MAX_RECEIPT_BYTES, Policy, Receipt, Verified,
+    Attestation, EndorsementError, Failed, MAX_RECEIPT_BYTES, Policy, Receipt, Verified,
     internal::CosignedTimes, verify_receipt,
 };
 use jurat_trust::{FederationId, KeyRole};
@@ -26,30 +32,45 @@ use super::{
     council::TypedNetwork,
     files,
     lookup::{Lookup, federation_of},
-    names,
     operation::federation_id,
     output::Output,
+    pack::Contents,
     public_key::PublicKey,
     registry::LogChoice,
     withdrawal::Withdrawal,
 };
 
-use targets::Target;
+pub(crate) use completeness::PackScope;
+use matching::Matcher;
+pub(crate) use pack::summarise_pack;
+use targets::Targets;
 use trust::Rule;
 pub(crate) use trust::{Trust, checkpoint, update_history};
-use verdict::{Tally, Verdict, describe};
+use verdict::{Tally, Verdict};
 
 /// Flags that make sense only with receipts, and not with a proof.
-const RECEIPT_FLAGS: [&str; 8] =
-    ["federation", "node", "recursive", "attestor", "predicate_type", "receipt", "leaf", "registry"];
+const RECEIPT_FLAGS: [&str; 12] = [
+    "manifest",
+    "receipts",
+    "checksums",
+    "exclude",
+    "federation",
+    "node",
+    "recursive",
+    "attestor",
+    "predicate_type",
+    "receipt",
+    "leaf",
+    "registry",
+];
 /// The reason for refusing a receipt that the log contradicts.
 const FORKED: &str = "the receipt belongs to another history than this log, although both are signed: keep it as evidence of a fork";
-/// Advice for a receipt of other content, beside one that holds.
-const OUTDATED: &str =
-    "\n  another receipt holds: if this one is for an older version of the file, move it away";
+/// The limit of checking a folder file by file.
+const INCOMPLETE: &str = "receipts of single files can't show that a folder is complete: a file deleted with its \
+    receipt goes unnoticed. 'jurat attest --manifest' attests a folder as one thing";
 
 /// Check receipts offline: who attested what, when, in which log, and who stands behind it
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 #[command(after_help = "Example: jurat verify report.pdf --policy council.policy\n\
     reads the receipt in report.pdf.jurat; exit code 1 if it does not hold, 3 if it can't be checked.\n\n\
     Example: jurat verify -r reports --policy council.policy --attestor lab.example/ana+89cbea76+AWIS...\n\
@@ -62,11 +83,11 @@ const OUTDATED: &str =
     also checks that the statement was not withdrawn, and reports who vouches for the key and whether it was revoked.\n\n\
     A council.json verifies from its genesis on: compare the network's id with the one that you know, or give --network.")]
 pub(super) struct Arguments {
-    /// The attested files, their receipts, or directories with both; with --proof also a SHA-256 digest in hex
-    #[arg(value_name = "FILE", required_unless_present = "leaf")]
+    /// The attested files, their receipts, directories, packs, or digests as sha256:HEX
+    #[arg(value_name = "FILE", required_unless_present_any = ["leaf", "checksums"])]
     files: Vec<PathBuf>,
-    /// Check every file in the directories, except receipts, links and hidden files; directories are always
-    /// checked like this
+    /// Check every file in the directories, except receipts, links and hidden files; a directory without
+    /// a manifest is always checked like this
     #[arg(short, long, conflicts_with_all = ["receipt", "leaf", "proof"])]
     recursive: bool,
     /// Accept only attestations by this vkey, or the one in a file; if repeated, by any of them
@@ -81,6 +102,18 @@ pub(super) struct Arguments {
     /// The receipt, if it is not in FILE.jurat
     #[arg(long, value_name = "FILE")]
     receipt: Option<PathBuf>,
+    /// The directory with the receipts and manifests, as 'jurat attest -o' wrote it
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["receipt", "leaf", "proof"])]
+    receipts: Option<PathBuf>,
+    /// The manifest that lists the file or folder, if it is not in FILE.jurat.json
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["leaf", "proof"])]
+    manifest: Option<PathBuf>,
+    /// Check the digests in a list such as SHA256SUMS, without reading the files
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["receipt", "manifest", "leaf", "proof"])]
+    checksums: Option<PathBuf>,
+    /// Leave out a name such as '*.tmp', or a path in the directory; a manifest has its own signed patterns
+    #[arg(long, value_name = "PATTERN", conflicts_with_all = ["leaf", "proof"])]
+    exclude: Vec<String>,
     /// Instead of a file, check the receipt against the leaf hash of an entry of any kind, such as the
     /// commitment that 'jurat dm send --ordered' prints
     #[arg(long, value_name = "HASH", requires = "receipt", conflicts_with_all = ["files", "proof", "registry"], value_parser = files::parse_digest)]
@@ -151,29 +184,17 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         .iter()
         .map(|key| public_key("--attestor", key).map(|read| read.key))
         .collect::<Result<_, _>>()?;
-    let mut targets = match (&arguments.receipt, arguments.files.as_slice()) {
-        (Some(receipt), [file]) => {
-            vec![Target { file: file.clone(), receipts: [receipt.clone()].into(), problem: None }]
-        }
-        (_, files) => targets::of(files),
-    };
-    if targets.len() > 1 {
-        // `jurat attest -r` skips keys, but `DIR/*` still names them.
-        targets.retain(|Target { file, receipts, .. }| {
-            let is_key = receipts.is_empty() && files::is_key(file);
-            if is_key {
-                output.complain(&format!("left out: {} (a secret key)", names::shown(file)));
-            }
-            !is_key
-        });
-    }
+    let mut targets = Targets::of(arguments)?;
+    targets.left_out.report(output);
+    matching::drop_renamed(&mut targets.list);
+
     let mut tally = Tally::default();
     let trust = match Trust::of(arguments) {
         Ok(trust) => trust,
         Err(failure @ Failure::Usage(_)) => return Err(failure),
         // A policy that can't be read makes every file unverifiable.
         Err(failure) => {
-            for target in &targets {
+            for target in &targets.list {
                 let verdict = Verdict::unchecked(&target.file, "policy", failure.message().into());
                 tally.count(verdict.checked, verdict.valid);
                 output.result(&verdict, || verdict.complaint());
@@ -185,12 +206,33 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     if let Some(Err(failure @ Failure::Usage(_))) = lookup {
         return Err(failure);
     }
-    let demands = Demands { arguments, trust, attestors, lookup };
-    for target in &targets {
-        for (verdict, text) in demands.judge(target) {
-            tally.count(verdict.checked, verdict.valid);
-            output.result(&verdict, || text);
-        }
+    judge_all(targets, Demands { arguments, trust, attestors, lookup }, output)
+}
+
+/// Prints the verdicts on all packs, files and folders.
+fn judge_all(mut targets: Targets, mut demands: Demands<'_>, output: Output) -> Result<(), Failure> {
+    let mut tally = Tally::default();
+    let mut report = |verdict: &Verdict, text: String| {
+        tally.count(verdict.checked, verdict.valid);
+        output.result(verdict, || text);
+    };
+
+    let arguments = demands.arguments;
+    for path in arguments.files.iter().filter(|path| Contents::is_pack(path)) {
+        pack::judge(path, &mut demands, &mut report);
+        // A pack that was attested itself is also checked as a file.
+        targets.list.retain(|target| target.file != *path || !target.is_bare());
+    }
+    let matcher = Matcher::new(&demands, targets.sidecars, output);
+    for finding in targets.list.iter().flat_map(|target| matcher.judge(target)) {
+        report(&finding.verdict, finding.describe());
+    }
+
+    if targets.has_walked {
+        output.complain(INCOMPLETE);
+    }
+    if arguments.checksums.is_some() {
+        output.complain("only the listed digests were checked; 'sha256sum -c' compares them with the files");
     }
     if tally.all == 0 {
         return Err(Failure::Unreachable("there is no file to check".into()));
@@ -244,50 +286,6 @@ enum Judged {
 }
 
 impl Demands<'_> {
-    /// Returns the verdicts on a file, one for each receipt that counts, with their texts. All of its receipts
-    /// must be valid. Valid ones by other attestors, or of logs that the policy doesn't know, are skipped if
-    /// another one meets the requirements.
-    fn judge(&self, target: &Target) -> Vec<(Verdict, String)> {
-        let Target { file, receipts, problem } = target;
-        let only = |verdict: Verdict| {
-            let text = verdict.complaint();
-            vec![(verdict, text)]
-        };
-        if let Some(problem) = problem {
-            return only(Verdict::unchecked(file, "file", problem.clone()));
-        }
-        // Without a receipt there is no need to hash a large file, or to wait for the writer of a pipe.
-        if receipts.is_empty() && file.exists() {
-            let receipt = names::shown(&files::receipt_path(file));
-            return only(Verdict::unchecked(file, "receipt", format!("there is no receipt {receipt}")));
-        }
-        let sha256 = match files::digest(file) {
-            Ok(sha256) => sha256,
-            Err(failure) => return only(Verdict::unchecked(file, "file", failure.message().into())),
-        };
-        let judged: Vec<(&PathBuf, Judged)> =
-            receipts.iter().map(|receipt| (receipt, self.judge_receipt(file, receipt, &sha256))).collect();
-        let is_met = judged.iter().any(|(_, judged)| matches!(judged, Judged::Holds(_)));
-        let mut verdicts = Vec::new();
-        for (receipt, judged) in judged {
-            let receipt = (receipts.len() > 1).then(|| receipt.clone());
-            let (mut verdict, holds) = match judged {
-                Judged::Other(_) | Judged::Foreign(_) if is_met => continue,
-                Judged::Other(verdict) | Judged::Foreign(verdict) | Judged::Fails(verdict) => (verdict, None),
-                Judged::Holds(holds) => (self.good(file, &holds), Some(holds)),
-            };
-            verdict.receipt = receipt;
-            let is_outdated = is_met && verdict.failed == Some(Check::Subject.as_str());
-            let text = match holds {
-                Some(holds) => describe(&verdict, &holds),
-                None if is_outdated => verdict.complaint() + OUTDATED,
-                None => verdict.complaint(),
-            };
-            verdicts.push((verdict, text));
-        }
-        verdicts
-    }
-
     fn judge_receipt(&self, file: &Path, receipt: &Path, sha256: &Digest) -> Judged {
         // Reading one byte more than the limit is enough to refuse the file.
         match files::read_up_to(receipt, MAX_RECEIPT_BYTES + 1, "receipt") {
@@ -358,8 +356,7 @@ impl Demands<'_> {
             );
             return Some(("attestor", reason));
         }
-        let (wanted, is) = (self.arguments.predicate_type.as_ref()?, verified.statement.predicate_type());
-        (wanted != is).then(|| ("type", format!("the attestation is of the type {is}, not {wanted}")))
+        None
     }
 
     /// Returns the verdict on a genuine receipt, with what the log says about it if the user named one.

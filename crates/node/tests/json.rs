@@ -59,6 +59,7 @@ fn commands_print_what_the_page_shows() {
                 jurat(dir, "evidence verify state.evidence --council genesis.json --json"),
             ],
         ),
+        ("jurat pack", vec![jurat(dir, &format!("pack report.txt --node {node} --json"))]),
         ("jurat page", vec![jurat(dir, "page --policy council/policy --json")]),
         ("jurat mirror add` and `list", vec![mirrored]),
         ("jurat mirror sync", vec![jurat(dir, "mirror sync mirror --json")]),

@@ -4,6 +4,7 @@
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
 mod operating;
+mod releases;
 mod seaweed;
 mod simple_peer;
 mod tor;

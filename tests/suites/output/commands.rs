@@ -33,6 +33,7 @@ verify report.txt --policy council/policy
 find report.txt --node {node}
 withdraw report.txt --reason wrong --key ana.key --node {node}
 status --node {node}
+pack report.txt --node {node} -o pack-{n}.zip
 page --policy council/policy -o page-{n}.html
 doctor council/node-1
 log tail --node {node}

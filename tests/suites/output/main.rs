@@ -5,9 +5,12 @@
 mod commands;
 mod keys;
 mod lost;
+mod manifests;
+mod packs;
 mod places;
 mod receipts;
 mod secrets;
+mod sequences;
 
 use std::{fs, path::Path, process::Command};
 
@@ -53,6 +56,24 @@ impl Solo {
         let words = arguments.split_whitespace().map(|word| word.replace("{node}", &self.url));
         command.current_dir(self.path()).args(words);
         command
+    }
+
+    fn write(&self, name: &str, content: impl AsRef<[u8]>) {
+        let path = self.path().join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, content).unwrap();
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.path().join(name)).unwrap()
+    }
+
+    fn attest(&self, arguments: &str) -> Finished {
+        self.run(&format!("attest {arguments} --key ana.key --node {{node}} --json"))
+    }
+
+    fn verify(&self, arguments: &str) -> Finished {
+        self.run(&format!("verify {arguments} --policy council/policy --json"))
     }
 
     /// Returns the node's status.

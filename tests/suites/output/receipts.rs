@@ -188,14 +188,14 @@ fn the_receipt_of_earlier_content_is_kept() {
 }
 
 #[test]
-fn a_further_receipt_of_earlier_content_comes_with_advice() {
+fn a_further_receipt_of_earlier_content_is_named_and_does_no_harm() {
     let solo = Solo::start();
     solo.run(ATTEST).success();
     solo.run(&format!("{ATTEST} --no-names")).success();
     fs::write(solo.path().join("report.txt"), "new content").unwrap();
     solo.run(ATTEST).success();
     let verified = solo.run("verify report.txt --policy council/policy");
-    assert!(verified.code == Some(1) && verified.stdout.contains("move it away"), "{verified:?}");
+    assert!(verified.success().stderr.contains("about other content"), "{verified:?}");
     solo.run(&format!("{ATTEST} -o new/")).success();
     solo.run("verify report.txt --receipt new/report.txt.jurat --policy council/policy").success();
 }

@@ -28,7 +28,7 @@ use crate::{
     manifest::{self, Content, Item, Manifest, exclusions::Exclusions, folder::Folder, paths},
     names,
     output::Output,
-    sidecar::{Kind, MANIFEST_SUFFIX, Sidecars, affixed},
+    sidecar::{Kind, MANIFEST_SUFFIX, Sidecars, affixed, further_manifest},
 };
 
 /// Writes the manifests of one command.
@@ -99,7 +99,7 @@ impl Writer<'_> {
     fn retire(&self, path: &Path, base: &Path, current: &Manifest<'_>) -> Result<(), Failure> {
         let Ok(bytes) = manifest::read(path) else { return Ok(()) };
         let Ok(known) = Manifest::parse(manifest::trimmed(&bytes)) else { return Ok(()) };
-        let further = further_path(base, &Digest::of(manifest::trimmed(&bytes)));
+        let further = further_manifest(base, &Digest::of(manifest::trimmed(&bytes)));
         // A date in the name of a neighbour looks like an id.
         let is_own = path == further || path == affixed("", base, MANIFEST_SUFFIX);
         if !is_own || known.subjects == current.subjects {
@@ -115,7 +115,7 @@ impl Writer<'_> {
 
     /// Stores a manifest durably without replacing any file, and returns its path.
     fn store(&self, base: &Path, bytes: &[u8], digest: &Digest) -> Result<PathBuf, Failure> {
-        let places = [affixed("", base, MANIFEST_SUFFIX), further_path(base, digest)];
+        let places = [affixed("", base, MANIFEST_SUFFIX), further_manifest(base, digest)];
         let has_it = |path: &Path| {
             path.is_file() && manifest::read(path).is_ok_and(|known| manifest::trimmed(&known) == bytes)
         };
@@ -137,10 +137,6 @@ impl Writer<'_> {
             names::shown(base)
         )))
     }
-}
-
-fn further_path(base: &Path, digest: &Digest) -> PathBuf {
-    affixed("", base, &format!(".{}{MANIFEST_SUFFIX}", &digest.to_string()[..8]))
 }
 
 /// Returns the salt of a stored manifest that says the same. With it, attesting again gives the first entry.

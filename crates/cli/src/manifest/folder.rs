@@ -4,7 +4,7 @@
 //! outside the folder is read.
 
 use std::{
-    collections::HashMap,
+    collections::{BTreeMap, HashMap},
     fs, io,
     path::{MAIN_SEPARATOR, Path, PathBuf},
 };
@@ -48,7 +48,7 @@ pub(crate) enum Kind {
 }
 
 /// The paths in which a folder differs from its manifest, and those that were not compared.
-#[derive(Debug, Default, Serialize)]
+#[derive(Debug, Clone, Default, Serialize)]
 pub(crate) struct Differences {
     pub(crate) missing: Vec<String>,
     pub(crate) added: Vec<String>,
@@ -149,6 +149,36 @@ impl Folder {
         differences.missing = unseen.into_keys().map(String::from).collect();
         differences.missing.sort_unstable();
         Ok(differences)
+    }
+}
+
+impl Differences {
+    /// Compares the files of a folder in a pack with a manifest. A pack holds no links, so they are not compared.
+    pub(crate) fn of_packed(
+        files: &BTreeMap<&str, Digest>,
+        subjects: &[Item],
+        exclusions: &Exclusions,
+    ) -> Self {
+        let (excluded, mut unlisted): (BTreeMap<&str, _>, _) =
+            files.clone().into_iter().partition(|(name, _)| exclusions.cover(name));
+        let mut differences =
+            Self { excluded: excluded.into_keys().map(String::from).collect(), ..Self::default() };
+        for item in subjects {
+            match (unlisted.remove(item.name()), item.content) {
+                (Some(digest), content) if content == Content::File(digest) => {}
+                (Some(_), _) => differences.changed.push(item.name().into()),
+                (None, Content::File(_)) => differences.missing.push(item.name().into()),
+                (None, Content::Link(_)) => differences.excluded.push(item.name().into()),
+            }
+        }
+        Self { added: unlisted.into_keys().map(String::from).collect(), ..differences }
+    }
+
+    /// Counts the differences in words, if there are any.
+    pub(crate) fn summary(&self) -> Option<String> {
+        let [missing, added, changed] = [&self.missing, &self.added, &self.changed].map(Vec::len);
+        (missing + added + changed > 0)
+            .then(|| format!("{missing} missing, {added} added, {changed} changed"))
     }
 }
 

@@ -10,7 +10,7 @@ use super::{
     Arguments, absence, trust,
     verdict::{as_of, complaint, cosigned_by, name},
 };
-use crate::{Failure, files, names, output::Output};
+use crate::{Failure, files, manifest::NOT_DISCOVERED, names, output::Output};
 
 /// The verdict on a proof about a file, as `--json` prints it.
 #[derive(Debug, Serialize)]
@@ -116,5 +116,9 @@ fn describe(what: &Path, verified: &VerifiedSubject, policy: &Policy) -> String 
         }
     };
     let log = names::printable(endorsement.checkpoint.origin().as_str());
-    format!("{}: {finding}\n  log          {log}\n{}", names::shown(what), cosigned_by(endorsement, policy))
+    format!(
+        "{}: {finding}\n  scope        {NOT_DISCOVERED}\n  log          {log}\n{}",
+        names::shown(what),
+        cosigned_by(endorsement, policy)
+    )
 }

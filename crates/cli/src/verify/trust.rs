@@ -178,8 +178,11 @@ impl Trust {
 pub(crate) fn update_history(known: &mut CouncilHistory, source: &OsStr) -> Result<(), Failure> {
     let offered =
         read_history(source).ok().filter(|offered| offered.genesis().network() == known.genesis().network());
-    let Some(offered) = offered else { return Ok(()) };
+    offered.map_or(Ok(()), |offered| extend_history(known, offered))
+}
 
+/// Replaces a history by a longer one of the same network, unless they conflict.
+pub(super) fn extend_history(known: &mut CouncilHistory, offered: CouncilHistory) -> Result<(), Failure> {
     let mut steps = known.steps().iter().zip(offered.steps());
     if let Some(epoch) = steps.position(|(ours, theirs)| (ours.size, ours.root) != (theirs.size, theirs.root))
     {

@@ -13,7 +13,7 @@ use jurat_log::{
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use super::{Holds, trust::Rule};
+use super::{Holds, PackScope, manifest::ManifestReport, trust::Rule};
 use crate::{
     Failure,
     lookup::AttestorKey,
@@ -47,7 +47,7 @@ pub(super) struct Verdict {
     /// The name under which the file was attested.
     subject_name: Option<String>,
     /// True if the file has another name than the signed one.
-    renamed: bool,
+    pub(super) renamed: bool,
     /// The type of the attestor's claim.
     predicate_type: Option<String>,
     /// The attestor's claim.
@@ -71,7 +71,13 @@ pub(super) struct Verdict {
     /// Whether the statement was withdrawn, with --registry or --node.
     #[serde(skip_serializing_if = "Option::is_none")]
     withdrawal: Option<Withdrawal>,
-    /// The receipt, if the file has several.
+    /// The manifest that lists the file or folder.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) manifest: Option<Box<ManifestReport>>,
+    /// The extent of a pack, if the verdict is on its completeness.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pack: Option<PackScope>,
+    /// The receipt, if the file has several or it has another name.
     #[serde(skip_serializing_if = "Option::is_none", serialize_with = "optional_path")]
     pub(super) receipt: Option<PathBuf>,
 }
@@ -153,6 +159,11 @@ impl Verdict {
         Self { withdrawal: Some(withdrawal), ..self }
     }
 
+    /// Returns the verdict on a pack that is complete.
+    pub(super) fn complete(file: &Path, scope: PackScope) -> Self {
+        Self { valid: true, pack: Some(scope), ..Self::empty(file) }
+    }
+
     pub(super) fn bad(file: &Path, check: &'static str, reason: String) -> Self {
         let shorter = match without_values(&reason) {
             Cow::Owned(shorter) => Some(shorter),
@@ -190,6 +201,8 @@ impl Verdict {
             epoch: None,
             network: None,
             attestor_key: None,
+            manifest: None,
+            pack: None,
             receipt: None,
         }
     }
@@ -278,7 +291,13 @@ fn statement(verdict: &Verdict, verified: &Verified) -> String {
         Some(name) => line("signed name", &name),
         None => String::new(),
     };
-    text += &line("statement", verified.statement.predicate_type());
+    text += &match (&verdict.manifest, verified.statement.predicate_type()) {
+        (Some(manifest), _) => manifest.describe(),
+        (None, kind @ crate::manifest::PREDICATE_TYPE) => {
+            line("statement", &format!("{kind}; the files that this manifest lists were NOT CHECKED"))
+        }
+        (None, kind) => line("statement", kind),
+    };
     if let Some(claim) =
         verified.statement.predicate().and_then(|predicate| claim(predicate, &verified.attestor))
     {

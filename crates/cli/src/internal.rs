@@ -1,0 +1,24 @@
+//! Entry points for the workspace's fuzz targets. They may change in any release.
+
+use std::path::PathBuf;
+
+use crate::{checksums, files, manifest::Manifest};
+
+/// Returns the paths in a folder's manifest that its patterns don't exclude.
+pub fn paths_in_manifest(bytes: &[u8]) -> Option<Vec<PathBuf>> {
+    let Manifest { subjects, exclusions, .. } = Manifest::parse(bytes).ok()?;
+    let exclusions = exclusions?;
+    Some(
+        subjects
+            .iter()
+            .filter(|item| !exclusions.cover(item.name()))
+            .map(|item| item.name().into())
+            .collect(),
+    )
+}
+
+/// Returns the paths in a list of checksums.
+pub fn paths_in_checksums(bytes: &[u8]) -> Option<Vec<PathBuf>> {
+    let listed = checksums::parse(&files::decode(bytes).ok()?).ok()?;
+    Some(listed.into_iter().map(|(path, _)| path).collect())
+}

@@ -1,0 +1,95 @@
+//! The layout of a pack inside its bag (`docs/formats.md`).
+
+use std::{
+    collections::BTreeMap,
+    fs::File,
+    io,
+    path::{Path, PathBuf},
+};
+
+use jurat_crypto::Digest;
+use jurat_log::{MAX_RECEIPT_BYTES, MAX_SUBJECT_PROOF_BYTES};
+use jurat_member::MAX_HISTORY_BYTES;
+
+use super::bag::{Bag, BagWriter};
+use crate::{manifest, sidecar::MANIFEST_SUFFIX};
+
+const FILES: &str = "files/";
+const HISTORY: &str = "council.json";
+pub(super) const PAGE: &str = "verify.html";
+pub(super) const SUMMARY: &str = "SUMMARY.txt";
+/// Maximum size of all receipts, proofs and manifests of a pack together, in bytes.
+const MAX_EVIDENCE_BYTES: usize = 256 << 20;
+
+/// The unverified contents of a pack.
+#[derive(Default)]
+pub(crate) struct Contents {
+    pub(crate) files: BTreeMap<String, Digest>,
+    /// The bytes of those files that are named like manifests.
+    pub(crate) manifests: BTreeMap<String, Vec<u8>>,
+    /// Receipts by the index of their entry.
+    pub(crate) receipts: BTreeMap<u64, Vec<u8>>,
+    /// Proofs of the lists of entries, by subject.
+    pub(crate) proofs: BTreeMap<Digest, Vec<u8>>,
+    pub(crate) history: Vec<u8>,
+}
+
+impl Contents {
+    pub(crate) fn is_pack(path: &Path) -> bool {
+        path.is_file() && Bag::has(path, &[HISTORY, FILES])
+    }
+
+    pub(crate) fn read(path: &Path) -> io::Result<Self> {
+        let mut bag = Bag::open(path)?;
+        let mut contents = Self::default();
+        let mut room = MAX_EVIDENCE_BYTES;
+        for (name, (place, digest)) in std::mem::take(&mut bag.payload) {
+            let mut read = |limit: usize| {
+                bag.read(place, limit.min(room)).inspect(|bytes| room = room.saturating_sub(bytes.len()))
+            };
+            let stem = Path::new(&name).file_stem().unwrap_or_default().to_string_lossy();
+            if let Some(name) = name.strip_prefix(FILES) {
+                contents.files.insert(name.into(), digest);
+                if name.ends_with(MANIFEST_SUFFIX) {
+                    contents.manifests.insert(name.into(), read(manifest::MAX_BYTES)?);
+                }
+            } else if let Some(index) = stem.parse().ok().filter(|index| receipt_name(*index) == name) {
+                contents.receipts.insert(index, read(MAX_RECEIPT_BYTES)?);
+            } else if let Some(subject) = stem.parse().ok().filter(|subject| proof_name(subject) == name) {
+                contents.proofs.insert(subject, read(MAX_SUBJECT_PROOF_BYTES)?);
+            } else if name == HISTORY {
+                contents.history = read(MAX_HISTORY_BYTES)?;
+            } else if name != PAGE && name != SUMMARY {
+                return Err(io::Error::other(format!("{name:?} is not part of a pack")));
+            }
+        }
+        Ok(contents)
+    }
+
+    /// Adds everything to a bag. `sources` has the same names as `files`.
+    pub(super) fn write(
+        &self,
+        bag: &mut BagWriter<'_>,
+        sources: &BTreeMap<String, PathBuf>,
+    ) -> io::Result<()> {
+        for ((name, digest), path) in self.files.iter().zip(sources.values()) {
+            let file = File::open(path)?;
+            bag.add(&format!("{FILES}{name}"), &file, file.metadata()?.len(), digest)?;
+        }
+        for (index, receipt) in &self.receipts {
+            bag.add_bytes(&receipt_name(*index), receipt)?;
+        }
+        for (subject, proof) in &self.proofs {
+            bag.add_bytes(&proof_name(subject), proof)?;
+        }
+        bag.add_bytes(HISTORY, &self.history)
+    }
+}
+
+pub(crate) fn receipt_name(index: u64) -> String {
+    format!("receipts/{index}.jurat")
+}
+
+fn proof_name(subject: &Digest) -> String {
+    format!("proofs/{subject}.proof")
+}

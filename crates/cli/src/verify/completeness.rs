@@ -1,0 +1,187 @@
+//! The proof that a pack has every statement about its files. Its checksums prove nothing, since anyone can write
+//! them again; the subject map in a signed checkpoint does.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jurat_crypto::Digest;
+use jurat_log::{
+    Attestation, Checkpoint, Failed, LeafIndex, Policy, Receipt, Subject, SubjectProof, SubjectRoot,
+    internal::withdrawal_subject, validate_attestation, verify_receipt, verify_subject,
+};
+use serde::Serialize;
+
+use super::{
+    Trust, checkpoint,
+    verdict::{as_of, line},
+};
+use crate::{
+    Failure,
+    manifest::NOT_DISCOVERED,
+    pack::{Contents, receipt_name},
+    withdrawal::{Claim, Status, Withdrawal},
+};
+
+/// The extent of a pack, as `--json` prints it.
+#[derive(Debug, Clone, Serialize)]
+pub(crate) struct PackScope {
+    files: usize,
+    statements: usize,
+    origin: String,
+    log_size: u64,
+    as_of: Option<String>,
+}
+
+impl PackScope {
+    pub(crate) fn describe(&self) -> String {
+        let as_of = self.as_of.as_ref().map(|time| format!("as of {time}, ")).unwrap_or_default();
+        line("files", &self.files.to_string())
+            + &line("statements", &self.statements.to_string())
+            + &line("complete", &format!("{as_of}when {} had {} entries", self.origin, self.log_size))
+            + &line("scope", NOT_DISCOVERED)
+    }
+}
+
+/// All statements about the files of a pack, and all withdrawals of these.
+pub(super) struct Statements {
+    pub(super) scope: PackScope,
+    entries: BTreeMap<LeafIndex, Attestation>,
+    lists: BTreeMap<Digest, Vec<LeafIndex>>,
+}
+
+impl Statements {
+    pub(super) fn verify(contents: &Contents, trust: &Trust) -> Result<Self, Failure> {
+        let (scope, checkpoint) = date(contents, trust)?;
+        let mut statements = Self { scope, entries: BTreeMap::new(), lists: BTreeMap::new() };
+        for (index, receipt) in &contents.receipts {
+            statements
+                .add(*index, receipt, trust)
+                .map_err(|failure| failure.map(|reason| format!("{}: {reason}", receipt_name(*index))))?;
+        }
+
+        let mut subjects = BTreeMap::new();
+        let files: BTreeMap<_, _> = contents.files.iter().map(|(name, digest)| (digest, name)).collect();
+        for (digest, name) in files {
+            subjects.insert(*digest, format!("statements about {name:?}"));
+            subjects.extend(statements.about(digest).map(|(index, attestation)| {
+                (withdrawal_subject(attestation), format!("withdrawals of entry {index}"))
+            }));
+        }
+        let root = SubjectRoot::of(&checkpoint).map_err(wrong)?;
+        for (subject, what) in &subjects {
+            statements
+                .check_list(subject, contents, &root)
+                .map_err(|reason| wrong(format!("{what}: {reason}")))?;
+        }
+
+        let listed: BTreeSet<_> = subjects.keys().flat_map(|subject| statements.list(subject)).collect();
+        if listed.len() != contents.receipts.len() || subjects.len() != contents.proofs.len() {
+            return Err(wrong("it has receipts or proofs of a file that was taken out"));
+        }
+        Ok(statements)
+    }
+
+    fn add(&mut self, index: u64, bytes: &[u8], trust: &Trust) -> Result<(), Failure> {
+        let receipt = Receipt::parse(bytes).map_err(wrong)?;
+        let attestation = Attestation::from_envelope(receipt.extra()).map_err(wrong)?;
+        let statement = validate_attestation(&attestation).map_err(wrong)?;
+        let subjects: BTreeSet<_> = statement.subjects().iter().filter_map(Subject::sha256).collect();
+        let first = subjects.first().ok_or_else(|| wrong("it names no SHA-256 digest"))?;
+
+        let (verified, _) =
+            under_anchor(trust, receipt.checkpoint(), |policy| verify_receipt(bytes, first, policy))?;
+        if verified.index.value() != index
+            || verified.endorsement.checkpoint.origin().as_str() != self.scope.origin
+        {
+            return Err(wrong("it is the receipt of another entry"));
+        }
+        for subject in subjects {
+            self.lists.entry(subject).or_default().push(verified.index);
+        }
+        self.entries.insert(verified.index, attestation);
+        Ok(())
+    }
+
+    /// Compares the receipts of a subject with its proof. All proofs must lead to one root, or an older proof could
+    /// hide a withdrawal.
+    fn check_list(&self, subject: &Digest, contents: &Contents, root: &SubjectRoot) -> Result<(), String> {
+        let proof = contents.proofs.get(subject).and_then(|bytes| SubjectProof::parse(bytes).ok());
+        let proof =
+            proof.filter(|proof| proof.subject() == subject).ok_or("their proof is missing or damaged")?;
+        let proven =
+            proof.verify(root).map_err(|_| "their proof is not of the same checkpoint as the others")?;
+
+        let list = self.list(subject);
+        if proven.map_or(list.is_empty(), |proven| proven.are(list)) {
+            return Ok(());
+        }
+        let count = proven.map_or(0, |proven| proven.count);
+        Err(format!("the log had {count} and the pack has {}: one was taken out or replaced", list.len()))
+    }
+
+    fn list(&self, subject: &Digest) -> &[LeafIndex] {
+        self.lists.get(subject).map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn about(&self, subject: &Digest) -> impl Iterator<Item = (u64, &Attestation)> {
+        self.list(subject).iter().filter_map(|index| Some((index.value(), self.entries.get(index)?)))
+    }
+
+    /// Returns whether a statement had been withdrawn. Only the registry knows whether another key had that right.
+    pub(super) fn withdrawal(&self, attestation: &Attestation) -> Withdrawal {
+        let subject = withdrawal_subject(attestation);
+        let is_own = |claim: &Claim| claim.by.key() == attestation.attestor().key();
+        let claims = self.about(&subject).filter_map(|(index, attestation)| Claim::of(index, attestation));
+        let found = match claims.min_by_key(|claim| !is_own(claim)) {
+            None => Withdrawal { status: Status::NotWithdrawn, ..Withdrawal::default() },
+            Some(claim) if is_own(&claim) => Withdrawal {
+                status: Status::Withdrawn,
+                index: Some(claim.index),
+                by: Some(claim.by.to_string()),
+                reason: claim.reason,
+                ..Withdrawal::default()
+            },
+            Some(Claim { index, .. }) => Withdrawal::unknown(&format!(
+                "another key withdraws it in entry {index}, which counts only for an admin of the signer's federation; --registry or --node can tell"
+            )),
+        };
+        Withdrawal { as_of: self.scope.as_of.clone(), log_size: Some(self.scope.log_size), ..found }
+    }
+}
+
+/// Verifies the checkpoint as of which a pack claims to be complete.
+fn date(contents: &Contents, trust: &Trust) -> Result<(PackScope, Checkpoint), Failure> {
+    let (subject, bytes) = contents.proofs.first_key_value().ok_or_else(|| wrong("it has no proofs"))?;
+    let proof = SubjectProof::parse(bytes).map_err(wrong)?;
+    let (verified, policy) = under_anchor(trust, proof.checkpoint().unwrap_or_default(), |policy| {
+        verify_subject(bytes, subject, policy)
+    })?;
+
+    let checkpoint = verified.endorsement.checkpoint.clone();
+    let scope = PackScope {
+        files: contents.files.len(),
+        statements: contents.receipts.len(),
+        origin: checkpoint.origin().to_string(),
+        log_size: checkpoint.size().value(),
+        as_of: as_of(&verified.endorsement, &policy),
+    };
+    Ok((scope, checkpoint))
+}
+
+/// Verifies something under the policy that the reader's anchor has for a checkpoint's note.
+fn under_anchor<T>(
+    trust: &Trust,
+    note: &str,
+    verify: impl FnOnce(&Policy) -> Result<T, Failed>,
+) -> Result<(T, Policy), Failure> {
+    let checkpoint = checkpoint(note);
+    let policy = trust.rule(checkpoint.as_ref())?.map_err(Failure::False)?.policy;
+    match verify(&policy).map_err(|failed| trust.explain(&failed, checkpoint.as_ref())) {
+        Ok(verified) => Ok((verified, policy)),
+        Err(failed) if failed.checked => Err(Failure::False(failed.reason)),
+        Err(failed) => Err(Failure::Unreachable(failed.reason)),
+    }
+}
+
+fn wrong(reason: impl std::fmt::Display) -> Failure {
+    Failure::False(reason.to_string())
+}

@@ -1,0 +1,244 @@
+//! Verdicts that rest on a manifest: first its receipt is checked, then the file or folder against it.
+
+use std::{
+    cell::LazyCell,
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
+
+use jurat_crypto::Digest;
+use serde::Serialize;
+use serde_json::value::RawValue;
+
+use super::{
+    Demands, Judged,
+    finding::Finding,
+    verdict::{Verdict, line},
+};
+use crate::{
+    Failure,
+    manifest::{
+        self, Content, Item, Manifest,
+        exclusions::Exclusions,
+        folder::{Differences, Folder},
+    },
+    names,
+    output::Output,
+    statement::{is_renamed, predicate_json, shortened},
+};
+
+/// Maximum size of a predicate that a verdict repeats, in bytes.
+const MAX_SHOWN_PREDICATE: usize = 65_536;
+/// Maximum number of paths of one kind that people are shown; `--json` has all.
+const MAX_SHOWN_PATHS: usize = 20;
+
+/// The thing that is compared with a manifest.
+#[derive(Clone, Copy)]
+pub(super) enum Checked<'a> {
+    /// One file, with its path in the manifest's folder if it lies there.
+    File(&'a Digest, Option<&'a str>),
+    Folder(Output),
+    /// The files of a folder in a pack.
+    Packed(&'a BTreeMap<&'a str, Digest>),
+}
+
+/// A manifest that was read but not yet verified.
+pub(super) struct Loaded {
+    pub(super) path: PathBuf,
+    pub(super) digest: Digest,
+    /// The digest without the additions of an editor.
+    pub(super) trimmed_digest: Digest,
+    /// The manifest without its predicate, or the reason for refusing it. A folder's subjects are sorted.
+    pub(super) parsed: Result<Manifest<'static>, String>,
+    predicate: Option<Box<RawValue>>,
+}
+
+/// The manifest behind a verdict, as `--json` prints it.
+#[derive(Debug, Clone, Serialize)]
+pub(super) struct ManifestReport {
+    #[serde(serialize_with = "names::serialize")]
+    path: PathBuf,
+    sha256: String,
+    private: bool,
+    folder: bool,
+    subjects: usize,
+    predicate_type: String,
+    predicate: Option<Box<RawValue>>,
+    exclude: Vec<String>,
+    name: Option<String>,
+    #[serde(flatten)]
+    differences: Differences,
+    #[serde(skip)]
+    is_renamed: bool,
+}
+
+impl Loaded {
+    pub(super) fn new(path: &Path, bytes: &[u8]) -> Self {
+        let trimmed = manifest::trimmed(bytes);
+        let digest = Digest::of(bytes);
+        let trimmed_digest = if trimmed.len() == bytes.len() { digest } else { Digest::of(trimmed) };
+
+        let mut shown = None;
+        let parsed = Manifest::parse(trimmed).map(
+            |Manifest { mut subjects, exclusions, salt, predicate_type, predicate }| {
+                shown = predicate
+                    .map(RawValue::get)
+                    .filter(|text| text.len() <= MAX_SHOWN_PREDICATE)
+                    .and_then(predicate_json);
+                if exclusions.is_some() {
+                    subjects.sort_by(|one, other| one.name.cmp(&other.name));
+                }
+                Manifest { subjects, exclusions, salt, predicate_type, predicate: None }
+            },
+        );
+        Self { path: path.into(), digest, trimmed_digest, parsed, predicate: shown }
+    }
+
+    /// Returns a finding on a file or folder for each judged receipt of this manifest.
+    pub(super) fn findings(
+        &self,
+        demands: &Demands<'_>,
+        file: &Path,
+        receipts: Vec<(PathBuf, Judged)>,
+        checked: Checked<'_>,
+    ) -> Vec<Finding> {
+        // A folder is hashed once, and only for a receipt that holds.
+        let report = LazyCell::new(|| self.compare(file, checked));
+        let inner_type = self.parsed.as_ref().ok().map(|manifest| manifest.predicate_type.as_str());
+
+        let finding = |(receipt, judged): (PathBuf, Judged)| {
+            let mut finding = demands.finding(file, &receipt, self.endorsed(file, judged), inner_type);
+            let Some(signed) = finding.holds.as_ref().and_then(|holds| holds.verified.subject.sha256())
+            else {
+                return finding;
+            };
+            match &*report {
+                Err((check, Failure::False(reason))) => {
+                    Finding::failed(Verdict::bad(file, check, reason.clone()), &receipt)
+                }
+                Err((check, failure)) => {
+                    Finding::failed(Verdict::unchecked(file, check, failure.message().into()), &receipt)
+                }
+                Ok(report) => {
+                    if let Some(reason) = report.differences.summary() {
+                        finding = Finding::failed(Verdict::bad(file, "folder", reason), &receipt);
+                    }
+                    finding.verdict.renamed = report.is_renamed;
+                    finding.verdict.manifest =
+                        Some(Box::new(ManifestReport { sha256: signed.to_string(), ..report.clone() }));
+                    finding
+                }
+            }
+        };
+        receipts.into_iter().map(finding).collect()
+    }
+
+    /// Refuses a receipt that attests the manifest only as a file.
+    fn endorsed(&self, file: &Path, judged: Judged) -> Judged {
+        let path = names::shown(&self.path);
+        match judged {
+            Judged::Holds(holds) if holds.verified.statement.predicate_type() != manifest::PREDICATE_TYPE => {
+                let reason =
+                    format!("{path} was attested as an ordinary file, which doesn't endorse its contents");
+                Judged::Other(Verdict::bad(file, "manifest", reason))
+            }
+            Judged::Fails(verdict) if verdict.failed == Some("subject") => {
+                let reason =
+                    format!("the receipt is not about the manifest {path}, which may have been altered");
+                Judged::Fails(Verdict::bad(file, "subject", reason))
+            }
+            judged => judged,
+        }
+    }
+
+    /// Compares a file or folder with the manifest. An error names the check that failed.
+    fn compare(&self, file: &Path, checked: Checked<'_>) -> Result<ManifestReport, (&'static str, Failure)> {
+        let refused =
+            |check, reason: &str| (check, Failure::False(format!("{}: {reason}", names::shown(&self.path))));
+        let manifest = self.parsed.as_ref().map_err(|reason| refused("manifest", &shortened(reason)))?;
+
+        let (name, differences) = match (checked, &manifest.exclusions) {
+            (Checked::File(digest, name), _) => {
+                let item = subject(manifest, digest, file, name);
+                let item =
+                    item.ok_or_else(|| refused("subject", "it doesn't list this file with this content"))?;
+                (item.name.clone(), Differences::default())
+            }
+            (_, None) => return Err(refused("manifest", "it is not about a folder")),
+            (Checked::Packed(files), Some(exclusions)) => {
+                (None, Differences::of_packed(files, &manifest.subjects, exclusions))
+            }
+            (Checked::Folder(output), Some(exclusions)) => {
+                let compared = Folder::list(file, exclusions)
+                    .and_then(|folder| folder.compare(&manifest.subjects, output));
+                (None, compared.map_err(|failure| ("file", failure))?)
+            }
+        };
+        Ok(ManifestReport {
+            path: self.path.clone(),
+            sha256: self.digest.to_string(),
+            private: manifest.salt.is_some(),
+            folder: manifest.exclusions.is_some(),
+            subjects: manifest.subjects.len(),
+            predicate_type: manifest.predicate_type.clone(),
+            predicate: self.predicate.clone(),
+            exclude: manifest.exclusions.as_ref().map(Exclusions::texts).unwrap_or_default(),
+            is_renamed: name.as_ref().is_some_and(|name| is_renamed(name, file)),
+            name,
+            differences,
+        })
+    }
+}
+
+/// Returns a file's subject. A file inside the folder must have the content that is listed under its own path.
+fn subject<'a>(
+    manifest: &'a Manifest<'_>,
+    digest: &Digest,
+    file: &Path,
+    name: Option<&str>,
+) -> Option<&'a Item> {
+    match name.and_then(|name| manifest.subjects.binary_search_by_key(&name, Item::name).ok()) {
+        Some(place) => manifest.subjects.get(place).filter(|item| item.content == Content::File(*digest)),
+        None => manifest.subject(digest, file),
+    }
+}
+
+impl ManifestReport {
+    /// Describes the manifest in lines of a verdict.
+    pub(super) fn describe(&self) -> String {
+        let Differences { missing, added, changed, excluded } = &self.differences;
+        let mut text = paths("missing", missing) + &paths("added", added) + &paths("changed", changed);
+
+        let scope = match (self.folder, &self.name) {
+            (true, None) => format!(", a folder of {} files", self.subjects),
+            (true, Some(_)) => {
+                format!(", a folder of {} files, of which only this one was checked", self.subjects)
+            }
+            (false, _) => String::new(),
+        };
+        let private = if self.private { " (private)" } else { "" };
+        text += &line("manifest", &format!("{}{private}{scope}", names::shown(&self.path)));
+        text += &match self.name.as_deref().map(shortened) {
+            Some(name) if self.is_renamed => {
+                line("WARNING", &format!("the file was attested under another name: {name}"))
+            }
+            Some(name) => line("signed name", &name),
+            None if self.exclude.is_empty() => String::new(),
+            None => line("excludes", &shortened(&self.exclude.join(" "))),
+        };
+        text += &paths("not checked", excluded);
+
+        text += &line("statement", &shortened(&self.predicate_type));
+        match self.predicate.as_deref().map(RawValue::get) {
+            Some("{}") => text,
+            Some(predicate) => text + &line("says", &shortened(predicate)),
+            None => text + &line("says", "see the manifest"),
+        }
+    }
+}
+
+fn paths(label: &str, paths: &[String]) -> String {
+    let named = paths.iter().take(MAX_SHOWN_PATHS).map(|path| line(label, &names::shown(path.as_ref())));
+    let more = paths.len().saturating_sub(MAX_SHOWN_PATHS);
+    named.chain((more > 0).then(|| line(label, &format!("and {more} more (all with --json)")))).collect()
+}

@@ -1,0 +1,203 @@
+//! Verdicts on a pack: one on its completeness, then one for each statement about each file.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, HashSet},
+    path::{Path, PathBuf},
+};
+
+use jurat_crypto::Digest;
+use jurat_member::CouncilHistory;
+
+use super::{
+    Arguments, Demands, Judged, Trust,
+    completeness::{PackScope, Statements},
+    finding::{Finding, sift},
+    manifest::{Checked, Loaded},
+    trust::extend_history,
+    verdict::{Verdict, line},
+};
+use crate::{
+    Failure,
+    manifest::{Content, Manifest, paths},
+    names,
+    pack::{Contents, receipt_name},
+    sidecar::Sidecar,
+    statement::shortened,
+    withdrawal::Status,
+};
+
+const INSTRUCTIONS: &str = "\
+This summary is not signed. To check the evidence, get the council's history from a source that
+you trust, not from this archive, and run: jurat verify ARCHIVE.zip --council council.json
+A valid statement shows that a key signed a file's digest by a certain time. It does not show that
+the file is true, who holds the key, or whether the key was revoked.";
+
+/// Checks a pack against the reader's anchor, and reports each verdict with its text.
+pub(super) fn judge(path: &Path, demands: &mut Demands<'_>, report: &mut dyn FnMut(&Verdict, String)) {
+    let (contents, statements) = match open(path, &mut demands.trust) {
+        Ok(opened) => opened,
+        Err(failure) => {
+            let mut verdict = Verdict::bad(path, "pack", failure.message().into());
+            verdict.checked = matches!(failure, Failure::False(_));
+            return report(&verdict, verdict.complaint());
+        }
+    };
+
+    let scope = &statements.scope;
+    let unsigned = line("not checked", "SUMMARY.txt and verify.html, which nobody signs");
+    let text = format!(
+        "{}: a complete pack; its files follow\n{}{}",
+        names::shown(path),
+        scope.describe(),
+        unsigned.trim_end()
+    );
+    report(&Verdict::complete(path, scope.clone()), text);
+    Pack { root: path, contents: &contents, statements: &statements, demands }.judge(report);
+}
+
+/// Checks the contents of a new pack as a reader will, and returns its extent and the summary to print.
+pub(crate) fn summarise_pack(contents: &Contents, trust: Trust) -> Result<(PackScope, String), Failure> {
+    let statements = Statements::verify(contents, &trust)
+        .map_err(|failure| failure.map(|reason| format!("the node's evidence does not hold: {reason}")))?;
+    let demands = Demands { arguments: &Arguments::default(), trust, attestors: Vec::new(), lookup: None };
+
+    let mut summary = format!(
+        "EVIDENCE FROM A JURAT LOG\n\n{}\n{INSTRUCTIONS}\n\nFILES, BY SHA-256\n\n",
+        statements.scope.describe()
+    );
+    for (name, digest) in &contents.files {
+        summary += &format!("{digest}  {}\n", names::shown(name.as_ref()));
+    }
+    summary += "\nSTATEMENTS\n";
+    let pack = Pack { root: Path::new("files"), contents, statements: &statements, demands: &demands };
+    pack.judge(&mut |_, text| summary += &format!("\n{text}\n"));
+    Ok((statements.scope, summary))
+}
+
+fn open(path: &Path, trust: &mut Trust) -> Result<(Contents, Statements), Failure> {
+    let contents = Contents::read(path).map_err(|error| Failure::False(shortened(&error.to_string())))?;
+    let offered = CouncilHistory::from_json(&contents.history)
+        .map_err(|error| Failure::False(format!("its council.json is not valid: {error}")))?;
+    // The pack's history can only continue the reader's, by steps that the reader's council signed.
+    if let Trust::Council(known) = trust {
+        if offered.genesis().network() != known.genesis().network() {
+            return Err(Failure::False("it belongs to another network than your council".into()));
+        }
+        extend_history(known, offered)?;
+    }
+    let statements = Statements::verify(&contents, trust)?;
+    Ok((contents, statements))
+}
+
+/// A pack that is proven to be complete.
+struct Pack<'a> {
+    /// The path below which its files are shown.
+    root: &'a Path,
+    contents: &'a Contents,
+    statements: &'a Statements,
+    demands: &'a Demands<'a>,
+}
+
+/// The findings that rest on the manifests in a pack.
+#[derive(Default)]
+struct Indirect<'a> {
+    by_file: BTreeMap<&'a str, Vec<Finding>>,
+    /// The files that need no statement of their own: the manifests that were used, and the files of folders.
+    covered: BTreeSet<&'a str>,
+}
+
+impl<'a> Pack<'a> {
+    fn judge(&self, report: &mut dyn FnMut(&Verdict, String)) {
+        let mut indirect = Indirect::default();
+        for (name, bytes) in &self.contents.manifests {
+            let of_folder = self.apply_manifest(name, &Loaded::new(name.as_ref(), bytes), &mut indirect);
+            self.conclude(of_folder, report);
+        }
+
+        for (name, digest) in &self.contents.files {
+            let file = self.root.join(name);
+            let is_covered = indirect.covered.contains(name.as_str());
+            let mut findings = indirect.by_file.remove(name.as_str()).unwrap_or_default();
+            if !(is_covered && self.contents.manifests.contains_key(name)) {
+                let receipts = self.receipts(&file, digest).into_iter();
+                findings.extend(
+                    receipts.map(|(receipt, judged)| self.demands.finding(&file, &receipt, judged, None)),
+                );
+            }
+
+            if is_covered {
+                findings.retain(|finding| !finding.is_unwanted);
+            } else if findings.is_empty() {
+                let verdict =
+                    Verdict::bad(&file, "subject", "no attestation named its SHA-256 digest by then".into());
+                report(&verdict, verdict.complaint());
+            }
+            self.conclude(findings, report);
+        }
+    }
+
+    /// Returns the findings on a manifest's folder. If that is not in the pack, notes those on single files.
+    fn apply_manifest(&self, name: &'a str, loaded: &Loaded, indirect: &mut Indirect<'a>) -> Vec<Finding> {
+        let Ok(manifest) = &loaded.parsed else { return Vec::new() };
+        if self.statements.about(&loaded.digest).next().is_none() {
+            return Vec::new();
+        }
+        let findings = |name: &str, checked: Checked<'_>| {
+            let file = self.root.join(name);
+            loaded.findings(self.demands, &file, self.receipts(&file, &loaded.digest), checked)
+        };
+
+        if let Some(folder) = self.folder_of(name, manifest) {
+            indirect.covered.extend(self.below(&folder).map(|(name, ..)| name).chain([name]));
+            let files = self.below(&folder).map(|(_, inner, digest)| (inner, digest)).collect();
+            return findings(&folder, Checked::Packed(&files));
+        }
+
+        let listed: HashSet<_> = manifest.subjects.iter().map(|item| item.content).collect();
+        for (file, digest) in
+            self.contents.files.iter().filter(|(_, digest)| listed.contains(&Content::File(**digest)))
+        {
+            indirect.covered.insert(name);
+            indirect.by_file.entry(file).or_default().extend(findings(file, Checked::File(digest, None)));
+        }
+        Vec::new()
+    }
+
+    /// Returns the folder in the pack after which a folder's manifest is named.
+    fn folder_of(&self, name: &str, manifest: &Manifest<'_>) -> Option<String> {
+        let sidecar = Sidecar::of(name.as_ref()).filter(|_| manifest.exclusions.is_some())?;
+        sidecar.owners().map(|owner| paths::spell(&owner)).find(|folder| self.below(folder).next().is_some())
+    }
+
+    /// Returns the files of a folder: their names in the pack and in the folder, and their digests.
+    fn below(&self, folder: &str) -> impl Iterator<Item = (&'a str, &'a str, Digest)> + use<'a> {
+        let prefix = format!("{folder}/");
+        let files = self.contents.files.range(prefix.clone()..);
+        files.map_while(move |(name, digest)| Some((name.as_str(), name.strip_prefix(&prefix)?, *digest)))
+    }
+
+    fn receipts(&self, file: &Path, digest: &Digest) -> Vec<(PathBuf, Judged)> {
+        let judge = |(index, _)| {
+            let name = PathBuf::from(receipt_name(index));
+            let judged = self.demands.judge_bytes(file, &name, self.contents.receipts.get(&index)?, digest);
+            Some((name, judged))
+        };
+        self.statements.about(digest).filter_map(judge).collect()
+    }
+
+    /// Reports the findings that count, with their withdrawals. A log that the reader named may know later ones.
+    fn conclude(&self, mut findings: Vec<Finding>, report: &mut dyn FnMut(&Verdict, String)) {
+        sift(&mut findings);
+        for mut finding in findings {
+            let withdrawal =
+                finding.holds.as_ref().map(|holds| self.statements.withdrawal(&holds.attestation));
+            if let Some(withdrawal) =
+                withdrawal.filter(|it| it.status == Status::Withdrawn || self.demands.lookup.is_none())
+            {
+                finding.verdict = finding.verdict.with_withdrawal(withdrawal);
+            }
+            finding.verdict.receipt = Some(finding.source.clone());
+            report(&finding.verdict, finding.describe());
+        }
+    }
+}

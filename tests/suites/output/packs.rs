@@ -1,0 +1,114 @@
+//! Packs: complete evidence in one file, and archives that somebody has tampered with.
+
+use std::{
+    collections::BTreeMap,
+    fs::File,
+    io::{Read, Write},
+};
+
+use jurat_crypto::Digest;
+use serde_json::{Value, json};
+use zip::{ZipArchive, ZipWriter, write::SimpleFileOptions};
+
+use super::Solo;
+
+/// The files of a bag, by their paths in it.
+type Bag = BTreeMap<String, Vec<u8>>;
+
+fn pack(solo: &Solo, files: &str, out: &str) -> Bag {
+    solo.run(&format!("pack {files} --node {{node}} -o {out}")).success();
+    let mut zip = ZipArchive::new(File::open(solo.path().join(out)).unwrap()).unwrap();
+    let mut bag = Bag::new();
+    for place in 0..zip.len() {
+        let mut entry = zip.by_index(place).unwrap();
+        let name = entry.name().unwrap().split_once('/').unwrap().1.to_owned();
+        entry.read_to_end(bag.entry(name).or_default()).unwrap();
+    }
+    bag
+}
+
+/// Zips a bag with fresh checksums, as a forger would, and returns the verdict on the pack.
+fn verdict_after(solo: &Solo, bag: &Bag, change: impl FnOnce(&mut Bag)) -> Value {
+    let mut bag = bag.clone();
+    change(&mut bag);
+    let payload = bag.iter().filter(|(name, _)| name.starts_with("data/"));
+    let checksums: String = payload.map(|(name, bytes)| format!("{}  {name}\n", Digest::of(bytes))).collect();
+    bag.insert("manifest-sha256.txt".into(), checksums.into());
+
+    let mut zip = ZipWriter::new(File::create(solo.path().join("forged.zip")).unwrap());
+    for (name, bytes) in bag {
+        zip.start_file(name, SimpleFileOptions::default()).unwrap();
+        zip.write_all(&bytes).unwrap();
+    }
+    zip.finish().unwrap();
+    solo.verify("forged.zip").json_lines().remove(0)
+}
+
+#[test]
+fn no_statement_can_be_taken_out_of_a_pack() {
+    let solo = Solo::start();
+    solo.attest("report.txt").success();
+    solo.attest("report.txt --type urn:review").success();
+    let before = pack(&solo, "report.txt", "before.zip");
+    solo.run("withdraw report.txt.jurat --reason mistaken --key ana.key --node {node}").success();
+    let after = pack(&solo, "report.txt", "after.zip");
+
+    assert_eq!(solo.verify("before.zip").success().json_lines().len(), 3);
+    let failed: Value =
+        solo.verify("after.zip").json_lines().iter().map(|line| line["failed"].clone()).collect();
+    assert_eq!(failed, json!([null, "withdrawn", null]));
+    assert!(String::from_utf8_lossy(&after["data/SUMMARY.txt"]).contains("mistaken"));
+
+    assert_eq!(verdict_after(&solo, &after, |_| {})["pack"]["statements"], 3);
+    for name in after.keys().filter(|name| name.contains("/receipts/") || name.contains("/proofs/")) {
+        assert_eq!(verdict_after(&solo, &after, |bag| drop(bag.remove(name)))["failed"], "pack", "{name}");
+    }
+    // An older proof can't hide the withdrawal behind the newer date.
+    for name in after.keys().filter(|name| name.contains("/proofs/")) {
+        let verdict = verdict_after(&solo, &after, |bag| {
+            bag.remove("data/receipts/2.jurat");
+            bag.insert(name.clone(), before[name].clone());
+        });
+        assert_eq!(verdict["failed"], "pack", "{name}");
+    }
+
+    solo.run("council new other --members 1").success();
+    for anchor in ["--policy other/policy", "--council other/genesis.json"] {
+        assert_eq!(solo.run(&format!("verify before.zip {anchor}")).code, Some(1));
+    }
+}
+
+#[test]
+fn folders_and_private_files_travel_with_their_manifests() {
+    let mut solo = Solo::start();
+    solo.write("dir/a", "a");
+    solo.write("dir/sub/b", "b");
+    solo.attest("--private dir report.txt").success();
+    pack(&solo, "dir report.txt", "all.zip");
+    solo.write("dir/a", "changed");
+    pack(&solo, "dir", "changed.zip");
+    solo.node = None;
+
+    let files: Value =
+        solo.verify("all.zip").success().json_lines().iter().map(|line| line["file"].clone()).collect();
+    assert_eq!(files, json!(["all.zip", "all.zip/dir", "all.zip/report.txt"]));
+    assert_eq!(solo.verify("changed.zip").json_lines()[1]["manifest"]["changed"], json!(["a"]));
+}
+
+#[test]
+fn an_archive_that_is_unsafe_to_extract_is_refused() {
+    let solo = Solo::start();
+    solo.attest("report.txt").success();
+    let bag = pack(&solo, "report.txt", "good.zip");
+    for (name, length, reason) in [
+        ("data/../../outside", 1, "'..'"),
+        ("/outside", 1, "absolute"),
+        ("data/files/REPORT.txt", 1, "case or normal form"),
+        ("data/files/report.txt", 1, "proof is missing"),
+        ("run.exe", 1, "not part of the bag"),
+        ("zeros", 64 << 20, "times its size"),
+    ] {
+        let verdict = verdict_after(&solo, &bag, |bag| drop(bag.insert(name.into(), vec![0; length])));
+        assert!(verdict["reason"].as_str().unwrap().contains(reason), "{verdict}");
+    }
+}

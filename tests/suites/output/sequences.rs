@@ -1,0 +1,125 @@
+//! Random sequences of attest, edit, rename and prove, at a member and a follower. After each step, a file whose
+//! content was attested is valid with its earliest date, and no other file is.
+
+use std::{cell::Cell, collections::BTreeMap, fs};
+
+use jurat_tests::{Node, Ports, until_true};
+use proptest::{prelude::*, test_runner::TestRunner};
+
+use super::Solo;
+
+/// The second name looks like the first with the id of a receipt.
+const NAMES: [&str; 3] = ["audit.log", "audit.log.20250131", "b"];
+
+#[derive(Debug, Clone, Copy)]
+enum Step {
+    Attest { node: usize, flags: &'static str },
+    Edit(u8),
+    Rename(&'static str),
+    Prove { node: usize },
+}
+
+fn steps() -> impl Strategy<Value = Vec<Step>> {
+    let flags = prop::sample::select(&["", "--policy council/policy", "--no-names"][..]);
+    let step = prop_oneof![
+        2 => (0..2_usize, flags).prop_map(|(node, flags)| Step::Attest { node, flags }),
+        1 => (0..2_u8).prop_map(Step::Edit),
+        1 => prop::sample::select(&NAMES[..]).prop_map(Step::Rename),
+        1 => (0..2_usize).prop_map(|node| Step::Prove { node }),
+    ];
+    prop::collection::vec(step, 10..16)
+}
+
+fn play(solo: &Solo, urls: [&str; 2], dir: u32, steps: &[Step]) {
+    let mut file = format!("{dir}/{}", NAMES[0]);
+    let mut version = 0;
+    // The index and the log's size in the first receipt of each version.
+    let mut first = BTreeMap::new();
+    solo.write(&file, format!("{dir} 0"));
+
+    for step in steps {
+        match *step {
+            Step::Attest { node, flags } => {
+                let made = solo
+                    .run(&format!("attest {file} --key ana.key --node {} --json {flags}", urls[node]))
+                    .success()
+                    .json();
+                first.entry(version).or_insert((made["index"].clone(), made["log_size"].as_u64()));
+            }
+            Step::Edit(next) => {
+                version = next;
+                solo.write(&file, format!("{dir} {version}"));
+            }
+            Step::Rename(name) => {
+                let old = std::mem::replace(&mut file, format!("{dir}/{name}"));
+                fs::rename(solo.path().join(old), solo.path().join(&file)).unwrap();
+            }
+            Step::Prove { node } => {
+                let Some((index, _)) = first.get(&version) else { continue };
+                let prove = format!("log prove {index} --log {} -o {file}.jurat", urls[node]);
+                until_true("the node to have the entry", || solo.run(&prove).code == Some(0));
+            }
+        }
+
+        let verified = solo.verify(&file);
+        let earliest = verified.json_lines().iter().filter_map(|line| line["log_size"].as_u64()).min();
+        let expected = first.get(&version).and_then(|(_, size)| *size);
+        assert_eq!(
+            (verified.code == Some(0), earliest),
+            (expected.is_some(), expected),
+            "{step:?}: {verified:?}"
+        );
+    }
+}
+
+#[test]
+fn a_true_file_stays_valid_with_its_earliest_date() {
+    let solo = Solo::start();
+    let ports = Ports::reserve();
+    let url = format!("http://127.0.0.1:{}", ports.base());
+    solo.attest("report.txt").success();
+    solo.run(&format!(
+        "init reader --name reader --follow {{node}} --policy council/policy --base-port {}",
+        ports.base()
+    ))
+    .success();
+    let _follower =
+        Node::start(&[], &solo.path().join("reader"), &solo.path().join("reader.log"), |command| {
+            command.args(["--mirror-interval", "1"]);
+        });
+    until_true("the follower to copy the log", || {
+        solo.run(&format!("log entry 0 --log {url}")).code == Some(0)
+    });
+
+    let dirs = Cell::new(0);
+    let config = ProptestConfig {
+        cases: 6,
+        max_shrink_iters: 8,
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    };
+    let outcome = TestRunner::new(config).run(&steps(), |steps| {
+        play(&solo, [&solo.url, &url], dirs.replace(dirs.get() + 1), &steps);
+        Ok(())
+    });
+    outcome.unwrap();
+}
+
+#[test]
+fn a_neighbour_neither_spoils_a_true_file_nor_covers_a_false_one() {
+    let solo = Solo::start();
+    let [plain, dated, _] = NAMES.map(|name| format!("logs/{name}"));
+    solo.write(&plain, "today");
+    solo.write(&dated, "yesterday");
+    solo.attest("-r logs").success();
+    assert_eq!(solo.verify("logs").success().json_lines().len(), 2);
+    assert_eq!(solo.attest(&format!("{plain} {plain}.jurat")).success().json_lines().len(), 1);
+
+    solo.write(&plain, "yesterday");
+    assert_eq!(solo.verify(&plain).code, Some(1));
+    solo.write(&dated, "today");
+    assert_eq!(solo.verify(&plain).code, Some(1));
+    solo.write(&plain, "today");
+    fs::remove_file(solo.path().join(&dated)).unwrap();
+    assert_eq!(solo.verify("logs").code, Some(3));
+}
