@@ -20,6 +20,7 @@ use jurat_server::ProvenSubject;
 use super::{
     Failure, files,
     lookup::{Node, by_attestor},
+    manifest::NOT_DISCOVERED,
     names,
     output::Output,
     verify::Trust,
@@ -81,7 +82,6 @@ pub(super) struct Arguments {
 
 const PROOF_FLAGS: [&str; 3] = ["prove", "out", "size"];
 const RANGE_FLAGS: [&str; 3] = ["since", "until", "limit"];
-const SCOPE: &str = "this covers only files attested by their own digest, not files inside manifests (folders, private attestations)";
 const MAX_VKEY_FILE_BYTES: usize = 1024;
 
 fn time(text: &str) -> Result<String, String> {
@@ -146,7 +146,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         What::Attestor(_) => "nothing found for this key".into(),
         // The source may have left something out.
         What::File(_) => format!(
-            "nothing found, which proves nothing; 'jurat find --prove' gets a proof from a node; {SCOPE}"
+            "nothing found, which proves nothing; 'jurat find --prove' gets a proof from a node; {NOT_DISCOVERED}"
         ),
     }))
 }
@@ -173,7 +173,7 @@ fn prove(arguments: &Arguments, node: &str, out: &Path, output: Output) -> Resul
             None => "no attestation names it".into(),
         };
         format!(
-            "{digest}: {what} before size {}{time}\n  proof        {}\n  note         {SCOPE}",
+            "{digest}: {what} before size {}{time}\n  proof        {}\n  note         {NOT_DISCOVERED}",
             proven.log_size,
             names::shown(out)
         )

@@ -105,7 +105,11 @@ impl<'a> Matcher<'a> {
             return Ok(findings);
         }
 
-        if findings.iter().all(|finding| finding.is_about_other_content() || finding.is_unwanted) {
+        // No other receipt makes up for a damaged one, and an unknown origin may be damage.
+        if findings
+            .iter()
+            .all(|finding| matches!(finding.verdict.failed, Some("subject" | "attestor" | "type")))
+        {
             findings.extend(self.search(target, &digest));
         } else {
             self.add_earlier(&mut findings, target, &digest);
