@@ -5,6 +5,7 @@ mod catching_up;
 mod checkpointing;
 mod complaints;
 mod epochs;
+mod fairness;
 mod fetching;
 mod holdings;
 mod observing;
@@ -15,6 +16,7 @@ mod proven;
 mod recovery;
 mod transferring;
 mod view_changing;
+mod watch;
 
 use alloc::{
     collections::{BTreeMap, VecDeque},
@@ -263,6 +265,8 @@ pub struct Replica {
     last_proposal: u64,
     /// Time until which only full batches are proposed.
     deferred_until: u64,
+    /// True if the primary's proposals must keep to this replica's limits.
+    limits_proposals: bool,
     progress: Progress,
 
     /// Last sequence passed to the application, and the time at which it counts as ordered.
@@ -335,6 +339,7 @@ impl Replica {
             next_proposal: council.base().next(),
             last_proposal: 0,
             deferred_until: 0,
+            limits_proposals: false,
             progress: Progress::default(),
             delivered: council.base(),
             delivered_time: BatchTime(0),
@@ -357,8 +362,7 @@ impl Replica {
 
     /// Processes one input. `now.elapsed` must never decrease.
     pub fn step(&mut self, now: Now, input: Input) {
-        self.forgive_lateness(now.elapsed);
-        self.now = Now { elapsed: now.elapsed.max(self.now.elapsed), wall: now.wall };
+        self.begin_step(now);
         match input {
             Input::Message(from, message) => self.on_message(from, message),
             Input::Requests(requests) => self.on_requests(&requests),
@@ -374,6 +378,16 @@ impl Replica {
             Input::Disconnected(peer) => self.on_disconnected(peer),
             Input::Tick => {}
         }
+        self.end_step();
+    }
+
+    fn begin_step(&mut self, now: Now) {
+        self.forgive_lateness(now.elapsed);
+        self.now = Now { elapsed: now.elapsed.max(self.now.elapsed), wall: now.wall };
+    }
+
+    /// Does everything that an input or the time has made possible.
+    fn end_step(&mut self) {
         self.deliver();
         self.go_on_fetching();
         self.propose();

@@ -1,198 +1,147 @@
-//! Requests that wait to be ordered, in the order in which this replica received them.
+//! Requests that wait to be ordered, in one lane for each member that submitted some.
 
+mod lane;
 mod queue;
 
-use alloc::vec::Vec;
+use alloc::{collections::BTreeMap, vec::Vec};
 
-use self::queue::Queue;
-use crate::RequestDigest;
+pub(crate) use self::lane::{Amount, Lane};
+use crate::{ReplicaId, RequestDigest};
 
-/// Requests that are held here and not yet executed.
+/// The member that submitted a request, if the application names it.
+pub(crate) type Source = Option<ReplicaId>;
+
+/// Requests that are held here and not yet executed. Each is in exactly one lane.
 #[derive(Clone, Hash, Debug)]
 pub(crate) struct Requests {
-    queue: Queue<Waiting>,
-    executed: u64,
-    /// Size of the request bodies that are not in any proposal, in bytes.
-    unproposed_bytes: usize,
-    unproposed: usize,
-    /// Arrival number below which all requests are in proposals.
-    proposed_below: u64,
-    /// Requests that the application is executing, with the next arrival number at the time it got them.
+    pub(crate) lanes: BTreeMap<Source, Lane>,
+    seed: u64,
+    /// Number of requests that have arrived.
+    arrivals: u64,
+    /// The lane that came first in the last batch.
+    led: Source,
+    /// Requests that the application is executing, with the number of arrivals at the time it got them.
     executing: Option<(u64, Vec<RequestDigest>)>,
 }
 
-/// Executed requests that had been waiting here: their number and the total size of their bodies in bytes.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub(crate) struct Removed {
-    pub(crate) requests: usize,
-    pub(crate) bytes: usize,
-}
-
-impl core::ops::AddAssign for Removed {
-    fn add_assign(&mut self, other: Self) {
-        self.requests += other.requests;
-        self.bytes += other.bytes;
-    }
-}
-
-#[derive(Clone, Hash, Debug)]
-struct Waiting {
-    size: usize,
-    /// Time of the request's arrival, or of the beginning of the current view if that was later.
-    since: u64,
-    /// Number of executed requests above which this one counts as overtaken.
-    overtaken_at: u64,
-    proposed: bool,
-}
-
 impl Requests {
-    /// Creates an empty set, with a secret seed for its hash table.
+    /// Creates an empty set, with a secret seed for its hash tables.
     pub(crate) const fn new(seed: u64) -> Self {
-        Self {
-            queue: Queue::new(seed),
-            executed: 0,
-            unproposed_bytes: 0,
-            unproposed: 0,
-            proposed_below: 0,
-            executing: None,
-        }
+        Self { lanes: BTreeMap::new(), seed, arrivals: 0, led: None, executing: None }
     }
 
-    /// Adds a request; returns true if it is new. `slack` is the number of later requests that may overtake
-    /// it before it counts as starved.
-    pub(crate) fn insert(&mut self, digest: RequestDigest, size: usize, now: u64, slack: usize) -> bool {
-        let overtaken_at = self.executed + (self.len() + slack) as u64;
-        if !self.queue.push(digest, Waiting { size, since: now, overtaken_at, proposed: false }) {
+    /// Adds a request like [`Lane::insert`], unless any lane has it.
+    pub(crate) fn insert(
+        &mut self,
+        source: Source,
+        digest: RequestDigest,
+        size: usize,
+        now: u64,
+        slack: usize,
+    ) -> bool {
+        if self.contains(&digest) {
             return false;
         }
-        self.unproposed += 1;
-        self.unproposed_bytes += size;
-        true
+        self.arrivals += 1;
+        self.lanes.entry(source).or_insert_with(|| Lane::new(self.seed)).insert(digest, size, now, slack)
+    }
+
+    /// The lanes that are not empty.
+    pub(crate) fn busy(&self) -> impl Iterator<Item = &Lane> {
+        self.lanes.values().filter(|lane| !lane.is_empty())
+    }
+
+    pub(crate) fn size_of(&self, digest: &RequestDigest) -> Option<usize> {
+        self.busy().find_map(|lane| lane.size_of(digest))
+    }
+
+    /// Returns a request's [place](Lane::place_of) in its lane.
+    pub(crate) fn place_of(&self, digest: &RequestDigest) -> Option<usize> {
+        self.busy().find_map(|lane| lane.place_of(digest))
     }
 
     pub(crate) fn contains(&self, digest: &RequestDigest) -> bool {
-        self.queue.contains(digest)
+        self.size_of(digest).is_some()
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.queue.len()
+        self.busy().map(Lane::len).sum()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.len() == 0
+        self.busy().next().is_none()
+    }
+
+    /// Returns true if the primary answers for any waiting request.
+    pub(crate) fn any_forwarded(&self) -> bool {
+        self.busy().any(|lane| lane.oldest_forwarded().is_some())
     }
 
     pub(crate) fn unproposed(&self) -> usize {
-        self.unproposed
+        self.busy().map(Lane::unproposed).sum()
     }
 
     pub(crate) fn unproposed_bytes(&self) -> usize {
-        self.unproposed_bytes
+        self.busy().map(Lane::unproposed_bytes).sum()
     }
 
-    /// Returns the oldest requests that are not in any proposal, and marks them as proposed.
-    pub(crate) fn take(&mut self, max_requests: usize, max_bytes: usize) -> Vec<RequestDigest> {
-        let mut taken = Vec::new();
-        let mut bytes = 0;
-        for (arrival, digest, waiting) in
-            self.queue.since(self.proposed_below).filter(|(.., waiting)| !waiting.proposed)
-        {
-            if taken.len() == max_requests || (bytes + waiting.size > max_bytes && !taken.is_empty()) {
-                break;
-            }
-            bytes += waiting.size;
-            waiting.proposed = true;
-            self.proposed_below = arrival + 1;
-            taken.push(digest);
+    /// Returns the requests of the next batch, and marks them as proposed. All lanes get equal shares of both limits,
+    /// and the room that some leave is divided again.
+    pub(crate) fn take(&mut self, max_requests: usize, mut room: usize) -> Vec<RequestDigest> {
+        let mut lanes: Vec<_> = self.lanes.iter_mut().filter(|(_, lane)| lane.unproposed() > 0).collect();
+        let turn = lanes.partition_point(|(source, _)| **source <= self.led);
+        lanes.rotate_left(turn);
+        self.led = lanes.first().and_then(|(source, _)| **source);
+
+        let mut batch = Vec::new();
+        while !lanes.is_empty() {
+            let requests = (max_requests - batch.len()).div_ceil(lanes.len());
+            let bytes = room / lanes.len();
+            lanes.retain_mut(|(_, lane)| {
+                let before = batch.len();
+                let share = Amount { requests: requests.min(max_requests - before), bytes };
+                room = room.saturating_sub(lane.take(&mut batch, share, room));
+                batch.len() > before && lane.unproposed() > 0
+            });
         }
-        self.unproposed -= taken.len();
-        self.unproposed_bytes -= bytes;
-        taken
+        batch
     }
 
     /// Marks a request as part of an accepted proposal.
     pub(crate) fn mark_proposed(&mut self, digest: &RequestDigest) {
-        if let Some(waiting) = self.queue.get_mut(digest)
-            && !waiting.proposed
-        {
-            waiting.proposed = true;
-            self.unproposed -= 1;
-            self.unproposed_bytes -= waiting.size;
-        }
+        self.lanes.values_mut().for_each(|lane| lane.mark_proposed(digest));
     }
 
-    /// Forgets all proposals for a new view, and restarts the waiting time of every request.
+    /// Forgets what the last primary was sent and has proposed.
     pub(crate) fn begin_view(&mut self, now: u64) {
-        self.unproposed = self.queue.len();
-        (self.unproposed_bytes, self.proposed_below) = (0, 0);
-        for (.., waiting) in self.queue.since(0) {
-            waiting.proposed = false;
-            waiting.since = now;
-            self.unproposed_bytes += waiting.size;
-        }
-    }
-
-    /// Excludes the last `count` removed requests from those that have overtaken waiting ones.
-    pub(crate) const fn excuse_overtaking(&mut self, count: usize) {
-        self.executed -= count as u64;
+        self.lanes.values_mut().for_each(|lane| lane.begin_view(now));
     }
 
     /// Removes all requests, because it is unknown which of them still wait.
     pub(crate) fn clear(&mut self) {
-        self.queue.clear();
-        (self.unproposed, self.unproposed_bytes) = (0, 0);
+        self.lanes.values_mut().for_each(Lane::clear);
     }
 
     /// Removes a request that need not be executed, without counting it as executed.
     pub(crate) fn withdraw(&mut self, digest: &RequestDigest) {
-        let executed = self.executed;
-        self.remove(digest);
-        self.executed = executed;
-    }
-
-    /// Removes an executed request. If it was not waiting here, it was executed before and does not count.
-    pub(crate) fn remove(&mut self, digest: &RequestDigest) -> Removed {
-        let Some(waiting) = self.queue.remove(digest) else { return Removed::default() };
-        self.executed += 1;
-        if !waiting.proposed {
-            self.unproposed -= 1;
-            self.unproposed_bytes -= waiting.size;
-        }
-        Removed { requests: 1, bytes: waiting.size }
+        self.lanes.values_mut().for_each(|lane| lane.withdraw(digest));
     }
 
     /// Records that the application has received these requests for execution.
     pub(crate) fn begin_execution(&mut self, requests: &[RequestDigest]) {
-        self.executing = Some((self.queue.next_arrival(), requests.to_vec()));
+        self.executing = Some((self.arrivals, requests.to_vec()));
     }
 
     /// Removes requests that arrived again during their execution. The application still holds them as waiting
     /// then, and passes them in if a proposal names them. No other member would order them.
     pub(crate) fn end_execution(&mut self) {
         if let Some((arrival, requests)) = self.executing.take()
-            && arrival != self.queue.next_arrival()
+            && arrival != self.arrivals
         {
             for request in &requests {
                 self.withdraw(request);
             }
         }
-    }
-
-    /// Arrival number of the oldest request.
-    pub(crate) fn oldest(&self) -> Option<u64> {
-        self.queue.oldest().map(|(arrival, _)| arrival)
-    }
-
-    /// Arrival number of the next request.
-    pub(crate) const fn next_arrival(&self) -> u64 {
-        self.queue.next_arrival()
-    }
-
-    /// Returns the start of the oldest request's wait if many later requests were executed, which means that
-    /// the primary leaves it out.
-    pub(crate) fn starved_since(&self) -> Option<u64> {
-        let (_, oldest) = self.queue.oldest()?;
-        (self.executed > oldest.overtaken_at).then_some(oldest.since)
     }
 }
 
@@ -210,21 +159,46 @@ mod tests {
     fn requests_leave_in_the_order_they_came_within_both_limits() {
         let mut requests = Requests::new(0);
         for i in 0..10 {
-            assert!(requests.insert(digest(i), 10, i, 0));
-            assert!(!requests.insert(digest(i), 10, i, 0));
+            assert!(requests.insert(None, digest(i), 10, i, 0));
+            assert!(!requests.insert(None, digest(i), 10, i, 0));
         }
         assert_eq!(requests.take(3, 1000), (0..3).map(digest).collect::<Vec<_>>());
         assert_eq!(requests.take(9, 25), (3..5).map(digest).collect::<Vec<_>>());
         assert_eq!(requests.take(9, 1), vec![digest(5)], "one that is too large goes alone");
         assert_eq!((requests.unproposed(), requests.unproposed_bytes()), (4, 40));
-        requests.remove(&digest(0));
+        requests.withdraw(&digest(0));
         requests.begin_view(99);
         assert_eq!(requests.take(100, 1000), (1..10).map(digest).collect::<Vec<_>>());
     }
 
     #[test]
-    fn a_request_is_starved_once_too_many_overtook_it() {
+    fn a_flood_of_many_or_large_requests_gets_only_its_share_of_a_batch() {
+        for (size, flooded) in [(1, 15), (100, 3)] {
+            let mut requests = Requests::new(0);
+            for i in 0..105 {
+                let (source, size) = if i < 100 { (0, size) } else { (1, 1) };
+                requests.insert(Some(ReplicaId(source)), digest(i), size, 0, 0);
+            }
+            let batch = requests.take(20, 400);
+            assert!((100..105).chain(0..flooded).all(|i| batch.contains(&digest(i))));
+            assert_eq!(batch.len() as u64, 5 + flooded);
+        }
+    }
+
+    #[test]
+    fn lanes_take_turns_if_a_batch_has_room_for_one() {
         let mut requests = Requests::new(0);
+        for i in 0..6 {
+            requests.insert(Some(ReplicaId(i / 2)), digest(i.into()), 1, 0, 0);
+        }
+        for i in [0, 2, 4, 1, 3, 5] {
+            assert_eq!(requests.take(1, 9), [digest(i)]);
+        }
+    }
+
+    #[test]
+    fn a_request_is_starved_once_too_many_overtook_it() {
+        let mut requests = Lane::new(0);
         requests.insert(digest(0), 1, 7, 2);
         for i in 1..=3 {
             assert_eq!(requests.starved_since(), None);

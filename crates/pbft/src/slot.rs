@@ -31,6 +31,8 @@ pub(crate) struct Slot {
     pub(crate) missing: BTreeMap<BatchDigest, BTreeSet<RequestDigest>>,
     /// Size of the request bodies that were fetched for the decision, in bytes.
     pub(crate) fetched_bytes: usize,
+    /// Size of the proposal's bodies that are here, in bytes.
+    pub(crate) proposed_bytes: usize,
 }
 
 /// A PrePrepare of the current view.
@@ -75,12 +77,13 @@ impl Slot {
             self.add_batch(null.digest(), null);
         }
         self.proposal = proposal;
+        self.proposed_bytes = 0;
         self.forget_spare_batches();
     }
 
     /// Deletes batches that are neither proposed nor prepared nor decided.
     pub(crate) fn forget_spare_batches(&mut self) {
-        let proposed = self.proposal.as_ref().map(|proposal| proposal.vote.statement.batch);
+        let proposed = self.proposed();
         let prepared = self.prepared.as_ref().map(|certificate| certificate.batch);
         let decided = self.decided.as_ref().map(|proof| proof.batch);
         let needed = [proposed, prepared, decided];
@@ -103,7 +106,17 @@ impl Slot {
 
     /// Returns true if a batch in this slot contains the request.
     pub(crate) fn names(&self, request: &RequestDigest) -> bool {
-        self.batches.values().any(|batch| batch.requests.contains(request))
+        self.requests().any(|named| named == request)
+    }
+
+    /// The requests of all batches in this slot.
+    pub(crate) fn requests(&self) -> impl Iterator<Item = &RequestDigest> {
+        self.batches.values().flat_map(|batch| &batch.requests)
+    }
+
+    /// Digest of the proposed batch.
+    pub(crate) fn proposed(&self) -> Option<BatchDigest> {
+        self.proposal.as_ref().map(|proposal| proposal.vote.statement.batch)
     }
 
     /// Batch of the accepted proposal.
@@ -160,6 +173,21 @@ impl Slot {
         }
     }
 
+    /// Refuses a new proposal of several requests whose bodies exceed this many bytes. Returns true if it did.
+    pub(crate) fn refuse_above(&mut self, limit: usize) -> bool {
+        let is_new =
+            self.proposal.as_ref().is_some_and(|p| !p.inherited && p.state == ProposalState::Waiting);
+        let Some(digest) = self.proposed().filter(|_| is_new && self.decided.is_none()) else { return false };
+        if self.proposed_bytes <= limit || self.batch(&digest).is_none_or(|batch| batch.requests.len() == 1) {
+            return false;
+        }
+
+        self.refuse_proposal();
+        // If others decide the batch or carry it into a new view, its bodies are looked for again.
+        self.missing.remove(&digest);
+        true
+    }
+
     /// Requests whose bodies this slot is waiting for.
     pub(crate) fn missing_bodies(&self) -> BTreeSet<RequestDigest> {
         self.missing.values().flatten().copied().collect()
@@ -182,9 +210,13 @@ impl Slot {
     /// Records that a body of this size is available; returns true if it was the last missing one of a batch.
     pub(crate) fn take_body(&mut self, request: &RequestDigest, size: usize) -> bool {
         let (mut was_missing, mut is_last) = (false, false);
-        for missing in self.missing.values_mut() {
+        let proposed = self.proposed();
+        for (batch, missing) in &mut self.missing {
             if missing.remove(request) {
                 was_missing = true;
+                if proposed == Some(*batch) {
+                    self.proposed_bytes = self.proposed_bytes.saturating_add(size);
+                }
                 is_last |= missing.is_empty();
             }
         }

@@ -86,6 +86,28 @@ fn with_one_traitor_agreement_holds_wherever_one_walks() {
     }
 }
 
+/// A member that has complained goes on voting, and leaves the view at a moment that others choose.
+#[test]
+fn with_complaints_agreement_holds() {
+    let start = || {
+        World::with_complaints(Case {
+            size: 4,
+            traitors: vec![0],
+            leaves: None,
+            asleep: None,
+            view_changes: 2,
+        })
+    };
+    let complained = [&PREPARED[..], &LEFT, &DECIDED].concat();
+    let heard = ["0 -> 2: Complaint about 0", "2 -> 3: Complaint about 0"];
+    assert_eq!(counterexample(&explore(start().play(&complained), 2)), None);
+
+    let begun = explore(start().play(&complained).play(&heard).play(&BEGUN), 2);
+    assert_eq!(counterexample(&begun), None);
+    assert!(begun.discovery(DECIDED_IN[1]).is_some());
+    assert_eq!(counterexample(&walk(start(), 5_000)), None);
+}
+
 /// The same search must find a counterexample with one more traitor.
 #[test]
 fn with_two_traitors_a_counterexample_is_found() {

@@ -39,10 +39,10 @@ fn a_request_without_progress_makes_a_replica_call_for_a_view_in_time() {
     assert_eq!(gives_up(&mut waiting_backup()), 1 + Config::default().view_change_timeout);
 }
 
-/// Makes a backup give up on its primary, then leads it through view 1 to a batch that takes `took`
+/// Makes a backup give up on its primary, then leads it through view 1, after a `pause`, to a batch that takes `took`
 /// milliseconds from its proposal to its execution. Returns the time for which the backup then waits for the
 /// next batch.
-fn patience_after_a_batch_of(took: u64) -> u64 {
+fn patience_after_a_batch_of(took: u64, pause: u64) -> u64 {
     let council = council(4);
     let mut replica = waiting_backup();
     let begin = gives_up(&mut replica);
@@ -52,6 +52,7 @@ fn patience_after_a_batch_of(took: u64) -> u64 {
         NewView { view: View(1), view_changes: [0, 1, 3].map(change).to_vec(), pre_prepares: Vec::new() };
     let mut hear = |from, now, message| replica.step(at(now), Input::Message(id(from), message));
     hear(1, begin, Message::NewView(sign(&council, 1, new_view)));
+    let begin = begin + pause;
     let batch = batch(1, begin);
     // The primary's delay before the proposal does not show how fast the network is.
     let (proposed, end) = (begin + 900, begin + 900 + took);
@@ -72,8 +73,14 @@ fn patience_after_a_batch_of(took: u64) -> u64 {
 fn a_timeout_goes_back_as_far_as_the_batches_allow() {
     let base = Config::default().view_change_timeout;
     for (took, patience) in [(0, base), (base / 2, base), (base / 2 + 1, 2 * base), (base, 2 * base)] {
-        assert_eq!(patience_after_a_batch_of(took), patience, "after a batch that took {took} ms");
+        assert_eq!(patience_after_a_batch_of(took, 0), patience, "after a batch that took {took} ms");
     }
+}
+
+#[test]
+fn batches_that_look_slow_do_not_keep_a_timeout_doubled() {
+    let base = Config::default().view_change_timeout;
+    assert_eq!([60, 64].map(|pause| patience_after_a_batch_of(base, pause * base)), [2 * base, base]);
 }
 
 /// The process may have been stopped. The others may have continued, and their messages may be waiting.

@@ -6,7 +6,6 @@ use super::{Decision, Refusal, Replica, Wanted};
 use crate::{
     Batch, BatchDigest, BatchTime, Evidence, Message, Now, Phase, Recipient, Record, ReplicaId,
     RequestDigest, Sequence, Signed, Vote,
-    requests::Removed,
     slot::{Offered, Proposal, ProposalState},
 };
 
@@ -14,7 +13,7 @@ impl Replica {
     pub(super) fn on_requests(&mut self, requests: &[(RequestDigest, usize)]) {
         let slack = 4 * self.config.max_batch_requests;
         for (digest, size) in requests {
-            self.requests.insert(*digest, *size, self.now.elapsed, slack);
+            self.requests.insert(None, *digest, *size, self.now.elapsed, slack);
         }
         self.on_held(requests);
     }
@@ -22,12 +21,17 @@ impl Replica {
     /// Handles bodies that are available now. A size is 0 if the body was in the log already.
     pub(super) fn on_held(&mut self, bodies: &[(RequestDigest, usize)]) {
         let mut complete = BTreeSet::new();
+        let mut waiting = Vec::new();
         for (sequence, slot) in self.slots.iter_mut().filter(|(_, slot)| slot.misses_any()) {
+            waiting.push(*sequence);
             for (digest, size) in bodies {
                 if slot.take_body(digest, *size) {
                     complete.insert(*sequence);
                 }
             }
+        }
+        for sequence in waiting {
+            self.refuse_oversized(sequence);
         }
         for sequence in &complete {
             self.try_accept_from(*sequence);
@@ -181,6 +185,9 @@ impl Replica {
         let (decided, decided_otherwise) = (slot.decided.is_some(), slot.decided_otherwise(digest));
         let mut is_timely = true;
         if !inherited && !decided {
+            if self.last_open().is_some_and(|last| sequence > last) {
+                return false;
+            }
             let Some(earlier) = self.time_before(sequence) else { return false };
             is_timely = self.is_timely(batch.time, earlier, since);
         }
@@ -194,7 +201,7 @@ impl Replica {
         // Also called for decided batches: the batch itself may have arrived last, and nothing may be
         // delivered without its bodies.
         let lacks = self.lacks_bodies(sequence, digest);
-        if lacks && !decided {
+        if self.refuse_oversized(sequence) || (lacks && !decided) {
             return false;
         }
         self.accept(sequence, batch);
@@ -327,6 +334,9 @@ impl Replica {
     pub(super) fn deliver(&mut self) {
         while self.deliver_next() {
             self.try_accept_from(self.delivered.next());
+            if let Some(last) = self.last_open() {
+                self.try_accept_from(last);
+            }
             // A new view does not need the batches that are now executed.
             self.begin_as_primary();
         }
@@ -352,11 +362,7 @@ impl Replica {
         self.delivered_time = batch.time_after(self.delivered_time);
         self.delivered = sequence;
         self.next_proposal = self.next_proposal.max(sequence.next());
-        let mut removed = Removed::default();
-        for request in &batch.requests {
-            removed += self.requests.remove(request);
-        }
-        self.note_delivery(removed, was_copied);
+        self.note_delivery(&batch.requests, was_copied);
         self.ready.records.push(Record::Decided(batch.clone(), proof.clone()));
         self.ready.decisions.push(Decision { sequence, time: self.delivered_time, batch, proof });
         true
@@ -385,8 +391,20 @@ impl Replica {
             return !missing.is_empty();
         }
         let Some(batch) = slot.batch(&digest) else { return false };
-        let missing: BTreeSet<_> =
-            batch.requests.iter().filter(|request| !self.requests.contains(request)).copied().collect();
+
+        let mut missing = BTreeSet::new();
+        let mut bytes = 0_usize;
+        for request in &batch.requests {
+            if let Some(size) = self.requests.size_of(request) {
+                bytes = bytes.saturating_add(size);
+            } else {
+                missing.insert(*request);
+            }
+        }
+        if slot.proposed() == Some(digest) {
+            slot.proposed_bytes = bytes;
+        }
+
         let lacks = !missing.is_empty();
         if lacks {
             self.ready.wanted.push(Wanted { requests: missing.iter().copied().collect(), ask });
@@ -448,6 +466,12 @@ impl Replica {
 
     pub(super) fn on_batch(&mut self, sequence: Sequence, batch: Batch) {
         let wanted = self.slots.get(&sequence).and_then(super::Slot::wanted_batch);
+        // Hashing is the costly part, so it comes last.
+        let may_be_wanted = wanted.is_some() || self.valid_calls().next().is_some();
+        if !may_be_wanted || batch.requests.len() > self.config.max_batch_requests {
+            return self.refuse(Refusal::Unasked);
+        }
+
         let digest = batch.digest();
         if wanted != Some(digest) {
             if !self.is_called_for(sequence, digest) {

@@ -1,40 +1,50 @@
 //! Supervision of the primary: the progress that it must make to remain primary (section 4.4 of the TOCS
 //! paper, with additions).
 //!
-//! Only requests that are waiting here count, so a primary gains nothing by ordering old requests again.
-//! While some are waiting, it must execute
+//! Only requests that are waiting here and were [forwarded](super::fairness) count, so a primary gains nothing by
+//! ordering old requests again. It must execute one of them within each timeout, and from every lane
 //!
-//! - one of them within each timeout,
 //! - within two timeouts all that were waiting at the beginning of that time, or a fair share of a full
 //!   batch,
-//! - the oldest one within eight timeouts of its becoming the oldest, and before too many later ones.
+//! - the oldest one within eight timeouts of its becoming the oldest,
+//! - each one within [a maximum wait](Replica::max_wait) if the lane is a member's, and otherwise before too many
+//!   later ones.
 //!
 //! These clocks stand still while this replica copies batches that were decided without it.
 
-use super::{Mode, Replica, ViewChangeReason};
-use crate::{Config, Epoch, Sequence, View, requests::Removed};
+use alloc::collections::BTreeMap;
+
+use super::{
+    Mode, Replica, ViewChangeReason,
+    watch::{MARK_INTERVAL, Watch},
+};
+use crate::{
+    Epoch, RequestDigest, Sequence, View,
+    requests::{Amount, Lane, Source},
+};
 
 /// A primary whose queue exceeds one batch must execute at least the full batch divided by this number within
 /// two timeouts. A full batch is not required, because members may have different batch limits.
 const FAIR_SHARE: usize = 4;
-/// Number of timeouts for which the oldest request may wait, however many others are executed meanwhile.
-/// Members receive requests in different orders, so it need not be the primary's oldest.
-const OLDEST_TIMEOUTS: u64 = 8;
+/// Number of timeouts after which a doubled timeout is halved, however long batches take.
+const DECAY_TIMEOUTS: u64 = 32;
+/// Factor by which the maximum wait of an overloaded lane grows with each view.
+const OVERLOAD_FACTOR: u64 = 8;
 
 /// The progress timer and the current timeout.
 #[derive(Clone, Hash, Debug, Default)]
 pub(super) struct Progress {
     /// Start of the current wait: time since which requests are waiting and none of them was executed.
     idle_since: Option<u64>,
-    goal: Option<Goal>,
-    /// Arrival number of the oldest waiting request, and the time at which it became the oldest.
-    oldest: Option<(u64, u64)>,
+    watches: BTreeMap<Source, Watch>,
     /// Time at which the application received the decision that it is executing. The primary is not
     /// responsible for the duration of the execution.
     delivered_at: u64,
     /// Number of times that the timeout is doubled. It increases by one with each view change, and decreases
     /// as far as the execution times of batches allow.
     doublings: u32,
+    /// Time at which the timeout was last doubled, or halved because of its age.
+    doubled_at: u64,
     /// Number of this replica's calls for a new view, and the reason for the last one.
     pub(super) calls: (u64, Option<ViewChangeReason>),
     /// This replica's last complaint.
@@ -43,35 +53,27 @@ pub(super) struct Progress {
     pub(super) complaints: u64,
 }
 
-/// Requests that must be executed within two timeouts.
-#[derive(Clone, Hash, Debug)]
-struct Goal {
-    since: u64,
-    /// Arrival number below which all requests belong to the goal.
-    before: u64,
-    /// All requests executed since the goal was set, of those that were waiting here.
-    executed: Removed,
-}
-
 impl Progress {
     /// Resets the expectations when a view or epoch ends. The timeout is kept.
-    pub(super) const fn stop(&mut self) {
+    pub(super) fn stop(&mut self) {
         self.idle_since = None;
-        self.goal = None;
-        self.oldest = None;
+        self.watches.clear();
     }
 
     /// Resets the expectations and the timeout.
-    pub(super) const fn reset(&mut self) {
+    pub(super) fn reset(&mut self) {
         self.stop();
         self.doublings = 0;
     }
 
     /// Extends all deadlines by the time from `from` to `now`, which the primary could not use.
     fn grant(&mut self, from: u64, now: u64) {
-        let oldest = self.oldest.iter_mut().map(|(_, since)| since);
-        let since = self.idle_since.iter_mut().chain(self.goal.iter_mut().map(|goal| &mut goal.since));
-        since.chain(oldest).for_each(|since| *since += now.saturating_sub(from.max(*since)));
+        if from >= now {
+            return;
+        }
+        for since in self.watches.values_mut().flat_map(Watch::starts).chain(&mut self.idle_since) {
+            *since += now.saturating_sub(from.max(*since));
+        }
     }
 }
 
@@ -87,6 +89,7 @@ impl Replica {
     }
 
     pub(super) fn lengthen_timeout(&mut self) {
+        self.progress.doubled_at = self.now.elapsed;
         if self.timeout() < self.config.max_view_change_timeout {
             self.progress.doublings += 1;
         }
@@ -110,23 +113,42 @@ impl Replica {
         self.progress.doublings = enough.unwrap_or(self.progress.doublings);
     }
 
-    /// Records that a decision was passed to the application. `removed` are its requests that were waiting
-    /// here.
-    pub(super) fn note_delivery(&mut self, removed: Removed, was_copied: bool) {
-        if was_copied {
-            self.requests.excuse_overtaking(removed.requests);
+    /// Halves a timeout that has been doubled for long. A faulty primary can make every batch look slow, by proposing
+    /// it early and withholding a body or a vote.
+    fn decay_timeout(&mut self) {
+        let age = self.now.elapsed.saturating_sub(self.progress.doubled_at);
+        if self.progress.doublings > 0 && age >= self.timeout().saturating_mul(DECAY_TIMEOUTS) {
+            self.progress.doublings -= 1;
+            self.progress.doubled_at = self.now.elapsed;
         }
+    }
+
+    /// Removes the requests of a decision that is passed to the application, and credits them to their lanes.
+    pub(super) fn note_delivery(&mut self, requests: &[RequestDigest], was_copied: bool) {
+        let mut has_moved = false;
+        for (source, lane) in self.requests.lanes.iter_mut().filter(|(_, lane)| !lane.is_empty()) {
+            let mut removed = Amount::default();
+            for request in requests {
+                removed += lane.remove(request);
+            }
+            if was_copied {
+                lane.excuse_overtaking(removed.requests);
+            }
+            if let Some(watch) = self.progress.watches.get_mut(source) {
+                watch.executed += removed;
+            }
+            has_moved |= removed.requests > 0;
+        }
+
         self.progress.delivered_at = self.now.elapsed;
-        if removed.requests > 0 || self.requests.is_empty() {
+        if has_moved || !self.requests.any_forwarded() {
             self.progress.idle_since = None;
-        }
-        if let Some(goal) = &mut self.progress.goal {
-            goal.executed += removed;
         }
     }
 
     pub(super) fn note_execution(&mut self, sequence: Sequence) {
         self.shorten_timeout(sequence);
+        self.decay_timeout();
         self.progress.grant(self.progress.delivered_at, self.now.elapsed);
     }
 
@@ -145,7 +167,7 @@ impl Replica {
         if self.epoch.ending.is_some() {
             return false;
         }
-        !self.requests.is_empty()
+        self.requests.any_forwarded()
             || self.slots.range(self.delivered.next()..).any(|(_, slot)| slot.proposal.is_some())
     }
 
@@ -172,11 +194,31 @@ impl Replica {
 
     /// Returns the time at which the primary will have left out a request, or all but a few, for too long.
     fn starvation_deadline(&self) -> Option<u64> {
-        let after = |since: u64, timeouts: u64| since.saturating_add(timeouts.saturating_mul(self.timeout()));
-        let overtaken = self.requests.starved_since().map(|since| after(since, 2));
-        let goal = self.progress.goal.as_ref().map(|goal| after(goal.since, 2));
-        let oldest = self.progress.oldest.map(|(_, since)| after(since, OLDEST_TIMEOUTS));
-        [overtaken, goal, oldest].into_iter().flatten().min()
+        let timeout = self.timeout();
+        let overtaken = self.requests.lanes.get(&None).and_then(Lane::starved_since);
+        let overtaken = overtaken.map(|since| since.saturating_add(timeout.saturating_mul(2)));
+        let watches = self.progress.watches.iter();
+        watches.map(|(source, watch)| watch.deadline(timeout, self.max_wait(*source))).chain(overtaken).min()
+    }
+
+    /// Returns the time within which the primary must execute each forwarded request of a lane.
+    ///
+    /// A backup can't tell a primary that throttles a lane from one that is overloaded, so it tries the next. If f + 1
+    /// have failed, an honest one was among them: the lane gets more time until it has caught up.
+    fn max_wait(&self, source: Source) -> u64 {
+        let is_judged = source.is_some() && self.primary() != self.voter.id;
+        let Some(lane) = self.requests.lanes.get(&source).filter(|_| is_judged) else { return u64::MAX };
+        let overloaded_views = self.council.max_faulty()..lane.late_views;
+        let usual = self.config.view_change_timeout.saturating_mul(2);
+        overloaded_views.fold(usual, |wait, _| wait.saturating_mul(OVERLOAD_FACTOR)).max(self.timeout())
+    }
+
+    /// Records which lanes are behind at the end of a view.
+    pub(super) fn note_late_lanes(&mut self) {
+        let late = self.config.view_change_timeout.saturating_mul(2).saturating_sub(MARK_INTERVAL);
+        for lane in self.requests.lanes.values_mut() {
+            lane.late_views += usize::from(lane.age(self.now.elapsed) >= late);
+        }
     }
 
     /// Extends all deadlines if this replica is stepped late, because it was stopped or lacked processor
@@ -194,13 +236,14 @@ impl Replica {
 
     pub(super) fn watch_progress(&mut self) {
         let now = self.now.elapsed;
+        self.skip_needless_forwarding();
         if !self.is_waiting_for_progress() || !self.has_quorum() {
             self.progress.stop();
         } else if self.progress.idle_since.is_none() {
             self.progress.idle_since = Some(now);
             self.next_status = self.next_status.min(now + self.config.status_interval);
         }
-        self.set_goal();
+        self.watch_lanes();
         if self.progress_deadline().is_some_and(|deadline| deadline <= now) {
             let is_starved = self.starvation_deadline().is_some_and(|deadline| deadline <= now);
             let reason = match self.mode {
@@ -212,27 +255,25 @@ impl Replica {
         }
     }
 
-    /// Sets the next goal if there is none or the last one is reached.
-    fn set_goal(&mut self) {
-        let oldest = self.requests.oldest().filter(|_| self.progress.idle_since.is_some());
-        if self.progress.oldest.map(|(arrival, _)| arrival) != oldest {
-            self.progress.oldest = oldest.map(|arrival| (arrival, self.now.elapsed));
-        }
-        let is_open = |goal: &Goal| {
-            oldest.is_some_and(|oldest| oldest < goal.before) && !is_fair_share(&self.config, goal.executed)
+    /// Brings the timers of all lanes up to date.
+    fn watch_lanes(&mut self) {
+        let now = self.now.elapsed;
+        let parts = FAIR_SHARE * self.requests.busy().count().max(1);
+        let share = Amount {
+            requests: self.config.max_batch_requests / parts,
+            bytes: self.config.max_batch_bytes / parts,
         };
-        if !self.progress.goal.as_ref().is_some_and(is_open) {
-            self.progress.goal = oldest.map(|_| Goal {
-                since: self.now.elapsed,
-                before: self.requests.next_arrival(),
-                executed: Removed::default(),
-            });
+
+        for (source, lane) in &mut self.requests.lanes {
+            if lane.age(now) < self.config.view_change_timeout {
+                lane.late_views = 0;
+            }
+            if let Some(oldest) = lane.oldest_forwarded().filter(|_| self.progress.idle_since.is_some()) {
+                let watch = self.progress.watches.entry(*source).or_insert_with(|| Watch::new(now));
+                watch.update(lane, oldest, share, now);
+            } else {
+                self.progress.watches.remove(source);
+            }
         }
     }
-}
-
-const fn is_fair_share(config: &Config, executed: Removed) -> bool {
-    executed.requests > 0
-        && (executed.requests >= config.max_batch_requests / FAIR_SHARE
-            || executed.bytes >= config.max_batch_bytes / FAIR_SHARE)
 }

@@ -76,6 +76,9 @@ impl Replica {
     fn move_to(&mut self, view: View) {
         if view != self.view {
             self.peers.complainers.clear();
+            if self.is_active() {
+                self.note_late_lanes();
+            }
         }
         self.view = view;
     }
@@ -175,7 +178,7 @@ impl Replica {
     }
 
     /// Returns the calls with which this replica, as primary, may begin the view.
-    fn valid_calls(&self) -> impl Iterator<Item = &Signed<ViewChange>> {
+    pub(super) fn valid_calls(&self) -> impl Iterator<Item = &Signed<ViewChange>> {
         let begins = self.is_changing_view() && self.primary() == self.voter.id;
         let is_valid = |call: &&Call| call.view() == self.view && call.certificates == Certificates::Valid;
         self.view_changes.values().filter(move |_| begins).filter(is_valid).map(|call| &call.change)

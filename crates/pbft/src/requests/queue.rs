@@ -66,13 +66,16 @@ impl<T> Queue<T> {
         true
     }
 
-    fn find(&self, digest: &RequestDigest) -> Option<usize> {
+    /// Returns the number of items and gaps before an item.
+    pub(super) fn find(&self, digest: &RequestDigest) -> Option<usize> {
         let is_it = |position: &usize| self.places[position.wrapping_sub(self.front)].digest == *digest;
         Some(self.positions.find(self.hasher.hash_one(digest.0.halves()), is_it)?.wrapping_sub(self.front))
     }
 
-    pub(super) fn contains(&self, digest: &RequestDigest) -> bool {
-        self.find(digest).is_some()
+    /// Returns an item with its arrival number.
+    pub(super) fn get(&self, digest: &RequestDigest) -> Option<(u64, &T)> {
+        let place = &self.places[self.find(digest)?];
+        Some((place.arrival, place.item.as_ref()?))
     }
 
     pub(super) fn get_mut(&mut self, digest: &RequestDigest) -> Option<&mut T> {
@@ -153,7 +156,7 @@ mod tests {
             for (is_push, name) in steps {
                 let (digest, arrival) = (RequestDigest(Digest::of(&[name])), queue.next_arrival());
                 let known = list.iter().position(|(_, other)| *other == digest);
-                prop_assert_eq!(queue.contains(&digest), known.is_some());
+                prop_assert_eq!(queue.get(&digest).is_some(), known.is_some());
                 if is_push || name == 0 {
                     prop_assert_eq!(queue.push(digest, arrival), known.is_none());
                     list.extend(known.is_none().then_some((arrival, digest)));

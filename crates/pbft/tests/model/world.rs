@@ -138,6 +138,7 @@ impl fmt::Display for Envelope {
             Message::Epoch(link) => write!(f, "Epoch ends with {}", link.sequence())?,
             Message::FetchBatch(sequence, _) => write!(f, "FetchBatch {sequence}")?,
             Message::Batch(sequence, batch) => write!(f, "Batch {} at {sequence}", name(batch.digest()))?,
+            Message::Complaint(_, view) => write!(f, "Complaint about {view}")?,
             other => write!(f, "{other:?}")?,
         }
         if self.epoch > Epoch(0) { write!(f, " of epoch {}", self.epoch) } else { Ok(()) }
@@ -235,6 +236,21 @@ impl fmt::Display for Step {
 
 impl World {
     pub(crate) fn new(case: Case) -> Self {
+        Self::linked(case, Input::Connected)
+    }
+
+    /// Like `new`, with members that complain before they leave a view. Traitors may complain about any view.
+    pub(crate) fn with_complaints(case: Case) -> Self {
+        let mut world = Self::linked(case, Input::ConnectedWithComplaints);
+        for traitor in world.case.traitors.clone() {
+            for view in (0..world.case.view_changes).map(View) {
+                world.post(traitor, Epoch(0), Recipient::All, &Message::Complaint(Epoch(0), view));
+            }
+        }
+        world
+    }
+
+    fn linked(case: Case, connected: fn(ReplicaId) -> Input) -> Self {
         let config = Config {
             max_in_flight: 2,
             max_batch_requests: 1,
@@ -245,8 +261,9 @@ impl World {
         let honest = (0..case.size).filter(|i| !case.traitors.contains(i));
         let members = honest.map(|i| {
             let mut replica = Replica::new(config, council(case.size), key(i)).unwrap();
+            replica.limit_proposals();
             for other in (0..case.size).filter(|other| *other != i) {
-                replica.step(at(0), Input::Connected(id(other)));
+                replica.step(at(0), connected(id(other)));
             }
             (i, Member { fingerprint: fingerprint(&replica), replica: Arc::new(replica) })
         });
