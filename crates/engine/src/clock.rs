@@ -38,7 +38,7 @@ impl Clock {
     pub fn instant(&self, elapsed: u64) -> Instant {
         // Limit the delay, so that the sum can't overflow. A timer that far away never matters.
         let year = 365 * 24 * 60 * 60 * 1_000;
-        self.start + std::time::Duration::from_millis(elapsed.min(year))
+        self.start + std::time::Duration::from_millis(elapsed.min(self.elapsed().saturating_add(year)))
     }
 }
 
@@ -46,4 +46,21 @@ impl Clock {
 pub fn unix_millis() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn timers_lie_ahead_after_years() {
+        // Some systems have no instants before they booted.
+        let now = Instant::now();
+        let clock = Clock { start: now.checked_sub(Duration::from_hours(20_000)).unwrap_or(now), wall: 0 };
+        for deadline in [clock.elapsed() + 1_000, u64::MAX] {
+            assert!(clock.instant(deadline) > now);
+        }
+    }
 }

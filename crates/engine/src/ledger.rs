@@ -189,6 +189,10 @@ impl Ledger for StoredLedger {
         self.reader.put_checkpoint(size, note).map_err(ledger_error)
     }
 
+    fn refresh(&mut self, size: TreeSize, note: &str) {
+        self.reader.refresh_checkpoint(size, note);
+    }
+
     fn certified(&self) -> TreeSize {
         self.certified
     }

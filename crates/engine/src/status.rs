@@ -181,7 +181,7 @@ pub struct MemberStatus {
     pub name: String,
     /// True if there is a link to the member, and for the node itself.
     pub connected: bool,
-    /// Number of sequence numbers by which it is behind the most advanced member; null if it never reported.
+    /// Number of sequence numbers by which it is behind this node or f + 1 members; null if it never reported.
     pub lag: Option<u64>,
     /// Milliseconds since its last frame; null if there was none since the start, 0 for the node itself.
     pub silence: Option<u64>,
@@ -285,7 +285,7 @@ impl Detail {
             Standing::Newcomer => "newcomer",
             Standing::Former => "former member",
         };
-        let furthest = ids.iter().filter_map(|id| executed(*id)).max().unwrap_or(0);
+        let furthest = replica.reached().0;
         let members: Vec<MemberStatus> = ids
             .iter()
             .map(|id| {

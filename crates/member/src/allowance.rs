@@ -18,6 +18,8 @@ const COMMITMENTS: (u64, u64) = (100, 2_000);
 /// Changes of the council that a member may submit: per second, and as a burst. Judging one takes a signature
 /// check for each of its signers.
 const CHANGES: (u64, u64) = (1, 16);
+/// Renewed cosignatures that a member may send: per second, and as a burst.
+const REFRESHES: (u64, u64) = (1, 4);
 /// Times that all waiting entries are sent to a member whose link comes up: per second, and as a burst.
 const GREETINGS: (u64, u64) = (1, 8);
 
@@ -30,7 +32,9 @@ pub(super) struct Allowance {
     asked_checkpoints: Budget,
     sent_checkpoints: Budget,
     commitments: Budget,
+    forwarded_commitments: Option<Budget>,
     changes: Budget,
+    refreshes: Budget,
     greetings: Budget,
     /// Number and total bytes of the entries accepted from a node that has left the council.
     handed_over: (usize, usize),
@@ -48,7 +52,9 @@ impl Allowance {
             asked_checkpoints: budget(CHECKPOINTS, now),
             sent_checkpoints: budget(CHECKPOINTS, now),
             commitments: budget(COMMITMENTS, now),
+            forwarded_commitments: None,
             changes: budget(CHANGES, now),
+            refreshes: budget(REFRESHES, now),
             greetings: budget(GREETINGS, now),
             handed_over: (0, 0),
         }
@@ -102,8 +108,19 @@ impl Allowance {
         takes(&mut self.commitments, 1, now)
     }
 
+    /// Returns true if a backup may forward another commitment to this primary. Each `faulty` member may have spent its
+    /// allowance at that backup alone, and a refusal would look like censorship.
+    pub(super) fn may_forward_commitment(&mut self, faulty: u64, now: u64) -> bool {
+        let new = || Budget::new(faulty * COMMITMENTS.0, faulty * COMMITMENTS.1, now);
+        takes(self.forwarded_commitments.get_or_insert_with(new), 1, now)
+    }
+
     pub(super) fn may_hand_in_change(&mut self, now: u64) -> bool {
         takes(&mut self.changes, 1, now)
+    }
+
+    pub(super) fn may_refresh(&mut self, now: u64) -> bool {
+        takes(&mut self.refreshes, 1, now)
     }
 
     pub(super) fn may_be_greeted(&mut self, now: u64) -> bool {

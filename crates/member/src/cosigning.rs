@@ -10,12 +10,12 @@ use std::{
     sync::Arc,
 };
 
-use jurat_crypto::{Digest, KeyUse, Seed, Signature, SigningKey, Vkey};
+use jurat_crypto::{Digest, KeyUse, Seed, Signature, SignatureType, SigningKey, Vkey};
 use jurat_log::{Checkpoint, Cosignature, Note, NoteSignature, NoteText, TreeSize, UnixSeconds};
 use jurat_pbft::ReplicaId;
 use serde::{Deserialize, Serialize};
 
-use super::{Record, electorate::Electorate};
+use super::{Member, Record, electorate::Electorate};
 
 /// Maximum number of sizes that wait for their quorum, and of signatures per member that arrive before the
 /// batch was executed here.
@@ -37,6 +37,14 @@ pub struct MemberSignatures {
 }
 
 impl MemberSignatures {
+    /// Returns the member's log signature and cosignature as lines of a note, if both [hold](holds_strictly).
+    pub(super) fn verified_lines(&self, text: &NoteText, member: &Member) -> Option<[NoteSignature; 2]> {
+        let log = NoteSignature::by(&member.log, &self.log.to_bytes());
+        let cosignature = NoteSignature::by(&member.cosign, &self.cosignature_bytes());
+        (holds_strictly(&log, text, &member.log) && holds_strictly(&cosignature, text, &member.cosign))
+            .then_some([log, cosignature])
+    }
+
     fn cosignature_bytes(&self) -> [u8; 72] {
         let mut bytes = [0; 72];
         bytes[..8].copy_from_slice(&self.time.to_be_bytes());
@@ -45,10 +53,26 @@ impl MemberSignatures {
     }
 }
 
+/// Returns true if a line holds without the cofactor, and so under every rule for Ed25519. Other readers, such as Go's
+/// `note.Open`, refuse a whole note if one line by a known key fails their rule.
+fn holds_strictly(line: &NoteSignature, text: &NoteText, key: &Vkey) -> bool {
+    let signed = match key.kind() {
+        SignatureType::Ed25519 => line.bytes().try_into().ok().map(|bytes| (text.to_string(), bytes)),
+        SignatureType::CosignatureV1 => Cosignature::from_bytes(line.bytes())
+            .map(|of| (format!("cosignature/v1\ntime {}\n{text}", of.time()), of.signature().to_bytes())),
+    };
+    let Some((message, signature)) = signed else { return false };
+    let signature = ed25519_dalek::Signature::from_bytes(&signature);
+    ed25519_dalek::VerifyingKey::from_bytes(key.key().as_bytes())
+        .is_ok_and(|key| key.verify_strict(message.as_bytes(), &signature).is_ok())
+}
+
 /// A checkpoint that has no quorum of signatures yet.
 #[derive(Debug)]
 struct Pending {
     text: NoteText,
+    /// The checkpoint, while this member waits with its signatures until clocks are compared.
+    unsigned: Option<Checkpoint>,
     /// The members of the epoch in which the log grew to this size. Only their signatures count.
     electorate: Arc<Electorate>,
     /// Verified signatures.
@@ -94,9 +118,6 @@ pub(super) struct Cosigning {
     /// Signatures for sizes that this member has not reached yet.
     early: BTreeMap<ReplicaId, BTreeMap<u64, MemberSignatures>>,
     certified: TreeSize,
-    /// Members that have sent an invalid signature. Their signatures are verified one by one, since a single
-    /// invalid one fails a whole batch.
-    distrusted: BTreeSet<ReplicaId>,
     /// Number of checkpoints that have waited for each connected member since it last sent any signatures.
     missed: BTreeMap<ReplicaId, u8>,
     /// Invalid signatures of members since the last [`take_refused`](Self::take_refused).
@@ -123,7 +144,6 @@ impl Cosigning {
             pending: BTreeMap::new(),
             early: BTreeMap::new(),
             certified: TreeSize::EMPTY,
-            distrusted: BTreeSet::new(),
             missed: BTreeMap::new(),
             refused: 0,
         }
@@ -219,6 +239,7 @@ impl Cosigning {
         let (size, text) = (checkpoint.size(), checkpoint.to_text());
         let pending = Pending {
             text,
+            unsigned: None,
             electorate,
             signatures: BTreeMap::new(),
             unchecked: BTreeMap::new(),
@@ -236,6 +257,18 @@ impl Cosigning {
             early.extend(up_to.into_values().filter(|s| s.size == size.value()).map(|s| (*member, s)));
         }
         early
+    }
+
+    /// Keeps a pending checkpoint that this member will sign later.
+    pub(super) fn postpone(&mut self, checkpoint: Checkpoint) {
+        if let Some(pending) = self.pending.get_mut(&checkpoint.size()) {
+            pending.unsigned = Some(checkpoint);
+        }
+    }
+
+    /// Returns the postponed checkpoints that are still pending, smallest first.
+    pub(super) fn take_postponed(&mut self) -> Vec<Checkpoint> {
+        self.pending.values_mut().filter_map(|pending| pending.unsigned.take()).collect()
     }
 
     /// Records that a member has sent signatures or connected anew, so that it is worth waiting for.
@@ -268,7 +301,7 @@ impl Cosigning {
         }
     }
 
-    /// Adds another member's signatures on a pending checkpoint. They are checked together with the others'.
+    /// Adds another member's signatures on a pending checkpoint. They are checked once a quorum has signed.
     pub(super) fn take(&mut self, member: ReplicaId, signatures: MemberSignatures) {
         let pending = TreeSize::new(signatures.size).ok().and_then(|size| self.pending.get_mut(&size));
         if let Some(pending) = pending {
@@ -318,9 +351,7 @@ impl Cosigning {
         for member in awaited {
             *self.missed.entry(member).or_default() += 1;
         }
-        let forgers = pending.check(&self.distrusted);
-        self.refused += forgers.len() as u64;
-        self.distrusted.extend(forgers);
+        self.refused += pending.check();
         if pending.signatures.len() < quorum {
             pending.quorum_since = None;
             return Progress::Open;
@@ -338,7 +369,7 @@ impl Cosigning {
         let (size, pending) = self.pending.iter().find(|(_, pending)| pending.text == *note.text())?;
         let signed = |key: &Vkey| {
             let line = note.signatures().iter().find(|line| line.is_by(key))?;
-            line.verify(&pending.text, key).is_ok().then(|| line.clone())
+            holds_strictly(line, &pending.text, key).then(|| line.clone())
         };
         let members = || pending.electorate.members();
         let mut logs = members().filter_map(|member| signed(&member.log));
@@ -362,38 +393,22 @@ impl Pending {
             || self.forgers.contains(&member)
     }
 
-    /// Checks the unchecked signatures, together if they can be, and returns the members whose do not hold.
-    fn check(&mut self, distrusted: &BTreeSet<ReplicaId>) -> Vec<ReplicaId> {
-        let unchecked = std::mem::take(&mut self.unchecked);
-        let (alone, together): (BTreeMap<_, _>, _) =
-            unchecked.into_iter().partition(|(member, _)| distrusted.contains(member));
-        let mut forgers = Vec::new();
-        let mut sort = |pending: &mut Self, signed: BTreeMap<ReplicaId, MemberSignatures>, hold: bool| {
-            for (member, signatures) in signed {
-                if hold || pending.holds([(&member, &signatures)]) {
-                    pending.signatures.insert(member, signatures);
-                } else {
-                    pending.forgers.insert(member);
-                    forgers.push(member);
-                }
+    /// Checks the unchecked signatures, and returns the number of members whose do not hold.
+    fn check(&mut self) -> u64 {
+        let known = self.forgers.len();
+        for (id, signatures) in std::mem::take(&mut self.unchecked) {
+            if self
+                .electorate
+                .member(id)
+                .and_then(|member| signatures.verified_lines(&self.text, member))
+                .is_some()
+            {
+                self.signatures.insert(id, signatures);
+            } else {
+                self.forgers.insert(id);
             }
-        };
-        let all_hold = self.holds(&together);
-        sort(self, together, all_hold);
-        sort(self, alone, false);
-        forgers
-    }
-
-    /// True if both signatures of each of these members hold.
-    fn holds<'a>(&self, signed: impl IntoIterator<Item = (&'a ReplicaId, &'a MemberSignatures)>) -> bool {
-        let mut lines = Vec::new();
-        for (member, signatures) in signed {
-            let Some(keys) = self.electorate.member(*member) else { return false };
-            lines.push((NoteSignature::by(&keys.log, &signatures.log.to_bytes()), &keys.log));
-            lines.push((NoteSignature::by(&keys.cosign, &signatures.cosignature_bytes()), &keys.cosign));
         }
-        let lines: Vec<_> = lines.iter().map(|(line, key)| (line, *key)).collect();
-        NoteSignature::verify_together(&self.text, &lines).is_ok()
+        (self.forgers.len() - known) as u64
     }
 
     /// Creates the certified note: the log signature of the first signer, all cosignatures in the order of

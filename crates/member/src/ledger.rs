@@ -60,6 +60,12 @@ pub trait Ledger {
     /// Stores a checkpoint that a quorum has cosigned.
     fn certify(&mut self, size: TreeSize, note: &str) -> Result<(), LedgerError>;
 
+    /// Offers the largest certified checkpoint with later cosignatures, for readers that ask how fresh the log is.
+    /// Receipts must keep the stored one, whose dates are the closer bound.
+    fn refresh(&mut self, size: TreeSize, note: &str) {
+        let _ = (size, note);
+    }
+
     /// Size of the largest stored checkpoint.
     fn certified(&self) -> TreeSize;
 

@@ -6,7 +6,10 @@ mod copying;
 mod entries;
 mod folding;
 mod housekeeping;
+mod intake;
 mod ordering;
+mod refresh;
+mod supply;
 mod waiting_changes;
 
 use std::{
@@ -31,8 +34,8 @@ use super::{
 };
 pub(super) use changing::Ending;
 pub use changing::Standing;
-use entries::Held;
 pub use folding::{judge_attestation, judge_attestor};
+use intake::Held;
 pub use waiting_changes::Learner;
 pub(crate) use waiting_changes::WaitingChange;
 
@@ -138,6 +141,8 @@ pub struct Core<L> {
     /// Entries of decided batches that were requested together with many others, with the time to ask again and the
     /// member that was asked.
     requested: BTreeMap<Digest, (u64, ReplicaId)>,
+    /// For each backup, the members whose entries it gets with proposals, and until when.
+    supplied: BTreeMap<ReplicaId, BTreeMap<ReplicaId, u64>>,
     /// Members whose links can't keep up.
     slow_links: Vec<ReplicaId>,
     /// Remaining allowance of each member.
@@ -152,6 +157,8 @@ pub struct Core<L> {
     /// Protocol versions of links, as far as the runtime has reported them.
     versions: BTreeMap<ReplicaId, ProtocolVersion>,
     next_housekeeping: u64,
+    next_forwarding: u64,
+    refresh: refresh::Refresh,
     next_certification: Option<u64>,
     pub(super) now: Now,
     counters: Counters,
@@ -187,6 +194,7 @@ impl<L: Ledger> Core<L> {
             fetches: Vec::new(),
             checking: 0,
             requested: BTreeMap::new(),
+            supplied: BTreeMap::new(),
             slow_links: Vec::new(),
             checks: Checks::new(keys.pool_seed()),
             allowances: BTreeMap::new(),
@@ -196,6 +204,8 @@ impl<L: Ledger> Core<L> {
             heard: BTreeMap::new(),
             versions: BTreeMap::new(),
             next_housekeeping: 0,
+            next_forwarding: 0,
+            refresh: refresh::Refresh::default(),
             next_certification: None,
             now: Now::default(),
             counters: Counters::default(),
@@ -223,6 +233,7 @@ impl<L: Ledger> Core<L> {
         self.execute_decisions(EXECUTED_AT_ONCE);
         self.send_fetches();
         self.offer_changes();
+        self.forward_overdue();
         self.keep_house();
         self.certify();
     }
@@ -237,7 +248,7 @@ impl<L: Ledger> Core<L> {
             }
             Event::Up(member) => self.on_up(member),
             Event::Down(member) => self.on_down(member),
-            Event::Signed(signatures) => self.cosigning.count_own(self.replica.id(), signatures),
+            Event::Signed(signatures) => self.on_signed(signatures),
             Event::Stored(sequence) => {
                 self.unstored.retain(|unstored, _| *unstored > sequence);
                 self.stored = self.stored.max(sequence);
@@ -279,7 +290,8 @@ impl<L: Ledger> Core<L> {
         }
         let next_fetch = self.fetches.iter().map(|(due, ..)| due + self.fetch_grace()).min();
         let deadline = self.replica.next_deadline().min(self.next_housekeeping);
-        [self.next_certification, next_fetch].into_iter().flatten().fold(deadline, u64::min)
+        let next_forwarding = (self.replica.waiting_requests() > 0).then_some(self.next_forwarding);
+        [self.next_certification, next_fetch, next_forwarding].into_iter().flatten().fold(deadline, u64::min)
     }
 
     fn halt(&mut self, halt: impl Into<Halt>) {
@@ -315,6 +327,7 @@ impl<L: Ledger> Core<L> {
             // This member's signatures count as pending only after their record is durable.
             self.effects.frames.push((Recipient::One(member), Frame::Signatures(signatures)));
         }
+        self.repeat_refresh(member);
         let now = self.now.elapsed;
         // Only members order waiting entries. A member that reconnects often receives them from the primary
         // instead.
@@ -346,7 +359,7 @@ impl<L: Ledger> Core<L> {
             waiting_entries: self.pool.len(),
             waiting_bytes: self.pool.bytes(),
             has_quorum: self.replica.has_quorum(),
-            accepts_entries: self.accepts_entries(),
+            accepts_entries: self.has_room_for(self.replica.id()),
         }
     }
 

@@ -1,4 +1,6 @@
 //! Pool of checked entries that wait to be ordered.
+//!
+//! Each entry is charged to an [`Account`]. Every member has a reserved share, which nobody else can use up.
 
 use std::{collections::BTreeMap, hash::BuildHasher as _, hint::black_box};
 
@@ -7,7 +9,67 @@ use hashbrown::{HashTable, hash_table::Entry};
 use jurat_crypto::Digest;
 use jurat_pbft::ReplicaId;
 
-use super::{CheckedEntry, EntryBytes};
+use super::{CheckedEntry, EntryBytes, Limits};
+
+/// The account that a waiting entry is charged to.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Account {
+    /// The share of the member that sent the entry first.
+    Share(ReplicaId),
+    /// Room that is lent for a batch, under this primary. The replica limits the number and size of open batches.
+    Loan(ReplicaId),
+}
+
+impl Account {
+    pub(super) const fn member(self) -> ReplicaId {
+        let (Self::Share(member) | Self::Loan(member)) = self;
+        member
+    }
+}
+
+/// The free room that a member may use beyond its reserved share.
+#[derive(Clone, Copy)]
+pub(super) enum Extra {
+    Nothing,
+    /// As much as it leaves free.
+    Half,
+    All,
+}
+
+/// A number of entries, and their total size.
+#[derive(Clone, Copy, Debug, Default)]
+struct Usage {
+    entries: usize,
+    bytes: usize,
+}
+
+/// The room that entries take, by account.
+#[derive(Debug, Default)]
+struct Accounts {
+    shares: BTreeMap<ReplicaId, Usage>,
+    lent: Usage,
+}
+
+impl Accounts {
+    fn of(&mut self, account: Account) -> &mut Usage {
+        match account {
+            Account::Share(member) => self.shares.entry(member).or_default(),
+            Account::Loan(_) => &mut self.lent,
+        }
+    }
+
+    fn charge(&mut self, account: Account, entry: &CheckedEntry) {
+        let usage = self.of(account);
+        usage.entries += 1;
+        usage.bytes += entry.bytes().0.len();
+    }
+
+    fn release(&mut self, account: Account, entry: &CheckedEntry) {
+        let usage = self.of(account);
+        usage.entries -= 1;
+        usage.bytes -= entry.bytes().0.len();
+    }
+}
 
 /// Waiting entries, by leaf hash as submitted.
 #[derive(Debug)]
@@ -16,14 +78,13 @@ pub(super) struct Pool {
     entries: HashTable<Waiting>,
     hasher: FixedState,
     bytes: usize,
-    /// Number and total size of the entries that each member was the first to send.
-    shares: BTreeMap<ReplicaId, (usize, usize)>,
+    accounts: Accounts,
 }
 
 #[derive(Debug)]
 struct Waiting {
     entry: CheckedEntry,
-    from: ReplicaId,
+    account: Account,
     since: u64,
     /// Members to which the entry was sent because it was overdue.
     sent_to: Vec<ReplicaId>,
@@ -38,17 +99,17 @@ impl Waiting {
 
 impl Pool {
     /// Creates an empty pool. Clients choose leaf hashes, so the seed of its table must be secret.
-    pub(super) const fn new(seed: u64) -> Self {
+    pub(super) fn new(seed: u64) -> Self {
         Self {
             entries: HashTable::new(),
             hasher: FixedState::with_seed(seed),
             bytes: 0,
-            shares: BTreeMap::new(),
+            accounts: Accounts::default(),
         }
     }
 
-    /// Adds an entry from a member; returns true if it is new.
-    pub(super) fn insert(&mut self, entry: CheckedEntry, from: ReplicaId, now: u64) -> bool {
+    /// Adds an entry; returns true if it is new.
+    pub(super) fn insert(&mut self, entry: CheckedEntry, account: Account, now: u64) -> bool {
         let hash = |leaf: &Digest| self.hasher.hash_one(leaf.halves());
         let place = self.entries.entry(
             hash(entry.leaf()),
@@ -56,19 +117,56 @@ impl Pool {
             |waiting| hash(waiting.entry.leaf()),
         );
         let Entry::Vacant(vacant) = place else { return false };
-        let bytes = entry.bytes().0.len();
-        self.bytes += bytes;
-        let share = self.shares.entry(from).or_default();
-        *share = (share.0 + 1, share.1 + bytes);
-        vacant.insert(Waiting { entry, from, since: now, sent_to: Vec::new() });
+        self.bytes += entry.bytes().0.len();
+        self.accounts.charge(account, &entry);
+        vacant.insert(Waiting { entry, account, since: now, sent_to: Vec::new() });
         true
     }
 
-    /// Returns true if another entry from this member fits. A member's share may be as large as the remaining
-    /// space, so that a flood by one leaves room for all others.
-    pub(super) fn has_room_for(&self, from: ReplicaId, max_entries: usize, max_bytes: usize) -> bool {
-        let (entries, bytes) = self.shares.get(&from).copied().unwrap_or_default();
-        entries < max_entries.saturating_sub(self.len()) && bytes < max_bytes.saturating_sub(self.bytes)
+    /// Returns true if another entry from one of this many `members` fits. Half of the limits is reserved in equal
+    /// parts.
+    pub(super) fn has_room_for(
+        &self,
+        from: ReplicaId,
+        extra: Extra,
+        members: usize,
+        limits: &Limits,
+    ) -> bool {
+        let fits = |share: usize, all: usize, limit: usize| {
+            share < limit / (2 * members)
+                || match extra {
+                    Extra::Nothing => false,
+                    Extra::Half => all + share < limit,
+                    Extra::All => all < limit,
+                }
+        };
+        let share = self.accounts.shares.get(&from).copied().unwrap_or_default();
+        let lent = self.accounts.lent;
+        fits(share.entries, self.len() - lent.entries, limits.max_waiting_entries)
+            && fits(share.bytes, self.bytes - lent.bytes, limits.max_waiting_bytes)
+    }
+
+    pub(super) fn account_of(&self, leaf: &Digest) -> Option<Account> {
+        self.entries.find(self.hash(leaf), |waiting| waiting.is(leaf)).map(|waiting| waiting.account)
+    }
+
+    /// Charges a waiting entry to a member's share. Returns true if it was charged otherwise.
+    pub(super) fn transfer(&mut self, leaf: &Digest, to: ReplicaId) -> bool {
+        let Some(waiting) = self.entries.find_mut(self.hash(leaf), |waiting| waiting.is(leaf)) else {
+            return false;
+        };
+        let before = std::mem::replace(&mut waiting.account, Account::Share(to));
+        self.accounts.release(before, &waiting.entry);
+        self.accounts.charge(waiting.account, &waiting.entry);
+        before != waiting.account
+    }
+
+    /// Returns the entries in lent room, each with its primary.
+    pub(super) fn loans(&self) -> BTreeMap<Digest, ReplicaId> {
+        let lent = self.entries.iter().filter(|waiting| matches!(waiting.account, Account::Loan(_)));
+        lent.take(self.accounts.lent.entries)
+            .map(|waiting| (*waiting.entry.leaf(), waiting.account.member()))
+            .collect()
     }
 
     #[inline]
@@ -93,15 +191,9 @@ impl Pool {
 
     pub(super) fn remove(&mut self, leaf: &Digest) -> Option<CheckedEntry> {
         let found = self.entries.find_entry(self.hash(leaf), |waiting| waiting.is(leaf)).ok()?;
-        let (Waiting { entry, from, .. }, _) = found.remove();
-        let bytes = entry.bytes().0.len();
-        self.bytes -= bytes;
-        if let Some(share) = self.shares.get_mut(&from) {
-            *share = (share.0 - 1, share.1 - bytes);
-            if share.0 == 0 {
-                self.shares.remove(&from);
-            }
-        }
+        let (Waiting { entry, account, .. }, _) = found.remove();
+        self.bytes -= entry.bytes().0.len();
+        self.accounts.release(account, &entry);
         Some(entry)
     }
 
@@ -132,8 +224,13 @@ impl Pool {
         now: u64,
         limit: usize,
         mut bytes: usize,
+        may_be_sent: impl Fn(&Digest, Account) -> bool,
     ) -> Vec<(Digest, EntryBytes)> {
-        let mut overdue: Vec<_> = self.entries.iter_mut().filter(|waiting| waiting.since < before).collect();
+        let mut overdue: Vec<_> = self
+            .entries
+            .iter_mut()
+            .filter(|waiting| waiting.since < before && may_be_sent(waiting.entry.leaf(), waiting.account))
+            .collect();
         overdue.sort_unstable_by_key(|waiting| (waiting.since, *waiting.entry.leaf()));
         overdue
             .into_iter()
@@ -146,15 +243,22 @@ impl Pool {
             .collect()
     }
 
+    /// Returns an entry that is about to be forwarded, and restarts its waiting time.
+    pub(super) fn restart(&mut self, leaf: Digest, now: u64) -> Option<(Digest, EntryBytes)> {
+        let waiting = self.entries.find_mut(self.hash(&leaf), |waiting| waiting.is(&leaf))?;
+        waiting.since = now;
+        Some((leaf, waiting.entry.bytes().clone()))
+    }
+
     /// Records that an overdue entry is sent to a member. Returns true if it has not crossed their link yet. The entries
     /// of this node's clients, whose sender is `own`, went to all members at once.
     pub(super) fn note_sent(&mut self, leaf: &Digest, to: ReplicaId, own: ReplicaId) -> bool {
-        let Some(Waiting { from, sent_to, .. }) =
+        let Some(Waiting { account, sent_to, .. }) =
             self.entries.find_mut(self.hash(leaf), |waiting| waiting.is(leaf))
         else {
             return false;
         };
-        let is_first = ![own, to].contains(from) && !sent_to.contains(&to);
+        let is_first = ![own, to].contains(&account.member()) && !sent_to.contains(&to);
         if is_first {
             sent_to.push(to);
         }
@@ -176,11 +280,11 @@ mod tests {
         });
         let mut pool = Pool::new(7);
         for (now, entry) in (0..).zip(&entries) {
-            pool.insert(entry.clone(), ReplicaId(0), now);
+            pool.insert(entry.clone(), Account::Share(ReplicaId(0)), now);
         }
         let bytes = entries.map(|entry| (*entry.leaf(), entry.bytes().clone()));
-        assert_eq!(pool.overdue(10, 10, 9, 3 * bytes[0].1.0.len() - 1), bytes[..2]);
-        assert_eq!(pool.overdue(10, 10, 1, usize::MAX), bytes[2..3]);
-        assert_eq!(pool.overdue(10, 10, 9, usize::MAX), bytes[3..]);
+        assert_eq!(pool.overdue(10, 10, 9, 3 * bytes[0].1.0.len() - 1, |_, _| true), bytes[..2]);
+        assert_eq!(pool.overdue(10, 10, 1, usize::MAX, |_, _| true), bytes[2..3]);
+        assert_eq!(pool.overdue(10, 10, 9, usize::MAX, |_, _| true), bytes[3..]);
     }
 }

@@ -18,6 +18,7 @@ use super::{
     electorate::Electorate,
     layout::{Reader, push_block},
     member::Ending,
+    pool::Account,
 };
 use jurat_codec as codec;
 
@@ -236,7 +237,7 @@ pub enum RecoverError {
 
 impl<L: Ledger> Core<L> {
     /// Starts a node from the content of its disk: the log with its state, and the journal written since.
-    /// Checkpoints of batches that the journal decided but did not sign are signed now. If no council has
+    /// Checkpoints of batches that the journal decided but did not sign are signed once clocks are compared. If no council has
     /// contained the node's key yet, it follows the council until one does.
     pub fn recover(
         genesis: Genesis,
@@ -292,6 +293,7 @@ impl<L: Ledger> Core<L> {
         let registry = registry.map_or_else(|| history.genesis().registry(), Ok)?;
         let journaled: BTreeSet<Sequence> = promises.iter().filter_map(decided_sequence).collect();
         let mut replica = Replica::follow(limits.consensus, council, vote, executed, promises);
+        replica.limit_proposals();
         let ready = replica.take_ready();
         let (history, electorate) = (Arc::new(history), Arc::new(electorate));
         let mut core = Self::assemble(history, electorate, limits, keys, replica, ledger, registry);
@@ -333,7 +335,7 @@ impl<L: Ledger> Core<L> {
         for (leaf, entry) in entries {
             // Most entries are in the log, and decoding an entry takes much longer than finding it.
             if self.ledger.index_of(&leaf).map_err(Halt::from)?.is_none() {
-                let own = self.replica.id();
+                let own = Account::Share(self.replica.id());
                 self.pool.insert(
                     CheckedEntry::assume_checked(leaf, entry, network, &mut self.attestors)?,
                     own,

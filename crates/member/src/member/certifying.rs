@@ -26,13 +26,9 @@ impl<L: Ledger> Core<L> {
         };
         let is_mine = electorate.member(self.replica.id()).is_some();
         let early = self.cosigning.expect(&checkpoint, electorate);
-        if is_mine
-            && let Some(time) = self.cosigning.may_sign(size, root, self.now.wall.0 / 1000)?
-            && let Some((record, signatures)) = self.cosigning.sign(&checkpoint, time)
-        {
-            self.effects.records.push(record);
-            self.effects.sealed.push(Sealed::Send(Recipient::All, Frame::Signatures(signatures.clone())));
-            self.effects.sealed.push(Sealed::Back(Event::Signed(signatures)));
+        if is_mine {
+            self.sign_postponed()?;
+            self.sign(checkpoint)?;
         }
         for (member, signatures) in early {
             self.on_signatures(member, signatures);
@@ -40,13 +36,47 @@ impl<L: Ledger> Core<L> {
         Ok(())
     }
 
+    fn sign(&mut self, checkpoint: Checkpoint) -> Result<(), Halt> {
+        let now = self.now.wall.0 / 1000;
+        let Some(time) = self.cosigning.may_sign(checkpoint.size(), *checkpoint.root(), now)? else {
+            return Ok(());
+        };
+        if self.may_date() {
+            self.send_signatures(&checkpoint, time);
+        } else {
+            self.cosigning.postpone(checkpoint);
+        }
+        Ok(())
+    }
+
+    fn sign_postponed(&mut self) -> Result<(), Halt> {
+        if !self.may_date() {
+            return Ok(());
+        }
+        self.cosigning.take_postponed().into_iter().try_for_each(|checkpoint| self.sign(checkpoint))
+    }
+
+    /// Signs a checkpoint with an allowed date. The signatures leave once their record is durable.
+    pub(super) fn send_signatures(&mut self, checkpoint: &Checkpoint, time: u64) {
+        if let Some((record, signatures)) = self.cosigning.sign(checkpoint, time) {
+            self.effects.records.push(record);
+            self.effects.sealed.push(Sealed::Send(Recipient::All, Frame::Signatures(signatures.clone())));
+            self.effects.sealed.push(Sealed::Back(Event::Signed(signatures)));
+        }
+    }
+
+    pub(super) fn on_signed(&mut self, signatures: MemberSignatures) {
+        self.on_refreshed(self.replica.id(), &signatures);
+        self.cosigning.count_own(self.replica.id(), signatures);
+    }
+
     /// Promises a date for one more cosignature on the whole log. No larger tree was signed by then, and none will get
     /// an earlier date, even if the clock is set back. `now` is in seconds since the Unix epoch. Returns `None` if the
-    /// log has a different tree.
+    /// log has a different tree, or if the other members have not confirmed this machine's clock.
     ///
     /// The date may be used once the records of the next [`take_effects`](Self::take_effects) are durable.
     pub fn date_again(&mut self, size: TreeSize, root: Digest, now: u64) -> Option<u64> {
-        if self.ledger.head() != (size, root) {
+        if self.ledger.head() != (size, root) || !self.may_date() {
             return None;
         }
         let (time, record) = self.cosigning.date_again(size, root, now)?;
@@ -63,6 +93,7 @@ impl<L: Ledger> Core<L> {
         if size > self.ledger.head().0 {
             return self.cosigning.keep_early(member, signatures);
         }
+        self.on_refreshed(member, &signatures);
         if self.cosigning.needs(member, size) {
             self.cosigning.take(member, signatures);
         }
@@ -70,6 +101,10 @@ impl<L: Ledger> Core<L> {
 
     /// Certifies all checkpoints that have their quorum.
     pub(super) fn certify(&mut self) {
+        if let Err(halt) = self.sign_postponed() {
+            return self.halt(halt);
+        }
+
         self.next_certification = None;
         let sizes: Vec<TreeSize> = self.cosigning.pending_sizes().collect();
         for size in sizes {

@@ -10,7 +10,7 @@ use jurat_crypto::Digest;
 use jurat_pbft::{Input, Message, Recipient, ReplicaId, RequestDigest, Sequence, Serve};
 
 use super::{Core, entries::FETCH_ANSWER_BYTES};
-use crate::{CheckedEntry, DecidedBatch, EntryBytes, Frame, Ledger, LedgerError, ProtocolVersion, Sealed};
+use crate::{DecidedBatch, EntryBytes, Frame, Ledger, LedgerError, ProtocolVersion, Sealed};
 
 /// Number of sequences behind a member above which a node requests the entries too.
 const FAR: u64 = 32;
@@ -88,7 +88,6 @@ impl<L: Ledger> Core<L> {
     }
 
     pub(super) fn on_batches(&mut self, from: ReplicaId, batches: Vec<DecidedBatch>) {
-        let network = self.genesis().network();
         let first = batches.first().map(|decided| decided.proof.sequence);
         for DecidedBatch { batch, proof, entries } in batches {
             let Some(proven) = self.replica.prove(self.now, from, batch, proof) else { continue };
@@ -97,12 +96,10 @@ impl<L: Ledger> Core<L> {
             let is_needed = |(leaf, _): &(Digest, EntryBytes)| {
                 named.remove(&RequestDigest(*leaf)) && self.pool.get(leaf).is_none()
             };
-            // A quorum has committed the batch, and has therefore checked its entries.
-            let read = jurat_log::leaf_hashes(&entries).into_iter().zip(entries).filter(is_needed);
-            let read = read
-                .map(|(leaf, entry)| CheckedEntry::assume_checked(leaf, entry, network, &mut self.attestors));
-            let entries = read.filter_map(Result::ok).collect();
-            let requests = self.hold_decided(from, entries).requests;
+            let needed =
+                jurat_log::leaf_hashes(&entries).into_iter().zip(entries).filter(is_needed).collect();
+            let held = self.hold_decided(needed).requests;
+            let requests = held.into_iter().map(|(_, request, size)| (request, size)).collect();
             self.consensus(Input::Proven(proven, requests));
         }
         self.consensus(Input::Answered(from, first));

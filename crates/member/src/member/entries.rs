@@ -1,4 +1,4 @@
-//! Incoming entries: they are stored, sent to the other members, and requested if missing.
+//! Entries on the links: they are received, sent to the other members, and requested if missing.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,8 +6,8 @@ use jurat_crypto::Digest;
 use jurat_log::TILE_WIDTH;
 use jurat_pbft::{Input, Recipient, ReplicaId, RequestDigest, Wanted};
 
-use super::{Core, Standing};
-use crate::{CheckedEntry, EntryBytes, Frame, Ledger, Limits, recovery::entry_records};
+use super::Core;
+use crate::{EntryBytes, Frame, Ledger, Limits};
 
 /// Approximate size of the entries in one frame, in bytes. On a slow line, votes wait for the end of a frame.
 const ENTRIES_FRAME_BYTES: usize = 64 * 1024;
@@ -21,107 +21,9 @@ pub(super) const FETCH_ANSWER_BYTES: usize = 4 << 20;
 /// Minimum number of entries in a large request. Its answer may still be on the way when the replica asks again.
 const MANY: usize = 256;
 
-/// Result of storing received entries.
-#[derive(Default)]
-pub(super) struct Held {
-    /// Entries that were new.
-    new: Vec<EntryBytes>,
-    /// New entries that may be ordered, each with its size in bytes.
-    pub(super) requests: Vec<(RequestDigest, usize)>,
-    /// Entries that are already in the log.
-    logged: Vec<RequestDigest>,
-}
-
-impl Held {
-    /// Adds the requests of later entries.
-    pub(super) fn append(&mut self, later: Self) {
-        self.requests.extend(later.requests);
-        self.logged.extend(later.logged);
-    }
-}
-
 impl<L: Ledger> Core<L> {
-    pub(super) fn on_submitted(&mut self, entries: Vec<CheckedEntry>) -> Held {
-        let entries = self.within_budget(self.replica.id(), entries);
-        let entries = self.keep_possible_changes(self.replica.id(), entries);
-        let mut held = self.hold_new(self.replica.id(), entries);
-        self.spread(Recipient::All, std::mem::take(&mut held.new));
-        held
-    }
-
-    pub(super) fn on_checked(&mut self, from: ReplicaId, entries: Vec<CheckedEntry>, refused: usize) -> Held {
-        self.counters.bad_entries += refused as u64;
-        self.checking = self.checking.saturating_sub(entries.len() + refused);
-        for entry in &entries {
-            self.checks.end(from, entry.leaf());
-        }
-        let entries = self.within_budget(from, entries);
-        let entries = self.keep_possible_changes(from, entries);
-        self.hold_new(from, entries)
-    }
-
-    /// Removes private commitments of members that submit too many. No signature shows their author, so the
-    /// members that forward them are responsible. Commitments needed by a proposal are accepted in any case.
-    fn within_budget(&mut self, from: ReplicaId, mut entries: Vec<CheckedEntry>) -> Vec<CheckedEntry> {
-        let now = self.now.elapsed;
-        entries.retain(|entry| {
-            let taken = !entry.is_commitment()
-                || self.replica.is_wanted(&RequestDigest(*entry.leaf()))
-                || self.allowance(from).may_hand_in_commitment(now);
-            self.counters.overflowed_commitments += u64::from(!taken);
-            taken
-        });
-        entries
-    }
-
-    /// Passes stored entries to the replica.
-    pub(super) fn offer(&mut self, Held { requests, logged, .. }: Held) {
-        for request in logged {
-            self.consensus(Input::Held(request));
-        }
-        if !requests.is_empty() {
-            self.consensus(Input::Requests(requests));
-        }
-    }
-
-    /// Like [`hold_new`](Self::hold_new), for entries of decided batches.
-    pub(super) fn hold_decided(&mut self, from: ReplicaId, entries: Vec<CheckedEntry>) -> Held {
-        self.note_decided_changes(&entries);
-        self.hold_new(from, entries)
-    }
-
-    /// Stores new entries, with a record for the journal.
-    fn hold_new(&mut self, from: ReplicaId, entries: Vec<CheckedEntry>) -> Held {
-        std::hint::black_box(entries.iter().fold(0, |read, entry| read ^ entry.touch()));
-        let (new, requests) = (Vec::with_capacity(entries.len()), Vec::with_capacity(entries.len()));
-        let mut held = Held { new, requests, logged: Vec::new() };
-        let may_be_logged =
-            self.may_be_logged(&entries.iter().map(|entry| *entry.leaf()).collect::<Vec<_>>());
-        for (entry, may_be_logged) in entries.into_iter().zip(may_be_logged) {
-            let request = RequestDigest(*entry.leaf());
-            match if may_be_logged { self.ledger.index_of(entry.leaf()) } else { Ok(None) } {
-                Err(error) => {
-                    self.halt(error);
-                    return Held::default();
-                }
-                Ok(Some(_)) => held.logged.push(request),
-                Ok(None) => {
-                    let bytes = entry.bytes().clone();
-                    if self.pool.insert(entry, from, self.now.elapsed) {
-                        if !self.is_held_back(&request.0) {
-                            held.requests.push((request, bytes.0.len()));
-                        }
-                        held.new.push(bytes);
-                    }
-                }
-            }
-        }
-        self.effects.records.extend(entry_records(&held.new));
-        held
-    }
-
     /// Returns a value for each leaf hash: false if the log lacks it, and true if the log may have it.
-    fn may_be_logged(&self, leaves: &[Digest]) -> Vec<bool> {
+    pub(super) fn may_be_logged(&self, leaves: &[Digest]) -> Vec<bool> {
         let mut marks = self.ledger.may_have(leaves);
         marks.resize(leaves.len(), true);
         marks
@@ -152,16 +54,19 @@ impl<L: Ledger> Core<L> {
         self.counters.overflowed_entries += (entries.len() - allowed) as u64;
         let (leaves, mut unknown) =
             (jurat_log::leaf_hashes(&entries[..allowed]), Vec::with_capacity(allowed));
-        let (network, mut decided, mut seen) = (self.genesis().network(), Vec::new(), BTreeSet::new());
+        let mut decided = Vec::new();
+        let mut seen = BTreeSet::new();
         let may_be_logged = self.may_be_logged(&leaves);
         for ((entry, leaf), may_be_logged) in entries.into_iter().zip(leaves).zip(may_be_logged) {
             if self.pool.get(&leaf).is_some() || seen.contains(&leaf) {
+                if is_member {
+                    self.replica.promote(from, RequestDigest(leaf));
+                }
                 self.counters.repeated_entries += 1;
                 continue;
             }
             if self.replica.is_wanted_for_decision(&RequestDigest(leaf)) {
-                // A quorum has committed the batch, and has therefore checked its entries.
-                decided.extend(CheckedEntry::assume_checked(leaf, entry, network, &mut self.attestors));
+                decided.push((leaf, entry));
                 seen.insert(leaf);
                 continue;
             }
@@ -190,7 +95,7 @@ impl<L: Ledger> Core<L> {
             self.checking = self.checking.saturating_add(unknown.len());
             self.effects.check.push((from, unknown));
         }
-        let held = self.hold_decided(from, decided);
+        let held = self.hold_decided(decided);
         self.offer(held);
     }
 
@@ -211,6 +116,7 @@ impl<L: Ledger> Core<L> {
         // Logged entries are read in the order of their bundles, so that each file is read once.
         let mut by_bundle: BTreeMap<Option<u64>, Vec<&Digest>> = BTreeMap::new();
         for leaf in leaves.iter().take(FETCH_LIMIT) {
+            self.note_lack(from, leaf);
             match self.ledger.index_of(leaf) {
                 Ok(index) => by_bundle
                     .entry(index.map(|index| index.value() / TILE_WIDTH as u64))
@@ -245,8 +151,7 @@ impl<L: Ledger> Core<L> {
     pub(super) fn fetch(&mut self, want: Wanted) {
         let mut missing = Vec::new();
         for request in want.requests {
-            if let Some(size) = self.pool.get(&request.0).map(|entry| entry.0.len()) {
-                self.consensus(Input::Requests(vec![(request, size)]));
+            if self.offer_waiting(request.0) {
                 continue;
             }
             match self.ledger.index_of(&request.0) {
@@ -260,13 +165,13 @@ impl<L: Ledger> Core<L> {
         }
         // An entry named by a proposal is probably still in transit from the member that received it, unless
         // a link broke. While catching up, however, nobody sends entries without a request.
-        let delay = if self.replica.is_behind() { 0 } else { self.limits.fetch_delay };
+        let delay = if self.is_catching_up() { 0 } else { self.limits.fetch_delay };
         self.fetches.push((self.now.elapsed + delay, want.ask, missing));
     }
 
     /// Returns the additional delay of requests for entries. Those that are being checked may be the missing ones.
     pub(super) fn fetch_grace(&self) -> u64 {
-        if self.checking == 0 || self.replica.is_behind() { 0 } else { 3 * self.limits.fetch_delay }
+        if self.checking == 0 || self.is_catching_up() { 0 } else { 3 * self.limits.fetch_delay }
     }
 
     pub(super) fn send_fetches(&mut self) {
@@ -316,15 +221,9 @@ impl<L: Ledger> Core<L> {
         ask
     }
 
-    /// Returns true if an unrequested entry from this member can be accepted.
-    fn has_room_for(&self, from: ReplicaId) -> bool {
-        let Limits { max_waiting_entries, max_waiting_bytes, .. } = self.limits;
-        self.accepts_entries() && self.pool.has_room_for(from, max_waiting_entries, max_waiting_bytes)
-    }
-
-    pub(super) fn accepts_entries(&self) -> bool {
-        self.standing() == Standing::Member
-            && self.pool.len() < self.limits.max_waiting_entries
-            && self.pool.bytes() < self.limits.max_waiting_bytes
+    /// Returns true if this node fetches decisions, and not just because a liar claims to have some.
+    fn is_catching_up(&self) -> bool {
+        self.replica.is_behind()
+            && (self.replica.is_following() || self.replica.reached() > self.replica.executed())
     }
 }

@@ -19,6 +19,11 @@ impl<L: Ledger> Core<L> {
     /// Passes an input to the replica and processes its output.
     pub(super) fn consensus(&mut self, input: Input) {
         self.replica.step(self.now, input);
+        self.apply_output();
+    }
+
+    /// Processes the output of the replica's last step.
+    pub(super) fn apply_output(&mut self) {
         let ready = self.replica.take_ready();
         self.apply_ready(ready);
     }
@@ -36,6 +41,11 @@ impl<L: Ledger> Core<L> {
         let frame = |Outbound { to, message }| (to, Frame::Consensus(message));
         let messages: Vec<_> = messages.into_iter().map(|out| self.with_entries(frame(out))).collect();
         self.effects.frames.extend(messages);
+        for out in &sealed {
+            if let Outbound { to: Recipient::All, message: Message::PrePrepare(_, batch) } = out {
+                self.supply(batch);
+            }
+        }
         self.effects.sealed.extend(sealed.into_iter().map(frame).map(|(to, frame)| Sealed::Send(to, frame)));
         if let Err(halt) = self.on_links(links) {
             return self.halt(halt);
@@ -150,6 +160,7 @@ impl<L: Ledger> Core<L> {
         let state = state_digest(appended.size, &appended.root, &registry);
         let change = change.map(|(change, authorised)| {
             self.note_ending(sequence, &change, appended.size, appended.root);
+            self.void_changes();
             authorised
         });
         self.go_to_next_epoch()?;

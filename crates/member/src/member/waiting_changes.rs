@@ -81,8 +81,8 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Removes changes that the council would not make now. Honest members don't forward such changes, so
-    /// they are counted as a sign of a faulty or slow member. Changes needed by a proposal are accepted in
-    /// any case.
+    /// they are counted as a sign of a faulty or slow member. This also holds for the changes in a proposal,
+    /// unless a quorum has prepared it.
     pub(super) fn keep_possible_changes(
         &mut self,
         from: ReplicaId,
@@ -93,9 +93,12 @@ impl<L: Ledger> Core<L> {
                 return true;
             }
             let judged = self.time_of_judgement();
-            let is_wanted = self.replica.is_wanted(&RequestDigest(*entry.leaf()));
+            let request = RequestDigest(*entry.leaf());
+            let is_wanted = self.replica.is_wanted(&request);
             let possible = if is_wanted { None } else { self.possible_change(from, entry) };
-            let is_taken = is_wanted || possible.is_some();
+            let is_taken = possible.is_some()
+                || (is_wanted
+                    && (self.replica.is_wanted_by_quorum(&request) || self.is_authorised(from, entry)));
             if is_taken {
                 // A change named by a proposal is needed as long as the proposal exists, even if it can't be
                 // made.
@@ -105,6 +108,20 @@ impl<L: Ledger> Core<L> {
             is_taken
         });
         entries
+    }
+
+    /// Returns true if the council would make a proposed change. One that depends on a batch in flight is judged again
+    /// when the replica asks for it again.
+    fn is_authorised(&mut self, from: ReplicaId, entry: &CheckedEntry) -> bool {
+        let now = self.now.elapsed;
+        self.allowance(from).may_hand_in_change(now)
+            && entry.council_change().is_some_and(|change| self.council_after(&change).is_some())
+    }
+
+    /// Withdraws all waiting changes at the end of their epoch, because backups would refuse them in the next.
+    pub(super) fn void_changes(&mut self) {
+        self.changes.values_mut().for_each(|waiting| waiting.possible = None);
+        self.replica.withdraw_all(&self.changes.keys().copied().map(RequestDigest).collect::<Vec<_>>());
     }
 
     /// Records the changes among the entries of decided batches. A batch that follows the end of its epoch is void, and
@@ -125,6 +142,7 @@ impl<L: Ledger> Core<L> {
     fn possible_change(&mut self, from: ReplicaId, entry: &CheckedEntry) -> Option<(CouncilChange, Council)> {
         let (is_own, now) = (from == self.replica.id(), self.now.elapsed);
         let may_be = self.standing() == Standing::Member
+            && self.ending.is_none()
             && (is_own || self.replica.council().contains(from))
             && self.changes.len() < 2 * MAX_WAITING
             && (is_own || self.allowance(from).may_hand_in_change(now));
@@ -175,11 +193,11 @@ impl<L: Ledger> Core<L> {
         };
         let due: Vec<Digest> = self.changes.iter().filter(possible).map(|(leaf, _)| *leaf).collect();
         for leaf in due {
-            let Some(size) = self.pool.get(&leaf).map(|entry| entry.0.len()) else { continue };
-            if let Some(waiting) = self.changes.get_mut(&leaf) {
+            if self.offer_waiting(leaf)
+                && let Some(waiting) = self.changes.get_mut(&leaf)
+            {
                 waiting.is_offered = true;
             }
-            self.consensus(Input::Requests(vec![(RequestDigest(leaf), size)]));
         }
     }
 

@@ -22,6 +22,8 @@ pub(super) struct Memory {
     /// Everything appended since the last planned flush.
     pub(super) growing: Generation,
     pub(super) flush: Flush,
+    /// A stored checkpoint with later cosignatures. It is never flushed.
+    pub(super) refreshed: Option<(TreeSize, Arc<str>)>,
 }
 
 /// Ascending indices of the entries by each attestor, and of those about each subject except for the first. A subject
@@ -87,7 +89,7 @@ impl Memory {
     /// Creates the state after opening a log, when everything is on disk.
     pub(super) fn new(flushed: LogHead, edge: RightEdge, open_bundle: Bundle) -> Self {
         let growing = Generation::new(flushed, NewEntries::after(flushed.size.value(), open_bundle, 0));
-        Self { edge, flushed, frozen: None, growing, flush: Flush::Idle }
+        Self { edge, flushed, frozen: None, growing, flush: Flush::Idle, refreshed: None }
     }
 
     pub(super) fn head(&self) -> LogHead {

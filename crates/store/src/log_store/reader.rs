@@ -330,6 +330,12 @@ impl LogReader {
         self.0.memory_mut().put_checkpoint(size, note)
     }
 
+    /// Replaces the [latest checkpoint](Self::latest_checkpoint) in memory by one with later cosignatures.
+    #[doc(hidden)]
+    pub fn refresh_checkpoint(&self, size: TreeSize, note: &str) {
+        self.0.memory_mut().refreshed = Some((size, note.into()));
+    }
+
     /// Returns the certified checkpoint with the smallest size that includes leaf `index`.
     pub fn checkpoint_covering(&self, index: LeafIndex) -> Result<Option<(TreeSize, Arc<str>)>, LogError> {
         let from = index.size_through();
@@ -351,8 +357,13 @@ impl LogReader {
         let in_memory: Vec<_> =
             self.0.memory().generations().filter_map(|g| g.checkpoints.last_key_value().map(last)).collect();
         let on_disk = self.0.index.latest_checkpoint()?;
+        let refreshed = self.0.memory().refreshed.clone();
         // If the sizes are equal, the newer checkpoint wins, because `max_by_key` returns the last one.
-        Ok(on_disk.into_iter().chain(in_memory.into_iter().rev()).max_by_key(|(size, _)| *size))
+        Ok(on_disk
+            .into_iter()
+            .chain(in_memory.into_iter().rev())
+            .chain(refreshed)
+            .max_by_key(|(size, _)| *size))
     }
 
     fn check_size(&self, asked: TreeSize) -> Result<(), LogError> {

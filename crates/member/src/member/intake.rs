@@ -1,0 +1,225 @@
+//! The one way into the pool: decides which checked entries are stored, and whose room they take.
+
+use jurat_crypto::Digest;
+use jurat_pbft::{Input, Recipient, ReplicaId, RequestDigest};
+
+use super::{Core, Standing};
+use crate::{
+    CheckedEntry, EntryBytes, Ledger, LedgerError,
+    pool::{Account, Extra},
+    recovery::entry_records,
+};
+
+/// The origin of checked entries.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Origin {
+    /// A client of this node, who was promised room.
+    Client,
+    /// Another member.
+    Member(ReplicaId),
+    /// A decided batch, whose entries are never refused.
+    Decision,
+}
+
+/// Result of storing received entries.
+#[derive(Default)]
+pub(super) struct Held {
+    /// Entries that were new.
+    new: Vec<EntryBytes>,
+    /// Entries of this node's clients that were waiting for another member.
+    adopted: Vec<EntryBytes>,
+    /// New entries that may be ordered, each with the member in whose lane it waits and its size in bytes.
+    pub(super) requests: Vec<(ReplicaId, RequestDigest, usize)>,
+    /// Entries that are already in the log.
+    logged: Vec<RequestDigest>,
+}
+
+impl Held {
+    /// Adds the requests of later entries.
+    pub(super) fn append(&mut self, later: Self) {
+        self.requests.extend(later.requests);
+        self.logged.extend(later.logged);
+    }
+}
+
+impl<L: Ledger> Core<L> {
+    pub(super) fn on_submitted(&mut self, entries: Vec<CheckedEntry>) -> Held {
+        let entries = self.within_budget(self.replica.id(), entries);
+        let entries = self.keep_possible_changes(self.replica.id(), entries);
+        let mut held = self.hold_new(Origin::Client, entries);
+        held.new.append(&mut held.adopted);
+        self.spread(Recipient::All, std::mem::take(&mut held.new));
+        held
+    }
+
+    pub(super) fn on_checked(&mut self, from: ReplicaId, entries: Vec<CheckedEntry>, refused: usize) -> Held {
+        self.counters.bad_entries += refused as u64;
+        self.checking = self.checking.saturating_sub(entries.len() + refused);
+        for entry in &entries {
+            self.checks.end(from, entry.leaf());
+        }
+
+        let entries = self.within_budget(from, entries);
+        let entries = self.keep_possible_changes(from, entries);
+        self.hold_new(Origin::Member(from), entries)
+    }
+
+    /// Stores entries of decided batches, given with their leaf hashes. A quorum has checked them, so this program is
+    /// at fault if it can't read one.
+    pub(super) fn hold_decided(&mut self, decided: Vec<(Digest, EntryBytes)>) -> Held {
+        let network = self.genesis().network();
+        let mut entries = Vec::with_capacity(decided.len());
+        for (leaf, entry) in decided {
+            match CheckedEntry::assume_checked(leaf, entry, network, &mut self.attestors) {
+                Ok(entry) => entries.push(entry),
+                Err(error) => self.halt(LedgerError(format!(
+                    "the council decided entry {leaf}, which this program can't read ({error}): install a newer one"
+                ))),
+            }
+        }
+
+        self.note_decided_changes(&entries);
+        self.hold_new(Origin::Decision, entries)
+    }
+
+    /// Removes private commitments of members that submit too many. No signature shows their author, so the
+    /// members that forward them are responsible. Commitments needed by a proposal are accepted in any case.
+    fn within_budget(&mut self, from: ReplicaId, mut entries: Vec<CheckedEntry>) -> Vec<CheckedEntry> {
+        let now = self.now.elapsed;
+        let own = self.replica.id();
+        let may_forward = self.replica.primary() == own && from != own;
+        let faulty = self.replica.council().max_faulty() as u64;
+
+        entries.retain(|entry| {
+            let taken = !entry.is_commitment()
+                || self.replica.is_wanted(&RequestDigest(*entry.leaf()))
+                || self.allowance(from).may_hand_in_commitment(now)
+                || (may_forward && self.allowance(from).may_forward_commitment(faulty, now));
+            self.counters.overflowed_commitments += u64::from(!taken);
+            taken
+        });
+        entries
+    }
+
+    /// Passes stored entries to the replica.
+    pub(super) fn offer(&mut self, Held { requests, logged, .. }: Held) {
+        for request in logged {
+            self.consensus(Input::Held(request));
+        }
+        if !requests.is_empty() {
+            self.replica.submit(self.now, &requests);
+            self.apply_output();
+        }
+    }
+
+    /// Passes an entry of the pool to the replica. Returns false if the pool lacks it.
+    pub(super) fn offer_waiting(&mut self, leaf: Digest) -> bool {
+        let Some((account, entry)) = self.pool.account_of(&leaf).zip(self.pool.get(&leaf)) else {
+            return false;
+        };
+        let requests = vec![(account.member(), RequestDigest(leaf), entry.0.len())];
+        self.offer(Held { requests, ..Held::default() });
+        true
+    }
+
+    /// Stores new entries, with a record for the journal.
+    fn hold_new(&mut self, origin: Origin, entries: Vec<CheckedEntry>) -> Held {
+        std::hint::black_box(entries.iter().fold(0, |read, entry| read ^ entry.touch()));
+        let mut held = Held::default();
+        held.new.reserve(entries.len());
+        held.requests.reserve(entries.len());
+        let may_be_logged =
+            self.may_be_logged(&entries.iter().map(|entry| *entry.leaf()).collect::<Vec<_>>());
+        let wants_bodies = self.replica.wants_bodies();
+
+        for (entry, may_be_logged) in entries.into_iter().zip(may_be_logged) {
+            match if may_be_logged { self.ledger.index_of(entry.leaf()) } else { Ok(None) } {
+                Err(error) => {
+                    self.halt(error);
+                    return Held::default();
+                }
+                Ok(Some(_)) => held.logged.push(RequestDigest(*entry.leaf())),
+                Ok(None) => match self.account_for(origin, &entry, wants_bodies) {
+                    Some(account) => self.store(origin, account, entry, &mut held),
+                    None => self.counters.overflowed_entries += 1,
+                },
+            }
+        }
+
+        self.effects.records.extend(entry_records(&held.new));
+        held
+    }
+
+    /// Returns the account for an entry, or `None` if there is no room for it.
+    fn account_for(&self, origin: Origin, entry: &CheckedEntry, wants_bodies: bool) -> Option<Account> {
+        let loan = Account::Loan(self.replica.primary());
+        match origin {
+            Origin::Client => Some(Account::Share(self.replica.id())),
+            Origin::Decision => Some(loan),
+            // Changes have their own limit.
+            Origin::Member(from) if entry.is_council_change() => Some(Account::Share(from)),
+            // An honest member that supplies a proposal's entries must not pay for them.
+            Origin::Member(_) if wants_bodies && self.replica.is_wanted(&RequestDigest(*entry.leaf())) => {
+                Some(loan)
+            }
+            Origin::Member(from) => self.has_room_for(from).then_some(Account::Share(from)),
+        }
+    }
+
+    fn store(&mut self, origin: Origin, account: Account, entry: CheckedEntry, held: &mut Held) {
+        let leaf = *entry.leaf();
+        let bytes = entry.bytes().clone();
+        let member = account.member();
+        if self.pool.insert(entry, account, self.now.elapsed) {
+            if !self.is_held_back(&leaf) {
+                held.requests.push((member, RequestDigest(leaf), bytes.0.len()));
+            }
+            return held.new.push(bytes);
+        }
+
+        self.replica.promote(member, RequestDigest(leaf));
+        // This node now answers for the entry: it must not drop it, nor rely on the first sender to spread it.
+        if origin == Origin::Client && self.pool.transfer(&leaf, member) {
+            held.adopted.push(bytes);
+        }
+    }
+
+    /// Ends the loans for batches that were abandoned. Their entries stay as far as that primary's share has room.
+    /// If an honest member accepted one from a client, it still has it.
+    pub(super) fn settle_loans(&mut self) {
+        let mut loans = self.pool.loans();
+        if loans.is_empty() {
+            return;
+        }
+        let decided = self.decisions.iter().flat_map(|decision| &decision.batch.requests);
+        for needed in self.replica.named_requests().chain(decided) {
+            loans.remove(&needed.0);
+        }
+
+        let mut dropped = Vec::new();
+        for (leaf, primary) in loans {
+            if self.has_room_for(primary) || self.changes.contains_key(&leaf) {
+                self.pool.transfer(&leaf, primary);
+            } else {
+                self.pool.remove(&leaf);
+                dropped.push(RequestDigest(leaf));
+            }
+        }
+        self.counters.overflowed_entries += dropped.len() as u64;
+        self.replica.withdraw_all(&dropped);
+    }
+
+    /// Returns true if an unrequested entry from this member, or from a client of this node, can be accepted.
+    pub(super) fn has_room_for(&self, from: ReplicaId) -> bool {
+        let extra = if from != self.replica.id() {
+            Extra::Half
+        } else if self.replica.is_backed_up() {
+            // Further entries would only wait longer, and their clients can still go to another member.
+            Extra::Nothing
+        } else {
+            Extra::All
+        };
+        let members = self.replica.council().size();
+        self.standing() == Standing::Member && self.pool.has_room_for(from, extra, members, &self.limits)
+    }
+}

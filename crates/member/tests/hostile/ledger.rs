@@ -1,0 +1,84 @@
+//! A log in memory.
+
+use std::collections::BTreeMap;
+
+use jurat_crypto::Digest;
+use jurat_log::{Frontier, LeafIndex, SubjectRoot, TreeSize, UnixMillis};
+use jurat_member::{Appended, CheckedEntry, EntryBytes, Ledger, LedgerError};
+
+#[derive(Clone, Debug)]
+pub(crate) struct MemoryLedger {
+    tree: Frontier,
+    entries: BTreeMap<Digest, (LeafIndex, EntryBytes)>,
+    records: Vec<Vec<u8>>,
+    pub(crate) notes: BTreeMap<TreeSize, String>,
+    pub(crate) refreshed: Option<String>,
+    /// Number of sequences at which the log has no room until it is stored.
+    pub(crate) room: usize,
+}
+
+impl MemoryLedger {
+    pub(crate) fn new() -> Self {
+        let (entries, notes) = (BTreeMap::new(), BTreeMap::new());
+        Self { tree: Frontier::new(), entries, records: Vec::new(), notes, refreshed: None, room: usize::MAX }
+    }
+}
+
+impl Ledger for MemoryLedger {
+    fn head(&self) -> (TreeSize, Digest) {
+        (self.tree.size(), self.tree.root())
+    }
+
+    fn subjects(&self) -> SubjectRoot {
+        SubjectRoot::EMPTY
+    }
+
+    fn index_of(&self, leaf: &Digest) -> Result<Option<LeafIndex>, LedgerError> {
+        Ok(self.entries.get(leaf).map(|(index, _)| *index))
+    }
+
+    fn entry(&self, leaf: &Digest) -> Result<Option<EntryBytes>, LedgerError> {
+        Ok(self.entries.get(leaf).map(|(_, bytes)| bytes.clone()))
+    }
+
+    fn append(
+        &mut self,
+        sequence: u64,
+        _: UnixMillis,
+        record: Vec<u8>,
+        entries: Vec<CheckedEntry>,
+    ) -> Result<Appended, LedgerError> {
+        self.records.push(record);
+        assert_eq!(self.records.len() as u64, sequence);
+        for (leaf, bytes, _) in entries.into_iter().map(CheckedEntry::into_parts) {
+            let index = LeafIndex::new(self.tree.size().value()).unwrap();
+            assert!(self.entries.insert(leaf, (index, bytes)).is_none(), "logged twice");
+            self.tree.append(leaf);
+        }
+        Ok(Appended { size: self.tree.size(), root: self.tree.root() })
+    }
+
+    fn has_room(&self) -> bool {
+        self.records.len() < self.room
+    }
+
+    fn record(&self, sequence: u64) -> Result<Option<Vec<u8>>, LedgerError> {
+        Ok(self.records.get(sequence as usize - 1).cloned())
+    }
+
+    fn certify(&mut self, size: TreeSize, note: &str) -> Result<(), LedgerError> {
+        self.notes.insert(size, note.into());
+        Ok(())
+    }
+    fn refresh(&mut self, _: TreeSize, note: &str) {
+        self.refreshed = Some(note.into());
+    }
+
+    fn certified(&self) -> TreeSize {
+        self.notes.keys().next_back().copied().unwrap_or(TreeSize::EMPTY)
+    }
+
+    fn certified_from(&self, size: TreeSize) -> Result<Option<String>, LedgerError> {
+        Ok(self.notes.range(size..).next().map(|(_, note)| note.clone()))
+    }
+}

@@ -1,0 +1,17 @@
+//! Members with logs in memory, in virtual time, beside one that is hostile.
+
+#![expect(
+    clippy::unwrap_used,
+    clippy::panic,
+    clippy::print_stdout,
+    reason = "a test fails by panicking, and names its seed"
+)]
+#![expect(clippy::cast_possible_truncation, reason = "councils and logs are small")]
+
+mod cosignatures;
+mod ledger;
+mod net;
+mod ordering;
+mod storm;
+#[path = "../support/mod.rs"]
+mod support;

@@ -1,0 +1,228 @@
+//! Three honest members in virtual time. The test plays the fourth, with that member's key
+//! alone. No frame between honest members is lost.
+
+use std::collections::BTreeMap;
+
+use jurat_crypto::{Digest, KeyName, SignatureType, SigningKey, Vkey};
+use jurat_log::{Attestation, Entry, PrivateCommitment, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
+use jurat_member::{
+    CheckedEntry, Core, EntryBytes, Event, Frame, Halt, Keys, Ledger as _, Limits, Sealed, check_entries,
+};
+use jurat_pbft::{
+    Batch, BatchTime, CommitProof, Council, Message, Now, Phase, Recipient, ReplicaId, RequestDigest,
+    Sequence, Signed, View, Vote,
+};
+use rand::{SeedableRng as _, rngs::StdRng};
+
+use crate::{ledger::MemoryLedger, support};
+
+pub(crate) const START: u64 = 1_700_000_000_000;
+
+pub(crate) struct Net {
+    pub(crate) cores: BTreeMap<u16, Core<MemoryLedger>>,
+    pub(crate) now: u64,
+    /// Milliseconds by which each member's calendar is ahead.
+    pub(crate) ahead: [i64; 4],
+    pub(crate) halted: Vec<(u16, Halt)>,
+    /// Time at which each member sent the played one its last `Clock`.
+    pub(crate) clock_sent: [u64; 4],
+    played: u16,
+    latency: u64,
+    council: Council,
+    events: BTreeMap<(u64, u64), (u16, Event)>,
+    number: u64,
+}
+
+pub(crate) fn commitment(number: u64) -> CheckedEntry {
+    let commitment = Digest::of(&number.to_be_bytes());
+    CheckedEntry::commitment(PrivateCommitment { commitment, tag: commitment })
+}
+
+/// A valid attestation whose predicate has about this many bytes.
+pub(crate) fn attestation(number: u64, padding: usize) -> CheckedEntry {
+    let (key, name) = (SigningKey::from_seed(&[99; 32]), KeyName::new("ana.example").unwrap());
+    let vkey = Vkey::new(name.clone(), SignatureType::Ed25519, key.verifying_key());
+    let subject = Subject::unnamed(&Digest::of(&number.to_be_bytes()));
+    let predicate = format!(r#"{{"text":"{}"}}"#, "a".repeat(padding));
+    let payload = Statement::compose(&[subject], "urn:example", Some(&predicate), &vkey).unwrap();
+    let attestation = Attestation::sign(&key, name, STATEMENT_PAYLOAD_TYPE, payload).unwrap();
+    check(vec![EntryBytes(Entry::Attestation(attestation).encode().into())]).remove(0)
+}
+
+pub(crate) fn check(entries: Vec<EntryBytes>) -> Vec<CheckedEntry> {
+    // Only registry operations depend on the network.
+    let network = jurat_crypto::NetworkId(Digest::of(b""));
+    check_entries(entries, network, StdRng::seed_from_u64(7)).into_iter().map(Result::unwrap).collect()
+}
+
+impl Net {
+    pub(crate) fn new(played: u16, latency: u64) -> Self {
+        Self::with_limits(played, latency, Limits::default())
+    }
+
+    pub(crate) fn with_limits(played: u16, latency: u64, limits: Limits) -> Self {
+        let genesis = support::genesis(4);
+        let core = |id: u16| {
+            let (keys, now) = (Keys { seed: support::seed(id as u8 + 1) }, Now::default());
+            Core::recover(genesis.clone(), limits, &keys, MemoryLedger::new(), None, [], now).unwrap()
+        };
+        let mut net = Self {
+            cores: (0..4).filter(|id| *id != played).map(|id| (id, core(id))).collect(),
+            now: 0,
+            ahead: [0; 4],
+            halted: Vec::new(),
+            clock_sent: [0; 4],
+            played,
+            latency,
+            council: genesis.council().unwrap(),
+            events: BTreeMap::new(),
+            number: 0,
+        };
+        for (one, other) in (0..4).flat_map(|one| (0..4).map(move |other| (one, other))) {
+            if one != other {
+                net.push(0, one, Event::Up(ReplicaId(other)));
+            }
+        }
+        net.run(200);
+        net
+    }
+
+    fn push(&mut self, after: u64, to: u16, event: Event) {
+        self.number += 1;
+        self.events.insert((self.now + after, self.number), (to, event));
+    }
+
+    fn send(&mut self, from: u16, to: Recipient, frame: &Frame) {
+        if matches!(frame, Frame::Clock(_)) {
+            self.clock_sent[usize::from(from)] = self.now;
+        }
+        for id in
+            (0..4).filter(|id| *id != from && [Recipient::All, Recipient::One(ReplicaId(*id))].contains(&to))
+        {
+            self.push(self.latency, id, Event::Frame(ReplicaId(from), frame.clone()));
+        }
+    }
+
+    fn step(&mut self, id: u16, event: Event) {
+        let Some(core) = self.cores.get_mut(&id) else { return };
+        let wall = BatchTime((START + self.now).checked_add_signed(self.ahead[usize::from(id)]).unwrap());
+        core.step(Now { elapsed: self.now, wall }, event);
+        let effects = core.take_effects();
+        if let Some(halt) = effects.halt {
+            self.halted.push((id, halt));
+            self.cores.remove(&id);
+            return (0..4).for_each(|other| self.push(self.latency, other, Event::Down(ReplicaId(id))));
+        }
+        if !effects.executed.is_empty() {
+            let executed = core.replica().executed();
+            self.push(0, id, Event::Stored(executed));
+        }
+        effects.frames.iter().for_each(|(to, frame)| self.send(id, *to, frame));
+        for sealed in effects.sealed {
+            match sealed {
+                Sealed::Send(to, frame) => self.send(id, to, &frame),
+                Sealed::Back(event) => self.push(0, id, event),
+            }
+        }
+        for (from, entries) in effects.check {
+            self.push(0, id, Event::Checked { from, refused: 0, entries: check(entries) });
+        }
+    }
+
+    pub(crate) fn run(&mut self, milliseconds: u64) {
+        let until = self.now + milliseconds;
+        loop {
+            while let Some(first) = self.events.first_entry().filter(|first| first.key().0 <= self.now) {
+                let (id, event) = first.remove();
+                self.step(id, event);
+            }
+            if self.now == until {
+                return;
+            }
+            self.now += 1;
+            for id in 0..4 {
+                if self.cores.get(&id).is_some_and(|core| core.next_deadline() <= self.now) {
+                    self.step(id, Event::Tick);
+                }
+            }
+        }
+    }
+
+    /// Submits an entry as a client does. Returns false where a node answers 503, and true where it answers 202.
+    pub(crate) fn submit(&mut self, id: u16, entry: &CheckedEntry) -> bool {
+        let accepts = self.cores[&id].view().accepts_entries;
+        if accepts {
+            self.step(id, Event::Submitted(vec![entry.clone()]));
+        }
+        accepts
+    }
+
+    pub(crate) fn is_logged(&self, entry: &CheckedEntry) -> bool {
+        self.cores.values().any(|core| core.ledger().index_of(entry.leaf()).unwrap().is_some())
+    }
+
+    pub(crate) fn view(&self) -> u64 {
+        self.cores.values().map(|core| core.replica().view().0).max().unwrap()
+    }
+
+    pub(crate) fn describe(&self) -> String {
+        let line = |(id, core): (&u16, &Core<MemoryLedger>)| {
+            let (view, replica) = (core.view(), core.replica());
+            format!(
+                "\n  member {id}: view {}, {} complaints, {} evidence, log {}, waiting {} ({} MiB), accepts entries: {}",
+                replica.view(),
+                replica.complaints(),
+                core.counters().evidence,
+                view.head.0,
+                view.waiting_entries,
+                view.waiting_bytes >> 20,
+                view.accepts_entries
+            )
+        };
+        self.cores.iter().map(line).collect()
+    }
+
+    /// Sends a frame of the played member.
+    pub(crate) fn say(&mut self, to: &[u16], frame: &Frame) {
+        to.iter().for_each(|to| self.send(self.played, Recipient::One(ReplicaId(*to)), frame));
+    }
+
+    fn vote(&self, phase: Phase, sequence: u64, batch: &Batch) -> Signed<Vote> {
+        let statement = Vote { phase, view: View(0), sequence: Sequence(sequence), batch: batch.digest() };
+        let signer = ReplicaId(self.played);
+        Signed { signer, statement, signature: support::sign(&self.council, signer, statement).1 }
+    }
+
+    /// Proposes entries in view 0, and sends them after the proposal.
+    pub(crate) fn propose(&mut self, to: &[u16], sequence: u64, entries: &[CheckedEntry]) -> Batch {
+        let requests = entries.iter().map(|entry| RequestDigest(*entry.leaf())).collect();
+        let batch = Batch { time: BatchTime(START + self.now), requests };
+        let vote = self.vote(Phase::PrePrepare, sequence, &batch);
+        self.say(to, &Frame::Consensus(Message::PrePrepare(vote, batch.clone())));
+        self.hand_in(to, entries);
+        batch
+    }
+
+    /// Makes member 1 learn that a quorum has decided an entry, whatever it is.
+    pub(crate) fn decide(&mut self, entry: EntryBytes) {
+        let batch =
+            Batch { time: BatchTime(START), requests: vec![RequestDigest(jurat_log::leaf_hash(&entry.0))] };
+        let vote = self.vote(Phase::Commit, 1, &batch).statement;
+        let commits =
+            [0, 2, 3].map(ReplicaId).map(|id| (id, support::sign(&self.council, id, vote).1)).into();
+        let proof = CommitProof { view: vote.view, sequence: vote.sequence, batch: vote.batch, commits };
+        self.say(&[1], &Frame::Consensus(Message::Decided(batch, proof)));
+        self.say(&[1], &Frame::Entries(vec![entry]));
+    }
+
+    /// Sends entries in the name of the played member.
+    pub(crate) fn hand_in(&mut self, to: &[u16], entries: &[CheckedEntry]) {
+        for part in entries.chunks(16) {
+            self.say(to, &Frame::Entries(part.iter().map(|entry| entry.bytes().clone()).collect()));
+        }
+    }
+
+    pub(crate) fn commit(&mut self, to: &[u16], sequence: u64, batch: &Batch) {
+        self.say(to, &Frame::Consensus(Message::Vote(self.vote(Phase::Commit, sequence, batch))));
+    }
+}

@@ -1,0 +1,213 @@
+//! A hostile member can't keep entries out, overfill pools, or depose an honest primary.
+
+use std::collections::VecDeque;
+
+use jurat_log::Entry;
+use jurat_member::{CheckedEntry, EntryBytes, Frame, Limits};
+use jurat_pbft::{Config, Epoch, Message, View};
+
+use crate::{
+    net::{self, Net, attestation, commitment},
+    support,
+};
+
+const BACKUPS: [u16; 3] = [1, 2, 3];
+
+/// The primary keeps `ahead` proposals open at members 1 and 2, and completes one with its Commit every 0.8 s. A
+/// client's entry is accepted by member 3. Returns the time until it is logged.
+fn behind_open_proposals(ahead: usize, limit: u64) -> Result<u64, String> {
+    let (mut net, entry) = (Net::new(0, 1), attestation(0, 0));
+    let (mut open, mut next, mut accepted) = (VecDeque::new(), 1, None);
+    loop {
+        while open.len() < ahead {
+            let filler: Vec<_> = (0..1_200).map(|i| commitment(next * 10_000 + i)).collect();
+            open.push_back((next, net.propose(&[1, 2], next, &filler)));
+            next += 1;
+            net.run(5);
+        }
+        let (sequence, batch) = open.pop_front().unwrap();
+        net.commit(&BACKUPS, sequence, &batch);
+        net.run(800);
+        let since = *accepted.get_or_insert_with(|| {
+            assert!(net.submit(3, &entry));
+            net.now
+        });
+        if net.is_logged(&entry) {
+            return Ok(net.now - since);
+        }
+        if net.now - since > limit {
+            return Err(format!(
+                "an accepted entry is not logged after {} s{}",
+                limit / 1000,
+                net.describe()
+            ));
+        }
+    }
+}
+
+#[test]
+fn a_primary_that_fills_two_pools_keeps_no_accepted_entry_out() {
+    behind_open_proposals(90, 5_000).unwrap_or_else(|fault| panic!("{fault}"));
+}
+
+/// 200 entries of clients wait at every member. The primary orders one of them every 7.2 s, and otherwise nine large
+/// entries of its own every 0.9 s.
+#[test]
+fn the_primarys_own_entries_do_not_keep_it_in_place() {
+    let mut net = Net::new(0, 1);
+    let entries: Vec<_> = (0..200).map(|number| attestation(number, 0)).collect();
+    assert!(entries.iter().all(|entry| net.submit(1, entry)));
+    let (mut waiting, mut sequence) = (entries.iter(), 0);
+    while net.view() == 0 && net.now < 60_000 {
+        sequence += 1;
+        let mut batch: Vec<_> = (0..9).map(|i| attestation(sequence * 10_000 + i, 59_000)).collect();
+        batch.extend((sequence % 8 == 0).then(|| waiting.next().cloned()).flatten());
+        net.propose(&BACKUPS, sequence, &batch);
+        net.run(900);
+    }
+    let ordered = entries.len() - waiting.len();
+    assert!(
+        net.now < 5_000,
+        "the primary stayed for {} s, and ordered {ordered} of 200 entries",
+        net.now / 1000
+    );
+}
+
+/// Member 3 gives one backup an entry 400 ms before that backup's housekeeping, whose time its `Clock` frames show,
+/// and complains. Returns the view after at most 30 such entries.
+fn view_after_timed_entries(latency: u64) -> (u64, u64) {
+    let mut net = Net::new(3, latency);
+    for number in 0..30 {
+        let view = net.view();
+        if view >= 3 {
+            break;
+        }
+        let backup = (view as u16 + 1) % 3;
+        while net.now + latency != net.clock_sent[usize::from(backup)] + 101 {
+            net.run(1);
+        }
+        net.say(&[backup], &Frame::Entries(vec![attestation(number, 0).bytes().clone()]));
+        net.say(&[0, 1, 2], &Frame::Consensus(Message::Complaint(Epoch(0), View(view))));
+        net.run(2_000);
+    }
+    (net.view(), net.now)
+}
+
+#[test]
+fn one_backup_deposes_no_honest_primary() {
+    let views = [1, 10, 15, 25, 50].map(|latency| (latency, view_after_timed_entries(latency)));
+    assert!(views.iter().all(|(_, (view, _))| *view == 0), "(one-way latency, (view, ms)): {views:?}");
+}
+
+#[test]
+fn a_primary_logs_no_changes_that_nobody_signed() {
+    let mut net = Net::new(0, 1);
+    let history = net.cores[&1].history().clone();
+    let unsigned = |id| -> Entry { support::leave(&history, id).to_entry().unwrap() };
+    let changes: Vec<CheckedEntry> =
+        net::check((0..2_000).map(|id| EntryBytes(unsigned(id).encode().into())).collect());
+    net.propose(&BACKUPS, 1, &changes);
+    net.run(100);
+    assert_eq!(changes.iter().filter(|change| net.is_logged(change)).count(), 0);
+}
+
+fn small_limits() -> Limits {
+    let consensus =
+        Config { max_batch_requests: 32, max_batch_bytes: 16_000, max_in_flight: 2, ..Config::default() };
+    Limits { consensus, max_waiting_entries: 4_000, max_waiting_bytes: 300_000, ..Limits::default() }
+}
+
+/// Only member 1 gets the proposals, so they stay open. They are too many, or too large.
+#[test]
+fn proposals_keep_to_the_limits_of_batch_and_pool() {
+    for (batches, count, padding) in [(60, 2, 7_000), (4, 32, 7_000)] {
+        let mut net = Net::with_limits(0, 1, small_limits());
+        for sequence in 1..=batches {
+            let entries: Vec<_> = (0..count).map(|i| attestation(sequence * 100 + i, padding)).collect();
+            net.propose(&[1], sequence, &entries);
+            net.run(5);
+        }
+        let view = net.cores[&1].view();
+        assert!(view.accepts_entries && view.waiting_bytes < 300_000, "{}", net.describe());
+    }
+}
+
+#[test]
+fn an_abandoned_proposal_leaves_only_the_share_of_its_primary_and_the_entries_of_clients() {
+    let mut net = Net::with_limits(0, 1, Limits { max_waiting_entries: 8, ..small_limits() });
+    let entries: Vec<_> = (0..32).map(commitment).collect();
+    // Member 3 does not lead the next view, so its entries are not proposed at once.
+    net.propose(&[3], 1, &entries);
+    net.run(5);
+    assert!(net.submit(3, &entries[31]));
+    net.run(10_000);
+    assert!(net.is_logged(&entries[31]));
+    assert!(net.cores[&3].counters().overflowed_entries > 0);
+    assert!(net.cores.values().all(|core| core.view().waiting_entries == 0), "{}", net.describe());
+}
+
+/// The lane moves faster than its minimum rate, but only half as fast as the clients of its member.
+#[test]
+fn a_primary_that_throttles_one_member_is_replaced() {
+    let mut net = Net::with_limits(0, 50, small_limits());
+    let entries: Vec<_> = (0..1_500).map(commitment).collect();
+    for (round, new) in entries.chunks(10).enumerate() {
+        assert!(new.iter().all(|entry| net.submit(2, entry)));
+        net.propose(&BACKUPS, round as u64 + 1, &entries[5 * round..][..5]);
+        net.run(100);
+        let due = &entries[..10 * round.saturating_sub(48)];
+        assert!(due.iter().all(|entry| net.is_logged(entry)), "after {} ms{}", net.now, net.describe());
+    }
+    assert_eq!(net.view(), 1);
+}
+
+/// The flood also uses up the member's allowance of commitments, and the backup has used its own.
+#[test]
+fn a_flood_at_one_backup_deposes_no_honest_primary() {
+    let mut net = Net::new(3, 50);
+    let entries: Vec<_> = (0..4_000).map(commitment).collect();
+    assert!(entries[..2_000].iter().all(|entry| net.submit(1, entry)));
+    net.hand_in(&[1], &entries[2_000..]);
+    net.say(&[0, 1, 2], &Frame::Consensus(Message::Complaint(Epoch(0), View(0))));
+    net.run(6_000);
+    assert_eq!((net.view(), net.cores[&0].view().head.0.value()), (0, 4_000));
+}
+
+#[test]
+fn an_entry_overtakes_a_flood_even_if_the_flooder_sent_it_first() {
+    let mut net = Net::with_limits(3, 50, small_limits());
+    let flood: Vec<_> = (0..1_500).map(commitment).collect();
+    net.hand_in(&[0, 1, 2], &flood);
+    net.run(60);
+    assert!(net.submit(1, &flood[1_499]));
+    net.run(600);
+    assert!(net.is_logged(&flood[1_499]) && !net.is_logged(&flood[700]));
+}
+
+/// Two batches of 32 take 150 ms, or 280 ms if backups must ask for their entries.
+#[test]
+fn entries_that_only_the_primary_was_given_cost_no_round_trips() {
+    let mut net = Net::with_limits(3, 50, small_limits());
+    net.hand_in(&[0], &(0..900).map(commitment).collect::<Vec<_>>());
+    net.run(3_000);
+    assert_eq!(net.cores[&0].view().head.0.value(), 900);
+}
+
+#[test]
+fn an_overload_costs_only_a_few_views() {
+    let mut limits = small_limits();
+    limits.consensus.max_batch_requests = 8;
+    let mut net = Net::with_limits(3, 50, limits);
+    assert!((0..1_500).all(|number| net.submit(1, &commitment(number))));
+    net.run(20_000);
+    assert_eq!(net.cores[&0].view().head.0.value(), 1_500);
+    assert!(net.view() <= 2, "{}", net.describe());
+}
+
+#[test]
+fn a_decided_entry_of_an_unknown_kind_stops_a_member_with_advice() {
+    let mut net = Net::new(0, 1);
+    net.decide(EntryBytes(vec![200; 9].into()));
+    net.run(10);
+    assert!(net.halted[0].1.to_string().ends_with("install a newer one"));
+}
