@@ -10,13 +10,16 @@ mod cosigned;
 mod effort;
 mod evidence;
 mod histories;
+mod lag;
 mod lines;
 mod liveness;
 mod once;
 mod receipts;
 mod registry;
 mod revival;
+mod room;
 mod sound;
+mod tenure;
 mod traffic;
 mod votes;
 mod waiting;
@@ -184,6 +187,9 @@ impl Invariants {
             Box::new(clutter::Clutter),
             Box::new(effort::Effort::default()),
             Box::new(traffic::Traffic::default()),
+            Box::new(room::Room),
+            Box::new(tenure::Tenure),
+            Box::new(lag::Lag::default()),
         ])
     }
 

@@ -95,6 +95,7 @@ pub(super) fn play(plan: Plan, trace: bool) -> Outcome {
         history: world.arrivals.finish(),
         steps: world.steps,
         entries: 0,
+        longest_wait: 0,
         took: world.now,
         settled_after: Some(world.settled_at.saturating_sub(world.plan.calm_from)),
         seen,

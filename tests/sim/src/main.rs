@@ -112,12 +112,16 @@ fn run(options: &Options) -> io::Result<bool> {
     )?;
     let mut seen = Seen::default();
     let mut sizes = BTreeMap::new();
+    let mut waits = BTreeMap::new();
     for (seed, outcome) in &outcomes {
         seen.add(&outcome.seen);
         *sizes.entry(plan_of(*seed).members()).or_insert(0_u64) += 1;
+        let wait = waits.entry(plan_of(*seed).members()).or_insert(0);
+        *wait = outcome.longest_wait.max(*wait);
     }
     let sizes: Vec<String> = sizes.iter().map(|(members, count)| format!("{count} of {members}")).collect();
     writeln!(out, "founded with members: {}", sizes.join(", "))?;
+    writeln!(out, "longest wait of an accepted entry in ms, by members: {waits:?}")?;
     writeln!(out, "{seen}")?;
     let slowest = outcomes.iter().max_by_key(|(_, outcome)| outcome.settled_after);
     if let Some((seed, Outcome { settled_after: Some(after), .. })) = slowest {

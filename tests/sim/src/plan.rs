@@ -6,6 +6,7 @@
 
 mod conspiracies;
 mod drawing;
+mod fairness;
 mod letters;
 
 use std::{collections::BTreeMap, fmt, ops::RangeInclusive};
@@ -165,6 +166,8 @@ pub struct Plan {
     pub(super) scenario: Scenario,
     pub(super) members: usize,
     pub(super) consensus: Config,
+    /// Maximum number of waiting entries and their size in bytes, if they are smaller than usual.
+    pub(super) pool: Option<(usize, usize)>,
     /// Travel time of a frame, in milliseconds.
     pub(super) latency: RangeInclusive<u64>,
     /// Share of the frames that find no room in an outbox, in thousandths.
@@ -245,6 +248,9 @@ impl Plan {
     /// Maximum time that a request may wait while nothing disturbs a quorum, in milliseconds. Each faulty
     /// primary can cost the timeout twice over. After trouble, that may have doubled up to its ceiling.
     pub(super) fn bound(&self) -> u64 {
+        if matches!(self.scenario, Scenario::Censors | Scenario::Usurpers) {
+            return fairness::WAIT_PER_TRAITOR * max_faulty(self.members) as u64;
+        }
         let primaries = max_faulty(self.members) as u64 + 1;
         let batches = self.submissions.len() / self.consensus.max_batch_requests + self.changes.len();
         let batch = 4 * (self.latency.end() + self.sync.end());
@@ -285,6 +291,9 @@ impl fmt::Display for Plan {
             "  disks         sync {:?} ms, store every {} ms, journal shortened at {} bytes",
             self.sync, self.store_interval, self.rotate_bytes
         )?;
+        if let Some((entries, bytes)) = self.pool {
+            writeln!(f, "  pool          {entries} entries, {bytes} bytes")?;
+        }
         writeln!(f, "  clocks        {:?} ms off", self.skews)?;
         for (member, treason) in &self.traitors {
             writeln!(f, "  traitor       {member}: {treason:?}")?;

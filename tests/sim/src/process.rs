@@ -39,7 +39,12 @@ impl Setting {
     }
 
     fn limits(&self) -> Limits {
-        Limits { consensus: self.plan.consensus, ..Limits::default() }
+        let usual = Limits { consensus: self.plan.consensus, ..Limits::default() };
+        self.plan.pool.map_or(usual, |(max_waiting_entries, max_waiting_bytes)| Limits {
+            max_waiting_entries,
+            max_waiting_bytes,
+            ..usual
+        })
     }
 }
 

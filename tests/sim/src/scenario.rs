@@ -44,11 +44,17 @@ pub enum Scenario {
     LateDates,
     /// Conspirators that do any of this, with any faults.
     Conspiracies,
+    /// Primaries that throttle clients and invent entries, with small limits and half the load that they allow.
+    Censors,
+    /// Backups that invent entries and complain, to depose an honest primary.
+    Usurpers,
+    /// Conspirators that lie about their clocks and their progress, while honest clocks are off.
+    Liars,
 }
 
 impl Scenario {
     /// All scenarios.
-    pub const ALL: [Self; 19] = [
+    pub const ALL: [Self; 22] = [
         Self::Calm,
         Self::Links,
         Self::Crashes,
@@ -68,6 +74,9 @@ impl Scenario {
         Self::Notes,
         Self::LateDates,
         Self::Conspiracies,
+        Self::Censors,
+        Self::Usurpers,
+        Self::Liars,
     ];
 
     /// The name on the command line.
@@ -93,6 +102,9 @@ impl Scenario {
             Self::Notes => "notes",
             Self::LateDates => "late-dates",
             Self::Conspiracies => "conspiracies",
+            Self::Censors => "censors",
+            Self::Usurpers => "usurpers",
+            Self::Liars => "liars",
         }
     }
 
@@ -105,7 +117,7 @@ impl Scenario {
     /// Returns the default scenario of a seed. Scenarios that find the most faults come most often.
     #[must_use]
     pub fn of_seed(seed: u64) -> Self {
-        const TURNS: [Scenario; 30] = [
+        const TURNS: [Scenario; 33] = [
             Scenario::Membership,
             Scenario::Everything,
             Scenario::EpochEnds,
@@ -136,6 +148,9 @@ impl Scenario {
             Scenario::Large,
             Scenario::LateDates,
             Scenario::Conspiracies,
+            Scenario::Censors,
+            Scenario::Usurpers,
+            Scenario::Liars,
         ];
         TURNS[usize::try_from(seed % TURNS.len() as u64).expect("below the number of turns")]
     }

@@ -66,6 +66,7 @@ pub(super) struct World {
     /// A digest of everything that arrived, with times and places.
     pub(super) arrivals: DefaultHasher,
     steps: u64,
+    longest_wait: u64,
 }
 
 /// The outcome of a history.
@@ -83,6 +84,8 @@ pub struct Outcome {
     pub entries: u64,
     /// Duration in virtual time, in milliseconds.
     pub took: u64,
+    /// Longest time from an honest member's acceptance of an entry to its first execution, in milliseconds.
+    pub longest_wait: u64,
     /// Time from the end of trouble until everything was done, in milliseconds.
     pub settled_after: Option<u64>,
     /// The ingredients that occurred, with their numbers.
@@ -127,6 +130,7 @@ impl World {
             trace: world.trace.into_lines(),
             history: world.arrivals.finish(),
             steps: world.steps,
+            longest_wait: world.longest_wait,
             entries,
             took: world.now,
             settled_after,
@@ -176,6 +180,7 @@ impl World {
             seen: Seen::default(),
             arrivals: DefaultHasher::new(),
             steps: 0,
+            longest_wait: 0,
             setting,
         };
         for i in 0..world.setting.plan.troubles.len() {
@@ -484,6 +489,9 @@ impl World {
                 if index == self.log.leaves.len() as u64 {
                     let logged = LeafIndex::new(index).map(|index| reader.leaf_hash(index));
                     self.log.leaves.push(*leaf);
+                    let promised = self.clients.promised_since().filter(|(promised, _)| promised == leaf);
+                    self.longest_wait =
+                        promised.map(|(_, since)| self.now - since).fold(self.longest_wait, u64::max);
                     // The leaf hash of a refused entry differs from its name.
                     self.log.tree.append(logged.expect("a small log").expect("what was just appended"));
                 }

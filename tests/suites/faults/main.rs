@@ -3,6 +3,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
+mod censor;
 mod files;
 mod kills;
 mod quorum;

@@ -9,8 +9,8 @@ use jurat::core::Frame;
 use jurat_pbft::ReplicaId;
 
 use super::{
-    Beginning, Busywork, Calling, Crossing, Flood, Rewriting, Scene, Scribbling, Telling, Voting,
-    archive::Archive,
+    Beginning, Busywork, Calling, Crossing, Feeding, Flood, Lying, Rewriting, Scene, Scribbling, Telling,
+    Throttling, Voting, archive::Archive,
 };
 use crate::dice::Dice;
 
@@ -35,6 +35,12 @@ pub(crate) enum Plot {
     Scribble(Scribbling),
     /// Tells another history of how they joined.
     Rewrite(Rewriting),
+    /// Proposes invented entries in place of the waiting ones.
+    Throttle(Throttling),
+    /// Hands in invented entries, and complains.
+    Feed(Feeding),
+    /// Reports false clocks and progress.
+    Lie(Lying),
 }
 
 /// A frame that a conspirator sends on its own initiative.
@@ -102,6 +108,9 @@ impl Plot {
             Self::Keep(busywork) => busywork.act(memory, scene, archive, dice),
             Self::Flood(flood) => flood.act(memory, scene, archive),
             Self::Scribble(scribbling) => scribbling.act(memory, scene),
+            Self::Throttle(throttling) => throttling.act(memory, scene, archive, dice),
+            Self::Feed(feeding) => feeding.act(memory, scene, dice),
+            Self::Lie(lying) => lying.act(memory, scene),
         }
     }
 }

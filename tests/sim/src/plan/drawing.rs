@@ -42,6 +42,7 @@ impl Plan {
             scenario,
             members,
             consensus,
+            pool: None,
             latency: dice.pick(&[0..=1, 1..=3, 1..=30, 20..=120]),
             loss: if rough { dice.pick(&[0, 1, 20]) } else { 0 },
             duplication: if rough { dice.pick(&[0, 1, 50]) } else { 0 },
@@ -61,6 +62,10 @@ impl Plan {
         plan.draw_submissions(dice, work);
         if scenario == Scenario::Letters {
             plan.draw_letters(dice);
+            return plan;
+        }
+        if matches!(scenario, Scenario::Censors | Scenario::Usurpers | Scenario::Liars) {
+            plan.draw_fairness(dice);
             return plan;
         }
         if scenario.is_conspiracy() {

@@ -1,0 +1,114 @@
+//! Drawing of conspiracies against fair ordering. The network is stable and far-flung, the timeouts are the shipped
+//! ones, and the limits are so small that loads reach them.
+
+use jurat_pbft::{Config, Epoch, max_faulty};
+
+use super::{Plan, Planned, Submission, Treason, Trouble};
+use crate::{
+    Scenario,
+    conspiracy::{Audience, Feeding, Filler, Lying, Moment, Plot, Telling, Throttling, Topic},
+    dice::Dice,
+};
+
+/// Maximum wait of an accepted entry for each traitor, in milliseconds.
+pub(super) const WAIT_PER_TRAITOR: u64 = 5_000;
+/// Travel time of every frame, in milliseconds.
+const LATENCY: u64 = 50;
+/// Time at which all links are up, in milliseconds from the start.
+const BEGIN: u64 = 300;
+
+const fn tell(topic: Topic, audience: Audience, moment: Moment) -> Plot {
+    Plot::Tell(Telling { topic, audience, moment, epoch: Epoch(0), since: 0 })
+}
+
+impl Plan {
+    pub(super) fn draw_fairness(&mut self, dice: &mut Dice) {
+        self.members = dice.pick(&[4, 4, 7]);
+        self.consensus = Config {
+            max_in_flight: 2,
+            max_batch_requests: dice.pick(&[8, 12]),
+            max_batch_bytes: 8 << 10,
+            batch_delay: 25,
+            ..Config::default()
+        };
+        self.pool = Some((dice.pick(&[400, 800]), 512 << 10));
+        self.latency = LATENCY..=LATENCY;
+        self.sync = 0..=1;
+        self.loss = 0;
+        self.duplication = 0;
+        self.skews = vec![0; self.members];
+        self.submissions.clear();
+
+        let faulty = max_faulty(self.members);
+        let first = if self.scenario == Scenario::Censors { 0 } else { self.members - faulty };
+        self.traitors = (first..first + faulty).map(|member| (member, Treason::Conspiracy)).collect();
+        match self.scenario {
+            Scenario::Censors => self.draw_censors(dice),
+            Scenario::Usurpers => self.draw_usurpers(dice),
+            _ => self.draw_liars(dice),
+        }
+    }
+
+    /// Draws independent clients of one honest member or of all.
+    fn draw_load(&mut self, dice: &mut Dice, per_second: u64, lasts: u64) {
+        let mut honest: Vec<_> =
+            (0..self.members).filter(|member| !self.traitors.contains_key(member)).collect();
+        if dice.happens(400) {
+            honest = vec![dice.pick(&honest)];
+        }
+        self.calm_from = BEGIN + lasts;
+        for entry in 0..per_second * lasts / 1_000 {
+            let at = dice.within(&(BEGIN..=self.calm_from));
+            self.submissions.push(Submission { at, entry, via: dice.pick(&honest), leaves: true });
+        }
+    }
+
+    fn draw_censors(&mut self, dice: &mut Dice) {
+        // A batch is in flight for at least three messages, so no council is faster than this.
+        let batch = self.consensus.max_batch_requests;
+        let capacity = self.consensus.max_in_flight * batch as u64 * 1_000 / (3 * LATENCY);
+        self.draw_load(dice, capacity / 2, 10_000);
+
+        let slow = Throttling {
+            beat: dice.pick(&[150, 300, 800]),
+            served: dice.pick(&[0, 1, batch / 2, batch]),
+            filler: Filler::Small,
+            audience: Audience::All,
+        };
+        let throttling = match dice.below(8) {
+            0 => Throttling { beat: 6, served: 0, audience: Audience::One, ..slow },
+            1 => Throttling { beat: 200, served: 0, audience: Audience::One, filler: Filler::Large },
+            2 => Throttling { beat: 100, served: 1, filler: Filler::Changes, ..slow },
+            _ => slow,
+        };
+        self.plots = vec![
+            tell(Topic::Proposals, Audience::Nobody, Moment::AtOnce),
+            tell(Topic::Calls, Audience::Nobody, Moment::AtOnce),
+            tell(Topic::NewViews, Audience::All, Moment::After(dice.pick(&[0, 1_800]))),
+            Plot::Throttle(throttling),
+        ];
+        if dice.happens(400) {
+            let audience = dice.pick(&[Audience::One, Audience::All]);
+            self.plots.push(Plot::Feed(Feeding { every: 1_000, count: 200, audience }));
+        }
+    }
+
+    fn draw_usurpers(&mut self, dice: &mut Dice) {
+        self.draw_load(dice, 1, 8_000);
+        let (every, count) = dice.pick(&[(1_130, 1), (5_000, 200)]);
+        self.plots = vec![Plot::Feed(Feeding { every, count, audience: Audience::One })];
+    }
+
+    fn draw_liars(&mut self, dice: &mut Dice) {
+        self.draw_load(dice, 4, 4_000);
+        self.plots = vec![Plot::Lie(Lying { by: dice.pick(&[50_000, 3_600_000]) })];
+        if dice.happens(500) {
+            self.skews[2] = 16_000;
+            self.skews[1] = -16_000;
+            self.plots.push(tell(Topic::Everything, Audience::Nobody, Moment::AtOnce));
+        } else {
+            let trouble = Trouble::Clock { member: 1, by: 100_000_000_000, lasts: 2_000 };
+            self.troubles.push(Planned { at: dice.pick(&[0, 1_000]), trouble });
+        }
+    }
+}
