@@ -8,6 +8,7 @@
 mod checks;
 mod command;
 mod leash;
+mod platforms;
 mod profiled;
 mod releases;
 mod steps;

@@ -55,6 +55,12 @@ pub(crate) const TASKS: &[Task] = &[
         run: Run::Steps(full),
     },
     Task {
+        name: "platforms",
+        arguments: "",
+        about: "types for Windows and macOS; councils and TLS on an emulated ARM and a plain x86-64",
+        run: Run::Steps(crate::platforms::platforms),
+    },
+    Task {
         name: "items",
         arguments: "",
         about: "the signatures of all public Rust items, beside those of the last release; needs Python",

@@ -58,6 +58,20 @@ pub(crate) const DEBOOTSTRAP: Tool = Tool {
     install: "apt-get install --yes --no-install-recommends debootstrap",
 };
 
+/// Compiles C and links for Linux on ARM.
+pub(crate) const ARM_GCC: Tool = Tool {
+    name: "gcc for ARM",
+    probe: "aarch64-linux-gnu-gcc --version",
+    install: "apt-get install --yes --no-install-recommends gcc-aarch64-linux-gnu libc6-dev-arm64-cross",
+};
+
+/// Runs programs for other processors.
+pub(crate) const QEMU: Tool = Tool {
+    name: "qemu-user",
+    probe: "qemu-aarch64 --version",
+    install: "apt-get install --yes --no-install-recommends qemu-user",
+};
+
 /// Checks the unit of the service.
 pub(crate) const SYSTEMD: Tool = Tool {
     name: "systemd",

@@ -2,8 +2,11 @@
 
 mod checks;
 mod damage;
+#[cfg_attr(not(unix), path = "doctor/other_system.rs")]
+mod system;
 
-pub(crate) use damage::{IF_IT_HAS_RUN, denied_access, hidden_damage, other_owner};
+pub(crate) use damage::{IF_IT_HAS_RUN, hidden_damage};
+pub(crate) use system::{denied_access, is_write_denied, other_owner};
 
 use std::path::PathBuf;
 

@@ -3,31 +3,28 @@
 //! All output goes through here, so that none is lost silently: once a write to standard output has failed, the
 //! command ends with exit code 3. Keys are never printed.
 
+#[cfg(unix)]
+mod sync;
+
 use std::{
-    fs::File,
     io::{self, ErrorKind, IsTerminal, Write},
-    os::{fd::AsFd, unix::fs::FileTypeExt},
     sync::OnceLock,
-    time::Duration,
 };
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use jurat_client::internal::without_passwords;
-use rustix::io::ioctl_fionread;
 use serde::Serialize;
-use tokio::{io::Interest, net::unix::pipe::Sender, time::timeout};
 
 use super::{
     Failure,
     names::{printable, printable_lines},
     secrets::{without_secrets, without_values},
 };
+#[cfg(unix)]
+use sync::sync_stdout;
 
 /// The error that broke standard output, if there was one. A process has one standard output.
 static BROKEN: OnceLock<String> = OnceLock::new();
-
-/// Time between two looks at a pipe whose reader is busy.
-const READER_POLL: Duration = Duration::from_millis(2);
 
 /// The destination of a command's results.
 #[derive(Debug, Clone, Copy)]
@@ -96,15 +93,7 @@ impl Output {
     /// until the reader of a pipe has taken it.
     pub(super) fn stored(self) -> Result<(), Failure> {
         self.written()?;
-        let stdout = io::stdout().as_fd().try_clone_to_owned().map(File::from);
-        let stored = stdout.and_then(|stdout| {
-            if stdout.metadata()?.file_type().is_fifo() {
-                wait_for_reader(stdout)
-            } else {
-                stdout.sync_data()
-            }
-        });
-        match stored {
+        match sync_stdout() {
             // Terminals can't be synced.
             Err(error) if !matches!(error.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) => {
                 broken(&error);
@@ -134,19 +123,9 @@ impl Output {
     }
 }
 
-/// Waits until a pipe is empty. Anything left in it is lost when its reader ends, as `head -1` does.
-fn wait_for_reader(pipe: File) -> io::Result<()> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(async {
-        // Nothing is written here, so it does not matter that the pipe may block.
-        let pipe = Sender::from_file_unchecked(pipe)?;
-        while ioctl_fionread(&pipe)? > 0 {
-            if timeout(READER_POLL, pipe.ready(Interest::ERROR)).await.is_ok() {
-                return Err(ErrorKind::BrokenPipe.into());
-            }
-        }
-        Ok(())
-    })
+#[cfg(not(unix))]
+fn sync_stdout() -> io::Result<()> {
+    Err(ErrorKind::Unsupported.into())
 }
 
 fn broken(error: &dyn std::fmt::Display) {

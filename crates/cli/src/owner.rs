@@ -2,7 +2,6 @@
 
 use std::{
     io::{BufRead, BufReader, Write},
-    os::unix::net::UnixStream,
     path::Path,
     time::Duration,
 };
@@ -71,16 +70,14 @@ impl Unreachable {
     }
 }
 
-fn request_of(dir: &Path, request: &OwnerRequest) -> Result<(BufReader<UnixStream>, Unreachable), Failure> {
+fn request_of(dir: &Path, request: &OwnerRequest) -> Result<(impl BufRead + use<>, Unreachable), Failure> {
     let config = Config::read(dir).map_err(Failure::unreachable)?;
     // A follower has no socket for its owner.
     config.links().map_err(Failure::unreachable)?;
     let socket = owner_socket(&config.data);
     let unreachable = Unreachable(format!("{} at {}", dir.display(), socket.display()));
     let ask = || {
-        let mut stream = UnixStream::connect(&socket)?;
-        stream.set_read_timeout(Some(TIMEOUT))?;
-        stream.set_write_timeout(Some(TIMEOUT))?;
+        let mut stream = connect(&socket)?;
         let mut line = serde_json::to_vec(request)?;
         line.push(b'\n');
         stream.write_all(&line)?;
@@ -94,6 +91,19 @@ fn request_of(dir: &Path, request: &OwnerRequest) -> Result<(BufReader<UnixStrea
         _ => unreachable.because(&error),
     })?;
     Ok((stream, unreachable))
+}
+
+#[cfg(unix)]
+fn connect(socket: &Path) -> std::io::Result<std::os::unix::net::UnixStream> {
+    let stream = std::os::unix::net::UnixStream::connect(socket)?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
+    stream.set_write_timeout(Some(TIMEOUT))?;
+    Ok(stream)
+}
+
+#[cfg(not(unix))]
+fn connect(_: &Path) -> std::io::Result<std::io::Empty> {
+    Err(std::io::Error::other("nodes run on Linux and macOS"))
 }
 
 /// Returns the failure for an answer of another kind than the request.

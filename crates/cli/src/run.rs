@@ -10,10 +10,6 @@ use clap::Args;
 use jurat_client::url::check_peer;
 use jurat_member::PeerAddress;
 use jurat_server::{Config, LogConfig, LogFormat, Loss, NodeFiles};
-use rustix::{
-    fs::{Access, access},
-    io::Errno,
-};
 use tokio::{
     runtime::{Builder, Runtime},
     sync::{oneshot, watch},
@@ -205,6 +201,9 @@ fn set<T: Clone>(field: &mut T, value: Option<&T>) {
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    if cfg!(windows) {
+        return Err(Failure::Usage("nodes run on Linux and macOS, not on Windows".into()));
+    }
     let config = arguments.config()?;
     if arguments.vector_arithmetic == Some(false) {
         jurat_crypto::internal::turn_off_vector_arithmetic();
@@ -251,7 +250,7 @@ fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, Failure>
     if let Some(damage) = hidden_damage(config, files) {
         return Err(Failure::Unreachable(damage));
     }
-    if access(&config.data, Access::WRITE_OK) == Err(Errno::ACCESS) {
+    if crate::doctor::is_write_denied(&config.data) {
         let data = names::shown(&config.data);
         return Err(Failure::Unreachable(format!(
             "can't write in {data}: the node's user must own its data"
@@ -377,6 +376,14 @@ pub(super) fn interrupted() -> impl Future<Output = ()> {
             _ = term.recv() => {}
             _ = int.recv() => {}
         }
+    }
+}
+
+/// Waits for Ctrl-C.
+#[cfg(not(unix))]
+pub(super) async fn interrupted() {
+    if tokio::signal::ctrl_c().await.is_err() {
+        std::future::pending::<()>().await;
     }
 }
 

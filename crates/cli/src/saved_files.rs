@@ -1,9 +1,10 @@
 //! Saving received files under safe names.
 
+#[cfg(unix)]
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::{
     fs::{DirBuilder, File, OpenOptions},
     io::{self, Write as _},
-    os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _},
     path::{Path, PathBuf},
 };
 
@@ -41,17 +42,25 @@ fn save_in(dir: &Path, name: &str, content: &[u8]) -> Result<PathBuf, Failure> {
     let failed = |path: &Path, error: io::Error| {
         Failure::Unreachable(format!("can't write {}: {error}", path.display()))
     };
-    DirBuilder::new().recursive(true).mode(0o700).create(dir).map_err(|error| failed(dir, error))?;
+    let mut builder = DirBuilder::new();
+    let mut options = OpenOptions::new();
+    #[cfg(unix)]
+    {
+        builder.mode(0o700);
+        options.mode(0o600);
+    }
+
+    builder.recursive(true).create(dir).map_err(|error| failed(dir, error))?;
     let name = safe_name(name);
     for number in 0..MAX_COPIES {
         let path = dir.join(numbered(&name, number));
-        let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path);
+        let file = options.write(true).create_new(true).open(&path);
         let mut file = match file {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => continue,
             file => file.map_err(|error| failed(&path, error))?,
         };
         let written = file.write_all(content).and_then(|()| file.sync_all());
-        let written = written.and_then(|()| File::open(dir)?.sync_all());
+        let written = written.and_then(|()| if cfg!(unix) { File::open(dir)?.sync_all() } else { Ok(()) });
         if let Err(error) = written {
             // Somebody could take half a file for the whole.
             let _ = std::fs::remove_file(&path);

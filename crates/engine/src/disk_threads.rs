@@ -17,6 +17,7 @@ use crate::{
 
 /// Niceness that the store thread adds to the node's. It keeps a third of the usual share of a busy processor, because
 /// a flush holds locks that the driver needs.
+#[cfg(target_os = "linux")]
 const STORE_NICENESS: i32 = 5;
 
 /// The threads that write to the disk, and the senders of their jobs.
@@ -66,9 +67,8 @@ pub(crate) fn start_disk_threads(
 /// Lowers this thread's priority, so that a flush delays votes and receipts less. Systems other than Linux have one
 /// priority for all threads of a process.
 fn give_way() {
-    if cfg!(target_os = "linux") {
-        let _ = rustix::process::nice(STORE_NICENESS);
-    }
+    #[cfg(target_os = "linux")]
+    let _ = rustix::process::nice(STORE_NICENESS);
 }
 
 /// Applies an effect that was released by the journal.

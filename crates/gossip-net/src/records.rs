@@ -1,8 +1,12 @@
 //! A node's storage: its key and its records, in one file in a directory of its own.
 
+#[cfg(unix)]
 use std::{
-    fs, io,
+    fs,
     os::unix::fs::{DirBuilderExt as _, PermissionsExt as _},
+};
+use std::{
+    io,
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -59,6 +63,7 @@ impl Records {
         let dir = DataDir::open(Arc::new(StdFs), path, network)?;
         let store = BulletinStore::open(&dir)?;
         // The file has the node's key, and may be copied out of its directory.
+        #[cfg(unix)]
         fs::set_permissions(BulletinStore::path(&dir), fs::Permissions::from_mode(0o600))
             .map_err(|source| RecordError::Private { path: path.to_owned(), source })?;
         let records = Self { store, _directory: dir };
@@ -88,7 +93,14 @@ impl Records {
     }
 }
 
+/// Fails, because the node's key would be open to others.
+#[cfg(not(unix))]
+fn make_private(_: &Path) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
 /// Makes sure that a new directory can be read only by its owner, because the node's key is in it.
+#[cfg(unix)]
 fn make_private(path: &Path) -> io::Result<()> {
     fs::DirBuilder::new().recursive(true).mode(0o700).create(path)?;
     let open = fs::metadata(path)?.permissions().mode() & 0o077 != 0;

@@ -1,5 +1,6 @@
 //! The system's limit on open files, which connections share with the journal and the log.
 
+#[cfg(unix)]
 use rustix::process::{Resource, getrlimit, setrlimit};
 use tracing::warn;
 
@@ -14,13 +15,7 @@ const LEAST_FILES: usize = 256;
 /// stop the node.
 pub(crate) fn room_for_connections(wanted: usize) -> usize {
     let needed = u64::try_from(wanted.saturating_add(OTHER_FILES)).unwrap_or(u64::MAX);
-    let mut limit = getrlimit(Resource::Nofile);
-    if limit.current.is_some_and(|current| current < needed) {
-        limit.current = Some(limit.maximum.map_or(needed, |maximum| maximum.min(needed)));
-        // The next line detects a failure.
-        let _ = setrlimit(Resource::Nofile, limit);
-    }
-    match getrlimit(Resource::Nofile).current {
+    match raise_limit(needed) {
         Some(current) if current < needed => {
             let current = usize::try_from(current).unwrap_or(usize::MAX);
             let room = current.saturating_sub(OTHER_FILES).max(current / 2);
@@ -35,4 +30,21 @@ pub(crate) fn room_for_connections(wanted: usize) -> usize {
         }
         _ => wanted,
     }
+}
+
+/// Raises the limit towards `needed`, and returns it if there is one.
+#[cfg(unix)]
+fn raise_limit(needed: u64) -> Option<u64> {
+    let mut limit = getrlimit(Resource::Nofile);
+    if limit.current.is_some_and(|current| current < needed) {
+        limit.current = Some(limit.maximum.map_or(needed, |maximum| maximum.min(needed)));
+        // The next line detects a failure.
+        let _ = setrlimit(Resource::Nofile, limit);
+    }
+    getrlimit(Resource::Nofile).current
+}
+
+#[cfg(not(unix))]
+const fn raise_limit(_: u64) -> Option<u64> {
+    None
 }

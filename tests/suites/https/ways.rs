@@ -82,7 +82,10 @@ fn serve(
 /// Runs a line with variables in front, as a shell would. No command may print the password.
 fn run(council: &Council, line: &str) -> Finished {
     let mut command = command();
-    command.env_clear().env("HOME", council.dir()).env("SSL_CERT_FILE", certificate("root.pem"));
+    for name in ["http_proxy", "https_proxy", "all_proxy", "no_proxy"] {
+        command.env_remove(name).env_remove(name.to_uppercase());
+    }
+    command.env("SSL_CERT_FILE", certificate("root.pem"));
     command.envs(line.split(' ').map_while(|word| word.split_once('=')));
     let words = line.split(' ').skip_while(|word| word.contains('='));
     command

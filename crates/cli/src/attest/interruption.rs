@@ -3,9 +3,10 @@
 
 use std::sync::Arc;
 
+#[cfg(unix)]
+use tokio::signal::unix::{SignalKind, signal};
 use tokio::{
     runtime::Runtime,
-    signal::unix::{SignalKind, signal},
     sync::{OwnedRwLockReadGuard, RwLock},
 };
 
@@ -17,16 +18,23 @@ impl Interruption {
     /// Takes over both signals. The exit code is the one that a shell shows for them. A second signal doesn't wait.
     pub(super) fn watch(&self, runtime: &Runtime) {
         let _inside = runtime.enter();
-        for kind in [SignalKind::interrupt(), SignalKind::terminate()] {
+        #[cfg(unix)]
+        let signals = [SignalKind::interrupt(), SignalKind::terminate()]
+            .map(|kind| (signal(kind), kind.as_raw_value()));
+        #[cfg(windows)]
+        let signals = [(tokio::signal::windows::ctrl_c(), 2)];
+
+        for (signal, number) in signals {
             // Without a handler, the signal ends the process at once.
-            let (Ok(mut signal), delays) = (signal(kind), self.0.clone()) else { continue };
+            let Ok(mut signal) = signal else { continue };
+            let delays = self.0.clone();
             runtime.spawn(async move {
                 signal.recv().await;
                 let _no_more_drafts = tokio::select! {
                     all_kept = delays.write() => Some(all_kept),
                     _ = signal.recv() => None,
                 };
-                std::process::exit(128 + kind.as_raw_value());
+                std::process::exit(128 + number);
             });
         }
     }

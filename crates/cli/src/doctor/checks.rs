@@ -17,7 +17,6 @@ use jurat_server::{
     SourceShown, Status, addresses_of_members, losses,
 };
 use jurat_store::DataDirError;
-use rustix::fs::statvfs;
 
 use super::{Finding, IF_IT_HAS_RUN, hidden_damage};
 use crate::{Failure, client::Client, council::fetch_history, files, names, status};
@@ -222,8 +221,8 @@ fn disk(config: &Config) -> Finding {
             "the node's user must own its data",
         );
     }
-    let room = match statvfs(there) {
-        Ok(room) => room.f_bavail.saturating_mul(room.f_frsize),
+    let room = match super::system::free_bytes(there) {
+        Ok(room) => room,
         Err(error) => return Finding::wrong("disk", format!("{shown}: {error}"), "look at the disk"),
     };
     let found = format!("{} MiB free for {shown}", room >> 20);

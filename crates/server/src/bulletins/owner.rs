@@ -3,10 +3,13 @@
 //! A request is one line of JSON, and so is its answer. Scripts may speak HTTP instead
 //! ([`super::owner_http`]). This socket is the only one over which letters pass in plain text.
 
+#[cfg(unix)]
 use std::{
     fs::Permissions,
-    io,
     os::unix::fs::{DirBuilderExt as _, PermissionsExt as _},
+};
+use std::{
+    io,
     path::{Path, PathBuf},
     pin::pin,
     sync::Arc,
@@ -15,9 +18,10 @@ use std::{
 
 use jurat_member::MAX_MESSAGE_BYTES;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+#[cfg(unix)]
+use tokio::net::{UnixListener, UnixStream};
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
-    net::{UnixListener, UnixStream},
     sync::{Semaphore, watch},
     task::JoinSet,
     time::{sleep, timeout},
@@ -26,6 +30,33 @@ use tracing::{debug, warn};
 
 use super::{Bulletins, GateAnswer, GateRequest, LetterJson, SentJson, owner_http};
 use crate::http::private_metrics;
+#[cfg(not(unix))]
+pub(crate) use unsupported::{
+    UnixListener, UnixStream, listen, make_private as make_private_dir, make_private as make_private_file,
+};
+
+/// A system without file modes can't keep others out. It builds the commands, but runs no node.
+#[cfg(not(unix))]
+mod unsupported {
+    use std::{io, path::Path};
+
+    pub(crate) use tokio::net::{TcpListener as UnixListener, TcpStream as UnixStream};
+
+    pub(crate) fn listen(data: &Path) -> io::Result<UnixListener> {
+        Err(error(data))
+    }
+
+    pub(crate) fn make_private(path: &Path) -> io::Result<()> {
+        Err(error(path))
+    }
+
+    fn error(path: &Path) -> io::Error {
+        io::Error::new(
+            io::ErrorKind::Unsupported,
+            format!("can't make {} private on this system", path.display()),
+        )
+    }
+}
 
 /// Maximum number of open connections, including those of readers that wait for messages.
 pub(super) const AT_ONCE: usize = 32;
@@ -211,6 +242,7 @@ pub(super) fn private_dir(data: &Path) -> PathBuf {
 
 /// Listens for the owner. An existing socket was left by a crash and can be removed, since the data directory
 /// is locked.
+#[cfg(unix)]
 pub(crate) fn listen(data: &Path) -> io::Result<UnixListener> {
     make_private_dir(&private_dir(data))?;
     let path = socket(data);
@@ -221,6 +253,7 @@ pub(crate) fn listen(data: &Path) -> io::Result<UnixListener> {
 }
 
 /// Creates a directory that nobody else can enter, or closes an existing one: a copy may have lost its mode.
+#[cfg(unix)]
 pub(super) fn make_private_dir(path: &Path) -> io::Result<()> {
     std::fs::DirBuilder::new().recursive(true).mode(0o700).create(path)?;
     let mode = std::fs::metadata(path)?.permissions().mode();
@@ -231,6 +264,7 @@ pub(super) fn make_private_dir(path: &Path) -> io::Result<()> {
 }
 
 /// Restricts access to a file to its owner, whoever could read it before.
+#[cfg(unix)]
 pub(super) fn make_private_file(path: &Path) -> io::Result<()> {
     std::fs::set_permissions(path, Permissions::from_mode(0o600))
 }
@@ -269,6 +303,7 @@ pub(crate) async fn serve(
     }
     tasks.shutdown().await;
     // The socket is no longer served.
+    #[cfg(unix)]
     if let Some(path) = listener.local_addr().ok().as_ref().and_then(|address| address.as_pathname())
         && let Err(error) = std::fs::remove_file(path)
     {

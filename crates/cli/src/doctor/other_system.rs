@@ -1,0 +1,21 @@
+//! The counterpart of `system.rs` where files have no Unix owners and modes to find fault with.
+
+use std::{io, path::Path};
+
+use jurat_server::Config;
+
+pub(crate) const fn denied_access(_: &Config) -> Option<String> {
+    None
+}
+
+pub(crate) const fn other_owner(_: &Config) -> Option<u32> {
+    None
+}
+
+pub(crate) const fn is_write_denied(_: &Path) -> bool {
+    false
+}
+
+pub(super) fn free_bytes(_: &Path) -> io::Result<u64> {
+    Err(io::ErrorKind::Unsupported.into())
+}
