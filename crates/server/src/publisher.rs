@@ -141,7 +141,7 @@ impl Publisher {
         let note = Note::parse(text.as_bytes()).map_err(|_| PublishError::Damaged(size))?;
         let checkpoint = Checkpoint::parse(note.text()).map_err(|_| PublishError::Damaged(size))?;
         let mut writer = self.place.open(&self.progress, tasks, stop)?;
-        let There { shown, note: theirs, stored } = self.source.there(&mut *writer, checkpoint.origin())?;
+        let There { shown, stored } = self.source.there(&mut *writer, checkpoint.origin())?;
         if shown < size || (shown == size && !is_known) {
             // Tiles that another node stored beyond this size don't include the partial tiles of this size.
             let mut at = if stored <= size { stored } else { shown };
@@ -162,11 +162,7 @@ impl Publisher {
                 put_pages(&mut *writer, epochs, pages)?;
                 self.epochs = Some(epochs);
             }
-            // Another node may have collected more cosignatures for the same tree.
-            let is_better = |theirs: &Note| {
-                theirs.text() == note.text() && theirs.signatures().len() > note.signatures().len()
-            };
-            writer.publish(&theirs.filter(is_better).unwrap_or(note), shown, size)?;
+            writer.publish(&note, shown, size)?;
             info!(old = %shown, new = %size, "published");
         }
         self.progress.reached(shown.max(size));

@@ -2,6 +2,7 @@
 
 use std::{ffi::OsStr, path::Path, time::Duration};
 
+use jurat_client::internal::without_passwords;
 use jurat_member::{CouncilHistory, Genesis, MAX_HISTORY_BYTES};
 use jurat_server::Config;
 
@@ -50,7 +51,7 @@ pub(crate) fn read_pinned_history(
     match pinned {
         Some(pinned) if !pinned.is(network) => Err(Failure::False(format!(
             "{} begins with the genesis of network {network}, not of {pinned}",
-            names::shown(Path::new(&source))
+            without_passwords(&names::shown(Path::new(&source)))
         ))),
         _ => Ok(history),
     }

@@ -101,12 +101,14 @@ impl Servers {
 
     pub(crate) fn add(&mut self, url: &str) -> Result<(), String> {
         let url = url.trim().trim_end_matches('/');
-        let uri: Uri = url.parse().map_err(|error| format!("{url:?} is not a URL: {error}"))?;
+        // Without a scheme, a password would not be recognised in the message.
+        let shown = url.rsplit_once('@').filter(|_| !url.contains("://")).map_or(url, |(_, host)| host);
+        let uri: Uri = url.parse().map_err(|error| format!("{shown:?} is not a URL: {error}"))?;
         if !matches!(uri.scheme_str(), Some("http" | "https")) || uri.host().is_none() {
-            return Err(format!("{url:?}: nodes are reached by http://HOST:PORT or https://HOST"));
+            return Err(format!("{shown:?}: nodes are reached by http://HOST:PORT or https://HOST"));
         }
         // `Uri` takes a mistyped port for the usual one.
-        url::Url::parse(url).map_err(|error| format!("{url:?} is not a URL: {error}"))?;
+        url::Url::parse(url).map_err(|error| format!("{shown:?} is not a URL: {error}"))?;
         check_onion(url)?;
 
         if !self.urls.iter().any(|known| without_passwords(known) == without_passwords(url)) {

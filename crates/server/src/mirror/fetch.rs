@@ -154,7 +154,8 @@ impl Getter {
             Err(_) => return (Err(self.silent(&url)), Next::Down),
         };
         match (Next::after(&answer), self.content(&url, answer, limit).await) {
-            (Next::Done, Err(error)) => (Err(error), Next::Elsewhere),
+            // A server that lags behind lacks tiles that another one has.
+            (Next::Done, content @ (Err(_) | Ok(None))) => (content, Next::Elsewhere),
             (next, content) => (content, next),
         }
     }

@@ -30,8 +30,6 @@ pub(super) struct Source {
 pub(super) struct There {
     /// Size of the published checkpoint.
     pub(super) shown: TreeSize,
-    /// The published checkpoint.
-    pub(super) note: Option<Note>,
     /// Size up to which all tiles are stored.
     pub(super) stored: TreeSize,
 }
@@ -60,7 +58,7 @@ impl Source {
             let is_ours = checkpoint.origin() == origin && self.has(&checkpoint).ok()?;
             is_ours.then_some(checkpoint.size())
         });
-        Ok(There { shown, note, stored: stored.unwrap_or_default().max(shown) })
+        Ok(There { shown, stored: stored.unwrap_or_default().max(shown) })
     }
 
     /// Returns false if a checkpoint is known not to belong to this log.
