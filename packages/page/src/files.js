@@ -85,14 +85,14 @@ async function dropped(transfer) {
   return sorted(files);
 }
 
-/** @param {FileSystemEntry} entry @param {Picked[]} files */
+/** Chromium refuses this to a page on a disk. @param {FileSystemEntry} entry @param {Picked[]} files */
 async function walk(entry, files) {
   if (files.length >= MAX_FILES) throw new Error(`This page takes at most ${MAX_FILES.toLocaleString()} files.`);
   const path = entry.fullPath.slice(1);
   /** @template T @param {(done: (value: T) => void, failed: () => void) => void} start @returns {Promise<T>} */
   const read = (start) =>
     new Promise((resolve, reject) =>
-      start(resolve, () => reject(new Error(`The browser can't read ${path}. Try the button "Choose a folder".`))),
+      start(resolve, () => reject(new Error(`The browser can't read ${path}. Choose it with the folder button.`))),
     );
 
   if (entry.isFile) {

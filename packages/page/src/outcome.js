@@ -96,11 +96,12 @@ export function outcomeOf({ verdict, isFromCopy }) {
     return { tone: "revoked", title, advice: "Ask the signer before you rely on this." };
   }
 
-  const { isPlain } = statementOf(sound);
+  const { isPlain, finding } = statementOf(sound);
   if (!verdict.pinned) {
     const title = isPlain ? "Signed by an unknown key" : "An unknown key made a statement";
     return { tone: "unsure", title, advice: "This page can't tell who is behind it." };
   }
+  if (finding) return { tone: "stated", title: span(name, " says: \u201c", isolated(finding), "\u201d") };
   if (!isPlain) {
     return {
       tone: "stated",

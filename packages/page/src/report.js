@@ -135,7 +135,7 @@ function row(judged) {
   const said = verdict && gist(statementOf(verdict));
   const line = span(
     named(path),
-    element("small", {}, outcome.title, said && span(": \u201c", isolated(said), "\u201d")),
+    element("small", {}, outcome.title),
     verdict &&
       !verdict.pinned &&
       element(
@@ -143,9 +143,10 @@ function row(judged) {
         {},
         "It calls itself ",
         isolated(nameIn(verdict.attestor)),
-        " \u00b7 ",
+        element("br"),
         code(verdict.fingerprint),
       ),
+    said && element("small", {}, "\u201c", isolated(said), "\u201d"),
     ...warnings(judged).map((warning) => element("small", { className: "warning" }, warning)),
   );
 

@@ -34,7 +34,9 @@ export function statementOf({ attestor, manifest, predicate_type: loggedType, pr
   // Any other type or field may say that the file is false, so it must not look like an endorsement.
   const isOmitted = manifest !== undefined && text === null;
   const isPlain = type === PLAIN_TYPE && !isOmitted && fields.every(({ name }) => name === "caption");
-  return { type, fields, isPlain, isOmitted };
+  const isBrief = fields.length === 1 && fields[0].value.length <= BRIEF_CHARACTERS;
+  const finding = isBrief && fields[0].name === "finding" ? fields[0].value : null;
+  return { type, fields, finding, isBrief, isPlain, isOmitted };
 }
 
 /** @param {string} text @param {number} length */
@@ -48,12 +50,12 @@ export function gist({ type, fields, isPlain }) {
 }
 
 /** @param {Statement} statement @param {string} title */
-export function showStatement({ type, fields, isPlain, isOmitted }, title) {
+export function showStatement({ type, fields, isBrief, isPlain, isOmitted }, title) {
   if (isPlain && fields.length === 0) return null;
 
   const list = element("dl");
+  const className = isBrief ? "brief" : "";
   for (const { name, value } of fields) {
-    const className = fields.length === 1 && value.length <= BRIEF_CHARACTERS ? "brief" : "";
     list.append(element("dt", {}, isolated(name)), element("dd", { className }, folded(value)));
   }
   return element(
