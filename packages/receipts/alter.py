@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """Alters receipts, policies and files in thousands of ways, and writes down what `jurat verify` says of each.
 
-    alter.py JURAT OUTPUT [--count N] [--seed N]
+    alter.py JURAT OUTPUT [--count N] [--signed N] [--seed N]
 
 The packages in other languages have to reach the same verdicts. `sources.json` holds what is altered. A case names
 its sources and lists the edits: position, length of what is replaced, and the replacement, each character a byte.
+`signed.py` adds cases that are signed anew.
 """
 
 import argparse
@@ -16,12 +17,12 @@ import random
 import subprocess
 import tempfile
 
+import signed
+
 HERE = pathlib.Path(__file__).parent
 # Which policy belongs to a receipt.
 POLICY_OF = {name: name for name in ("example", "post-quantum", "recent", "lone-member", "last-date")}
 PRINTABLE = bytes(range(32, 127)) + b"\n\t\r"
-# What the verdicts are compared by. The reason is for people and differs between the programs.
-MEMBERS = ("valid", "checked", "failed", "attestor", "name_signed", "index", "log_size", "origin", "batch_time", "cosigners")
 
 
 def common(one, other):
@@ -136,16 +137,19 @@ STATEMENT_CHANGES = (
 PAYLOAD_TYPES = ("application/vnd.in-toto.x+json", "application/vnd.in-toto.+json", "application/json", 'a"\\', "", "x" * 256)
 
 
+def alter_payload(statement: bytes, dice: random.Random) -> bytes:
+    """A member added to a statement, or bytes changed in anything."""
+    mark, changes = dice.choice(STATEMENT_CHANGES)
+    if mark in statement and dice.random() < 0.5:
+        return statement.replace(mark, dice.choice(changes) + mark, 1)
+    return alter_bytes(statement, dice, None)
+
+
 def alter_statement(data, dice, _):
     """The signed statement, whose envelope is right again."""
     lines = data.split(b"\n")
     envelope = json.loads(base64.b64decode(lines[1].removeprefix(b"extra ")))
-    statement = base64.b64decode(envelope["payload"])
-    if dice.random() < 0.5:
-        mark, changes = dice.choice(STATEMENT_CHANGES)
-        statement = statement.replace(mark, dice.choice(changes) + mark, 1)
-    else:
-        statement = alter_bytes(statement, dice, None)
+    statement = alter_payload(base64.b64decode(envelope["payload"]), dice)
     envelope["payload"] = base64.b64encode(statement).decode()
     if dice.random() < 0.1:
         envelope["payloadType"] = dice.choice(PAYLOAD_TYPES)
@@ -219,8 +223,10 @@ def add_verdicts(jurat, sources, cases):
         directory = pathlib.Path(directory)
         for policy, group in by_policy.items():
             (directory / "policy").write_bytes(policy)
-            names = [f"file-{number}" for number in range(len(group))]
+            # Each case has its own folder, because the program would also try the receipts of its neighbours.
+            names = [f"{number}/file" for number in range(len(group))]
             for name, case in zip(names, group):
+                (directory / name).parent.mkdir(exist_ok=True)
                 (directory / name).write_bytes(content(sources, case, "file"))
                 (directory / f"{name}.jurat").write_bytes(content(sources, case, "receipt"))
             command = [jurat, "verify", *names, "--policy", "policy", "--json"]
@@ -229,7 +235,7 @@ def add_verdicts(jurat, sources, cases):
             if [line.get("file") for line in lines] != names:
                 raise SystemExit(f"{len(names)} files, {len(lines)} verdicts, code {done.returncode}: {done.stderr}")
             for case, line in zip(group, lines):
-                case["verdict"] = {member: line[member] for member in MEMBERS if member in line}
+                case.update(name=line["file"], verdict=signed.comparable(line))
 
 
 def main():
@@ -237,11 +243,13 @@ def main():
     arguments.add_argument("jurat", type=lambda path: str(pathlib.Path(path).absolute()))
     arguments.add_argument("output", type=pathlib.Path)
     arguments.add_argument("--count", type=int, default=5200)
+    arguments.add_argument("--signed", type=int, default=1000)
     arguments.add_argument("--seed", type=int, default=1)
     arguments = arguments.parse_args()
     sources = json.loads((HERE / "sources.json").read_text(encoding="utf-8"))
     cases = make_cases(sources, arguments.count, random.Random(arguments.seed))
     add_verdicts(arguments.jurat, sources, cases)
+    cases += signed.judged_cases(arguments.jurat, arguments.signed, random.Random(arguments.seed), alter_payload)
     lines = ",\n".join(json.dumps(case) for case in cases)
     arguments.output.write_text(f"[\n{lines}\n]\n", encoding="utf-8")
     print(f"{len(cases)} cases, of which {sum(case['verdict']['valid'] for case in cases)} hold")

@@ -1,7 +1,7 @@
 // Checkpoints (C2SP tlog-checkpoint): a log's name, size and root, and what a council adds to them.
 
 import { parseDecimal, parseHash, utf8 } from "./bytes.js";
-import { Unreadable } from "./failure.js";
+import { Failure, Unreadable } from "./failure.js";
 
 const MAX_EXTENSION_BYTES = 16 * 1024;
 const BATCH = "jurat.batch ";
@@ -15,7 +15,7 @@ const malformed = (reason) => new Unreadable("receipt", reason);
  */
 
 /** The checkpoint that a note's text is. @returns {Checkpoint} */
-export function parseCheckpoint(text) {
+export function parseCheckpoint(text, needsEpoch = false) {
   const [origin, size, root, ...extensions] = text.split("\n");
   if (extensions.pop() !== "") throw malformed("a checkpoint has at least three lines: origin, size and root");
   if (origin === "" || utf8(origin).length > 255 || /\p{Cc}/u.test(origin)) {
@@ -30,22 +30,24 @@ export function parseCheckpoint(text) {
   if (utf8(extensions.map((line) => `${line}\n`).join("")).length > MAX_EXTENSION_BYTES) {
     throw malformed("the checkpoint's extension lines are too long");
   }
-  return { ...checkpoint, extensions, batch: parseBatch(extensions) };
+  // With a history, the program reads the batch stamp as part of the check of the epoch.
+  const refuse = needsEpoch ? (reason) => new Failure("epoch", reason) : malformed;
+  return { ...checkpoint, extensions, batch: parseBatch(extensions, refuse) };
 }
 
 /** The batch that made the checkpoint, or `null` if the log is not a council's. */
-function parseBatch(extensions) {
+function parseBatch(extensions, refuse) {
   const ours = extensions.filter((line) => line.startsWith(BATCH) || line.startsWith(REGISTRY));
   if (ours.length === 0) return null;
   const [batch, registry] = extensions;
   if (ours.length !== 2 || !batch.startsWith(BATCH) || !registry.startsWith(REGISTRY)) {
-    throw malformed("the extension lines jurat.batch and jurat.registry come first, once each and in this order");
+    throw refuse("the extension lines jurat.batch and jurat.registry come first, once each and in this order");
   }
   const numbers = batch.slice(BATCH.length).split(" ").map(parseDecimal);
   if (numbers.length !== 3 || numbers.includes(null)) {
-    throw malformed("jurat.batch is followed by epoch, sequence and time in milliseconds");
+    throw refuse("jurat.batch is followed by epoch, sequence and time in milliseconds");
   }
-  if (!parseHash(registry.slice(REGISTRY.length))) throw malformed("jurat.registry is followed by 32 bytes in base64");
+  if (!parseHash(registry.slice(REGISTRY.length))) throw refuse("jurat.registry is followed by 32 bytes in base64");
   const [epoch, sequence, time] = numbers;
   return { epoch, sequence, time };
 }

@@ -56,7 +56,7 @@ export function parseManifest(bytes) {
     predicate: isShown ? valueOrText(predicate) : null,
     exclude: parsePatterns(exclude ?? "[]"),
   };
-  return { subjects, summary };
+  return { subjects: exclude ? sorted(subjects, ({ name }) => name ?? "") : subjects, summary };
 }
 
 /** Returns the texts of an object's known fields. @param {string | null} text @param {string[]} known */
@@ -139,8 +139,13 @@ export async function compareFolder({ subjects, summary }, entries, { progress, 
   return { missing: sorted(unseen.keys()), added: sorted(added), changed: sorted(changed), excluded: sorted(excluded) };
 }
 
-/** Sorts by bytes of UTF-8, as the program does. @param {Iterable<string>} paths */
-const sorted = (paths) =>
-  Array.from(paths, (path) => [toOctets(utf8(path)), path])
-    .sort(([one], [other]) => Number(one > other) - Number(one < other))
-    .map(([, path]) => path);
+/**
+ * Sorts by bytes of UTF-8, as the program does.
+ * @template T
+ * @param {Iterable<T>} items
+ * @param {(item: T) => string} pathOf
+ */
+const sorted = (items, pathOf = String) =>
+  Array.from(items, (item) => ({ item, key: toOctets(utf8(pathOf(item))) }))
+    .sort((one, other) => Number(one.key > other.key) - Number(one.key < other.key))
+    .map(({ item }) => item);

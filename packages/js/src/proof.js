@@ -24,7 +24,7 @@ export async function verifyProof(file, proof, anchor, options = {}) {
 
 /** @param {string} sha256 @param {Uint8Array} bytes @param {Anchor} anchor */
 export function checkProof(sha256, bytes, anchor) {
-  const proof = readProof(bytes);
+  const proof = readProof(bytes, anchor.epoch !== null);
   const { checkpoint } = proof;
   const endorse = anchor.ruleFor(checkpoint);
   if (proof.sha256 !== sha256) throw new Failure("subject", `the proof is about another file, ${proof.sha256}`);

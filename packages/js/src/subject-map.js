@@ -28,11 +28,14 @@ const prefixOf = (key, bits) => key.map((byte, at) => byte & (0xff00 >> Math.min
 export const chainOf = (indexes) =>
   indexes.reduce((chain, index) => hash([0x12], chain, u64(index)), new Uint8Array(32));
 
-/** @param {Uint8Array} bytes @returns {SubjectProof} */
-export const readProof = (bytes) => parseSaved(required(bytes.length <= MAX_RECEIPT_BYTES && bytes), parseProof);
+/** @param {Uint8Array} bytes @param {boolean} needsEpoch @returns {SubjectProof} */
+export const readProof = (bytes, needsEpoch) =>
+  parseSaved(required(bytes.length <= MAX_RECEIPT_BYTES && bytes), (/** @type {Uint8Array} */ saved) =>
+    parseProof(saved, needsEpoch),
+  );
 
-/** @param {Uint8Array} bytes */
-function parseProof(bytes) {
+/** @param {Uint8Array} bytes @param {boolean} needsEpoch */
+function parseProof(bytes, needsEpoch) {
   const text = required(fromUtf8(bytes));
   const gap = required(text.includes("\n\n") && text.indexOf("\n\n"));
   const [header, named = "", end = "", ...lines] = text.slice(0, gap).split("\n");
@@ -53,7 +56,7 @@ function parseProof(bytes) {
     end: parseEnd(end, key),
     branchings,
     note,
-    checkpoint: parseCheckpoint(note.text),
+    checkpoint: parseCheckpoint(note.text, needsEpoch),
   };
 }
 

@@ -6,6 +6,8 @@ import { countMembers, faults, isMemberOf } from "./policy.js";
 
 /** The latest time that `jurat verify` writes as a date: the end of the year 9999, in the last of all time zones. */
 const LAST_DATE_MS = 253402207200000n;
+/** The program keeps proven times as milliseconds in 64 bits. */
+const MAX_SECONDS = 2n ** 64n / 1000n;
 
 /** @param {bigint} time */
 export const formatMilliseconds = (time) => (time > LAST_DATE_MS ? `${time} ms` : new Date(Number(time)).toISOString());
@@ -32,6 +34,7 @@ export function provenTimes(policy, origin, lines, isAgreed) {
   const faulty = faults(members);
   if (times.length <= faulty || (members === 1 && !isAgreed)) return { noLaterThan: null, asOf: null };
 
+  const format = (/** @type {bigint} */ time) => formatSeconds(time < MAX_SECONDS ? time : MAX_SECONDS);
   // A cosignature's time is rounded down to the second.
-  return { noLaterThan: formatSeconds(times[faulty] + 1n), asOf: formatSeconds(times[times.length - 1 - faulty]) };
+  return { noLaterThan: format(times[faulty] + 1n), asOf: format(times[times.length - 1 - faulty]) };
 }

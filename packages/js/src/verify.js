@@ -92,7 +92,7 @@ const conclude = (checked, anchor, { node, signal }) =>
  */
 async function checkReceipt(file, receipt, anchor, options) {
   const { extra, index, hashes, note } = readReceipt(toBytes(receipt));
-  const checkpoint = parseCheckpoint(note.text);
+  const checkpoint = parseCheckpoint(note.text, anchor.epoch !== null);
   const endorse = anchor.ruleFor(checkpoint);
   const attestation = parseAttestation(extra);
   const { attestor, statement, signature } = attestation;

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { verify } from "../src/index.js";
+import { verify, verifyProof } from "../src/index.js";
 
 const RECEIPTS = new URL("../../receipts/", import.meta.url);
 const read = (place) => JSON.parse(readFileSync(place, "utf8"));
@@ -18,11 +18,22 @@ function content(kind, plural, { [kind]: name, edits }) {
   return (edits[kind] ?? []).reduce(edited, Buffer.from(sources[plural][name]));
 }
 
+function judge(altered) {
+  const { texts, name, attestor, type } = altered;
+  if (!texts) {
+    const file = content("file", "files", altered);
+    return verify(file, content("receipt", "receipts", altered), content("policy", "policies", altered), { name });
+  }
+  const bytes = Object.entries(texts).map(([kind, text]) => [kind, Buffer.from(text, "latin1")]);
+  const { file, receipt, proof, policy, council, manifest } = Object.fromEntries(bytes);
+  const options = { name, type, manifest, attestors: attestor && [attestor] };
+  return proof ? verifyProof(file, proof, council) : verify(file, receipt, policy ?? council, options);
+}
+
 test(`${cases.length} altered receipts and policies`, async () => {
   const differences = [];
   for (const altered of cases) {
-    const file = content("file", "files", altered);
-    const verdict = await verify(file, content("receipt", "receipts", altered), content("policy", "policies", altered));
+    const verdict = await judge(altered);
     const compared = Object.fromEntries(Object.keys(altered.verdict).map((member) => [member, verdict[member]]));
     try {
       assert.deepEqual(compared, altered.verdict);

@@ -6,6 +6,7 @@ import pathlib
 import unittest
 
 import jurat
+from real_log import project
 
 RECEIPTS = pathlib.Path(__file__).parents[2] / "receipts"
 
@@ -25,12 +26,23 @@ class Altered(unittest.TestCase):
             data = data[:at] + replacement.encode("latin-1") + data[at + length :]
         return data
 
+    def judge(self, case):
+        if "texts" not in case:
+            kinds = (("file", "files"), ("receipt", "receipts"), ("policy", "policies"))
+            return jurat.verify(*(self.content(kind, plural, case) for kind, plural in kinds), name=case.get("name"))
+        texts = {kind: text.encode("latin-1") for kind, text in case["texts"].items()}
+        if "proof" in texts:
+            return jurat.verify_proof(texts["file"], texts["proof"], texts["council"])
+        if "council" in texts:
+            texts["policy"] = texts.pop("council")
+        attestors = [case["attestor"]] if "attestor" in case else None
+        return jurat.verify(**texts, name=case["name"], type=case.get("type"), attestors=attestors)
+
     def test_verdicts(self):
         differences = []
         for case in read(os.environ.get("JURAT_CASES", RECEIPTS / "cases.json")):
-            kinds = (("file", "files"), ("receipt", "receipts"), ("policy", "policies"))
-            verdict = jurat.verify(*(self.content(kind, plural, case) for kind, plural in kinds))
-            found = {member: getattr(verdict, member) for member in case["verdict"]}
+            verdict = self.judge(case)
+            found = project(verdict, case["verdict"])
             if found != case["verdict"]:
                 differences.append({**case, "found": found, "reason": verdict.reason})
         self.assertEqual(differences[:5], [], f"{len(differences)} verdicts differ")

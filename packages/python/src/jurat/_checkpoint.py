@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from ._text import Unreadable, has_control, parse_decimal, parse_hash
+from ._text import Failure, Unreadable, has_control, parse_decimal, parse_hash
 
 MAX_EXTENSION_BYTES = 16 * 1024
 BATCH, REGISTRY = "jurat.batch ", "jurat.registry "
@@ -20,7 +20,7 @@ class Checkpoint:
     extensions: tuple[str, ...] = ()
 
 
-def parse_checkpoint(text: str) -> Checkpoint:
+def parse_checkpoint(text: str, needs_epoch: bool = False) -> Checkpoint:
     lines = text.split("\n")
     if len(lines) < 4 or lines.pop() != "":
         raise _malformed("a checkpoint has at least three lines: origin, size and root")
@@ -36,7 +36,11 @@ def parse_checkpoint(text: str) -> Checkpoint:
         raise _malformed("an extension line can't be empty")
     if sum(len(line.encode()) + 1 for line in extensions) > MAX_EXTENSION_BYTES:
         raise _malformed("the checkpoint's extension lines are too long")
-    return Checkpoint(origin, size, root, *_parse_batch(extensions), tuple(extensions))
+    try:
+        return Checkpoint(origin, size, root, *_parse_batch(extensions), tuple(extensions))
+    except Unreadable as failure:
+        # With a history, the program reads the batch stamp as part of the check of the epoch.
+        raise (Failure("epoch", str(failure)) if needs_epoch else failure) from None
 
 
 def _parse_batch(extensions: list[str]) -> tuple[int | None, int | None]:

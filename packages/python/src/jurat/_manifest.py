@@ -83,6 +83,7 @@ def parse_manifest(data: bytes) -> tuple[Manifest, list[Subject]]:
     exclude, salt = _fields(Object() if annotations is None else annotations, "exclude", "salt")
     if exclude is not None:
         _check_names([subject.name or "" for subject in subjects])
+        subjects.sort(key=lambda subject: subject.name or "")
 
     written = None if predicate is None else member_text(text, "predicate")
     manifest = Manifest(

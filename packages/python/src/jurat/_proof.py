@@ -47,7 +47,7 @@ def verify_proof(
     sha256 = digest(file)
     try:
         trusted = read_anchor(anchor, network=network)
-        return check_proof(sha256, read_proof(read(proof, MAX_RECEIPT_BYTES)), trusted)
+        return check_proof(sha256, read_proof(read(proof, MAX_RECEIPT_BYTES), trusted.epoch is not None), trusted)
     except Failure as failure:
         checked = not isinstance(failure, Unreadable)
         return ProofVerdict(sha256=sha256, valid=False, checked=checked, failed=failure.check, reason=str(failure))

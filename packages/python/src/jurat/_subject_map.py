@@ -82,13 +82,13 @@ def chain_of(indexes: Iterable[int]) -> bytes:
     return chain
 
 
-def read_proof(data: bytes) -> SubjectProof:
+def read_proof(data: bytes, needs_epoch: bool = False) -> SubjectProof:
     if len(data) > MAX_RECEIPT_BYTES:
         raise _malformed()
-    return parse_saved(data, _parse_proof)
+    return parse_saved(data, lambda saved: _parse_proof(saved, needs_epoch))
 
 
-def _parse_proof(data: bytes) -> SubjectProof:
+def _parse_proof(data: bytes, needs_epoch: bool) -> SubjectProof:
     head, _, rest = _required(from_utf8(data)).partition("\n\n")
     match [line.split(" ") for line in head.split("\n")]:
         case [["jurat/v1/subject-proof"], ["subject", subject], end, *lines] if all(len(line) == 2 for line in lines):
@@ -97,7 +97,9 @@ def _parse_proof(data: bytes) -> SubjectProof:
             if any(lower <= upper for (lower, _), (upper, _) in pairwise(branchings)):
                 raise _malformed()
             note = parse_note(rest)
-            return SubjectProof(subject, key, _parse_end(end, key), branchings, note, parse_checkpoint(note.text))
+            return SubjectProof(
+                subject, key, _parse_end(end, key), branchings, note, parse_checkpoint(note.text, needs_epoch)
+            )
     raise _malformed()
 
 

@@ -7,6 +7,8 @@ from ._vkey import Vkey
 
 # The latest time that `jurat verify` writes as a date: the end of the year 9999, in the last of all time zones.
 LAST_DATE = 253402207200
+# The program keeps proven times as milliseconds in 64 bits.
+MAX_SECONDS = 2**64 // 1000
 
 
 def format_seconds(seconds: int) -> str:
@@ -48,4 +50,4 @@ def proven_times(
         return None, None
 
     # A cosignature's time is rounded down to the second.
-    return format_seconds(times[faulty] + 1), format_seconds(times[-1 - faulty])
+    return format_seconds(min(times[faulty] + 1, MAX_SECONDS)), format_seconds(min(times[-1 - faulty], MAX_SECONDS))

@@ -112,7 +112,7 @@ class Demands:
     def _check_receipt(self, sha256: Callable[[], str], name: str | None, data: bytes) -> Checked:
         """Makes the checks in the order of `jurat verify`."""
         receipt = read_receipt(data)
-        checkpoint = parse_checkpoint(receipt.note.text)
+        checkpoint = parse_checkpoint(receipt.note.text, self.anchor.epoch is not None)
         endorse = rule_for(self.anchor, checkpoint)
         attestation = parse_attestation(receipt.extra)
         attestor = attestation.attestor

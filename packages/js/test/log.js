@@ -1,0 +1,67 @@
+// A real node for the tests, and a proxy that lies on its behalf.
+
+import assert from "node:assert/strict";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
+import { setTimeout as pause } from "node:timers/promises";
+
+const { JURAT_BIN, JURAT_NO_SKIPPING } = process.env;
+export const skip = !JURAT_BIN && !JURAT_NO_SKIPPING && "JURAT_BIN names no program";
+
+export class Log {
+  constructor() {
+    this.folder = mkdtempSync(join(tmpdir(), "jurat-"));
+    this.url = this.run("init log --name lab --origin log.example/lab").http;
+  }
+
+  path = (name) => join(this.folder, name);
+  read = (name) => readFileSync(this.path(name));
+  write = (name, content) => writeFileSync(this.path(name), content, { mode: 0o600 });
+
+  /** Runs the program, and returns the first object that it prints. */
+  run(line, code = 0) {
+    const done = spawnSync(JURAT_BIN, ["--json", ...line.split(" ")], { cwd: this.folder, encoding: "utf8" });
+    assert.equal(done.status, code, `${line}: ${done.stdout}${done.stderr}`);
+    return JSON.parse(done.stdout.split("\n")[0]);
+  }
+
+  async start(directory = "log") {
+    this.node = spawn(JURAT_BIN, ["run", directory], { cwd: this.folder, stdio: "ignore" });
+    this.ended = once(this.node, "exit");
+    while (!(await fetch(`${this.url}/readyz`).catch(() => null))?.ok) {
+      assert.equal(this.node.exitCode, null);
+      await pause(50);
+    }
+    this.anchor = await (await fetch(`${this.url}/api/v1/council`)).text();
+  }
+
+  async stop() {
+    this.node.kill("SIGKILL");
+    await this.ended;
+  }
+
+  async remove() {
+    await this.stop();
+    rmSync(this.folder, { recursive: true });
+  }
+
+  /** Returns the URL of a proxy that changes the answers to some paths: into another body, or into a status. */
+  async proxy(test, paths, change) {
+    const server = createServer(async (request, response) => {
+      const body = request.method === "POST" ? await buffer(request) : undefined;
+      const answer = await fetch(this.url + request.url, { method: request.method, body });
+      const bytes = Buffer.from(await answer.arrayBuffer());
+      const changed = paths.test(request.url) ? change(bytes, request) : bytes;
+      if (typeof changed === "number") response.writeHead(changed).end();
+      else response.writeHead(answer.status).end(changed);
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    test.after(() => server.close().closeAllConnections());
+    return `http://127.0.0.1:${server.address().port}`;
+  }
+}

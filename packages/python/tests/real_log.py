@@ -1,0 +1,86 @@
+"""A real node for the tests, and a proxy that lies on its behalf."""
+
+import contextlib
+import dataclasses
+import http.client
+import http.server
+import json
+import os
+import pathlib
+import subprocess
+import tempfile
+import threading
+import time
+
+
+def project(found, expected):
+    """The part of a verdict that an expectation is about, as JSON would have it."""
+    if dataclasses.is_dataclass(found) and isinstance(expected, dict):
+        return {name: project(getattr(found, name), value) for name, value in expected.items()}
+    return list(found) if isinstance(found, tuple) else found
+
+
+class Log:
+    def __init__(self, add_cleanup):
+        directory = tempfile.TemporaryDirectory()
+        add_cleanup(directory.cleanup)
+        self.add_cleanup = add_cleanup
+        self.folder = pathlib.Path(directory.name)
+        self.url = self.run("init log --name lab --origin log.example/lab")["http"]
+
+    def write(self, name, content):
+        path = self.folder / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.touch(mode=0o600)
+        path.write_bytes(content)
+        return path
+
+    def run(self, line, code=0):
+        """Runs the program, and returns the first object that it prints."""
+        command = [os.environ["JURAT_BIN"], "--json", *line.split()]
+        done = subprocess.run(command, cwd=self.folder, capture_output=True, check=False)
+        assert done.returncode == code, done
+        return json.loads(done.stdout.splitlines()[0])
+
+    def ask(self, path, body=None, media_type="application/json"):
+        with contextlib.closing(http.client.HTTPConnection(self.url.removeprefix("http://"))) as connection:
+            connection.request("POST" if body else "GET", path, body, {"content-type": media_type})
+            answer = connection.getresponse()
+            return answer.status, answer.read()
+
+    def start(self, directory="log"):
+        command = [os.environ["JURAT_BIN"], "run", directory]
+        self.node = subprocess.Popen(command, cwd=self.folder, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.add_cleanup(self.stop)
+        while self.node.poll() is None:
+            with contextlib.suppress(ConnectionError):
+                if self.ask("/readyz")[0] == 200:
+                    break
+            time.sleep(0.05)
+        self.anchor = self.write("council.json", self.ask("/api/v1/council")[1])
+
+    def stop(self):
+        self.node.kill()
+        self.node.wait()
+
+    def proxy(self, part, change):
+        """The URL of a proxy that changes the answers to some paths: into another body, or into a status."""
+        ask = self.ask
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                status, body = ask(self.path, self.rfile.read(int(self.headers.get("content-length", 0))))
+                changed = change(body) if part in self.path else body
+                status, body = (changed, b"") if isinstance(changed, int) else (status, changed)
+                self.send_response_only(status)
+                self.end_headers()
+                with contextlib.suppress(ConnectionError):
+                    self.wfile.write(body)
+
+            do_POST = do_GET
+
+        server = http.server.HTTPServer(("127.0.0.1", 0), Handler)
+        threading.Thread(target=server.serve_forever, args=(0.05,)).start()
+        self.add_cleanup(server.server_close)
+        self.add_cleanup(server.shutdown)
+        return f"http://127.0.0.1:{server.server_port}"
