@@ -214,7 +214,12 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 /// Checks that the node's log satisfies the policy before anything becomes public: otherwise its receipts would
 /// be worth nothing here.
 pub(super) fn check_log(client: &Client, policy: &Policy) -> Result<(), Failure> {
-    let answer = super::runtime()?.block_on(client.get("/checkpoint"))?;
+    let runtime = super::runtime()?;
+    let mut answer = runtime.block_on(client.get("/checkpoint"))?;
+    if answer.status.as_u16() == 404 {
+        // The node may be waiting for its witnesses.
+        answer = runtime.block_on(client.get("/checkpoint?certified"))?;
+    }
     // Nodes of earlier versions have no checkpoint while their log is empty.
     let Ok(checkpoint) = answer.success() else { return Ok(()) };
     let wrong = |error: &dyn std::fmt::Display| {

@@ -5,6 +5,7 @@ mod entry;
 mod export;
 mod fsck;
 mod import;
+mod layout;
 mod opaque;
 mod prove;
 mod prune;

@@ -4,6 +4,7 @@
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
 mod foreign;
+mod layouts;
 mod plain;
 
 use std::{

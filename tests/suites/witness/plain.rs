@@ -9,7 +9,7 @@ use std::{
 };
 
 use jurat_log::{Checkpoint, Note, Policy};
-use jurat_tests::{Attestor, Council, Http, jurat, path, until_true};
+use jurat_tests::{Attestor, Council, Http, jurat, jurat_in, path, until_true};
 
 use super::{ADD, ask, trust_log, witness_key, witnessed_by};
 
@@ -167,4 +167,34 @@ fn members_sign_only_certified_trees_and_check_the_old_size() {
     let answers = [0, 1, 2, 3].map(|old| ask(http, &format!("old {old}\n\n{}", whole.text())));
     assert_eq!(answers.each_ref().map(|answer| answer.status), [200, 409, 200, 400]);
     assert_eq!((answers[1].text(), answers[1].header("content-type")), ("2\n", Some("text/x.tlog.size")));
+}
+
+#[test]
+fn a_withheld_checkpoint_misleads_no_command() {
+    let council = Council::found();
+    let witness = lone_witness();
+    trust_log(&council, &witness.members()[0].dir);
+    // The policy has no URL for the witness, so the node never gets its cosignature.
+    let strict = witnessed_by(&council, &witness, 0);
+    fs::write(&strict, fs::read_to_string(&strict).unwrap().replace(&witness.url(0), "")).unwrap();
+    (1..4).for_each(|member| council.run(member));
+    council.run_with(0, |command| {
+        command.args(["--http-checkpoint-policy", path(&strict)]);
+    });
+    council.until_connected();
+    let node = council.url(0);
+    let run = |line: &str| jurat_in(council.dir(), line.split(' '));
+    let submit = |file: &str, policy| {
+        fs::write(council.dir().join(file), file).unwrap();
+        run(&format!("attest {file} --key ana.key --node {node} -p {}", path(policy)))
+    };
+    run("keygen --name lab.example/ana -o ana.key").success();
+    submit("one", council.policy_path()).success();
+    assert_eq!(council.http(0).get("/checkpoint").unwrap().status, 404);
+
+    assert!(submit("misdirected", witness.policy_path()).stderr.contains("nothing was sent"));
+    submit("two", council.policy_path()).success();
+    assert_eq!(run(&format!("log tail --node {node}")).code, Some(3));
+    run(&format!("witness ask two.jurat --log {node} --witness {} -p {}", witness.url(0), path(&strict)))
+        .success();
 }

@@ -22,6 +22,7 @@ use jurat_server::{Config, Getter};
 use serde::Deserialize;
 use tokio::runtime::Runtime;
 
+use super::layout::{Layout, MAX_DATA_BYTES, data_path};
 use crate::{Failure, files};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -60,12 +61,14 @@ pub(crate) struct OpenedLog {
     pub(crate) checkpoint: Checkpoint,
     /// Reads the log at the latest checkpoint of the source, which extends `checkpoint`.
     pub(crate) reader: LogReader<Source>,
+    source: Source,
 }
 
 /// A source of a log, read as mirrors read it: with a deadline and a minimum speed.
 #[derive(Debug, Clone)]
 pub(crate) struct Source {
     place: jurat_server::Source,
+    layout: Layout,
     getter: Getter,
     runtime: Arc<Runtime>,
 }
@@ -123,13 +126,28 @@ impl LogArguments {
         if let Some(policy) = &policy {
             policy.check(&note).map_err(|error| Failure::False(format!("the checkpoint: {error}")))?;
         }
-        let (latest, checkpoint) = (parse(&latest)?, parse(&note)?);
-        // A source only needs to have the partial tiles of its latest size.
-        let reader = LogReader::open(&latest, source).map_err(|error| read_failure(&error))?;
-        let log = OpenedLog { note, checkpoint, reader };
-        log.confirm(&log.checkpoint)?;
-        Ok(log)
+        OpenedLog::new(source, &latest, note)
     }
+
+    /// Opens the log as far as it is certified. Receipts and proofs are ahead of a node that waits for witnesses.
+    pub(crate) fn open_certified(&self) -> Result<OpenedLog, Failure> {
+        let mut source = Source::new(&self.log)?;
+        let certified = source.fetch("checkpoint?certified", MAX_NOTE_BYTES).ok().flatten();
+        let note = match certified {
+            Some(bytes) => with_entries(&bytes)?,
+            None => source.latest()?,
+        };
+        OpenedLog::new(source, &note, note.clone())
+    }
+}
+
+/// Parses the checkpoint of a log that is not empty.
+fn with_entries(bytes: &[u8]) -> Result<Note, Failure> {
+    let note = Note::parse(bytes).map_err(|error| Failure::False(format!("the checkpoint: {error}")))?;
+    if parse(&note)?.size() == TreeSize::EMPTY {
+        return Err(Failure::Unreachable("the log is empty: nothing in it is certified yet".into()));
+    }
+    Ok(note)
 }
 
 fn parse(note: &Note) -> Result<Checkpoint, Failure> {
@@ -137,6 +155,16 @@ fn parse(note: &Note) -> Result<Checkpoint, Failure> {
 }
 
 impl OpenedLog {
+    /// Opens a log at `note`. A source only needs to have the partial tiles of its `latest` checkpoint.
+    pub(super) fn new(source: Source, latest: &Note, note: Note) -> Result<Self, Failure> {
+        let checkpoint = parse(&note)?;
+        let reader =
+            LogReader::open(&parse(latest)?, source.clone()).map_err(|error| read_failure(&error))?;
+        let log = Self { note, checkpoint, reader, source };
+        log.confirm(&log.checkpoint)?;
+        Ok(log)
+    }
+
     /// Checks that a checkpoint belongs to this log, at its latest size or a smaller one.
     pub(crate) fn confirm(&self, checkpoint: &Checkpoint) -> Result<(), Failure> {
         let confirmed = self.reader.confirm(checkpoint.size(), checkpoint.root());
@@ -154,10 +182,50 @@ impl OpenedLog {
 
     /// Returns the entries of a bundle, checked against the checkpoint.
     pub(crate) fn bundle(&self, index: u64) -> Result<Vec<Vec<u8>>, Failure> {
-        let mut entries = self.reader.entries(index).map_err(|error| read_failure(&error))?;
+        let mut entries = self.latest_bundle(index).map_err(|error| read_failure(&error))?;
         let width = TileCoord::in_tree(TileKind::Entries, index, self.size()).map_or(0, TileCoord::width);
         entries.truncate(width);
         Ok(entries)
+    }
+
+    /// Reads a bundle, at the source's latest size, in whichever layout the log has.
+    fn latest_bundle(&self, index: u64) -> Result<Vec<Vec<u8>>, ReadError<SourceError>> {
+        if self.source.layout == Layout::Go {
+            return self.data_tile(index);
+        }
+        // Certificate Transparency has no extension lines. Its servers refuse unknown paths in various ways.
+        let is_plain = self.checkpoint.extension_lines().next().is_none();
+        let is_absent =
+            |error: &ReadError<_>| matches!(error, ReadError::Missing(_) | ReadError::Fetch { .. });
+        match self.reader.entries(index) {
+            Err(first) if is_plain && is_absent(&first) => self
+                .data_tile(index)
+                .map_err(|error| if matches!(error, ReadError::Missing(_)) { first } else { error }),
+            entries => entries,
+        }
+    }
+
+    /// Reads the leaves in a data tile, and checks them against the tree.
+    fn data_tile(&self, index: u64) -> Result<Vec<Vec<u8>>, ReadError<SourceError>> {
+        let size = self.reader.size();
+        let bundle = TileCoord::in_tree(TileKind::Entries, index, size);
+        let bundle = bundle.ok_or(ReadError::OutsideTree { level: 0, index, size })?;
+        let hashes = self.reader.tile(0, index)?;
+
+        let fetch = |coord| {
+            let path = data_path(coord);
+            self.source.clone().fetch(&path, MAX_DATA_BYTES).map_err(|error| ReadError::Fetch { path, error })
+        };
+        let data = match fetch(bundle)? {
+            None if !bundle.is_full() => fetch(bundle.full())?,
+            data => data,
+        };
+        let leaves = self.source.layout.leaves(bundle, &data.ok_or(ReadError::Missing(bundle))?);
+
+        let is_wrong =
+            |entry: &usize| leaves.get(*entry).map(|leaf| leaf_hash(leaf)) != hashes.node(0, *entry);
+        let wrong = (0..bundle.width()).find(is_wrong);
+        wrong.map_or(Ok(leaves), |entry| Err(ReadError::WrongEntry { bundle, entry }))
     }
 
     /// Checks that the log has at least `size` entries.
@@ -197,7 +265,7 @@ pub(crate) fn read_checkpoint(path: &Path) -> Result<Note, Failure> {
 
 impl Source {
     /// Creates the source for a URL or else a directory.
-    fn new(log: &OsStr) -> Result<Self, Failure> {
+    pub(super) fn new(log: &OsStr) -> Result<Self, Failure> {
         let servers = log.to_str().and_then(|log| Servers::parse(log).ok());
         let mut place = match servers.as_ref().map(Servers::preferred).or(log.to_str()) {
             Some(log) => jurat_server::Source::new(log).map_err(|error| Failure::Usage(error.to_string()))?,
@@ -211,6 +279,7 @@ impl Source {
         let outgoing = Outgoing::new(&OutgoingConfig::default(), TIMEOUT).map_err(Failure::unreachable)?;
         Ok(Self {
             place,
+            layout: Layout::C2sp,
             getter: Getter::new(outgoing, TIMEOUT).among(servers),
             runtime: Arc::new(crate::runtime()?),
         })
@@ -219,16 +288,21 @@ impl Source {
     /// Returns the latest checkpoint of the source.
     fn latest(&mut self) -> Result<Note, Failure> {
         let bytes = self.fetch("checkpoint", MAX_NOTE_BYTES).map_err(Failure::unreachable)?;
+        let bytes = bytes.or_else(|| self.checksum_database());
         let bytes = bytes.ok_or_else(|| {
             Failure::Unreachable(
                 "there is no checkpoint: this is not a log, or nothing in it is certified yet, or its witnesses have not cosigned".into(),
             )
         })?;
-        let note = Note::parse(&bytes).map_err(|error| Failure::False(format!("the checkpoint: {error}")))?;
-        if parse(&note)?.size() == TreeSize::EMPTY {
-            return Err(Failure::Unreachable("the log is empty: nothing in it is certified yet".into()));
-        }
-        Ok(note)
+        with_entries(&bytes)
+    }
+
+    /// Returns the checkpoint if the source is a Go checksum database, and reads it as one from then on.
+    pub(super) fn checksum_database(&mut self) -> Option<Vec<u8>> {
+        let bytes = self.fetch(&Layout::Go.path("checkpoint"), MAX_NOTE_BYTES).ok()??;
+        Note::parse(&bytes).ok()?;
+        self.layout = Layout::Go;
+        Some(bytes)
     }
 
     /// Returns the first checkpoint that covers an entry, which is the one in its receipt.
@@ -256,7 +330,7 @@ impl Fetch for Source {
     type Error = SourceError;
 
     fn fetch(&mut self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, SourceError> {
-        let got = self.runtime.block_on(self.getter.get(&self.place, path, limit));
+        let got = self.runtime.block_on(self.getter.get(&self.place, &self.layout.path(path), limit));
         got.map_err(|failure| SourceError(format!("can't read the log at {}: {}", self.place, failure.error)))
     }
 }

@@ -4,14 +4,17 @@ use std::{path::PathBuf, time::Duration};
 
 use clap::Args;
 use jurat_log::{
-    BatchStamp, Checkpoint, Entry, Note, OrderedTime, PrivateCommitment, TILE_WIDTH, TileCoord, TileKind,
-    split_bundle, validate_attestation,
+    BatchStamp, Checkpoint, Entry, Note, OrderedTime, PrivateCommitment, TILE_WIDTH, validate_attestation,
 };
 use jurat_member::{CouncilChange, LayoutError};
 use jurat_trust::{Operation, ProposalId, SequenceDomain, SignedOperation};
 use serde::Serialize;
+use tokio::runtime::Runtime;
 
-use super::opaque::Opaque;
+use super::{
+    opaque::Opaque,
+    source::{OpenedLog, Source},
+};
 use crate::{Failure, client::Client, files, names::printable, output::Output};
 
 /// Show the last entries of a log, and new ones as they come
@@ -128,67 +131,74 @@ struct ShownSubject {
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let policy = arguments.policy.as_deref().map(files::read_policy).transpose()?;
     let client = Client::new(&arguments.node, TIMEOUT)?;
-    crate::runtime()?.block_on(async {
-        let mut next = None;
-        loop {
-            let latest = match checkpoint(&client).await? {
-                None => None,
-                Some(note) => {
-                    if let Some(policy) = &policy {
-                        policy.check(&note).map_err(|error| Failure::False(error.to_string()))?;
-                    }
-                    let checkpoint = Checkpoint::parse(note.text());
-                    Some(checkpoint.map_err(|error| Failure::Unreachable(error.to_string()))?)
-                }
-            };
-            let size = latest.as_ref().map_or(0, |latest| latest.size().value());
-            let from = next.unwrap_or(size.saturating_sub(arguments.lines));
-            let width = TILE_WIDTH as u64;
-            if let Some(latest) = &latest {
-                for bundle in from / width..size.div_ceil(width) {
-                    show_bundle(&client, bundle, from, latest, output).await?;
-                }
+    let mut source = Source::new(arguments.node.as_ref())?;
+    let runtime = crate::runtime()?;
+
+    let mut next = None;
+    loop {
+        let latest = checkpoint(&client, &mut source, &runtime)?;
+        let size = latest.as_ref().map_or(0, |(size, _)| *size);
+        let from = next.unwrap_or(size.saturating_sub(arguments.lines));
+        // The checkpoint of an empty log has no quorum, and no policy needs to accept it.
+        if let Some((1.., note)) = &latest {
+            if let Some(policy) = &policy {
+                policy.check(note).map_err(|error| Failure::False(error.to_string()))?;
             }
-            output.written()?;
-            if !arguments.follow {
-                return Ok(());
+            if from < size {
+                show_entries(&source, note, from, output).map_err(|failure| {
+                    Failure::Unreachable(format!("the node's entries: {}", failure.message()))
+                })?;
             }
-            next = Some(size.max(from));
-            tokio::time::sleep(Duration::from_secs(1)).await;
         }
-    })
+        output.written()?;
+
+        if !arguments.follow {
+            return if latest.is_some() { Ok(()) } else { runtime.block_on(check_empty(&client)) };
+        }
+        next = Some(size.max(from));
+        std::thread::sleep(Duration::from_secs(1));
+    }
 }
 
-/// Returns the node's checkpoint, or `None` if nothing is certified yet.
-async fn checkpoint(client: &Client) -> Result<Option<Note>, Failure> {
-    let answer = client.get("/checkpoint").await?;
-    if answer.status.as_u16() == 404 {
-        return Ok(None);
-    }
-    let body = answer.success()?;
+/// Returns the node's checkpoint with its size, or `None` if it serves none.
+fn checkpoint(
+    client: &Client,
+    source: &mut Source,
+    runtime: &Runtime,
+) -> Result<Option<(u64, Note)>, Failure> {
+    let answer = runtime.block_on(client.get("/checkpoint"))?;
+    let body = match answer.status.as_u16() {
+        404 => source.checksum_database(),
+        _ => Some(answer.success()?.into()),
+    };
+    let Some(body) = body else { return Ok(None) };
+
     let nonsense =
         |error: &dyn std::fmt::Display| Failure::Unreachable(format!("the node's checkpoint: {error}"));
     let note = Note::parse(&body).map_err(|error| nonsense(&error))?;
     let size = Checkpoint::parse(note.text()).map_err(|error| nonsense(&error))?.size();
-    // The checkpoint of an empty log has no quorum, and no policy needs to accept it.
-    Ok(Some(note).filter(|_| size != jurat_log::TreeSize::EMPTY))
+    Ok(Some((size.value(), note)))
 }
 
-async fn show_bundle(
-    client: &Client,
-    bundle: u64,
-    from: u64,
-    checkpoint: &Checkpoint,
-    output: Output,
-) -> Result<(), Failure> {
-    let nonsense =
-        |error: &dyn std::fmt::Display| Failure::Unreachable(format!("the node's entries: {error}"));
-    let Some(coord) = TileCoord::in_tree(TileKind::Entries, bundle, checkpoint.size()) else { return Ok(()) };
-    let body = client.get(&format!("/{}", coord.path())).await?.success()?;
-    let entries = split_bundle(coord, &body).map_err(|error| nonsense(&error))?;
-    for (index, bytes) in (bundle * TILE_WIDTH as u64..).zip(entries).filter(|(index, _)| *index >= from) {
-        let shown = shown_in(checkpoint, index, bytes).map_err(|error| nonsense(&error))?;
-        output.result(&shown, || describe(&shown));
+/// Fails if a node that serves no checkpoint has certified entries, since no output would suggest an empty log.
+async fn check_empty(client: &Client) -> Result<(), Failure> {
+    if client.get("/checkpoint?certified").await?.status.is_success() {
+        return Err(Failure::Unreachable(
+            "the node shows no entries until its witnesses have cosigned".into(),
+        ));
+    }
+    Ok(())
+}
+
+fn show_entries(source: &Source, note: &Note, from: u64, output: Output) -> Result<(), Failure> {
+    let log = OpenedLog::new(source.clone(), note, note.clone())?;
+    let width = TILE_WIDTH as u64;
+    for bundle in from / width..log.bundles() {
+        for (index, bytes) in (bundle * width..).zip(log.bundle(bundle)?).filter(|(index, _)| *index >= from)
+        {
+            let shown = shown_in(&log.checkpoint, index, &bytes).map_err(Failure::unreachable)?;
+            output.result(&shown, || describe(&shown));
+        }
     }
     Ok(())
 }

@@ -75,7 +75,7 @@ struct Group {
 
 pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let policy = files::read_policy(&arguments.policy)?;
-    let log = LogArguments::latest_of(&arguments.log).open(None)?;
+    let log = LogArguments::latest_of(&arguments.log).open_certified()?;
     let clients: Vec<Client> =
         arguments.witnesses.iter().map(|url| Client::new(url, TIMEOUT)).collect::<Result<_, _>>()?;
     let requester = Requester::new(&arguments.log, &log, &policy)?;

@@ -7,7 +7,7 @@ use std::{
 
 use axum::{
     Extension, Json,
-    extract::{Path, State},
+    extract::{Path, RawQuery, State},
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
 };
@@ -41,13 +41,21 @@ pub(crate) fn empty_checkpoint(origin: &Origin, name: &KeyName, seed: &Seed) -> 
 }
 
 /// `GET /checkpoint`: the latest checkpoint that a quorum cosigned, and outside witnesses too if the operator
-/// requires them.
-pub(crate) async fn checkpoint(State(log): State<LogView>) -> Response {
+/// requires them. With `?certified`, the witnesses are left out.
+pub(crate) async fn checkpoint(State(log): State<LogView>, RawQuery(query): RawQuery) -> Response {
+    let is_certified = |field: &str| field.split('=').next() == Some("certified");
+    let latest = if query.is_some_and(|query| query.split('&').any(is_certified)) {
+        log.reader.latest_checkpoint()
+    } else {
+        log.witnessed.await_first(&log.reader).await;
+        log.witnessed.latest(&log.reader)
+    };
+
     let is_empty = log.reader.head().size == TreeSize::EMPTY;
     let empty = log.empty_checkpoint.filter(|_| is_empty);
     let text =
         |note: String| ([(header::CONTENT_TYPE, TEXT), (header::CACHE_CONTROL, BRIEF)], note).into_response();
-    match log.witnessed.latest(&log.reader) {
+    match latest {
         Ok(Some((_, note))) => text(note.to_string()),
         Ok(None) => empty.map_or_else(
             || {

@@ -7,11 +7,14 @@ use std::{
 
 use jurat_log::{Note, NoteSignature, Origin, Policy, TreeSize, internal::plain_cosignatures};
 use jurat_store::{DiskError, LogError, LogReader, StdFs, WitnessDir};
+use tokio::{sync::Notify, time::timeout};
 
 use crate::{Config, ConfigError};
 
 /// Time for which the served checkpoint may stand still behind the log without an alarm.
 const ALARM_AFTER: Duration = Duration::from_mins(1);
+/// Time that the witnesses get for the first checkpoint before readers are told that there is none.
+const FIRST_WAIT: Duration = Duration::from_secs(4);
 
 /// The source of the checkpoint for readers. It is empty if the node has no `http.checkpoint_policy`.
 #[derive(Clone, Debug, Default)]
@@ -24,6 +27,7 @@ pub(super) struct Served {
     pub(super) origin: Origin,
     dir: WitnessDir,
     state: Mutex<State>,
+    replaced: Notify,
 }
 
 #[derive(Debug, Default)]
@@ -38,7 +42,8 @@ impl Witnessed {
     pub(crate) fn open(config: &Config, origin: &Origin, log: &LogReader) -> Result<Self, ConfigError> {
         let Some(policy) = config.checkpoint_policy()? else { return Ok(Self(None)) };
         let dir = WitnessDir::new(Arc::new(StdFs), &config.witness);
-        let served = Served { policy, origin: origin.clone(), dir, state: Mutex::default() };
+        let served =
+            Served { policy, origin: origin.clone(), dir, state: Mutex::default(), replaced: Notify::new() };
         served.state().checkpoint = served.stored(log);
         Ok(Self(Some(Arc::new(served))))
     }
@@ -48,6 +53,17 @@ impl Witnessed {
         match &self.0 {
             Some(served) => Ok(served.state().checkpoint.clone()),
             None => log.latest_checkpoint(),
+        }
+    }
+
+    /// Waits while the witnesses are first asked, so that readers don't miss a checkpoint that is about to come.
+    pub(crate) async fn await_first(&self, log: &LogReader) {
+        let Some(served) = &self.0 else { return };
+        let replaced = served.replaced.notified();
+        if served.size().is_none() && log.head().size != TreeSize::EMPTY {
+            let waited = served.state().behind_since.map_or(Duration::ZERO, |since| since.elapsed());
+            // The caller reports a checkpoint that is still missing.
+            let _ = timeout(FIRST_WAIT.saturating_sub(waited), replaced).await;
         }
     }
 
@@ -85,6 +101,7 @@ impl Served {
     pub(super) fn replace(&self, size: TreeSize, note: String) -> Result<(), DiskError> {
         self.dir.keep_served(&self.origin, note.as_bytes())?;
         *self.state() = State { checkpoint: Some((size, note.into())), behind_since: None };
+        self.replaced.notify_waiters();
         Ok(())
     }
 
