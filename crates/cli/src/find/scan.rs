@@ -3,7 +3,7 @@
 use std::{sync::mpsc, thread};
 
 use jurat_crypto::VerifyingKey;
-use jurat_log::{Attestation, Entry, LogReader, TILE_WIDTH, internal::key_and_payload};
+use jurat_log::{Attestation, Entry, TILE_WIDTH, internal::key_and_payload};
 
 use crate::{Failure, log::OpenedLog};
 
@@ -21,7 +21,7 @@ pub(super) fn each_entry(
     let width = TILE_WIDTH as u64;
     let bundles = from / width..log.bundles();
     let others = bundles.clone().step_by(BUNDLES_PER_READER).take(MAX_READERS).skip(1);
-    let mut others = others.map(|_| another_reader(log)).collect::<Result<Vec<_>, _>>()?;
+    let mut others = others.map(|_| log.reopen()).collect::<Result<Vec<_>, _>>()?;
     let stride = others.len() + 1;
 
     thread::scope(|scope| {
@@ -41,12 +41,6 @@ pub(super) fn each_entry(
         }
         Ok(())
     })
-}
-
-fn another_reader(log: &mut OpenedLog) -> Result<OpenedLog, Failure> {
-    let reader =
-        LogReader::open(&log.checkpoint, log.reader.source_mut().clone()).map_err(Failure::unreachable)?;
-    Ok(OpenedLog { note: log.note.clone(), checkpoint: log.checkpoint.clone(), reader })
 }
 
 /// Decodes an entry if it is an attestation by this key, under any name.

@@ -165,6 +165,11 @@ impl OpenedLog {
         Ok(log)
     }
 
+    /// Opens the log again at the same checkpoint, for another thread.
+    pub(crate) fn reopen(&self) -> Result<Self, Failure> {
+        Self::new(self.source.clone(), &self.note, self.note.clone())
+    }
+
     /// Checks that a checkpoint belongs to this log, at its latest size or a smaller one.
     pub(crate) fn confirm(&self, checkpoint: &Checkpoint) -> Result<(), Failure> {
         let confirmed = self.reader.confirm(checkpoint.size(), checkpoint.root());

@@ -19,7 +19,7 @@ pub(super) fn confirm(what: &Path, checkpoint: &Checkpoint, log: Option<&str>) -
     })?;
     let is_digest = what.to_str().is_some_and(|text| files::parse_digest(text).is_ok());
     let sha512 = if is_digest { None } else { Some(files::sha512(what)?) };
-    let log = LogArguments::latest_of(log).open(None)?;
+    let log = LogArguments::latest_of(log).open_certified()?;
     log.confirm(checkpoint)?;
     let (size, width) = (checkpoint.size().value(), TILE_WIDTH as u64);
     let mut unknown = None;
