@@ -8,7 +8,7 @@ use std::{
 };
 
 use clap::{Args, Subcommand, ValueEnum};
-use jurat_client::time::rfc3339;
+use jurat_client::{internal::without_passwords, time::rfc3339};
 use jurat_crypto::Vkey;
 use jurat_gossip::{Address, BootstrapManifest, Bucket, Peer, PeerKey, Reach, Role, Source, Transport};
 use jurat_log::{MAX_NOTE_BYTES, Origin, UnixMillis};
@@ -212,6 +212,10 @@ fn failed(error: PeersError) -> Failure {
 
 fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
     let (dir, log) = chosen(&arguments.log)?;
+    if without_passwords(&arguments.address) != arguments.address {
+        let advice = "a peer's address can't have a password: name such a source with 'jurat mirror add'";
+        return Err(Failure::Usage(advice.into()));
+    }
     let address = match arguments.transport {
         Some(way) => Address::over(way.into(), &arguments.address)
             .map_err(|error| Failure::Usage(format!("{:?}: {error}", arguments.address)))?,

@@ -93,10 +93,25 @@ pub(crate) fn forks(vfs: &dyn Vfs, log: &Path) -> Result<Vec<PathBuf>, DiskError
 
 /// Replaces a file that has a single writer. A crash leaves either the old file or the new one.
 pub(crate) fn replace(vfs: &dyn Vfs, path: &Path, content: &[u8]) -> Result<(), DiskError> {
+    replace_file(vfs, &free_staging(vfs, path)?, path, content)
+}
+
+/// Like [`replace`], for a file that other users may not read.
+pub(crate) fn replace_privately(vfs: &dyn Vfs, path: &Path, content: &[u8]) -> Result<(), DiskError> {
+    let staging = free_staging(vfs, path)?;
+    let file = vfs.create_private(&staging)?;
+    file.write_at(0, content)?;
+    file.sync()?;
+    vfs.rename(&staging, path)?;
+    sync_parent(vfs, path)
+}
+
+/// Returns an unused name under which a file is prepared.
+fn free_staging(vfs: &dyn Vfs, path: &Path) -> Result<PathBuf, DiskError> {
     let staging = path.with_extension("new");
     // A crash may have left this file.
     if vfs.file_len(&staging)?.is_some() {
         vfs.remove_file(&staging)?;
     }
-    replace_file(vfs, &staging, path, content)
+    Ok(staging)
 }

@@ -226,7 +226,10 @@ impl MirrorDir {
     /// Changes the sources of a log.
     pub fn put_sources(&self, log: &MirroredLog) -> Result<(), DiskError> {
         let sources: String = log.sources.iter().map(|source| format!("{source}\n")).collect();
-        replace(&*self.vfs, &self.dir_of(&log.origin).join(SOURCES), sources.as_bytes())
+        // A web server may serve this directory, and must not hand out the password in a URL.
+        let has_login = log.sources.iter().any(|source| source.contains("://") && source.contains('@'));
+        let write = if has_login { evidence_files::replace_privately } else { replace };
+        write(&*self.vfs, &self.dir_of(&log.origin).join(SOURCES), sources.as_bytes())
     }
 
     /// Returns the content of a log's peers file, if it exists.

@@ -25,6 +25,12 @@ pub trait Vfs: fmt::Debug + Send + Sync {
     /// Creates a new, empty file. Returns an error if the name exists.
     fn create(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError>;
 
+    /// Like [`create`](Self::create), for a file that other users may not read.
+    #[doc(hidden)]
+    fn create_private(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError> {
+        self.create(path)
+    }
+
     /// Opens an existing file for reading and writing.
     fn open(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError>;
 

@@ -259,3 +259,18 @@ fn partial_tiles_go_when_the_full_one_is_there_and_evidence_is_kept() {
     let evidence = writer.keep_fork(b"evidence").unwrap().unwrap();
     assert_eq!(mirrors.forks(log.origin()).unwrap(), [evidence]);
 }
+
+#[cfg(unix)]
+#[test]
+fn only_the_owner_reads_the_password_of_a_source() {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    let root = tempfile::tempdir().unwrap();
+    let dir = MirrorDir::new(Arc::new(StdFs), root.path());
+    let added = log(NAME, &["https://me:secret@a.example"]);
+    dir.add(&added, b"").unwrap();
+
+    let file = root.path().join(Digest::of(NAME.as_bytes()).to_string()).join("sources");
+    assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    assert_eq!(dir.log(added.origin()).unwrap().unwrap().sources(), added.sources());
+}

@@ -145,6 +145,7 @@ fn commands_get_past_busy_dead_and_moved_nodes() {
     run(&council, &format!("mirror add mirror {dead} http://{LOGIN}@{node} -p POLICY")).success();
     run(&council, "mirror sync mirror --json").success();
     run(&council, "peer list mirror").success();
+    assert!(run(&council, &format!("peer add mirror {dead}")).stderr.contains("jurat mirror add"));
 }
 
 #[test]

@@ -26,6 +26,19 @@ impl Vfs for StdFs {
         }))
     }
 
+    #[cfg(unix)]
+    fn create_private(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError> {
+        use std::os::unix::fs::OpenOptionsExt as _;
+
+        OpenOptions::new()
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(path)
+            .map_err(about("create", path))?;
+        self.open(path)
+    }
+
     fn open(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError> {
         Ok(Box::new(StdFile::open(path)?))
     }
