@@ -55,7 +55,7 @@ pub enum FollowOutput {
         note: Note,
         /// The previously published size.
         old: TreeSize,
-        /// The new size.
+        /// The new size. It equals the old one if only the cosignatures are newer.
         new: TreeSize,
     },
     /// The log has forked: keep the evidence and tell everybody. Nothing from this source is accepted.

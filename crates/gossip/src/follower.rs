@@ -304,11 +304,24 @@ impl Follower {
                 continue;
             }
             if offer.checkpoint.root() == head.checkpoint.root() {
+                self.refresh(index, turn);
                 self.in_step(index, turn);
             } else {
                 let evidence = ForkEvidence::same_size(head.note.clone(), offer.note.clone());
                 self.forked(index, evidence.map_err(|error| error.to_string()), true, turn);
             }
+        }
+    }
+
+    /// Takes a source's note if it is our checkpoint with later cosignatures. The copy of an idle log would
+    /// otherwise look stale.
+    fn refresh(&mut self, source: usize, turn: &mut Turn) {
+        let (Some(head), Some(offer)) = (&self.head, self.sources[source].offer()) else { return };
+        let is_signed_anew = offer.note != head.note && offer.note.text() == head.note.text();
+        if is_signed_anew && self.judge.time(&offer.note) > self.judge.time(&head.note) {
+            let size = offer.checkpoint.size();
+            turn.outputs.push(FollowOutput::Publish { note: offer.note.clone(), old: size, new: size });
+            self.head = Some(offer.clone());
         }
     }
 

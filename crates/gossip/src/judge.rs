@@ -3,7 +3,7 @@
 use alloc::string::{String, ToString};
 use core::fmt;
 
-use jurat_log::{Checkpoint, Note, Policy, UnixMillis};
+use jurat_log::{Checkpoint, Note, Policy, UnixMillis, internal::CosignedTimes};
 
 /// Decides which checkpoints of a log count. A [`Policy`] implements this; so can a type that knows which
 /// policy belongs to which checkpoint, where a log's keys change over time.
@@ -23,6 +23,7 @@ impl Judge for Policy {
     }
 
     fn time(&self, note: &Note) -> Option<UnixMillis> {
-        self.check(note).ok()?.time()
+        let accepted = self.check(note).ok()?;
+        CosignedTimes::of(&accepted, self).map(|times| times.as_of).or_else(|| accepted.time())
     }
 }

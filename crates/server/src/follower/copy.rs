@@ -74,12 +74,15 @@ impl Copy {
                 return Ok(());
             }
             let latest = self.store.reader().latest_checkpoint()?;
-            if size == head.size && latest.is_some_and(|(latest, _)| latest == size) {
-                return if head.root == *published.checkpoint.root() {
-                    Ok(())
-                } else {
-                    Err(CopyError::OtherRoot(size))
-                };
+            if let Some((_, served)) = latest.filter(|(latest, _)| size == head.size && *latest == size) {
+                if head.root != *published.checkpoint.root() {
+                    return Err(CopyError::OtherRoot(size));
+                }
+                // Members cosign an idle log again. Receipts keep the first cosignatures.
+                if Note::parse(served.as_bytes()).is_ok_and(|served| served.text() == published.note.text()) {
+                    self.store.reader().refresh_checkpoint(size, &published.note.to_string());
+                }
+                return Ok(());
             }
             match self.take_entries(&published)? {
                 None if self.certify(&published)? => {}
