@@ -165,10 +165,14 @@ impl Lookup {
         self.keys.borrow_mut().entry(*key.as_bytes()).or_insert_with(|| registry.key(key).ok()).clone()
     }
 
+    const fn proves_keys(&self) -> bool {
+        matches!(self.registry, Some(OpenRegistry::Replayed(_)))
+    }
+
     /// Returns the standing of a key, for an attestation that existed by the given time.
     pub(crate) fn standing(&self, key: &VerifyingKey, existed_by: Option<UnixMillis>) -> Option<AttestorKey> {
         let AsOf { log_size, time, answer: shown, .. } = self.key(key)?;
-        let proven = matches!(self.registry, Some(OpenRegistry::Replayed(_)));
+        let proven = self.proves_keys();
         let as_of = self.as_of().filter(|_| proven).unwrap_or(time);
         let signed_after_theft = shown.is_claimed_stolen_at(existed_by.map_or(u64::MAX, |time| time.0));
         Some(AttestorKey { shown, log_size, as_of, proven, signed_after_theft })
@@ -177,7 +181,10 @@ impl Lookup {
     /// Finds out whether the signer or their federation has withdrawn a statement.
     pub(crate) fn withdrawal(&self, attestation: &Attestation) -> Withdrawal {
         match self.find_withdrawal(attestation) {
-            Ok(found) => Withdrawal { as_of: self.as_of(), log_size: Some(self.size()), ..found },
+            Ok(found) => {
+                let is_hearsay = !self.proves_keys() && (found.ignored > 0 || found.federation.is_some());
+                Withdrawal { as_of: self.as_of(), log_size: Some(self.size()), is_hearsay, ..found }
+            }
             Err(failure) => Withdrawal::unknown(failure.message()),
         }
     }
@@ -250,5 +257,7 @@ impl Lookup {
     }
 }
 
+/// The mark of a fact that a lying node could have invented.
+pub(crate) const NODES_WORD: &str = " (the node's word)";
 /// Advice for a question that a source leaves open.
-const READ_ALL: &str = "'jurat verify --registry' reads the whole log";
+pub(crate) const READ_ALL: &str = "'jurat verify --registry' reads the whole log";

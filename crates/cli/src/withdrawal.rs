@@ -12,7 +12,10 @@ use jurat_trust::FederationId;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::statement::shortened;
+use crate::{
+    lookup::{NODES_WORD, READ_ALL},
+    statement::shortened,
+};
 
 /// A logged withdrawal. Anyone can log one, so it counts only once its signer is checked.
 #[derive(Debug)]
@@ -97,6 +100,9 @@ pub(crate) struct Withdrawal {
     pub(crate) federation: Option<FederationId>,
     /// The withdrawer's reason, or the reason why the status is unknown.
     pub(crate) reason: Option<String>,
+    /// True if the status depends on a node's word about who is an admin. JSON has `attestor_key.proven`.
+    #[serde(skip)]
+    pub(crate) is_hearsay: bool,
 }
 
 impl Withdrawal {
@@ -113,8 +119,14 @@ impl Withdrawal {
                     .federation
                     .as_ref()
                     .map_or_else(|| "its signer".into(), |id| format!("an admin of {id}"));
-                format!("WITHDRAWN by {by} in entry {}: {reason}", self.index.unwrap_or_default())
+                let source = if self.is_hearsay { NODES_WORD } else { "" };
+                format!("WITHDRAWN by {by}{source} in entry {}: {reason}", self.index.unwrap_or_default())
             }
+            Status::NotWithdrawn if self.is_hearsay => format!(
+                "NOT PROVEN: withdrawals by other keys: {}; only the node says that none is by an admin of the \
+                 signer's federation; {READ_ALL}",
+                self.ignored
+            ),
             Status::NotWithdrawn => {
                 let as_of = self.as_of.as_ref().map(|time| format!(" as of {time},")).unwrap_or_default();
                 let text = format!(

@@ -135,6 +135,11 @@ fn a_federation_is_pinned_by_its_keys_and_thefts_are_shown() {
     }
 
     room.submit("revoke --key desk.key --stolen-since 2020-01-01T00:00:00Z");
+    assert!(
+        room.verify("photo --node {node}")
+            .stdout
+            .starts_with("photo: valid, but its key was reported STOLEN")
+    );
     for shown in [
         room.verify("photo --registry {node}"),
         room.verify("photo --node {node}"),

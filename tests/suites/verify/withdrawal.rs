@@ -7,6 +7,7 @@ use std::{
     thread,
 };
 
+use data_encoding::HEXLOWER;
 use jurat_crypto::{Digest, KeyName, Vkey};
 use jurat_log::{Attestation, Receipt, STATEMENT_PAYLOAD_TYPE};
 use jurat_tests::{Attestor, Http};
@@ -29,6 +30,12 @@ fn withdrawal(of: &Attestation, by: &Attestor, predicate_type: &str) -> Attestat
 
 /// Serves a node's answers, except that searches find nothing. Returns its URL.
 fn censor(node: Http) -> String {
+    liar(node, "/api/v1/attestations?", "/api/v1/attestations?after=999999&".into())
+}
+
+/// Passes requests on to a node, with a part of their paths replaced. Returns its URL.
+fn liar(node: Http, asked: &str, answered: String) -> String {
+    let asked = asked.to_owned();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     thread::spawn(move || {
@@ -36,8 +43,7 @@ fn censor(node: Http) -> String {
             let lines = BufReader::new(&stream).lines().map_while(Result::ok);
             let head: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
             let Some(path) = head.first().and_then(|line| line.split(' ').nth(1)) else { continue };
-            let filter = if path.starts_with("/api/v1/attestations?") { "&after=999999" } else { "" };
-            let answer = node.get(&format!("{path}{filter}")).unwrap();
+            let answer = node.get(&path.replace(&asked, &answered)).unwrap();
             let head = format!(
                 "HTTP/1.1 {} -\r\nConnection: close\r\nContent-Length: {}\r\n\r\n",
                 answer.status,
@@ -96,6 +102,34 @@ fn only_the_signer_and_their_admins_withdraw() {
     assert_eq!(outcome(&room.verify(&format!("photo --registry {censor} --json"))), "1 withdrawn");
     let listed = room.run(&format!("find {} --node {censor}", room.read("desk.pub")));
     assert!(listed.code == Some(1) && listed.stderr.contains("leaves out entry"), "{listed:?}");
+}
+
+#[test]
+fn what_a_node_could_have_invented_is_marked() {
+    let room = Newsroom::start();
+    room.enrol("desk");
+    room.submit("attest photo --key namesake.key -o second");
+    room.submit("withdraw photo --reason x][fed:forged --key {admin}");
+    let lying = |asked: &str, answered: String| liar(room.council.http(0), asked, answered);
+
+    let honest = room.run("find photo --node {node}");
+    assert!(honest.stdout.contains("an admin of fed:node-1 (the node's word)"), "{honest:?}");
+    assert!(honest.stdout.contains("(on the council) (the node's word)"), "{honest:?}");
+    assert!(!honest.stdout.contains("[fed:forged") && !honest.stderr.contains("not proven"), "{honest:?}");
+    assert!(!room.verify("photo --registry {node}").stdout.contains("the node's word"));
+
+    let hex = |file: &str| HEXLOWER.encode(room.read(file).parse::<Vkey>().unwrap().key().as_bytes());
+    let disowning = lying(&hex("desk.pub"), hex("namesake.pub"));
+    let verdict = room.verify(&format!("photo --node {disowning}")).stdout;
+    assert!(verdict.starts_with("photo: valid, but") && !verdict.contains("not withdrawn"), "{verdict}");
+    assert!(room.run(&format!("find photo --node {disowning}")).stdout.contains("[NOT PROVEN"));
+
+    let first = Receipt::parse(room.read("photo.jurat").as_bytes()).unwrap().index();
+    let omitting = lying("attestations?", format!("attestations?after={first}&"));
+    assert!(room.run(&format!("find photo --node {omitting}")).stderr.contains("not proven complete"));
+
+    let without_entries = lying("/tile/entries/", "/nothing/".into());
+    assert!(room.run(&format!("find photo --node {without_entries}")).stdout.contains("[NOT CONFIRMED"));
 }
 
 #[test]

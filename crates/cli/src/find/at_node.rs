@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_client::url::escape;
-use jurat_crypto::Vkey;
+use jurat_crypto::{Digest, Vkey};
 use jurat_server::FoundAttestation;
 
 use super::{Arguments, Listed, What, row::Row, scan};
@@ -51,6 +51,16 @@ pub(super) fn run(arguments: &Arguments, url: &str, what: &What, output: Output)
     }
 
     let listed = Listed { shown: found.len().min(arguments.limit), is_cut: found.len() > arguments.limit };
+    let looks_whole =
+        !found.is_empty() && !listed.is_cut && arguments.since.is_none() && arguments.until.is_none();
+    if looks_whole
+        && let (What::File(digest), Ok(lookup)) = (what, &lookup)
+        && !is_proven_whole(&found, digest, &node, lookup)
+    {
+        output
+            .complain("this list is not proven complete: entries may be missing; try another node, or --log");
+    }
+
     for found in found.into_values().take(arguments.limit) {
         let row = match &lookup {
             Ok(lookup) => confirm(found, what, lookup)?,
@@ -59,6 +69,17 @@ pub(super) fn run(arguments: &Arguments, url: &str, what: &What, output: Output)
         row.print(output);
     }
     Ok(listed)
+}
+
+/// Returns true if the subject map shows that the node left out no entry, such as one that debunks the file.
+fn is_proven_whole(
+    found: &BTreeMap<u64, FoundAttestation>,
+    digest: &Digest,
+    node: &Node,
+    lookup: &Lookup,
+) -> bool {
+    node.entries_about(digest, None, &lookup.log.checkpoint)
+        .is_ok_and(|list| list.is_complete && list.indexes.iter().all(|index| found.contains_key(index)))
 }
 
 fn confirm(found: FoundAttestation, what: &What, lookup: &Lookup) -> Result<Row, Failure> {

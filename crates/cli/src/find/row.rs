@@ -38,6 +38,9 @@ pub(super) struct Row {
     attestor_key: Option<AttestorKey>,
     #[serde(skip_serializing_if = "Option::is_none")]
     withdrawal: Option<Withdrawal>,
+    /// False if the entry could not be read from the log, so that the node may have invented it.
+    #[serde(skip)]
+    is_confirmed: bool,
 }
 
 fn as_text<S: serde::Serializer>(vkey: &Vkey, serializer: S) -> Result<S::Ok, S::Error> {
@@ -64,6 +67,7 @@ impl Row {
             subjects: statement.iter().flat_map(Statement::subjects).map(subject).collect(),
             attestor_key: None,
             withdrawal: None,
+            is_confirmed: true,
         }
     }
 
@@ -82,6 +86,7 @@ impl Row {
             subjects: found.subjects,
             attestor_key: None,
             withdrawal: Some(Withdrawal::unknown(reason)),
+            is_confirmed: false,
         })
     }
 
@@ -107,17 +112,23 @@ impl Row {
 
     /// Puts the program's findings before all text that the signer chose, which therefore can't imitate them.
     fn describe(&self) -> String {
-        let withdrawal =
-            self.withdrawal.iter().filter(|withdrawal| withdrawal.status != Status::NotWithdrawn);
+        let withdrawal = self
+            .withdrawal
+            .iter()
+            .filter(|withdrawal| withdrawal.status != Status::NotWithdrawn || withdrawal.is_hearsay);
         let notes =
             self.attestor_key.iter().flat_map(AttestorKey::notes).chain(withdrawal.map(Withdrawal::describe));
         let names: Vec<&str> =
             self.subjects.iter().map(|subject| subject.name.as_deref().unwrap_or("(unnamed)")).collect();
 
         let mut cells = vec![format!("{:>8}", self.index)];
+        if !self.is_confirmed {
+            cells.push("[NOT CONFIRMED: only the node says that this entry exists]".into());
+        }
         cells.extend(self.batch_time.clone());
         cells.push(self.fingerprint.clone());
-        cells.extend(notes.map(|note| format!("[{note}]")));
+        // A withdrawer's reason could otherwise close its note and open another.
+        cells.extend(notes.map(|note| format!("[{}]", note.replace('[', "(").replace(']', ")"))));
         cells.push(format!("\"{}\"", self.attestor.name()));
         cells.push(names.join(", "));
         cells.extend(self.predicate_type.clone().filter(|kind| kind != DEFAULT_PREDICATE_TYPE));

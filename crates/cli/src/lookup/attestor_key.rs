@@ -4,6 +4,7 @@ use jurat_client::registry_json::KeyShown;
 use jurat_trust::{FederationId, KeyRole, Status, Voucher};
 use serde::{Serialize, Serializer, ser::Error as _};
 
+use super::NODES_WORD;
 use crate::names::printable;
 
 /// The standing of the key that attested, as `--json` prints it.
@@ -18,7 +19,7 @@ pub(crate) struct AttestorKey {
     /// False if this is only a node's word.
     pub(super) proven: bool,
     /// True if the revoker names a time of theft, and the attestation is not known to be older.
-    pub(super) signed_after_theft: bool,
+    pub(crate) signed_after_theft: bool,
 }
 
 fn without_nulls<S: Serializer>(shown: &KeyShown, serializer: S) -> Result<S::Ok, S::Error> {
@@ -47,9 +48,13 @@ pub(crate) fn describe_federation(federation: &Voucher) -> String {
 }
 
 impl AttestorKey {
+    const fn source(&self) -> &'static str {
+        if self.proven { "" } else { NODES_WORD }
+    }
+
     /// Describes the standing in lines of a verdict, each with its label.
     pub(crate) fn lines(&self) -> Vec<(&'static str, String)> {
-        let source = if self.proven { "" } else { " (the node's word)" };
+        let source = self.source();
         let known = format!("as of {}, when the log had {} entries{source}", self.as_of, self.log_size);
         let voucher =
             self.shown.federation.as_ref().map_or_else(|| "no federation".into(), describe_federation);
@@ -63,7 +68,7 @@ impl AttestorKey {
                 ("RETIRED KEY", format!("{words}; ordered before that, so it stays valid; {known}"))
             }
         };
-        vec![("vouched by", voucher), standing]
+        vec![("vouched by", format!("{voucher}{source}")), standing]
     }
 
     /// Describes the standing in notes for a row of a list.
@@ -71,6 +76,8 @@ impl AttestorKey {
         let label = if self.signed_after_theft { "STOLEN KEY" } else { "RETIRED KEY" };
         let revocation =
             self.shown.revocation_in_words().map(|words| format!("{label}: {}", printable(&words)));
-        self.shown.federation.iter().map(describe_federation).chain(revocation)
+        let source = self.source();
+        let notes = self.shown.federation.iter().map(describe_federation).chain(revocation);
+        notes.map(move |note| format!("{note}{source}"))
     }
 }

@@ -237,7 +237,7 @@ pub(super) fn describe(verdict: &Verdict, Holds { verified, rule, .. }: &Holds) 
     let outcome = match verdict.withdrawal.as_ref().map(|withdrawal| withdrawal.status) {
         Some(Status::Withdrawn) => "WITHDRAWN",
         Some(Status::Unknown) => "can't check",
-        _ if verdict.valid => "valid",
+        _ if verdict.valid => valid_in_words(verdict),
         _ => return verdict.complaint(),
     };
     let receipt = verdict.receipt.as_ref().map(|receipt| format!(" by {}", names::shown(receipt)));
@@ -254,6 +254,17 @@ pub(super) fn describe(verdict: &Verdict, Holds { verified, rule, .. }: &Holds) 
         text += &line("council", &format!("epoch {epoch} of network {network}"));
     }
     text + &cosigned_by(&verified.endorsement, &rule.policy)
+}
+
+/// Returns the outcome of a valid receipt, with the gravest doubt, since many readers stop at the first line.
+fn valid_in_words(verdict: &Verdict) -> &'static str {
+    if verdict.attestor_key.as_ref().is_some_and(|key| key.signed_after_theft) {
+        "valid, but its key was reported STOLEN"
+    } else if verdict.withdrawal.as_ref().is_some_and(|withdrawal| withdrawal.is_hearsay) {
+        "valid, but another key claims to withdraw it"
+    } else {
+        "valid"
+    }
 }
 
 /// Formats a labelled line of a verdict. No value can start another line.
