@@ -16,8 +16,18 @@ use serde::Serialize;
 use serde_json::json;
 
 use crate::{
-    Failure, attest::Attestor, client::Client, files, lookup::Lookup, names, operation::signing_key,
-    output::Output, passphrase::PassphraseArguments, verify::checkpoint, withdrawal::Claim,
+    Failure,
+    attest::Attestor,
+    client::Client,
+    files,
+    lookup::Lookup,
+    names,
+    operation::signing_key,
+    output::Output,
+    passphrase::PassphraseArguments,
+    sidecar::{Kind, Sidecars},
+    verify::checkpoint,
+    withdrawal::Claim,
 };
 
 const TIMEOUT: Duration = Duration::from_mins(1);
@@ -58,7 +68,7 @@ struct Withdrawn {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let (receipt, statement) = read_receipt(&arguments.receipt)?;
+    let (receipt, statement) = read_receipt(&find_receipt(&arguments.receipt)?)?;
     let signer = open_signer(&arguments.key, &arguments.passphrase)?;
     let client = Client::new(&arguments.node, TIMEOUT)?;
     check_effect(&receipt, &statement, &signer.vkey(), &arguments.node)
@@ -100,10 +110,25 @@ fn open_signer(path: &Path, passphrase: &PassphraseArguments) -> Result<Attestor
     Attestor::from_secret(SecretKey::Key { name, kind: SignatureType::Ed25519, key }, path)
 }
 
-fn read_receipt(given: &Path) -> Result<(Receipt, Attestation), Failure> {
-    let beside = files::receipt_path(given);
-    let is_receipt = given.extension() == beside.extension() || !beside.exists();
-    let path = if is_receipt { given } else { &beside };
+/// Returns the receipt that the user means. A withdrawal is final, so it never chooses among several.
+fn find_receipt(given: &Path) -> Result<PathBuf, Failure> {
+    let usual = files::receipt_path(given);
+    if given.extension() == usual.extension() {
+        return Ok(given.into());
+    }
+
+    let mut sidecars = Sidecars::default();
+    let mut found = sidecars.beside(given, Kind::Receipt);
+    found.extend(sidecars.beside(given, Kind::Manifest).iter().map(|path| files::receipt_path(path)));
+    found.retain(|path| path.extension() == usual.extension() && path.exists());
+    if found.len() > 1 {
+        let shown: Vec<String> = found.iter().map(|path| names::shown(path)).collect();
+        return Err(Failure::Usage(format!("there are several receipts; name one: {}", shown.join(", "))));
+    }
+    Ok(found.pop().unwrap_or_else(|| given.into()))
+}
+
+fn read_receipt(path: &Path) -> Result<(Receipt, Attestation), Failure> {
     let bytes =
         files::restore_signed(files::read_up_to(path, MAX_RECEIPT_BYTES + 1, "receipt")?, files::is_receipt);
 

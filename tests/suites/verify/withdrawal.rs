@@ -133,6 +133,19 @@ fn what_a_node_could_have_invented_is_marked() {
 }
 
 #[test]
+fn a_file_leads_to_its_only_receipt() {
+    let room = Newsroom::start();
+    room.attest("photo", "namesake");
+    let refused = room.run("withdraw photo --reason x --key desk.key --node {node}");
+    assert!(refused.code == Some(2) && refused.stderr.contains("several receipts"), "{refused:?}");
+
+    fs::write(room.path("memo"), "memo").unwrap();
+    room.submit("attest memo --private --key desk.key");
+    room.submit("withdraw memo --reason x --key desk.key");
+    assert_eq!(outcome(&room.verify("memo --node {node} --json")), "1 withdrawn");
+}
+
+#[test]
 fn a_copy_under_another_name_is_found_and_withdrawn() {
     let room = Newsroom::start();
     let ana = Attestor::named("ana");

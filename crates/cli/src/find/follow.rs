@@ -6,7 +6,7 @@ use std::{
     fs,
     path::{Path, PathBuf},
     thread,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use jurat_crypto::{Digest, VerifyingKey};
@@ -26,6 +26,8 @@ use crate::{
 
 /// Time between two looks at the log.
 const POLL: Duration = Duration::from_secs(2);
+/// Time after which a warning that still applies is repeated.
+const REMIND_AFTER: Duration = Duration::from_hours(1);
 /// Number of entries after which a long pass saves its position.
 const SAVE_EVERY: u64 = 1 << 17;
 
@@ -69,8 +71,14 @@ pub(super) fn run(
     };
     let mut monitor = Monitor { key, place, trust, path: arguments.position.clone(), output };
 
-    let mut reported = Vec::new();
+    let mut reported: Vec<String> = Vec::new();
+    let mut reminded = Instant::now();
     loop {
+        if reminded.elapsed() > REMIND_AFTER {
+            reported.clear();
+            reminded = Instant::now();
+        }
+
         let warnings = match monitor.poll() {
             Err(Failure::Unreachable(reason)) => vec![format!("{reason}; trying again")],
             warnings => warnings?,
@@ -179,6 +187,7 @@ impl Position {
         let advice = |message| format!("{message}; the earlier checkpoint is in {shown}");
         lookup.log.confirm(&known).map_err(|failure| failure.map(advice))?;
         self.next = saved.next;
+        self.network = self.network.take().or(saved.network);
         Ok(())
     }
 

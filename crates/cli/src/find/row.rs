@@ -38,9 +38,9 @@ pub(super) struct Row {
     attestor_key: Option<AttestorKey>,
     #[serde(skip_serializing_if = "Option::is_none")]
     withdrawal: Option<Withdrawal>,
-    /// False if the entry could not be read from the log, so that the node may have invented it.
-    #[serde(skip)]
-    is_confirmed: bool,
+    /// True if the entry could not be read from the log, so that the node may have invented it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    unconfirmed: bool,
 }
 
 fn as_text<S: serde::Serializer>(vkey: &Vkey, serializer: S) -> Result<S::Ok, S::Error> {
@@ -67,7 +67,7 @@ impl Row {
             subjects: statement.iter().flat_map(Statement::subjects).map(subject).collect(),
             attestor_key: None,
             withdrawal: None,
-            is_confirmed: true,
+            unconfirmed: false,
         }
     }
 
@@ -86,7 +86,7 @@ impl Row {
             subjects: found.subjects,
             attestor_key: None,
             withdrawal: Some(Withdrawal::unknown(reason)),
-            is_confirmed: false,
+            unconfirmed: true,
         })
     }
 
@@ -122,7 +122,7 @@ impl Row {
             self.subjects.iter().map(|subject| subject.name.as_deref().unwrap_or("(unnamed)")).collect();
 
         let mut cells = vec![format!("{:>8}", self.index)];
-        if !self.is_confirmed {
+        if self.unconfirmed {
             cells.push("[NOT CONFIRMED: only the node says that this entry exists]".into());
         }
         cells.extend(self.batch_time.clone());
