@@ -11,7 +11,7 @@ use jurat_client::{
 };
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{
-    Attestation, Checkpoint, Entry, ReadError, TILE_WIDTH, UnixMillis, internal::withdrawal_subject,
+    Attestation, Checkpoint, Entry, Note, ReadError, TILE_WIDTH, UnixMillis, internal::withdrawal_subject,
 };
 use jurat_trust::{FederationId, KeyRole};
 
@@ -55,7 +55,8 @@ pub(crate) enum Claims {
 impl Lookup {
     /// Opens the latest checkpoint at a URL or in a directory. Without `trust`, its signatures are not checked.
     pub(crate) fn of_log(place: &OsStr, trust: Option<&Trust>) -> Result<Self, Failure> {
-        let log = LogArguments::latest_of(place).open(None)?;
+        let is_trusted = |note: &Note| trust.is_none_or(|trust| trust.endorse(note).is_ok());
+        let log = LogArguments::latest_of(place).open_newest(is_trusted)?;
         let url = place.to_str().filter(|place| place.contains("://"));
         let registry = url.and_then(|url| Client::new(url, node::TIMEOUT).ok()).map(OpenRegistry::Node);
         Self::new(log, trust, Claims::Partial(SeenClaims::default()), registry)

@@ -194,6 +194,7 @@ fn a_withheld_checkpoint_misleads_no_command() {
 
     assert!(submit("misdirected", witness.policy_path()).stderr.contains("nothing was sent"));
     submit("two", council.policy_path()).success();
+    run(&format!("verify two --node {node} -p {}", path(council.policy_path()))).success();
     assert_eq!(run(&format!("log tail --node {node}")).code, Some(3));
     run(&format!("witness ask two.jurat --log {node} --witness {} -p {}", witness.url(0), path(&strict)))
         .success();

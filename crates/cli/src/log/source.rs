@@ -132,13 +132,29 @@ impl LogArguments {
     /// Opens the log as far as it is certified. Receipts and proofs are ahead of a node that waits for witnesses.
     pub(crate) fn open_certified(&self) -> Result<OpenedLog, Failure> {
         let mut source = Source::new(&self.log)?;
-        let certified = source.fetch("checkpoint?certified", MAX_NOTE_BYTES).ok().flatten();
-        let note = match certified {
-            Some(bytes) => with_entries(&bytes)?,
-            None => source.latest()?,
-        };
+        let note = source.certified().map_or_else(|| source.latest(), Ok)?;
         OpenedLog::new(source, &note, note.clone())
     }
+
+    /// Opens the latest checkpoint. If the source waits for witnesses that the reader doesn't require, that is the
+    /// council's own one.
+    pub(crate) fn open_newest(&self, is_trusted: impl FnOnce(&Note) -> bool) -> Result<OpenedLog, Failure> {
+        let mut source = Source::new(&self.log)?;
+        let served = source.fetch("checkpoint", MAX_NOTE_BYTES).map_err(Failure::unreachable)?;
+        let served = served.as_deref().map(with_entries).transpose()?;
+
+        let may_lag = served.as_ref().is_none_or(is_witnessed);
+        let certified = if may_lag { source.certified().filter(is_trusted) } else { None };
+        let note = certified.or(served).map_or_else(|| source.latest(), Ok)?;
+        OpenedLog::new(source, &note, note.clone())
+    }
+}
+
+/// Returns true if a checkpoint has a signature in a name other than those of the log and its members.
+fn is_witnessed(note: &Note) -> bool {
+    let origin = note.text().as_str().lines().next().unwrap_or_default();
+    let mut names = note.signatures().iter().map(|line| line.name().as_str());
+    names.any(|name| name != origin && name.rsplit_once('/').is_none_or(|(log, _)| log != origin))
 }
 
 /// Parses the checkpoint of a log that is not empty.
@@ -300,6 +316,12 @@ impl Source {
             )
         })?;
         with_entries(&bytes)
+    }
+
+    /// Returns the council's latest checkpoint, if the source offers it.
+    fn certified(&mut self) -> Option<Note> {
+        let bytes = self.fetch("checkpoint?certified", MAX_NOTE_BYTES).ok()??;
+        with_entries(&bytes).ok()
     }
 
     /// Returns the checkpoint if the source is a Go checksum database, and reads it as one from then on.
