@@ -82,6 +82,9 @@ const OWN_DISK: Memory = Memory { fixed: 20 << 20, per_byte: 64 };
 /// The limit for state machines that process a whole history.
 const MACHINE: Memory = Memory { fixed: 16 << 20, per_byte: 4096 };
 
+/// The limit for archives, which may expand to 32 MiB plus 100 times their size, into buffers that double.
+const ARCHIVE: Memory = Memory { fixed: 128 << 20, per_byte: 400 };
+
 /// All targets.
 pub const TARGETS: &[Target] = &[
     Target { name: "vkey", body: keys::vkey, seeds: keys::vkey_seeds, memory: DECODER },
@@ -100,6 +103,7 @@ pub const TARGETS: &[Target] = &[
     },
     Target { name: "folder_manifest", body: files::manifest, seeds: files::manifest_seeds, memory: DECODER },
     Target { name: "checksums", body: files::checksums, seeds: files::checksums_seeds, memory: DECODER },
+    Target { name: "pack", body: files::pack, seeds: files::pack_seeds, memory: ARCHIVE },
     Target { name: "note", body: notes::note, seeds: notes::note_seeds, memory: DECODER },
     Target {
         name: "signature_lines",

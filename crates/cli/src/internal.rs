@@ -1,8 +1,8 @@
 //! Entry points for the workspace's fuzz targets. They may change in any release.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use crate::{checksums, files, manifest::Manifest};
+use crate::{checksums, files, manifest::Manifest, pack::Contents};
 
 /// Returns the paths in a folder's manifest that its patterns don't exclude.
 pub fn paths_in_manifest(bytes: &[u8]) -> Option<Vec<PathBuf>> {
@@ -21,4 +21,9 @@ pub fn paths_in_manifest(bytes: &[u8]) -> Option<Vec<PathBuf>> {
 pub fn paths_in_checksums(bytes: &[u8]) -> Option<Vec<PathBuf>> {
     let listed = checksums::parse(&files::decode(bytes).ok()?).ok()?;
     Some(listed.into_iter().map(|(path, _)| path).collect())
+}
+
+/// Returns the paths of the files in a pack.
+pub fn paths_in_pack(archive: &Path) -> Option<Vec<PathBuf>> {
+    Some(Contents::read(archive).ok()?.files.into_keys().map(PathBuf::from).collect())
 }

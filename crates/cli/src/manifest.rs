@@ -158,7 +158,7 @@ impl<'a> Manifest<'a> {
     pub(crate) fn subject(&self, sha256: &Digest, file: &Path) -> Option<&Item> {
         let name = paths::normal(&file.file_name().unwrap_or_default().to_string_lossy());
         let matching = self.subjects.iter().filter(|item| item.content == Content::File(*sha256));
-        matching.min_by_key(|item| item.name().rsplit('/').next() != Some(&name))
+        matching.min_by_key(|item| paths::normal(item.name().rsplit('/').next().unwrap_or_default()) != name)
     }
 }
 

@@ -19,7 +19,7 @@ pub(crate) use self::contents::{Contents, receipt_name};
 use self::{
     bag::BagWriter,
     collector::Collector,
-    contents::{PAGE, SUMMARY},
+    contents::{PAGE, SUMMARY, is_named_zip},
 };
 use crate::{
     Failure,
@@ -46,7 +46,8 @@ const MAX_FILES: usize = 10_000;
 #[command(after_help = "Example: jurat pack report.pdf --node http://127.0.0.1:8100 -o evidence.zip\n\
     writes a BagIt bag with the file, its attestations and withdrawals, proof that there are no others, the\n\
     council's history, the page and a summary to print. 'jurat verify evidence.zip' checks it offline.\n\n\
-    Manifests beside the files are packed too, even private ones. Files inside other manifests can't be discovered.")]
+    Manifests beside the files are packed too, even private ones. Files inside other manifests can't be discovered.\n\
+    The node learns the digest of every file, so pack private ones with a node that you trust.")]
 pub(super) struct Arguments {
     /// The files or folders
     #[arg(value_name = "FILE", required = true)]
@@ -84,6 +85,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     };
     if out.exists() {
         return Err(taken());
+    }
+    if !is_named_zip(out) {
+        return Err(Failure::Usage("the name of a pack must end with .zip".into()));
     }
     let sources = select(&arguments.files, output)?;
 
@@ -185,6 +189,12 @@ fn collect(
     let mut collector = Collector::new(node, trust)?;
     if let Some(warning) = collector.lookup.staleness() {
         output.complain(&warning);
+    }
+
+    if sources.keys().any(|name| name.ends_with(MANIFEST_SUFFIX)) {
+        output.complain(
+            "manifests are packed whole, even private ones, and the node learns each file's digest",
+        );
     }
 
     let bar = output.progress(sources.len() as u64, "collecting");

@@ -218,7 +218,12 @@ fn judge_all(mut targets: Targets, mut demands: Demands<'_>, output: Output) -> 
     };
 
     let arguments = demands.arguments;
-    for path in arguments.files.iter().filter(|path| Contents::is_pack(path)) {
+    // A reader who says where the receipts are asks about the file itself, which a pack must not answer.
+    for path in arguments.files.iter().filter(|_| arguments.receipts.is_none()) {
+        let is_bare = || targets.list.iter().any(|target| target.file == *path && target.is_bare());
+        if !Contents::is_pack(path).unwrap_or_else(is_bare) {
+            continue;
+        }
         pack::judge(path, &mut demands, &mut report);
         // A pack that was attested itself is also checked as a file.
         targets.list.retain(|target| target.file != *path || !target.is_bare());

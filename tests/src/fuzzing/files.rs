@@ -1,4 +1,4 @@
-//! Files that come with attested ones: manifests and lists of checksums.
+//! Files that come with attested ones: manifests, lists of checksums and packs.
 
 use std::path::{Component, Path};
 
@@ -31,4 +31,15 @@ pub(super) fn checksums(input: &[u8]) -> Option<()> {
 
 pub(super) fn checksums_seeds() -> Vec<Seed> {
     vec![seed("both_styles", format!("{0:064}  a/b\nSHA256 (c) = {0:064}\n", 0))]
+}
+
+pub(super) fn pack(input: &[u8]) -> Option<()> {
+    let archive = tempfile::NamedTempFile::new().expect("a temporary file");
+    std::fs::write(archive.path(), input).expect("room for the archive");
+    internal::paths_in_pack(archive.path()).map(|paths| paths.iter().for_each(assert_inside))
+}
+
+/// The seed comes from Python's `zipfile`, and has both stored and deflated entries.
+pub(super) fn pack_seeds() -> Vec<Seed> {
+    vec![seed("zipped_again", include_bytes!("../../fuzz/corpus/pack/zipped_again"))]
 }

@@ -72,3 +72,12 @@ fn a_key_of_another_program_becomes_a_vkey() {
     let cosigner = solo.run("vkey key.pem --name lab.example/bo --cosigner").success().stdout.clone();
     assert!(cosigner.contains("+BBm/"), "{cosigner}");
 }
+
+#[test]
+fn a_new_node_uses_the_passphrase_in_the_environment() {
+    let solo = Solo::start();
+    let mut command = solo.command("init alone --name alone");
+    command.env("JURAT_PASSPHRASE", "correct horse");
+    assert!(finish(command).success().stderr.contains("node.key is sealed"));
+    assert!(solo.read("alone/node.key").starts_with("JURAT+SEALED+"));
+}

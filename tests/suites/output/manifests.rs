@@ -67,6 +67,7 @@ fn only_a_sound_manifest_under_its_own_type_is_read() {
     solo.write("hostile", solo.read("dir.jurat.json").replace("\"a\"", "\"../a\""));
     solo.attest("hostile --type urn:jurat:manifest:v1").success();
     assert!(solo.verify("dir --manifest hostile").stdout.contains("'..'"));
+    assert_eq!(solo.verify("dir --manifest hostile --type urn:review").json()["failed"], "manifest");
 }
 
 #[test]
@@ -179,4 +180,31 @@ fn a_passphrase_is_used_or_refused_and_a_foreign_key_is_not_shown() {
     command.arg(format!("--key=-----BEGIN PRIVATE KEY-----\n{body}\n-----END PRIVATE KEY-----"));
     let said = finish(command).stderr;
     assert!(said.contains("(not shown)") && !said.contains(&body), "{said}");
+}
+
+#[test]
+fn a_wildcard_publishes_no_private_file() {
+    let solo = Solo::start();
+    solo.write("memo", "confidential");
+    solo.attest("--private memo").success();
+    let all = solo.attest("memo memo.jurat.json memo.jurat.json.jurat report.txt");
+    assert!(all.success().stderr.contains("attested privately"));
+    assert!(!solo.path().join("memo.jurat").exists());
+
+    solo.write("dir/a", "confidential too");
+    solo.attest("--private dir").success();
+    assert!(solo.attest("-r dir/ report.txt").success().stderr.contains("attested privately"));
+    assert!(!solo.path().join("dir/a.jurat").exists());
+}
+
+#[test]
+fn an_unsent_manifest_counts_only_for_its_own_content() {
+    let solo = Solo::start();
+    solo.run("attest --manifest report.txt --key ana.key --print-dsse").success();
+    solo.attest("report.txt").success();
+    assert_eq!(solo.verify("report.txt").code, Some(3));
+
+    solo.write("report.txt", "edited");
+    solo.attest("report.txt").success();
+    solo.verify("report.txt").success();
 }

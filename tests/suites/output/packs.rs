@@ -84,6 +84,7 @@ fn folders_and_private_files_travel_with_their_manifests() {
     solo.write("dir/a", "a");
     solo.write("dir/sub/b", "b");
     solo.attest("--private dir report.txt").success();
+    solo.write("dir.jurat.json", format!("\u{feff}{}\r\n", solo.read("dir.jurat.json")));
     pack(&solo, "dir report.txt", "all.zip");
     solo.write("dir/a", "changed");
     pack(&solo, "dir", "changed.zip");
@@ -111,4 +112,35 @@ fn an_archive_that_is_unsafe_to_extract_is_refused() {
         let verdict = verdict_after(&solo, &bag, |bag| drop(bag.insert(name.into(), vec![0; length])));
         assert!(verdict["reason"].as_str().unwrap().contains(reason), "{verdict}");
     }
+}
+
+#[test]
+fn packs_and_other_files_are_not_taken_for_each_other() {
+    let solo = Solo::start();
+    solo.attest("report.txt -o receipts").success();
+    pack(&solo, "report.txt", "good.zip");
+    let bytes = std::fs::read(solo.path().join("good.zip")).unwrap();
+
+    solo.write("app.jar", &bytes);
+    assert_eq!(solo.verify("app.jar").code, Some(3));
+    assert_eq!(solo.verify("good.zip --receipts receipts").code, Some(3));
+    assert_eq!(solo.run("pack report.txt --node {node} -o other.jar").code, Some(2));
+
+    solo.write("prefixed.zip", [b"PK\x03\x04 other data".as_slice(), bytes.as_slice()].concat());
+    assert_eq!(solo.verify("prefixed.zip").json()["failed"], "pack");
+
+    // A bag that can't be opened is an ordinary file if it has a receipt.
+    solo.write("bag.zip", &bytes[..200]);
+    assert_eq!(solo.verify("bag.zip").json()["failed"], "pack");
+    solo.attest("bag.zip").success();
+    solo.verify("bag.zip").success();
+}
+
+#[test]
+fn a_statement_about_a_manifest_is_shown() {
+    let solo = Solo::start();
+    solo.attest("--manifest report.txt").success();
+    solo.attest("report.txt.jurat.json --type urn:objection").success();
+    pack(&solo, "report.txt", "both.zip");
+    assert!(solo.verify("both.zip").success().stdout.contains("urn:objection"));
 }

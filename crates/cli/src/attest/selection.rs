@@ -15,11 +15,13 @@ use crate::{
     left_out::LeftOut,
     manifest::{self, Manifest, exclusions::Exclusions},
     secrets::is_secret,
-    sidecar::{Kind, Sidecar},
+    sidecar::{Kind, Sidecar, Sidecars, with_own_name},
 };
 
 /// Maximum size of a key file, in bytes. Larger files are not opened to look for a key.
 const MAX_KEY_BYTES: usize = 4096;
+/// The reason for leaving out a file that has a private manifest.
+const PRIVATE: &str = "attested privately; name it alone to attest it in public";
 
 /// A file to attest.
 #[derive(Debug, PartialEq, Eq)]
@@ -46,6 +48,8 @@ impl Selection {
     pub(super) fn of(arguments: &Arguments) -> Result<Self, Failure> {
         let mut selection = Self { exclusions: Exclusions::typed(&arguments.exclude)?, ..Self::default() };
         let named: HashSet<&PathBuf> = arguments.files.iter().collect();
+        // A shell's `*` names a private file together with its manifest.
+        let private = attested_privately(arguments.files.iter().filter(|_| !arguments.private).cloned());
         for path in &arguments.files {
             // `DIR/*` also names the receipts of the last run, even of files that are gone.
             let is_incidental = |sidecar: &Sidecar| {
@@ -55,6 +59,7 @@ impl Selection {
             };
             match Sidecar::of(path).filter(is_incidental) {
                 Some(sidecar) => selection.skip(&sidecar),
+                None if private.contains(path) => selection.left_out.add(path, PRIVATE),
                 None => selection.add_named(path, arguments)?,
             }
         }
@@ -79,6 +84,8 @@ impl Selection {
             self.left_out.add(path, "excluded");
         } else if !is_dir || arguments.writes_manifests() {
             self.files.push(Selected { file: path.into(), below: PathBuf::new(), digest: None });
+        } else if arguments.recursive && has_private_manifest(path) {
+            self.left_out.add(path, "attested privately; move its manifest away to attest it in public");
         } else if arguments.recursive {
             self.add_directory(path, Path::new(""));
         } else {
@@ -116,7 +123,7 @@ impl Selection {
             Err(error) => return self.unreadable.push(unreadable(dir, &error)),
         };
         entries.sort_by_cached_key(fs::DirEntry::file_name);
-        let private = attested_privately(&entries);
+        let private = attested_privately(entries.iter().map(fs::DirEntry::path));
 
         for entry in entries {
             let (path, name) = (entry.path(), entry.file_name());
@@ -132,7 +139,7 @@ impl Selection {
             } else if self.exclusions.cover_path(&below.join(&name)) {
                 "excluded"
             } else if private.contains(&path) {
-                "attested privately; name it to attest it in public"
+                PRIVATE
             } else if kind.is_dir() {
                 self.add_directory(&path, &below.join(&name));
                 continue;
@@ -158,11 +165,16 @@ impl Selection {
     }
 }
 
-/// Returns the files and folders that have a private manifest among these entries.
-fn attested_privately(entries: &[fs::DirEntry]) -> HashSet<PathBuf> {
+fn has_private_manifest(dir: &Path) -> bool {
+    let dir = with_own_name(dir);
+    attested_privately(Sidecars::default().beside(&dir, Kind::Manifest).into_iter()).contains(&dir)
+}
+
+/// Returns the files and folders that have a private manifest among these paths.
+fn attested_privately(paths: impl Iterator<Item = PathBuf>) -> HashSet<PathBuf> {
     let is_private =
         |bytes: Vec<u8>| Manifest::parse(manifest::trimmed(&bytes)).is_ok_and(|known| known.salt.is_some());
-    let sidecars = entries.iter().filter_map(|entry| Sidecar::of(&entry.path()));
+    let sidecars = paths.filter_map(|path| Sidecar::of(&path));
     sidecars
         .filter(|sidecar| sidecar.kind == Kind::Manifest && sidecar.path.is_file())
         .filter(|sidecar| manifest::read(&sidecar.path).is_ok_and(is_private))

@@ -99,17 +99,18 @@ pub(super) struct Bag {
 }
 
 impl Bag {
-    /// Returns true if a file is a ZIP with a bag that has all these paths, or begins like one and can't be opened.
-    pub(super) fn has(path: &Path, names: &[&str]) -> bool {
+    /// Returns whether a file is a ZIP with a bag that has all these paths, or `None` if it begins like a bag and
+    /// can't be opened.
+    pub(super) fn has(path: &Path, names: &[&str]) -> Option<bool> {
         let start = files::read_up_to(path, 512, "archive").unwrap_or_default();
         if !start.starts_with(b"PK\x03\x04") {
-            return false;
+            return Some(false);
         }
         let Ok(zip) = open_archive(path) else {
-            return String::from_utf8_lossy(&start).contains(DECLARATION);
+            return (!String::from_utf8_lossy(&start).contains(DECLARATION)).then_some(false);
         };
         let mut wanted = names.iter().map(|name| format!("{PAYLOAD}{name}"));
-        wanted.all(|wanted| zip.file_names().flatten().any(|name| name.contains(&wanted)))
+        Some(wanted.all(|wanted| zip.file_names().flatten().any(|name| name.contains(&wanted))))
     }
 
     pub(super) fn open(path: &Path) -> io::Result<Self> {
@@ -193,6 +194,9 @@ fn list(zip: &mut Archive, length: u64) -> io::Result<BTreeMap<String, usize>> {
     paths::check_all(entries.iter().map(|(name, _)| name.as_str())).map_err(io::Error::other)?;
     if zip.has_duplicate_names() || zip.has_overlapping_entries()? {
         return Err(io::Error::other("two of its entries have the same name, or overlap"));
+    }
+    if !(0..zip.len()).any(|place| zip.by_index_data(place).is_ok_and(|entry| entry.header_start() == 0)) {
+        return Err(io::Error::other("it has other data before its first entry"));
     }
     zip.validate_header_consistency()?;
     Ok(entries.into_iter().collect())

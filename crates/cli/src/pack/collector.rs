@@ -49,11 +49,12 @@ impl<'a> Collector<'a> {
 
     /// Adds a file, its attestations and their withdrawals.
     pub(super) fn add(&mut self, name: &str, path: &Path) -> Result<(), Failure> {
-        let digest = files::digest(path)?;
+        let digest = if name.ends_with(MANIFEST_SUFFIX) {
+            self.add_manifest(name, path)?
+        } else {
+            files::digest(path)?
+        };
         self.contents.files.insert(name.into(), digest);
-        if name.ends_with(MANIFEST_SUFFIX) {
-            self.contents.manifests.insert(name.into(), manifest::read(path)?);
-        }
 
         if !self.seen.insert(digest) {
             return Ok(());
@@ -70,6 +71,21 @@ impl<'a> Collector<'a> {
             self.add_subject(&withdrawal_subject(&attestation), &[])?;
         }
         Ok(())
+    }
+
+    /// Adds a manifest as it was attested, without the additions of an editor, and returns its digest. One inside a
+    /// folder stays as it is, since the folder's manifest may list it.
+    fn add_manifest(&mut self, name: &str, path: &Path) -> Result<Digest, Failure> {
+        let saved = manifest::read(path)?;
+        let trimmed = manifest::trimmed(&saved);
+        let was_edited = trimmed.len() < saved.len()
+            && !name.contains('/')
+            && !self.node.search(&format!("subject={}", Digest::of(trimmed)), 1)?.is_empty();
+
+        let bytes = if was_edited { trimmed.to_vec() } else { saved };
+        let digest = Digest::of(&bytes);
+        self.contents.manifests.insert(name.into(), bytes);
+        Ok(digest)
     }
 
     /// Adds the proof and the receipts of a subject, and returns its attestations. Whether they are complete is

@@ -35,8 +35,9 @@ pub(crate) struct Contents {
 }
 
 impl Contents {
-    pub(crate) fn is_pack(path: &Path) -> bool {
-        path.is_file() && Bag::has(path, &[HISTORY, FILES])
+    /// Returns whether a file is a pack, or `None` for a bag that can't be opened.
+    pub(crate) fn is_pack(path: &Path) -> Option<bool> {
+        if is_named_zip(path) && path.is_file() { Bag::has(path, &[HISTORY, FILES]) } else { Some(false) }
     }
 
     pub(crate) fn read(path: &Path) -> io::Result<Self> {
@@ -73,8 +74,13 @@ impl Contents {
         sources: &BTreeMap<String, PathBuf>,
     ) -> io::Result<()> {
         for ((name, digest), path) in self.files.iter().zip(sources.values()) {
-            let file = File::open(path)?;
-            bag.add(&format!("{FILES}{name}"), &file, file.metadata()?.len(), digest)?;
+            let packed = format!("{FILES}{name}");
+            if let Some(bytes) = self.manifests.get(name) {
+                bag.add_bytes(&packed, bytes)?;
+            } else {
+                let file = File::open(path)?;
+                bag.add(&packed, &file, file.metadata()?.len(), digest)?;
+            }
         }
         for (index, receipt) in &self.receipts {
             bag.add_bytes(&receipt_name(*index), receipt)?;
@@ -84,6 +90,11 @@ impl Contents {
         }
         bag.add_bytes(HISTORY, &self.history)
     }
+}
+
+/// Returns true if a pack may have this name. Nobody signs a pack as a whole, so one must not pass for a program.
+pub(super) fn is_named_zip(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("zip"))
 }
 
 pub(crate) fn receipt_name(index: u64) -> String {

@@ -15,7 +15,8 @@ pub(super) struct Finding {
     pub(super) source: PathBuf,
     /// The proven facts, if the receipt is genuine and meets the requirements.
     pub(super) holds: Option<Box<Holds>>,
-    /// True if the receipt is of an attestor, a type or a log that the reader didn't ask for.
+    /// True if the receipt is of an attestor, a type or a log that the reader didn't ask for, or if the source is
+    /// an unattested manifest of other content.
     pub(super) is_unwanted: bool,
 }
 

@@ -105,6 +105,8 @@ impl Loaded {
         // A folder is hashed once, and only for a receipt that holds.
         let report = LazyCell::new(|| self.compare(file, checked));
         let inner_type = self.parsed.as_ref().ok().map(|manifest| manifest.predicate_type.as_str());
+        // A malformed manifest has no type, and is refused for its form.
+        let inner_type = inner_type.or(demands.arguments.predicate_type.as_deref());
 
         let finding = |(receipt, judged): (PathBuf, Judged)| {
             let mut finding = demands.finding(file, &receipt, self.endorsed(file, judged), inner_type);
@@ -131,6 +133,12 @@ impl Loaded {
             }
         };
         receipts.into_iter().map(finding).collect()
+    }
+
+    /// Returns true if the manifest is well-formed and doesn't list the checked file's content.
+    pub(super) fn is_outdated(&self, file: &Path, checked: Checked<'_>) -> bool {
+        let (Ok(manifest), Checked::File(digest, _)) = (&self.parsed, checked) else { return false };
+        manifest.subject(digest, file).is_none()
     }
 
     /// Refuses a receipt that attests the manifest only as a file.

@@ -127,14 +127,15 @@ impl<'a> Matcher<'a> {
     }
 
     fn by_manifest(&self, file: &Path, path: &Path, checked: Checked<'_>) -> Vec<Finding> {
-        let unchecked = |check, reason| vec![Finding::failed(Verdict::unchecked(file, check, reason), path)];
+        let unchecked = |check, reason| Finding::failed(Verdict::unchecked(file, check, reason), path);
         let loaded = match self.load(path) {
             Ok(loaded) => loaded,
-            Err(failure) => return unchecked("manifest", failure.message().into()),
+            Err(failure) => return vec![unchecked("manifest", failure.message().into())],
         };
         let receipts = self.receipts_of(&loaded);
         if receipts.is_empty() {
-            return unchecked("receipt", no_receipt(path));
+            let finding = unchecked("receipt", no_receipt(path));
+            return vec![Finding { is_unwanted: loaded.is_outdated(file, checked), ..finding }];
         }
 
         let judge = |receipt: PathBuf| {

@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     Failure,
-    manifest::{Content, Manifest, paths},
+    manifest::{Content, Manifest, PREDICATE_TYPE, paths},
     names,
     pack::{Contents, receipt_name},
     sidecar::Sidecar,
@@ -89,6 +89,10 @@ fn open(path: &Path, trust: &mut Trust) -> Result<(Contents, Statements), Failur
     Ok((contents, statements))
 }
 
+fn is_endorsement(judged: &Judged) -> bool {
+    matches!(judged, Judged::Holds(holds) if holds.verified.statement.predicate_type() == PREDICATE_TYPE)
+}
+
 /// A pack that is proven to be complete.
 struct Pack<'a> {
     /// The path below which its files are shown.
@@ -118,11 +122,13 @@ impl<'a> Pack<'a> {
             let file = self.root.join(name);
             let is_covered = indirect.covered.contains(name.as_str());
             let mut findings = indirect.by_file.remove(name.as_str()).unwrap_or_default();
-            if !(is_covered && self.contents.manifests.contains_key(name)) {
-                let receipts = self.receipts(&file, digest).into_iter();
-                findings.extend(
-                    receipts.map(|(receipt, judged)| self.demands.finding(&file, &receipt, judged, None)),
-                );
+            let mut receipts = self.receipts(&file, digest);
+            if is_covered && self.contents.manifests.contains_key(name) {
+                // Its endorsements are reported with the files that it lists.
+                receipts.retain(|(_, judged)| !is_endorsement(judged));
+            }
+            for (receipt, judged) in receipts {
+                findings.push(self.demands.finding(&file, &receipt, judged, None));
             }
 
             if is_covered {

@@ -3,7 +3,7 @@
 //! Any user of the machine can connect there, and a browser too, so each request needs a token. It is in a file
 //! of the directory that only the node's user can enter.
 
-use std::{fs, io, path::Path, sync::Arc};
+use std::{io, path::Path, sync::Arc};
 
 use axum::{
     Router,
@@ -23,12 +23,14 @@ use super::{
     Bulletins,
     owner::{AT_ONCE, private_dir},
     owner_http::router,
-    secret_files::write_new,
+    secret_files::{read_start, write_new},
 };
 
 /// The header that a request needs, as `curl --header @FILE` takes it.
 const FILE: &str = "authorization";
 const HEADER: &str = "Authorization: Bearer ";
+/// Maximum size of that file, in bytes.
+const MAX_BYTES: usize = 16 << 10;
 
 /// The digest of the owner's token. Comparing digests reveals nothing about the token through timing.
 #[derive(Debug, Clone, Copy)]
@@ -38,8 +40,10 @@ impl Token {
     /// Reads the token of a data directory, or creates one. Removing the file changes the token at the next start.
     pub(crate) fn open(data: &Path) -> io::Result<Self> {
         let path = private_dir(data).join(FILE);
-        match fs::read_to_string(&path).map(Zeroizing::new) {
-            Ok(header) => {
+        match read_start(&path, MAX_BYTES) {
+            Ok(bytes) => {
+                let header =
+                    str::from_utf8(&bytes).ok().filter(|text| text.len() <= MAX_BYTES).unwrap_or_default();
                 let token = header.trim_end().strip_prefix(HEADER).filter(|token| !token.is_empty());
                 let damaged =
                     || io::Error::new(io::ErrorKind::InvalidData, "remove it to have a new one made");

@@ -6,7 +6,7 @@
 
 use std::{
     fs::{self, File, OpenOptions},
-    io::{self, Write},
+    io::{self, Read, Write},
     path::{Path, PathBuf},
 };
 
@@ -35,7 +35,7 @@ impl SecretFiles {
         for entry in fs::read_dir(&self.0)? {
             let path = entry?.path();
             let number = path.file_name().and_then(|name| name.to_str()?.parse::<u32>().ok());
-            let bytes = Zeroizing::new(fs::read(&path)?);
+            let bytes = read_start(&path, 32)?;
             match (number, <[u8; 32]>::try_from(&**bytes)) {
                 (Some(number), Ok(secret)) if is_needed(number) => secrets.push((number, secret.into())),
                 // The secret is no longer needed, or a crash interrupted its writing before it was used.
@@ -55,6 +55,14 @@ impl SecretFiles {
     pub(super) fn keep(&self, number: u32, secret: &[u8; 32]) -> io::Result<()> {
         write_new(&self.0.join(number.to_string()), secret)
     }
+}
+
+/// Reads at most `limit` bytes of a secret, and one more to show that the file is too long.
+pub(super) fn read_start(path: &Path, limit: usize) -> io::Result<Zeroizing<Vec<u8>>> {
+    // A buffer that grows would leave copies of the secret in memory.
+    let mut bytes = Zeroizing::new(Vec::with_capacity(limit + 1));
+    File::open(path)?.take(limit as u64 + 1).read_to_end(&mut bytes)?;
+    Ok(bytes)
 }
 
 /// Writes a secret to a new file, durably, for the node's user alone.
@@ -82,9 +90,9 @@ pub(super) fn check(dir: &Path) -> io::Result<()> {
 
 /// Overwrites a file and removes it.
 fn erase(path: &Path) -> io::Result<()> {
-    let length = usize::try_from(fs::metadata(path)?.len()).unwrap_or(0);
+    let length = fs::metadata(path)?.len();
     let mut file = OpenOptions::new().write(true).open(path)?;
-    file.write_all(&vec![0; length])?;
+    io::copy(&mut io::repeat(0).take(length), &mut file)?;
     file.sync_all()?;
     fs::remove_file(path)
 }
@@ -102,6 +110,9 @@ mod tests {
         }
         assert!(files.keep(2_000, &[3; 32]).is_err(), "none is replaced");
         fs::write(dir.path().join("secrets/3000"), [1; 5]).unwrap();
+        let long = dir.path().join("secrets/4000");
+        fs::write(&long, [1; 5000]).unwrap();
+        assert_eq!(read_start(&long, 32).unwrap().len(), 33);
         let read = |from: u32| -> Vec<u32> {
             let secrets = files.read(|number| number >= from).unwrap();
             secrets.iter().map(|(number, _)| *number).collect()
