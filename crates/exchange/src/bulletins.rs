@@ -23,13 +23,14 @@ use jurat_bulletin::{
     Accepted, Board, BoardLimits, BulletinKey, Origin, Refusal, Rules, Subscriber, TRUSTED, UnixSeconds,
 };
 use jurat_crypto::{Digest, SigningKey, VerifyingKey};
-use jurat_gossip::{Quota, QuotaLimits, SpreadCounts, SpreadMessage, SpreadOutput, Spreader, ViewSize};
+use jurat_gossip::{
+    Quota, QuotaLimits, SpreadCounts, SpreadMessage, SpreadOutput, Spreader, ViewSize, internal::CatchUp,
+};
 use jurat_log::PrivateCommitment;
 use jurat_pbft::{Now, ReplicaId};
 use rand::{Rng, rngs::StdRng};
 
 use super::{EntryBytes, GateChange, GateExchange, MailChange, MailExchange};
-use catching_up::CatchingUp;
 use item::{GATE_ITEM, Item, NotTaken, POSTING};
 pub use message::BulletinMessage;
 use offers::Offers;
@@ -118,7 +119,7 @@ pub struct BulletinExchange {
     spread_before: SpreadCounts,
     /// The part of these counters that is about gates and answers.
     spread_private: SpreadCounts,
-    catching_up: CatchingUp,
+    catching_up: CatchUp<ReplicaId>,
     mail: MailExchange,
     gates: GateExchange,
     /// Latest time at which new gate messages are given to their gates.
@@ -145,7 +146,7 @@ impl BulletinExchange {
             spreader: None,
             spread_before: SpreadCounts::default(),
             spread_private: SpreadCounts::default(),
-            catching_up: CatchingUp::default(),
+            catching_up: CatchUp::default(),
             mail: MailExchange::new(rules, key.clone()),
             gates: GateExchange::new(rules.network, key),
             feed_by: 0,
@@ -241,7 +242,7 @@ impl BulletinExchange {
         };
         // Requested postings come at our own pace, so they don't count.
         let asked_for =
-            matches!(message, BulletinMessage::Postings { .. }) && self.catching_up.is_asking(from);
+            matches!(message, BulletinMessage::Postings { .. }) && self.catching_up.is_awaiting(from);
         let was_cut_off = neighbour.quota.is_cut_off(now.elapsed);
         if !asked_for && neighbour.quota.take(bytes, now.elapsed).is_err() {
             self.counts.over_quota += 1;

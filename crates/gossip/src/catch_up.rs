@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// Maximum number of items requested at once.
-pub(crate) const WANTED_AT_ONCE: usize = 256;
+const WANTED_AT_ONCE: usize = 256;
 /// Time to wait for an answer, in milliseconds.
 const PATIENCE_MILLIS: u64 = 10_000;
 /// Time until a peer is asked again after a success, in milliseconds.
@@ -32,11 +32,21 @@ const IDLE_MILLIS: u64 = 30_000;
 
 /// The sessions of a node: one in which it asks, several in which it answers. `P` identifies a peer.
 #[derive(Debug)]
-pub(crate) struct CatchUp<P> {
+pub struct CatchUp<P> {
     due: BTreeMap<P, u64>,
     asking: Option<Asking<P>>,
     answering: BTreeMap<P, Answering>,
     begun: BTreeMap<P, u64>,
+    counts: SessionCounts,
+}
+
+/// The outcomes of a node's sessions.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct SessionCounts {
+    /// Number of sessions in which the node got all that it could take.
+    pub completed: u64,
+    /// Number of its sessions that failed, and of peers' sessions that it refused.
+    pub failed: u64,
 }
 
 #[derive(Debug)]
@@ -59,44 +69,72 @@ struct Answering {
 }
 
 /// The response to a peer that asks.
-pub(crate) enum Reply {
+pub enum Reply {
     /// Send this message.
     Say(ReconcileMessage),
-    /// Send these items. The peer asked for `wanted` items, some of which may be unknown.
-    Give { items: Vec<Digest>, wanted: usize },
+    /// Send these items.
+    Give {
+        /// The requested items that are here.
+        items: Vec<Digest>,
+        /// Number of requested items.
+        wanted: usize,
+    },
     /// Send nothing: the peer asks too often, or too many peers ask at once.
     Nothing,
 }
 
 /// An error caused by a message that no honest peer sends.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Misbehaved;
+pub struct Misbehaved;
+
+impl<P> Default for CatchUp<P> {
+    fn default() -> Self {
+        Self {
+            due: BTreeMap::new(),
+            asking: None,
+            answering: BTreeMap::new(),
+            begun: BTreeMap::new(),
+            counts: SessionCounts::default(),
+        }
+    }
+}
 
 impl<P: Copy + Ord> CatchUp<P> {
-    pub(crate) const fn new() -> Self {
-        Self { due: BTreeMap::new(), asking: None, answering: BTreeMap::new(), begun: BTreeMap::new() }
+    /// Returns the outcomes of all sessions so far.
+    pub const fn counts(&self) -> SessionCounts {
+        self.counts
+    }
+
+    /// Returns true if this node is finding out what it lacks.
+    pub const fn is_under_way(&self) -> bool {
+        self.asking.is_some()
     }
 
     /// Schedules a session with a peer, from `now` on.
-    pub(crate) fn due(&mut self, peer: P, now: u64) {
+    pub fn due(&mut self, peer: P, now: u64) {
         self.due.insert(peer, now);
     }
 
     /// Forgets a peer whose link is gone.
-    pub(crate) fn lost(&mut self, peer: P) {
-        self.due.remove(&peer);
-        self.answering.remove(&peer);
-        self.begun.remove(&peer);
-        self.asking.take_if(|asking| asking.peer == peer);
+    pub fn lost(&mut self, peer: P) {
+        self.retain(|other| *other != peer);
+    }
+
+    /// Forgets all peers except those for which `stays` is true.
+    pub fn retain(&mut self, stays: impl Fn(&P) -> bool) {
+        self.due.retain(|peer, _| stays(peer));
+        self.answering.retain(|peer, _| stays(peer));
+        self.begun.retain(|peer, _| stays(peer));
+        self.asking.take_if(|asking| !stays(&asking.peer));
     }
 
     /// Returns true if a peer has not yet sent items that it was asked for.
-    pub(crate) fn is_awaiting(&self, peer: P) -> bool {
+    pub fn is_awaiting(&self, peer: P) -> bool {
         self.asking.as_ref().is_some_and(|asking| asking.peer == peer && asking.asked > 0)
     }
 
     /// Returns the peer to begin a session with now, if any.
-    pub(crate) fn turn(&mut self, now: u64) -> Option<P> {
+    pub fn turn(&mut self, now: u64) -> Option<P> {
         self.answering.retain(|_, answering| answering.until > now);
         if self.asking.as_ref().is_some_and(|asking| asking.deadline <= now) {
             self.finish(false, now);
@@ -106,7 +144,7 @@ impl<P: Copy + Ord> CatchUp<P> {
     }
 
     /// Begins a session about the items that are here.
-    pub(crate) fn begin(
+    pub fn begin(
         &mut self,
         peer: P,
         items: Vec<Digest>,
@@ -124,7 +162,7 @@ impl<P: Copy + Ord> CatchUp<P> {
     }
 
     /// Handles a question from a peer. `items` returns those that the peer may have.
-    pub(crate) fn asked(
+    pub fn asked(
         &mut self,
         from: P,
         message: ReconcileMessage,
@@ -135,6 +173,7 @@ impl<P: Copy + Ord> CatchUp<P> {
         if matches!(message, ReconcileMessage::Hello { .. }) {
             let full = self.answering.len() >= MAX_ANSWERED && !self.answering.contains_key(&from);
             if full || self.begun.get(&from).is_some_and(|at| now < at + BEGINNING_MILLIS) {
+                self.counts.failed += 1;
                 return Ok(Reply::Nothing);
             }
             let Ok(responder) = Responder::new(items(), salt) else { return Ok(Reply::Nothing) };
@@ -159,7 +198,7 @@ impl<P: Copy + Ord> CatchUp<P> {
     }
 
     /// Handles an answer from the asked peer. Returns the next message to send.
-    pub(crate) fn answered(
+    pub fn answered(
         &mut self,
         from: P,
         message: Result<ReconcileMessage, ReconcileError>,
@@ -182,14 +221,14 @@ impl<P: Copy + Ord> CatchUp<P> {
 
     /// Returns true if the received items, and the number of wanted ones that they cover, answer the last
     /// question.
-    pub(crate) fn expects(&self, from: P, covered: usize, items: usize) -> bool {
+    pub fn expects(&self, from: P, covered: usize, items: usize) -> bool {
         self.asking.as_ref().is_some_and(|asking| {
             asking.peer == from && (1..=asking.asked).contains(&covered) && items <= covered
         })
     }
 
     /// Records that wanted items were accepted, or refused if `refused`. Returns the next message to send.
-    pub(crate) fn fetched(
+    pub fn fetched(
         &mut self,
         covered: usize,
         items: Vec<Digest>,
@@ -217,8 +256,11 @@ impl<P: Copy + Ord> CatchUp<P> {
         Some(ReconcileMessage::Want(ids))
     }
 
-    fn finish(&mut self, done: bool, now: u64) {
+    /// Ends the session in which this node asks. Unless it is `done`, the peer is asked again soon.
+    pub fn finish(&mut self, done: bool, now: u64) {
         if let Some(asking) = self.asking.take() {
+            self.counts.completed += u64::from(done);
+            self.counts.failed += u64::from(!done);
             let again = if done { AGAIN_MILLIS } else { AGAIN_AFTER_FAILURE_MILLIS };
             self.due(asking.peer, now + again);
         }

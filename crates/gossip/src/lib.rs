@@ -6,7 +6,6 @@ extern crate alloc;
 mod address;
 mod backoff;
 mod budget;
-#[cfg(feature = "node")]
 mod catch_up;
 mod follow;
 mod followed_source;
@@ -68,3 +67,9 @@ pub use sync_schedule::{
     MAX_PEERS_IN_RUN, PeerSync, RunId, STALE_RUN_SECONDS, Start, SyncOutcome, SyncState, SyncTimes,
     SyncWorker,
 };
+
+/// Items for the other crates of this workspace. They may change in any version.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::catch_up::{CatchUp, Misbehaved, Reply, SessionCounts};
+}

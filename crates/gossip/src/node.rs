@@ -172,7 +172,7 @@ impl Node {
             subscriptions: settings.subscriptions.into_iter().collect(),
             beacon: Topic::beacon().id(),
             items: BTreeMap::new(),
-            catch_up: CatchUp::new(),
+            catch_up: CatchUp::default(),
             neighbours: BTreeMap::new(),
             prekeys: Prekeys::default(),
             stamps: StampQueue::default(),
