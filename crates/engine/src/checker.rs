@@ -198,7 +198,7 @@ fn count(jobs: &[Job]) -> usize {
 fn share(mut clients: impl FnMut() -> Option<Job>, mut members: impl FnMut() -> Option<Job>) -> Vec<Job> {
     let (mut jobs, mut of_members) = (Vec::new(), Vec::new());
     fill(&mut jobs, BATCH / 2, &mut clients);
-    let of_clients = count(&jobs);
+    let of_clients = weigh(&jobs);
     fill(&mut of_members, of_clients.max(BATCH / 2), &mut members);
     jobs.append(&mut of_members);
     fill(&mut jobs, BATCH, members);
@@ -211,9 +211,13 @@ fn weight(entry: &EntryBytes) -> usize {
     1 + entry.0.len() / 1024
 }
 
+fn weigh(jobs: &[Job]) -> usize {
+    jobs.iter().flat_map(|job| &job.entries).map(weight).sum()
+}
+
 /// Adds jobs until their entries weigh `limit`.
 fn fill(jobs: &mut Vec<Job>, limit: usize, mut next: impl FnMut() -> Option<Job>) {
-    let mut total: usize = jobs.iter().flat_map(|job| &job.entries).map(weight).sum();
+    let mut total = weigh(jobs);
     while total < limit
         && let Some(job) = next()
     {
@@ -237,7 +241,7 @@ fn check(admission: &Admission, jobs: Vec<Job>) -> Checked {
         let verdicts = verdicts.by_ref().take(count);
         match asker {
             Asker::Client(reply) => {
-                checked.replies.push((reply, admission.admit(verdicts, &mut checked.admitted)))
+                checked.replies.push((reply, admission.admit(verdicts, &mut checked.admitted)));
             }
             Asker::Member(from) => {
                 let entries: Vec<_> = verdicts.flatten().collect();

@@ -180,7 +180,7 @@ fn test_arithmetic() {
     match jurat_crypto::internal::test_vector_arithmetic(rand::rng()) {
         Some(true) => info!("vector arithmetic passed its self-test"),
         Some(false) => {
-            error!("vector arithmetic failed its self-test and is off: please report this processor")
+            error!("vector arithmetic failed its self-test and is off: please report this processor");
         }
         None => info!("vector arithmetic is off"),
     }
