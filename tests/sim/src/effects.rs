@@ -9,14 +9,11 @@ use jurat_pbft::Epoch;
 use super::{
     invariants::{Stepped, refused_to_start, stopped},
     plan::Crash,
-    plant::{Plant, Zeros},
+    plant::Plant,
     process::{Ack, Done},
     schedule::{Happening, Inner},
     world::World,
 };
-
-/// Maximum time for a check in every seventh history, in milliseconds. The entries may be requested again meanwhile.
-const SLOW_CHECK: u64 = 150;
 
 impl World {
     pub(super) fn carry_out(&mut self, p: usize, mut effects: Effects, acks: Vec<Ack>) {
@@ -50,9 +47,6 @@ impl World {
             self.trace
                 .note(self.now, || format!("member {member} executes {} entries: {size}", leaves.len()));
         }
-        if !executed.is_empty() && self.setting.plan.seed % 7 == 5 {
-            self.processes[p].defer_proposals(self.now);
-        }
         if let Some(halt) = halt {
             self.trace.note(self.now, || format!("member {member} stops: {halt}"));
             if is_honest && let Err(violation) = stopped(&self.facts(), member, &halt) {
@@ -81,19 +75,7 @@ impl World {
         for (to, frame) in frames {
             self.send(p, to, &frame);
         }
-        let life = self.processes[p].life;
-        for (from, entries) in check {
-            let (count, network) = (entries.len(), self.setting.genesis.network());
-            let entries = match plant {
-                Some(Plant::EndlessChecks) => continue,
-                Some(Plant::ZeroWeights) => self.verified.entries(entries, network, Zeros),
-                _ => self.verified.entries(entries, network, self.dice.fork()),
-            };
-            let event = Event::Checked { from, refused: count - entries.len(), entries };
-            let longest = if self.setting.plan.seed % 7 == 3 { SLOW_CHECK } else { 3 };
-            let at = self.soon(0..=longest);
-            self.at(at, Happening::Node(p, life, Inner::Step(event)));
-        }
+        self.dispatch_checks(p, check, !executed.is_empty());
         if certified.is_some() {
             self.hand_out_receipts(p);
         }
@@ -122,7 +104,7 @@ impl World {
     fn wake_in_time(&mut self, p: usize) {
         let (now, life) = (self.now, self.processes[p].life);
         let Some(running) = &mut self.processes[p].running else { return };
-        let due = running.deadline().max(now + 1);
+        let due = running.deadline().min(running.checker.deadline().unwrap_or(u64::MAX)).max(now + 1);
         if running.wake_at.is_none_or(|at| due < at) {
             running.wake_at = Some(due);
             self.at(due, Happening::Node(p, life, Inner::Wake));

@@ -7,6 +7,7 @@
 #![expect(clippy::expect_used, reason = "a harness fails a test by panicking")]
 
 mod bytes;
+mod checker;
 mod clients;
 mod conspiracy;
 mod dice;

@@ -17,6 +17,7 @@ use jurat_store::{DataDir, FlushPlan, Journal, MemFs, Operation};
 use tokio::sync::watch;
 
 use super::{
+    checker::Checker,
     plan::{Crash, Plan},
     plant::{Plant, Tampered},
 };
@@ -86,6 +87,7 @@ pub(super) struct Running {
     flush: Option<FlushPlan>,
     /// Time at which the node is to be woken, if that is scheduled.
     pub(super) wake_at: Option<u64>,
+    pub(super) checker: Checker,
 }
 
 /// The reason why a node did not start.
@@ -174,6 +176,7 @@ impl Process {
             storing: false,
             flush: None,
             wake_at: None,
+            checker: Checker::default(),
         })
     }
 
@@ -253,14 +256,6 @@ impl Process {
             running.history.send_replace(history.clone());
         }
         Some(effects)
-    }
-
-    /// Defers proposals for as long as a node waits for returning clients at most.
-    pub(super) fn defer_proposals(&mut self, now: u64) {
-        let clock = self.clock(now);
-        if let Some(running) = &mut self.running {
-            running.core.defer_proposals(clock, std::time::Duration::from_millis(113));
-        }
     }
 }
 

@@ -71,7 +71,8 @@ pub(super) enum Inner {
     Store,
     JournalDone,
     FlushDone,
-    Step(Event),
+    /// The check of this many entries has ended.
+    Checked(usize, Event),
 }
 
 /// A scheduled event. Events are ordered by time and then by number.

@@ -437,7 +437,12 @@ impl World {
                     self.step(p, Event::Tick, Vec::new());
                 }
             }
-            Inner::Step(event) => self.step(p, event, Vec::new()),
+            Inner::Checked(count, event) => {
+                if let Some(running) = &mut self.processes[p].running {
+                    running.checker.batcher.finish(count);
+                }
+                self.step(p, event, Vec::new());
+            }
             Inner::Store => {
                 let planned = self.processes[p].running.as_mut().map(super::process::Running::plan_store);
                 if matches!(planned, Some(Err(_))) {
