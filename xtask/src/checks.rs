@@ -2,13 +2,14 @@
 
 use crate::{
     command::CommandLine,
+    platforms::platforms,
     releases::compare_items,
     steps::Step,
     tasks::{
         SHORT_FUZZING, chaos, fuzz_runs, install, interop, none, package, package_dir, packages, sim, step,
         target_dir, upgrade, with_binary,
     },
-    tools::{CARGO_FUZZ, CXX, DEBOOTSTRAP, IPROUTE, SYSTEMD, cargo_deny},
+    tools::{CARGO_FUZZ, CXX, DEBOOTSTRAP, IPROUTE, SYSTEMD, cargo_deny, path_with_peers},
 };
 
 pub(crate) fn check(arguments: &[String]) -> Result<Vec<Step>, String> {
@@ -68,8 +69,12 @@ pub(crate) fn full(arguments: &[String]) -> Result<Vec<Step>, String> {
     let release = target_dir().join("release/jurat").display().to_string();
     let suites =
         CommandLine::new("cargo test --package jurat-tests --tests --no-fail-fast -- --skip old_program");
-    steps.push(Step::new("suites on the release", suites.env("JURAT_BIN", release)));
+    steps.push(Step::new(
+        "suites on the release",
+        suites.env("PATH", path_with_peers()).env("JURAT_BIN", release),
+    ));
 
+    steps.extend(platforms(&[])?);
     steps.push(SHORT_FUZZING.build()?);
     steps.extend(fuzz_runs(None, &SHORT_FUZZING)?);
     steps.extend(sim(&[])?);

@@ -10,7 +10,10 @@ use crate::{
     root,
     steps::Step,
     test_programs, tidy,
-    tools::{CARGO_FUZZ, CHROMIUM, CXX, IPROUTE, NODE_JS, PROMTOOL, TOR, Tool, host},
+    tools::{
+        CARGO_FUZZ, CHROMIUM, CXX, IPROUTE, NGINX, NODE_JS, OPENSSH, PROMTOOL, STRACE, TOR, Tool, host,
+        path_with_peers, seaweedfs,
+    },
 };
 
 /// A task of `cargo xtask`.
@@ -81,7 +84,7 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "interop",
         arguments: "",
-        about: "foreign implementations: securesystemslib on envelopes, a reader of the log and a simple peer in Python, Tor",
+        about: "foreign implementations: securesystemslib on envelopes, a reader of the log and a simple peer in Python, Tor, nginx, SeaweedFS, OpenSSH, bagit",
         run: Run::Steps(interop),
     },
     Task {
@@ -187,21 +190,21 @@ pub(crate) fn interop(arguments: &[String]) -> Result<Vec<Step>, String> {
     none(arguments)?;
     // Use a separate environment, so that the tests don't depend on other installed packages.
     let python = "target/interop/bin/python";
-    let mut steps = install(&[TOR]);
+    let mut steps = install(&[NGINX, OPENSSH, STRACE, TOR]);
+    steps.extend(seaweedfs());
     steps.extend([
         step("build", "cargo build --workspace --all-targets"),
         step("python", "python3 -m venv target/interop"),
         step(
             "libraries",
             &format!(
-                "{python} -m pip install --quiet securesystemslib[crypto]==1.6.0 in-toto-attestation==0.9.3"
+                "{python} -m pip install --quiet securesystemslib[crypto]==1.6.0 in-toto-attestation==0.9.3 bagit==1.9.0"
             ),
         ),
         step("DSSE", &format!("{python} tests/interop/dsse.py {}", binary().display())),
         Step::new(
             "programs of others",
-            with_binary("cargo test --workspace --test interop").env("JURAT_NO_SKIPPING", "1"),
-        ),
+            with_binary("cargo test --workspace --test interop").env("PATH", path_with_peers())).without_skipping(),
     ]);
     Ok(steps)
 }

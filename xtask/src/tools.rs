@@ -2,7 +2,7 @@
 
 use std::{path::Path, process::Command};
 
-use crate::{command::CommandLine, steps::Step};
+use crate::{command::CommandLine, root, steps::Step};
 
 /// A program, with the commands that detect and install it.
 pub(crate) struct Tool {
@@ -79,6 +79,27 @@ pub(crate) const SYSTEMD: Tool = Tool {
     install: "apt-get install --yes --no-install-recommends systemd",
 };
 
+/// Runs the manual's reverse proxy.
+pub(crate) const NGINX: Tool = Tool {
+    name: "nginx-light",
+    probe: "nginx -v",
+    install: "apt-get install --yes --no-install-recommends nginx-light",
+};
+
+/// Signs attestations through its agent.
+pub(crate) const OPENSSH: Tool = Tool {
+    name: "openssh-client",
+    probe: "ssh -V",
+    install: "apt-get install --yes --no-install-recommends openssh-client",
+};
+
+/// Makes system calls fail as on other file systems.
+pub(crate) const STRACE: Tool = Tool {
+    name: "strace",
+    probe: "strace -V",
+    install: "apt-get install --yes --no-install-recommends strace",
+};
+
 /// Tests alert rules. Debian includes it in the package of the server.
 pub(crate) const PROMTOOL: Tool = Tool {
     name: "promtool",
@@ -95,6 +116,23 @@ pub(crate) fn cargo_deny() -> (Vec<Step>, &'static str) {
     }
     let download = "micromamba create --yes --prefix ./target/tools --channel conda-forge cargo-deny";
     (vec![Step::new("install cargo-deny", CommandLine::new(download))], "target/tools/bin/cargo-deny")
+}
+
+/// Returns the step that installs SeaweedFS, unless it is present. Debian lacks it, so this needs micromamba.
+pub(crate) fn seaweedfs() -> Option<Step> {
+    let is_present =
+        CommandLine::new("weed version").succeeds() || root().join("target/seaweedfs/bin/weed").exists();
+    let download = "micromamba create --yes --prefix ./target/seaweedfs --channel conda-forge seaweedfs";
+    (!is_present).then(|| Step::new("install SeaweedFS", CommandLine::new(download)))
+}
+
+/// Returns a `PATH` with the programs that `cargo xtask interop` installs.
+pub(crate) fn path_with_peers() -> String {
+    let root = root().display();
+    format!(
+        "{root}/target/interop/bin:{}:{root}/target/seaweedfs/bin",
+        std::env::var("PATH").unwrap_or_default()
+    )
 }
 
 /// Returns the steps that install the merger of profiles if it is missing, and its path. It must be of the compiler's
