@@ -68,7 +68,7 @@ fn the_dashboard_has_room_for_each_panel() {
 fn each_stage_of_a_batch_is_measured_and_logged() {
     let council = Council::found();
     (0..4).for_each(|member| {
-        council.run_with(member, |node| _ = node.env("JURAT_LOG_LEVEL", "jurat_engine=debug"))
+        council.run_with(member, |node| _ = node.env("JURAT_LOG_LEVEL", "jurat_engine=debug"));
     });
     council.until_connected();
     let envelope = ana().attest("timed").to_envelope();

@@ -139,7 +139,7 @@ impl Targets {
         match Sidecar::of(path) {
             // A receipt that has a receipt was attested itself.
             Some(sidecar) if target.is_bare() || sidecar.kind == Kind::Manifest => {
-                self.sidecar(sidecar, path, below)
+                self.sidecar(sidecar, path, below);
             }
             _ => self.add(target),
         }
@@ -158,10 +158,10 @@ impl Targets {
             // This is the receipt of a manifest that was set aside. The current one speaks for the file.
             (Kind::Receipt, Some(manifest)) if owner(&manifest, near).exists() && self.has_walked => {}
             (Kind::Receipt, _) => {
-                self.add(Target { file, receipts: [sidecar.path].into(), ..Target::default() })
+                self.add(Target { file, receipts: [sidecar.path].into(), ..Target::default() });
             }
             (Kind::Manifest, _) => {
-                self.add(Target { file, manifests: [sidecar.path].into(), ..Target::default() })
+                self.add(Target { file, manifests: [sidecar.path].into(), ..Target::default() });
             }
         }
     }

@@ -287,7 +287,7 @@ fn signer(verdict: &Verdict, verified: &Verified) -> String {
     match &verdict.attestor_key {
         Some(key) => text.extend(key.lines().iter().map(|(label, value)| line(label, value))),
         None if verdict.withdrawal.is_some() => {
-            text += &line("key", "the node can't say whether it was revoked")
+            text += &line("key", "the node can't say whether it was revoked");
         }
         None => {}
     }

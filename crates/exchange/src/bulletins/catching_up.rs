@@ -42,7 +42,7 @@ impl BulletinExchange {
             now.elapsed,
         ) {
             Ok(Reply::Say(answer)) => {
-                self.effects.send.push((from, BulletinMessage::Answer(EntryBytes(answer.encode().into()))))
+                self.effects.send.push((from, BulletinMessage::Answer(EntryBytes(answer.encode().into()))));
             }
             Ok(Reply::Give { items, wanted }) => self.give(from, &items, wanted),
             Ok(Reply::Nothing) => self.count_sessions(),
@@ -118,7 +118,7 @@ impl BulletinExchange {
     fn ask(&mut self, member: ReplicaId, question: Option<ReconcileMessage>) {
         match question {
             Some(question) => {
-                self.effects.send.push((member, BulletinMessage::Ask(EntryBytes(question.encode().into()))))
+                self.effects.send.push((member, BulletinMessage::Ask(EntryBytes(question.encode().into()))));
             }
             None => self.count_sessions(),
         }

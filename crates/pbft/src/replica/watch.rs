@@ -53,7 +53,7 @@ impl Watch {
         while self.forwarded.pop_front_if(|mark| mark.arrival <= oldest).is_some() {}
         match self.forwarded.back_mut() {
             Some(last) if last.arrival == end.arrival || now < last.since + MARK_INTERVAL => {
-                last.arrival = end.arrival
+                last.arrival = end.arrival;
             }
             _ => self.forwarded.push_back(end),
         }
