@@ -5,7 +5,7 @@ use jurat_pbft::{Input, Recipient, ReplicaId, RequestDigest};
 
 use super::{Core, Standing};
 use crate::{
-    CheckedEntry, EntryBytes, Ledger, LedgerError,
+    CheckedEntry, EntryBytes, EntryRefusal, Ledger, LedgerError,
     pool::{Account, Extra},
     recovery::entry_records,
 };
@@ -72,6 +72,9 @@ impl<L: Ledger> Core<L> {
         for (leaf, entry) in decided {
             match CheckedEntry::assume_checked(leaf, entry, network, &mut self.attestors) {
                 Ok(entry) => entries.push(entry),
+                // A faulty primary may name any logged entry again, even one that the council wrote. Executing the
+                // earlier batches puts it in the log here too.
+                Err(EntryRefusal::MadeInOrder) => self.counters.repeated_entries += 1,
                 Err(error) => self.halt(LedgerError(format!(
                     "the council decided entry {leaf}, which this program can't read ({error}): install a newer one"
                 ))),

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use jurat_log::Entry;
+use jurat_log::{Entry, OrderedTime, UnixMillis};
 use jurat_member::{CheckedEntry, EntryBytes, Frame, Limits};
 use jurat_pbft::{Config, Epoch, Message, View};
 
@@ -210,4 +210,15 @@ fn a_decided_entry_of_an_unknown_kind_stops_a_member_with_advice() {
     net.decide(EntryBytes(vec![200; 9].into()));
     net.run(10);
     assert!(net.halted[0].1.to_string().ends_with("install a newer one"));
+}
+
+/// Backups accept a proposal that names a logged entry, and a member that is behind then asks for that entry.
+#[test]
+fn a_decided_entry_that_the_council_wrote_stops_no_member() {
+    let mut net = Net::new(0, 1);
+    let time = Entry::OrderedTime(OrderedTime { sequence: 1, time: UnixMillis(net::START) });
+    net.decide(EntryBytes(time.encode().into()));
+    net.run(10);
+    assert!(net.halted.is_empty());
+    assert_eq!(net.cores[&1].view().waiting_entries, 0);
 }
