@@ -19,6 +19,8 @@ import { mayWithdraw, WITHDRAWAL_TYPE, withdrawalSubject } from "./withdrawal.js
 const PAYLOAD_TYPE = "application/vnd.in-toto+json";
 const DEFAULT_TYPE = "urn:jurat:attestation:v1";
 const DEFAULT_LIMIT = 100;
+/** The results that a genuine receipt can have. With a damaged one, a node would hide a statement. */
+const GENUINE = [null, "attestor", "type", "withdrawn", "withdrawal"];
 /** Jurat's keys; armoured keys; age's keys and keys in bare base64; tokens of GitHub, GitLab and PyPI. */
 const SECRETS = [
   /(PRIVATE\+KEY|JURAT\+SEED|JURAT\+SEALED)\+[^\s+]{1,255}\+/,
@@ -87,13 +89,14 @@ export async function find(file, node, anchor, options = {}) {
   try {
     const lookup = new Lookup(new Source(node, options.signal), readAnchor(anchor, options));
     const search = await lookup.open(sha256);
-    const { entries, complete } = await lookup.entries(search, options.limit ?? DEFAULT_LIMIT);
+    const { entries, complete: areAll } = await lookup.entries(search, options.limit ?? DEFAULT_LIMIT);
 
     const attestations = [];
     for (const entry of entries) {
       const receipt = await lookup.receipt(search, entry);
       attestations.push({ receipt, verdict: await verify({ sha256 }, receipt, lookup.anchor, demands) });
     }
+    const complete = areAll && attestations.every(({ verdict }) => GENUINE.includes(verdict.failed));
     return { sha256, checked: true, failed: null, proof: search.proof, ...search.proven, complete, attestations };
   } catch (error) {
     const { failed, reason } = reportOf(error);

@@ -15,6 +15,8 @@ import { signedMessage } from "./statement.js";
 /** @import { Vkey } from "./vkey.js" */
 
 export const WITHDRAWAL_TYPE = "urn:jurat:withdrawal:v1";
+/** The reason for "unknown" if a published log shows no withdrawal at all. */
+export const ONLY_A_COPY = "this copy of the log gives no proofs of absence; ask a node";
 const MAX_CLAIMS = 1000;
 const BLANK = { as_of: null, log_size: null, ignored: 0, index: null, by: null, federation: null, reason: null };
 
@@ -46,7 +48,7 @@ export async function consult(lookup, { verdict, attestation, checkpoint }) {
   try {
     const search = await lookup.open(withdrawalSubject(attestation));
     await checkHistory(search, checkpoint);
-    const standing = await lookup.standing(attestation.attestor);
+    const standing = credible(await lookup.standing(attestation.attestor), verdict.attestor_key);
     known = withStanding(verdict, standing);
 
     const withdrawal = await findWithdrawal(lookup, search, attestation.attestor, standing);
@@ -65,6 +67,17 @@ export async function consult(lookup, { verdict, attestation, checkpoint }) {
       withdrawal: { ...BLANK, status: "unknown", reason },
     };
   }
+}
+
+/**
+ * Drops a node's word on a key if it denies the federation or the revocation that the key was pinned with.
+ * @param {api.DatedStanding} [said]
+ * @param {api.Standing} [pinned]
+ */
+function credible(said, pinned) {
+  const deniesFederation = pinned?.federation && pinned.federation.id !== said?.federation?.id;
+  const deniesRevocation = (pinned?.revoked_by && !said?.revoked_by) || (pinned?.stolen_since && !said?.stolen_since);
+  return deniesFederation || deniesRevocation ? undefined : said;
 }
 
 /** @param {Search} search @param {Checkpoint} receipt */
@@ -103,8 +116,8 @@ async function findWithdrawal(lookup, search, signer, standing) {
     return { ...BLANK, status: "withdrawn", as_of, log_size, federation, ...claim };
   }
 
-  if (!search.proof) throw unusable("this copy of the log gives no proofs of absence; ask a node");
+  if (!areRolesKnown) throw unusable("the log doesn't say whose key signed a withdrawal");
+  if (!search.proof) throw unusable(ONLY_A_COPY);
   if (!complete) throw unusable("the list of withdrawals is incomplete");
-  if (!areRolesKnown) throw unusable("the node doesn't say whose key signed a withdrawal");
   return { ...BLANK, status: "not-withdrawn", as_of, log_size, ignored: claims.length };
 }

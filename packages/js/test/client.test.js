@@ -66,6 +66,8 @@ describe("with a node", { skip }, () => {
     const cut = { entries: 2, complete: false, absent: false };
     assertHas(await find("photo", log.url, log.anchor, { limit: 1 }), cut);
     assertHas(await find("photo", await log.proxy(t, /subject=/, emptyList), log.anchor), cut);
+    const damaging = await log.proxy(t, /receipts/, (body) => String(body).replace(/index \d+/, "index 0"));
+    assertHas(await find("photo", damaging, log.anchor), cut);
   });
 
   test("absence needs a proof about that file", async (t) => {
@@ -125,7 +127,7 @@ describe("with a node", { skip }, () => {
     });
   });
 
-  test("a federation is pinned, its key is revoked, and its admin withdraws", async () => {
+  test("a federation is pinned, its key is revoked, and its admin withdraws", async (t) => {
     const [admin, staff] = ["admin", "staff"].map(generateKey);
     for (const key of [admin, staff]) log.write(key.name, await key.export());
     const asAdmin = `--key admin --node ${log.url}`;
@@ -150,6 +152,11 @@ describe("with a node", { skip }, () => {
     log.write("story", "story");
     log.write("story.jurat", receipt);
     assertHas(verdict, programSays(`story --node ${log.url}`, 1));
+
+    for (const denied of ["federation", "revoked_by", "stolen_since"]) {
+      const node = await log.proxy(t, /registry/, (body) => String(body).replace(`"${denied}"`, '"other"'));
+      assertHas(await verify("story", receipt, log.anchor, { ...pins, node }), { valid: false, attestor_key });
+    }
   });
 
   test("a folder is compared with its manifest as in the program", async () => {

@@ -12,7 +12,7 @@ import {
   receiptLink,
   span,
 } from "./dom.js";
-import { outcomeOf, signed } from "./outcome.js";
+import { isStale, outcomeOf, signed } from "./outcome.js";
 import { describeFederation, describeRevocation, isSignedBefore, nameIn, signerOf } from "./signer.js";
 import { folded, otherName, showStatement, signedName, statementOf } from "./statement.js";
 import { count } from "./text.js";
@@ -21,8 +21,6 @@ import { count } from "./text.js";
 /** @import { Child } from "./dom.js" */
 /** @import { Claim, Outcome } from "./outcome.js" */
 /** @import { Signer } from "./signer.js" */
-
-const STALE_MS = 60 * 60 * 1000;
 
 /** @param {Child[]} children */
 export const notice = (...children) => element("p", { className: "notice" }, ...children);
@@ -45,8 +43,7 @@ export const card = ({ tone, title, advice }, ...children) =>
 /** The time up to which a proof holds. A node could replay an old one. @param {string | null} time */
 export function asOf(time) {
   if (time === null) return span("as of an unknown time");
-  const isStale = Date.now() - Date.parse(time) > STALE_MS;
-  return span("as of ", localTime(time), isStale && named(" (over an hour ago: newer entries may be missing)"));
+  return span("as of ", localTime(time), isStale(time) && named(" (over an hour ago: newer entries may be missing)"));
 }
 
 /** @param {Claim} claim @param {string} path */

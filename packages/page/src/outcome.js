@@ -1,5 +1,6 @@
 // Which of a few outcomes a verdict is. Each has one colour, one sign and one headline.
 
+import { ONLY_A_COPY } from "../../js/src/withdrawal.js";
 import { isolated, span } from "./dom.js";
 import { signerOf } from "./signer.js";
 import { statementOf } from "./statement.js";
@@ -12,7 +13,7 @@ import { statementOf } from "./statement.js";
  * @typedef {object} Claim A receipt with its verdict.
  * @property {Text} receipt A string if it came from the log.
  * @property {Verdict} verdict
- * @property {boolean} [isFromCopy] Whether a published log was asked, which can't prove that it has no withdrawal.
+ * @property {boolean} [isPartial] Whether a node was asked, and didn't show all statements about the file.
  */
 /**
  * @typedef {object} Result Everything that is known about a file, or about a folder if the path ends with a slash.
@@ -36,6 +37,7 @@ export const TONES = {
 /** Which of a file's receipts leads. A finding is never hidden behind an endorsement. @type {Tone[]} */
 const PRECEDENCE = ["stated", "good", "withdrawn", "revoked", "unsure", "unchecked", "bad"];
 
+const STALE_MS = 60 * 60 * 1000;
 const FORGED = "The receipt is not genuine";
 const MAYBE_OLD = "If the council's members have changed, you need a newer page or policy.";
 
@@ -69,6 +71,11 @@ export const unchecked = (title, advice) => ({ tone: "unchecked", title, advice 
 
 export const UNREADABLE = unchecked("The file can't be read", "It may have been moved or changed. Choose it again.");
 
+export const NOT_LOOKED_UP = unchecked(
+  "Not looked up: the file is private",
+  "Asking the log would reveal it. Check it with its manifest and the manifest's receipt.",
+);
+
 const OUT_OF_DATE = unchecked(
   "Can't check; don't rely on it yet",
   "The receipt claims to be newer than this page's list of the council's members. Add the newer history " +
@@ -82,7 +89,7 @@ export const signed = (verdict) =>
     : null;
 
 /** @param {Claim} claim @returns {Outcome} */
-export function outcomeOf({ verdict, isFromCopy }) {
+export function outcomeOf({ verdict, isPartial }) {
   const sound = signed(verdict);
   if (!sound) return refusal(verdict);
 
@@ -109,9 +116,22 @@ export function outcomeOf({ verdict, isFromCopy }) {
       advice: "A statement may confirm or dispute a file.",
     };
   }
-  if (!verdict.valid && !isFromCopy)
+  if (!verdict.valid && verdict.withdrawal?.reason !== ONLY_A_COPY)
     return unchecked("Can't check whether this was withdrawn", "The signature holds, but the log gave no proof.");
-  return { tone: "good", title: span("Signed by ", name) };
+  if (isPartial)
+    return unchecked("Can't check what else was said", "The signature holds, but a correction may be missing.");
+  return { tone: "good", title: span("Signed by ", name), advice: caveat(verdict) };
+}
+
+/** @param {string} time */
+export const isStale = (time) => Date.now() - Date.parse(time) > STALE_MS;
+
+/** Says how the log's answer could be hiding a withdrawal, if it could. @param {Verdict} verdict */
+export function caveat({ withdrawal }) {
+  if (!withdrawal || withdrawal.status === "withdrawn") return undefined;
+  if (withdrawal.status === "unknown") return "This log can't prove that it was not withdrawn.";
+  if (withdrawal.ignored > 0) return "Another key signed a withdrawal. The node says that it had no right to.";
+  return withdrawal.as_of && isStale(withdrawal.as_of) ? "The log's answer is over an hour old." : undefined;
 }
 
 /** @param {Verdict} verdict @returns {Outcome} */

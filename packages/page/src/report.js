@@ -3,7 +3,7 @@
 import { code, definitions, element, hint, isolated, longList, paragraph, saveLink, span } from "./dom.js";
 import { asOf, card, details, explain, named, notice } from "./explain.js";
 import { baseName } from "./files.js";
-import { outcomeOf, ranked, signed, TONES, unchecked } from "./outcome.js";
+import { caveat, outcomeOf, ranked, signed, TONES, unchecked } from "./outcome.js";
 import { nameIn } from "./signer.js";
 import { gist, otherName, statementOf } from "./statement.js";
 import { count } from "./text.js";
@@ -38,7 +38,9 @@ export function conflict() {
 
 /** @param {Result} result @returns {Judged} */
 function judge(result) {
-  const claims = ranked(result.claims);
+  const { found } = result;
+  const isPartial = found && (!found.checked || (found.proof !== null && !found.complete));
+  const claims = ranked(result.claims.map((claim) => ({ isPartial, ...claim })));
   return { ...result, claims, outcome: claims.length > 0 ? outcomeOf(claims[0]) : withoutClaim(result) };
 }
 
@@ -81,8 +83,8 @@ function coverage({ checked, reason = "", proof, complete, entries, attestations
   if (proof === null) return hint("A published log can't prove that it has nothing else about a file. A node can.");
 
   const proven = `The log has ${count(entries ?? 0, "statement")} about this file`;
-  if (!complete)
-    return notice(`${proven}, but only ${attestations.length} could be shown. Use jurat find for the rest.`);
+  const shown = attestations.filter(({ verdict }) => signed(verdict)).length;
+  if (!complete) return notice(`${proven}, but only ${shown} could be shown. Use jurat find for the rest.`);
   return element(
     "div",
     {},
@@ -124,6 +126,7 @@ function warnings({ path, claims, found }) {
   return [
     formerName && span("Signed under another name: ", isolated(formerName)),
     claims.length > 1 && `It has ${claims.length} receipts${isWithdrawn ? ", and a withdrawal" : ""}`,
+    verdict && caveat(verdict),
     verdict && found && !found.complete && "The log may have more about it",
   ].filter(Boolean);
 }

@@ -13,6 +13,8 @@ import { describeTrust } from "./verify/trusted.js";
 /** @import { Picked } from "./files.js" */
 /** @import { Chosen } from "./verify/selection.js" */
 
+const ANCHOR_NAME = /(policy|council\.json)$/i;
+
 const task = new Task(byId("busy"));
 const log = logAddress();
 
@@ -47,7 +49,8 @@ function take(picked, expected) {
 /** Uses the policies and histories among the files, and says why if it can't. @param {Chosen[]} added */
 async function adoptAnchors(added) {
   const refusals = [];
-  for (const { kind, path, file } of added.filter(({ kind }) => kind === "policy" || kind === "history")) {
+  for (const chosen of added.filter(({ kind }) => kind === "policy" || kind === "history")) {
+    const { kind, path, file } = chosen;
     try {
       const bytes = await beginning(file, MAX_HISTORY_BYTES + 1);
       const isBundled = council.anchor && added.length > 1;
@@ -55,6 +58,7 @@ async function adoptAnchors(added) {
       else if (hasOwnAnchor || isBundled) throw new Error("this page already has a policy");
       else council.anchor = readAnchor(bytes);
     } catch (error) {
+      chosen.isDisguised = !ANCHOR_NAME.test(path);
       refusals.push(problem(`${path} was not used as a policy: ${messageOf(error)}.`));
     }
   }

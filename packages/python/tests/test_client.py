@@ -63,6 +63,8 @@ class Client(unittest.TestCase):
         self.assertEqual([each.verdict.failed for each in found.attestations], [None, "attestor"])
         for cut in (self.find(self.photo, limit=1), self.find(self.photo, self.log.proxy("subject=", lambda _: b"{}"))):
             self.assert_has(cut, entries=2, complete=False, absent=False)
+        damaging = self.log.proxy("receipts", lambda body: body.replace(b"index 1", b"index 0"))
+        self.assert_has(self.find(self.photo, damaging), entries=2, complete=False)
 
     def test_absence_needs_a_proof_about_that_file(self):
         nothing = self.find(b"never attested")
@@ -120,6 +122,11 @@ class Client(unittest.TestCase):
         jurat.withdraw(self.receipt, "stolen key", admin, self.log.url, self.log.anchor)
         self.assert_has(self.online(), failed="withdrawn", withdrawal={"federation": "fed:paper"})
         self.assert_program_agrees(self.online(), "photo")
+
+        for denied in (b'"federation"', b'"revoked_by"', b'"stolen_since"'):
+            node = self.log.proxy("registry", lambda body, denied=denied: body.replace(denied, b'"other"'))
+            verdict = jurat.verify(self.photo, self.receipt, self.log.anchor, federations=pins, node=node)
+            self.assert_has(verdict, valid=False, attestor_key={"revoked_by": "itself", "signed_after_theft": True})
 
     def test_a_folder_is_compared_with_its_manifest_as_in_the_program(self):
         album = self.log.folder / "album"

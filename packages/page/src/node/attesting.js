@@ -19,6 +19,7 @@ import {
 import { notice } from "../explain.js";
 import { baseName, onChoice, onDrop, Task, withoutClutter } from "../files.js";
 import { unchecked } from "../outcome.js";
+import { isNamedAsManifest, privacyOf } from "../privacy.js";
 import { report } from "../report.js";
 import { nameIn, publicKeyIn } from "../signer.js";
 import { count } from "../text.js";
@@ -89,6 +90,10 @@ async function read(picked, signal) {
     if (sha256 === null) throw new Error(`${one.path} can't be read. Choose the files again.`);
     return { ...one, sha256 };
   });
+
+  const secret = files.find(await privacyOf(picked.filter(isNamedAsManifest)));
+  if (secret)
+    throw new Error(`${secret.path} was attested privately. To make it public, choose it without its manifest.`);
   return { files, skipped };
 }
 

@@ -3,7 +3,8 @@
 import { find } from "jurat";
 import { byId, element, field, problem, reveal } from "../dom.js";
 import { onChoice, onDrop, Task, withoutClutter } from "../files.js";
-import { UNREADABLE } from "../outcome.js";
+import { NOT_LOOKED_UP, UNREADABLE } from "../outcome.js";
+import { isNamedAsManifest, privacyOf } from "../privacy.js";
 import { report } from "../report.js";
 import { pins } from "../signer.js";
 import { anchor, refreshHistory } from "../trust.js";
@@ -34,11 +35,16 @@ function search(picked) {
 async function lookUp(picked, signal) {
   const { wanted, skipped } = withoutClutter(picked);
   const files = await task.hash(wanted, signal);
+  const isPrivate = await privacyOf(picked.filter(isNamedAsManifest));
   await refreshHistory(".", signal);
 
   const results = [];
   for (const { path, sha256 } of files) {
     await task.step(signal, "Looking up", results.length, files.length);
+    if (isPrivate({ path, sha256 })) {
+      results.push({ path, claims: [], instead: NOT_LOOKED_UP });
+      continue;
+    }
     const found = sha256 && (await find({ sha256 }, ".", anchor(), { ...pins(), name: path, signal }));
     results.push(found ? { path, found, claims: found.attestations } : { path, claims: [], instead: UNREADABLE });
   }

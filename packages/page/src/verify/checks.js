@@ -6,7 +6,8 @@ import { children, fieldsOf, textOf } from "../../../js/src/json.js";
 import { readReceipt } from "../../../js/src/receipt.js";
 import { parseAttestation } from "../../../js/src/statement.js";
 import { WITHDRAWAL_TYPE, withdrawalSubject } from "../../../js/src/withdrawal.js";
-import { signed, UNREADABLE, unchecked } from "../outcome.js";
+import { NOT_LOOKED_UP, signed, UNREADABLE, unchecked } from "../outcome.js";
+import { privacyOf } from "../privacy.js";
 import { pins } from "../signer.js";
 import { anchor, underAnchor } from "../trust.js";
 import { match } from "./matching.js";
@@ -32,18 +33,19 @@ export async function checkAll(chosen, task, options) {
   const unread = chosen.filter(({ sha256, receipt }) => sha256 === undefined && !receipt);
   for (const [at, { sha256 }] of (await task.hash(unread, options.signal)).entries()) unread[at].sha256 = sha256;
 
-  const { matches, orphans, skipped } = await match(chosen);
+  const { matches, orphans, skipped, manifests } = await match(chosen);
   // A single file and a single receipt are meant for each other, whatever their names.
   if (matches.length === 1 && matches[0].evidence.length === 0 && orphans.length === 1) {
     matches[0].evidence = orphans.splice(0);
   }
   const withdrawals = chosen.flatMap(({ receipt }) => (receipt?.type === WITHDRAWAL_TYPE ? [receipt] : []));
+  const isPrivate = await privacyOf(options.node ? manifests : []);
 
   /** @type {Result[]} */
   const results = [];
   for (const one of matches) {
     await task.step(options.signal, "Checking", results.length, matches.length);
-    const result = await checkMatch(one, { ...pins(), ...options, name: one.path });
+    const result = await checkMatch(one, isPrivate(one), { ...pins(), ...options, name: one.path });
     for (const claim of result.claims) await applyWithdrawals(claim, withdrawals);
     results.push(result);
   }
@@ -51,8 +53,8 @@ export async function checkAll(chosen, task, options) {
   return { results: matches.length > 0 ? results : [], skipped };
 }
 
-/** @param {Match} match @param {VerifyOptions} options @returns {Promise<Result>} */
-async function checkMatch(match, options) {
+/** @param {Match} match @param {boolean} isPrivate @param {VerifyOptions} options @returns {Promise<Result>} */
+async function checkMatch(match, isPrivate, options) {
   const { path, sha256, contents } = match;
   if (!sha256 && !contents) return { path, claims: [], instead: UNREADABLE };
 
@@ -64,14 +66,16 @@ async function checkMatch(match, options) {
     return { path, claims: [], instead: HAS_LINKS };
   }
   if (!options.node || !sha256) return { path, claims };
-  // The digest of a privately attested file would tell the node what its manifest keeps secret.
-  if (claims.some(({ verdict }) => verdict.manifest?.private)) return { path, claims };
+  if (isPrivate) {
+    // Anyone can write a manifest, so one by a stranger must not keep a finding out of sight.
+    const isPartial = !claims.some(({ verdict }) => verdict.pinned && verdict.manifest?.private);
+    return { path, claims: claims.map((claim) => ({ ...claim, isPartial })), instead: NOT_LOOKED_UP };
+  }
 
   const found = await find({ sha256 }, options.node, anchor(), options);
   const known = new Set(claims.map(({ verdict }) => verdict.index));
   const all = [...claims, ...found.attestations.filter(({ verdict }) => !known.has(verdict.index))];
-  const isFromCopy = found.checked && found.proof === null;
-  return { path, found, claims: all.map((claim) => ({ ...claim, isFromCopy })) };
+  return { path, found, claims: all };
 }
 
 /** @param {Match} match @param {Evidence} evidence @param {VerifyOptions} options @returns {Promise<Claim>} */

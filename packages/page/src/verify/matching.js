@@ -58,7 +58,7 @@ export async function match(chosen) {
     const { path, sha256 } = file;
     const own = byDigest.get(sha256)?.filter(({ isFolder }) => !isFolder || !covered.has(file)) ?? [];
     const named = byName.get(path) ?? byName.get(baseName(path)) ?? [];
-    const needsReceipt = isDocument(file) || file.kind === "manifest" || byName.has(path);
+    const needsReceipt = isDocument(file) || file.isDisguised || file.kind === "manifest" || byName.has(path);
 
     if (own.length > 0) matches.push({ path, sha256, evidence: own });
     else if (covered.has(file) || sources.has(file) || !needsReceipt) continue;
@@ -73,6 +73,7 @@ export async function match(chosen) {
   const isIgnored = ({ source, target }) => isHidden(source) || paths.has(target);
   return {
     matches,
+    manifests: chosen.filter((one) => one.kind === "manifest" || (sources.has(one) && !one.receipt)),
     orphans: spare.filter((one) => !isIgnored(one)),
     skipped: [...skipped, ...spare.filter(isIgnored).map(({ source }) => source.path)],
   };

@@ -11,6 +11,7 @@ import { parseAttestation } from "../../../js/src/statement.js";
  * @property {"document" | "receipt" | "manifest" | "policy" | "history"} kind
  * @property {Receipt} [receipt]
  * @property {string | null} [sha256] Set once the file is hashed; `null` if it can't be read.
+ * @property {boolean} [isDisguised] Whether it only looks like a policy or a history, and so needs a receipt.
  * @property {boolean} [isLeftOver] Whether it was chosen for earlier documents.
  */
 /** @typedef {Picked & Sorting} Chosen */

@@ -21,6 +21,8 @@ from ._verify import Demands
 from ._withdrawal import WITHDRAWAL_TYPE, may_withdraw, standing_of, withdrawal_subject
 
 PAYLOAD_TYPE = "application/vnd.in-toto+json"
+# The results that a genuine receipt can have. With a damaged one, a node would hide a statement.
+GENUINE = (None, "attestor", "type", "withdrawn", "withdrawal")
 
 
 @dataclass(frozen=True)
@@ -110,7 +112,8 @@ def find(
 
     found = tuple(Attested(receipt, demands.judge(lambda: sha256, name_of(file), receipt)) for receipt in receipts)
     proven = {field.name: getattr(search.proven, field.name) for field in fields(Proven)}
-    return Found(**proven, proof=search.proof, complete=search.are_all(entries), attestations=found)
+    complete = search.are_all(entries) and all(each.verdict.failed in GENUINE for each in found)
+    return Found(**proven, proof=search.proof, complete=complete, attestations=found)
 
 
 def sign(sha256: str, name: str | None, key: Key, predicate_type: str, predicate: Mapping[str, object]) -> bytes:

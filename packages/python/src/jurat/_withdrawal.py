@@ -45,7 +45,7 @@ def consult(source: Source, anchor: Anchor, verdict: Verdict, attestation: Attes
     try:
         search = Search(source, anchor, withdrawal_subject(attestation))
         _check_history(search, receipt)
-        standing = standing_of(source, attestation.attestor)
+        standing = _credible(standing_of(source, attestation.attestor), verdict.attestor_key)
         verdict = with_standing(verdict, standing)
         withdrawal = _find_withdrawal(search, attestation.attestor, standing)
     except Failure as failure:
@@ -60,6 +60,15 @@ def consult(source: Source, anchor: Anchor, verdict: Verdict, attestation: Attes
         return replace(verdict, withdrawal=withdrawal)
     reason = f"the statement was withdrawn by {withdrawal.federation or 'its signer'} in entry {withdrawal.index}"
     return replace(verdict, valid=False, failed="withdrawn", reason=reason, withdrawal=withdrawal)
+
+
+def _credible(said: Standing | None, pinned: Standing | None) -> Standing | None:
+    """Drops a node's word on a key if it denies the federation or the revocation that the key was pinned with."""
+    if not said or not pinned:
+        return said
+    denies_federation = pinned.federation and (not said.federation or said.federation.id != pinned.federation.id)
+    denies_revocation = (pinned.revoked_by and not said.revoked_by) or (pinned.stolen_since and not said.stolen_since)
+    return None if denies_federation or denies_revocation else said
 
 
 def _check_history(search: Search, receipt: Checkpoint) -> None:
@@ -87,12 +96,12 @@ def _find_withdrawal(search: Search, signer: Vkey, standing: Standing | None) ->
         if counts and holds(claim.signature, claim.signed_message(), claim.attestor.key):
             return _withdrawn(entry, None if claim.attestor.key == signer.key else standing)
 
+    if not are_roles_known:
+        raise unusable("the log doesn't say whose key signed a withdrawal")
     if not search.proof:
         raise unusable("this copy of the log gives no proofs of absence; ask a node")
     if not search.are_all(entries):
         raise unusable("the list of withdrawals is incomplete")
-    if not are_roles_known:
-        raise unusable("the node doesn't say whose key signed a withdrawal")
     return Withdrawal(status="not-withdrawn", ignored=len(claims))
 
 
