@@ -226,6 +226,7 @@ pub const TARGETS: &[Target] = &[
         seeds: signature_batches::batch_seeds,
         memory: MACHINE,
     },
+    Target { name: "urls", body: configuration::urls, seeds: configuration::urls_seeds, memory: DECODER },
     Target { name: "peer_file", body: gossip::peer_file, seeds: gossip::peer_file_seeds, memory: DECODER },
     Target { name: "beacon", body: gossip_node::beacon, seeds: gossip_node::beacon_seeds, memory: DECODER },
     Target {

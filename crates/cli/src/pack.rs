@@ -45,7 +45,7 @@ const MAX_FILES: usize = 10_000;
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat pack report.pdf --node http://127.0.0.1:8100 -o evidence.zip\n\
     writes a BagIt bag with the file, its attestations and withdrawals, proof that there are no others, the\n\
-    council's history, the page and a summary to print. 'jurat verify evidence.zip' checks it offline.\n\n\
+    council's history, the page and a summary to print. 'jurat verify --pack evidence.zip' checks it offline.\n\n\
     Manifests beside the files are packed too, even private ones. Files inside other manifests can't be discovered.\n\
     The node learns the digest of every file, so pack private ones with a node that you trust.")]
 pub(super) struct Arguments {

@@ -117,7 +117,8 @@ fn pin_attestor(typed: &OsStr, lookup: Option<&Lookup>, output: Output) -> Resul
 
     let shown = label.or(name.as_ref().map(jurat_crypto::KeyName::as_str)).unwrap_or("a key");
     output.say(&format!("pinned {}: {}", names::printable(shown), fingerprint(&key)));
-    if let Some(words) = standing.iter().find_map(|standing| standing.revocation_in_words()) {
+    if let Some(words) = standing.iter().find_map(jurat_client::registry_json::KeyShown::revocation_in_words)
+    {
         output.complain(&format!("{shown} was {words}"));
     }
     Ok(PinnedAttestor {

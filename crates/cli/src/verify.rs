@@ -49,7 +49,8 @@ pub(crate) use trust::{Trust, checkpoint, update_history};
 use verdict::{Tally, Verdict};
 
 /// Flags that make sense only with receipts, and not with a proof.
-const RECEIPT_FLAGS: [&str; 12] = [
+const RECEIPT_FLAGS: [&str; 13] = [
+    "pack",
     "manifest",
     "receipts",
     "checksums",
@@ -90,6 +91,9 @@ pub(super) struct Arguments {
     /// a manifest is always checked like this
     #[arg(short, long, conflicts_with_all = ["receipt", "leaf", "proof"])]
     recursive: bool,
+    /// Check the files inside a ZIP that 'jurat pack' wrote
+    #[arg(long, conflicts_with_all = ["receipt", "receipts", "leaf", "proof"])]
+    pack: bool,
     /// Accept only attestations by this vkey, or the one in a file; if repeated, by any of them
     #[arg(long, value_name = "VKEY", conflicts_with_all = ["leaf", "proof"])]
     attestor: Vec<OsString>,
@@ -218,10 +222,17 @@ fn judge_all(mut targets: Targets, mut demands: Demands<'_>, output: Output) -> 
     };
 
     let arguments = demands.arguments;
-    // A reader who says where the receipts are asks about the file itself, which a pack must not answer.
-    for path in arguments.files.iter().filter(|_| arguments.receipts.is_none()) {
+    for path in &arguments.files {
         let is_bare = || targets.list.iter().any(|target| target.file == *path && target.is_bare());
         if !Contents::is_pack(path).unwrap_or_else(is_bare) {
+            continue;
+        }
+        // Anyone can make a pack of true files, so it must not pass in place of a download that has no receipt.
+        if !arguments.pack {
+            output.complain(&format!(
+                "{} looks like a pack: give --pack to check the files inside",
+                crate::names::shown(path)
+            ));
             continue;
         }
         pack::judge(path, &mut demands, &mut report);

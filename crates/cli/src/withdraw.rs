@@ -60,7 +60,7 @@ pub(super) struct Arguments {
 
 /// The logged withdrawal, as `--json` prints it.
 #[derive(Serialize)]
-struct Withdrawn {
+struct Logged {
     withdrawn_index: u64,
     index: u64,
     leaf_hash: String,
@@ -88,7 +88,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
     let logged = crate::runtime()?.block_on(client.attest(&withdrawal))?;
     ReceiptChecker::new(None).check(&logged, &withdrawal).map_err(Failure::False)?;
-    let withdrawn = Withdrawn {
+    let withdrawn = Logged {
         withdrawn_index: receipt.index().value(),
         index: logged.index,
         leaf_hash: logged.leaf_hash,

@@ -1,7 +1,8 @@
-//! Files that an operator puts into a node's directory: `genesis.json` and `node.toml`.
+//! Files that an operator puts into a node's directory: `genesis.json` and `node.toml`, and the URLs in settings.
 
 use jurat::{core::Genesis, runtime::Config};
 use jurat_bulletin::WorkRules;
+use jurat_client::internal::{Proxy, Servers, without_passwords};
 use jurat_crypto::WorkFunction;
 use jurat_pbft::quorum;
 
@@ -68,4 +69,21 @@ level = "jurat=debug"
 format = "json"
 "#;
     vec![seed("short", short), seed("long", long)]
+}
+
+pub(super) fn urls(input: &[u8]) -> Option<()> {
+    let text = str::from_utf8(input).ok()?;
+    assert!(text.contains('@') || without_passwords(text) == text);
+    let proxy = text.parse::<Proxy>().map(|proxy| drop(proxy.to_string()));
+    let servers = Servers::parse(text).map(|servers| {
+        assert!(servers.count() <= text.split(',').count() && !servers.preferred().is_empty());
+    });
+    servers.ok().or(proxy.ok())
+}
+
+pub(super) fn urls_seeds() -> Vec<Seed> {
+    vec![
+        seed("nodes", "https://ana:a,b@a.example/log,http://[::1]:8100"),
+        seed("proxy", "socks5h://127.0.0.1:9050"),
+    ]
 }

@@ -71,7 +71,7 @@ pub(super) fn query_seeds() -> Vec<Seed> {
     .map(|(name, query)| seed(name, query.path()))
     .chain([
         seed("key", format!("/api/v1/registry/keys/{}", "07".repeat(32))),
-        seed("attestors", "/api/v1/federations/fed:ada/attestors?skip=1".to_owned()),
+        seed("attestors", "/api/v1/federations/fed:ada/attestors?skip=1"),
     ])
     .collect()
 }

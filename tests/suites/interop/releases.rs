@@ -64,7 +64,7 @@ fn an_attested_bag_and_a_pack_are_valid_bags() {
         &council,
         "mkdir bag; echo a > 'bag/caf\u{e9} 100%.txt'; python3 -m bagit bag; jurat keygen --name ana -o ana.key
          jurat attest --manifest bag --key ana.key; python3 -m bagit --validate bag
-         jurat pack bag; jurat verify bag evidence.zip --policy council.policy
+         jurat pack bag; jurat verify bag evidence.zip --pack --policy council.policy
          python3 -m zipfile -e evidence.zip .; python3 -m bagit --validate evidence",
     );
 }

@@ -41,7 +41,7 @@ fn verdict_after(solo: &Solo, bag: &Bag, change: impl FnOnce(&mut Bag)) -> Value
         zip.write_all(&bytes).unwrap();
     }
     zip.finish().unwrap();
-    solo.verify("forged.zip").json_lines().remove(0)
+    solo.verify("forged.zip --pack").json_lines().remove(0)
 }
 
 #[test]
@@ -53,9 +53,9 @@ fn no_statement_can_be_taken_out_of_a_pack() {
     solo.run("withdraw report.txt.jurat --reason mistaken --key ana.key --node {node}").success();
     let after = pack(&solo, "report.txt", "after.zip");
 
-    assert_eq!(solo.verify("before.zip").success().json_lines().len(), 3);
+    assert_eq!(solo.verify("before.zip --pack").success().json_lines().len(), 3);
     let failed: Value =
-        solo.verify("after.zip").json_lines().iter().map(|line| line["failed"].clone()).collect();
+        solo.verify("after.zip --pack").json_lines().iter().map(|line| line["failed"].clone()).collect();
     assert_eq!(failed, json!([null, "withdrawn", null]));
     assert!(String::from_utf8_lossy(&after["data/SUMMARY.txt"]).contains("mistaken"));
 
@@ -74,7 +74,7 @@ fn no_statement_can_be_taken_out_of_a_pack() {
 
     solo.run("council new other --members 1").success();
     for anchor in ["--policy other/policy", "--council other/genesis.json"] {
-        assert_eq!(solo.run(&format!("verify before.zip {anchor}")).code, Some(1));
+        assert_eq!(solo.run(&format!("verify before.zip --pack {anchor}")).code, Some(1));
     }
 }
 
@@ -90,10 +90,15 @@ fn folders_and_private_files_travel_with_their_manifests() {
     pack(&solo, "dir", "changed.zip");
     solo.node = None;
 
-    let files: Value =
-        solo.verify("all.zip").success().json_lines().iter().map(|line| line["file"].clone()).collect();
+    let files: Value = solo
+        .verify("all.zip --pack")
+        .success()
+        .json_lines()
+        .iter()
+        .map(|line| line["file"].clone())
+        .collect();
     assert_eq!(files, json!(["all.zip", "all.zip/dir", "all.zip/report.txt"]));
-    assert_eq!(solo.verify("changed.zip").json_lines()[1]["manifest"]["changed"], json!(["a"]));
+    assert_eq!(solo.verify("changed.zip --pack").json_lines()[1]["manifest"]["changed"], json!(["a"]));
 }
 
 #[test]
@@ -122,18 +127,20 @@ fn packs_and_other_files_are_not_taken_for_each_other() {
     let bytes = std::fs::read(solo.path().join("good.zip")).unwrap();
 
     solo.write("app.jar", &bytes);
+    let unasked = solo.verify("good.zip");
+    assert!(unasked.code == Some(3) && unasked.stderr.contains("give --pack"));
     assert_eq!(solo.verify("app.jar").code, Some(3));
     assert_eq!(solo.verify("good.zip --receipts receipts").code, Some(3));
     assert_eq!(solo.run("pack report.txt --node {node} -o other.jar").code, Some(2));
 
     solo.write("prefixed.zip", [b"PK\x03\x04 other data".as_slice(), bytes.as_slice()].concat());
-    assert_eq!(solo.verify("prefixed.zip").json()["failed"], "pack");
+    assert_eq!(solo.verify("prefixed.zip --pack").json()["failed"], "pack");
 
     // A bag that can't be opened is an ordinary file if it has a receipt.
     solo.write("bag.zip", &bytes[..200]);
-    assert_eq!(solo.verify("bag.zip").json()["failed"], "pack");
+    assert_eq!(solo.verify("bag.zip --pack").json()["failed"], "pack");
     solo.attest("bag.zip").success();
-    solo.verify("bag.zip").success();
+    solo.verify("bag.zip --pack").success();
 }
 
 #[test]
@@ -142,5 +149,5 @@ fn a_statement_about_a_manifest_is_shown() {
     solo.attest("--manifest report.txt").success();
     solo.attest("report.txt.jurat.json --type urn:objection").success();
     pack(&solo, "report.txt", "both.zip");
-    assert!(solo.verify("both.zip").success().stdout.contains("urn:objection"));
+    assert!(solo.verify("both.zip --pack").success().stdout.contains("urn:objection"));
 }

@@ -7,7 +7,7 @@ use jurat_crypto::{SECRET_MARKS, is_secret};
 
 /// The ends of the first lines of armoured keys: PEM and OpenSSH, OpenPGP, minisign and signify, PuTTY.
 const ARMOURS: [&str; 4] = ["PRIVATE KEY-----", "PRIVATE KEY BLOCK-----", " secret key", "Private-Lines:"];
-/// The starts of secrets that are one word: age, PKCS #8 and OpenSSH without armour, GitHub, GitLab, PyPI.
+/// The starts of secrets that are one word: age, PKCS#8 and OpenSSH without armour, GitHub, GitLab, PyPI.
 const PREFIXES: [&str; 8] = [
     "AGE-SECRET-KEY-",
     "MC4CAQAwBQYDK2V",

@@ -28,7 +28,7 @@ use crate::{
 
 const INSTRUCTIONS: &str = "\
 This summary is not signed. To check the evidence, get the council's history from a source that
-you trust, not from this archive, and run: jurat verify ARCHIVE.zip --council council.json
+you trust, not from this archive, and run: jurat verify --pack ARCHIVE.zip --council council.json
 A valid statement shows that a key signed a file's digest by a certain time. It does not show that
 the file is true, who holds the key, or whether the key was revoked.";
 

@@ -184,7 +184,9 @@ impl Net {
 
     /// Sends a frame of the played member.
     pub(crate) fn say(&mut self, to: &[u16], frame: &Frame) {
-        to.iter().for_each(|to| self.send(self.played, Recipient::One(ReplicaId(*to)), frame));
+        for to in to {
+            self.send(self.played, Recipient::One(ReplicaId(*to)), frame);
+        }
     }
 
     fn vote(&self, phase: Phase, sequence: u64, batch: &Batch) -> Signed<Vote> {
