@@ -75,7 +75,7 @@ impl Registry {
     #[must_use]
     pub fn membership_gaps(&self) -> (Vec<KeyBytes>, usize) {
         let Some(roster) = &self.roster else { return (Vec::new(), 0) };
-        let voteless = roster.members().filter(|link| self.federation_of_member(link).is_none());
+        let voteless = roster.members().filter(|link| self.holder_of(link).is_none());
         (
             voteless.copied().collect(),
             self.decided_seats().iter().filter(|link| roster.has_left(link)).count(),

@@ -111,7 +111,7 @@ fn only_the_approvals_of_a_quorum_of_present_members_mend_two_different_lists() 
             world.witness("d", id).unwrap();
             assert_eq!(restored(&world).version(), version);
             assert_eq!(world.registry.proposal(&id).unwrap().outcome, outcome);
-            assert_eq!(world.registry.membership_gaps().1, former_votes);
+            assert_eq!(world.registry.membership_gaps(), (Vec::new(), former_votes));
         }
     }
 }
