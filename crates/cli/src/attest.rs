@@ -221,7 +221,10 @@ pub(super) fn check_log(client: &Client, policy: &Policy) -> Result<(), Failure>
         answer = runtime.block_on(client.get("/checkpoint?certified"))?;
     }
     // Nodes of earlier versions have no checkpoint while their log is empty.
-    let Ok(checkpoint) = answer.success() else { return Ok(()) };
+    if answer.status.as_u16() == 404 {
+        return Ok(());
+    }
+    let checkpoint = answer.success()?;
     let wrong = |error: &dyn std::fmt::Display| {
         Failure::False(format!("the node's log does not satisfy the policy: {error}; nothing was sent"))
     };

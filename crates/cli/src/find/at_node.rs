@@ -26,6 +26,8 @@ struct Uses {
 /// Prints the results of a node.
 pub(super) fn run(arguments: &Arguments, url: &str, what: &What, output: Output) -> Result<Listed, Failure> {
     let node = Node::new(url)?;
+    // The search goes on if the log can't be opened, so a node that is down or asks for a long wait must fail here.
+    node.search(&what.query(), 1)?;
     let trust = arguments.trust(url.as_ref())?;
     // A node's index also answers while the node serves no checkpoint, and for entries that it hides.
     let mut lookup = match Lookup::open(url, trust.as_ref()) {
