@@ -87,7 +87,9 @@ fn offered_by(command: &str) -> BTreeSet<String> {
         if let Some(values) = between(line, "[possible values: ", "]") {
             parts.extend(values.split(", ").map(str::to_owned));
         }
-        parts.extend(between(line, "[env: ", "=").map(|name| format!("${name}")));
+        parts.extend(
+            between(line, "[env: ", "]").and_then(|set| set.split('=').next()).map(|name| format!("${name}")),
+        );
     }
     let lines = parts.into_iter().map(|part| format!("{command}: {part}"));
     lines.chain([command.to_owned()]).collect()

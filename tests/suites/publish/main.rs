@@ -108,6 +108,17 @@ fn assert_read(dir: &Path, log: &str, file: &str, index: u64, trust: &[&str]) {
     assert_eq!((&verdict["valid"], &verdict["index"]), (&true.into(), &index.into()));
 }
 
+/// Returns a page without its settings, and those without their date.
+fn page_and_settings(file: &std::path::Path) -> (String, serde_json::Value) {
+    let page = fs::read_to_string(file).unwrap();
+    let (head, rest) = page.split_once(r#"<meta name="jurat-page" content=""#).unwrap();
+    let (encoded, tail) = rest.split_once('"').unwrap();
+    let mut settings: serde_json::Value =
+        serde_json::from_slice(&data_encoding::BASE64.decode(encoded.as_bytes()).unwrap()).unwrap();
+    settings["made"].take();
+    ([head, tail].concat(), settings)
+}
+
 #[test]
 fn a_published_directory_serves_readers_when_every_node_is_gone() {
     let council = Council::found();
@@ -145,7 +156,11 @@ fn a_published_directory_serves_readers_when_every_node_is_gone() {
     assert_eq!(jurat(["find", &"0".repeat(64), "--log", log]).code, Some(1));
     let page = council.dir().join("page.html");
     jurat(["page", "--council", path(&history), "-o", path(&page)]).success();
-    assert!(fs::read(page).unwrap() == fs::read(public.join("verify.html")).unwrap());
+    // The published page differs only in that it may ask the log beside it.
+    let (offline, mut settings) = page_and_settings(&page);
+    settings["log"] = ".".into();
+    let online = offline.replacen("connect-src 'none'", "connect-src 'self'", 1);
+    assert!((online, settings) == page_and_settings(&public.join("verify.html")));
     let mirror = council.dir().join("mirror");
     jurat(["mirror", "add", path(&mirror), log, "--council", path(&history)]).success();
     assert_eq!(jurat(["mirror", "sync", path(&mirror), "--json"]).success().json()["log_size"], 700);
