@@ -43,30 +43,49 @@ fn a_request_without_progress_makes_a_replica_call_for_a_view_in_time() {
 /// milliseconds from its proposal to its execution. Returns the time for which the backup then waits for the
 /// next batch.
 fn patience_after_a_batch_of(took: u64, pause: u64) -> u64 {
-    let council = council(4);
     let mut replica = waiting_backup();
     let begin = gives_up(&mut replica);
+    let end = order_in_a_new_view(&mut replica, 1, begin, took, pause);
+    gives_up(&mut replica) - end
+}
+
+/// Leads a backup through a view of member 1 with one batch. Returns the time at which its next request arrives.
+fn order_in_a_new_view(replica: &mut Replica, round: u8, begin: u64, took: u64, pause: u64) -> u64 {
+    let council = council(4);
+    let view = 4 * u64::from(round) - 3;
     let change =
-        |member| sign(&council, member, ViewChange { view: View(1), stable: None, prepared: Vec::new() });
+        |member| sign(&council, member, ViewChange { view: View(view), stable: None, prepared: Vec::new() });
     let new_view =
-        NewView { view: View(1), view_changes: [0, 1, 3].map(change).to_vec(), pre_prepares: Vec::new() };
+        NewView { view: View(view), view_changes: [0, 1, 3].map(change).to_vec(), pre_prepares: Vec::new() };
     let mut hear = |from, now, message| replica.step(at(now), Input::Message(id(from), message));
     hear(1, begin, Message::NewView(sign(&council, 1, new_view)));
     let begin = begin + pause;
-    let batch = batch(1, begin);
+    let batch = batch(round.into(), begin);
     // The primary's delay before the proposal does not show how fast the network is.
     let (proposed, end) = (begin + 900, begin + 900 + took);
-    let proposal = sign(&council, 1, vote(Phase::PrePrepare, 1, 1, &batch));
+    let proposal = sign(&council, 1, vote(Phase::PrePrepare, view, round.into(), &batch));
     hear(1, proposed, Message::PrePrepare(proposal, batch.clone()));
     for (phase, from) in [(Phase::Prepare, 0), (Phase::Prepare, 3), (Phase::Commit, 0), (Phase::Commit, 3)] {
-        hear(from, end, Message::Vote(sign(&council, from, vote(phase, 1, 1, &batch))));
+        hear(from, end, Message::Vote(sign(&council, from, vote(phase, view, round.into(), &batch))));
     }
     let state = StateDigest(jurat_crypto::Digest::of(b"state"));
-    replica.step(at(end), Input::Executed(Sequence(1), state));
-    assert_eq!(replica.executed(), Sequence(1));
-    replica.step(at(end), Input::Requests(vec![(request(2), 1)]));
+    replica.step(at(end), Input::Executed(Sequence(round.into()), state));
+    assert_eq!(replica.executed(), Sequence(round.into()));
+    replica.step(at(end), Input::Requests(vec![(request((round + 1).into()), 1)]));
     let _ = replica.take_ready();
-    gives_up(&mut replica) - end
+    end
+}
+
+#[test]
+fn a_timeout_that_was_halved_in_vain_lasts_longer() {
+    let base = Config::default().view_change_timeout;
+    let mut replica = waiting_backup();
+    let mut called = gives_up(&mut replica);
+    for (round, pause, patience) in [(1, 64, base), (2, 64, 2 * base)] {
+        let end = order_in_a_new_view(&mut replica, round, called, base, pause * base);
+        called = gives_up(&mut replica);
+        assert_eq!(called - end, patience, "round {round}");
+    }
 }
 
 #[test]

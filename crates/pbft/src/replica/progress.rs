@@ -28,6 +28,8 @@ use crate::{
 const FAIR_SHARE: usize = 4;
 /// Number of timeouts after which a doubled timeout is halved, however long batches take.
 const DECAY_TIMEOUTS: u64 = 32;
+/// Maximum number of times that this period is doubled, on a network that needs the longer timeout.
+const MAX_FAILED_DECAYS: u32 = 6;
 /// Factor by which the maximum wait of an overloaded lane grows with each view.
 const OVERLOAD_FACTOR: u64 = 8;
 
@@ -45,6 +47,10 @@ pub(super) struct Progress {
     doublings: u32,
     /// Time at which the timeout was last doubled, or halved because of its age.
     doubled_at: u64,
+    /// True if the timeout was halved because of its age since the last view change.
+    has_decayed: bool,
+    /// Number of such halvings that a view change followed, since a batch was last fast.
+    failed_decays: u32,
     /// Number of this replica's calls for a new view, and the reason for the last one.
     pub(super) calls: (u64, Option<ViewChangeReason>),
     /// This replica's last complaint.
@@ -89,6 +95,9 @@ impl Replica {
     }
 
     pub(super) fn lengthen_timeout(&mut self) {
+        if core::mem::take(&mut self.progress.has_decayed) {
+            self.progress.failed_decays = MAX_FAILED_DECAYS.min(self.progress.failed_decays + 1);
+        }
         self.progress.doubled_at = self.now.elapsed;
         if self.timeout() < self.config.max_view_change_timeout {
             self.progress.doublings += 1;
@@ -111,13 +120,19 @@ impl Replica {
         let needed = 2 * self.now.elapsed.saturating_sub(proposal.since);
         let enough = (0..self.progress.doublings).find(|times| self.timeout_doubled(*times) >= needed);
         self.progress.doublings = enough.unwrap_or(self.progress.doublings);
+        if needed <= self.config.view_change_timeout {
+            self.progress.has_decayed = false;
+            self.progress.failed_decays = 0;
+        }
     }
 
     /// Halves a timeout that has been doubled for long. A faulty primary can make every batch look slow, by proposing
     /// it early and withholding a body or a vote.
     fn decay_timeout(&mut self) {
         let age = self.now.elapsed.saturating_sub(self.progress.doubled_at);
-        if self.progress.doublings > 0 && age >= self.timeout().saturating_mul(DECAY_TIMEOUTS) {
+        let period = self.timeout().saturating_mul(DECAY_TIMEOUTS << self.progress.failed_decays);
+        if self.progress.doublings > 0 && age >= period {
+            self.progress.has_decayed = true;
             self.progress.doublings -= 1;
             self.progress.doubled_at = self.now.elapsed;
         }
