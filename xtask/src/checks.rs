@@ -9,6 +9,7 @@ use crate::{
         SHORT_FUZZING, chaos, fuzz_runs, install, interop, none, package, package_dir, packages, sim, step,
         target_dir, upgrade, with_binary,
     },
+    test_programs::LONG_SIMULATION,
     tools::{CARGO_FUZZ, CXX, DEBOOTSTRAP, IPROUTE, SYSTEMD, cargo_deny, path_with_peers},
 };
 
@@ -77,6 +78,7 @@ pub(crate) fn full(arguments: &[String]) -> Result<Vec<Step>, String> {
     steps.extend(platforms(&[])?);
     steps.push(SHORT_FUZZING.build()?);
     steps.extend(fuzz_runs(None, &SHORT_FUZZING)?);
+    steps.push(step("histories", &format!("cargo test --workspace --test histories {LONG_SIMULATION}")));
     steps.extend(sim(&[])?);
     steps.extend(chaos(&[])?);
     Ok(steps.into_iter().map(Step::without_skipping).collect())

@@ -12,6 +12,9 @@ use crate::{root, steps::on_threads};
 /// Number of programs of each kind that run at a time. Each runs as many tests at a time as there are cores.
 const AT_ONCE: usize = 2;
 
+/// Part of the name of the simulator's longest test, which `cargo xtask full` runs. The kept seeds and planted bugs stay here.
+pub(crate) const LONG_SIMULATION: &str = "some_hundred";
+
 /// A program with tests.
 #[derive(PartialEq, Eq, Debug)]
 struct Program {
@@ -45,6 +48,9 @@ impl Program {
     fn run(&self) -> bool {
         let mut command = Command::new("nice");
         command.args(["-n", if self.has_deadlines() { "0" } else { "10" }]).arg(&self.executable);
+        if self.is_simulator() {
+            command.args(["--skip", LONG_SIMULATION]);
+        }
         let output = command.current_dir(&self.package).env("CARGO_MANIFEST_DIR", &self.package).output();
         let (passed, text) = match output {
             Ok(output) => (output.status.success(), [output.stdout, output.stderr].concat()),

@@ -75,6 +75,7 @@ federation add-keys --as fed:f{n} --threshold 1 d{n}.key --key a{n}.key --key d{
 federation add-attestors --as fed:f{n} e{n}.key --key a{n}.key --key e{n}.key --node {node}
 federation rotate-key --as fed:f{n} d{n}.key g{n}.key --key d{n}.key --key g{n}.key --node {node}
 federation revoke-key --as fed:f{n} g{n}.key --key a{n}.key --node {node}
+revoke --key e{n}.key --node {node}
 trust establish fed:lab --as fed:f{n} --relationship trusted --key a{n}.key --node {node}
 trust record fed:lab went-well --as fed:f{n} --key a{n}.key --node {node}
 trust set fed:lab 5000 --as fed:f{n} --key a{n}.key --node {node}
