@@ -98,6 +98,10 @@ class Crate:
 
         for block in (self.items[number]["inner"]["impl"] for number in inner.get("impls", [])):
             trait = block["trait"]
+            owner = block["for"].get("resolved_path", {}).get("id")
+            if owner != item["id"] and owner in self.items:
+                # The block only mentions this type, and counts for its owner.
+                continue
             if trait is None:
                 yield from self.children(block["items"], path)
             elif not (block["blanket_impl"] or block["is_negative"] or trait["path"] in UNSTABLE):
