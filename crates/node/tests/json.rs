@@ -265,7 +265,6 @@ fn registry(dir: &Path, node: &str) -> Vec<(&'static str, Vec<Value>)> {
         ("jurat proposal show", format!("proposal show {id}")),
         ("jurat proposal check", format!("proposal check {id}")),
         ("jurat collusion report", "collusion report".into()),
-        ("jurat collusion show", "collusion show fed:lab".into()),
         ("jurat collusion risk", format!("collusion risk {id} --approver fed:press")),
         ("jurat registry show", "registry show".into()),
     ];
@@ -275,6 +274,9 @@ fn registry(dir: &Path, node: &str) -> Vec<(&'static str, Vec<Value>)> {
         ("jurat registry replay", vec![replayed]),
     ];
     printed.extend(asked.map(|(command, arguments)| (command, vec![ask(&arguments)])));
+    // Only a proposal that was answered makes two federations partners.
+    ask(&format!("proposal approve {id} --as fed:press --team board --key press.key --key press-board.key"));
+    printed.push(("jurat collusion show", vec![ask("collusion show fed:lab")]));
     printed
 }
 

@@ -134,7 +134,7 @@ fn commands_get_past_busy_dead_and_moved_nodes() {
     run(&council, &format!("log entry 0 --log http://{},http://{node}", lagging.address)).success();
     assert_eq!(run(&council, &format!("status --node {LOGIN}@{node}")).code, Some(2));
     let other = format!("verify file --json --council http://{LOGIN}@{node} --network {}", "0".repeat(64));
-    assert_eq!(run(&council, &other).code, Some(1));
+    assert_eq!(run(&council, &other).code, Some(3));
 
     let circle = Gateway::start(&["302 Found\r\nLocation: PATH"; 9], node);
     assert!(
