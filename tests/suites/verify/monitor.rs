@@ -5,7 +5,9 @@ use std::{
     path::Path,
 };
 
-use jurat_tests::{ATTESTED, Attestor, Process, TiledLog, command, json_lines, tiled_policy, until_true};
+use jurat_tests::{
+    ATTESTED, Attestor, Council, Process, TiledLog, command, json_lines, jurat_in, tiled_policy, until_true,
+};
 
 use crate::paper::Paper;
 
@@ -83,4 +85,23 @@ fn an_old_checkpoint_is_reported() {
     paper.write_log(Attestor::named("press.example").attest("file"));
     let _monitor = follow(&paper.path("."), &paper.path("policy"));
     until_contains(&paper.path("err"), "stale: nothing after 2026-01-01T00:00:00Z is known");
+}
+
+#[test]
+fn a_registry_operation_of_the_key_is_reported() {
+    let council = Council::start();
+    let dir = council.dir();
+    let url = council.url(0);
+    let [_, key] = ["other", "watched"].map(|name| {
+        let made = jurat_in(dir, ["keygen", "--name", name, "-o", name, "--json"]).success().json();
+        jurat_in(dir, ["revoke", "--key", name, "--node", &url]).success();
+        made["vkey"].as_str().unwrap().to_owned()
+    });
+
+    let mut command = command();
+    command.current_dir(dir).args(["find", &key, "--follow", "--node", &url, "--position", "position"]);
+    let _monitor = Process(command.stderr(File::create(dir.join("err")).unwrap()).spawn().unwrap());
+    // An entry with the time precedes each operation.
+    until_contains(&dir.join("err"), "registry operation: see 'jurat log entry 3'");
+    assert!(!fs::read_to_string(dir.join("err")).unwrap().contains("entry 1'"));
 }

@@ -115,6 +115,10 @@ impl Monitor<'_> {
             let scanned = scan::each_entry(&mut lookup.log, position.next, |index, entry| {
                 if let Some(attestation) = scan::signed_by(self.key, entry) {
                     Row::of_entry(index, &attestation).print(self.output);
+                } else if scan::is_operation_by(self.key, entry) {
+                    self.output.complain(&format!(
+                        "the key signed a registry operation: see 'jurat log entry {index}'"
+                    ));
                 }
                 position.next = index + 1;
                 if position.next.is_multiple_of(SAVE_EVERY) {

@@ -3,7 +3,8 @@
 use std::{sync::mpsc, thread};
 
 use jurat_crypto::VerifyingKey;
-use jurat_log::{Attestation, Entry, TILE_WIDTH, internal::key_and_payload};
+use jurat_log::{Attestation, Entry, TILE_WIDTH, internal::key_and_payload, is_attestation};
+use jurat_trust::SignedOperation;
 
 use crate::{Failure, log::OpenedLog};
 
@@ -50,4 +51,14 @@ pub(super) fn signed_by(key: &VerifyingKey, entry: &[u8]) -> Option<Attestation>
         Ok(Entry::Attestation(attestation)) => Some(attestation),
         _ => None,
     }
+}
+
+/// Returns true if an entry is a registry operation that this key signed, and that took effect.
+pub(super) fn is_operation_by(key: &VerifyingKey, entry: &[u8]) -> bool {
+    if is_attestation(entry) {
+        return false;
+    }
+    let Ok(Entry::RegistryOperation(operation)) = Entry::decode(entry) else { return false };
+    SignedOperation::decode(operation.as_bytes())
+        .is_ok_and(|operation| operation.signatures().iter().any(|signed| signed.key == *key))
 }
