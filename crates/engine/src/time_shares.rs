@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use jurat_member::{Event, Frame};
+use jurat_member::{Event, Frame, internal::Route};
 use jurat_pbft::{Message, ReplicaId};
 
 /// Each member may use `1 / SHARES` of the driver's time.
@@ -31,6 +31,9 @@ impl TimeShares {
                 | Frame::Batches(_)
                 | Frame::Consensus(Message::FetchDecided(..)),
             ) => Some(*member),
+            Event::Frame(member, Frame::Bulletins(message)) if matches!(message.route(), Route::Entries) => {
+                Some(*member)
+            }
             _ => None,
         }
     }

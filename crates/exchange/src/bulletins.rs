@@ -241,8 +241,9 @@ impl BulletinExchange {
             return;
         };
         // Requested postings come at our own pace, so they don't count.
-        let asked_for =
-            matches!(message, BulletinMessage::Postings { .. }) && self.catching_up.is_awaiting(from);
+        let asked_for = matches!(message, BulletinMessage::Postings { .. })
+            && message.extension_kind().is_none()
+            && self.catching_up.is_awaiting(from);
         let was_cut_off = neighbour.quota.is_cut_off(now.elapsed);
         if !asked_for && neighbour.quota.take(bytes, now.elapsed).is_err() {
             self.counts.over_quota += 1;
@@ -253,6 +254,7 @@ impl BulletinExchange {
             BulletinMessage::Spread(message) => self.hear_spread(from, message, now),
             BulletinMessage::Ask(EntryBytes(bytes)) => self.asked(from, &bytes, now),
             BulletinMessage::Answer(EntryBytes(bytes)) => self.answered(from, &bytes, now),
+            _ if message.extension_kind().is_some() => {}
             BulletinMessage::Postings { covered, postings } => self.fetched(from, covered, &postings, now),
             BulletinMessage::Prekeys(prekeys) => self.hear_prekeys(from, &prekeys, now),
             BulletinMessage::Packages(packages) => self.hear_packages(from, &packages, now),

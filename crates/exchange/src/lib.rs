@@ -2,6 +2,7 @@
 
 mod bulletins;
 mod commitments;
+mod extension;
 mod gates;
 mod ledger_error;
 mod mail;
@@ -23,3 +24,9 @@ pub use mail::{
 pub use sealed_rows::{STORAGE_KEY_LIFE, StorageKey};
 
 pub use jurat_codec::EntryBytes;
+
+/// Items for the other crates of this workspace. They may change in any version.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::extension::{Extension, Route};
+}

@@ -65,3 +65,9 @@ pub use jurat_exchange::{
     STORAGE_KEY_LIFE, Said, SentLetter, SentState, SentView, StorageKey, Stretch, WaitingLetter, Writer,
     open_answers,
 };
+
+/// Items for the other crates of this workspace. They may change in any version.
+#[doc(hidden)]
+pub mod internal {
+    pub use jurat_exchange::internal::{Extension, Route};
+}

@@ -23,7 +23,7 @@ use jurat_pbft::{Decision, EpochLink, Input, Now, Recipient, Replica, ReplicaId,
 use jurat_trust::Registry;
 
 use super::{
-    CouncilHistory, Effects, Event, Frame, Genesis, Halt, Ledger, Limits, ProtocolVersion,
+    BulletinMessage, CouncilHistory, Effects, Event, Frame, Genesis, Halt, Ledger, Limits, ProtocolVersion,
     allowance::Allowance,
     checks::Checks,
     clocks::Clocks,
@@ -308,10 +308,16 @@ impl<L: Ledger> Core<L> {
             Frame::Signatures(signatures) => self.on_signatures(from, signatures),
             Frame::FetchCheckpoint(size) => self.on_fetch_checkpoint(from, size),
             Frame::Checkpoint(note) => self.on_checkpoint(from, &note),
-            Frame::Bulletins(_) | Frame::Addresses(_) => {}
+            Frame::Bulletins(message) => self.on_extension(from, &message),
+            Frame::Addresses(_) => {}
             Frame::FetchBatches(first, last) => self.on_fetch_batches(from, first, last),
             Frame::Batches(batches) => self.on_batches(from, batches),
         }
+    }
+
+    /// Passes an extension to its handler. Unknown and malformed ones are ignored.
+    fn on_extension(&mut self, from: ReplicaId, message: &BulletinMessage) {
+        let _ = (from, message);
     }
 
     fn on_down(&mut self, member: ReplicaId) {

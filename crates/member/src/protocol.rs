@@ -9,14 +9,14 @@
 //! | 1 | the first version that is agreed on: everything up to `Frame::Bulletins` |
 //! | 2 | `Frame::Addresses`; `Frame::FetchBatches` and `Frame::Batches` |
 //! | 3 | `Message::Complaint` |
+//! | 4 | extensions |
 //!
 //! # Adding a frame
 //!
-//! 1. Add the kind to [`Frame`], or to the [`Message`] or [`BulletinMessage`] inside it, as the **last** one: the
-//!    codec numbers kinds by their place. Never change the fields of an existing kind; add another kind instead.
-//! 2. The compiler now asks for its version in [`Frame::since`]. Use [`ProtocolVersion::NEWEST`] if no release has
-//!    that version yet; otherwise raise `NEWEST` by one first. Add the frame to the table above and to
-//!    `docs/formats.md`.
+//! 1. [`Frame`] and the enums inside it are public and exhaustive, so they never change. Give the frame a type of
+//!    its own, which implements `internal::Extension` with an unused kind, and list it in `docs/formats.md`.
+//! 2. If a release has [`ProtocolVersion::NEWEST`] already, raise that by one, and name the kind in
+//!    [`Frame::since`].
 //! 3. Nothing else is needed for a frame that merely helps: it is never sent to members that don't know it. If an
 //!    older member needs something in its place, ask [`Core::version_of`](super::Core::version_of).
 //!
@@ -44,11 +44,14 @@ impl ProtocolVersion {
     /// The oldest version that this program speaks.
     pub const OLDEST: Self = Self(1);
     /// The newest version that this program speaks.
-    pub const NEWEST: Self = Self(3);
+    pub const NEWEST: Self = Self(4);
     /// The first version in which decided batches are sent with their entries.
     pub(super) const COPIES: Self = Self(2);
     /// The first version in which members complain about a primary before they call for a new view.
     pub(super) const COMPLAINTS: Self = Self(3);
+    /// The first version that has extensions.
+    #[doc(hidden)]
+    pub const EXTENSIONS: Self = Self(4);
 
     /// Number of the version.
     #[must_use]
@@ -93,6 +96,7 @@ impl Frame {
                 | Message::Epoch(_) => FIRST,
                 Message::Complaint(..) => ProtocolVersion::COMPLAINTS,
             },
+            Self::Bulletins(message) if message.extension_kind().is_some() => ProtocolVersion::EXTENSIONS,
             Self::Bulletins(message) => match message {
                 BulletinMessage::Spread(_)
                 | BulletinMessage::Ask(_)
@@ -291,6 +295,25 @@ mod tests {
         // The name ends up in logs, terminals and metrics.
         let hostile = Hello::decode(b"jurat\n\0\x01\0\x01\x08\x1b[2J\n\"x ").unwrap();
         assert_eq!(hostile.program(), "[2J\"x");
+    }
+
+    #[test]
+    fn an_extension_needs_version_4_and_is_read_only_as_its_kind() {
+        use crate::internal::{Extension, Route};
+
+        #[derive(PartialEq, Debug, serde::Serialize, serde::Deserialize)]
+        struct Number<const KIND: u8>(u64);
+        impl<const KIND: u8> Extension for Number<KIND> {
+            const KIND: u8 = KIND;
+        }
+
+        let messages = [Number::<63>(7).wrap(), Number::<64>(7).wrap(), Number::<128>(7).wrap()];
+        assert_eq!(
+            messages.each_ref().map(BulletinMessage::route),
+            [Route::Votes, Route::Entries, Route::Exchange]
+        );
+        assert_eq!(messages.each_ref().map(Number::<64>::unwrap_from), [None, Some(Number(7)), None]);
+        assert_eq!(messages.map(|message| Frame::Bulletins(message).since().number()), [4; 3]);
     }
 
     #[test]

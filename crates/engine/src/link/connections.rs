@@ -13,7 +13,9 @@ use jurat_crypto::{KeyUse, NetworkId, Seed, VerifyingKey};
 use jurat_gossip::{Budget, Verdict};
 use jurat_link::Dialer;
 use jurat_link::{ChannelError, HandshakeError, Role, Session, exchange_networks, shake_hands};
-use jurat_member::{BulletinMessage, EntryBytes, Event, Frame, Incompatible, ProtocolVersion};
+use jurat_member::{
+    BulletinMessage, EntryBytes, Event, Frame, Incompatible, ProtocolVersion, internal::Route,
+};
 use jurat_pbft::ReplicaId;
 use tokio::{
     net::{TcpListener, TcpStream},
@@ -401,11 +403,11 @@ impl Links {
                 return "a frame that can't be decoded";
             };
             // Anyone may read this counter. With messages, it would show when one arrived, and its size.
-            if !matches!(frame, Frame::Bulletins(_)) {
+            if !matches!(&frame, Frame::Bulletins(message) if message.route() == Route::Exchange) {
                 self.counters.received_bytes.add_all(size);
             }
             let frame = match frame {
-                Frame::Bulletins(message) => {
+                Frame::Bulletins(message) if message.route() == Route::Exchange => {
                     self.bulletins.heard(member, message, size);
                     continue;
                 }

@@ -7,7 +7,7 @@ use std::{
 };
 
 use jurat_codec as codec;
-use jurat_member::{Frame, ProtocolVersion};
+use jurat_member::{Frame, ProtocolVersion, internal::Route};
 use jurat_pbft::Message;
 use tokio::{
     sync::{Notify, watch},
@@ -42,7 +42,12 @@ impl Parcel {
     pub(crate) fn new(frame: &Frame) -> Self {
         let lane = match frame {
             Frame::Entries(_) | Frame::Batches(_) | Frame::Consensus(Message::Decided(..)) => Lane::Bulk,
-            Frame::Bulletins(_) | Frame::Addresses(_) => Lane::Bulletins,
+            Frame::Bulletins(message) => match message.route() {
+                Route::Votes => Lane::Urgent,
+                Route::Entries => Lane::Bulk,
+                Route::Exchange => Lane::Bulletins,
+            },
+            Frame::Addresses(_) => Lane::Bulletins,
             _ => Lane::Urgent,
         };
         Self { lane, since: frame.since(), may_be_answer: false, bytes: codec::encode(frame).into() }
