@@ -7,6 +7,7 @@ mod address;
 mod backoff;
 mod budget;
 mod catch_up;
+mod deprecated;
 mod follow;
 mod followed_source;
 mod follower;
@@ -24,11 +25,15 @@ mod retry_after;
 #[cfg(feature = "simulator")]
 mod simulator;
 mod spread;
-mod sync_schedule;
+mod sync_times;
 
 pub use address::{Address, AddressError, MAX_ADDRESS_BYTES, Transport};
 pub use backoff::Backoff;
 pub use budget::{Budget, Verdict};
+#[expect(deprecated, reason = "earlier programs use the worker")]
+pub use deprecated::{
+    MAX_PEERS_IN_RUN, PeerSync, RunId, STALE_RUN_SECONDS, Start, SyncOutcome, SyncState, SyncWorker,
+};
 pub use follow::{
     FollowCounts, FollowOutput, GetFailure, MAX_FOLLOWED_SOURCES, MAX_RESOURCES_AT_ONCE, RequestId, Supplier,
 };
@@ -63,10 +68,7 @@ pub use spread::{
     MAX_MISSING_OF_ONE, MAX_SEEN, MAX_SHUFFLED, MAX_SPREAD_BYTES, MAX_UNCHECKED, MAX_UNCHECKED_OF_ONE,
     SILENT_MILLIS, SUMMARY_PARTS, SpreadCounts, SpreadId, SpreadMessage, SpreadOutput, Spreader, ViewSize,
 };
-pub use sync_schedule::{
-    MAX_PEERS_IN_RUN, PeerSync, RunId, STALE_RUN_SECONDS, Start, SyncOutcome, SyncState, SyncTimes,
-    SyncWorker,
-};
+pub use sync_times::SyncTimes;
 
 /// Items for the other crates of this workspace. They may change in any version.
 #[doc(hidden)]

@@ -1,6 +1,7 @@
 //! Compatibility with earlier releases: data that opens, commands, routes, fields and items that stay.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
+#![expect(deprecated, reason = "whatever a release offered has to keep working")]
 
 mod archive;
 mod changed_council;

@@ -1,4 +1,6 @@
-//! The schedule of syncing: one worker that calls all due peers at the same time.
+//! Items that only earlier programs need: a worker that calls all due peers at the same time.
+
+#![expect(deprecated, reason = "the worker has to work for as long as it is offered")]
 
 use alloc::{
     collections::BTreeSet,
@@ -8,7 +10,7 @@ use alloc::{
 
 use jurat_log::{TreeSize, UnixMillis};
 
-use crate::{Bucket, Failure, PeerKey, PeerStore, Reach, Success, retry_after::MAX_RETRY_AFTER_SECONDS};
+use crate::{Bucket, Failure, PeerKey, PeerStore, Reach, Success, SyncTimes};
 
 /// Time after which an unfinished run counts as dead and another may start, in seconds.
 pub const STALE_RUN_SECONDS: u64 = 300;
@@ -16,41 +18,6 @@ pub const STALE_RUN_SECONDS: u64 = 300;
 /// Maximum number of peers called in one run. The rest, which `due` puts last, have their turn when others cool
 /// down.
 pub const MAX_PEERS_IN_RUN: usize = 32;
-
-/// Rests of the worker between two runs, in seconds.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct SyncTimes {
-    /// Rest after a run in which a peer succeeded, or that had no peer to call.
-    pub after_success: u64,
-    /// Rest after the first failure; each further one in a row doubles it.
-    pub after_failure: u64,
-    /// The longest rest after failures. 0 turns doubling off: every failure is like the first.
-    pub ceiling: u64,
-}
-
-impl Default for SyncTimes {
-    /// Rests of 300 seconds after a success, and of 60 after a failure, doubling up to 1 800.
-    fn default() -> Self {
-        Self { after_success: 300, after_failure: 60, ceiling: 1_800 }
-    }
-}
-
-impl SyncTimes {
-    /// Returns the rest in milliseconds after `failures` consecutive failures: at least `retry_after` seconds,
-    /// and up to a tenth more by `jitter`, which is drawn evenly from 0 to 65 535.
-    pub(crate) fn rest(self, failures: u32, retry_after: u64, jitter: u16) -> u64 {
-        let seconds = match failures.checked_sub(1) {
-            None => self.after_success,
-            Some(_) if self.ceiling == 0 => self.after_failure,
-            Some(doublings) => {
-                let factor = 1_u64.checked_shl(doublings).unwrap_or(u64::MAX);
-                self.after_failure.saturating_mul(factor).min(self.ceiling)
-            }
-        };
-        let millis = seconds.max(retry_after.min(MAX_RETRY_AFTER_SECONDS)).saturating_mul(1_000);
-        millis.saturating_add((millis / 10).saturating_mul(jitter.into()) / u64::from(u16::MAX))
-    }
-}
 
 /// Identifies a run of the worker. Results of any run but the current one change nothing.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -143,6 +110,7 @@ pub struct SyncState {
 
 /// The sync worker. Given the time and the known peers, it returns the peers to call.
 #[derive(Clone, Debug)]
+#[deprecated = "use `Follower`, which schedules its sources and verifies what they send"]
 pub struct SyncWorker {
     times: SyncTimes,
     state: SyncState,
