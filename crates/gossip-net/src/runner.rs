@@ -22,7 +22,7 @@ use tracing::{debug, warn};
 use crate::{
     RecordError,
     address::{Scope, connect},
-    handle::Call,
+    handle::{Call, Reply},
     link::{self, LinkEvent, Outbox, Up},
     records::Records,
 };
@@ -123,15 +123,21 @@ impl<A: Application + Send + 'static> Runner<A> {
         mut calls: mpsc::Receiver<Call<A>>,
     ) -> Result<(), RecordError> {
         let mut stopping = None;
+        let mut reply: Option<Reply> = None;
         loop {
             self.process().await?;
+            // A caller may rely on the records of its call as soon as it has the result.
+            if let Some(reply) = reply.take() {
+                reply();
+            }
+
             let is_over = |since: Instant| self.node.unstamped() == 0 || since.elapsed() > FAREWELL;
             if stopping.is_some_and(is_over) {
                 break;
             }
             tokio::select! {
                 call = calls.recv(), if stopping.is_none() => match call {
-                    Some(call) => call(&mut self.node, &mut self.application),
+                    Some(call) => reply = Some(call(&mut self.node, &mut self.application)),
                     None => stopping = Some(Instant::now()),
                 },
                 Some(event) = self.waiting.recv() => self.heard(event),
