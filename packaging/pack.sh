@@ -15,6 +15,7 @@ tree=$out/tree
 rm -rf "$tree" "$out"/jurat-*.tar.gz "$out"/jurat_*.deb
 mkdir -p "$tree/usr/share/man/man1" "$tree/usr/share/doc/jurat"
 install -D "$program" "$tree/usr/bin/jurat"
+install "$here/../packages/reticulum/jurat_rns.py" "$tree/usr/bin/jurat-rns"
 "$program" manual "$tree/usr/share/man/man1"
 while read -r shell path; do
     mkdir -p "$(dirname "$tree/$path")"

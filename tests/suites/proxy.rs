@@ -242,3 +242,38 @@ fn a_message_is_written_through_the_proxy_alone() {
     assert_eq!(write(nobody).code, Some(3));
     assert_eq!(council.metric(1, "jurat_messages_received_total"), 1);
 }
+
+#[test]
+fn a_private_only_node_refuses_public_addresses_and_says_so() {
+    let council = Council::start();
+    let node = council.members()[1].http;
+    let proxy = Proxy::start(["log.onion:80", "log.invalid:80"].map(|name| (name.to_owned(), node)).into());
+    let run = |line: &str| jurat_tests::jurat_in(council.dir(), line.split(' '));
+    let policy = path(council.policy_path());
+    let sources = "--follow http://log.onion --follow http://log.invalid";
+    run(&format!("init reader --name reader {sources} --policy {policy} --proxy {}", proxy.address))
+        .success();
+    let settings = council.dir().join("reader/node.toml");
+    let text =
+        fs::read_to_string(&settings).unwrap().replace("[outgoing]", "[outgoing]\nprivate_only = true");
+    fs::write(settings, text).unwrap();
+
+    let refusal = "is refused: outgoing.private_only allows only";
+    for line in [
+        "mirror sync reader",
+        "peer add reader http://other.invalid",
+        &format!("mirror add reader http://other.invalid --policy {policy}"),
+        "run reader --check --http-listen 0.0.0.0:0",
+    ] {
+        let ran = run(line);
+        assert!(ran.stdout.contains(refusal) || ran.stderr.contains(refusal), "{line}: {ran:?}");
+    }
+    assert_eq!(*proxy.asked.lock().unwrap(), BTreeSet::from(["log.onion:80".into()]));
+
+    let member = path(&council.members()[0].dir);
+    let refused = run(&format!(
+        "run {member} --outgoing-private-only --outgoing-proxy {} --peer-address node-2=log.invalid:80",
+        proxy.address
+    ));
+    assert!(refused.stderr.contains("peer.addresses: log.invalid is refused"), "{refused:?}");
+}

@@ -65,6 +65,11 @@ pub(crate) fn full(arguments: &[String]) -> Result<Vec<Step>, String> {
     steps.push(step("crates", &format!("packaging/crates.sh {}", target_dir().display())));
 
     steps.extend(interop(&[])?);
+    let radio = crate::tasks::with_binary("cargo test --workspace --test interop reticulum");
+    steps.push(Step::new(
+        "Reticulum at 5 kbit/s",
+        radio.env("PATH", path_with_peers()).env("JURAT_LINE_BITS", "5000"),
+    ));
     steps.extend(package(&[])?);
     steps.push(step("installation", &format!("packaging/try.sh {}", package_dir().display())));
     let release = target_dir().join("release/jurat").display().to_string();

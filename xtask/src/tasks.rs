@@ -84,7 +84,7 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "interop",
         arguments: "",
-        about: "foreign implementations: securesystemslib on envelopes, a reader of the log and a simple peer in Python, Tor, nginx, SeaweedFS, OpenSSH, bagit",
+        about: "foreign implementations: securesystemslib on envelopes, a reader of the log and a simple peer in Python, Tor, Reticulum, nginx, SeaweedFS, OpenSSH, bagit",
         run: Run::Steps(interop),
     },
     Task {
@@ -198,7 +198,7 @@ pub(crate) fn interop(arguments: &[String]) -> Result<Vec<Step>, String> {
         step(
             "libraries",
             &format!(
-                "{python} -m pip install --quiet securesystemslib[crypto]==1.6.0 in-toto-attestation==0.9.3 bagit==1.9.0"
+                "{python} -m pip install --quiet securesystemslib[crypto]==1.6.0 in-toto-attestation==0.9.3 bagit==1.9.0 rns==1.5.7"
             ),
         ),
         step("DSSE", &format!("{python} tests/interop/dsse.py {}", binary().display())),

@@ -57,7 +57,7 @@ impl Lookup {
     pub(crate) fn of_log(place: &OsStr, trust: Option<&Trust>) -> Result<Self, Failure> {
         let is_trusted = |note: &Note| trust.is_none_or(|trust| trust.endorse(note).is_ok());
         let log = LogArguments::latest_of(place).open_newest(is_trusted)?;
-        let url = place.to_str().filter(|place| place.contains("://"));
+        let url = place.to_str().filter(|place| jurat_client::internal::is_url(place));
         let registry = url.and_then(|url| Client::new(url, node::TIMEOUT).ok()).map(OpenRegistry::Node);
         Self::new(log, trust, Claims::Partial(SeenClaims::default()), registry)
     }

@@ -248,6 +248,8 @@ pub(super) fn mirror_dir(root: &Path) -> MirrorDir {
 }
 
 fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
+    // The node's settings come first, since they may forbid the request for the council.
+    let root = root(&arguments.dir)?;
     let (log, council) = chosen_log(&arguments.rules, &arguments.sources)?;
     if arguments.dir.join("node.toml").exists() {
         let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
@@ -257,7 +259,6 @@ fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
             ));
         }
     }
-    let root = root(&arguments.dir)?;
     let dir = mirror_dir(&root);
     let logs = dir.logs().map_err(Failure::unreachable)?;
     let others = logs.iter().flatten().filter(|other| other.origin() != log.origin());
@@ -341,7 +342,11 @@ fn absolute(sources: &[String], policy: &Policy) -> Result<Vec<String>, Failure>
         sources = all_log_urls(policy).map(ToString::to_string).collect();
     }
     let absolute = |source: String| match Source::new(&source) {
-        Ok(Source::Http(url)) => check_onion(&url).map(|()| url).map_err(Failure::Usage),
+        Ok(Source::Http(url)) => {
+            check_onion(&url).and(jurat_client::internal::check_private_url(&url)).map_err(Failure::Usage)?;
+            // A Reticulum destination keeps the form in which the peers are listed.
+            Ok(source.trim_end_matches('/').to_owned())
+        }
         Ok(Source::Directory(path)) => {
             let path = std::path::absolute(path).map_err(Failure::unreachable)?;
             path.into_os_string()

@@ -8,7 +8,10 @@ use std::{
 };
 
 use clap::{Args, Subcommand, ValueEnum};
-use jurat_client::{internal::without_passwords, time::rfc3339};
+use jurat_client::{
+    internal::{check_private_url, without_passwords},
+    time::rfc3339,
+};
 use jurat_crypto::Vkey;
 use jurat_gossip::{Address, BootstrapManifest, Bucket, Peer, PeerKey, Reach, Role, Source, Transport};
 use jurat_log::{MAX_NOTE_BYTES, Origin, UnixMillis};
@@ -203,6 +206,11 @@ fn parsed(text: &str) -> Result<Address, Failure> {
     text.parse().map_err(|error| Failure::Usage(format!("{text:?}: {error}")))
 }
 
+/// Returns true if a log can be read at such an address.
+fn is_readable(address: &Address) -> bool {
+    !address.as_str().starts_with("tcp:")
+}
+
 fn failed(error: PeersError) -> Failure {
     match error {
         PeersError::Full(_) => Failure::False(error.to_string()),
@@ -221,10 +229,11 @@ fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
             .map_err(|error| Failure::Usage(format!("{:?}: {error}", arguments.address)))?,
         None => parsed(&arguments.address)?,
     };
-    if !address.as_str().starts_with("http") {
+    if !is_readable(&address) {
         return Err(Failure::Usage(format!("{address}: logs are read over http:// or https://")));
     }
     jurat_client::url::check_onion(address.as_str()).map_err(Failure::Usage)?;
+    check_private_url(address.as_str()).map_err(Failure::Usage)?;
     let key = PeerKey { bucket: arguments.bucket.into(), address };
     let with = match key.bucket {
         Bucket::Sync => Some(with_sources(&log, std::slice::from_ref(&key.address))?),
@@ -319,8 +328,11 @@ fn import(arguments: &ImportArguments, output: Output) -> Result<(), Failure> {
     let reach = if arguments.clearnet { Reach::Clearnet } else { Reach::PrivateOnly };
     let room = MAX_SOURCES.saturating_sub(log.sources().len());
     let addresses = manifest.peers().iter().map(|(address, _)| address.clone());
-    let is_usable =
-        |address: &Address| reach.allows(address.transport()) && address.as_str().starts_with("http");
+    let is_usable = |address: &Address| {
+        reach.allows(address.transport())
+            && is_readable(address)
+            && check_private_url(address.as_str()).is_ok()
+    };
     let (mut used, mut unused): (Vec<_>, Vec<_>) = addresses.partition(is_usable);
     unused.extend(used.split_off(room.min(used.len())));
     let with = with_sources(&log, &used)?;

@@ -119,6 +119,9 @@ pub(super) struct Arguments {
     /// A SOCKS5 proxy through which all connections to others go; without it the node does not start
     #[arg(long, env = "JURAT_OUTGOING_PROXY", value_name = "ADDRESS")]
     outgoing_proxy: Option<SocketAddr>,
+    /// Refuse all addresses but onion, Reticulum and loopback ones
+    #[arg(long, env = "JURAT_OUTGOING_PRIVATE_ONLY")]
+    outgoing_private_only: bool,
     /// Check attestations with Jurat's own curve arithmetic, which is faster than curve25519-dalek [default: true]
     #[arg(long, env = "JURAT_VECTOR_ARITHMETIC", value_name = "BOOL")]
     vector_arithmetic: Option<bool>,
@@ -205,6 +208,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         return Err(Failure::Usage("nodes run on Linux and macOS, not on Windows".into()));
     }
     let config = arguments.config()?;
+    if arguments.outgoing_private_only {
+        jurat_client::internal::keep_private();
+    }
     if arguments.vector_arithmetic == Some(false) {
         jurat_crypto::internal::turn_off_vector_arithmetic();
     }

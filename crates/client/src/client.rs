@@ -12,7 +12,7 @@ use jurat_log::Attestation;
 use tokio::time::{Instant, timeout};
 
 use crate::{
-    internal::{Next, SendError, Servers, without_passwords},
+    internal::{Line, Next, SendError, Servers, without_passwords},
     outgoing::{Outgoing, OutgoingConfig},
 };
 
@@ -205,8 +205,12 @@ impl Client {
             };
             let exchange = async {
                 let start = Instant::now();
-                let answer =
-                    timeout(self.timeout, self.outgoing.send(request)).await.map_err(|_| self.late())??;
+                let line = Line::to(&node);
+                let limit =
+                    line.extend(self.timeout, question.body.as_ref().map_or(0, |(_, body)| body.len()));
+                let mut answer =
+                    timeout(limit, self.outgoing.send(request)).await.map_err(|_| late(limit))??;
+                answer.extensions_mut().insert(line);
                 read(answer, start).await
             };
             match Box::pin(exchange).await {
@@ -225,19 +229,22 @@ impl Client {
         start: Instant,
         is_patient: bool,
     ) -> Result<Answer, SendError> {
+        let line = answer.extensions().get().copied().unwrap_or(Line::Internet);
+        let is_patient = is_patient || line == Line::Radio;
+        let left = |since: Instant, received: usize| {
+            line.extend(self.timeout, received % LEAST_PROGRESS).saturating_sub(since.elapsed())
+        };
         let late = |_| {
             if is_patient {
                 SendError::down("its answer began, but then came too slowly")
             } else {
-                self.late()
+                late(self.timeout)
             }
         };
         let mut since = if is_patient { Instant::now() } else { start };
         let mut body = Vec::new();
 
-        while let Some(frame) =
-            timeout(self.timeout.saturating_sub(since.elapsed()), answer.frame()).await.map_err(late)?
-        {
+        while let Some(frame) = timeout(left(since, body.len()), answer.frame()).await.map_err(late)? {
             let bytes = frame.map_err(|error| SendError::broken(&error))?.into_data().unwrap_or_default();
             let length = body.len() + bytes.len();
             if length > MAX_ANSWER {
@@ -251,16 +258,16 @@ impl Client {
         Ok(Answer { status: answer.status(), body: body.into() })
     }
 
-    fn late(&self) -> SendError {
-        SendError::down(format!("no answer within {} s", self.timeout.as_secs()))
-    }
-
     fn unreachable(&self, node: &str, mut reason: String) -> ClientError {
         if self.nodes.count() > 1 {
             reason += &format!(" (all {} known nodes were tried)", self.nodes.count());
         }
         ClientError::Unreachable { node: without_passwords(node), reason }
     }
+}
+
+fn late(limit: Duration) -> SendError {
+    SendError::down(format!("no answer within {} s", limit.as_secs()))
 }
 
 /// Formats the client as the address of the node that answered last, without a password.

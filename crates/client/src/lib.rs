@@ -21,5 +21,7 @@ pub mod internal {
         password::without_passwords,
         proxy::Proxy,
         redirect::SendError,
+        reticulum::{Line, check_private_url, http_url, is_private_url, is_url},
     };
+    pub use jurat_link::internal::{check_private, keep_private};
 }

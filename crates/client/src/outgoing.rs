@@ -6,6 +6,7 @@ pub(crate) mod failover;
 pub(crate) mod password;
 pub(crate) mod proxy;
 pub(crate) mod redirect;
+pub(crate) mod reticulum;
 mod tls;
 
 use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
@@ -86,6 +87,7 @@ impl Outgoing {
         patience: Duration,
         limit: usize,
     ) -> Result<(StatusCode, Bytes), String> {
+        let patience = reticulum::Line::to(&request.uri().to_string()).extend(patience, 0);
         let exchange = async {
             let answer = self.send(request).await.map_err(|error| error.reason)?;
             let status = answer.status();

@@ -8,7 +8,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_perc
 /// All characters but the unreserved ones and the colon.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~').remove(b':');
 
-/// Refuses a URL whose host is a mistyped onion name.
+/// Refuses a URL whose host is a mistyped onion name or Reticulum destination.
 pub fn check_onion(url: &str) -> Result<(), String> {
     host_of(url).map_or(Ok(()), |host| check_onion_host(url, &host))
 }
@@ -46,7 +46,7 @@ fn check_onion_host(address: &str, host: &str) -> Result<(), String> {
     if is_mistyped_onion(host) {
         return Err(format!("{address} is not an onion address: a character is wrong or missing"));
     }
-    Ok(())
+    crate::outgoing::reticulum::check_destination(host)
 }
 
 /// Returns true if a host is an onion service's name with a mistyped or missing character.

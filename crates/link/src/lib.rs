@@ -6,6 +6,7 @@ mod elsewhere;
 mod handshake;
 mod onion;
 mod primitives;
+mod private;
 
 pub use channel::{ChannelError, Receiver, Sender, Session};
 pub use dialer::Dialer;
@@ -16,4 +17,5 @@ pub use handshake::{HandshakeError, Identity, Role, shake_hands};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::onion::{check_reachable, is_mistyped_onion, is_onion};
+    pub use crate::private::{check_private, is_private_host, keep_private};
 }

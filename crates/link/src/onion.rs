@@ -31,6 +31,7 @@ pub fn is_mistyped_onion(host: &str) -> bool {
 }
 
 /// Refuses a mistyped onion name, and any onion name without a proxy: a DNS lookup would reveal the service to others.
+/// A private-only node also refuses public hosts.
 pub fn check_reachable(host: &str, is_proxied: bool) -> io::Result<()> {
     if is_mistyped_onion(host) {
         let message = format!("{host} is not an onion address: a character is wrong or missing");
@@ -40,5 +41,5 @@ pub fn check_reachable(host: &str, is_proxied: bool) -> io::Result<()> {
         let message = format!("{host} is an onion service: set outgoing.proxy, or give a command --proxy");
         return Err(io::Error::new(ErrorKind::Unsupported, message));
     }
-    Ok(())
+    crate::private::check_private(host)
 }

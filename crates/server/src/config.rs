@@ -1,6 +1,7 @@
 //! The configuration file of a node, and the files that it names.
 
 mod error;
+pub(crate) mod later;
 mod sections;
 
 use std::{
@@ -123,14 +124,11 @@ impl Config {
     }
 
     /// Reads `node.toml` in a node's directory. The returned paths are relative to the working directory.
+    ///
+    /// If the file sets `outgoing.private_only`, this process refuses all public addresses from then on.
     pub fn read(dir: &Path) -> Result<Self, ConfigError> {
         let path = dir.join("node.toml");
-        let text = read(&path)?;
-        let mut config: Self = toml::from_str(&text).map_err(|error| {
-            let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or("");
-            let line = before.matches('\n').count() + 1;
-            ConfigError::Toml { path: path.clone(), line, reason: error.message().replace('\n', ", ") }
-        })?;
+        let (mut config, _) = later::read_both(&path)?;
         let kind = |reason| Err(ConfigError::Kind { path: path.clone(), reason });
         match (&config.follow, &config.peer) {
             (None, None) => return kind("[peer] is missing: where the other members reach this one"),

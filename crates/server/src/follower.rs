@@ -85,6 +85,7 @@ async fn serve_follower(
     mut stop: watch::Receiver<bool>,
     listens: oneshot::Sender<Listening>,
 ) -> Result<(), RunError> {
+    config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
     reach_proxy(&config.outgoing).await?;
     let place = Place::of(&config, &outgoing)?;
@@ -168,6 +169,7 @@ pub fn check_follower_with_key(config: &Config, seed: &Seed) -> Result<String, R
 }
 
 fn check_files(config: &Config, seed: Option<&Seed>) -> Result<String, RunError> {
+    config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
     Place::of(config, &outgoing)?;
     let mirrors = Mirrors::new(config.mirrors.clone(), &config.mirror, outgoing);

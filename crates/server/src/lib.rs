@@ -56,5 +56,6 @@ pub use witness::{follower_witness, witness_named};
 /// Items for this workspace only, which may change in any version.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::config::later::LaterSettings;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation};
 }

@@ -53,6 +53,7 @@ async fn serve_member(
     listens: oneshot::Sender<Listening>,
 ) -> Result<(), RunError> {
     let clock = Clock::start();
+    config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
     let dialer = reach_proxy(&config.outgoing).await?;
     let place = Place::of(&config, &outgoing)?;

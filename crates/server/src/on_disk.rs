@@ -179,6 +179,7 @@ fn check_on(
     config.announced()?;
     config.check_ports()?;
     config.owner_listen()?;
+    config.check_private()?;
     Place::of(config, &Outgoing::new(&config.outgoing, config.mirror.timeout())?)?;
     if is_unused(&config.data) {
         if config.data.exists() || config.data_aside(files.genesis.network()).exists() {

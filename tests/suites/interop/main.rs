@@ -5,6 +5,7 @@
 
 mod operating;
 mod releases;
+mod reticulum;
 mod seaweed;
 mod simple_peer;
 mod tor;

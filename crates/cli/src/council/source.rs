@@ -16,7 +16,7 @@ const HISTORY_MEMBER: &[u8] = b"\"genesis\"";
 /// directory with one of them or with a published log. If the node of a directory is running, it is asked, since it knows more.
 pub(crate) fn read_history(source: impl AsRef<OsStr>) -> Result<CouncilHistory, Failure> {
     let source = source.as_ref();
-    let is_url = |text: &&str| text.starts_with("http://") || text.starts_with("https://");
+    let is_url = |text: &&str| ["http://", "https://", "rns:"].iter().any(|scheme| text.starts_with(scheme));
     if let Some(url) = source.to_str().filter(is_url) {
         let client = Client::new(url, TIMEOUT)?;
         return crate::runtime()?.block_on(fetch(&client));

@@ -309,6 +309,7 @@ fn port(check: &'static str, address: SocketAddr, key: &str) -> Finding {
 /// Checks that the other members are connected, or can be reached where the node would dial them.
 fn members(config: &Config, history: Option<&CouncilHistory>, status: Option<&Status>) -> Vec<Finding> {
     let reach = |address: &str| -> io::Result<()> {
+        jurat_client::internal::check_private(address.rsplit_once(':').map_or(address, |(host, _)| host))?;
         let mut last = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
         for address in address.to_socket_addrs()? {
             match TcpStream::connect_timeout(&address, CONNECT) {

@@ -5,12 +5,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_client::internal::without_passwords;
+use jurat_client::internal::{Line, Proxy, without_passwords};
 use jurat_client::key_file;
 use jurat_crypto::{KeyName, SecretKey, Seed};
-use jurat_log::Origin;
 use jurat_member::MemberName;
 use jurat_server::follower_witness;
+use jurat_store::MirroredLog;
 use serde::Serialize;
 use zeroize::Zeroizing;
 
@@ -67,7 +67,7 @@ pub(super) fn make(
     let network = council.as_ref().map(|council| council.genesis().network().0.to_string());
     let history = council.map(|council| council.to_json()).unwrap_or_default();
     mirror_dir(&dir.join("mirrors")).add(&log, history.as_bytes()).map_err(Failure::unreachable)?;
-    files::write_whole(&dir.join("node.toml"), node_toml(&name, log.origin(), http).as_bytes())?;
+    files::write_whole(&dir.join("node.toml"), node_toml(&name, &log, http).as_bytes())?;
     let made = Made {
         origin: log.origin().to_string(),
         policy,
@@ -96,7 +96,14 @@ fn describe(made: &Made) -> String {
 }
 
 /// Returns the configuration of a follower, with a comment for each key.
-fn node_toml(name: &MemberName, origin: &Origin, http: SocketAddr) -> String {
+fn node_toml(name: &MemberName, log: &MirroredLog, http: SocketAddr) -> String {
+    let origin = log.origin();
+    // Asking for a checkpoint takes a radio line some seconds.
+    let interval = if log.sources().iter().any(|source| Line::to(source) == Line::Radio) { 120 } else { 2 };
+    let proxy = Proxy::as_setting()
+        .map(|proxy| format!("# The SOCKS5 proxy for all connections.\nproxy = \"{proxy}\"\n"));
+    let outgoing = proxy.map(|keys| format!("[outgoing]\n{keys}\n")).unwrap_or_default();
+
     format!(
         "# Configuration of a Jurat node that follows a log. All keys but the first two can also be set by\n\
          # a flag of 'jurat run' or by an environment variable; 'jurat run --help' lists them.\n\
@@ -124,10 +131,10 @@ fn node_toml(name: &MemberName, origin: &Origin, http: SocketAddr) -> String {
          \n\
          [mirror]\n\
          # Seconds after which the sources are asked for a newer checkpoint, and that they may take.\n\
-         interval = 2\n\
+         interval = {interval}\n\
          timeout = 10\n\
          \n\
-         [log]\n\
+         {outgoing}[log]\n\
          # error, warn, info, debug or trace; and text or json lines, to standard error.\n\
          level = \"info\"\n\
          format = \"text\"\n"

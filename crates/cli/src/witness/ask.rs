@@ -166,7 +166,7 @@ struct Requester<'a> {
 impl<'a> Requester<'a> {
     fn new(source: &OsStr, log: &'a OpenedLog, policy: &'a Policy) -> Result<Self, Failure> {
         let mut signers = member_urls(policy, log.checkpoint.origin());
-        if let Some(url) = source.to_str().filter(|source| source.contains("://")) {
+        if let Some(url) = source.to_str().filter(|source| jurat_client::internal::is_url(source)) {
             signers.retain(|signer| signer != url);
             signers.insert(0, url.into());
         }

@@ -28,6 +28,7 @@ use tower_service::Service;
 
 use super::{
     proxy::{Proxy, Routes},
+    reticulum::{self, Line},
     root_cause,
     tls::{Tls, TlsError},
 };
@@ -65,9 +66,8 @@ impl Connector {
             let Some(proxy) = proxy else { return self.tcp(&url).await };
             self.through(&proxy, &url).await.map_err(|reason| ConnectError::Proxy(proxy.to_string(), reason))
         };
-        let stream = timeout(self.timeout, open)
-            .await
-            .map_err(|_| ConnectError::NoAnswer(self.timeout.as_secs()))??;
+        let limit = Line::to(&url.to_string()).extend(self.timeout, 0);
+        let stream = timeout(limit, open).await.map_err(|_| ConnectError::NoAnswer(limit.as_secs()))??;
         self.secure(&url, stream).await
     }
 
@@ -108,7 +108,9 @@ impl Connector {
         }
 
         // Without a port, the library would ask for 443 whatever the scheme.
-        let server = format!("{}:{}", url.host().unwrap_or_default(), port_of(url));
+        let host = url.host().unwrap_or_default();
+        let port = if reticulum::is_destination(host) { reticulum::PORT } else { port_of(url) };
+        let server = format!("{host}:{port}");
         let failed = |error: &dyn std::error::Error| format!("can't reach {server}: {}", root_cause(error));
         let to: Uri = server.parse().map_err(|error| failed(&error))?;
         if proxy.is_socks() {

@@ -13,7 +13,7 @@ use std::{
 use hyper::{HeaderMap, Response, Uri, header};
 use tokio::time::{Instant, sleep};
 
-use super::password::without_passwords;
+use super::{password::without_passwords, reticulum::http_url};
 use crate::url::check_onion;
 
 /// Maximum number of attempts at a server that says it is busy.
@@ -86,8 +86,9 @@ impl Servers {
     /// Parses URLs that are separated by commas.
     pub fn parse(list: &str) -> Result<Self, String> {
         // A comma may also be part of a path or a password.
-        let starts_url =
-            |text: &str| ["http://", "https://"].iter().any(|scheme| text.trim_start().starts_with(scheme));
+        let starts_url = |text: &str| {
+            ["http://", "https://", "rns:"].iter().any(|scheme| text.trim_start().starts_with(scheme))
+        };
         let commas = list.match_indices(',').map(|(at, _)| at).filter(|at| starts_url(&list[at + 1..]));
 
         let mut servers = Self { urls: Vec::new(), preferred: Arc::default() };
@@ -100,7 +101,7 @@ impl Servers {
     }
 
     pub(crate) fn add(&mut self, url: &str) -> Result<(), String> {
-        let url = url.trim().trim_end_matches('/');
+        let url = &*http_url(url.trim().trim_end_matches('/'));
         // Without a scheme, a password would not be recognised in the message.
         let shown = url.rsplit_once('@').filter(|_| !url.contains("://")).map_or(url, |(_, host)| host);
         let uri: Uri = url.parse().map_err(|error| format!("{shown:?} is not a URL: {error}"))?;

@@ -12,7 +12,9 @@ use std::{
 
 use hyper::Uri;
 use hyper_util::client::proxy::matcher::{Intercept, Matcher};
-use jurat_link::internal::check_reachable;
+use jurat_link::internal::{check_private, check_reachable};
+
+use super::reticulum::is_destination;
 
 /// The proxy of the whole process. It is global so that no part of a command can forget it.
 static OF_PROCESS: OnceLock<Proxy> = OnceLock::new();
@@ -25,6 +27,12 @@ impl Proxy {
     /// Sends the requests of all clients that are created later through this proxy. Only the first call counts.
     pub fn use_for_process(self) {
         OF_PROCESS.get_or_init(|| self);
+    }
+
+    /// Returns the proxy of the process in the form of `outgoing.proxy`, if it has that form.
+    pub fn as_setting() -> Option<SocketAddr> {
+        let proxy = OF_PROCESS.get().filter(|proxy| proxy.is_socks())?;
+        proxy.to_string().replace("localhost:", "127.0.0.1:").parse().ok()
     }
 
     fn parse(text: &str, usual_scheme: &str) -> Result<Self, String> {
@@ -113,6 +121,16 @@ impl Routes {
             _ => self.http.clone()?,
         };
 
+        if let Some(proxy) = &proxy {
+            check_private(proxy.0.uri().host().unwrap_or_default())
+                .map_err(|error| format!("the proxy {error}"))?;
+        }
+        if is_destination(host) {
+            return proxy.filter(Proxy::is_socks).map(Some).ok_or_else(|| {
+                format!("{host} is a Reticulum destination: run jurat-rns, and name it in outgoing.proxy or with --proxy")
+            });
+        }
+
         // An office's proxy would ask its name server for an onion name.
         let may_be_tor = proxy.as_ref().is_some_and(|proxy| proxy.is_socks() || self.covered.is_none());
         check_reachable(host, may_be_tor).map_err(|error| error.to_string())?;
@@ -161,6 +179,8 @@ mod tests {
             ("ALL_PROXY=sock5://a:1", "http://log.example", "ALL_PROXY: a proxy is"),
             ("HTTP_PROXY=a:1 REQUEST_METHOD=GET", "http://log.example", "direct"),
             ("ALL_PROXY=a:1", "http://x.onion", "x.onion is an onion service"),
+            ("ALL_PROXY=a:1", "http://x.rns", "x.rns is a Reticulum destination"),
+            ("", "http://x.RNS.", "x.RNS. is a Reticulum destination"),
             ("ALL_PROXY=socks5://a:1", "http://x.onion", "a:1"),
         ] {
             let route = routes(variables).to(&Uri::from_static(url));

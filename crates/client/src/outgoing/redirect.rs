@@ -17,6 +17,7 @@ use super::{
     failover::Next,
     password,
     proxy::{address_of, is_loopback},
+    reticulum::is_destination,
     root_cause,
 };
 
@@ -84,7 +85,10 @@ fn target<B>(from: &Uri, answer: &Response<B>) -> Option<Uri> {
 
 /// Returns the reason not to follow a redirect.
 fn fault<B>(request: &Request<B>, status: StatusCode, to: &Uri) -> Option<&'static str> {
-    let is_encrypted = |url: &Uri| url.scheme_str() == Some("https") || url.host().is_some_and(is_onion);
+    let is_encrypted = |url: &Uri| {
+        url.scheme_str() == Some("https")
+            || url.host().is_some_and(|host| is_onion(host) || is_destination(host))
+    };
     let from = request.uri();
     if is_encrypted(from) && !is_encrypted(to) {
         Some("is not encrypted")

@@ -12,7 +12,7 @@ use std::{
 use axum::http::StatusCode;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::{Request, body::Bytes, header};
-use jurat_client::internal::without_passwords;
+use jurat_client::internal::{Line, without_passwords};
 use jurat_engine::unix_millis;
 use jurat_gossip::{Backoff, retry_after};
 use jurat_http::Problem;
@@ -148,6 +148,7 @@ impl CouncilNodes {
             // The remaining time is divided among the remaining nodes.
             let left = u32::try_from(candidates.len() - place).unwrap_or(u32::MAX);
             let share = (end.saturating_duration_since(Instant::now()) / left).max(LEAST_PATIENCE);
+            let share = Line::to(&node.url).extend(share, body.len());
             let asked = self.ask(node, path, content_type, body.clone(), limit);
             let attempt = timeout(share, asked).await.unwrap_or_else(|_| Attempt::Failed {
                 error: format!("no answer within {:.1} s", share.as_secs_f32()),

@@ -49,7 +49,7 @@ impl FollowedCouncil {
             return Ok(None);
         }
         // The checkpoint has not been judged yet. A lying source can delay this round, but not for long.
-        let patience = getter.patience();
+        let patience = getter.patience(source);
         let told = timeout(patience, getter.get(source, PATH, MAX_HISTORY_BYTES)).await;
         let told = told.map_err(|_| {
             format!("the council has changed, and its history did not come within {} s", patience.as_secs())

@@ -18,7 +18,7 @@ use hyper::{
     header,
 };
 use jurat_client::{
-    internal::{Next, Servers, without_passwords},
+    internal::{Line, Next, Servers, http_url, is_url, without_passwords},
     outgoing::{Outgoing, root_cause},
 };
 use jurat_engine::unix_millis;
@@ -31,6 +31,8 @@ use tokio::{
 
 /// Minimum speed of a source. It has to send this many bytes for each second of the timeout.
 const LEAST_BYTES_PER_SECOND: u64 = 16 * 1024;
+/// Minimum speed of a source on Reticulum, where all downloads may share a line of 5 kbit/s.
+const LEAST_RADIO_BYTES_PER_SECOND: u64 = 16;
 
 /// Maximum number of concurrent downloads for all mirrored logs. With bundles of the largest entries, they
 /// take 256 MiB.
@@ -78,10 +80,10 @@ pub struct Getter {
 impl Source {
     /// Parses a URL or a path.
     pub fn new(text: &str) -> Result<Self, SourceError> {
-        if !text.contains("://") {
+        if !is_url(text) {
             return Ok(Self::Directory(text.into()));
         }
-        let url = text.trim_end_matches('/');
+        let url = &*http_url(text.trim_end_matches('/'));
         let uri: Uri = url.parse().map_err(|_| SourceError::Url(without_passwords(text)))?;
         if !matches!(uri.scheme_str(), Some("http" | "https")) {
             return Err(SourceError::Scheme(without_passwords(text)));
@@ -108,8 +110,12 @@ impl Getter {
     }
 
     /// Returns the time limit for downloads that are usually short.
-    pub(super) const fn patience(&self) -> Duration {
-        self.timeout.saturating_mul(3)
+    pub(super) fn patience(&self, source: &Source) -> Duration {
+        self.timeout_of(&source.to_string()).saturating_mul(3)
+    }
+
+    fn timeout_of(&self, url: &str) -> Duration {
+        Line::to(url).extend(self.timeout, 0)
     }
 
     /// Downloads the resource at a path below the log's prefix. Returns `None` if the source doesn't have it.
@@ -148,7 +154,7 @@ impl Getter {
         };
 
         let url = without_passwords(&url);
-        let answer = match timeout(self.timeout, self.outgoing.send(request)).await {
+        let answer = match timeout(self.timeout_of(&url), self.outgoing.send(request)).await {
             Ok(Ok(answer)) => answer,
             Ok(Err(error)) => return (Err(failure(&error)), error.next),
             Err(_) => return (Err(self.silent(&url)), Next::Down),
@@ -203,10 +209,16 @@ impl Getter {
 
     /// Reads a body, which has to keep up a minimum speed.
     async fn read_body(&self, url: &str, mut body: Incoming, limit: usize) -> Result<Vec<u8>, GetFailure> {
-        let least = LEAST_BYTES_PER_SECOND.saturating_mul(self.timeout.as_secs()).max(1);
+        let period = self.timeout_of(url);
+        let speed = match Line::to(url) {
+            Line::Internet => LEAST_BYTES_PER_SECOND,
+            Line::Radio => LEAST_RADIO_BYTES_PER_SECOND,
+        };
+        let least = speed.saturating_mul(period.as_secs()).max(1);
+
         let mut content = Vec::new();
         let mut before = 0;
-        let mut end = Instant::now() + self.timeout;
+        let mut end = Instant::now() + period;
         loop {
             match timeout_at(end, body.frame()).await {
                 Ok(None) => return Ok(content),
@@ -223,17 +235,17 @@ impl Getter {
             if Instant::now() >= end {
                 let sent = content.len() - before;
                 if (sent as u64) < least {
-                    let seconds = self.timeout.as_secs();
+                    let seconds = period.as_secs();
                     return Err(failure(&format!("{url}: {sent} bytes in {seconds} s, too slow")));
                 }
                 before = content.len();
-                end = Instant::now() + self.timeout;
+                end = Instant::now() + period;
             }
         }
     }
 
     fn silent(&self, what: &str) -> GetFailure {
-        failure(&format!("{what}: no answer within {} s", self.timeout.as_secs()))
+        failure(&format!("{what}: no answer within {} s", self.timeout_of(what).as_secs()))
     }
 }
 

@@ -1,0 +1,77 @@
+//! Keys of `node.toml` that [`Config`] has no fields for, since a new field would break the programs that build one.
+
+use std::path::Path;
+
+use jurat_client::internal::{check_private, check_private_url, keep_private};
+use serde::Deserialize;
+use toml::de::{DeTable, DeValue, Deserializer};
+
+use super::{Config, ConfigError};
+use crate::RunError;
+
+/// The section and the name of each field of [`LaterSettings`].
+const KEYS: &[(&str, &str)] = &[("outgoing", "private_only")];
+
+/// The settings beside those of [`Config`].
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default)]
+pub struct LaterSettings {
+    /// True if the node uses only onion, Reticulum and loopback addresses.
+    pub private_only: bool,
+}
+
+impl LaterSettings {
+    /// Reads them from `node.toml` in a node's directory.
+    pub fn read(dir: &Path) -> Result<Self, ConfigError> {
+        read_both(&dir.join("node.toml")).map(|(_, later)| later)
+    }
+}
+
+/// Reads all settings. `private_only` takes effect here, so that it also binds commands that work for the node.
+pub(super) fn read_both(path: &Path) -> Result<(Config, LaterSettings), ConfigError> {
+    let text = super::read(path)?;
+    let (config, later) = parse(&text).map_err(|error| {
+        let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or("");
+        let line = before.matches('\n').count() + 1;
+        ConfigError::Toml { path: path.into(), line, reason: error.message().replace('\n', ", ") }
+    })?;
+
+    if later.private_only {
+        keep_private();
+    }
+    Ok((config, later))
+}
+
+fn parse(text: &str) -> Result<(Config, LaterSettings), toml::de::Error> {
+    let mut file = DeTable::parse(text)?;
+    let mut later = DeTable::parse("")?;
+    for (section, key) in KEYS {
+        if let Some(DeValue::Table(section)) = file.get_mut().get_mut(*section).map(toml::Spanned::get_mut) {
+            later.get_mut().extend(section.remove_entry(*key));
+        }
+    }
+    Ok((
+        Config::deserialize(Deserializer::from(file))?,
+        LaterSettings::deserialize(Deserializer::from(later))?,
+    ))
+}
+
+impl Config {
+    /// Refuses the public addresses in the settings of a private-only node. Others are refused when they are dialled.
+    pub(crate) fn check_private(&self) -> Result<(), RunError> {
+        let mut addresses = vec![("http.listen", self.http.listen.to_string())];
+        addresses.extend(self.outgoing.proxy.map(|proxy| ("outgoing.proxy", proxy.to_string())));
+        if let Some(peer) = &self.peer {
+            addresses.push(("peer.listen", peer.listen.to_string()));
+            addresses.extend(peer.announce.iter().map(|address| ("peer.announce", address.to_string())));
+            addresses.extend(peer.addresses.values().map(|address| ("peer.addresses", address.clone())));
+        }
+
+        for (key, address) in addresses {
+            let host = address.rsplit_once(':').map_or(&*address, |(host, _)| host);
+            check_private(host).map_err(|error| RunError::Outgoing(format!("{key}: {error}")))?;
+        }
+        let bucket = self.publish.as_ref().and_then(|publish| publish.to.to_str()).unwrap_or_default();
+        check_private_url(bucket).map_err(|error| RunError::Outgoing(format!("publish.to: {error}")))
+    }
+}
