@@ -21,7 +21,7 @@ use jurat_http::{Bodies, HttpStats};
 use jurat_log::{Origin, TreeSize};
 use jurat_member::Member;
 use jurat_store::{DataDir, DataDirError, LogError, LogStore, MirroredLog, ScratchFs, StdFs};
-use tokio::sync::{oneshot, watch};
+use tokio::sync::watch;
 use tracing::info;
 
 pub(crate) use council_nodes::CouncilNodes;
@@ -35,7 +35,7 @@ use super::{
     outside_witnesses::{OutsideWitnesses, Witnessed},
     publisher::{Place, Progress, Publisher},
     sockets::{listen, local_address, reach_proxy},
-    startup, version,
+    version,
     witness::{NodeWitness, WitnessedLog, follower_witness},
 };
 use copy::{Copy, keep_copying};
@@ -63,27 +63,8 @@ pub(crate) struct Following {
 pub async fn run_follower(
     config: Config,
     seed: Seed,
-    stop: watch::Receiver<bool>,
-    ready: impl FnOnce(Listening),
-) -> Result<(), RunError> {
-    startup::supervise(|listens| follower_server(config, seed, stop, listens), ready).await
-}
-
-#[inline(never)]
-fn follower_server(
-    config: Config,
-    seed: Seed,
-    stop: watch::Receiver<bool>,
-    listens: oneshot::Sender<Listening>,
-) -> startup::Server {
-    Box::pin(serve_follower(config, seed, stop, listens))
-}
-
-async fn serve_follower(
-    config: Config,
-    seed: Seed,
     mut stop: watch::Receiver<bool>,
-    listens: oneshot::Sender<Listening>,
+    ready: impl FnOnce(Listening),
 ) -> Result<(), RunError> {
     config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
@@ -139,8 +120,7 @@ async fn serve_follower(
     let max_connections = config.http.max_connections;
     let http_task = tokio::spawn(jurat_http::serve(http_listener, router, max_connections, stats, stopped));
     info!(name = %following.name, log = %following.origin, http = %listening.http, "follower runs");
-    // The receiver lives as long as the server.
-    let _ = listens.send(listening);
+    ready(listening);
     let copied = tokio::select! {
         _ = stop.changed() => None,
         copied = &mut copy_task => Some(copied),

@@ -19,7 +19,6 @@ mod publisher;
 mod run_mark;
 mod search;
 mod sockets;
-mod startup;
 mod subjects;
 mod witness;
 

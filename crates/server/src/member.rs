@@ -8,7 +8,7 @@ use jurat_engine::{Clock, Cosigners, Engine, Setup, Timeouts};
 use jurat_http::{HttpStats, OwnCouncil};
 use jurat_log::TreeSize;
 use jurat_store::{BulletinStore, LogStore, StdFs};
-use tokio::sync::{oneshot, watch};
+use tokio::sync::watch;
 use tracing::{info, warn};
 
 use crate::{
@@ -22,7 +22,6 @@ use crate::{
     publisher::{Place, Publisher},
     run_mark,
     sockets::{listen, local_address, reach_proxy},
-    startup,
     witness::{NodeWitness, WitnessedLog, witness_named},
 };
 
@@ -32,25 +31,6 @@ pub async fn run(
     files: NodeFiles,
     stop: watch::Receiver<bool>,
     ready: impl FnOnce(Listening),
-) -> Result<(), RunError> {
-    startup::supervise(|listens| member_server(config, files, stop, listens), ready).await
-}
-
-#[inline(never)]
-fn member_server(
-    config: Config,
-    files: NodeFiles,
-    stop: watch::Receiver<bool>,
-    listens: oneshot::Sender<Listening>,
-) -> startup::Server {
-    Box::pin(serve_member(config, files, stop, listens))
-}
-
-async fn serve_member(
-    config: Config,
-    files: NodeFiles,
-    stop: watch::Receiver<bool>,
-    listens: oneshot::Sender<Listening>,
 ) -> Result<(), RunError> {
     let clock = Clock::start();
     config.check_private()?;
@@ -156,8 +136,7 @@ async fn serve_member(
     let max_connections = config.http.max_connections;
     let http_task = tokio::spawn(jurat_http::serve(http_listener, router, max_connections, stats, stopped));
     info!(name = %own.name, http = %listening.http, %peer, network = %genesis.network(), "node runs");
-    // The receiver lives as long as the server.
-    let _ = listens.send(listening);
+    ready(listening);
     let outcome = engine.run(peer_listener, bulletins.clone(), stop).await;
     let _ = stop_tasks.send(true);
     // This also ends the streams, which would keep their connections open.

@@ -14,7 +14,6 @@ use super::{
     LogShown, MirrorConfig, Outgoing, RunError, http,
     mirror::Mirrors,
     sockets::{listen, local_address},
-    startup::Server,
 };
 
 /// Mirrors the logs in a directory and serves them, until `stop` changes.
@@ -24,33 +23,22 @@ pub async fn serve_mirrors(
     outgoing: Outgoing,
     address: SocketAddr,
     max_connections: usize,
-    stop: watch::Receiver<bool>,
-) -> Result<(), RunError> {
-    mirror_server(Mirrors::new(dir, config, outgoing), address, max_connections, stop).await
-}
-
-#[inline(never)]
-fn mirror_server(
-    mirrors: Mirrors,
-    address: SocketAddr,
-    max_connections: usize,
     mut stop: watch::Receiver<bool>,
-) -> Server {
-    Box::pin(async move {
-        let listener = listen("HTTP", address, "--listen")?;
-        let address = local_address(&listener)?;
-        let (stop_tasks, stopped) = watch::channel(false);
-        let mirror_task = tokio::spawn(mirrors.clone().run(stopped.clone()));
-        let router = http::mirror_router(mirrors);
-        let http_task =
-            tokio::spawn(jurat_http::serve(listener, router, max_connections, Arc::default(), stopped));
-        info!(http = %address, "mirror runs");
-        let _ = stop.changed().await;
-        let _ = stop_tasks.send(true);
-        let _ = tokio::join!(mirror_task, http_task);
-        info!("mirror stopped");
-        Ok(())
-    })
+) -> Result<(), RunError> {
+    let mirrors = Mirrors::new(dir, config, outgoing);
+    let listener = listen("HTTP", address, "--listen")?;
+    let address = local_address(&listener)?;
+    let (stop_tasks, stopped) = watch::channel(false);
+    let mirror_task = tokio::spawn(mirrors.clone().run(stopped.clone()));
+    let router = http::mirror_router(mirrors);
+    let http_task =
+        tokio::spawn(jurat_http::serve(listener, router, max_connections, Arc::default(), stopped));
+    info!(http = %address, "mirror runs");
+    let _ = stop.changed().await;
+    let _ = stop_tasks.send(true);
+    let _ = tokio::join!(mirror_task, http_task);
+    info!("mirror stopped");
+    Ok(())
 }
 
 /// Runs one round for each log in a directory and returns the resulting states. Calls `say` with the reason

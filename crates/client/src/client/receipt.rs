@@ -25,7 +25,6 @@ pub struct LoggedReceipt {
 
 impl LoggedReceipt {
     /// Reads a line of a node's answer to a submission.
-    #[inline(never)]
     pub fn of_line(line: &str) -> serde_json::Result<Self> {
         serde_json::from_str(line)
     }
