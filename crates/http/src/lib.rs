@@ -25,5 +25,11 @@ pub use refusals::bad_signature;
 pub use server::{ClientAddress, TileTurn, serve};
 pub use submission::{Destination, HttpStats, Wait, submit_one};
 
+/// Items that only this workspace uses.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::server::{RequestHook, serve_with};
+}
+
 /// A future on the heap, which a trait object can return.
 pub type BoxFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;

@@ -11,7 +11,7 @@ use std::{
 
 use axum::{
     Router,
-    http::{HeaderValue, StatusCode, header},
+    http::{HeaderValue, Method, StatusCode, header},
     response::{IntoResponse, Response},
 };
 use hyper::{
@@ -66,12 +66,26 @@ pub fn serve(
     stats: Arc<HttpStats>,
     stop: watch::Receiver<bool>,
 ) -> BoxFuture<()> {
-    Box::pin(accept(listener, service, max_connections, stats, stop))
+    Box::pin(serve_with(listener, service, (), max_connections, stats, stop))
 }
 
-async fn accept(
+/// Work around every request. A layer of the router would cost several allocations for each.
+pub trait RequestHook: Clone + Send + Sync + 'static {
+    /// Looks at a request, and returns what to do with its answer.
+    fn begin(&self, method: &Method, path: &str) -> impl FnOnce(&mut Response) + Send + use<Self>;
+}
+
+impl RequestHook for () {
+    fn begin(&self, _: &Method, _: &str) -> impl FnOnce(&mut Response) + Send + use<> {
+        |_: &mut Response| {}
+    }
+}
+
+/// Like [`serve`], with a hook around every request.
+pub async fn serve_with(
     listener: TcpListener,
     service: Router,
+    hook: impl RequestHook,
     max_connections: usize,
     stats: Arc<HttpStats>,
     mut stop: watch::Receiver<bool>,
@@ -109,6 +123,7 @@ async fn accept(
         configure(&stream);
         let client = Arc::new(Client {
             service: service.clone(),
+            hook: hook.clone(),
             address: address.ip(),
             is_spare,
             place: place.clone(),
@@ -148,8 +163,9 @@ async fn accept(
 }
 
 /// The service for one client's connection.
-struct Client {
+struct Client<H> {
     service: Router,
+    hook: H,
     address: IpAddr,
     is_spare: bool,
     place: Arc<Place>,
@@ -158,13 +174,15 @@ struct Client {
     stats: Arc<HttpStats>,
 }
 
-impl Client {
+impl<H: RequestHook> Client<H> {
     async fn answer(
         self: Arc<Self>,
         mut request: Request<Incoming>,
     ) -> Result<Response<AnswerBody>, Infallible> {
         request.extensions_mut().insert(ClientAddress(self.address));
-        let answer = self.route(request).await?;
+        let finish = self.hook.begin(request.method(), request.uri().path());
+        let mut answer = self.route(request).await?;
+        finish(&mut answer);
         Ok(answer.map(|body| AnswerBody::new(body, self.place.clone(), self.stats.clone())))
     }
 

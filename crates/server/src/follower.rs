@@ -17,6 +17,7 @@ use std::{
 
 use jurat_crypto::{Digest, NetworkId, Seed};
 use jurat_engine::{FollowingStatus, Receipts};
+use jurat_http::internal::serve_with;
 use jurat_http::{Bodies, HttpStats};
 use jurat_log::{Origin, TreeSize};
 use jurat_member::Member;
@@ -118,7 +119,14 @@ pub async fn run_follower(
     let mut copy_task = tokio::spawn(copying);
     let (router, stats) = (routes::router(following.clone()), following.http_stats.clone());
     let max_connections = config.http.max_connections;
-    let http_task = tokio::spawn(jurat_http::serve(http_listener, router, max_connections, stats, stopped));
+    let http_task = tokio::spawn(serve_with(
+        http_listener,
+        router,
+        crate::http::cors::AllowReads,
+        max_connections,
+        stats,
+        stopped,
+    ));
     info!(name = %following.name, log = %following.origin, http = %listening.http, "follower runs");
     ready(listening);
     let copied = tokio::select! {

@@ -115,10 +115,8 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
     let routes = routes().into_iter();
     routes
         .fold(Router::new(), |router, (path, methods)| router.route(path, methods))
-        .route_layer(axum::middleware::from_fn_with_state(shared.clone(), request_metrics::time))
         .fallback(read::not_found)
         .method_not_allowed_fallback(read::wrong_method)
-        .layer(axum::middleware::from_fn(cors::allow_reads))
         .with_state(shared)
 }
 
@@ -133,7 +131,6 @@ pub(crate) fn mirror_router(mirrors: Mirrors) -> Router {
         .route("/metrics", get(mirror_metrics::metrics))
         .fallback(mirrors::not_found)
         .method_not_allowed_fallback(read::wrong_method)
-        .layer(axum::middleware::from_fn(cors::allow_reads))
         .with_state(mirrors)
 }
 

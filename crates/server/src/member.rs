@@ -5,6 +5,7 @@ use std::sync::Arc;
 use jurat_client::outgoing::Outgoing;
 use jurat_crypto::KeyUse;
 use jurat_engine::{Clock, Cosigners, Engine, Setup, Timeouts};
+use jurat_http::internal::serve_with;
 use jurat_http::{HttpStats, OwnCouncil};
 use jurat_log::TreeSize;
 use jurat_store::{BulletinStore, LogStore, StdFs};
@@ -89,6 +90,7 @@ pub async fn run(
     };
     let stats = Arc::<HttpStats>::default();
     let council = Arc::new(OwnCouncil::new(member.clone(), timeouts, stats.clone()));
+    let requests = http::request_metrics::RequestMetrics::new();
     let router = http::router(Arc::new(Shared {
         witness: NodeWitness::new(
             witness_named(own.cosign.name().clone(), &seed),
@@ -111,7 +113,7 @@ pub async fn run(
         bulletins: bulletins.clone(),
         bulletin_turns: http::bulletin_turns(),
         http_stats: stats.clone(),
-        requests: http::request_metrics::RequestMetrics::new(),
+        requests: requests.clone(),
     }));
 
     let peer = local_address(&peer_listener)?;
@@ -134,7 +136,8 @@ pub async fn run(
     let mirror_task = tokio::spawn(mirrors.run(stopped.clone()));
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
     let max_connections = config.http.max_connections;
-    let http_task = tokio::spawn(jurat_http::serve(http_listener, router, max_connections, stats, stopped));
+    let http_task =
+        tokio::spawn(serve_with(http_listener, router, requests, max_connections, stats, stopped));
     info!(name = %own.name, http = %listening.http, %peer, network = %genesis.network(), "node runs");
     ready(listening);
     let outcome = engine.run(peer_listener, bulletins.clone(), stop).await;

@@ -6,6 +6,7 @@ use std::{
     sync::Arc,
 };
 
+use jurat_http::internal::serve_with;
 use jurat_store::DiskError;
 use tokio::{runtime::Handle, sync::watch};
 use tracing::info;
@@ -31,8 +32,14 @@ pub async fn serve_mirrors(
     let (stop_tasks, stopped) = watch::channel(false);
     let mirror_task = tokio::spawn(mirrors.clone().run(stopped.clone()));
     let router = http::mirror_router(mirrors);
-    let http_task =
-        tokio::spawn(jurat_http::serve(listener, router, max_connections, Arc::default(), stopped));
+    let http_task = tokio::spawn(serve_with(
+        listener,
+        router,
+        http::cors::AllowReads,
+        max_connections,
+        Arc::default(),
+        stopped,
+    ));
     info!(http = %address, "mirror runs");
     let _ = stop.changed().await;
     let _ = stop_tasks.send(true);

@@ -16,7 +16,7 @@ use jurat_log::TileCoord;
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 
 use crate::http::{
-    LogView, attestations, cors, council, intake::Intake, metrics, mirror_metrics::MirrorMetrics, mirrors,
+    LogView, attestations, council, intake::Intake, metrics, mirror_metrics::MirrorMetrics, mirrors,
     operations, pages, publish_metrics::PublishMetrics, read, records, search, subjects, witness,
 };
 use crate::{follower::Following, mirror::Mirrors, pages::PageSettings, witness::NodeWitness};
@@ -72,7 +72,6 @@ pub(crate) fn router(following: Arc<Following>) -> Router {
         .route("/openapi.json", get(read::openapi))
         .fallback(not_found)
         .method_not_allowed_fallback(read::wrong_method)
-        .layer(axum::middleware::from_fn(cors::allow_reads))
         .with_state(following)
 }
 

@@ -1,19 +1,16 @@
 //! The time that a member takes for answering requests about its log.
 
-use std::{sync::Arc, time::Instant};
+use std::time::Instant;
 
-use axum::{
-    extract::{Request, State},
-    middleware::Next,
-    response::Response,
-};
+use axum::{http::Method, response::Response};
 use jurat_engine::internal::seconds_histogram;
+use jurat_http::internal::RequestHook;
 use prometheus_client::{
     metrics::{family::Family, histogram::Histogram},
     registry::Registry,
 };
 
-use super::Shared;
+use super::cors::AllowReads;
 
 /// Prefixes of the timed paths. Anybody may read the metrics, so those must not show that a source wrote or fetched
 /// an answer.
@@ -30,7 +27,7 @@ const TIMED: [&str; 9] = [
 ];
 
 /// Histograms by route, with reads and writes apart.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct RequestMetrics(Family<[(&'static str, &'static str); 2], Histogram>);
 
 impl RequestMetrics {
@@ -47,16 +44,21 @@ impl RequestMetrics {
     }
 }
 
-/// Middleware that times a request.
-pub(super) async fn time(State(shared): State<Arc<Shared>>, request: Request, next: Next) -> Response {
-    let route = TIMED.into_iter().find(|route| request.uri().path().starts_with(route));
-    let access = if request.method().is_safe() { "read" } else { "write" };
-    let began = Instant::now();
+/// Times a request, and [lets other sites read](AllowReads) its answer.
+impl RequestHook for RequestMetrics {
+    fn begin(&self, method: &Method, path: &str) -> impl FnOnce(&mut Response) + Send + use<> {
+        let route = TIMED.into_iter().find(|route| path.starts_with(route));
+        let access = if method.is_safe() { "read" } else { "write" };
+        let histogram =
+            route.map(|route| self.0.get_or_create_owned(&[("route", route), ("access", access)]));
+        let allow = AllowReads.begin(method, path);
 
-    let response = next.run(request).await;
-    if let Some(route) = route {
-        let labels = [("route", route), ("access", access)];
-        shared.requests.0.get_or_create(&labels).observe(began.elapsed().as_secs_f64());
+        let began = Instant::now();
+        move |response: &mut Response| {
+            allow(response);
+            if let Some(histogram) = histogram {
+                histogram.observe(began.elapsed().as_secs_f64());
+            }
+        }
     }
-    response
 }
