@@ -325,6 +325,7 @@ impl Links {
         let Some(version) = self.agree(&mut sender, &mut receiver, role, &peer).await else { return };
         let link = self.next_link.fetch_add(1, Ordering::Relaxed);
         outbox.open(link, version);
+        let open = OpenLink { links: self, member, outbox, link };
         self.counters.established.add();
         if self.may_tell() {
             info!(member = %name, protocol = %version, "link up");
@@ -349,9 +350,7 @@ impl Links {
         if self.may_tell() {
             info!(member = %name, reason = ended, "link down");
         }
-        // If a newer link has replaced this one, the member is still connected.
-        if outbox.close(link) {
-            self.bulletins.linked(member, false);
+        if open.close() {
             let _ = self.events.send((Event::Down(member), None)).await;
         }
     }
@@ -427,6 +426,34 @@ impl Links {
             if self.events.send((Event::Frame(member, frame), room)).await.is_err() {
                 return "the node stops";
             }
+        }
+    }
+}
+
+/// An established link. It is closed even if its task is aborted, or else nobody would dial the member again.
+struct OpenLink<'a> {
+    links: &'a Links,
+    member: ReplicaId,
+    outbox: &'a Outbox,
+    link: u64,
+}
+
+impl OpenLink<'_> {
+    /// Returns true if this disconnected the member. A newer link may have replaced this one.
+    fn close(&self) -> bool {
+        let was_open = self.outbox.close(self.link);
+        if was_open {
+            self.links.bulletins.linked(self.member, false);
+        }
+        was_open
+    }
+}
+
+impl Drop for OpenLink<'_> {
+    fn drop(&mut self) {
+        if self.close() {
+            // With a full queue, the core takes the member for silent until the next link.
+            let _ = self.links.events.try_send((Event::Down(self.member), None));
         }
     }
 }
