@@ -13,7 +13,8 @@ use crate::{
 const HOST: &str = "x86_64-unknown-linux-gnu";
 const LINUX_ON_ARM: Platform = Platform { target: "aarch64-unknown-linux-gnu", conda_rust: "1.94.0" };
 /// Platforms whose linkers and system libraries Linux lacks.
-const TYPE_CHECKED: [Platform; 2] = [
+const TYPE_CHECKED: [Platform; 3] = [
+    Platform { target: "x86_64-apple-darwin", conda_rust: "1.94.0" },
     Platform { target: "x86_64-pc-windows-msvc", conda_rust: "1.96.0" },
     Platform { target: "aarch64-apple-darwin", conda_rust: "1.96.0" },
 ];
