@@ -7,7 +7,13 @@ use std::path::PathBuf;
 use clap::Args;
 use serde::Serialize;
 
-use super::{Failure, council, mirror::RuleArguments, names, output::Output};
+use super::{
+    Failure, council,
+    mirror::RuleArguments,
+    names,
+    output::Output,
+    writers::{self, WriterArguments},
+};
 
 /// Make a node that keeps a log alone, or one that follows the log of a council
 #[derive(Debug, Args)]
@@ -31,13 +37,15 @@ pub(super) struct Arguments {
     origin: Option<String>,
     /// Follow the log that is read at this URL, and pass submissions on to it; several if repeated. Takes
     /// --policy or --council
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", conflicts_with_all = writers::FLAGS)]
     follow: Vec<String>,
     #[command(flatten)]
     rules: RuleArguments,
     /// Listen on this port and the next [default: free ones]
     #[arg(long, value_name = "PORT")]
     base_port: Option<u16>,
+    #[command(flatten)]
+    writers: WriterArguments,
 }
 
 /// The new node, as `--json` prints it.
@@ -60,7 +68,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             "--policy and --council are for a node that follows: name the log's URL with --follow".into(),
         ));
     }
-    let founded = council::found_alone(dir, name, origin.clone(), *base_port)?;
+    let founded = council::found_alone(dir, name, origin.clone(), *base_port, arguments.writers.clone())?;
     let council::Founded { origin, policy, members } = founded;
     let Some(node) = members.into_iter().next() else { return Ok(()) };
     let made = Made { origin, policy, node };

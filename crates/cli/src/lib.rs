@@ -59,6 +59,7 @@ mod vkey;
 mod withdraw;
 mod withdrawal;
 mod witness;
+mod writers;
 
 use std::{
     io::{self, Write},

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use jurat_client::registry_json::{FederationShown, Query};
-use jurat_crypto::VerifyingKey;
+use jurat_crypto::{SignatureType, VerifyingKey, Vkey};
 use jurat_trust::{Operation, OrderedTime};
 
 use crate::{
@@ -33,7 +33,7 @@ pub(super) struct Arguments {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let Arguments { stolen_since, ask } = arguments;
-    let key = ask.only_key()?;
+    let (name, key) = ask.only_key()?;
     match (ask.require_fourth_rules("a key's revocation of itself"), ask.client()?) {
         (Err(Failure::False(reason)), _) if ask.sign_only.is_some() => output.complain(&reason),
         (Err(failure), _) => return Err(failure),
@@ -43,7 +43,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         (Ok(()), _) => {}
     }
 
-    let operation = Operation::self_revocation(key.verifying_key(), *stolen_since);
+    let attestor = Vkey::new(name, SignatureType::Ed25519, key.verifying_key());
+    let operation = Operation::self_revocation_of(&attestor, *stolen_since);
     ask.sign_and_deliver(operation.map_err(Failure::unreachable)?, &key, output)
 }
 

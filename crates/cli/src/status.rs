@@ -31,7 +31,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             let upkeep = crate::registry::upkeep(&client).await;
             let notes: String =
                 upkeep.iter().map(|(found, advice)| format!("\nnote: {found}; {advice}")).collect();
-            output.result(&status, || describe(&status) + &notes);
+            let writers = crate::writers::fetch(&client).await.map(crate::writers::describe);
+            let writers = writers.map_or_else(String::new, |writers| format!("\n  writers    {writers}"));
+            output.result(&status, || describe(&status) + &writers + &notes);
             output.written()?;
             if !arguments.watch {
                 return Ok(());

@@ -2,6 +2,7 @@
 
 mod error;
 mod lines;
+mod payment;
 mod receipt;
 
 use std::{fmt, net::SocketAddr, time::Duration};
@@ -28,7 +29,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A client of a node over HTTP. Clones share their connections.
 ///
-/// It follows redirects, repeats requests while the node is busy, and turns to another node if it knows one.
+/// It follows redirects, repeats requests while the node is busy, and turns to another node if it knows one. It
+/// pays the hashcash that a node asks for a submission.
 #[derive(Debug, Clone)]
 pub struct Client {
     outgoing: Outgoing,
@@ -46,6 +48,7 @@ pub struct Answer {
 }
 
 /// A request that can be sent to any node.
+#[derive(Clone)]
 struct Question<'a> {
     path: &'a str,
     /// Type and content of a POST.
@@ -139,7 +142,7 @@ impl Client {
 
     /// Sends a POST request to a path of the node's interface.
     pub async fn post(&self, path: &str, content_type: &str, body: Vec<u8>) -> Result<Answer, ClientError> {
-        self.ask(Question::post(path, content_type, body)).await
+        self.ask_and_pay(Question::post(path, content_type, body)).await
     }
 
     /// Like [`post`](Self::post), for long answers. The time limit covers sending the request and waiting. It starts anew
@@ -162,7 +165,12 @@ impl Client {
         body: Vec<u8>,
         is_complete: fn(&[u8]) -> bool,
     ) -> Result<Answer, ClientError> {
-        self.ask(Question { is_patient: true, is_complete, ..Question::post(path, content_type, body) }).await
+        self.ask_and_pay(Question {
+            is_patient: true,
+            is_complete,
+            ..Question::post(path, content_type, body)
+        })
+        .await
     }
 
     /// Returns the lines of a streamed answer, such as that of `/api/v1/events`.

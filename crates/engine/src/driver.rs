@@ -205,6 +205,9 @@ impl Driver {
 
     /// Passes on a link's event, unless its sender has used up its share of the driver's time.
     fn feed_event(&mut self, now: Now, event: Event) {
+        if self.shared.entrance.ignores(&event) {
+            return;
+        }
         let Some(member) = TimeShares::payer(&event) else { return self.core.step(now, event) };
         let began = self.started.elapsed();
         if self.state.shares.is_used_up(member, began) {
@@ -330,6 +333,7 @@ impl Driver {
     }
 
     fn apply_effects(&mut self) -> Result<(), Stopped> {
+        self.shared.entrance.update(&mut self.core);
         let effects = self.core.take_effects();
         self.state.stages.observe(&effects, &self.shared.histograms);
         let Effects {

@@ -19,6 +19,7 @@ use crate::{
     disk_threads::{DiskThreads, start_disk_threads},
     driver::{Driver, LoopState, QueuedEvent},
     driver_thread::DriverThread,
+    entrance::Entrance,
     evidence::EvidenceKeeper,
     link::{Addresses, Identity, Links},
 };
@@ -102,6 +103,7 @@ impl Engine {
             journal_stats: Arc::default(),
             evidence_stats: keeper.stats().clone(),
             link_counters: Arc::default(),
+            entrance: Entrance::new(&core, dir.path().into()),
             requests,
             back,
             checks,

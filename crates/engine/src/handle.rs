@@ -17,6 +17,7 @@ use crate::{
     admission::Admission,
     checker::Job,
     driver::{DateRequest, DiskReport, Request},
+    entrance::Entrance,
     histograms::Histograms,
     waiters::Waiters,
 };
@@ -45,6 +46,9 @@ pub struct Handle {
     pub evidence_stats: Arc<EvidenceStats>,
     /// Counters of events on links.
     pub link_counters: Arc<LinkCounters>,
+    /// The terms and the room for new entries.
+    #[doc(hidden)]
+    pub entrance: Entrance,
     pub(crate) requests: mpsc::Sender<Request>,
     pub(crate) back: mpsc::UnboundedSender<DiskReport>,
     pub(crate) checks: mpsc::Sender<Job>,

@@ -9,7 +9,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_log::{LeafIndex, SubjectRoot, TreeSize, UnixMillis};
+use jurat_log::{LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis};
 use jurat_member::{Appended, CheckedEntry, Core, EntryBytes, Ledger, LedgerError, StateToStore};
 use jurat_store::{Batch, FlushPlan, LogEntry, LogError, LogReader, LogStore};
 use jurat_trust::internal::Revision;
@@ -112,6 +112,13 @@ fn as_submitted(bytes: Arc<[u8]>) -> EntryBytes {
     })
 }
 
+/// Returns the first entries with a search term. Admission can do without those that can't be read.
+pub(crate) fn entries_with(reader: &LogReader, term: SearchTerm, limit: usize) -> Vec<EntryBytes> {
+    let found =
+        LeafIndex::new(0).ok().and_then(|first| reader.find(term, first, limit).map_err(ledger_error).ok());
+    found.into_iter().flatten().filter_map(|index| reader.entry(index).ok()).map(EntryBytes).collect()
+}
+
 impl Ledger for StoredLedger {
     fn head(&self) -> (TreeSize, Digest) {
         let head = self.reader.head();
@@ -138,6 +145,10 @@ impl Ledger for StoredLedger {
         let Some(index) = self.index_of(leaf)? else { return Ok(None) };
         let bytes = self.reader.entry(index).map_err(ledger_error)?;
         Ok(Some(as_submitted(bytes)))
+    }
+
+    fn entries_with(&self, term: SearchTerm, limit: usize) -> Vec<EntryBytes> {
+        entries_with(&self.reader, term, limit)
     }
 
     fn append(

@@ -5,10 +5,12 @@ mod attestors;
 mod checker;
 mod clock;
 mod commitments;
+mod disk_space;
 mod disk_threads;
 mod driver;
 mod driver_thread;
 mod engine;
+mod entrance;
 mod evidence;
 mod flush_pace;
 mod handle;
@@ -20,6 +22,7 @@ mod proven_entry;
 mod receipts;
 mod recovery;
 mod registry_view;
+mod screening;
 mod status;
 mod submission;
 mod time_shares;
@@ -53,6 +56,8 @@ pub use version::{name_build, version};
 pub mod internal {
     pub use crate::{
         checker::{Batcher, Demand},
+        disk_space::DiskSpace,
+        entrance::Entrance,
         histograms::{register_histograms, seconds_histogram},
     };
 }

@@ -4,7 +4,8 @@ use std::{sync::atomic::Ordering, time::Duration};
 
 use jurat_crypto::Digest;
 use jurat_log::{Entry, is_attestation};
-use jurat_member::{EntryBytes, EntryRefusal, OrderRefusal};
+use jurat_member::{EntryBytes, EntryRefusal, OrderRefusal, internal::Denial};
+use jurat_trust::Rejection;
 use smallvec::SmallVec;
 use tokio::{
     sync::oneshot,
@@ -16,6 +17,7 @@ use crate::{
     admission::Refusals,
     checker::{Asker, Job},
     driver::Request,
+    screening::{Passage, paid_by},
 };
 
 /// Interval at which a waiting client checks whether the council still has its quorum.
@@ -67,6 +69,7 @@ pub enum SubmitError {
 /// The state of one submitted entry.
 enum Taken {
     Done(Outcome),
+    Denied(Denial),
     /// The receiver is notified once the entry is certified.
     Waiting(Digest, oneshot::Receiver<()>),
 }
@@ -102,12 +105,30 @@ impl Handle {
         entries: Vec<EntryBytes>,
         wait: Option<Timeouts>,
     ) -> Result<Vec<Outcome>, SubmitError> {
+        let futile = |denial| match denial {
+            Denial::Growth(rejection) => Outcome::Futile((*rejection).into()),
+            _ => Outcome::Futile(Rejection::Full("entries of this writer").into()),
+        };
+        let outcomes = self.submit_stamped(entries, wait, None).await?;
+        Ok(outcomes.into_iter().map(|outcome| outcome.unwrap_or_else(futile)).collect())
+    }
+
+    /// Like [`submit`](Self::submit), with the nonce of the request's stamp, and with the reasons of admission.
+    #[doc(hidden)]
+    pub async fn submit_stamped(
+        &self,
+        entries: Vec<EntryBytes>,
+        wait: Option<Timeouts>,
+        stamp: Option<u64>,
+    ) -> Result<Vec<Result<Outcome, Denial>>, SubmitError> {
         let began = Instant::now();
+        let leaves = jurat_log::leaf_hashes(&entries);
+        let paid = stamp.map_or(0, |nonce| paid_by(nonce, &leaves));
         // Allocations held until the receipt miss the allocator's fast path, so a single entry is stored inline.
         let mut taken = SmallVec::<[_; 1]>::with_capacity(entries.len());
         let mut places = SmallVec::<[_; 1]>::with_capacity(entries.len());
         let mut new = Vec::with_capacity(entries.len());
-        for (place, (leaf, entry)) in jurat_log::leaf_hashes(&entries).into_iter().zip(entries).enumerate() {
+        for (place, (leaf, entry)) in leaves.into_iter().zip(entries).enumerate() {
             // Register before looking, since the entry may be executed or certified in between.
             let executed = self.waiters.wait_for(leaf);
             taken.push(match self.reader.index_of(&leaf).map_err(NoReceipt::from)? {
@@ -131,7 +152,14 @@ impl Handle {
 
         let mut has_admitted = false;
         if !new.is_empty() {
-            let refusals = self.pass_on(new).await?;
+            self.require_room()?;
+            let Passage { entries, denials, under_way: _under_way } = self.screen(new, paid).await?;
+            for (position, denial) in denials {
+                taken[places[position]] = Taken::Denied(denial);
+            }
+            places.retain(|place| !matches!(taken[*place], Taken::Denied(_)));
+
+            let refusals = self.pass_on(entries).await?;
             has_admitted = refusals.len() < places.len();
             self.accepted.fetch_add((places.len() - refusals.len()) as u64, Ordering::Relaxed);
             for (position, refusal) in refusals {
@@ -144,9 +172,12 @@ impl Handle {
         let mut outcomes = Vec::with_capacity(taken.len());
         for taken in taken {
             outcomes.push(match (taken, &mut deadlines) {
-                (Taken::Done(outcome), _) => outcome,
-                (Taken::Waiting(leaf, _), None) => Outcome::Accepted(leaf),
-                (Taken::Waiting(leaf, done), Some(deadlines)) => self.receipt(leaf, done, deadlines).await?,
+                (Taken::Done(outcome), _) => Ok(outcome),
+                (Taken::Denied(denial), _) => Err(denial),
+                (Taken::Waiting(leaf, _), None) => Ok(Outcome::Accepted(leaf)),
+                (Taken::Waiting(leaf, done), Some(deadlines)) => {
+                    self.receipt(leaf, done, began, deadlines).await?
+                }
             });
         }
         if has_admitted && wait.is_some() {
@@ -154,22 +185,43 @@ impl Handle {
         }
 
         // A certified entry is durable at a quorum, so only the others need a sync of their own.
-        if outcomes.iter().any(|outcome| matches!(outcome, Outcome::Accepted(_) | Outcome::Late(..))) {
+        if outcomes
+            .iter()
+            .flatten()
+            .any(|outcome| matches!(outcome, Outcome::Accepted(_) | Outcome::Late(..)))
+        {
             let (ack, durable) = oneshot::channel();
             self.requests.send(Request::Submit(Vec::new(), Some(ack))).await.map_err(|_| Stopping)?;
             durable.await.map_err(|_| Stopping)?;
+            self.note_denials(&mut outcomes, began);
         }
         Ok(outcomes)
     }
 
-    /// Checks new entries, and passes the admitted ones to the core.
-    async fn pass_on(&self, entries: Vec<EntryBytes>) -> Result<Refusals, SubmitError> {
+    /// Corrects the outcomes of entries that passed the screening, and that the core then refused.
+    fn note_denials(&self, outcomes: &mut [Result<Outcome, Denial>], submitted: Instant) {
+        for outcome in outcomes {
+            if let Ok(Outcome::Accepted(leaf) | Outcome::Late(leaf, _)) = outcome
+                && let Some(denial) = self.entrance.denial_of(leaf, submitted)
+            {
+                *outcome = Err(denial);
+            }
+        }
+    }
+
+    /// Checks that this node takes new entries.
+    fn require_room(&self) -> Result<(), SubmitError> {
         let detail = self.detail();
         if let Some(reason) = detail.no_member() {
             return Err(SubmitError::NotAMember(reason));
         }
-        if !detail.accepts_entries {
-            return Err(SubmitError::Overloaded);
+        if detail.accepts_entries { Ok(()) } else { Err(SubmitError::Overloaded) }
+    }
+
+    /// Checks new entries, and passes the admitted ones to the core.
+    async fn pass_on(&self, entries: Vec<EntryBytes>) -> Result<Refusals, SubmitError> {
+        if entries.is_empty() {
+            return Ok(Refusals::new());
         }
         if entries.iter().any(is_operation) {
             return Ok(self.pass_on_operations(entries).await?);
@@ -202,12 +254,16 @@ impl Handle {
         &self,
         leaf: Digest,
         mut done: oneshot::Receiver<()>,
+        submitted: Instant,
         deadlines: &mut Deadlines,
-    ) -> Result<Outcome, SubmitError> {
+    ) -> Result<Result<Outcome, Denial>, SubmitError> {
         loop {
             deadlines.wait_for(&mut done).await;
             if let Some(receipt) = self.receipts.prove_leaf(&leaf)? {
-                return Ok(Outcome::Certified(leaf, receipt));
+                return Ok(Ok(Outcome::Certified(leaf, receipt)));
+            }
+            if let Some(denial) = self.entrance.denial_of(&leaf, submitted) {
+                return Ok(Err(denial));
             }
             if self.requests.is_closed() {
                 return Err(Stopping.into());
@@ -217,12 +273,12 @@ impl Handle {
                 None => deadlines.no_quorum_since = None,
                 Some(reason) => {
                     if now >= *deadlines.no_quorum_since.get_or_insert(now) + deadlines.no_quorum {
-                        return Ok(Outcome::Late(leaf, reason));
+                        return Ok(Ok(Outcome::Late(leaf, reason)));
                     }
                 }
             }
             if now >= deadlines.receipt {
-                return Ok(Outcome::Late(leaf, detail.why_late()));
+                return Ok(Ok(Outcome::Late(leaf, detail.why_late())));
             }
             deadlines.next_look = (now + LOOK_AGAIN).min(deadlines.receipt);
             if done.is_terminated() {

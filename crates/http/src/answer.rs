@@ -3,7 +3,7 @@
 use axum::{
     Json,
     body::Body,
-    http::{HeaderValue, StatusCode, header},
+    http::{HeaderName, HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
 };
 use jurat_crypto::Digest;
@@ -39,6 +39,15 @@ fn serialize_proven<S: Serializer>(proven: &ProvenEntry, serializer: S) -> Resul
 }
 
 impl Answer {
+    /// Returns the header with the longest wait that one of these answers asks for.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn retry_after(answers: &[Self]) -> Option<[(HeaderName, HeaderValue); 1]> {
+        let wait =
+            |answer: &Self| if let Self::Refused { error } = answer { error.retry_after } else { None };
+        answers.iter().filter_map(wait).max().map(|seconds| [(header::RETRY_AFTER, seconds.into())])
+    }
+
     /// Returns the size in bytes to reserve for the answer's JSON.
     fn room(&self) -> usize {
         if let Self::Proven(proven) = self { proven.json_len() } else { 0 }
@@ -71,11 +80,12 @@ pub(crate) fn single_response(answers: Vec<Answer>) -> Response {
 pub(crate) fn ndjson_response(answers: Vec<Answer>) -> Response {
     const NDJSON: HeaderValue = HeaderValue::from_static("application/x-ndjson");
     let mut body = String::with_capacity(answers.iter().map(Answer::room).sum());
+    let retry_after = Answer::retry_after(&answers);
     for answer in answers {
         answer.write_json(&mut body);
         body.push('\n');
     }
-    ([(header::CONTENT_TYPE, NDJSON)], Body::from(body)).into_response()
+    ([(header::CONTENT_TYPE, NDJSON)], retry_after, Body::from(body)).into_response()
 }
 
 /// Returns the receipt or the refusal of an entry, once it is certified. `why` returns the reason for a refusal,

@@ -16,7 +16,7 @@ use crate::{
     BoxFuture, Destination, Problem,
     answer::{ndjson_response, single_response},
     has_media_type,
-    submission::wait_of,
+    submission::{SubmitOptions, options_of},
 };
 
 /// Media type of a body with an envelope on each line.
@@ -35,7 +35,7 @@ pub fn submit_attestations(destination: Arc<dyn Destination>, request: Request) 
 
 async fn submit(destination: Arc<dyn Destination>, request: Request) -> Result<Response, Problem> {
     let (parts, body) = request.into_parts();
-    let wait = wait_of(&parts.uri)?;
+    let SubmitOptions { wait, stamp } = options_of(&parts.uri)?;
     let (body, room) = destination.bodies().read(&parts, body).await?;
     let is_ndjson = has_media_type(&parts.headers, NDJSON);
     // The header is a part of the connection's buffer, which would otherwise stay in memory until the answer.
@@ -46,7 +46,7 @@ async fn submit(destination: Arc<dyn Destination>, request: Request) -> Result<R
         room.take(
             parsed.iter().map(|line| if line.is_ok() { BYTES_PER_ENTRY } else { BYTES_PER_REFUSAL }).sum(),
         )?;
-        let answers = destination.submit(parsed, wait).await?;
+        let answers = destination.submit_stamped(parsed, wait, stamp).await?;
         Ok(if is_ndjson { ndjson_response(answers) } else { single_response(answers) })
     })
     .await

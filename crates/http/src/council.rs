@@ -4,7 +4,7 @@ use std::sync::{Arc, atomic::Ordering::Relaxed};
 
 use axum::http::StatusCode;
 use jurat_engine::{Handle, Outcome, SubmitError, Timeouts};
-use jurat_member::EntryBytes;
+use jurat_member::{EntryBytes, internal::Denial};
 
 use crate::{Answer, Bodies, BoxFuture, Destination, HttpStats, Problem, Wait, refusals};
 
@@ -74,6 +74,15 @@ impl Destination for OwnCouncil {
         parsed: Vec<Result<EntryBytes, Problem>>,
         wait: Option<Wait>,
     ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
+        self.submit_stamped(parsed, wait, None)
+    }
+
+    fn submit_stamped(
+        self: Arc<Self>,
+        parsed: Vec<Result<EntryBytes, Problem>>,
+        wait: Option<Wait>,
+        stamp: Option<u64>,
+    ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
         Box::pin(async move {
             // The lines are taken apart, so that their list is freed before the wait for receipts.
             let (count, mut entries, mut malformed) =
@@ -84,12 +93,23 @@ impl Destination for OwnCouncil {
                     Err(problem) => malformed.push((place, problem)),
                 }
             }
-            let outcomes = self.member.submit(entries, wait.map(|Wait::Receipt| self.timeouts)).await;
+            let outcomes =
+                self.member.submit_stamped(entries, wait.map(|Wait::Receipt| self.timeouts), stamp).await;
             let mut outcomes = outcomes.map_err(|error| self.problem(&error))?.into_iter();
+            // A stamp covers the whole request.
+            if let Some(Err(unpaid)) =
+                outcomes.as_slice().iter().find(|outcome| matches!(outcome, Err(Denial::Unpaid(_))))
+            {
+                return Err(refusals::of_denial(unpaid));
+            }
+
             let (mut malformed, mut answers) = (malformed.into_iter().peekable(), Vec::with_capacity(count));
             answers.extend((0..count).filter_map(|place| match malformed.next_if(|(at, _)| *at == place) {
                 Some((_, problem)) => Some(self.refuse(problem)),
-                None => Some(self.answer(outcomes.next()?, wait)),
+                None => Some(match outcomes.next()? {
+                    Ok(outcome) => self.answer(outcome, wait),
+                    Err(denial) => self.refuse(refusals::of_denial(&denial)),
+                }),
             }));
             Ok(answers)
         })

@@ -72,6 +72,13 @@ impl Problem {
         self
     }
 
+    /// Returns true if only this writer has to wait, while the node serves others.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_about_writer(&self) -> bool {
+        matches!(&*self.title, "allowance used up" | "no room for strangers")
+    }
+
     /// Creates the answer to an internal error, such as an unreadable log. The caller can't do anything about
     /// it.
     pub fn internal(error: &dyn std::fmt::Display) -> Self {

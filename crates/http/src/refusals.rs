@@ -3,9 +3,32 @@
 use axum::http::StatusCode;
 use jurat_engine::ReceiptAnswer;
 use jurat_log::{Attestation, EntryError, StatementError, validate_attestation};
-use jurat_member::{EntryRefusal, OrderRefusal};
+use jurat_member::{EntryRefusal, OrderRefusal, internal::Denial};
 
 use super::problem::Problem;
+
+/// Time after which a node that lacked room on its disk is worth asking again, in seconds.
+const DISK_RETRY: u32 = 300;
+
+/// Describes an entry that admission turned away.
+pub(super) fn of_denial(denial: &Denial) -> Problem {
+    let problem = |status, title| Problem::new(status, title, denial.to_string());
+    match denial {
+        Denial::UnknownKey | Denial::UnknownFederation | Denial::Renamed => {
+            problem(StatusCode::FORBIDDEN, "not a known writer")
+        }
+        Denial::FreeText => problem(StatusCode::FORBIDDEN, "no free text"),
+        Denial::AboveAllowance => problem(StatusCode::FORBIDDEN, "above the allowance"),
+        Denial::Spent { wait, .. } => problem(StatusCode::TOO_MANY_REQUESTS, "allowance used up")
+            .retry_after(u32::try_from(wait.as_secs() + 1).unwrap_or(u32::MAX)),
+        Denial::Unpaid(price) => problem(StatusCode::PAYMENT_REQUIRED, "stamp needed").price(*price),
+        Denial::Growth(rejection) => of_order(&(**rejection).clone().into()),
+        Denial::DiskLow => {
+            problem(StatusCode::SERVICE_UNAVAILABLE, "no room for strangers").retry_after(DISK_RETRY)
+        }
+        Denial::DiskFull => problem(StatusCode::SERVICE_UNAVAILABLE, "disk full").retry_after(DISK_RETRY),
+    }
+}
 
 /// Describes an entry that failed a check.
 pub(super) fn of_entry(refusal: &EntryRefusal) -> Problem {

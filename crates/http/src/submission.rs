@@ -26,6 +26,17 @@ pub trait Destination: Send + Sync {
         parsed: Vec<Result<EntryBytes, Problem>>,
         wait: Option<Wait>,
     ) -> BoxFuture<Result<Vec<Answer>, Problem>>;
+
+    /// Like [`submit`](Self::submit), with the nonce of the stamp that a node may ask of strangers.
+    fn submit_stamped(
+        self: Arc<Self>,
+        parsed: Vec<Result<EntryBytes, Problem>>,
+        wait: Option<Wait>,
+        stamp: Option<u64>,
+    ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
+        let _ = stamp;
+        self.submit(parsed, wait)
+    }
 }
 
 /// Counters of the HTTP interface.
@@ -44,8 +55,9 @@ pub struct HttpStats {
 /// Options of a submission.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct SubmitOptions {
-    wait: Option<Wait>,
+pub(crate) struct SubmitOptions {
+    pub(crate) wait: Option<Wait>,
+    pub(crate) stamp: Option<u64>,
 }
 
 /// The event for which a submission waits. Without one, the answer comes once the entries are durable on the node.
@@ -56,13 +68,13 @@ pub enum Wait {
     Receipt,
 }
 
-/// Returns the event for which a submission waits.
-pub(crate) fn wait_of(uri: &Uri) -> Result<Option<Wait>, Problem> {
+/// Returns the options of a submission.
+pub(crate) fn options_of(uri: &Uri) -> Result<SubmitOptions, Problem> {
     if uri.query() == Some("wait=receipt") {
-        return Ok(Some(Wait::Receipt));
+        return Ok(SubmitOptions { wait: Some(Wait::Receipt), stamp: None });
     }
     match Query::<SubmitOptions>::try_from_uri(uri) {
-        Ok(Query(options)) => Ok(options.wait),
+        Ok(Query(options)) => Ok(options),
         Err(error) => {
             Err(Problem::new(StatusCode::BAD_REQUEST, "unknown option", error.body_text()).field("wait"))
         }
@@ -77,10 +89,10 @@ pub async fn submit_one(
 ) -> Response {
     let taken = async {
         let (parts, body) = request.into_parts();
-        let wait = wait_of(&parts.uri)?;
+        let SubmitOptions { wait, stamp } = options_of(&parts.uri)?;
         let (body, _room) = destination.bodies().read(&parts, body).await?;
         let entry = entry_of(&parts.headers, body).await?;
-        destination.submit(vec![Ok(EntryBytes(entry.encode().into()))], wait).await
+        destination.submit_stamped(vec![Ok(EntryBytes(entry.encode().into()))], wait, stamp).await
     };
     taken.await.map(single_response).into_response()
 }

@@ -8,7 +8,7 @@ use jurat_bulletin::{Rules, WorkRules};
 use jurat_crypto::{Digest, KeyName, KeyUse, NetworkId, Seed, SignatureType, VerifyingKey, Vkey};
 use jurat_log::{CouncilMember, Origin, Policy, PolicyError, PolicyWord};
 use jurat_pbft::{Council, CouncilError, Epoch, MAX_MEMBERS, ReplicaId, quorum};
-use jurat_trust::{FederationId, Registry, RegistryRules, RulesVersion};
+use jurat_trust::{FederationId, Registry, RegistryRules, RulesVersion, internal::WriterPolicy};
 use serde::{Deserialize, Serialize};
 
 pub use work::{WorkError, WorkJson};
@@ -137,6 +137,8 @@ pub struct Genesis {
     members: Vec<Member>,
     work: WorkRules,
     registry_rules: RulesVersion,
+    /// The terms for writers, unless they are the default.
+    writers: Option<WriterPolicy>,
     network: NetworkId,
 }
 
@@ -151,6 +153,9 @@ struct GenesisFile {
     /// Version of the registry's rules; the first if missing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     registry_rules: Option<u8>,
+    /// The terms for writers; the log is open if they are missing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    writers: Option<WriterPolicy>,
 }
 
 impl TryFrom<GenesisFile> for Genesis {
@@ -159,7 +164,12 @@ impl TryFrom<GenesisFile> for Genesis {
     fn try_from(file: GenesisFile) -> Result<Self, GenesisError> {
         let origin = Origin::new(file.origin).map_err(|_| GenesisError::Origin)?;
         let work = file.work.map(|work| work.rules()).transpose()?.unwrap_or_default();
-        let genesis = Self::with_work(origin, file.members, work)?;
+        let genesis = Self { writers: file.writers, ..Self::with_work(origin, file.members, work)? };
+        let number = file.registry_rules.unwrap_or(RegistryRules::First.number());
+        if file.writers.is_some() && number < RulesVersion::FOURTH.number() {
+            return Err(GenesisError::RegistryRules(number));
+        }
+
         match file.registry_rules {
             None => Ok(genesis),
             // The first version must be omitted, so that the genesis has one spelling, as its network has one
@@ -177,7 +187,13 @@ impl From<Genesis> for GenesisFile {
         let work = Some(WorkJson::new(&genesis.work));
         let rules = genesis.registry_rules;
         let registry_rules = (rules.base() != RegistryRules::First).then(|| rules.number());
-        Self { origin: genesis.origin.as_str().to_owned(), members: genesis.members, work, registry_rules }
+        Self {
+            origin: genesis.origin.as_str().to_owned(),
+            members: genesis.members,
+            work,
+            registry_rules,
+            writers: genesis.writers,
+        }
     }
 }
 
@@ -196,6 +212,7 @@ impl Genesis {
             members,
             work,
             registry_rules: RegistryRules::First.into(),
+            writers: None,
         };
         genesis.check()?;
         genesis.network = genesis.derive_network();
@@ -218,6 +235,21 @@ impl Genesis {
     #[must_use]
     pub fn with_registry_rules(self, registry_rules: RegistryRules) -> Self {
         self.with_rules_version(registry_rules.into())
+    }
+
+    /// Sets the terms for writers, and the latest rules, which such terms need.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_writers(self, writers: WriterPolicy) -> Self {
+        let writers = (writers != WriterPolicy::default()).then_some(writers);
+        Self { writers, ..self }.with_rules_version(RulesVersion::LATEST)
+    }
+
+    /// The terms for writers with which the log begins.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn writers(&self) -> WriterPolicy {
+        self.writers.unwrap_or_default()
     }
 
     fn check(&self) -> Result<(), GenesisError> {
@@ -257,7 +289,7 @@ impl Genesis {
     /// bytes, big-endian) and the number of members (2). For each member follow its name (preceded by its
     /// length in 1 byte) and its link, vote, log and cosigning keys (32 each). Last come the rules for proofs
     /// of work, unless they are the default, and then `registry` and the version of its rules (1), unless
-    /// that is the first.
+    /// that is the first, and `writers` and their terms, if the genesis has some.
     fn derive_network(&self) -> NetworkId {
         let mut out = b"jurat/v1/genesis\n".to_vec();
         let short = |n: usize| u16::try_from(n).unwrap_or(u16::MAX).to_be_bytes();
@@ -277,6 +309,10 @@ impl Genesis {
         if self.registry_rules() != RegistryRules::First {
             out.extend_from_slice(b"registry");
             out.push(self.registry_rules.number());
+        }
+        if let Some(writers) = &self.writers {
+            out.extend_from_slice(b"writers");
+            writers.layout(&mut out);
         }
         NetworkId(Digest::of(&out))
     }
@@ -353,6 +389,7 @@ impl Genesis {
         let founders: Vec<_> = founders.collect::<Result<_, _>>()?;
         let name = self.members[0].name.clone();
         Registry::founded_with(self.registry_rules, self.network, founders)
+            .map(|registry| registry.with_writers(self.writers()))
             .map_err(|_| GenesisError::SameName(name))
     }
 }

@@ -1,7 +1,7 @@
 //! The interface to the log that the core appends to.
 
 use jurat_crypto::Digest;
-use jurat_log::{LeafIndex, SubjectRoot, TreeSize, UnixMillis};
+use jurat_log::{LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis};
 
 use super::{CheckedEntry, EntryBytes, LedgerError};
 
@@ -32,6 +32,13 @@ pub trait Ledger {
 
     /// Returns an entry in the form in which it was submitted, by its leaf hash as submitted.
     fn entry(&self, leaf: &Digest) -> Result<Option<EntryBytes>, LedgerError>;
+
+    /// Returns the first entries with a search term, up to a limit. Without this, a member can't tell that an envelope
+    /// is in the log under another name, or that the log has seen a key.
+    fn entries_with(&self, term: SearchTerm, limit: usize) -> Vec<EntryBytes> {
+        let _ = (term, limit);
+        Vec::new()
+    }
 
     /// Appends the entries of an executed sequence; the log must not contain them yet. `time` must never
     /// decrease. `record` is stored, and used to serve members that are behind.

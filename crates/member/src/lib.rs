@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 mod accusation;
+mod admission;
 mod allowance;
 mod bulletin_sender;
 mod checks;
@@ -69,5 +70,6 @@ pub use jurat_exchange::{
 /// Items for the other crates of this workspace. They may change in any version.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::admission::{Denial, Door, Screened, Search};
     pub use jurat_exchange::internal::{Extension, Route};
 }

@@ -1,5 +1,6 @@
 //! The state machine of one member, composed of consensus, log and registry.
 
+mod admitting;
 mod certifying;
 mod changing;
 mod copying;
@@ -7,6 +8,7 @@ mod entries;
 mod folding;
 mod housekeeping;
 mod intake;
+mod metering;
 mod ordering;
 mod refresh;
 mod supply;
@@ -24,6 +26,7 @@ use jurat_trust::Registry;
 
 use super::{
     BulletinMessage, CouncilHistory, Effects, Event, Frame, Genesis, Halt, Ledger, Limits, ProtocolVersion,
+    admission::Usage,
     allowance::Allowance,
     checks::Checks,
     clocks::Clocks,
@@ -122,6 +125,8 @@ pub struct Core<L> {
     pub(super) ledger: L,
     pub(super) registry: Registry,
     pub(super) pool: Pool,
+    meter: metering::Meter,
+    admitting: admitting::Admitting,
     /// Keys of the attestors of entries that are copied or recovered.
     pub(super) attestors: KeyCache,
     pub(super) cosigning: Cosigning,
@@ -176,6 +181,8 @@ impl<L: Ledger> Core<L> {
         registry: Registry,
     ) -> Self {
         Self {
+            meter: metering::Meter::new(&registry, &history, &limits, Usage::default()),
+            admitting: admitting::Admitting::default(),
             history,
             electorate,
             ending: None,
@@ -230,7 +237,9 @@ impl<L: Ledger> Core<L> {
             self.on_event(event, &mut held);
         }
         self.offer(held);
+        self.review_displaced();
         self.execute_decisions(EXECUTED_AT_ONCE);
+        self.reconsider();
         self.send_fetches();
         self.offer_changes();
         self.forward_overdue();
@@ -432,6 +441,7 @@ impl<L: Ledger> Core<L> {
             time: self.registry.time().0,
             council: self.history.encode(),
             ending: self.ending.clone(),
+            usage: self.meter.usage(),
             stamp: self.stamp.map(Into::into),
             signed: self.cosigning.last_signed().map(|Mark { size, root, time }| (size.value(), root, time)),
         }

@@ -175,7 +175,7 @@ impl Pool {
     }
 
     #[inline]
-    fn find(&self, leaf: &Digest) -> Option<&CheckedEntry> {
+    pub(super) fn find(&self, leaf: &Digest) -> Option<&CheckedEntry> {
         self.entries.find(self.hash(leaf), |waiting| waiting.is(leaf)).map(|waiting| &waiting.entry)
     }
 

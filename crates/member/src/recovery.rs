@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     CheckedEntry, Core, CouncilHistory, EntryBytes, EntryRefusal, Genesis, GenesisError, Halt, HistoryError,
     Keys, Ledger, Limits, Record,
+    admission::Usage,
     cosigning::Mark,
     electorate::Electorate,
     layout::{Reader, push_block},
@@ -59,6 +60,9 @@ pub struct Position {
     pub stamp: Option<Stamp>,
     /// Largest signed size, with its root and the cosignature's time.
     pub signed: Option<(u64, Digest, u64)>,
+    /// The day's use of the allowances. It is stored last, where earlier programs don't look.
+    #[serde(skip)]
+    pub(super) usage: Option<Usage>,
 }
 
 /// An error reading the stored state.
@@ -96,6 +100,7 @@ impl StateToStore {
         push_block(&mut state, &codec::encode(position));
         let digest = registry.digest();
         state.extend_from_slice(digest.as_bytes());
+        state.extend(position.usage.iter().flat_map(codec::encode));
         let snapshot =
             (stored != Some(operations)).then(|| [&digest.as_bytes()[..], &registry.snapshot()].concat());
         Self { state, snapshot, operations }
@@ -130,7 +135,8 @@ impl State {
         let short = |_| StateError::Short("position");
         let position = codec::decode(reader.part("position").map_err(short)?)?;
         let digest = reader.digest("registry digest").map_err(|_| StateError::Short("registry digest"))?;
-        Ok((position, digest))
+        let usage = Some(reader.rest()).filter(|rest| !rest.is_empty()).map(codec::decode).transpose()?;
+        Ok((Position { usage, ..position }, digest))
     }
 }
 
@@ -298,6 +304,7 @@ impl<L: Ledger> Core<L> {
         let (history, electorate) = (Arc::new(history), Arc::new(electorate));
         let mut core = Self::assemble(history, electorate, limits, keys, replica, ledger, registry);
         core.now = now;
+        core.restore_usage(position.as_ref().and_then(|position| position.usage.clone()));
         core.stored = executed.sequence;
         core.ending = position.as_ref().and_then(|position| position.ending.clone());
         let signed = position.as_ref().and_then(|position| position.signed);
@@ -309,13 +316,15 @@ impl<L: Ledger> Core<L> {
         core.stamp = position.and_then(|position| position.stamp).map(Into::into);
         core.resume_signing()?;
         core.hold(entries)?;
+        core.review_pool();
         core.apply_ready(ready);
         core.execute_decisions(usize::MAX);
         if let Some(halt) = core.effects.halt.take() {
             return Err(halt.into());
         }
         core.resume_changes();
-        let waiting = core.pool.iter().filter(|(leaf, _)| !core.is_held_back(leaf));
+        let waiting =
+            core.pool.iter().filter(|(leaf, _)| !core.is_held_back(leaf) && !core.is_suspended(leaf));
         let waiting = waiting.map(|(leaf, entry)| (RequestDigest(*leaf), entry.0.len()));
         let waiting = Input::Requests(waiting.collect());
         core.replica.step(core.now, waiting);
@@ -423,8 +432,15 @@ mod tests {
     use super::*;
 
     fn founded(time: u64) -> (Position, Registry) {
-        let position =
-            Position { sequence: 3, time, council: vec![], ending: None, stamp: None, signed: None };
+        let position = Position {
+            sequence: 3,
+            time,
+            council: vec![],
+            ending: None,
+            stamp: None,
+            signed: None,
+            usage: None,
+        };
         let key = SigningKey::from_seed(&[1; 32]).verifying_key();
         let founders = [(FederationId::new("fed:one").unwrap(), key)];
         let mut registry = Registry::founded_by(NetworkId(Digest::of(b"network")), founders).unwrap();

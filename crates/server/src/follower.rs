@@ -11,12 +11,13 @@ mod routes;
 mod rules;
 
 use std::{
+    path::PathBuf,
     sync::{Arc, atomic::AtomicU64},
     time::Instant,
 };
 
 use jurat_crypto::{Digest, NetworkId, Seed};
-use jurat_engine::{FollowingStatus, Receipts};
+use jurat_engine::{FollowingStatus, Receipts, internal::DiskSpace};
 use jurat_http::internal::serve_with;
 use jurat_http::{Bodies, HttpStats};
 use jurat_log::{Origin, TreeSize};
@@ -46,6 +47,7 @@ pub(crate) struct Following {
     name: String,
     origin: Origin,
     started: Instant,
+    data: PathBuf,
     pub(crate) log: LogView,
     pub(crate) receipts: Receipts,
     pub(crate) rules: Rules,
@@ -89,6 +91,7 @@ pub async fn run_follower(
         Publisher::new(place, &config, reader.clone(), rules.cosigners().clone(), witnessed.clone())
     });
     let following = Arc::new(Following {
+        data: config.data.clone(),
         name: config.name.to_string(),
         origin,
         started: Instant::now(),
@@ -241,9 +244,15 @@ impl Following {
         self.mirrors.log(self.origin.as_str())
     }
 
+    /// Returns true if the copy must not grow.
+    fn lacks_room(&self) -> bool {
+        DiskSpace::of(&self.data).is_some_and(DiskSpace::is_full)
+    }
+
     /// Returns alarms that need the operator's attention.
     pub(crate) fn alarms(&self) -> Vec<String> {
         let mut alarms = http::fork_alarms(&self.mirrors, &self.witness);
+        alarms.extend(self.lacks_room().then(|| http::writers::DISK_ALARM.into()));
         alarms.extend(self.log.witnessed.alarm());
         alarms.extend(
             self.shown().and_then(|log| log.error).map(|error| format!("the log is not mirrored: {error}")),

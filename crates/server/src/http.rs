@@ -26,6 +26,7 @@ mod state;
 pub(crate) mod subjects;
 mod topics;
 pub(crate) mod witness;
+pub(crate) mod writers;
 
 pub(crate) use bulletin_metrics::private_metrics;
 pub(crate) use pages::HTML;

@@ -56,5 +56,8 @@ pub use witness::{follower_witness, witness_named};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::config::later::LaterSettings;
+
+    pub use jurat_engine::internal::DiskSpace;
+
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation};
 }

@@ -63,7 +63,9 @@ impl Registry {
 
     /// Returns true if the network executes the draft's action.
     pub(crate) fn executes(&self, draft: &Draft) -> bool {
-        matches!(draft.obeyed(), Ok(Some(_))) || matches!(self.admission_in(draft), Ok(Some(_)))
+        matches!(draft.obeyed(), Ok(Some(_)))
+            || matches!(self.admission_in(draft), Ok(Some(_)))
+            || matches!(self.writer_settings_in(draft), Ok(Some(_)))
     }
 
     /// Finds the subject of an admission, if these federations may decide it.
@@ -95,8 +97,13 @@ impl Registry {
 
     /// Returns the federations that have a seat or were admitted. All others are strangers.
     pub(crate) fn known_federations(&self) -> BTreeSet<Index<Federation>> {
+        self.known_federations_with(self.roster.as_ref())
+    }
+
+    /// Like [`known_federations`](Self::known_federations), for the council with these members.
+    pub(crate) fn known_federations_with(&self, roster: Option<&Roster>) -> BTreeSet<Index<Federation>> {
         // Under earlier rules, members may lack a seat. Strangers must not use up the room that they need to mend that.
-        let members = self.roster.iter().flat_map(Roster::members).map(|link| self.holder_of(link));
+        let members = roster.into_iter().flat_map(Roster::members).map(|link| self.holder_of(link));
         self.seated()
             .into_iter()
             .chain(members)

@@ -20,10 +20,7 @@ use crate::{
 /// A planned change, with all records already looked up.
 #[derive(Debug)]
 pub(crate) enum Step<'a> {
-    Register {
-        registration: &'a Registration,
-        is_sponsored: bool,
-    },
+    Register(&'a Registration),
     RevokeItself(Notice),
     RevokeChain {
         first: Index<Key>,
@@ -145,7 +142,7 @@ impl Registry {
         if let Some(author) = plan.author {
             self.refuse_former_members(author, checked)?;
         }
-        self.require_room(checked, plan.author, &plan.step)?;
+        self.require_room(checked)?;
         Ok(plan)
     }
 
@@ -263,7 +260,7 @@ impl Registry {
         let Operation { federation: id, sequence, act } = &checked.operation;
         let Some(author) = author else {
             match step {
-                Step::Register { registration, .. } => self.register(checked, registration, at, events),
+                Step::Register(registration) => self.register(checked, registration, at, events),
                 Step::RevokeItself(notice) => self.revoke_itself(notice, events),
                 _ => {}
             }
@@ -273,7 +270,7 @@ impl Registry {
         let signed = |key| Event::SignedInGrace { federation: id.clone(), key };
         events.extend(in_grace.into_iter().map(signed));
         match step {
-            Step::Register { .. } | Step::RevokeItself(_) => {}
+            Step::Register(_) | Step::RevokeItself(_) => {}
             Step::RevokeChain { first, last, stolen_since } => {
                 self.revoke_chain(first, last, stolen_since, events);
             }

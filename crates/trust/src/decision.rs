@@ -55,6 +55,9 @@ impl Registry {
         if let Some(admission) = self.admission_in(draft)? {
             self.check_admission(&admission, &affected)?;
         }
+        if let Some(settings) = self.writer_settings_in(draft)? {
+            self.writers_with(&settings, &affected)?;
+        }
         if !self.proposals.has_room(1) {
             return Err(Rejection::Full("proposals"));
         }
@@ -180,6 +183,7 @@ impl Registry {
         self.end(index, ProposalStatus::Approved, events);
         let (id, obeyed) = (self.proposals.at(index).id, self.proposals.at(index).obeyed());
         let Some(action) = obeyed else {
+            self.complete_writers(index);
             self.complete_admission(index);
             return self.complete_reclaim(index, events);
         };

@@ -283,12 +283,13 @@ impl Registry {
         keys.sort_unstable();
         self.require_newcomers(operation, &keys)?;
         let foreign = |signer: &&[u8; 32]| keys.binary_search_by(|key| key.as_bytes().cmp(signer)).is_err();
-        let sponsor = operation.signers.iter().find(|signer| self.is_sponsor(&KeyBytes(**signer)));
-        let is_stray = |signer: &&[u8; 32]| !self.rules.are_fourth() || !self.is_sponsor(&KeyBytes(**signer));
+        let is_stray = |signer: &&[u8; 32]| {
+            !self.rules.are_fourth() || !self.is_sponsor(self.roster.as_ref(), &KeyBytes(**signer))
+        };
         if let Some(signer) = operation.signers.iter().filter(foreign).find(is_stray) {
             return Err(Rejection::StraySigner(KeyBytes(*signer)));
         }
-        Ok(Step::Register { registration, is_sponsored: sponsor.is_some() })
+        Ok(Step::Register(registration))
     }
 
     pub(crate) fn register(

@@ -3,9 +3,11 @@
 //! Each record has a weight in bytes, which is charged to its federation when it is made. The weight covers all
 //! that the record can gain later, so revocations, approvals and testimonies never meet a limit.
 
+use alloc::collections::BTreeSet;
+
 use crate::{
-    CheckedOperation, KeyBytes, Registry, Rejection, apply::Step, federation::Federation, keys::Role,
-    table::Index,
+    Act, CheckedOperation, KeyBytes, Operation, Registry, Rejection, federation::Federation, keys::Role,
+    membership::Roster, table::Index,
 };
 
 /// Weight of a federation, in bytes.
@@ -29,51 +31,59 @@ pub(crate) const fn proposal_bytes(operation_bytes: usize, affected: usize) -> u
     (operation_bytes + 1024 + 20 * affected) as u64
 }
 
-impl Step<'_> {
-    fn weight(&self, operation: &CheckedOperation) -> u64 {
-        let keys = |count: usize| KEY_BYTES * count as u64;
-        match self {
-            Self::Register { registration, .. } => {
-                let of_teams: usize = registration.teams.iter().map(|team| team.keys.keys().len()).sum();
-                FEDERATION_BYTES + keys(registration.admin.keys().len() + of_teams)
+impl Registry {
+    /// Returns the weight of the records that an operation adds if it takes effect.
+    fn weight_of(&self, operation: &CheckedOperation) -> u64 {
+        let Operation { federation, act, .. } = &operation.operation;
+        match act {
+            Act::Propose(draft) => {
+                let affected: BTreeSet<_> = draft.affected().iter().chain([federation]).collect();
+                proposal_bytes(operation.body.len(), affected.len())
             }
-            Self::AddTeam(team) => keys(team.keys.keys().len()),
-            Self::ChangeKeys { add, .. } => keys(add.len()),
-            Self::RotateKey { .. } => keys(1),
-            Self::Establish { known: None, .. } => TRUST_BYTES,
-            Self::Propose { affected, .. } => proposal_bytes(operation.body.len(), affected.len()),
-            _ => 0,
+            Act::EstablishTrust { target, .. } => {
+                let pair = self.find(federation).ok().zip(self.find(target).ok());
+                if pair.is_some_and(|pair| self.indexes.trusts.contains_key(&pair)) { 0 } else { TRUST_BYTES }
+            }
+            Act::Register(_) => FEDERATION_BYTES + KEY_BYTES * act.new_keys().len() as u64,
+            _ => KEY_BYTES * act.new_keys().len() as u64,
         }
     }
-}
 
-impl Registry {
-    /// Checks that the records which a step adds fit the limits of its author.
-    pub(crate) fn require_room(
+    /// Checks that the records which an operation adds fit the limits of its author. The operation need not be valid:
+    /// an earlier one in its batch may make it so.
+    pub(crate) fn require_room(&self, operation: &CheckedOperation) -> Result<(), Rejection> {
+        self.require_room_without(0, self.roster.as_ref(), operation)
+    }
+
+    /// Like [`require_room`](Self::require_room), as if the `latest` bytes had not been added.
+    pub(crate) fn require_room_without(
         &self,
+        latest: u64,
+        roster: Option<&Roster>,
         operation: &CheckedOperation,
-        author: Option<Index<Federation>>,
-        step: &Step<'_>,
     ) -> Result<(), Rejection> {
-        let added = step.weight(operation);
+        let Operation { federation, act, .. } = &operation.operation;
+        let added = self.weight_of(operation);
         if added == 0 || self.indexes.weight + added <= ONE_STRANGER_BYTES {
             return Ok(());
         }
 
         let weight = |index: Index<Federation>| self.indexes.links[index.place()].weight;
         let require = |used: u64, limit: u64, what| {
-            if used + added > limit { Err(Rejection::Full(what)) } else { Ok(()) }
+            if used + added > limit + latest { Err(Rejection::Full(what)) } else { Ok(()) }
         };
-        let known = self.known_federations();
+        let known = self.known_federations_with(roster);
+        let author = self.find(federation).ok();
         if let Some(author) = author.filter(|author| known.contains(author)) {
-            let is_ordinary = matches!(step, Step::Propose { draft, .. } if !self.executes(draft));
+            let is_ordinary = matches!(act, Act::Propose(draft) if !self.executes(draft));
             let reserve = if is_ordinary { 0 } else { RESERVE_BYTES };
             return require(weight(author), KNOWN_BYTES + reserve, "records of this federation");
         }
 
         let strangers = self.indexes.weight - known.into_iter().map(weight).sum::<u64>();
-        let reserve =
-            if matches!(step, Step::Register { is_sponsored: true, .. }) { RESERVE_BYTES } else { 0 };
+        let is_sponsored = matches!(act, Act::Register(_))
+            && operation.signers.iter().any(|signer| self.is_sponsor(roster, &KeyBytes(*signer)));
+        let reserve = if is_sponsored { RESERVE_BYTES } else { 0 };
         require(
             author.map_or(0, weight),
             ONE_STRANGER_BYTES,
@@ -89,9 +99,8 @@ impl Registry {
 
     /// Returns true if a key's signature lets a registration use the reserve. Strangers could otherwise keep a
     /// future member from registering.
-    pub(crate) fn is_sponsor(&self, signer: &KeyBytes) -> bool {
-        let is_member =
-            self.roster.as_ref().is_some_and(|roster| roster.members().any(|link| link == signer));
+    pub(crate) fn is_sponsor(&self, roster: Option<&Roster>, signer: &KeyBytes) -> bool {
+        let is_member = roster.is_some_and(|roster| roster.members().any(|link| link == signer));
         let is_admin = self.keys.find(signer).map(|index| self.keys.table.at(index)).is_some_and(|key| {
             key.role == Role::Admin && key.revocation.is_none() && self.is_on_council(key.federation)
         });

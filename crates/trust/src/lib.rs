@@ -22,6 +22,7 @@ mod key_report;
 mod keys;
 mod membership;
 mod operation;
+mod payers;
 mod policy;
 mod precaution;
 mod proof;
@@ -44,6 +45,7 @@ mod time;
 mod trust;
 mod wire;
 mod witness;
+mod writers;
 
 pub use action::{Action, ActionError, MAX_PAYLOAD_BYTES, NewMember, Recovery};
 pub use admission::Admission;
@@ -88,5 +90,7 @@ pub use witness::{EligibleWitness, Requirements};
 /// Items for the other crates of Jurat. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::payers::{Payer, Payers};
+    pub use crate::writers::{WriterMode, WriterPolicy, WriterSetting, stamp_preimage};
     pub use crate::{membership::Roster, reclaim::RECLAIM_VOTES, snapshot::Revision};
 }

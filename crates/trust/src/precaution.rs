@@ -16,13 +16,13 @@ impl Registry {
         operation: &CheckedOperation,
         at: OrderedTime,
     ) -> Result<(), Rejection> {
-        let Plan { author, step, .. } = self.plan(operation, at)?;
+        let Plan { step, .. } = self.plan(operation, at)?;
         if let Step::Propose { draft, affected, .. } = &step
             && self.reclaims_votes(draft)
         {
             self.check_reclaim(affected)?;
         }
-        self.require_room(operation, author, &step)?;
+        self.require_room(operation)?;
 
         let (action, affected) = match &step {
             Step::Propose { draft, affected, .. } => (draft.obeyed()?, affected),

@@ -14,6 +14,7 @@ use crate::{
     proposal::Proposal,
     table::{Index, Table},
     trust::Trust,
+    writers::Writers,
 };
 
 /// Everything that the network agrees on besides the log's entries.
@@ -29,6 +30,7 @@ pub struct Registry {
     pub(crate) roster: Option<Roster>,
     pub(crate) rules: RulesVersion,
     pub(crate) policy: Policy,
+    pub(crate) writers: Writers,
     pub(crate) federations: Table<Federation>,
     /// Has a record for each federation, at the same index.
     pub(crate) activity: Table<Activity>,
@@ -45,6 +47,7 @@ impl PartialEq for Registry {
             && self.time == other.time
             && self.rules == other.rules
             && self.policy == other.policy
+            && self.writers == other.writers
             && self.federations == other.federations
             && self.activity == other.activity
             && self.keys == other.keys
@@ -66,6 +69,7 @@ impl Registry {
             roster: None,
             rules,
             policy,
+            writers: Writers::default(),
             federations: Table::default(),
             activity: Table::default(),
             keys: Keys::default(),
@@ -196,6 +200,7 @@ impl Registry {
     ///
     /// ```text
     /// digest = H( "jurat/v1/registry" LF (vN under version N of the rules) || network id(32) || time (u64) || policy (u32 each)
+    ///          || H(writers), unless they are the default
     ///          || for federations, activity, keys, trust, notices (from version 4), proposals: number of records (u32) || root(32) )
     /// ```
     ///
@@ -216,6 +221,9 @@ impl Registry {
     pub(crate) fn committed(&self) -> Vec<u8> {
         let mut out = self.time.0.to_be_bytes().to_vec();
         self.policy.layout(&mut out);
+        if self.writers != Writers::default() {
+            out.extend_from_slice(Digest::of(&self.writers.encode()).as_bytes());
+        }
         self.federations.commitment(&mut out);
         self.activity.commitment(&mut out);
         self.keys.table.commitment(&mut out);

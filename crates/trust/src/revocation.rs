@@ -3,9 +3,9 @@
 //! They are spelled as [`Act::RevokeKey`] with values that all earlier rules refuse. So an earlier program can
 //! decode them, and agrees with this one for as long as the earlier rules apply.
 
-use alloc::vec::Vec;
+use alloc::{format, string::ToString as _, vec::Vec};
 
-use jurat_crypto::VerifyingKey;
+use jurat_crypto::{Digest, VerifyingKey, Vkey};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -26,7 +26,7 @@ const TERMS: u64 = 0xa5a0 << 48;
 const WITH_SUCCESSORS: u64 = 1 << 48;
 const TIME_BITS: u64 = WITH_SUCCESSORS - 1;
 /// Number of notices from which keys without a federation can't revoke themselves. Such keys cost nothing.
-const MAX_NOTICES: u32 = 1 << 20;
+pub(crate) const MAX_NOTICES: u32 = 1 << 20;
 
 /// The terms of a revocation that takes effect at once.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -71,12 +71,28 @@ impl Operation {
         Ok(Self { federation: FederationId::new(NO_FEDERATION)?, sequence: 0, act })
     }
 
+    /// Like [`self_revocation`](Self::self_revocation), with the name under which the key attests. By that name a log
+    /// finds that it has seen the key, and then accepts the revocation even if it accepts nothing else from strangers.
+    pub fn self_revocation_of(attestor: &Vkey, stolen_since: Option<OrderedTime>) -> Result<Self, TextError> {
+        let digest = Digest::of(attestor.to_string().as_bytes());
+        let federation = FederationId::new(format!("{NO_FEDERATION}{digest}"))?;
+        Ok(Self { federation, ..Self::self_revocation(*attestor.key(), stolen_since)? })
+    }
+
+    /// Returns the digest of the vkey that a self-revocation [names](Self::self_revocation_of).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn revoked_attestor(&self) -> Option<Digest> {
+        self.federation.as_str().strip_prefix(NO_FEDERATION)?.parse().ok()
+    }
+
     /// Returns the key and the terms if this is a [self-revocation](Self::self_revocation).
     #[must_use]
     pub fn as_self_revocation(&self) -> Option<(&VerifyingKey, RevocationTerms)> {
         let Act::RevokeKey { key, grace_until } = &self.act else { return None };
         let terms = RevocationTerms::read(*grace_until).filter(|terms| !terms.with_successors)?;
-        (self.sequence == 0 && self.federation.as_str() == NO_FEDERATION).then_some((key, terms))
+        let is_alone = self.federation.as_str() == NO_FEDERATION || self.revoked_attestor().is_some();
+        (self.sequence == 0 && is_alone).then_some((key, terms))
     }
 }
 

@@ -6,7 +6,7 @@
 //!         || number (u32) || keys
 //!         || number (u32) || trust relations
 //!         || number (u32) || for each proposal: length (u32) || operation that made it || state
-//!         || from the fourth rules on: number (u32) || notices
+//!         || from the fourth rules on: number (u32) || notices || writers, unless they are the default
 //! ```
 //!
 //! Records are in the order of their indexes and encoded as they are hashed. Proposals are an exception: the
@@ -28,6 +28,7 @@ use crate::{
     table::{Index, Record, Table},
     trust::Trust,
     wire::{Read, Reader, Write},
+    writers::Writers,
 };
 
 /// An error restoring a registry from a snapshot. Nothing was restored.
@@ -136,6 +137,8 @@ impl Registry {
         });
         if self.rules.are_fourth() {
             parts.table(&self.keys.notices, Notice::leaf);
+            parts.section += 1;
+            parts.write(0, |out| out.bytes(&self.writers.encode()));
         }
 
         // All tables are settled together, so they have the same revision.
@@ -203,8 +206,10 @@ impl Registry {
                 }
                 registry.keys.record(notice);
             }
+            registry.writers = Writers::decode(reader.rest())?;
+        } else {
+            reader.end()?;
         }
-        reader.end()?;
         registry.restore_windows();
         Ok(registry)
     }

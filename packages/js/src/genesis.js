@@ -17,6 +17,7 @@ import { COSIGNER, isKeyName, LOG, parseVkey, writeVkey } from "./vkey.js";
 const MAX_MEMBERS = 100;
 const WORK_FUNCTIONS = ["tapehash1", "tapehash2", "tapehash3", "equihash"];
 const WORK_RULES = ["zero_bits", "linear"];
+const WRITER_MODES = ["open", "limited", "known"];
 const DEFAULT_WORK = { algorithm: "tapehash1", code_size: 64, rule: "zero_bits", bulletins: 7, messages: 1 };
 
 /**
@@ -57,7 +58,7 @@ export const vkeysOf = ({ name, keys: [link, vote, log, cosign] }, origin) => ({
 
 /** @param {unknown} genesis */
 export function readGenesis(genesis) {
-  const { origin, members, work, registry_rules: rules = 1, ...unknown } = fieldsOf(genesis);
+  const { origin, members, work, registry_rules: rules = 1, writers, ...unknown } = fieldsOf(genesis);
   demand(typeof origin === "string" && isKeyName(origin) && isSame(unknown, {}), "the genesis is malformed");
   checkCouncilSize(itemsOf(members).length);
   const founders = itemsOf(members).map((member, id) => readFounder(fieldsOf(member), id, origin));
@@ -70,6 +71,7 @@ export function readGenesis(genesis) {
     ...founders.flatMap(({ name, keys }) => [prefixed(name), ...keys]),
     isSame(work ?? DEFAULT_WORK, DEFAULT_WORK) ? [] : encodeWork(fieldsOf(work)),
     rules === 1 ? [] : concat(utf8("registry"), [unsigned(rules, 8)]),
+    writers === undefined ? [] : encodeWriters(fieldsOf(writers)),
   );
   return { origin, network, founders };
 }
@@ -80,6 +82,17 @@ function readFounder({ name, ...vkeys }, id, origin) {
   const member = { id, name: textOf(name), keys };
   demand(isSame(vkeys, vkeysOf(member, origin)), "a founder's keys are malformed");
   return member;
+}
+
+/** @param {Record<string, unknown>} writers */
+function encodeWriters({ mode, free_text: freeText, strangers, federations, ...unknown }) {
+  const number = WRITER_MODES.indexOf(textOf(mode));
+  demand(number >= 0 && typeof freeText === "boolean" && isSame(unknown, {}), "the genesis is malformed");
+  const allowances = [strangers, federations].flatMap((bytes) => {
+    demand(typeof bytes === "number" && Number.isSafeInteger(bytes) && bytes >= 0, "the genesis has a wrong number");
+    return [u32(Math.floor(bytes / 2 ** 32)), u32(bytes % 2 ** 32)];
+  });
+  return concat(utf8("writers"), [number, Number(freeText)], ...allowances);
 }
 
 /** @param {Record<string, unknown>} work */

@@ -2,6 +2,7 @@
 
 use jurat_bulletin::WorkRules;
 use jurat_member::{Genesis, GenesisError, WorkJson};
+use jurat_trust::internal::WriterPolicy;
 use serde::Serialize;
 
 use super::{member_file::MemberFile, spoken_id};
@@ -19,6 +20,7 @@ pub(super) struct Agreement {
     registry_rules: u8,
     /// The cost of bulletins and messages, as work.
     work: WorkJson,
+    writers: WriterPolicy,
     members: Vec<AgreedMember>,
 }
 
@@ -50,12 +52,13 @@ impl Agreement {
             quorum: genesis.council()?.quorum(),
             registry_rules: genesis.rules_version().number(),
             work: WorkJson::new(&genesis.rules().work),
+            writers: genesis.writers(),
             members: members.collect(),
         })
     }
 
     pub(super) fn describe(&self) -> String {
-        let Self { origin, network, words, quorum, registry_rules, work, members } = self;
+        let Self { origin, network, words, quorum, registry_rules, work, writers, members } = self;
         let width = members.iter().map(|member| member.name.len()).max().unwrap_or(0);
         let rows = members.iter().map(|member| {
             format!("\n  {:<width$}  linked at {}, serves {}", member.name, member.peer, member.http)
@@ -65,6 +68,7 @@ impl Agreement {
             "\n{quorum} of {} members decide; the registry begins with version {registry_rules} of its rules",
             members.len()
         );
+        text += &format!("\nwriters are {}", crate::writers::describe(*writers));
         if *work != WorkJson::new(&WorkRules::default()) {
             let WorkJson { algorithm, rule, bulletins, messages, .. } = work;
             text += &format!("\nbulletins cost {bulletins} and messages {messages} {rule} of {algorithm}");

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use jurat_member::{Genesis, Member};
-use jurat_trust::RulesVersion;
+use jurat_trust::internal::WriterMode;
 use serde::Serialize;
 
 use super::{
@@ -13,13 +13,14 @@ use super::{
     node_files::genesis_json,
     work::WorkArguments,
 };
-use crate::{Failure, files, names, output::Output};
+use crate::{Failure, files, names, output::Output, writers::WriterArguments};
 
 /// Make the genesis of a council from its founders' member files; nobody's key is needed
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council found *.member -o genesis.json\n\
     Send the genesis to all founders, and the member files to those who don't have them. Each of them checks it\n\
-    with 'jurat council accept'. In whatever order the files are given, the genesis is the same.")]
+    with 'jurat council accept'. In whatever order the files are given, the genesis is the same.\n\
+    Writers are limited by default: all strangers together may add 256 MiB a day.")]
 pub(crate) struct Arguments {
     /// The founders' files, as 'jurat council prepare' wrote them: of 4 members or more, or of 1
     #[arg(value_name = "MEMBER", required = true)]
@@ -27,6 +28,8 @@ pub(crate) struct Arguments {
     /// Where to write the genesis
     #[arg(short, long, alias = "output", value_name = "FILE", default_value = "genesis.json")]
     out: PathBuf,
+    #[command(flatten)]
+    writers: WriterArguments,
     #[command(flatten)]
     work: WorkArguments,
 }
@@ -48,7 +51,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let Some(first) = files.first() else { return Err(Failure::Usage("give the member files".into())) };
     let genesis = Genesis::with_work(first.founder.origin().clone(), members, arguments.work.rules()?)
         .map_err(|error| refused(&error))?
-        .with_rules_version(RulesVersion::LATEST);
+        .with_writers(arguments.writers.policy(WriterMode::Limited)?);
     let agreement = Agreement::new(&genesis, &files).map_err(|error| refused(&error))?;
     let is_earlier = |there: &[u8]| {
         serde_json::from_slice::<Genesis>(there).is_ok_and(|earlier| earlier.origin() == genesis.origin())

@@ -11,7 +11,7 @@ use clap::Args;
 use jurat_client::key_file;
 use jurat_crypto::Seed;
 use jurat_member::{Genesis, Member, MemberName};
-use jurat_trust::RulesVersion;
+use jurat_trust::internal::WriterMode;
 use serde::Serialize;
 
 use super::{
@@ -19,7 +19,7 @@ use super::{
     typed_places,
     work::WorkArguments,
 };
-use crate::{Failure, files, names, output::Output};
+use crate::{Failure, files, names, output::Output, writers::WriterArguments};
 
 /// Make a council for a trial, with the directories and keys of all members in one place
 #[derive(Debug, Args)]
@@ -41,6 +41,8 @@ pub(crate) struct Arguments {
     /// Listen on ports from here on, two for each member [default: free ones]
     #[arg(long, value_name = "PORT")]
     base_port: Option<u16>,
+    #[command(flatten)]
+    writers: WriterArguments,
     #[command(flatten)]
     work: WorkArguments,
 }
@@ -90,7 +92,18 @@ fn describe(founded: &Founded) -> String {
 pub(crate) fn found_at(dir: &Path, members: usize, origin: Option<String>) -> Result<Founded, Failure> {
     let dir = dir.to_owned();
     let (names, work) = (Vec::new(), WorkArguments::default());
-    found(&Arguments { dir, members, names, origin, base_port: None, work }, Layout::Council)
+    found(
+        &Arguments {
+            dir,
+            members,
+            names,
+            origin,
+            base_port: None,
+            writers: WriterArguments::default(),
+            work,
+        },
+        Layout::Council,
+    )
 }
 
 /// Creates a node that keeps a log alone, in a new directory.
@@ -99,10 +112,11 @@ pub(crate) fn found_alone(
     name: &str,
     origin: Option<String>,
     base_port: Option<u16>,
+    writers: WriterArguments,
 ) -> Result<Founded, Failure> {
     let (dir, names) = (dir.to_owned(), vec![name.to_owned()]);
     let work = WorkArguments::default();
-    found(&Arguments { dir, members: 1, names, origin, base_port, work }, Layout::Alone)
+    found(&Arguments { dir, members: 1, names, origin, base_port, writers, work }, Layout::Alone)
 }
 
 /// The layout of the members' directories.
@@ -138,7 +152,7 @@ fn found(arguments: &Arguments, layout: Layout) -> Result<Founded, Failure> {
     // Refuse an invalid council before anything is written.
     let genesis = Genesis::with_work(origin, members, arguments.work.rules()?)
         .map_err(|error| usage(&error))?
-        .with_rules_version(RulesVersion::LATEST);
+        .with_writers(arguments.writers.policy(WriterMode::Open)?);
     let ports = ports(count, arguments.base_port)?;
     write_council(&arguments.dir, layout, &genesis, &seeds, &ports)
 }

@@ -14,7 +14,7 @@ use jurat_log::{BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note};
 use jurat_member::{CouncilHistory, Limits};
 use jurat_server::{
     Config, FollowingStatus, Loss, MemberStatus, OTHER_NETWORK_ADVICE, PublishingStatus, RunError,
-    SourceShown, Status, addresses_of_members, losses,
+    SourceShown, Status, addresses_of_members, internal::DiskSpace, losses,
 };
 use jurat_store::DataDirError;
 
@@ -25,10 +25,6 @@ use crate::{Failure, client::Client, council::fetch_history, files, names, statu
 const PATIENCE: Duration = Duration::from_secs(5);
 /// Time limit for connecting to a member.
 const CONNECT: Duration = Duration::from_secs(2);
-/// Number of free bytes on the disk below which there is a warning.
-const SCARCE: u64 = 1 << 30;
-/// Number of free bytes below which a node may stop at any moment, since a new journal segment may not fit.
-const NO_ROOM: u64 = 128 << 20;
 
 /// Runs all checks, in such an order that the first fault is most likely the cause of the others.
 pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Finding>, Failure> {
@@ -79,7 +75,13 @@ fn ask_node(config: &Config) -> Result<Option<(Status, Option<CouncilHistory>)>,
 fn registry(config: &Config) -> Result<Vec<Finding>, Failure> {
     let client = Client::new(&format!("http://{}", config.http.listen), PATIENCE)?;
     let upkeep = crate::runtime()?.block_on(crate::registry::upkeep(&client));
-    Ok(upkeep.into_iter().map(|(found, advice)| Finding::warning("registry", found, advice)).collect())
+    let writers = crate::runtime()?.block_on(crate::writers::fetch(&client));
+    let writers = writers.map(|policy| Finding::ok("writers", crate::writers::describe(policy)));
+    Ok(upkeep
+        .into_iter()
+        .map(|(found, advice)| Finding::warning("registry", found, advice))
+        .chain(writers)
+        .collect())
 }
 
 fn configuration(config: &Config, passphrase: Option<&[u8]>) -> Finding {
@@ -226,9 +228,17 @@ fn disk(config: &Config) -> Finding {
         Err(error) => return Finding::wrong("disk", format!("{shown}: {error}"), "look at the disk"),
     };
     let found = format!("{} MiB free for {shown}", room >> 20);
-    match room {
-        ..NO_ROOM => Finding::wrong("disk", found, "make room: without it the node stops"),
-        NO_ROOM..SCARCE => Finding::warning("disk", found, "make room soon"),
+    match DiskSpace::of(there) {
+        Some(disk) if disk.is_full() => {
+            Finding::wrong("disk", found, "make room: until then the node only serves reads")
+        }
+        Some(disk) if disk.free < disk.reserve / 2 * 3 => {
+            let [reserve, floor] = [disk.reserve, disk.floor].map(|bytes| bytes >> 20);
+            let advice = format!(
+                "make room soon: below {reserve} MiB a member turns strangers away, and below {floor} MiB everyone"
+            );
+            Finding::warning("disk", found, advice)
+        }
         _ => Finding::ok("disk", found),
     }
 }

@@ -47,7 +47,9 @@ pub(super) fn add(arguments: &AddArguments, output: Output) -> Result<(), Failur
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat federation add-attestors ana.pub --as fed:lab --key ana-admin.key --key ana.key \\\n    \
-    --node http://127.0.0.1:8100"
+    --node http://127.0.0.1:8100\n\
+    To enrol a colleague, give only your own key, add --sign-only ana.enrol, and send that file. The colleague runs\n\
+    'jurat operation submit ana.enrol --sign ana.key --node URL'. No secret key travels."
 )]
 pub(crate) struct AttestorArguments {
     /// A vkey, hex, or a file with one of them

@@ -110,11 +110,11 @@ async fn submit(
         answered += 1;
         match line.get("log_size").and_then(Value::as_u64) {
             Some(size) => imported.log_size = imported.log_size.max(size),
-            // An attestation that is waiting for a quorum was not refused: the whole run can be repeated.
+            // An attestation that is waiting for a quorum or an allowance was not refused: the whole run can be repeated.
             None if line
                 .pointer("/error/status")
                 .and_then(Value::as_u64)
-                .is_some_and(|status| status >= 500) =>
+                .is_some_and(|status| status >= 500 || status == 429) =>
             {
                 let detail = line.pointer("/error/detail").and_then(Value::as_str).unwrap_or_default();
                 return Err(Failure::Unreachable(format!("{detail}; run this again later")));

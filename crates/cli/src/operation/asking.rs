@@ -13,7 +13,7 @@ use jurat_client::{
     key_file,
     registry_json::{AsOf, FederationShown, Query, Sequences, Summary},
 };
-use jurat_crypto::{Digest, KeyUse, SecretKey, SigningKey};
+use jurat_crypto::{Digest, KeyName, KeyUse, SecretKey, SigningKey};
 use jurat_member::CouncilHistory;
 use jurat_server::Config;
 use jurat_trust::{
@@ -142,11 +142,11 @@ impl AskArguments {
     }
 
     /// Reads the key of a command that takes exactly one.
-    pub(crate) fn only_key(&self) -> Result<SigningKey, Failure> {
+    pub(crate) fn only_key(&self) -> Result<(KeyName, SigningKey), Failure> {
         let [path] = self.keys.as_slice() else {
             return Err(Failure::Usage("give exactly one --key".into()));
         };
-        signing_key(path, &self.passphrase)
+        named_key(path, &self.passphrase)
     }
 
     /// Signs a complete operation with one key, and submits it or writes it to its file.
@@ -301,13 +301,17 @@ fn sign_by_default(
 /// Reads the key in a file. A node's seed or directory stands for its link key, which is its federation's admin
 /// key.
 pub(crate) fn signing_key(path: &Path, passphrase: &PassphraseArguments) -> Result<SigningKey, Failure> {
+    named_key(path, passphrase).map(|(_, key)| key)
+}
+
+fn named_key(path: &Path, passphrase: &PassphraseArguments) -> Result<(KeyName, SigningKey), Failure> {
     let path =
         if path.is_dir() { Config::read(path).map_err(Failure::unreachable)?.key } else { path.to_owned() };
     let passphrase = passphrase.read_for(&path)?;
     let passphrase = passphrase.as_ref().map(|passphrase| passphrase.as_slice());
     match key_file::read(&path, passphrase).map_err(Failure::unreachable)? {
-        SecretKey::Key { key, .. } => Ok(key),
-        SecretKey::Seed { seed, .. } => Ok(seed.signing_key(KeyUse::Link)),
+        SecretKey::Key { name, key, .. } => Ok((name, key)),
+        SecretKey::Seed { name, seed, .. } => Ok((name, seed.signing_key(KeyUse::Link))),
     }
 }
 

@@ -3,9 +3,13 @@
 use std::{path::PathBuf, time::Duration};
 
 use clap::Args;
+use jurat_trust::Act;
 
-use super::{asking::submit, file::OperationFile};
-use crate::{Failure, client::Client, files, output::Output};
+use super::{
+    asking::{sign, submit},
+    file::OperationFile,
+};
+use crate::{Failure, client::Client, files, output::Output, passphrase::PassphraseArguments};
 
 /// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no
 /// receipt.
@@ -28,6 +32,11 @@ pub(crate) struct Arguments {
     /// Refuse a receipt that this policy does not accept
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
+    /// Sign with this key first, if the operation does nothing but enrol attestors; repeatable
+    #[arg(long = "sign", value_name = "FILE")]
+    signers: Vec<PathBuf>,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
@@ -46,6 +55,15 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             )));
         }
     }
+    // The signer has not seen the operation, so it must be one that grants no authority.
+    if !arguments.signers.is_empty() && !matches!(file.operation().act, Act::AddAttestors { .. }) {
+        return Err(Failure::Usage(format!(
+            "--sign only enrols attestors, and here {}: use 'jurat operation sign'",
+            file.does()
+        )));
+    }
+    sign(&mut file, &arguments.signers, &arguments.passphrase)?;
+
     let receipt = arguments.receipt.clone().unwrap_or_else(|| files::receipt_path(first));
     submit(&file, &client, Some(&receipt), arguments.policy.as_deref(), output)
 }

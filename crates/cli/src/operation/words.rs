@@ -5,7 +5,7 @@ use jurat_crypto::{Digest, VerifyingKey};
 use jurat_pbft::Evidence;
 use jurat_trust::{
     Act, Action, ActionType, Admission, BULLETIN_PRICE, Draft, FederationId, KeyBytes, KeySet, Operation,
-    OrderedTime, RevocationTerms, RulesVersion, Settings, TeamId, WitnessRule,
+    OrderedTime, RevocationTerms, RulesVersion, Settings, TeamId, WitnessRule, internal::WriterSetting,
 };
 
 /// Like [`describe`], and also explains the actions that the file's words call a payload.
@@ -32,6 +32,9 @@ pub(crate) fn resolution_in_words(action: &ActionType, payload: &[u8]) -> Option
         return Some(
             "the registry uses version 4 of its rules, if the approvers are a quorum of the members".into(),
         );
+    }
+    if let Ok(Some(settings)) = WriterSetting::read_all(action, payload) {
+        return Some(crate::writers::settings_in_words(&settings));
     }
     price_in_words(action, payload)
 }

@@ -11,7 +11,8 @@ use jurat_server::MemberStatus;
 use jurat_trust::{
     Act, Action, ActionType, Admission, BULLETIN_PRICE, Description, Draft, FederationId, KeySet,
     MAX_PAYLOAD_BYTES, NewMember, OrderedTime, Parameter, PolicyChange, ProposalId, ProposalStatus, Recovery,
-    RulesVersion, TeamId, TextError, WitnessRule, internal::RECLAIM_VOTES,
+    RulesVersion, TeamId, TextError, WitnessRule,
+    internal::{RECLAIM_VOTES, WriterMode, WriterSetting},
 };
 
 use super::check::Checked;
@@ -23,6 +24,7 @@ use crate::{
     output::Output,
     registry::{OpenRegistry, ask_node},
     status,
+    writers::{self, WriterArguments},
 };
 
 /// Default number of days for a decision.
@@ -100,7 +102,11 @@ fn actions_except(own: &'static str) -> impl Iterator<Item = &'static str> {
 /// Arguments for the action to propose.
 #[derive(Debug, Args)]
 #[group(skip)]
-#[command(group = clap::ArgGroup::new("what").required(true))]
+#[command(
+    group = clap::ArgGroup::new("what"),
+    group = clap::ArgGroup::new("terms").args(writers::FLAGS).multiple(true).conflicts_with_all(ACTIONS.concat()),
+    group = clap::ArgGroup::new("any").args(ACTIONS.map(|flags| flags[0])).args(writers::FLAGS).multiple(true).required(true),
+)]
 struct What {
     /// An action that is recorded only, such as data.share
     #[arg(long, value_name = "TYPE", value_parser = action_type, group = "what")]
@@ -108,12 +114,14 @@ struct What {
     /// The action's payload, as bytes
     #[arg(long, value_name = "FILE", requires = "action", conflicts_with_all = actions_except("action"))]
     payload: Option<PathBuf>,
-    /// Admit a federation: readers see that the council knows it
+    /// Admit a federation: its keys may write, and readers see that the council knows it
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what")]
     admit: Option<FederationId>,
     /// End the admission of a federation
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what")]
     end_admission: Option<FederationId>,
+    #[command(flatten)]
+    terms: WriterArguments,
     /// Stop a federation for a while
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what")]
     suspend: Option<FederationId>,
@@ -198,6 +206,9 @@ impl What {
                 ActionType::new(Admission::TYPE).map_err(Failure::unreachable)?,
                 admission.payload(),
             ));
+        } else if let settings @ [_, ..] = self.terms.settings().as_slice() {
+            let action = ActionType::new(WriterSetting::TYPE).map_err(Failure::unreachable)?;
+            return Ok((action, WriterSetting::payload(settings)));
         } else if let Some(federation) = &self.suspend {
             Action::Suspend(federation.clone())
         } else if let Some(federation) = &self.reinstate {
@@ -292,7 +303,24 @@ fn check_price(effort: u32, arguments: &Arguments, output: Output) -> Result<(),
     Ok(())
 }
 
+/// Checks that the rules know settings for writers, and warns of limits that an open log would ignore.
+fn check_writers(settings: &[WriterSetting], ask: &AskArguments, output: Output) -> Result<(), Failure> {
+    let Some(client) = ask.client()?.filter(|_| !settings.is_empty()) else { return Ok(()) };
+    ask.require_fourth_rules("a decision on writers")?;
+
+    let is_open = crate::runtime()?
+        .block_on(writers::fetch(&client))
+        .is_some_and(|policy| policy.mode == WriterMode::Open);
+    if is_open && !settings.iter().any(|setting| matches!(setting, WriterSetting::Mode(_))) {
+        output.complain(
+            "this log is open, so no limit applies until the council also decides --writers limited",
+        );
+    }
+    Ok(())
+}
+
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    check_writers(&arguments.what.terms.settings(), &arguments.ask, output)?;
     if let Some(effort) = arguments.what.bulletin_price {
         check_price(effort, arguments, output)?;
     }

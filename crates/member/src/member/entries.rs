@@ -155,6 +155,7 @@ impl<L: Ledger> Core<L> {
                 continue;
             }
             match self.ledger.index_of(&request.0) {
+                Ok(Some(_)) if !self.may_name_again(&request) => {}
                 Ok(Some(_)) => self.consensus(Input::Held(request)),
                 Ok(None) => missing.push(request.0),
                 Err(error) => return self.halt(error),

@@ -102,6 +102,7 @@ impl<L: Ledger> Core<L> {
         self.compare_clocks();
         self.review_changes();
         self.settle_loans();
+        self.sweep_admission();
         self.refresh_cosignature();
         self.checks.sweep(self.now.elapsed);
         self.requested.retain(|leaf, _| self.replica.is_wanted_for_decision(&RequestDigest(*leaf)));

@@ -12,7 +12,7 @@ use crate::{
 
 /// The origin of checked entries.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Origin {
+pub(super) enum Origin {
     /// A client of this node, who was promised room.
     Client,
     /// Another member.
@@ -105,9 +105,17 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Passes stored entries to the replica.
-    pub(super) fn offer(&mut self, Held { requests, logged, .. }: Held) {
+    pub(super) fn offer(&mut self, Held { mut requests, mut logged, .. }: Held) {
+        logged.retain(|request| self.may_name_again(request));
         for request in logged {
             self.consensus(Input::Held(request));
+        }
+
+        let suspended = requests.extract_if(.., |(_, request, _)| self.is_suspended(&request.0));
+        let suspended: Vec<_> = suspended.map(|(_, request, size)| (request, size)).collect();
+        if !suspended.is_empty() {
+            self.replica.supply_bodies(self.now, &suspended);
+            self.apply_output();
         }
         if !requests.is_empty() {
             self.replica.submit(self.now, &requests);
@@ -121,12 +129,14 @@ impl<L: Ledger> Core<L> {
             return false;
         };
         let requests = vec![(account.member(), RequestDigest(leaf), entry.0.len())];
-        self.offer(Held { requests, ..Held::default() });
+        if !self.is_suspended(&leaf) || self.may_supply(&leaf) {
+            self.offer(Held { requests, ..Held::default() });
+        }
         true
     }
 
     /// Stores new entries, with a record for the journal.
-    fn hold_new(&mut self, origin: Origin, entries: Vec<CheckedEntry>) -> Held {
+    pub(super) fn hold_new(&mut self, origin: Origin, entries: Vec<CheckedEntry>) -> Held {
         std::hint::black_box(entries.iter().fold(0, |read, entry| read ^ entry.touch()));
         let mut held = Held::default();
         held.new.reserve(entries.len());
@@ -143,6 +153,7 @@ impl<L: Ledger> Core<L> {
                 }
                 Ok(Some(_)) => held.logged.push(RequestDigest(*entry.leaf())),
                 Ok(None) => match self.account_for(origin, &entry, wants_bodies) {
+                    Some(_) if !self.admit(origin, &entry) => {}
                     Some(account) => self.store(origin, account, entry, &mut held),
                     None => self.counters.overflowed_entries += 1,
                 },

@@ -132,6 +132,7 @@ impl<L: Ledger> Core<L> {
     pub(super) fn execute(&mut self, decision: Decision) -> Result<(StateDigest, Option<Change>), Halt> {
         let Decision { sequence, time, batch, proof } = decision;
         let entries = self.take_bodies(&batch)?;
+        self.charge(&batch, time, &entries);
         let bodies = NewEntries::of(&entries, &self.ledger);
         let Folded { logged, refused, operations } =
             if batch.is_null() { Folded::default() } else { self.fold(sequence, time, entries) };
@@ -144,6 +145,7 @@ impl<L: Ledger> Core<L> {
         let change = self.change_in(&logged);
         let leaves: Vec<Digest> = logged.iter().map(|entry| *entry.leaf()).collect();
         let appended = self.ledger.append(sequence.0, time, executed.to_record(), logged)?;
+        self.update_terms(sequence, time, !operations.is_empty());
         self.unstored.insert(sequence, executed);
         self.effects.refused.extend(refused);
         let registry = self.registry.digest();

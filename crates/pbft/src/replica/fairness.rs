@@ -53,6 +53,14 @@ impl Replica {
         }
     }
 
+    /// Takes a step with bodies that batches lack, each with its size. Their requests don't wait to be ordered.
+    #[doc(hidden)]
+    pub fn supply_bodies(&mut self, now: Now, bodies: &[(RequestDigest, usize)]) {
+        self.begin_step(now);
+        self.on_held(bodies);
+        self.end_step();
+    }
+
     /// Like [`Input::Withdrawn`](super::Input::Withdrawn) for each request, without steps that could propose some.
     #[doc(hidden)]
     pub fn withdraw_all(&mut self, requests: &[RequestDigest]) {

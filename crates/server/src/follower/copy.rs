@@ -23,6 +23,9 @@ const FLUSH_AT: usize = 64 << 20;
 /// An error updating the copy. The node stops, since it must not answer from a disk that it can't trust.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CopyError {
+    /// The disk is almost full. The copy waits for room.
+    #[error("the disk is almost full")]
+    NoRoom,
     #[error(transparent)]
     Log(#[from] LogError),
     #[error("the copy of the log: {0}")]
@@ -124,6 +127,9 @@ impl Copy {
             let bundle = from / TILE_WIDTH as u64;
             let coord = TileCoord::in_tree(TileKind::Entries, bundle, size).filter(|_| head.size < size);
             let Some(coord) = coord else { return Ok(None) };
+            if self.following.lacks_room() {
+                return Err(CopyError::NoRoom);
+            }
             let mirrors = &self.following.mirrors;
             let (stored, bytes) = match mirrors.tile(&self.origin, coord)? {
                 Some(bytes) => (coord, bytes),
@@ -186,10 +192,16 @@ pub(super) async fn keep_copying(
     mut stop: watch::Receiver<bool>,
 ) -> Result<(), String> {
     loop {
-        let caught_up = tokio::task::spawn_blocking(move || copy.catch_up().map(|()| copy));
-        copy = caught_up.await.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
+        let caught_up = tokio::task::spawn_blocking(move || match copy.catch_up() {
+            Err(CopyError::NoRoom) => Ok((copy, true)),
+            outcome => outcome.map(|()| (copy, false)),
+        });
+        let lacks_room;
+        (copy, lacks_room) =
+            caught_up.await.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
         tokio::select! {
             _ = news.changed() => {}
+            () = tokio::time::sleep(std::time::Duration::from_secs(1)), if lacks_room => {}
             _ = stop.changed() => return Ok(()),
         }
     }

@@ -79,7 +79,7 @@ struct Standing {
 
 /// The result of an attempt to pass a request on.
 enum Attempt {
-    Answered(Bytes),
+    Answered((Bytes, u32)),
     Refused(Problem),
     Failed { error: String, retry_after: u64 },
 }
@@ -128,14 +128,15 @@ impl CouncilNodes {
         &self.counts
     }
 
-    /// Sends a request to one node after the other, and returns the first answer of at most `limit` bytes.
+    /// Sends a request to one node after the other, and returns the first answer of at most `limit` bytes, with the
+    /// seconds that its refused entries should wait.
     pub(super) async fn post(
         &self,
         path: &str,
         content_type: &'static str,
         body: Vec<u8>,
         limit: usize,
-    ) -> Result<Bytes, Problem> {
+    ) -> Result<(Bytes, u32), Problem> {
         let Ok(_turn) = self.turns.try_acquire() else {
             self.counts.crowded.fetch_add(1, Ordering::Relaxed);
             let detail =
@@ -211,17 +212,20 @@ impl CouncilNodes {
         };
         let status = answer.status();
         let asked_for = answer.headers().get(header::RETRY_AFTER).and_then(|value| value.to_str().ok());
+        let writer_waits = asked_for.and_then(|value| value.parse().ok()).unwrap_or(1);
         let retry_after = asked_for.map_or(0, |value| retry_after(value, UnixMillis(unix_millis())));
         let body = match Limited::new(answer.into_body(), limit).collect().await {
             Ok(body) => body.to_bytes(),
             Err(error) => return failed(&error),
         };
         if status.is_success() {
-            return Attempt::Answered(body);
+            return Attempt::Answered((body, writer_waits));
         }
         let problem = serde_json::from_slice::<Problem>(&body).ok();
         let is_busy = matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::REQUEST_TIMEOUT);
         match problem {
+            // Otherwise a stranger could make this node rest all members until midnight.
+            Some(problem) if problem.is_about_writer() => Attempt::Refused(problem.retry_after(writer_waits)),
             Some(problem) if status.is_client_error() && !is_busy => {
                 Attempt::Refused(Problem { status: status.as_u16(), ..problem })
             }

@@ -47,7 +47,16 @@ impl Destination for Following {
         parsed: Vec<Result<EntryBytes, Problem>>,
         wait: Option<Wait>,
     ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
-        Box::pin(self.pass_on(parsed, wait))
+        self.submit_stamped(parsed, wait, None)
+    }
+
+    fn submit_stamped(
+        self: Arc<Self>,
+        parsed: Vec<Result<EntryBytes, Problem>>,
+        wait: Option<Wait>,
+        stamp: Option<u64>,
+    ) -> BoxFuture<Result<Vec<Answer>, Problem>> {
+        Box::pin(self.pass_on(parsed, wait, stamp))
     }
 }
 
@@ -57,28 +66,41 @@ impl Following {
         self: Arc<Self>,
         parsed: Vec<Result<EntryBytes, Problem>>,
         wait: Option<Wait>,
+        stamp: Option<u64>,
     ) -> Result<Vec<Answer>, Problem> {
         let following = self.clone();
         // This verifies signatures and reads the disk.
-        let sorted = tokio::task::spawn_blocking(move || following.sort_out(parsed, wait)).await;
+        let sorted =
+            tokio::task::spawn_blocking(move || following.sort_out(parsed, wait, stamp.is_some())).await;
         let Sorted { mut answers, attestations, operations } =
             sorted.map_err(|error| Problem::internal(&error))??;
         self.passed_on.fetch_add((attestations.len() + operations.len()) as u64, Ordering::Relaxed);
-        let query = if wait == Some(Wait::Receipt) { "?wait=receipt" } else { "" };
+        let query = match (wait, stamp) {
+            (None, None) => String::new(),
+            (None, Some(nonce)) => format!("?stamp={nonce}"),
+            (Some(Wait::Receipt), None) => "?wait=receipt".into(),
+            (Some(Wait::Receipt), Some(nonce)) => format!("?wait=receipt&stamp={nonce}"),
+        };
         for (body, sent) in requests_of(attestations) {
             let limit = 4 * body.len() + sent.len() * ANSWER_BYTES;
             let path = format!("/api/v1/attestations{query}");
-            let told = self.council.post(&path, "application/x-ndjson", body, limit).await?;
+            let (told, retry_after) = self.council.post(&path, "application/x-ndjson", body, limit).await?;
             let mut lines = told.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
             for sent in sent {
                 let answer = lines.next().map(serde_json::from_slice).and_then(Result::ok);
+                let answer = answer.map(|answer| match answer {
+                    Answer::Refused { error } if error.is_about_writer() => {
+                        Answer::Refused { error: error.retry_after(retry_after) }
+                    }
+                    answer => answer,
+                });
                 answers[sent.place] = Some(self.checked(answer, &sent));
             }
         }
         for (body, sent) in operations {
             let (path, limit) = (format!("/api/v1/operations{query}"), 4 * body.len() + ANSWER_BYTES);
             let answer = match self.council.post(&path, "application/octet-stream", body, limit).await {
-                Ok(told) => serde_json::from_slice(&told).ok(),
+                Ok((told, _)) => serde_json::from_slice(&told).ok(),
                 Err(error) if error.status < 500 => Some(Answer::Refused { error }),
                 Err(error) => return Err(error),
             };
@@ -87,11 +109,12 @@ impl Following {
         Ok(answers.into_iter().flatten().collect())
     }
 
-    /// Separates the entries that can be answered here from those to pass on.
+    /// Separates the entries that can be answered here from those to pass on. A stamp holds only for all together.
     fn sort_out(
         &self,
         parsed: Vec<Result<EntryBytes, Problem>>,
         wait: Option<Wait>,
+        is_stamped: bool,
     ) -> Result<Sorted, Problem> {
         let mut answers: Vec<Option<Answer>> = Vec::with_capacity(parsed.len());
         let (mut attestations, mut operations) = (Vec::new(), Vec::new());
@@ -105,7 +128,7 @@ impl Following {
                 }
             };
             let leaf = leaf_hash(&bytes.0);
-            if let Some(known) = certified_by(&self.receipts, &leaf, || None)? {
+            if !is_stamped && let Some(known) = certified_by(&self.receipts, &leaf, || None)? {
                 answers[place] = Some(match (known, wait) {
                     (Err(error), _) => Answer::Refused { error },
                     (Ok(receipt), Some(Wait::Receipt)) => Answer::Receipt(receipt),
@@ -116,10 +139,12 @@ impl Following {
             let decoded = Entry::decode(&bytes.0);
             let sent = Sent { place, bytes, leaf };
             match decoded {
-                Ok(Entry::Attestation(attestation)) => match bad_signature(&attestation) {
-                    Some(error) => answers[place] = Some(self.refuse(error)),
-                    None => attestations.push((attestation.to_envelope(), sent)),
-                },
+                Ok(Entry::Attestation(attestation)) => {
+                    match bad_signature(&attestation).filter(|_| !is_stamped) {
+                        Some(error) => answers[place] = Some(self.refuse(error)),
+                        None => attestations.push((attestation.to_envelope(), sent)),
+                    }
+                }
                 Ok(Entry::RegistryOperation(operation)) => {
                     operations.push((operation.as_bytes().to_vec(), sent));
                 }
@@ -170,7 +195,11 @@ impl Following {
         error.logged = error
             .logged
             .and_then(|told| self.verified(&told, &refused_form(sent.bytes.0.to_vec())).ok().map(Box::new));
-        if matches!(error.status, 429 | 503) { error.retry_after(NOT_YET) } else { error }
+        if matches!(error.status, 429 | 503) && error.retry_after.is_none() {
+            error.retry_after(NOT_YET)
+        } else {
+            error
+        }
     }
 
     fn verified(&self, told: &ReceiptAnswer, bytes: &[u8]) -> Result<ReceiptAnswer, String> {

@@ -11,13 +11,14 @@ use axum::{
     routing::{get, post},
 };
 use jurat_crypto::Digest;
+use jurat_engine::internal::DiskSpace;
 use jurat_http::{Problem, TileTurn};
 use jurat_log::TileCoord;
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 
 use crate::http::{
     LogView, attestations, council, intake::Intake, metrics, mirror_metrics::MirrorMetrics, mirrors,
-    operations, pages, publish_metrics::PublishMetrics, read, records, search, subjects, witness,
+    operations, pages, publish_metrics::PublishMetrics, read, records, search, subjects, witness, writers,
 };
 use crate::{follower::Following, mirror::Mirrors, pages::PageSettings, witness::NodeWitness};
 
@@ -184,6 +185,7 @@ impl Collector for FollowerMetrics {
             ("uptime_seconds", "Seconds since the start", status.uptime),
         ];
         metrics::plain_gauges(&mut encoder, own)?;
+        writers::disk_metrics(&mut encoder, DiskSpace::of(&following.data), following.lacks_room())?;
         let stats = &following.http_stats;
         let own = [
             ("accepted_attestations", "Attestations accepted over HTTP", self.0.passed_on.load(Relaxed)),

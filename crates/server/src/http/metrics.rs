@@ -246,6 +246,7 @@ impl Collector for NodeMetrics {
             status.members.iter().filter_map(|member| Some((member.name.clone(), member.protocol?.into())));
         let help = "Version of the protocol that the link to a member speaks";
         labelled_gauge(&mut encoder, "member_protocol", help, protocol)?;
+        super::writers::metrics(&mut encoder, &shared.member)?;
         member_programs(&mut encoder, &status.members)
     }
 }

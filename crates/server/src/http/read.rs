@@ -147,6 +147,7 @@ fn alarms(shared: &Shared) -> Vec<String> {
     if against > 0 {
         alarms.push(format!("{against} files prove that a member of the council contradicted itself"));
     }
+    alarms.extend(shared.member.entrance.is_paused().then(|| super::writers::DISK_ALARM.into()));
     alarms.extend(fork_alarms(&shared.mirrors, &shared.witness));
     alarms.extend(shared.log.witnessed.alarm());
     alarms
@@ -189,6 +190,9 @@ pub(crate) async fn readyz(State(shared): State<Arc<Shared>>) -> Response {
     let not_ready = |reason: String| {
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not ready", reason).retry_after(1).into_response()
     };
+    if shared.member.entrance.is_paused() {
+        return not_ready(super::writers::DISK_ALARM.into());
+    }
     if let Some(reason) = detail.lacking_quorum() {
         return not_ready(reason);
     }

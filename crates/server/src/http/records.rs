@@ -45,6 +45,12 @@ pub(crate) struct Sizes {
     size: Option<u64>,
 }
 
+/// `?stamp=`: the nonce that pays for a submission.
+#[derive(Debug, Deserialize)]
+struct Payment {
+    stamp: Option<u64>,
+}
+
 /// Consecutive records.
 #[derive(Debug, Serialize)]
 struct Stretch {
@@ -110,7 +116,7 @@ pub(crate) async fn consistency(
 /// `POST /records`: submits records.
 pub(crate) async fn submit(State(intake): State<Intake>, request: Request<Body>) -> Response {
     match take(intake, request).await {
-        Ok(taken) => Json(taken).into_response(),
+        Ok(taken) => (Answer::retry_after(&taken.records), Json(taken)).into_response(),
         Err(problem) => problem.into_response(),
     }
 }
@@ -118,12 +124,14 @@ pub(crate) async fn submit(State(intake): State<Intake>, request: Request<Body>)
 async fn take(intake: Intake, request: Request<Body>) -> Result<Taken, Problem> {
     let (parts, body) = request.into_parts();
     let (body, room) = intake.0.bodies().read(&parts, body).await?;
-    room.spend_on(|room| take_records(intake, body, room)).await
+    let Query(Payment { stamp }) = Query::try_from_uri(&parts.uri).map_err(|error| wrong_query(&error))?;
+    room.spend_on(move |room| take_records(intake, body, stamp, room)).await
 }
 
 async fn take_records(
     intake: Intake,
     body: axum::body::Bytes,
+    stamp: Option<u64>,
     _room: jurat_http::Room,
 ) -> Result<Taken, Problem> {
     let bad = |detail: String| Problem::new(StatusCode::BAD_REQUEST, "not records", detail).field("records");
@@ -140,7 +148,7 @@ async fn take_records(
     let parsed =
         tokio::task::spawn_blocking(move || submitted.records.iter().map(|text| parse(text)).collect());
     let parsed = parsed.await.map_err(|error| Problem::internal(&error))?;
-    let records = intake.0.submit(parsed, None).await?;
+    let records = intake.0.submit_stamped(parsed, None, stamp).await?;
     let accepted = records.iter().filter(|answer| !matches!(answer, Answer::Refused { .. })).count();
     Ok(Taken { accepted, records })
 }

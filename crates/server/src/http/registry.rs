@@ -72,6 +72,7 @@ fn answer_of(shared: &Shared, registry: &Registry, asked: &str) -> Result<Value,
         let seats = history.seats().filter(|seat| voteless.contains(&seat.member.link.key().into()));
         answer["members_without_vote"] = seats.map(|seat| seat.member.link.to_string()).collect();
         answer["votes_of_former_members"] = former.into();
+        super::writers::add_to_summary(&shared.member, &mut answer);
     }
     Ok(answer)
 }

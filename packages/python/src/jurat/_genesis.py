@@ -12,6 +12,7 @@ from ._vkey import COSIGNER, LOG, is_key_name, parse_vkey, write_vkey
 MAX_MEMBERS = 100
 WORK_FUNCTIONS = {"tapehash1": 1, "tapehash2": 2, "tapehash3": 3, "equihash": 4}
 WORK_RULES = {"zero_bits": 1, "linear": 2}
+WRITER_MODES = {"open": 0, "limited": 1, "known": 2}
 DEFAULT_WORK = {"algorithm": "tapehash1", "code_size": 64, "rule": "zero_bits", "bulletins": 7, "messages": 1}
 
 
@@ -66,7 +67,7 @@ class Member:
 def read_genesis(genesis: dict[str, object]) -> tuple[str, bytes, tuple[Member, ...]]:
     """Returns the origin, the network id and the founders."""
     origin = text_of(genesis.get("origin"))
-    is_known = genesis.keys() <= {"origin", "members", "work", "registry_rules"}
+    is_known = genesis.keys() <= {"origin", "members", "work", "registry_rules", "writers"}
     demand(is_key_name(origin) and is_known, "the genesis is malformed")
     members = items_of(genesis.get("members"))
     check_council_size(len(members))
@@ -81,6 +82,7 @@ def read_genesis(genesis: dict[str, object]) -> tuple[str, bytes, tuple[Member, 
         *(founder.encode() for founder in founders),
         b"" if work == DEFAULT_WORK else _encode_work(fields_of(work)),
         b"" if rules == 1 else b"registry" + _number(rules, 1),
+        _encode_writers(fields_of(genesis["writers"])) if "writers" in genesis else b"",
     )
     return origin, network, founders
 
@@ -90,6 +92,14 @@ def _read_founder(fields: dict[str, object], place: int, origin: str) -> Member:
     member = Member(place, text_of(fields.get("name")), tuple(vkey.key for vkey in vkeys if vkey))
     demand(all(vkeys) and fields == {"name": member.name, **member.vkeys(origin)}, "a founder's keys are malformed")
     return member
+
+
+def _encode_writers(writers: dict[str, object]) -> bytes:
+    free_text = writers.get("free_text")
+    is_complete = writers.keys() == {"mode", "free_text", "strangers", "federations"}
+    demand(is_complete and isinstance(free_text, bool), "the genesis is malformed")
+    flags = _number(WRITER_MODES.get(text_of(writers["mode"])), 1) + bytes([free_text is True])
+    return b"writers" + flags + _number(writers["strangers"], 8) + _number(writers["federations"], 8)
 
 
 def _encode_work(work: dict[str, object]) -> bytes:

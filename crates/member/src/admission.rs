@@ -1,0 +1,155 @@
+//! The rule for who may write. It reads only executed state, so members agree once they have executed the same batches.
+//!
+//! A refused entry is never ordered, so nothing here is certified. `docs/architecture.md` derives the bounds.
+
+mod denial;
+mod door;
+mod writing;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jurat_crypto::Digest;
+use jurat_log::SearchTerm;
+use jurat_trust::{
+    CheckedOperation, MILLIS_PER_DAY, OrderedTime, Registry,
+    internal::{Payer, Payers, WriterMode},
+};
+use serde::{Deserialize, Serialize};
+
+use crate::EntryBytes;
+pub use denial::Denial;
+pub use door::{Door, Screened};
+pub(crate) use writing::Writing;
+use writing::{Envelope, Naming};
+
+/// Maximum number of entries about one file that are read to find an earlier copy of an envelope.
+const MAX_COMPARED: usize = 16;
+
+/// Returns the log's first entries with a search term, up to a limit.
+pub type Search<'a> = &'a dyn Fn(SearchTerm, usize) -> Vec<EntryBytes>;
+
+/// The bytes that each payer has added to the log on one day of batch time.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Usage {
+    /// Time of the last batch that began a day or changed the registry.
+    pub(crate) as_of: OrderedTime,
+    pub(crate) bytes: BTreeMap<Payer, u64>,
+}
+
+/// The terms of admission after some batch.
+#[derive(Debug)]
+pub(crate) struct Terms {
+    pub(crate) payers: Payers,
+    /// Payers whose entries are not ordered for the rest of the day.
+    pub(crate) spent: BTreeSet<Payer>,
+}
+
+/// The state that an entry is judged against, besides the terms.
+#[derive(Clone, Copy)]
+pub(crate) struct Records<'a> {
+    pub(crate) registry: &'a Registry,
+    pub(crate) search: Search<'a>,
+    /// Returns true if another entry with this [original](Bill::original) is ahead of the judged one.
+    pub(crate) has_rival: &'a dyn Fn(&Digest) -> bool,
+}
+
+/// The payer of an entry.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Bill {
+    /// The payer; `None` if the entry always gets through.
+    pub(crate) payer: Option<Payer>,
+    /// The mark that all variants of the entry share, if only the first of them has this payer.
+    pub(crate) original: Option<Digest>,
+    /// True if the entry is a known writer's envelope under another name.
+    pub(crate) is_copy: bool,
+}
+
+impl Bill {
+    pub(crate) const FREE: Self = Self { payer: None, original: None, is_copy: false };
+    const COPY: Self = Self { is_copy: true, ..Self::to(Payer::Strangers) };
+
+    const fn to(payer: Payer) -> Self {
+        Self { payer: Some(payer), ..Self::FREE }
+    }
+}
+
+impl Terms {
+    pub(crate) fn is_open(&self) -> bool {
+        self.payers.policy.mode == WriterMode::Open
+    }
+
+    /// Returns the next midnight in UTC, in milliseconds since the Unix epoch.
+    pub(crate) const fn end_of_day(&self) -> u64 {
+        (self.payers.as_of.0 / MILLIS_PER_DAY + 1).saturating_mul(MILLIS_PER_DAY)
+    }
+
+    /// Finds the payer of an entry.
+    pub(crate) fn bill(&self, writing: &Writing<'_>, records: Records<'_>) -> Bill {
+        match writing {
+            Writing::Attestation(envelope) => self.bill_attestation(envelope, records),
+            Writing::Operation(operation) => self.bill_operation(operation, records),
+            Writing::Commitment => Bill::to(Payer::Commitments),
+            Writing::ByCouncil => Bill::FREE,
+        }
+    }
+
+    fn bill_attestation(&self, envelope: &Envelope<'_>, records: Records<'_>) -> Bill {
+        let payer = self.payers.of_key(records.registry, &envelope.key);
+        if payer == Payer::Strangers {
+            return Bill::to(payer);
+        }
+
+        match envelope.naming() {
+            Naming::Signed => Bill::to(payer),
+            Naming::Contradicted => Bill::COPY,
+            Naming::Unsigned => {
+                let original = Digest::of(envelope.signature);
+                let is_same = |logged: &EntryBytes| {
+                    Envelope::read(&logged.0).is_some_and(|logged| logged.signature == envelope.signature)
+                };
+                if (records.has_rival)(&original)
+                    || envelope.about_same_file(records.search).iter().any(is_same)
+                {
+                    return Bill::COPY;
+                }
+                Bill { original: Some(original), ..Bill::to(payer) }
+            }
+        }
+    }
+
+    fn bill_operation(&self, operation: &CheckedOperation, records: Records<'_>) -> Bill {
+        let Some((key, _)) = operation.operation().as_self_revocation() else {
+            return Bill::to(self.payers.of_operation(records.registry, operation));
+        };
+
+        let original = Digest::of(key.as_bytes());
+        let has_attested = || {
+            let term = operation.operation().revoked_attestor().map(SearchTerm::Attestor);
+            let found = term.map(|term| (records.search)(term, 1)).unwrap_or_default();
+            found.iter().filter_map(|logged| Envelope::read(&logged.0)).any(|logged| logged.key == key.into())
+        };
+        if !(records.has_rival)(&original)
+            && self.payers.is_free_revocation(records.registry, operation, has_attested)
+        {
+            return Bill { original: Some(original), ..Bill::FREE };
+        }
+        Bill::to(Payer::Strangers)
+    }
+
+    /// Checks everything about an entry except how much of its allowance is left.
+    pub(crate) fn permit(&self, writing: &Writing<'_>, bill: Bill) -> Result<(), Denial> {
+        let Some(payer) = bill.payer.filter(|_| !self.is_open()) else { return Ok(()) };
+        let has_allowance = self.payers.allowance(payer) > 0;
+        if payer != Payer::Strangers {
+            return if has_allowance { Ok(()) } else { Err(Denial::AboveAllowance) };
+        }
+
+        match writing {
+            _ if has_allowance && (self.payers.policy.free_text || writing.is_bare()) => Ok(()),
+            _ if bill.is_copy => Err(Denial::Renamed),
+            Writing::Operation(_) => Err(Denial::UnknownFederation),
+            _ if has_allowance => Err(Denial::FreeText),
+            _ => Err(Denial::UnknownKey),
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! The reasons for which admission turns an entry away, each with advice.
+
+use std::time::Duration;
+
+use jurat_trust::{Rejection, internal::Payer};
+
+/// The reason why an entry is not ordered. It leaves nothing in the log, and can be submitted again.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Denial {
+    /// A stranger attests in a log of known writers.
+    #[error(
+        "this log accepts only keys in use by federations that have a seat or were admitted: ask an admin of one to \
+         enrol your key ('jurat federation add-attestors --help')"
+    )]
+    UnknownKey,
+    /// A stranger's operation is not accepted.
+    #[error(
+        "this log accepts only new operations of federations that have a seat or were admitted, signed by their own \
+         keys: ask a member's admin to sign your registration too, and then the council to admit you"
+    )]
+    UnknownFederation,
+    /// A known writer's envelope has another name.
+    #[error(
+        "this envelope may be in the log under another name, so it counts as a stranger's: submit it under its first \
+         name, or sign a statement whose predicate has your vkey as \"attestor\""
+    )]
+    Renamed,
+    /// A stranger's attestation has more than a digest.
+    #[error(
+        "this log accepts no free text from strangers: attest with --no-names or --private, without a predicate or \
+         type, and under a key name of at most 64 bytes; withdraw with --reason -"
+    )]
+    FreeText,
+    /// The entry is larger than a whole day's allowance.
+    #[error(
+        "the entry is larger than its writer's daily allowance: attest with --manifest, or ask the council for more"
+    )]
+    AboveAllowance,
+    /// The day's allowance is used up.
+    #[error("{}", advice_for(*payer))]
+    Spent {
+        /// The holder of the allowance.
+        payer: Payer,
+        /// Time until it is renewed.
+        wait: Duration,
+    },
+    /// The request lacks a stamp with this many zero bits.
+    #[error(
+        "strangers have used half of today's allowance, so this request needs a stamp of {0} zero bits: a current \
+         'jurat attest' makes it by itself; nothing was taken"
+    )]
+    Unpaid(u32),
+    /// The registry has no room for the operation's records.
+    #[error(transparent)]
+    Growth(Box<Rejection>),
+    /// The node keeps the rest of its disk for known writers.
+    #[error("this node keeps the rest of its disk for known writers: submit to another member, or later")]
+    DiskLow,
+    /// The node has no room for any entry.
+    #[error("this node's disk is almost full: submit to another member, or once its operator has made room")]
+    DiskFull,
+}
+
+const fn advice_for(payer: Payer) -> &'static str {
+    match payer {
+        Payer::Strangers => {
+            "today's allowance for strangers is used up: submit again after midnight UTC, or ask an admin of a known \
+             federation to enrol your key ('jurat federation add-attestors --help')"
+        }
+        Payer::Federation(_) => {
+            "your federation's allowance for today is used up: submit again after midnight UTC, or ask the council for \
+             more ('jurat proposal create --allowance')"
+        }
+        _ => "today's allowance for such operations is used up: submit again after midnight UTC",
+    }
+}

@@ -1,0 +1,117 @@
+//! Admission of clients' entries. It is stricter than that among members, so that an accepted entry gets ordered.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use jurat_log::Entry;
+use jurat_trust::{
+    MILLIS_PER_DAY, Registry, SignedOperation,
+    internal::{Payer, Payers},
+};
+
+use super::{Bill, Denial, Envelope, Records, Search, Terms, Writing};
+use crate::EntryBytes;
+
+/// The terms for clients at one moment. A runtime keeps a copy, to refuse entries before it checks their signatures.
+#[derive(Clone, Debug)]
+pub struct Door {
+    pub(crate) terms: Arc<Terms>,
+    /// The bytes of each payer's entries that were logged on the day of the terms.
+    pub(crate) used: BTreeMap<Payer, u64>,
+    /// The bytes of each payer's entries in the pool.
+    pub(crate) waiting: BTreeMap<Payer, u64>,
+    /// Time after midnight at which the allowances of an idle log are renewed, in milliseconds.
+    pub(crate) renewal_delay: u64,
+}
+
+/// The verdict on an unchecked entry: its payer, if it needs one.
+pub type Screened = Result<Option<Payer>, Denial>;
+
+impl Door {
+    /// The policy, and the known federations.
+    #[must_use]
+    pub fn payers(&self) -> &Payers {
+        &self.terms.payers
+    }
+
+    /// Returns the bytes of a payer's entries that wait or were logged today. `wall` is the calendar, in milliseconds.
+    #[must_use]
+    pub fn taken(&self, payer: Payer, wall: u64) -> u64 {
+        let is_today = wall.saturating_sub(self.renewal_delay) < self.terms.end_of_day();
+        self.used.get(&payer).filter(|_| is_today).into_iter().chain(self.waiting.get(&payer)).sum()
+    }
+
+    /// Checks that an entry fits its allowance, behind others of `ahead` bytes.
+    pub(crate) fn require_room(&self, payer: Payer, ahead: u64, bytes: u64, wall: u64) -> Result<(), Denial> {
+        let allowance = self.payers().allowance(payer);
+        if bytes > allowance {
+            return Err(Denial::AboveAllowance);
+        }
+        if self.taken(payer, wall) + ahead + bytes > allowance {
+            Err(self.spent(payer, wall))
+        } else {
+            Ok(())
+        }
+    }
+
+    pub(crate) fn spent(&self, payer: Payer, wall: u64) -> Denial {
+        let now = wall.saturating_sub(self.renewal_delay);
+        let wait = self.terms.end_of_day().checked_sub(now).unwrap_or(MILLIS_PER_DAY - now % MILLIS_PER_DAY);
+        Denial::Spent { payer, wait: Duration::from_millis(wait) }
+    }
+
+    /// Returns true if [screening](Self::screen) this entry neither parses it nor searches the log.
+    #[must_use]
+    pub fn is_quick(&self, entry: &EntryBytes, registry: &Registry) -> bool {
+        let payers = self.payers();
+        let parses_strangers = !payers.policy.free_text && payers.allowance(Payer::Strangers) > 0;
+        Envelope::read(&entry.0).is_some_and(|envelope| match payers.of_key(registry, &envelope.key) {
+            Payer::Strangers => !parses_strangers,
+            _ => envelope.is_plainly_named(),
+        })
+    }
+
+    /// Judges the entries of one request as if their signatures held.
+    #[must_use]
+    pub fn screen(
+        &self,
+        entries: &[EntryBytes],
+        registry: &Registry,
+        search: Search<'_>,
+        wall: u64,
+    ) -> Vec<Screened> {
+        let records = Records { registry, search, has_rival: &|_| false };
+        let mut ahead = BTreeMap::new();
+        let screen = |entry: &EntryBytes| {
+            let Some(payer) = self.payer_of(entry, records)? else { return Ok(None) };
+            let ahead = ahead.entry(payer).or_default();
+            self.require_room(payer, *ahead, entry.0.len() as u64, wall)?;
+            *ahead += entry.0.len() as u64;
+            Ok(Some(payer))
+        };
+        entries.iter().map(screen).collect()
+    }
+
+    fn payer_of(&self, entry: &EntryBytes, records: Records<'_>) -> Screened {
+        let operation;
+        let writing = if let Some(envelope) = Envelope::read(&entry.0) {
+            Writing::Attestation(envelope)
+        } else if let Ok(Entry::RegistryOperation(opaque)) = Entry::decode(&entry.0)
+            && let Ok(signed) = SignedOperation::decode(opaque.as_bytes())
+        {
+            operation = signed.assume_checked(records.registry.network());
+            Writing::Operation(&operation)
+        } else {
+            // The later checks settle all other entries.
+            return Ok(None);
+        };
+
+        let bill = self.terms.bill(&writing, records);
+        if let (Writing::Attestation(envelope), Bill { original: Some(_), .. }) = (&writing, bill)
+            && !self.terms.is_open()
+            && envelope.may_be_hidden_copy(records.search)
+        {
+            return Err(Denial::Renamed);
+        }
+        self.terms.permit(&writing, bill).map(|()| bill.payer)
+    }
+}

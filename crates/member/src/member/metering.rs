@@ -1,0 +1,175 @@
+//! Counts executed entries against their allowances, and keeps the terms of admission up to date.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    sync::Arc,
+};
+
+use jurat_crypto::Digest;
+use jurat_log::UnixMillis;
+use jurat_pbft::{Batch, Epoch, Sequence};
+use jurat_trust::{
+    OrderedTime, Registry,
+    internal::{Payer, Payers},
+};
+
+use super::{Core, admitting::Purpose};
+use crate::{
+    CheckedEntry, CouncilHistory, Ledger, Limits,
+    admission::{Door, Records, Terms, Usage, Writing},
+};
+
+/// Approximate size of a batch's record without its list of entries, in bytes.
+const RECORD_BYTES: usize = 1024;
+
+/// Terms that have ended. An honest primary's batches in flight may still follow them.
+#[derive(Debug)]
+struct Ended {
+    terms: Arc<Terms>,
+    /// The sequence after which they no longer held.
+    sequence: Sequence,
+    /// Elapsed time of their end, in milliseconds.
+    at: u64,
+}
+
+/// The terms of admission, and the day's use of each allowance.
+#[derive(Debug)]
+pub(super) struct Meter {
+    pub(super) door: Door,
+    /// True if the door has changed since the runtime took its copy.
+    pub(super) has_changed: bool,
+    /// The epoch whose members the terms know.
+    epoch: Epoch,
+    /// At most one for each batch in flight, and one for a new epoch.
+    ended: VecDeque<Ended>,
+}
+
+impl Meter {
+    pub(super) fn new(registry: &Registry, history: &CouncilHistory, limits: &Limits, usage: Usage) -> Self {
+        let payers = Payers::of(registry, history.roster(history.epoch()), usage.as_of);
+        let spent = spent(&payers, &usage.bytes, limits);
+        let door = Door {
+            terms: Arc::new(Terms { payers, spent }),
+            used: usage.bytes,
+            waiting: BTreeMap::new(),
+            renewal_delay: Purpose::Await.renewal_delay(limits),
+        };
+        Self { door, has_changed: true, epoch: history.epoch(), ended: VecDeque::new() }
+    }
+
+    /// Returns the state to store. An open log has none.
+    pub(super) fn usage(&self) -> Option<Usage> {
+        let Door { terms, used, .. } = &self.door;
+        (!terms.is_open()).then(|| Usage { as_of: terms.payers.as_of, bytes: used.clone() })
+    }
+
+    /// Returns the terms that have ended only just, latest first.
+    pub(super) fn recent(&self) -> impl Iterator<Item = &Terms> {
+        self.ended.iter().rev().map(|ended| &*ended.terms)
+    }
+
+    fn charge(&mut self, payer: Payer, bytes: usize) {
+        *self.door.used.entry(payer).or_default() += bytes as u64;
+        self.door.waiting.entry(payer).and_modify(|waiting| *waiting = waiting.saturating_sub(bytes as u64));
+        self.has_changed = true;
+    }
+}
+
+/// Returns the payers that are a batch above their allowance. Members that accept entries at the same moment don't know
+/// of each other's, and this margin lets them keep their promises.
+fn spent(payers: &Payers, used: &BTreeMap<Payer, u64>, limits: &Limits) -> BTreeSet<Payer> {
+    let limit = |payer| payers.allowance(payer).saturating_add(limits.consensus.max_batch_bytes as u64);
+    used.iter().filter(|(payer, used)| **used >= limit(**payer)).map(|(payer, _)| *payer).collect()
+}
+
+impl<L: Ledger> Core<L> {
+    /// The present terms for clients.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn door(&self) -> &Door {
+        &self.meter.door
+    }
+
+    /// Returns the [door](Self::door) if it has changed since the last call.
+    #[doc(hidden)]
+    pub fn take_door(&mut self) -> Option<Door> {
+        std::mem::take(&mut self.meter.has_changed).then(|| self.meter.door.clone())
+    }
+
+    pub(crate) fn restore_usage(&mut self, usage: Option<Usage>) {
+        let usage = usage.unwrap_or_else(|| Usage { as_of: self.registry.time(), ..Usage::default() });
+        self.meter = Meter::new(&self.registry, &self.history, &self.limits, usage);
+    }
+
+    /// Charges the new entries of a batch, before they are executed.
+    pub(super) fn charge(&mut self, batch: &Batch, time: UnixMillis, entries: &[CheckedEntry]) {
+        self.follow_epoch();
+        let terms = self.meter.door.terms.clone();
+        if time.0 >= terms.end_of_day() {
+            self.meter.door.used.clear();
+        }
+        if terms.is_open() {
+            return;
+        }
+
+        let mut originals = BTreeSet::new();
+        for entry in entries {
+            let records = Records {
+                registry: &self.registry,
+                search: &|term, limit| self.ledger.entries_with(term, limit),
+                has_rival: &|original| originals.contains(original),
+            };
+            let bill = terms.bill(&Writing::of(entry), records);
+            originals.extend(bill.original);
+            if let Some(payer) = bill.payer {
+                self.meter.charge(payer, entry.bytes().0.len());
+            }
+        }
+
+        let repeats = batch.requests.len() - entries.len();
+        if repeats > 0 {
+            self.meter.charge(Payer::Repeats, RECORD_BYTES + repeats * size_of::<Digest>());
+        }
+    }
+
+    /// Brings the terms up to date after a batch, before the replica can propose the next one.
+    pub(super) fn update_terms(&mut self, sequence: Sequence, time: UnixMillis, has_operations: bool) {
+        let Door { terms, used, .. } = &self.meter.door;
+        if has_operations || time.0 >= terms.end_of_day() {
+            self.replace_terms(sequence, OrderedTime(time.0));
+        } else if spent(&terms.payers, used, &self.limits) != terms.spent {
+            self.replace_terms(sequence, terms.payers.as_of);
+        }
+        self.forget_ended_terms(sequence);
+    }
+
+    /// Updates the known federations if the council has changed.
+    pub(super) fn follow_epoch(&mut self) {
+        if self.meter.epoch != self.history.epoch() {
+            self.replace_terms(self.replica.executed(), self.meter.door.payers().as_of);
+        }
+    }
+
+    fn replace_terms(&mut self, sequence: Sequence, as_of: OrderedTime) {
+        self.meter.epoch = self.history.epoch();
+        let payers = Payers::of(&self.registry, self.history.roster(self.meter.epoch), as_of);
+        let spent = spent(&payers, &self.meter.door.used, &self.limits);
+        let terms = std::mem::replace(&mut self.meter.door.terms, Arc::new(Terms { payers, spent }));
+
+        if self.meter.door.terms.is_open() {
+            self.meter.door.used.clear();
+        }
+        self.meter.ended.push_back(Ended { terms, sequence, at: self.now.elapsed });
+        self.meter.has_changed = true;
+        self.review_pool();
+    }
+
+    /// Forgets the terms that no honest primary's open proposal can follow.
+    pub(super) fn forget_ended_terms(&mut self, executed: Sequence) {
+        let config = &self.limits.consensus;
+        self.meter.ended.retain(|ended| {
+            executed.0 < ended.sequence.0.saturating_add(config.max_in_flight)
+                && self.now.elapsed.saturating_sub(ended.at) < config.max_view_change_timeout
+        });
+    }
+}

@@ -1,0 +1,266 @@
+//! The allowance that pays for an entry of the log.
+//!
+//! Members judge entries by slightly older states too. Records are never removed and keys never change hands, so a
+//! small [`Payers`] and any later registry together answer for the moment at which it was taken.
+
+use alloc::{collections::BTreeMap, vec::Vec};
+
+use jurat_crypto::VerifyingKey;
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    Act, Action, BULLETIN_PRICE, CheckedOperation, FederationId, KeyBytes, Operation, OrderedTime,
+    ProposalId, Registry, Rejection, Revoker, SequenceDomain, Status,
+    federation::Federation,
+    keys::{Key, Role},
+    membership::Roster,
+    revocation::MAX_NOTICES,
+    table::Index,
+    writers::{WriterMode, WriterPolicy},
+};
+
+/// The daily allowances that the council can't change, so that it can't lock itself out, in bytes.
+const FIXED_ALLOWANCE: u64 = 16 << 20;
+
+/// The holder of a daily allowance. Federations are named by their places in the registry.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub enum Payer {
+    /// All keys and federations that the council doesn't know.
+    Strangers,
+    /// A known federation, for its attestations and its dealings with others.
+    Federation(u32),
+    /// A known federation's admins, for its keys, its teams and the council's decisions.
+    Admins(u32),
+    /// Strangers' federations, when they revoke a key, take over a seat or decide a known federation's proposal.
+    Guests,
+    /// Private commitments, which name no author.
+    Commitments,
+    /// Batches that name logged entries again. They add nothing to the log, but their records are stored.
+    Repeats,
+}
+
+/// The changing facts about a known federation.
+#[derive(Clone, Debug)]
+struct Known {
+    id: FederationId,
+    is_active: bool,
+    allowance: u64,
+    threshold: u8,
+    sequences: [u64; SequenceDomain::ALL.len()],
+}
+
+/// The facts that decide who pays, at one moment.
+#[derive(Clone, Debug)]
+pub struct Payers {
+    /// The general terms.
+    pub policy: WriterPolicy,
+    /// A time at or after the last operation, by which grace periods are judged.
+    pub as_of: OrderedTime,
+    known: BTreeMap<u32, Known>,
+    roster: Roster,
+    /// Number of registered federations.
+    federations: u32,
+    /// Number of notices of revocation.
+    notices: u32,
+    /// Weight of all records, in bytes.
+    weight: u64,
+}
+
+impl Payers {
+    /// Takes the facts from a registry, for the council with these members.
+    #[must_use]
+    pub fn of(registry: &Registry, roster: Roster, as_of: OrderedTime) -> Self {
+        let policy = registry.writers.policy;
+        let seated = roster.members().filter_map(|link| registry.holder_of(link));
+        let known = seated.chain(registry.indexes.admitted.iter().copied()).map(|index| {
+            let federation = registry.federations.at(index);
+            let known = Known {
+                id: federation.id.clone(),
+                is_active: federation.status == Status::Active,
+                allowance: registry.writers.allowances.get(&index).copied().unwrap_or(policy.federations),
+                threshold: federation.threshold,
+                sequences: registry.activity.at(Index::new(index.value())).sequences,
+            };
+            (index.value(), known)
+        });
+
+        Self {
+            policy,
+            as_of,
+            known: known.collect(),
+            roster,
+            federations: registry.federations.len(),
+            notices: registry.keys.notices.len(),
+            weight: registry.indexes.weight,
+        }
+    }
+
+    /// Returns a payer's daily allowance, in bytes.
+    #[must_use]
+    pub fn allowance(&self, payer: Payer) -> u64 {
+        match (self.policy.mode, payer) {
+            (WriterMode::Open, _) => u64::MAX,
+            (WriterMode::Known, Payer::Strangers) => 0,
+            (WriterMode::Limited, Payer::Strangers) => self.policy.strangers,
+            (_, Payer::Federation(place)) => self.known.get(&place).map_or(0, |known| known.allowance),
+            (_, Payer::Commitments) => self.policy.federations.max(FIXED_ALLOWANCE),
+            (_, Payer::Admins(_) | Payer::Guests | Payer::Repeats) => FIXED_ALLOWANCE,
+        }
+    }
+
+    /// Returns the known federations that may write.
+    pub fn federations(&self) -> impl Iterator<Item = (&FederationId, Payer)> {
+        let active = self.known.iter().filter(|(_, known)| known.is_active);
+        active.map(|(place, known)| (&known.id, Payer::Federation(*place)))
+    }
+
+    /// Returns the payer of a key's attestations.
+    #[must_use]
+    pub fn of_key(&self, registry: &Registry, key: &KeyBytes) -> Payer {
+        self.working(registry, key).map_or(Payer::Strangers, |key| self.of_federation(key.federation))
+    }
+
+    fn of_federation(&self, index: Index<Federation>) -> Payer {
+        let is_active = self.known.get(&index.value()).is_some_and(|known| known.is_active);
+        if is_active { Payer::Federation(index.value()) } else { Payer::Strangers }
+    }
+
+    fn working<'r>(&self, registry: &'r Registry, key: &KeyBytes) -> Option<&'r Key> {
+        let key = registry.keys.table.at(registry.keys.find(key)?);
+        key.revocation.is_none_or(|revocation| revocation.grace_until >= self.as_of).then_some(key)
+    }
+
+    /// Returns true if this is the one revocation of a key by itself, and the log has seen that key.
+    pub fn is_free_revocation(
+        &self,
+        registry: &Registry,
+        operation: &CheckedOperation,
+        has_attested: impl FnOnce() -> bool,
+    ) -> bool {
+        let Some((key, _)) = operation.operation.as_self_revocation() else { return false };
+        let key = KeyBytes::from(key);
+        let notice = registry.keys.notice(key, Revoker::Itself);
+
+        operation.signers == [key.0]
+            && notice.is_none_or(|notice| notice.at > self.as_of)
+            && (registry.keys.find(&key).is_some() || (self.notices < MAX_NOTICES && has_attested()))
+    }
+
+    /// Returns the payer of an operation. Anyone can add signatures to a logged operation or remove some, so a
+    /// federation pays only for a new sequence number with the right signers.
+    #[must_use]
+    pub fn of_operation(&self, registry: &Registry, operation: &CheckedOperation) -> Payer {
+        let Operation { federation, act, .. } = &operation.operation;
+        let new_keys = act.new_keys();
+        if !new_keys.iter().all(|key| operation.signers.binary_search(&key.0).is_ok()) {
+            return Payer::Strangers;
+        }
+        let seats_member = self.roster.members().any(|link| {
+            let holder = registry.holder_of(link).filter(|holder| self.known.contains_key(&holder.value()));
+            holder.is_none() && operation.signers.contains(&link.0)
+        });
+
+        let signers = operation.signers.iter().copied().map(KeyBytes).filter(|key| !new_keys.contains(key));
+        let signers: Option<Vec<_>> = signers.map(|key| self.working(registry, &key)).collect();
+        let author = registry.find(federation).ok().filter(|index| index.value() < self.federations);
+        let payer = signers.and_then(|signers| match (act, author) {
+            (Act::Register(_), None) => self.sponsor_among(&signers),
+            (Act::Register(_), Some(_)) | (_, None) => None,
+            (_, Some(author)) => self.of_author(registry, author, &operation.operation, &signers),
+        });
+        payer.unwrap_or(if seats_member { Payer::Guests } else { Payer::Strangers })
+    }
+
+    fn sponsor_among(&self, signers: &[&Key]) -> Option<Payer> {
+        let is_sponsor =
+            |key: &&Key| key.role == Role::Admin && self.known.contains_key(&key.federation.value());
+        let sponsor = signers.first().filter(|_| signers.iter().all(is_sponsor))?;
+        Some(Payer::Admins(sponsor.federation.value()))
+    }
+
+    fn of_author(
+        &self,
+        registry: &Registry,
+        author: Index<Federation>,
+        Operation { sequence, act, .. }: &Operation,
+        signers: &[&Key],
+    ) -> Option<Payer> {
+        if signers.is_empty() || signers.iter().any(|key| key.federation != author) {
+            return None;
+        }
+        let admins = signers.iter().filter(|key| key.role == Role::Admin).count();
+        let Some(known) = self.known.get(&author.value()) else {
+            return (admins > 0 && self.is_guest(registry, author, act)).then_some(Payer::Guests);
+        };
+
+        let is_business = match act {
+            Act::Propose(draft) => registry.executes(draft) || draft.action.as_str() == BULLETIN_PRICE,
+            Act::RecordInteraction { .. } | Act::NoteInteraction { .. } => false,
+            _ => true,
+        };
+        let is_by_admins = admins >= usize::from(known.threshold);
+        let payer = if is_business && is_by_admins {
+            Payer::Admins(author.value())
+        } else {
+            self.of_federation(author)
+        };
+        (*sequence > known.sequences[act.domain() as usize]).then_some(payer)
+    }
+
+    fn is_guest(&self, registry: &Registry, author: Index<Federation>, act: &Act) -> bool {
+        match act {
+            Act::RevokeKey { key, .. } => self.working(registry, &key.into()).is_some_and(|key| {
+                key.federation == author && key.revocation.is_none_or(|known| known.revoked_at > self.as_of)
+            }),
+            Act::Approve { proposal, .. } | Act::Reject { proposal } => {
+                self.is_asked(registry, author, proposal)
+            }
+            _ => false,
+        }
+    }
+
+    /// Returns true if a known federation's proposal lacks this federation's approval.
+    fn is_asked(&self, registry: &Registry, author: Index<Federation>, id: &ProposalId) -> bool {
+        registry.indexes.proposals.get(id).map(|index| registry.proposals.at(*index)).is_some_and(
+            |proposal| {
+                self.known.contains_key(&proposal.proposer.value())
+                    && proposal.expires_at >= self.as_of
+                    && proposal.affected.contains(&author)
+                    && proposal
+                        .approvals
+                        .iter()
+                        .all(|given| given.federation != author || given.at > self.as_of)
+            },
+        )
+    }
+
+    /// Holds an operation to the limits of growth, under the rules that don't do so when they execute it.
+    pub fn require_room(&self, registry: &Registry, operation: &CheckedOperation) -> Result<(), Rejection> {
+        if registry.rules.are_fourth() {
+            return Ok(());
+        }
+        let since = registry.indexes.weight.saturating_sub(self.weight);
+        registry.require_room_without(since, Some(&self.roster), operation)
+    }
+}
+
+impl Act {
+    /// Returns the keys that the act brings into the registry. Each of them has to sign.
+    pub(crate) fn new_keys(&self) -> Vec<KeyBytes> {
+        let bytes = |keys: &[VerifyingKey]| keys.iter().map(KeyBytes::from).collect::<Vec<_>>();
+        match self {
+            Self::Register(registration) => {
+                let teams = registration.teams.iter().map(|team| &team.keys);
+                teams.chain([&registration.admin]).flat_map(|set| bytes(set.keys())).collect()
+            }
+            Self::AddTeam(team) => bytes(team.keys.keys()),
+            Self::ChangeKeys { add: keys, .. } | Self::AddAttestors { keys } => bytes(keys),
+            Self::RotateKey(rotation) => bytes(&[rotation.new]),
+            Self::Propose(draft) => match draft.obeyed() {
+                Ok(Some(Action::Recover(recovery))) => bytes(recovery.admin.keys()),
+                _ => Vec::new(),
+            },
+            _ => Vec::new(),
+        }
+    }
+}
