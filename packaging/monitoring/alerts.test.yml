@@ -77,3 +77,11 @@ tests:
       - {series: 'jurat_member_build{job="jurat",instance="a",member="b",version="0.2.0"}', values: 1x90}
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="JuratVersionsDiffer"})', eval_time: 90m, exp_samples: [{labels: '{}', value: 1}]}
+
+  - name: a disk that fills steadily is reported days before its reserve
+    interval: 1m
+    input_series:
+      - {series: 'jurat_disk_free_bytes{instance="a"}', values: 4000-1x60}
+      - {series: 'jurat_disk_reserve_bytes{instance="a"}', values: 1000x60}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS)', eval_time: 60m, exp_samples: [{labels: '{alertname="JuratDiskFilling"}', value: 1}]}

@@ -101,6 +101,30 @@ groups:
           summary: "A node of the council gave {{ $labels.instance }} an answer that does not hold"
           description: The follower's log names the node.
 
+      - alert: JuratDiskFilling
+        expr: >-
+          jurat_disk_free_bytes < 1.5 * jurat_disk_reserve_bytes
+          or predict_linear(jurat_disk_free_bytes[6h], 3 * 86400) < jurat_disk_reserve_bytes
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is near its reserve, or reaches it within three days"
+          description: Make room, or lower the allowances. Below the reserve, the node turns strangers away.
+
+      - alert: JuratDiskFull
+        expr: jurat_disk_full == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} only serves reads, because its disk is almost full"
+          description: Make room. The node then resumes by itself.
+
+      - alert: JuratAllowanceLow
+        expr: jurat_allowance_used_percent >= 90
+        labels: {severity: warning}
+        annotations:
+          summary: 'The allowance of {{ or $labels.federation "strangers" }} is almost used up for today'
+          description: "'jurat log tail' shows who writes. The council can raise an allowance by a proposal."
+
       - alert: JuratVersionsDiffer
         # Most organisations scrape only their own node, which reports the versions of the others.
         expr: count(count by (version) (jurat_build_info{job="jurat"} or jurat_member_build{job="jurat"})) > 1

@@ -110,13 +110,22 @@ impl Council {
     /// Founds a council with a member at each of these places.
     #[must_use]
     pub fn found_at(places: Vec<Place>) -> Self {
+        Self::found_with(places, &[])
+    }
+
+    /// Like [`found_at`](Self::found_at), with further options of `jurat council new`.
+    #[must_use]
+    pub fn found_with(places: Vec<Place>, options: &[&str]) -> Self {
         let dir = tempfile::Builder::new().prefix("jurat-test-").tempdir().expect("a directory");
         let ports = Ports::reserve();
         let at = dir.path().join("council");
         let base = ports.base().to_string();
         let count = places.len().to_string();
-        let founded =
-            jurat(["council", "new", path(&at), "--members", &count, "--base-port", &base, "--json"]);
+        let founded = jurat(
+            ["council", "new", path(&at), "--members", &count, "--base-port", &base, "--json"]
+                .iter()
+                .chain(options),
+        );
         let founded = founded.success().json();
         let text = |value: &Value| value.as_str().expect("a string").to_owned();
         let members = founded["members"].as_array().expect("members").iter().map(|member| Member {

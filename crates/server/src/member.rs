@@ -8,7 +8,7 @@ use jurat_engine::{Clock, Cosigners, Engine, Setup, Timeouts};
 use jurat_http::internal::serve_with;
 use jurat_http::{HttpStats, OwnCouncil};
 use jurat_log::TreeSize;
-use jurat_store::{BulletinStore, LogStore, StdFs};
+use jurat_store::{BulletinStore, LogError, LogStore, StdFs, Vfs as _};
 use tokio::sync::watch;
 use tracing::{info, warn};
 
@@ -56,6 +56,8 @@ pub async fn run(
     };
     tell_conversion(&config.data);
     let (core, journal) = recover(&dir, &config, &files, &clock)?;
+    // Web servers and disk monitors are pointed at this directory, and a closed log may stay empty for long.
+    StdFs.create_dir_all(&config.data.join("log")).map_err(LogError::from)?;
     run_mark::write(&config, &files);
     let NodeFiles { genesis, council, seed, member: own } = files;
     let (name, addresses) = (own.name.clone(), links.addresses);

@@ -22,6 +22,9 @@ use crate::{
 /// The daily allowances that the council can't change, so that it can't lock itself out, in bytes.
 const FIXED_ALLOWANCE: u64 = 16 << 20;
 
+/// The daily allowance for repeats, and the least for commitments, in bytes.
+const SMALL_ALLOWANCE: u64 = 1 << 20;
+
 /// The holder of a daily allowance. Federations are named by their places in the registry.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum Payer {
@@ -103,8 +106,9 @@ impl Payers {
             (WriterMode::Known, Payer::Strangers) => 0,
             (WriterMode::Limited, Payer::Strangers) => self.policy.strangers,
             (_, Payer::Federation(place)) => self.known.get(&place).map_or(0, |known| known.allowance),
-            (_, Payer::Commitments) => self.policy.federations.max(FIXED_ALLOWANCE),
-            (_, Payer::Admins(_) | Payer::Guests | Payer::Repeats) => FIXED_ALLOWANCE,
+            (_, Payer::Commitments) => self.policy.federations.max(SMALL_ALLOWANCE),
+            (_, Payer::Repeats) => SMALL_ALLOWANCE,
+            (_, Payer::Admins(_) | Payer::Guests) => FIXED_ALLOWANCE,
         }
     }
 
@@ -212,20 +216,25 @@ impl Payers {
             Act::RevokeKey { key, .. } => self.working(registry, &key.into()).is_some_and(|key| {
                 key.federation == author && key.revocation.is_none_or(|known| known.revoked_at > self.as_of)
             }),
-            Act::Approve { proposal, .. } | Act::Reject { proposal } => {
+            Act::Approve { proposal, .. } | Act::Reject { proposal } | Act::Witness { proposal, .. } => {
                 self.is_asked(registry, author, proposal)
             }
             _ => false,
         }
     }
 
-    /// Returns true if a known federation's proposal lacks this federation's approval.
+    /// Returns true if a known federation's proposal lacks this federation's approval or testimony.
     fn is_asked(&self, registry: &Registry, author: Index<Federation>, id: &ProposalId) -> bool {
         registry.indexes.proposals.get(id).map(|index| registry.proposals.at(*index)).is_some_and(
             |proposal| {
                 self.known.contains_key(&proposal.proposer.value())
                     && proposal.expires_at >= self.as_of
-                    && proposal.affected.contains(&author)
+                    && (proposal.affected.contains(&author)
+                        || registry.indexes.trusts.contains_key(&(proposal.proposer, author)))
+                    && proposal
+                        .witnesses
+                        .iter()
+                        .all(|given| given.federation != author || given.at > self.as_of)
                     && proposal
                         .approvals
                         .iter()

@@ -1,5 +1,6 @@
 //! Invariants, which must hold after every step. Each has its own file, with its source.
 
+mod admission;
 mod agreement;
 mod authentic;
 mod certified;
@@ -187,6 +188,7 @@ impl Invariants {
             Box::new(clutter::Clutter),
             Box::new(effort::Effort::default()),
             Box::new(traffic::Traffic::default()),
+            Box::new(admission::Admission::default()),
             Box::new(room::Room),
             Box::new(tenure::Tenure),
             Box::new(lag::Lag::default()),

@@ -31,6 +31,7 @@ mod treason;
 mod trouble;
 mod verified;
 mod world;
+mod writers;
 
 pub use invariants::Violation;
 pub use plan::Plan;

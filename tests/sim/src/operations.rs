@@ -16,8 +16,11 @@ const SHARE: u64 = 3;
 /// One entry in this number is a private commitment.
 const PRIVATE_SHARE: u64 = 6;
 
-/// Returns the entry with this number, if it is not an attestation.
+/// Returns the entry with this number, if it is not an attestation by the usual client.
 pub(super) fn other_entry(setting: &Setting, entry: u64) -> Option<Entry> {
+    if setting.plan.writers().is_some() {
+        return Some(crate::writers::entry(setting, entry));
+    }
     if entry % PRIVATE_SHARE == 2 {
         // Several commitments share one tag.
         let [commitment, tag] = [entry, entry / 100].map(|n| Digest::of(&n.to_be_bytes()));

@@ -4,6 +4,7 @@
 //! A plan is data. Printing it shows everything that was drawn; leaving parts of it out gives a smaller history
 //! of the same kind ([`shrink`](super::shrink())).
 
+mod admission;
 mod conspiracies;
 mod drawing;
 mod fairness;

@@ -50,11 +50,15 @@ pub enum Scenario {
     Usurpers,
     /// Conspirators that lie about their clocks and their progress, while honest clocks are off.
     Liars,
+    /// Primaries that propose strangers' entries beyond their allowance.
+    Gatecrashers,
+    /// Backups that hand in entries while keys are enrolled and revoked and allowances run out.
+    Disagreements,
 }
 
 impl Scenario {
     /// All scenarios.
-    pub const ALL: [Self; 22] = [
+    pub const ALL: [Self; 24] = [
         Self::Calm,
         Self::Links,
         Self::Crashes,
@@ -77,6 +81,8 @@ impl Scenario {
         Self::Censors,
         Self::Usurpers,
         Self::Liars,
+        Self::Gatecrashers,
+        Self::Disagreements,
     ];
 
     /// The name on the command line.
@@ -105,6 +111,8 @@ impl Scenario {
             Self::Censors => "censors",
             Self::Usurpers => "usurpers",
             Self::Liars => "liars",
+            Self::Gatecrashers => "gatecrashers",
+            Self::Disagreements => "disagreements",
         }
     }
 
@@ -117,7 +125,7 @@ impl Scenario {
     /// Returns the default scenario of a seed. Scenarios that find the most faults come most often.
     #[must_use]
     pub fn of_seed(seed: u64) -> Self {
-        const TURNS: [Scenario; 33] = [
+        const TURNS: [Scenario; 35] = [
             Scenario::Membership,
             Scenario::Everything,
             Scenario::EpochEnds,
@@ -151,6 +159,8 @@ impl Scenario {
             Scenario::Censors,
             Scenario::Usurpers,
             Scenario::Liars,
+            Scenario::Gatecrashers,
+            Scenario::Disagreements,
         ];
         TURNS[usize::try_from(seed % TURNS.len() as u64).expect("below the number of turns")]
     }

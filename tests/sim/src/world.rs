@@ -104,7 +104,7 @@ fn setting(plan: Plan) -> Setting {
         Member::of_seed(name, &origin, seed).expect("a member")
     };
     let members = seeds.iter().take(plan.members).enumerate().map(member).collect();
-    let genesis = Genesis::new(origin.clone(), members).expect("a genesis");
+    let genesis = plan.with_rules(Genesis::new(origin.clone(), members).expect("a genesis"));
     let council = genesis.council().expect("a council");
     Setting { plan, genesis, council, seeds }
 }

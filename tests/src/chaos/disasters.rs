@@ -322,6 +322,16 @@ impl Scene {
 
     fn assert_stops_for_its_disk(&self, member: usize) {
         let before = self.council.log(member).len();
+        // A node pauses if it sees the full disk before a write fails.
+        let has_paused = crate::until("a pause or an end", || match self.council.status(member) {
+            None => Ok(false),
+            Some(status) if status["alarms"].to_string().contains("almost full") => Ok(true),
+            Some(_) => Err("the node goes on".into()),
+        });
+        if has_paused {
+            return self.council.kill(member);
+        }
+
         let status = self.council.wait_for_end(member);
         let log = self.council.log(member);
         let log = log.get(before..).unwrap_or_default();

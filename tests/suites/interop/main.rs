@@ -8,6 +8,7 @@ mod releases;
 mod reticulum;
 mod seaweed;
 mod simple_peer;
+mod small_disk;
 mod tor;
 
 use std::{

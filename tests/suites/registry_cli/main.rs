@@ -11,6 +11,7 @@ mod signing;
 mod stolen_keys;
 mod tutorial;
 mod votes;
+mod writers;
 
 use std::{
     fs,

@@ -49,7 +49,8 @@ struct Doubts {
     /// At most a batch, each with the elapsed time of its refusal.
     entries: BTreeMap<Digest, (CheckedEntry, u64)>,
     bytes: usize,
-    vain_searches: usize,
+    /// Counted for each [`Purpose`], so that refusing to wait for entries never costs a vote.
+    vain_searches: [usize; 3],
 }
 
 /// The entries that admission holds back.
@@ -170,8 +171,11 @@ impl<L: Ledger> Core<L> {
 
     /// Like [`judge`](Self::judge), but limits the searches of the log that a member causes in vain.
     fn judge_for(&mut self, from: ReplicaId, entry: &CheckedEntry, purpose: Purpose) -> Option<Bill> {
-        let may_search =
-            self.admitting.doubts.get(&from).is_none_or(|doubts| doubts.vain_searches < MAX_VAIN_SEARCHES);
+        let may_search = self
+            .admitting
+            .doubts
+            .get(&from)
+            .is_none_or(|doubts| doubts.vain_searches[purpose as usize] < MAX_VAIN_SEARCHES);
         let searches = Cell::new(0);
         let verdict = self.judge_with(entry, purpose, &|term, limit| {
             searches.set(searches.get() + 1);
@@ -180,7 +184,7 @@ impl<L: Ledger> Core<L> {
 
         let bill = verdict.ok().filter(|_| may_search || searches.get() == 0);
         if bill.is_none() {
-            self.admitting.doubts.entry(from).or_default().vain_searches += searches.get();
+            self.admitting.doubts.entry(from).or_default().vain_searches[purpose as usize] += searches.get();
         }
         bill
     }
@@ -328,7 +332,7 @@ impl<L: Ledger> Core<L> {
         self.forget_ended_terms(self.replica.executed());
         self.settle_doubts();
         self.admitting.doubts.retain(|_, doubts| {
-            doubts.vain_searches = 0;
+            doubts.vain_searches = [0; 3];
             !doubts.entries.is_empty()
         });
         self.admitting.originals.retain(|_, leaf| self.pool.get(leaf).is_some());

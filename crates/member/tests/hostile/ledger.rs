@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use jurat_crypto::Digest;
-use jurat_log::{Frontier, LeafIndex, SubjectRoot, TreeSize, UnixMillis};
+use jurat_log::{Frontier, LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis};
 use jurat_member::{Appended, CheckedEntry, EntryBytes, Ledger, LedgerError};
 
 #[derive(Clone, Debug)]
@@ -39,6 +39,11 @@ impl Ledger for MemoryLedger {
 
     fn entry(&self, leaf: &Digest) -> Result<Option<EntryBytes>, LedgerError> {
         Ok(self.entries.get(leaf).map(|(_, bytes)| bytes.clone()))
+    }
+
+    fn entries_with(&self, term: SearchTerm, limit: usize) -> Vec<EntryBytes> {
+        let all = self.entries.values().map(|(_, bytes)| bytes);
+        all.filter(|bytes| SearchTerm::of_entry(&bytes.0).contains(&term)).take(limit).cloned().collect()
     }
 
     fn append(

@@ -3,10 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use jurat_crypto::{Digest, KeyName, SignatureType, SigningKey, Vkey};
+use jurat_crypto::{Digest, KeyName, NetworkId, SignatureType, SigningKey, Vkey};
 use jurat_log::{Attestation, Entry, PrivateCommitment, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
 use jurat_member::{
-    CheckedEntry, Core, EntryBytes, Event, Frame, Halt, Keys, Ledger as _, Limits, Sealed, check_entries,
+    CheckedEntry, Core, EntryBytes, Event, Frame, Genesis, Halt, Keys, Ledger as _, Limits, Sealed,
+    check_entries,
 };
 use jurat_pbft::{
     Batch, BatchTime, CommitProof, Council, Message, Now, Phase, Recipient, ReplicaId, RequestDigest,
@@ -51,7 +52,10 @@ pub(crate) fn attestation(number: u64, padding: usize) -> CheckedEntry {
 
 pub(crate) fn check(entries: Vec<EntryBytes>) -> Vec<CheckedEntry> {
     // Only registry operations depend on the network.
-    let network = jurat_crypto::NetworkId(Digest::of(b""));
+    check_in(NetworkId(Digest::of(b"")), entries)
+}
+
+fn check_in(network: NetworkId, entries: Vec<EntryBytes>) -> Vec<CheckedEntry> {
     check_entries(entries, network, StdRng::seed_from_u64(7)).into_iter().map(Result::unwrap).collect()
 }
 
@@ -61,7 +65,10 @@ impl Net {
     }
 
     pub(crate) fn with_limits(played: u16, latency: u64, limits: Limits) -> Self {
-        let genesis = support::genesis(4);
+        Self::with_genesis(&support::genesis(4), played, latency, limits)
+    }
+
+    pub(crate) fn with_genesis(genesis: &Genesis, played: u16, latency: u64, limits: Limits) -> Self {
         let core = |id: u16| {
             let (keys, now) = (Keys { seed: support::seed(id as u8 + 1) }, Now::default());
             Core::recover(genesis.clone(), limits, &keys, MemoryLedger::new(), None, [], now).unwrap()
@@ -125,7 +132,11 @@ impl Net {
             }
         }
         for (from, entries) in effects.check {
-            self.push(0, id, Event::Checked { from, refused: 0, entries: check(entries) });
+            self.push(
+                0,
+                id,
+                Event::Checked { from, refused: 0, entries: check_in(self.council.network(), entries) },
+            );
         }
     }
 

@@ -2,13 +2,13 @@
 
 use jurat_trust::{
     Health, Outcome, Parameter, ProposalStatus, Registry, RegistryRules, Relationship, Risk,
-    Status as RealStatus,
+    Status as RealStatus, internal::Payers,
 };
 use proptest::{prop_assert, prop_assert_eq, test_runner::TestCaseError};
 
 use crate::{
     reference::{Model, Stand, Status},
-    world::{fed, public},
+    world::{admin_key, fed, public},
 };
 
 type Same = Result<(), TestCaseError>;
@@ -23,6 +23,8 @@ pub(crate) fn records(registry: &Registry, model: &Model) -> Same {
     prop_assert_eq!(registry.time().0, model.time);
     prop_assert_eq!(registry.rules() >= RegistryRules::Second, model.second);
     prop_assert_eq!(registry.rules() >= RegistryRules::Third, model.third);
+    prop_assert_eq!(registry.version().number() >= 4, model.fourth);
+    allowances(registry, model)?;
     prop_assert_eq!(registry.policy().value(Parameter::REFUSE), u32::from(model.refuse));
     for (name, expected) in &model.federations {
         let view = registry.federation(&fed(name)).unwrap();
@@ -34,6 +36,7 @@ pub(crate) fn records(registry: &Registry, model: &Model) -> Same {
         prop_assert_eq!(view.status, status);
         prop_assert_eq!(view.created_at.0, expected.created);
         prop_assert_eq!(view.on_council, expected.council);
+        prop_assert_eq!(registry.voucher(&fed(name)).unwrap().admitted, model.is_known(name));
         prop_assert_eq!(view.operational, model.is_operational(name));
         prop_assert_eq!(usize::from(view.threshold), expected.threshold);
         prop_assert_eq!(view.settings.requires_external_witness, expected.witness);
@@ -61,6 +64,26 @@ pub(crate) fn records(registry: &Registry, model: &Model) -> Same {
         prop_assert_eq!(view.last_interaction.map(|time| time.0), expected.last);
     }
     proposals(registry, model)
+}
+
+/// Compares the allowance of each key, in a log that the founders order.
+fn allowances(registry: &Registry, model: &Model) -> Same {
+    if model.allowances.is_empty() {
+        return Ok(());
+    }
+    let founders = model.federations.keys().filter(|name| crate::moves::is_founder(name));
+    let roster = founders.map(|name| ((&public(&admin_key(name))).into(), true)).collect();
+    let payers = Payers::of(registry, roster, registry.time());
+
+    for (label, key) in &model.keys {
+        let name = &key.federation;
+        let is_known = crate::moves::is_founder(name) || model.admitted.contains(name);
+        let may_write =
+            is_known && model.is_active(name) && key.until.is_none_or(|until| until >= model.time);
+        let expected = if may_write { model.allowances.get(name).copied().unwrap_or(1 << 30) } else { 0 };
+        prop_assert_eq!(payers.allowance(payers.of_key(registry, &(&public(label)).into())), expected);
+    }
+    Ok(())
 }
 
 fn rates(view: &jurat_trust::FederationView, name: &str, model: &Model) -> Same {

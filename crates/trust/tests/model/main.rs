@@ -13,7 +13,7 @@ mod reference;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jurat_trust::{Registry, RegistryRules};
+use jurat_trust::{Registry, RegistryRules, RulesVersion};
 use proptest::{prelude::*, strategy::ValueTree};
 
 use crate::{
@@ -29,7 +29,7 @@ proptest! {
     fn the_registry_does_what_the_model_does(
         moves in prop::collection::vec(any_move(), 1..120),
         restore_at in any::<prop::sample::Index>(),
-        rules in prop::sample::select(&RegistryRules::ALL[..]),
+        rules in prop::sample::select(versions()),
     ) {
         let restore_at = restore_at.index(moves.len());
         let (mut world, mut model) = moves::beginning(rules);
@@ -56,10 +56,14 @@ proptest! {
     }
 }
 
-const HISTORIES: usize = 100;
+const HISTORIES: usize = 200;
+
+fn versions() -> Vec<RulesVersion> {
+    (1..).map_while(RulesVersion::numbered).collect()
+}
 
 /// Replays a history without settling, restoring or querying the registry in between.
-fn replay(moves: &[Move], rules: RegistryRules) -> Registry {
+fn replay(moves: &[Move], rules: RulesVersion) -> Registry {
     let (World { mut registry, .. }, mut model) = moves::beginning(rules);
     for wanted in moves {
         let ask = wanted.interpret(&model);
@@ -74,7 +78,7 @@ fn replay(moves: &[Move], rules: RegistryRules) -> Registry {
 fn a_wrong_model_is_noticed() {
     let wanted = [Move::success(0), Move::success(0), Move::success(0), Move::success(0)];
     for (step, same) in [(500, true), (499, false)] {
-        let (mut world, mut model) = moves::beginning(RegistryRules::First);
+        let (mut world, mut model) = moves::beginning(RegistryRules::First.into());
         model.success_step = step;
         for wanted in &wanted {
             let ask = wanted.interpret(&model);
@@ -92,7 +96,7 @@ fn histories_reach_every_verdict_and_every_end() {
     let mut runner = proptest::test_runner::TestRunner::deterministic();
     let mut verdicts = BTreeMap::new();
     let (mut ends, mut adopted) = (BTreeMap::new(), BTreeSet::new());
-    for rules in RegistryRules::ALL.into_iter().cycle().take(HISTORIES) {
+    for rules in versions().into_iter().cycle().take(HISTORIES) {
         let histories = prop::collection::vec(any_move(), 120);
         let moves = histories.new_tree(&mut runner).unwrap().current();
         let (mut world, mut model) = moves::beginning(rules);
@@ -116,7 +120,7 @@ fn histories_reach_every_verdict_and_every_end() {
         assert!(verdicts.contains_key(&(kind.clone(), None)), "{kind} was never accepted: {verdicts:?}");
     }
     let kinds: BTreeSet<_> = verdicts.keys().map(|(kind, _)| kind).collect();
-    assert_eq!(kinds.len(), 14, "{kinds:?}");
+    assert_eq!(kinds.len(), 15, "{kinds:?}");
     for why in [
         "stale",
         "time",

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::KeyName;
 use jurat_trust::{
-    Act, Action, ActionType, CheckedOperation, Description, Draft, KeyGroup, KeySet, Name, NewMember,
-    Operation, OrderedTime, Parameter, PolicyChange, ProposalId, Recovery, RegistryRules, Relationship,
-    Rotation, Settings, WitnessRule,
+    Act, Action, ActionType, Admission, CheckedOperation, Description, Draft, FederationId, KeyGroup, KeySet,
+    Name, NewMember, Operation, OrderedTime, Parameter, PolicyChange, ProposalId, Recovery, Relationship,
+    RevocationTerms, Rotation, RulesVersion, Settings, WitnessRule,
+    internal::{WriterMode, WriterSetting},
 };
 use proptest::prelude::*;
 
@@ -72,7 +73,9 @@ impl Move {
             5 => Do::Remove(third.clone()),
             6 | 7 => Do::Refuse(self.flag),
             8 => Do::Recover(third.clone(), self.fresh_key(&third)),
-            9 => Do::Adopt(2 + u8::from(self.flag)),
+            9 => Do::Adopt(2 + self.other % 3),
+            10..13 if model.fourth => Do::Admit(third.clone(), self.flag),
+            13..16 if model.fourth => Do::Allow(third.clone(), self.number.into()),
             _ => Do::Nothing,
         };
         let affected = match &action {
@@ -97,6 +100,7 @@ impl Move {
             2 if self.number < 6_000 => What::Dissolve,
             2 | 3 => What::AddAdmin { key: self.fresh_key(&by), threshold: usize::from(self.third % 3) },
             4 => What::Rotate { old: self.admin(model, &by), new: self.fresh_key(&by), until },
+            18 if self.number < 16_000 => What::RevokeItself(self.admin(model, &by)),
             5 => What::Revoke { key: self.admin(model, &by), until },
             6..12 => What::Trust {
                 target: other,
@@ -183,6 +187,7 @@ impl Move {
         let mut signers: BTreeSet<_> = admins.map(|(label, _)| label.clone()).collect();
         match &ask.what {
             What::AddAdmin { key, .. } => drop(signers.insert(key.clone())),
+            What::RevokeItself(key) => signers = BTreeSet::from([key.clone()]),
             What::Rotate { old, new, .. } => signers = BTreeSet::from([old.clone(), new.clone()]),
             What::Propose { team, action, .. } => {
                 signers.insert(team_key(&ask.by, team + 1));
@@ -212,7 +217,10 @@ impl Move {
 impl Ask {
     /// Converts the request into an operation for the registry.
     pub(crate) fn operation(&self) -> CheckedOperation {
-        let (federation, sequence) = (fed(&self.by), self.sequence);
+        let (federation, sequence) = match self.what {
+            What::RevokeItself(_) => (FederationId::new("-").unwrap(), 0),
+            _ => (fed(&self.by), self.sequence),
+        };
         let labels: Vec<_> = self.signers.iter().cloned().collect();
         signed(Operation { federation, sequence, act: self.act() }, &labels)
     }
@@ -228,6 +236,7 @@ impl Ask {
                 settings.requires_external_witness = *witness;
                 Act::Configure(settings.with_recovery(*recovery))
             }
+            What::RevokeItself(key) => RevocationTerms::default().revoke(public(key)),
             What::Dissolve => Act::Dissolve,
             What::AddAdmin { key, threshold } => Act::ChangeKeys {
                 group: KeyGroup::Admin,
@@ -308,7 +317,18 @@ fn of_action(action: &Do) -> (ActionType, Vec<u8>) {
             let admin = KeySet::new([public(key)], 1).unwrap();
             Action::Recover(Recovery { federation: fed(name), admin }.into())
         }
-        Do::Adopt(version) => Action::AdoptRules(RegistryRules::numbered(*version).unwrap()),
+        Do::Adopt(version) => RulesVersion::numbered(*version).unwrap().adoption(),
+        Do::Admit(name, admitted) => {
+            return (
+                ActionType::new(Admission::TYPE).unwrap(),
+                Admission::new(fed(name), *admitted).payload(),
+            );
+        }
+        Do::Allow(name, bytes) => {
+            let settings =
+                [WriterSetting::Mode(WriterMode::Known), WriterSetting::Federation(fed(name), *bytes)];
+            return (ActionType::new(WriterSetting::TYPE).unwrap(), WriterSetting::payload(&settings));
+        }
         Do::Add(name) => {
             let (federation, name) = (fed(name), KeyName::new(name.as_str()).unwrap());
             let [link, vote, log, cosign] = ["1", "2", "3", "4"].map(public);
@@ -319,9 +339,9 @@ fn of_action(action: &Do) -> (ActionType, Vec<u8>) {
 }
 
 /// Creates a registry and a model with founders and other federations, each with three teams, and some trust.
-pub(crate) fn beginning(rules: RegistryRules) -> (World, Model) {
+pub(crate) fn beginning(rules: RulesVersion) -> (World, Model) {
     let (founders, others) = NAMES.split_at(4);
-    let registry = jurat_trust::Registry::founded_under(
+    let registry = jurat_trust::Registry::founded_with(
         rules,
         network(),
         founders.iter().map(|name| (fed(name), public(&admin_key(name)))),
@@ -339,8 +359,12 @@ pub(crate) fn beginning(rules: RegistryRules) -> (World, Model) {
     }
     let mut model = Model {
         time: START,
-        second: rules >= RegistryRules::Second,
-        third: rules >= RegistryRules::Third,
+        second: rules.number() >= 2,
+        third: rules.number() >= 3,
+        fourth: rules.number() >= 4,
+        admitted: BTreeSet::new(),
+        allowances: BTreeMap::new(),
+        self_revoked: BTreeSet::new(),
         rotated_at: BTreeMap::new(),
         predecessors: BTreeMap::new(),
         success_step: 500,
@@ -364,10 +388,10 @@ pub(crate) fn is_founder(name: &str) -> bool {
     NAMES[..4].contains(&name)
 }
 
-fn federation(name: &str, rules: RegistryRules) -> Federation {
+fn federation(name: &str, rules: RulesVersion) -> Federation {
     let founder = is_founder(name);
     Federation {
-        created: if founder && rules == RegistryRules::First { 0 } else { START },
+        created: if founder && rules.number() == 1 { 0 } else { START },
         status: Status::Active,
         council: founder,
         teams: vec![true; 3],

@@ -27,6 +27,7 @@ pub(crate) enum What {
     AddAdmin { key: String, threshold: usize },
     Rotate { old: String, new: String, until: u64 },
     Revoke { key: String, until: u64 },
+    RevokeItself(String),
     Trust { target: String, relationship: u8, witness: bool, score: u64 },
     Interact { target: String, good: bool, note: bool },
     Score { target: String, score: u64 },
@@ -56,8 +57,11 @@ pub(crate) enum Do {
     Refuse(bool),
     /// Makes this the only admin key of a federation.
     Recover(String, String),
-    /// The second or the third rules.
+    /// A later version of the rules.
     Adopt(u8),
+    Admit(String, bool),
+    /// Sets a federation's daily allowance in a log of known writers.
+    Allow(String, u64),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -129,12 +133,18 @@ pub(crate) struct Proposal {
     pub(crate) id: jurat_trust::ProposalId,
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "one for each version of the rules")]
 pub(crate) struct Model {
     pub(crate) time: u64,
     /// True if the second rules are in force.
     pub(crate) second: bool,
     /// Whether the third rules hold.
     pub(crate) third: bool,
+    /// Whether the fourth rules hold.
+    pub(crate) fourth: bool,
+    pub(crate) admitted: BTreeSet<String>,
+    pub(crate) allowances: BTreeMap<String, u64>,
+    pub(crate) self_revoked: BTreeSet<String>,
     pub(crate) success_step: u64,
     pub(crate) refuse: bool,
     pub(crate) federations: BTreeMap<String, Federation>,
@@ -159,9 +169,12 @@ impl Model {
         let by = self.federations.get(&ask.by).ok_or("unknown")?.clone();
         let domain = domain(&ask.what);
         let looks_after_itself = domain == "keys" || matches!(ask.what, What::Dissolve);
-        unless(by.status == Status::Dissolved, "dissolved")?;
-        unless(by.status != Status::Active && !looks_after_itself, "not active")?;
-        unless(ask.sequence <= by.sequences.get(domain).copied().unwrap_or(0), "stale")?;
+        let has_author = !matches!(ask.what, What::RevokeItself(_));
+        if has_author {
+            unless(by.status == Status::Dissolved, "dissolved")?;
+            unless(by.status != Status::Active && !looks_after_itself, "not active")?;
+            unless(ask.sequence <= by.sequences.get(domain).copied().unwrap_or(0), "stale")?;
+        }
         self.check(ask, &by)?;
         // All checks have passed: change the state.
         self.time = ask.at;
@@ -170,7 +183,9 @@ impl Model {
                 proposal.stand = Stand::Expired;
             }
         }
-        self.federation(&ask.by).sequences.insert(domain, ask.sequence);
+        if has_author {
+            self.federation(&ask.by).sequences.insert(domain, ask.sequence);
+        }
         self.change(ask);
         Ok(())
     }
@@ -200,6 +215,10 @@ impl Model {
                 self.signed(ask, &none, None)?;
                 unless(*recovery && !by.recoverable && !(self.third && is_founder(&ask.by)), "too late")
             }
+            What::RevokeItself(key) => unless(
+                !self.fourth || self.self_revoked.contains(key) || ask.signers != [key.clone()].into(),
+                "itself",
+            ),
             What::Dissolve => self.signed(ask, &none, None),
             What::AddAdmin { key, threshold } => {
                 unless(self.keys.contains_key(key) || !ask.signers.contains(key), "key")?;
@@ -360,6 +379,15 @@ impl Model {
         unless(!proposes && proposal.approvals.iter().any(|(name, _)| *name == ask.by), "decided")
     }
 
+    pub(crate) fn is_known(&self, name: &str) -> bool {
+        self.federations[name].council || self.admitted.contains(name)
+    }
+
+    fn lets_witness(&self, proposer: &str, name: &str) -> bool {
+        let trust = self.trust.get(&(proposer.to_owned(), name.to_owned()));
+        trust.is_some_and(|trust| trust.relationship != 0 && trust.witness && trust.score >= 4_000)
+    }
+
     fn quorum(&self) -> usize {
         let counts =
             |member: &&Federation| member.council && !(self.second && member.status == Status::Dissolved);
@@ -377,13 +405,15 @@ impl Model {
         let council = self.federations.values().filter(|federation| federation.council).count();
         let find = |name: &String| self.federations.get(name).ok_or("unknown");
         match action {
-            Do::Nothing | Do::Refuse(_) => Ok(()),
+            Do::Nothing | Do::Refuse(_) | Do::Admit(..) | Do::Allow(..) => Ok(()),
             Do::Recover(name, key) => {
                 let federation = find(name)?;
                 unless(federation.status == Status::Dissolved || !federation.recoverable, "recover")?;
                 unless(self.keys.contains_key(key), "key")
             }
-            Do::Adopt(version) => unless(self.third || (self.second && *version == 2), "adopt"),
+            Do::Adopt(version) => {
+                unless([self.second, self.third, self.fourth][usize::from(version - 2)], "adopt")
+            }
             Do::Suspend(name) => unless(find(name)?.status != Status::Active, "status"),
             Do::Reinstate(name) => unless(find(name)?.status != Status::Suspended, "status"),
             Do::Add(name) => {
@@ -402,6 +432,11 @@ impl Model {
                 self.federation(&by).recoverable |= recovery;
                 self.federation(&by).least = least;
                 self.federation(&by).witness = witness;
+            }
+            What::RevokeItself(key) => {
+                let until = &mut self.keys.get_mut(&key).unwrap().until;
+                *until = Some(until.unwrap_or(u64::MAX).min(ask.at - 1));
+                self.self_revoked.insert(key);
             }
             What::Dissolve => self.federation(&by).status = Status::Dissolved,
             What::AddAdmin { key, threshold } => {
@@ -444,6 +479,9 @@ impl Model {
                 let affected: BTreeSet<_> = affected.into_iter().chain([by.clone()]).collect();
                 let asks = affected.iter().any(|name| self.federations[name].witness);
                 let others = self.federations.keys().filter(|name| !affected.contains(*name));
+                let is_vote = self.fourth && self.behind(&action, &affected) >= self.quorum();
+                let others =
+                    others.filter(|name| !is_vote || self.is_known(name) || self.lets_witness(&by, name));
                 let mut others = others.filter(|name| subject(&action) != Some(*name));
                 let possible = others.any(|name| self.is_active(name) && self.is_operational(name));
                 let needs_witness = witness == Wish::One || (asks && (possible || !self.second));
@@ -517,6 +555,9 @@ impl Model {
         }
         match action {
             Do::Nothing => {}
+            Do::Admit(name, true) => drop(self.admitted.insert(name)),
+            Do::Admit(name, false) => drop(self.admitted.remove(&name)),
+            Do::Allow(name, bytes) => drop(self.allowances.insert(name, bytes)),
             Do::Suspend(name) => self.federation(&name).status = Status::Suspended,
             Do::Reinstate(name) => self.federation(&name).status = Status::Active,
             Do::Add(name) => self.federation(&name).council = true,
@@ -534,7 +575,8 @@ impl Model {
             }
             Do::Adopt(version) => {
                 self.second = true;
-                self.third = version == 3;
+                self.third = version >= 3;
+                self.fourth = version == 4;
                 // Founders become as old as the first registered federations.
                 let founders = self.federations.values_mut().filter(|federation| federation.created == 0);
                 founders.for_each(|founder| founder.created = crate::world::START);
@@ -549,13 +591,20 @@ impl Model {
 
     /// Returns true if a proposal counts for collusion.
     fn counts(&self, proposal: &Proposal) -> bool {
+        let is_answered = proposal.affected.len() > 1 && proposal.approvals.len() == proposal.affected.len();
+        (is_answered || !self.fourth) && self.counts_once_answered(proposal)
+    }
+
+    fn counts_once_answered(&self, proposal: &Proposal) -> bool {
         let stands = matches!(proposal.stand, Stand::Pending | Stand::Approved);
         !self.second || (stands && proposal.action == Do::Nothing)
     }
 
     /// Returns true if an approval of this proposal would count, under the second rules.
     pub(crate) fn would_count(&self, approver: &str, proposal: &Proposal) -> bool {
-        self.counts(proposal) && proposal.affected.len() == 2 && proposal.affected.contains(approver)
+        self.counts_once_answered(proposal)
+            && proposal.affected.len() == 2
+            && proposal.affected.contains(approver)
     }
 
     /// Returns true if one federation did anything in the last 30 days that concerned the other.
@@ -629,17 +678,20 @@ impl Model {
 /// Returns the federation that an action is about.
 fn subject(action: &Do) -> Option<&String> {
     match action {
-        Do::Suspend(name) | Do::Reinstate(name) | Do::Add(name) | Do::Remove(name) | Do::Recover(name, _) => {
-            Some(name)
-        }
-        Do::Nothing | Do::Refuse(_) | Do::Adopt(_) => None,
+        Do::Suspend(name)
+        | Do::Reinstate(name)
+        | Do::Add(name)
+        | Do::Remove(name)
+        | Do::Recover(name, _)
+        | Do::Admit(name, _) => Some(name),
+        Do::Nothing | Do::Refuse(_) | Do::Adopt(_) | Do::Allow(..) => None,
     }
 }
 
 fn domain(what: &What) -> &'static str {
     match what {
         What::Teams { .. } | What::Configure { .. } | What::Dissolve => "federation",
-        What::AddAdmin { .. } | What::Rotate { .. } | What::Revoke { .. } => "keys",
+        What::AddAdmin { .. } | What::Rotate { .. } | What::Revoke { .. } | What::RevokeItself(_) => "keys",
         What::Trust { .. } | What::Interact { .. } | What::Score { .. } => "trust",
         What::Propose { .. } | What::Withdraw(_) => "proposals",
         What::Approve(..) | What::Reject(_) => "decisions",

@@ -7,7 +7,7 @@ use jurat_pbft::{Batch, BatchTime, Epoch, Message, Phase, ReplicaId, RequestDige
 use jurat_tests::Attestor;
 
 use super::{Audience, Memory, Node, Scene, Whisper, archive::Archive};
-use crate::dice::Dice;
+use crate::{dice::Dice, writers::STRANGER};
 
 /// Time from which entries are invented, in milliseconds from the start. All links are up by then.
 const BEGIN: u64 = 300;
@@ -20,6 +20,8 @@ pub(crate) enum Filler {
     Large,
     /// Changes of the council that nobody signed.
     Changes,
+    /// Attestations by a key that the council does not know.
+    Strangers,
 }
 
 impl Filler {
@@ -31,6 +33,7 @@ impl Filler {
             Self::Large => {
                 Entry::Attestation(Attestor::named("filler.example").attest(&tag.to_string().repeat(900)))
             }
+            Self::Strangers => Entry::Attestation(Attestor::named(STRANGER).attest(&tag.to_string())),
             Self::Changes => {
                 let change = CouncilChange::new(Epoch(number), MembershipChange::Remove(ReplicaId(1)));
                 change.to_entry().expect("a short change")

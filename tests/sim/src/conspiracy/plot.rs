@@ -9,8 +9,8 @@ use jurat::core::Frame;
 use jurat_pbft::ReplicaId;
 
 use super::{
-    Beginning, Busywork, Calling, Crossing, Feeding, Flood, Lying, Rewriting, Scene, Scribbling, Telling,
-    Throttling, Voting, archive::Archive,
+    Beginning, Busywork, Calling, Crossing, Feeding, Flood, Lying, Racing, Rewriting, Scene, Scribbling,
+    Telling, Throttling, Voting, archive::Archive,
 };
 use crate::dice::Dice;
 
@@ -41,6 +41,8 @@ pub(crate) enum Plot {
     Feed(Feeding),
     /// Reports false clocks and progress.
     Lie(Lying),
+    /// Hands in entries whose admission is changing, and complains.
+    Race(Racing),
 }
 
 /// A frame that a conspirator sends on its own initiative.
@@ -110,6 +112,7 @@ impl Plot {
             Self::Scribble(scribbling) => scribbling.act(memory, scene),
             Self::Throttle(throttling) => throttling.act(memory, scene, archive, dice),
             Self::Feed(feeding) => feeding.act(memory, scene, dice),
+            Self::Race(racing) => racing.act(memory, scene, dice),
             Self::Lie(lying) => lying.act(memory, scene),
         }
     }

@@ -9,7 +9,7 @@ use jurat::core::{Core, Ledger as _};
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, Entry, LeafIndex, Note, OpaqueOperation, RefusedEntry};
 use jurat_pbft::{ReplicaId, Sequence};
-use jurat_trust::{OrderedTime, Rejection, SignedOperation};
+use jurat_trust::{KeyStanding, OrderedTime, Rejection, SignedOperation};
 
 use super::{Facts, Invariant, Stepped, Tampered, Verdict};
 
@@ -64,6 +64,14 @@ fn follows_from_log(facts: &Facts<'_>, core: &Core<Tampered>) -> Verdict {
                     Ok(()) => return Err(format!("entry {index} is marked as refused, and is not")),
                     Err(_) => Ok(()),
                 }
+            }
+            Entry::Refused(RefusedEntry::Attestation(refused))
+                if matches!(
+                    registry.standing_of(&refused.attestor().key().into()),
+                    KeyStanding::Revoked(_)
+                ) =>
+            {
+                Ok(())
             }
             Entry::Refused(RefusedEntry::Attestation(_)) => {
                 return Err(format!("entry {index} is marked as refused, and no key was revoked"));

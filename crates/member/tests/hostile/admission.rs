@@ -1,0 +1,185 @@
+//! A hostile member or primary gets nothing past admission, and can't turn it against an honest primary.
+
+use jurat_crypto::{Digest, KeyName, KeyUse, SigningKey};
+use jurat_log::{Attestation, Entry, OpaqueOperation, STATEMENT_PAYLOAD_TYPE};
+use jurat_member::{CheckedEntry, EntryBytes, Limits, check_entries, internal::Denial};
+use jurat_pbft::Config;
+use jurat_trust::{
+    Act, ActionType, Description, Draft, FederationId, KeySet, MILLIS_PER_DAY, Name, NewTeam, Operation,
+    OrderedTime, Registration, RegistryRules, Settings, SignedOperation, TeamId,
+    internal::{WriterMode, WriterPolicy},
+};
+use rand::{SeedableRng as _, rngs::StdRng};
+
+use crate::{
+    net::{self, Net, START, attestation, commitment},
+    support,
+};
+
+const BACKUPS: [u16; 3] = [1, 2, 3];
+const BATCH_BYTES: usize = 70_000;
+/// The bytes by which two batches in flight let a primary exceed an allowance.
+const BOUND: usize = (3 * 2 + 2) * BATCH_BYTES;
+
+fn limits() -> Limits {
+    let consensus = Config { max_batch_bytes: BATCH_BYTES, max_in_flight: 2, ..Config::default() };
+    Limits { consensus, ..Limits::default() }
+}
+
+fn net(played: u16, mode: WriterMode) -> Net {
+    let writers = WriterPolicy { mode, free_text: true, strangers: 100_000, federations: 100_000 };
+    Net::with_genesis(&support::genesis(4).with_writers(writers), played, 1, limits())
+}
+
+fn admin() -> SigningKey {
+    support::seed(2).signing_key(KeyUse::Link)
+}
+
+fn operation(net: &Net, by: &str, sequence: u64, act: Act, keys: &[SigningKey]) -> CheckedEntry {
+    let network = net.cores[&1].genesis().network();
+    let mut signed =
+        SignedOperation::new(Operation { federation: FederationId::new(by).unwrap(), sequence, act })
+            .unwrap();
+    for key in keys {
+        signed.sign(key, network).unwrap();
+    }
+    let entry = Entry::RegistryOperation(OpaqueOperation::new(signed.encode()).unwrap()).encode();
+    check_entries(vec![EntryBytes(entry.into())], network, StdRng::seed_from_u64(7)).remove(0).unwrap()
+}
+
+/// Proposes batches until the backups refuse one. Returns the number that they executed.
+fn propose_until_refused(net: &mut Net, mut batch: impl FnMut(&Net, u64) -> Vec<CheckedEntry>) -> usize {
+    let is_refused = |sequence| {
+        let entries = batch(net, sequence);
+        net.propose(&BACKUPS, sequence, &entries);
+        net.run(10);
+        net.cores[&1].replica().executed().0 < sequence
+    };
+    (1..400).position(is_refused).unwrap()
+}
+
+#[test]
+fn a_primary_is_held_to_the_allowance_of_strangers_and_then_replaced() {
+    for (mode, allowed) in [(WriterMode::Known, 0..=0), (WriterMode::Limited, 100_000..=100_000 + BOUND)] {
+        let mut net = net(0, mode);
+        let batches = propose_until_refused(&mut net, |_, number| vec![attestation(number, 60_000)]);
+        assert!(allowed.contains(&(batches * 60_000)), "{batches}");
+
+        net.run(4_000);
+        let view = net.cores[&1].view();
+        assert_eq!((net.view(), view.head.0.value(), view.waiting_entries), (1, batches as u64, 0));
+    }
+}
+
+#[test]
+fn a_primary_fills_no_disk_with_commitments_or_with_the_names_of_logged_entries() {
+    let thousand = |first: u64| (first..first + 1_000).map(commitment).collect();
+    let batches = propose_until_refused(&mut net(0, WriterMode::Known), |_, number| thousand(number * 1_000));
+    assert!((1 << 20..(1 << 20) + BOUND).contains(&(batches * 66_000)), "{batches}");
+    let batches = propose_until_refused(&mut net(0, WriterMode::Known), |_, _| thousand(0));
+    assert!((1 << 20..(1 << 20) + BOUND).contains(&(batches * 32_000)), "{batches}");
+}
+
+/// Each proposal is invalid until the operation before it in its batch is executed.
+#[test]
+fn a_primary_is_held_to_the_limits_of_growth_under_earlier_rules() {
+    let mut net =
+        Net::with_genesis(&support::genesis(4).with_registry_rules(RegistryRules::Third), 0, 1, limits());
+    let keys = [101, 102].map(|seed| SigningKey::from_seed(&[seed; 32]));
+    let set = |place: usize| KeySet::new([keys[place].verifying_key()], 1).unwrap();
+    let team = TeamId::new("board").unwrap();
+
+    let batches = propose_until_refused(&mut net, |net, number| {
+        if number == 1 {
+            let settings = Settings::new(Name::new("x").unwrap()).with_min_team_count(1).unwrap();
+            let teams = vec![NewTeam { id: team.clone(), keys: set(1) }];
+            return vec![operation(
+                net,
+                "fed:x",
+                1,
+                Act::Register(Registration { admin: set(0), teams, settings }),
+                &keys,
+            )];
+        }
+        let switch = |sequence, active| {
+            operation(net, "fed:x", sequence, Act::SetTeam { team: team.clone(), active }, &keys[..1])
+        };
+        let action = ActionType::new("data.share").unwrap();
+        let expires = OrderedTime(START).plus_days(1);
+        let draft = Draft::new(
+            team.clone(),
+            vec![],
+            action,
+            Description::new("x").unwrap(),
+            vec![7; 64_000],
+            expires,
+        );
+        vec![
+            switch(2 * number, true),
+            operation(net, "fed:x", number, Act::Propose(draft.unwrap()), &keys),
+            switch(2 * number + 1, false),
+        ]
+    });
+    assert!((15 << 20..(16 << 20) + BOUND).contains(&(batches * 64_000)), "{batches}");
+}
+
+#[test]
+fn a_known_writers_operation_with_other_signers_or_an_old_sequence_is_a_strangers() {
+    let mut net = net(3, WriterMode::Known);
+    let rename = |name| Act::Configure(Settings::new(Name::new(name).unwrap()));
+    let stranger = SigningKey::from_seed(&[101; 32]);
+    for (name, keys, is_logged) in
+        [("a", vec![admin(), stranger], false), ("a", vec![admin()], true), ("b", vec![admin()], false)]
+    {
+        let entry = operation(&net, "fed:node-2", 1, rename(name), &keys);
+        net.hand_in(&[0, 1, 2], std::slice::from_ref(&entry));
+        net.run(100);
+        assert_eq!(net.is_logged(&entry), is_logged);
+    }
+}
+
+#[test]
+fn an_envelope_that_each_member_gets_under_another_name_is_logged_once() {
+    let mut net = net(3, WriterMode::Known);
+    let payload = format!(
+        r#"{{"_type":"https://in-toto.io/Statement/v1","subject":[{{"digest":{{"sha256":"{}"}}}}],"predicateType":"urn:x"}}"#,
+        Digest::of(b"file")
+    );
+    for number in 0..12 {
+        let name = KeyName::new(format!("name-{number}")).unwrap();
+        let signed =
+            Attestation::sign(&admin(), name, STATEMENT_PAYLOAD_TYPE, payload.clone().into()).unwrap();
+        net.hand_in(&[number % 3], &net::check(vec![EntryBytes(Entry::Attestation(signed).encode().into())]));
+    }
+
+    net.run(4_000);
+    for core in net.cores.values() {
+        assert_eq!(
+            (core.view().head.0.value(), core.view().waiting_entries, core.replica().complaints()),
+            (1, 0, 0)
+        );
+    }
+}
+
+#[test]
+fn an_idle_log_renews_its_allowances_without_complaints_although_clocks_differ() {
+    for ahead in [[0, 20_000, 20_000, 0], [20_000, 0, 0, 0]] {
+        let mut net = net(3, WriterMode::Limited);
+        net.hand_in(&[0], &[0, 1, 2].map(|number| attestation(number, 60_000)));
+        net.run(500);
+        let refused = attestation(3, 0);
+        net.submit(1, &refused);
+        let denied = net.cores.get_mut(&1).unwrap().take_denied();
+        assert!(matches!(denied[..], [(_, Denial::Spent { .. })]), "{denied:?}");
+
+        let midnight = MILLIS_PER_DAY - START % MILLIS_PER_DAY;
+        let renewal = (0..30).find(|step| {
+            net.ahead = ahead.map(|ahead: u64| (midnight + 10_000 * step + ahead - 30_000).cast_signed());
+            net.hand_in(&[0, 1, 2], std::slice::from_ref(&refused));
+            net.run(1_700);
+            net.is_logged(&refused)
+        });
+        assert!(renewal.is_some_and(|step| step > 3), "{renewal:?}");
+        assert!(net.cores.values().all(|core| core.replica().complaints() == 0), "{}", net.describe());
+    }
+}
