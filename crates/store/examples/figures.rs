@@ -16,7 +16,7 @@ use std::{
 };
 
 use jurat_crypto::{Digest, NetworkId};
-use jurat_log::{LeafIndex, SearchTerm, UnixMillis};
+use jurat_log::{LeafIndex, SearchTerm, TreeSize, UnixMillis};
 use jurat_store::{Batch, DataDir, FlushPlan, Journal, LogEntry, LogStore, StdFs};
 
 type Act<'a> = Box<dyn FnMut() -> Result<()> + 'a>;
@@ -36,7 +36,7 @@ fn main() -> Result<()> {
     fs::create_dir(&root)?;
     let result = match args.next().as_deref() {
         Some("subjects") => subjects(&root),
-        Some("growth") => growth(&root),
+        Some("growth") => growth(&root, args.next().and_then(|millions| millions.parse().ok()).unwrap_or(1)),
         _ => journal(&root).and_then(|()| log(&root.join("log"))).and_then(|()| subjects(&root)),
     };
     fs::remove_dir_all(&root)?;
@@ -238,34 +238,56 @@ fn subjects(root: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Measures the cost of an entry as the log grows. The entries are attestations of 420 bytes, each of a new
-/// file, in batches of 1000, flushed every 5 batches.
-fn growth(root: &Path) -> Result<()> {
-    println!(
-        "entries, bytes on disk an entry, of these in the index, processor time an entry since the line before"
-    );
+/// Measures the cost of an entry as the log grows to some millions. The entries have 420 bytes, each about a new
+/// file, and come in batches of 1000. Like a busy node, it looks for duplicates, and flushes every 16 MiB.
+fn growth(root: &Path, millions: u64) -> Result<()> {
+    println!("million; for an entry: ns to append, ns to flush, bytes written, bytes on disk; longest flush; memory");
     let (mut store, _) = LogStore::open(&open(root)?)?;
-    let mut time = 0;
-    for size in (0..TOTAL).step_by(1_000) {
-        let mut batch = subject_batch_of(420, size, 1_000, true)?;
-        // The digests of the batch's entries, and three signatures.
-        batch.record = Arc::from(vec![7; 32 * 1_000 + 300]);
-        let flushes = batch.sequence.is_multiple_of(5);
-        let before = processor_time();
-        store.append(batch)?;
-        if flushes {
-            store.plan_flush(*b"state", None)?.map(FlushPlan::write).transpose()?;
+    for million in 1..=millions {
+        let (mut appending, mut flushing, mut longest) = (0, 0, 0);
+        let written = bytes_written();
+        let end = million * TOTAL;
+        for size in (end - TOTAL..end).step_by(1_000) {
+            let batch = subject_batch_of(420, size, 1_000, true)?;
+            let names: Vec<Digest> = batch.entries.iter().map(LogEntry::name).collect();
+
+            let start = processor_time();
+            for (name, _) in names.iter().zip(store.reader().may_have(&names)).filter(|(_, may)| *may) {
+                store.reader().index_of(name)?;
+            }
+            store.append(batch)?;
+            let appended = processor_time();
+            appending += appended - start;
+
+            if store.reader().unflushed_bytes() >= 16 << 20 || size + 1_000 == end {
+                store.plan_flush(*b"state", None)?.map(FlushPlan::write).transpose()?;
+                let took = processor_time() - appended;
+                flushing += took;
+                longest = took.max(longest);
+            }
         }
-        time += processor_time() - before;
-        let size = size + 1_000;
-        if size.is_multiple_of(100_000) {
-            let index = fs::metadata(root.join("index.redb"))?.len();
-            let (all, index) = ((bytes_in(&root.join("log"))? + index) / size, index / size);
-            println!("{size:9} {all:6} {index:6} {:8} ns", time / 100_000);
-            time = 0;
+        let costs = [appending, flushing, bytes_written() - written].map(|sum| sum / TOTAL);
+        println!("{million:3} {costs:6?} {:5} {:5} ms {}", bytes_in(root)? / end, longest / 1_000_000, resident());
+    }
+    drop(store);
+
+    let start = processor_time();
+    let reader = LogStore::open(&open(root)?)?.0.reader();
+    println!("opening: {} ms", (processor_time() - start) / 1_000_000);
+    for (age, proofs) in [(0, 10_000_u64), (10_000, 10), (millions * TOTAL / 2, 1)] {
+        let start = processor_time();
+        for i in 0..proofs {
+            reader.subject_proof(&Digest::of(&i.to_be_bytes()), TreeSize::new(millions * TOTAL - age)?)?;
         }
+        println!("a subject's proof, {age} entries ago: {} µs", (processor_time() - start) / proofs / 1_000);
     }
     Ok(())
+}
+
+/// Returns the number of bytes that this process has sent to the disk, if Linux reports it.
+fn bytes_written() -> u64 {
+    let text = fs::read_to_string("/proc/self/io").unwrap_or_default();
+    text.lines().find_map(|line| line.strip_prefix("write_bytes: ")?.parse().ok()).unwrap_or(0)
 }
 
 fn bytes_in(dir: &Path) -> Result<u64> {
@@ -292,7 +314,7 @@ fn subject_batch_of(length: usize, first: u64, count: u64, with: bool) -> Result
     let entry = |i: u64| {
         let digest = Digest::of(&i.to_be_bytes());
         let term = if with { SearchTerm::Subject(digest) } else { SearchTerm::Attestor(digest) };
-        let terms = [term, SearchTerm::Attestor(Digest::of(b"ana"))];
+        let terms = [term, SearchTerm::Attestor(Digest::of(&(i % 64).to_be_bytes()))];
         let bytes = i.to_be_bytes().repeat(length.div_ceil(8))[..length].to_vec();
         Ok(LogEntry::with_terms(bytes.into(), Arc::from(terms))?)
     };
