@@ -53,6 +53,7 @@ mod subject_node;
 mod subject_page;
 mod subject_pages;
 mod subject_proof;
+mod subject_trie;
 mod subtree;
 mod text;
 mod tile;
@@ -70,6 +71,7 @@ mod witness_client;
 pub mod internal {
     pub use crate::attribution::{WITHDRAWAL_TYPE, fingerprint, key_and_payload, withdrawal_subject};
     pub use crate::cosigned_times::CosignedTimes;
+    pub use crate::subject_trie::{SubjectRow, SubjectRows, SubjectTrie, TrieNode, prove_subject};
     pub use crate::{
         foreign_log::{all_log_urls, all_origins},
         log_key::LogKey,

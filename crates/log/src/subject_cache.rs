@@ -5,9 +5,9 @@
 //! digit. The stored pages always form a valid map, though one that lacks the latest entries of each shard.
 
 mod changes;
-mod leaf_hashes;
+pub(crate) mod leaf_hashes;
 mod link_hashes;
-mod plan;
+pub(crate) mod plan;
 mod region;
 
 use alloc::{sync::Arc, vec::Vec};
@@ -29,7 +29,7 @@ use crate::{
 };
 
 /// Number of keys whose paths are hashed together. They fill the lanes, and their plan stays in the processor's cache.
-const KEYS_AT_ONCE: usize = 128;
+pub(crate) const KEYS_AT_ONCE: usize = 128;
 
 /// Keys of subjects in the map, each with the index of an entry about it. Sorted, and without duplicates.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -25,8 +25,8 @@ use alloc::{string::String, vec::Vec};
 use jurat_crypto::Digest;
 
 use crate::{
-    Checkpoint, EMPTY_ROOT, LeafIndex, SubjectNode, SubjectProofError,
-    subject_node::{EMPTY_CHAIN, Leaf, Node, bit_of, chain_of, common_bits, prefix_of, subject_key},
+    Checkpoint, EMPTY_ROOT, LeafIndex, SubjectBatch, SubjectNode, SubjectProofError,
+    subject_node::{EMPTY_CHAIN, Leaf, Node, bit_of, chain_of, common_bits, prefix_of},
     text::{parse_hash, write_hash},
 };
 
@@ -147,15 +147,21 @@ impl SubjectMap {
         store: &mut S,
         batch: &[(Digest, LeafIndex)],
     ) -> Result<(), S::Error> {
-        let mut batch: Vec<(Digest, LeafIndex)> =
-            batch.iter().map(|(subject, index)| (subject_key(subject), *index)).collect();
-        batch.sort_unstable();
-        batch.dedup();
+        self.extend_by_keys(store, &SubjectBatch::of_subjects(batch))
+    }
+
+    /// Like [`extend`](Self::extend), for subjects whose keys are known.
+    pub(crate) fn extend_by_keys<S: SubjectNodesMut>(
+        &mut self,
+        store: &mut S,
+        batch: &SubjectBatch,
+    ) -> Result<(), S::Error> {
+        let batch = batch.keys();
         if batch.is_empty() {
             return Ok(());
         }
         let top = self.topmost(store)?;
-        let Child { hash, place } = merge(store, top, &batch)?;
+        let Child { hash, place } = merge(store, top, batch)?;
         *self = Self { root: SubjectRoot(hash), top: place };
         Ok(())
     }

@@ -241,7 +241,9 @@ fn subjects(root: &Path) -> Result<()> {
 /// Measures the cost of an entry as the log grows to some millions. The entries have 420 bytes, each about a new
 /// file, and come in batches of 1000. Like a busy node, it looks for duplicates, and flushes every 16 MiB.
 fn growth(root: &Path, millions: u64) -> Result<()> {
-    println!("million; for an entry: ns to append, ns to flush, bytes written, bytes on disk; longest flush; memory");
+    println!(
+        "million; for an entry: ns to append, ns to flush, bytes written, bytes on disk; longest flush; memory"
+    );
     let (mut store, _) = LogStore::open(&open(root)?)?;
     for million in 1..=millions {
         let (mut appending, mut flushing, mut longest) = (0, 0, 0);
@@ -267,7 +269,12 @@ fn growth(root: &Path, millions: u64) -> Result<()> {
             }
         }
         let costs = [appending, flushing, bytes_written() - written].map(|sum| sum / TOTAL);
-        println!("{million:3} {costs:6?} {:5} {:5} ms {}", bytes_in(root)? / end, longest / 1_000_000, resident());
+        println!(
+            "{million:3} {costs:6?} {:5} {:5} ms {}",
+            bytes_in(root)? / end,
+            longest / 1_000_000,
+            resident()
+        );
     }
     drop(store);
 

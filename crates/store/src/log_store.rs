@@ -10,12 +10,12 @@ mod memory;
 mod new_entries;
 mod portions;
 mod reader;
-mod rows;
+mod rebuild;
 mod scrub;
 mod shared;
 mod snapshot;
-mod sorted_file;
 mod subjects;
+mod tables;
 mod tile_cache;
 mod upper_path;
 
@@ -26,19 +26,19 @@ use std::{fmt, path::Path, sync::Arc};
 use jurat_crypto::Digest;
 use jurat_log::{
     Checkpoint, EMPTY_ROOT, EntryTooLong, LeafIndex, MAX_ENTRY_BYTES, Note, RightEdge, SearchTerm,
-    SubjectBatch, SubjectRoot, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize, UnixMillis, is_refused,
-    leaf_hash, split_bundle, submitted_form,
+    SubjectRoot, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize, UnixMillis, is_refused, leaf_hash,
+    split_bundle, submitted_form,
 };
 
 use self::{
     error::from_resume,
     files::{LogFiles, too_long},
-    index::{Index, LatestSubjects},
+    index::Index,
     memory::{Flush, Memory},
     new_entries::Bundle,
     shared::Shared,
     snapshot::SnapshotChange,
-    subjects::subjects_of,
+    subjects::keys_of,
 };
 pub use self::{
     error::{Damage, LogError, REPAIR_ADVICE},
@@ -71,16 +71,15 @@ pub const MAX_UNFLUSHED_BYTES: usize = 1 << 30;
 /// the journal must keep the batches.
 ///
 /// On disk, `log/` contains tiles, entry bundles and the latest checkpoint as plain files in the layout of
-/// C2SP tlog-tiles, so that any web server can serve the directory. `index.redb` contains everything else:
-/// the index of each leaf hash, the indices for each search term, the subject map, the record of each
+/// C2SP tlog-tiles, so that any web server can serve the directory. `index/` contains the tables that find
+/// entries by leaf hash and search term. `index.redb` contains everything else: the list of those files, the record of each
 /// sequence, the time of each batch, the certified checkpoints and the state of the last flush. The index is
 /// written last, so everything that it lists as flushed exists.
 ///
 /// Memory use: the entries, hashes and records that are not flushed yet, at most [`MAX_UNFLUSHED_BYTES`] plus
 /// a quarter and the hashes; up to 255 entries of the last bundle; a right edge of at most 64 KiB; at most 1024 tiles (17
-/// MB); the last bundle that was read; 32 MiB for the index's page cache, and 16 MiB for sorting its writes;
-/// about 96 MiB for flushed pages of the subject map; and up to 50 MiB for recent names and filters. Beyond that,
-/// it does not grow with the log.
+/// MB); the last bundle that was read; 8 MiB for the index's page cache; about 100 MiB for the subject map, or 3 bytes for each
+/// subject if that is more; and 3 bytes for each entry to search the tables.
 pub struct LogStore {
     shared: Arc<Shared>,
 }
@@ -204,8 +203,9 @@ impl LogStore {
     /// Opens the log of a data directory, or creates one. Also returns the state that the caller stored with
     /// the last flush, which is empty if there was none.
     ///
-    /// The right edge is read, and its root is compared with the recorded one. For everything else, only the
-    /// existence of the files is checked. Damaged data is never repaired by deleting it: the error names the
+    /// The right edge is read, and its root is compared with the recorded one. The search tables are
+    /// verified, and rebuilt from the entries if necessary. For everything else, only the
+    /// existence of the files is checked. Other damage is never repaired by deleting it: the error names the
     /// file, and the log is unchanged.
     pub fn open(dir: &DataDir) -> Result<(Self, Arc<[u8]>), LogError> {
         // If the index is lost, an existing log must not turn into an empty one.
@@ -248,7 +248,7 @@ impl LogStore {
         })
     }
 
-    fn with_index(dir: &DataDir, index: Index) -> Result<(Self, Arc<[u8]>), LogError> {
+    fn with_index(dir: &DataDir, mut index: Index) -> Result<(Self, Arc<[u8]>), LogError> {
         let files = LogFiles::new(dir);
         let flushed = index.flushed()?;
         let size = flushed.head.size;
@@ -256,9 +256,14 @@ impl LogStore {
         let edge = RightEdge::resume(size, &flushed.head.root, |coord| files.read_tile(coord))
             .map_err(|error| from_resume(files.root(), size, error))?;
         let open_bundle = read_open_bundle(&files, &edge)?;
-        let subjects = LatestSubjects::resume(&index, size)?;
-        let shared =
-            Arc::new(Shared::new(files, index, subjects, Memory::new(flushed.head, edge, open_bundle)));
+        let (tables, subjects) = rebuild::open(dir, &mut index, &flushed.head)?;
+        let shared = Arc::new(Shared::new(
+            files,
+            index,
+            tables,
+            subjects,
+            Memory::new(flushed.head, edge, open_bundle),
+        ));
         shared.tidy_up(flushed.previous, size)?;
         Ok((Self { shared }, flushed.state))
     }
@@ -287,17 +292,17 @@ impl LogStore {
         {
             return Err(LogError::Sequence { last, got: batch.sequence });
         }
-        let keys = SubjectBatch::of_subjects(&subjects_of(head.size.value(), &batch.entries));
-        // The map stays locked to the end, so that no search finds an entry before it is in the log.
+        let keys = keys_of(head.size.value(), &batch.entries);
+        // The map stays locked to the end, so that no proof sees it ahead of its rows.
         let mut subjects = self.shared.subjects_mut();
         let entries: usize =
             batch.entries.iter().map(|entry| entry.bytes().len() + size_of_val(entry.terms())).sum();
         let bytes = batch.record.len() + entries + 2 * size_of_val(keys.keys());
+        self.shared.memory_mut().reserve(bytes)?;
         // This may read from the disk, so it comes before the memory is locked.
-        let repeats = subjects
-            .add(&self.shared.index, &keys, |pages| self.shared.memory_mut().reserve(bytes + pages))?;
+        subjects.add(&*self.shared, &keys)?;
         let mut memory = self.shared.memory_mut();
-        memory.append(batch, subjects.cache.root(), repeats);
+        memory.append(batch, subjects.root(), &keys);
         Ok(memory.head())
     }
 
@@ -347,17 +352,13 @@ impl LogStore {
         if state.len() > MAX_STATE_BYTES {
             return Err(LogError::TooLong { what: "the state", len: state.len(), max: MAX_STATE_BYTES });
         }
-        let memory = self.shared.memory();
+        let mut memory = self.shared.memory_mut();
         match memory.flush {
             Flush::Failed => return Err(LogError::Stopped),
             Flush::UnderWay => return Ok(None),
             Flush::Idle => {}
         }
-        let (is_new, size) = (memory.frozen.is_none(), memory.head().size);
-        drop(memory);
-        let subjects = if is_new { self.shared.subjects_mut().plan(size) } else { None };
-        let mut memory = self.shared.memory_mut();
-        let Some(frozen) = memory.freeze(state, snapshot, subjects) else { return Ok(None) };
+        let Some(frozen) = memory.freeze(state, snapshot) else { return Ok(None) };
         memory.flush = Flush::UnderWay;
         Ok(Some(FlushPlan::new(Arc::clone(&self.shared), frozen)))
     }

@@ -103,37 +103,42 @@ fn a_proof_within_a_batch_is_refused() {
     assert!(reader.subject_proof(&subject(1), size(2)).is_ok());
 }
 
-/// After a byte of a stored page was changed, no proof is created from the page, nothing is built on it, and
-/// fsck reports it.
+/// Damage to the search tables gives errors instead of wrong answers, fsck reports it, and the next start repairs it.
 #[test]
-fn a_damaged_page_is_noticed() {
-    let (fs, _) = flushed();
-    let file = Path::new("/data/index.redb");
-    let subject = support::subject(5).unwrap();
-    let key = Digest::of_parts(&[&[0x13], subject.as_bytes()]);
-    let bytes = fs.read(file, 1 << 30).unwrap();
-    // The subject's key and first entry, followed by the mark for further entries. There are so few of them
-    // that the first bytes of their count are zeros.
-    let is_leaf = |at: &[u8]| at.starts_with(key.as_bytes()) && at[40..48] == [1, 0, 0, 0, 0, 0, 0, 0];
-    let places: Vec<u64> =
-        (0..).zip(bytes.windows(49)).filter(|(_, at)| is_leaf(at)).map(|(at, _)| at).collect();
-    assert!(!places.is_empty());
-    for at in places {
-        // The number of the subject's entries.
-        assert!(fs.damage(file, at + 48, &[9]));
+fn damaged_tables_are_noticed_and_rebuilt() {
+    let (sound, model) = flushed();
+    let tables = Path::new("/data/index");
+    let file = tables.join(&sound.list(tables).unwrap()[0]);
+    let bytes = sound.read(&file, u64::MAX).unwrap();
+    let key = Digest::of_parts(&[&[0x13], subject(0).as_bytes()]);
+    let place = bytes.windows(32).position(|bytes| bytes == key.as_bytes()).unwrap() as u64;
+
+    let while_open = |fs: &MemFs| {
+        let reader = open(fs).unwrap().0.reader();
+        assert!(fs.damage(&file, place + 20, b"changed"));
+        let refused = reader.find(SearchTerm::Subject(subject(0)), index(0), 9).unwrap_err().to_string();
+        assert!(refused.contains("start the node again"), "{refused}");
+    };
+    let damages: [&dyn Fn(&MemFs); 5] = [
+        &while_open,
+        &|fs| fs.remove_file(&file).unwrap(),
+        &|fs| fs.open(&file).unwrap().set_len(0).unwrap(),
+        &|fs| fs.open(&file).unwrap().set_len(2048).unwrap(),
+        &|fs| assert!(fs.damage(&file, 1024, &bytes[..1024])),
+    ];
+    for damage in damages {
+        let fs = sound.after_kill();
+        damage(&fs);
+        let findings = || fsck(&data_dir(fs.clone(), Path::new("/data")).unwrap()).unwrap().findings;
+        assert!(matches!(&findings()[..], [only] if only.path == file));
+        model.check(&open(&fs).unwrap().0.reader()).unwrap();
+        assert_eq!(findings(), []);
     }
-    let findings = fsck(&data_dir(fs.clone(), Path::new("/data")).unwrap()).unwrap().findings;
-    let findings: Vec<String> = findings.iter().map(ToString::to_string).collect();
-    assert!(findings[0].starts_with("\"/data/index.redb\": the subject map has other parts"), "{findings:?}");
-    let (mut store, _) = open(&fs).unwrap();
-    let message = |error: LogError| error.to_string();
-    let refused = store.reader().subject_proof(&subject, size(700)).map_err(message).unwrap_err();
-    assert!(refused.contains("a part of the subject map is missing or isn't the one stored"), "{refused}");
-    let head = store.reader().head();
-    let next = batch(3, 700, &[vec![0]]);
-    assert_eq!(support::subject(5), Some(self::subject(0)));
-    assert_eq!(store.append(next).map_err(message).unwrap_err(), refused);
-    assert_eq!(store.reader().head(), head);
+
+    // Nothing is rebuilt from a damaged entry.
+    sound.remove_file(&file).unwrap();
+    assert!(sound.damage(Path::new("/data/log/tile/entries/000"), 2, b"X"));
+    assert!(open(&sound).unwrap_err().to_string().contains("entry 0 doesn't have the hash"));
 }
 
 /// If the store received terms that differ from those of the entries, its subject map differs too, and fsck
@@ -150,10 +155,9 @@ fn fsck_compares_the_map_with_the_entries() {
     assert!(findings[0].contains("the subject map after 1 entries has the root"), "{findings:?}");
 }
 
-/// Most names and subjects of a flush wait in the backlog, and enter their tables with a later one.
 #[test]
-fn entries_are_found_before_and_after_they_leave_the_backlog() {
-    let (fs, mut model) = (MemFs::new(), support::Model::default());
+fn entries_are_found_before_and_after_their_rows_are_merged() {
+    let fs = MemFs::new();
     let (mut store, _) = open(&fs).unwrap();
     let about = |i: u64| Digest::of(&(i % 1500).to_be_bytes());
     let entry = |i: u64| {
@@ -182,26 +186,4 @@ fn entries_are_found_before_and_after_they_leave_the_backlog() {
             assert!(is_list(proven, Some(&expected).filter(|list| !list.is_empty())));
         }
     }
-
-    // With real attestations, fsck can compare the backlog too, and both it and a start notice a changed row.
-    let fs = MemFs::new();
-    let (mut store, _) = open(&fs).unwrap();
-    for count in [1600, 100] {
-        store.append(model.next_batch(count)).unwrap();
-        model.append(count);
-        flush(&mut store, b"").unwrap();
-    }
-    drop(store);
-    let findings = || fsck(&data_dir(fs.clone(), Path::new("/data")).unwrap()).unwrap().findings;
-    assert_eq!(findings(), []);
-    let (file, key) = (
-        Path::new("/data/index.redb"),
-        Digest::of_parts(&[&[0x13], support::subject(1605).unwrap().as_bytes()]),
-    );
-    let bytes = fs.read(file, 1 << 30).unwrap();
-    for (at, _) in (0..).zip(bytes.windows(32)).filter(|(_, bytes)| bytes == key.as_bytes()) {
-        assert!(fs.damage(file, at + 20, b"changed"));
-    }
-    assert!(findings()[0].problem.contains("a part of the subject map"));
-    assert!(open(&fs).unwrap_err().to_string().contains("a part of the subject map"));
 }

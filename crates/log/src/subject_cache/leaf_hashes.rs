@@ -115,7 +115,7 @@ fn join(
 }
 
 /// Returns the hash of the topmost node over sorted leaves.
-fn hash_of(leaves: &[PageLeaf], plan: &mut Plan) -> Option<Step> {
+pub(crate) fn hash_of(leaves: &[PageLeaf], plan: &mut Plan) -> Option<Step> {
     let [first, .., last] = leaves else { return Some(plan.leaf(leaves.first()?)) };
     // Different keys share fewer than 256 bits.
     let bit = u8::try_from(common_bits(&first.key, &last.key)).ok()?;

@@ -16,7 +16,7 @@ use crate::{
 
 /// A hash in a [`Plan`].
 #[derive(Clone, Copy)]
-pub(super) struct Step {
+pub(crate) struct Step {
     number: u32,
     /// Length of the longest chain of inner nodes that must be hashed for it.
     height: u16,
@@ -24,7 +24,7 @@ pub(super) struct Step {
 
 impl Step {
     /// A filler for places whose step is never read.
-    pub(super) const UNUSED: Self = Self { number: u32::MAX, height: 0 };
+    pub(crate) const UNUSED: Self = Self { number: u32::MAX, height: 0 };
 }
 
 struct Inner {
@@ -35,7 +35,7 @@ struct Inner {
 
 /// Nodes whose hashes are not computed yet, each with the number of its hash.
 #[derive(Default)]
-pub(super) struct Plan {
+pub(crate) struct Plan {
     hashes: Vec<Digest>,
     /// Leaves of subjects with one entry. Their chains are not computed yet.
     singles: Vec<(u32, Leaf)>,
@@ -51,13 +51,13 @@ impl Plan {
         clippy::cast_possible_truncation,
         reason = "a plan has few keys, and paths have at most 256 nodes"
     )]
-    pub(super) fn known(&mut self, hash: &Digest) -> Step {
+    pub(crate) fn known(&mut self, hash: &Digest) -> Step {
         self.hashes.push(*hash);
         Step { number: (self.hashes.len() - 1) as u32, height: 0 }
     }
 
     #[inline]
-    pub(super) fn leaf(&mut self, leaf: &PageLeaf) -> Step {
+    pub(crate) fn leaf(&mut self, leaf: &PageLeaf) -> Step {
         let step = self.known(&EMPTY_ROOT);
         let (leaves, count, chain) = match leaf.several.as_deref() {
             None => (&mut self.singles, 1, EMPTY_CHAIN),
@@ -68,7 +68,7 @@ impl Plan {
     }
 
     #[inline]
-    pub(super) fn inner(&mut self, bit: u8, prefix: Digest, left: Step, right: Step) -> Step {
+    pub(crate) fn inner(&mut self, bit: u8, prefix: Digest, left: Step, right: Step) -> Step {
         let (number, below) = (self.known(&EMPTY_ROOT).number, left.height.max(right.height));
         // A child comes first, so no height is skipped.
         if usize::from(below) == self.levels.len() {
@@ -80,7 +80,7 @@ impl Plan {
     }
 
     /// Computes all hashes, and passes them to `store`. Afterwards the plan is empty.
-    pub(super) fn run(&mut self, store: impl FnOnce(&Hashes<'_>)) {
+    pub(crate) fn run(&mut self, store: impl FnOnce(&Hashes<'_>)) {
         let Self { hashes, singles, repeated, levels } = self;
         let chains =
             hash_short_messages(singles.iter().map(|(_, leaf)| chain_message(&leaf.chain, leaf.first)));
@@ -109,7 +109,7 @@ fn compute<T>(
 }
 
 /// Appends the hash of each item's node to `hashes`. `write` writes the node's padded message, whose length is not needed.
-pub(super) fn hash_nodes<T>(
+pub(crate) fn hash_nodes<T>(
     items: &[T],
     hashes: &mut Vec<Digest>,
     write: impl Fn(&T, &mut [Block; 2]) -> usize,
@@ -124,10 +124,10 @@ pub(super) fn hash_nodes<T>(
 }
 
 /// The hashes of a plan's nodes.
-pub(super) struct Hashes<'a>(&'a [Digest]);
+pub(crate) struct Hashes<'a>(&'a [Digest]);
 
 impl Hashes<'_> {
-    pub(super) fn of(&self, step: Step) -> Digest {
+    pub(crate) fn of(&self, step: Step) -> Digest {
         self.0[step.number as usize]
     }
 }

@@ -149,7 +149,7 @@ pub enum Damage {
     NotInTile(TileCoord),
     /// An entry's hash differs from that in the tile of leaf hashes.
     Entry(LeafIndex),
-    /// A page of the subject map is missing or was altered.
+    /// A part of the search tables, which include the subject map, is missing or was altered.
     SubjectMap,
     /// A bundle does not consist of the required number of entries.
     Bundle(String),
@@ -157,8 +157,11 @@ pub enum Damage {
 
 impl Damage {
     const fn advice(&self) -> &'static str {
-        // The subject map is in the index, which a repair doesn't replace.
-        if matches!(self, Self::SubjectMap) { LOST } else { REPAIR_ADVICE }
+        if matches!(self, Self::SubjectMap) {
+            "start the node again, which rebuilds them from the log"
+        } else {
+            REPAIR_ADVICE
+        }
     }
 }
 
@@ -168,7 +171,7 @@ impl fmt::Display for Damage {
             Self::Length { needed, found } => write!(f, "it has {found} bytes instead of {needed}"),
             Self::NotInTile(parent) => write!(f, "it doesn't make the hash that {parent} has for it"),
             Self::Entry(index) => write!(f, "entry {index} doesn't have the hash in its tile"),
-            Self::SubjectMap => f.write_str("a part of the subject map is missing or isn't the one stored"),
+            Self::SubjectMap => f.write_str("a part of the search tables is missing or isn't the one stored"),
             Self::Bundle(reason) => f.write_str(reason),
         }
     }

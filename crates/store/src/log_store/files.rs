@@ -6,10 +6,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_crypto::Digest;
 use jurat_log::{
-    BundleError, EntryTooLong, LeafIndex, MAX_ENTRY_BYTES, TILE_WIDTH, Tile, TileCoord, TileDataError,
-    TileKind, TreeSize, push_entry,
+    BundleError, EntryTooLong, MAX_ENTRY_BYTES, TILE_WIDTH, Tile, TileCoord, TileDataError, TileKind,
+    TreeSize, push_entry,
 };
 
 use super::{Damage, LogError, MAX_CHECKPOINT_BYTES, portions::Portions};
@@ -74,15 +73,6 @@ impl LogFiles {
             };
             self.damaged(coord, damage)
         })
-    }
-
-    /// Reads a single leaf hash, without verifying it. Returns `None` if its tile is not full, or can't be read.
-    pub(super) fn leaf_hash(&self, index: LeafIndex) -> Option<Digest> {
-        let (tile, within) = (index.value() / TILE_WIDTH as u64, index.value() % TILE_WIDTH as u64);
-        let path = self.path(TileCoord::new(TileKind::Hashes(0), tile, TILE_WIDTH).ok()?);
-        let mut hash = [0; 32];
-        self.dir.vfs().open(&path).ok()?.read_at(32 * within, &mut hash).ok()?;
-        Some(Digest::from_bytes(hash))
     }
 
     pub(super) fn exists(&self, coord: TileCoord) -> Result<bool, DiskError> {

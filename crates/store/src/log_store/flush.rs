@@ -57,10 +57,13 @@ impl FlushPlan {
         self.write_tiles(&mut writer)?;
         self.write_bundles(&mut writer)?;
         writer.finish()?;
-        // This commit makes the flush valid. A crash after it leaves an old checkpoint and superfluous
-        // partial tiles, which are cleaned up when the log is opened.
-        self.shared.index.commit(&self.frozen)?;
         let generation = &self.frozen.generation;
+        let tables = self.shared.tables().with(generation.rows(), generation.end.size)?;
+
+        // This commit makes the flush valid. A crash after it leaves an old checkpoint and superfluous
+        // segments and partial tiles, which are cleaned up when the log is opened.
+        self.shared.index.commit(&self.frozen, &tables.manifest())?;
+        self.shared.replace_tables(tables)?;
         self.shared.tidy_up(generation.start.size, generation.end.size)
     }
 

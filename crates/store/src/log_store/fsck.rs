@@ -1,18 +1,21 @@
 //! Verification of a log on disk, which compares everything with the entries.
 
-use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
+use std::{collections::BTreeSet, path::PathBuf};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    LeafIndex, PagedSubjects, RightEdge, SearchTerm, SubjectBatch, SubjectCache, TILE_WIDTH, Tile, TileCoord,
-    TileKind, TreeSize, leaf_hash, split_bundle, submitted_form,
+    LeafIndex, RightEdge, SubjectBatch, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize,
+    internal::{SubjectRow, SubjectRows, SubjectTrie},
+    split_bundle,
 };
 
 use super::{
-    LogError, LogHead,
+    LogEntry, LogError, LogHead,
     files::LogFiles,
-    index::{Index, LatestSubjects, Named},
-    subjects::{Cached, find, subject},
+    index::Index,
+    rebuild,
+    subjects::{keys_of, term_rows},
+    tables::{Table, Tables},
 };
 use crate::DataDir;
 
@@ -41,13 +44,13 @@ pub struct Finding {
 }
 
 /// Recomputes everything from the entry bundles of a data directory's log (the hashes, all tiles, the index,
-/// the subject map after each batch and the root) and reports each difference. It repairs nothing. The log
-/// must not be open.
+/// the subject map after each batch and the root) and reports each difference. It repairs nothing, but it
+/// completes the conversion of an older index. The log must not be open.
 ///
 /// A damaged entry also causes findings for its tile, the tiles above and the root. If a bundle can't be
 /// read, its tile of leaf hashes is used instead.
 ///
-/// The subject map is rebuilt in memory, which takes about 200 bytes per subject.
+/// The subject map is rebuilt in memory, which takes about 80 bytes per subject.
 ///
 /// An error means that the index or the disk failed, so that the check could not be completed.
 pub fn fsck(dir: &DataDir) -> Result<FsckReport, LogError> {
@@ -59,27 +62,42 @@ pub fn fsck(dir: &DataDir) -> Result<FsckReport, LogError> {
         index,
         edge: RightEdge::new(),
         attested: Some(0),
-        subjects: Some(Subjects { map: SubjectCache::new(PagedSubjects::EMPTY), repeats: 0 }),
-        stored: None,
+        subjects: Some(Subjects { map: SubjectTrie::new(0), rows: ReadRows(BTreeSet::new()) }),
+        tables: None,
         batch: Vec::new(),
         maps: 0,
         report: FsckReport { head, findings: Vec::new(), more: 0 },
     };
+    check.tables = check.or_find(rebuild::complete(dir, &check.index, head.size))?;
     check.run()?;
+    if check.report.findings.is_empty() {
+        check.index.remove_older_tables()?;
+    }
     Ok(check.report)
 }
 
 /// Returns the indices of a bundle's entries.
 fn indices(bundle: TileCoord) -> impl Iterator<Item = LeafIndex> {
-    let first = bundle.index() * TILE_WIDTH as u64;
-    (first..).map_while(|index| LeafIndex::new(index).ok())
+    rebuild::indices(bundle.index() * TILE_WIDTH as u64)
 }
 
 /// The subject map of the batches read so far.
 struct Subjects {
-    /// Never evicted, so it reads no stored page.
-    map: SubjectCache,
-    repeats: u64,
+    map: SubjectTrie,
+    rows: ReadRows,
+}
+
+/// The subjects of the entries themselves, so that the map doesn't depend on the stored tables.
+struct ReadRows(BTreeSet<SubjectRow>);
+
+impl SubjectRows for ReadRows {
+    type Error = ();
+
+    fn rows(&self, first: SubjectRow, last: &Digest, limit: usize) -> Result<Vec<SubjectRow>, ()> {
+        Ok(self.0.range(first..=(*last, LeafIndex::MAX)).take(limit).copied().collect())
+    }
+
+    fn damaged(&self) {}
 }
 
 struct Check {
@@ -91,9 +109,9 @@ struct Check {
     attested: Option<u64>,
     /// Subject map of the batches read so far; `None` once it can't be computed any more.
     subjects: Option<Subjects>,
-    /// The stored subject map with its backlog; `None` if it is damaged.
-    stored: Option<SubjectCache>,
-    /// Subjects of the batch that is being read.
+    /// The search tables; `None` if they are damaged.
+    tables: Option<Tables>,
+    /// Keys of the subjects of the batch that is being read.
     batch: Vec<(Digest, LeafIndex)>,
     /// Number of batches that changed the subject map.
     maps: u64,
@@ -103,8 +121,6 @@ struct Check {
 impl Check {
     fn run(&mut self) -> Result<(), LogError> {
         let head = self.report.head;
-        self.stored =
-            self.or_find(LatestSubjects::resume(&self.index, head.size))?.map(|latest| latest.cache);
         for bundle in TileCoord::entry_tiles(head.size) {
             let Some(hashes) = self.leaf_hashes(bundle)? else {
                 self.find(self.files.path(bundle), "nothing behind it could be checked");
@@ -118,7 +134,7 @@ impl Check {
             self.check_tile(&tile)?;
         }
         self.end_batch(head.size)?;
-        self.check_subject_pages()?;
+        self.check_counts()?;
         let root = self.edge.root();
         if root != head.root {
             let problem = format!("the root is recorded as {}, the entries make {root}", head.root);
@@ -133,8 +149,9 @@ impl Check {
         if let Some(bytes) = self.or_find(self.files.read(bundle))? {
             let entries = split_bundle(bundle, &bytes).map_err(|e| self.files.bad_bundle(bundle, e));
             if let Some(entries) = self.or_find(entries)? {
+                let entries = entries.into_iter().map(LogEntry::new).collect::<Result<Vec<_>, _>>()?;
                 self.check_entries(bundle, &entries)?;
-                return Ok(Some(entries.into_iter().map(leaf_hash).collect()));
+                return Ok(Some(entries.iter().map(LogEntry::leaf_hash).collect()));
             }
         }
         // Without the entries, their search terms are unknown.
@@ -147,7 +164,9 @@ impl Check {
         let hashes = tile.hashes().to_vec();
         for (index, hash) in indices(bundle).zip(&hashes) {
             // Refused entries are found by a hash that differs from their leaf hash.
-            if self.index.named(hash)?.is_some() {
+            if let Some(tables) = &self.tables
+                && tables.index_of(hash)?.is_some()
+            {
                 self.check_index(index, hash)?;
             }
         }
@@ -163,43 +182,35 @@ impl Check {
     }
 
     fn check_index(&mut self, expected: LeafIndex, hash: &Digest) -> Result<(), LogError> {
-        match self.index.named(hash)?.map(|(Named::Certain(index) | Named::Likely(index))| index) {
-            Some(found) if found == expected => {}
-            Some(found) => {
-                let problem = format!("entry {expected}, with hash {hash}, is recorded as entry {found}");
-                self.find(self.index.path().into(), problem);
-            }
-            None => {
-                self.find(
-                    self.index.path().into(),
-                    format!("entry {expected}, with hash {hash}, is missing"),
-                );
-            }
-        }
+        let Some(tables) = &self.tables else { return Ok(()) };
+        let problem = match tables.index_of(hash)? {
+            Some(found) if found == expected => return Ok(()),
+            Some(found) => format!("entry {expected}, with hash {hash}, is recorded as entry {found}"),
+            None => format!("entry {expected}, with hash {hash}, is missing"),
+        };
+        self.find(tables.path(), problem);
         Ok(())
     }
 
     /// Looks up each entry by its hash as submitted and by its search terms.
-    fn check_entries(&mut self, bundle: TileCoord, entries: &[&[u8]]) -> Result<(), LogError> {
+    fn check_entries(&mut self, bundle: TileCoord, entries: &[LogEntry]) -> Result<(), LogError> {
         for (index, entry) in indices(bundle).zip(entries) {
-            self.check_index(index, &leaf_hash(&submitted_form(entry)))?;
+            self.check_index(index, &entry.name())?;
             if self.index.batch_of(index)?.is_some_and(|batch| batch.first == index)
                 && let Ok(size) = TreeSize::new(index.value())
             {
                 self.end_batch(size)?;
             }
-            for term in SearchTerm::of_entry(entry) {
-                match subject(term) {
-                    Some(subject) => self.batch.push((subject, index)),
-                    None => self.attested = self.attested.map(|attested| attested + 1),
-                }
-                if let Some(stored) = &self.stored
-                    && find(Cached(stored, &self.index), term, index, |list| self.index.list(list, index, 1))?
-                        .first()
-                        != Some(&index)
+
+            let entry = std::slice::from_ref(entry);
+            let keys = keys_of(index.value(), entry);
+            self.batch.extend(keys.keys());
+            for row in term_rows(index.value(), entry, &keys) {
+                self.attested = self.attested.map(|count| count + u64::from(row.table == Table::Attestors));
+                if let Some(tables) = &self.tables
+                    && tables.find(&row, &row, 1, Vec::new())?.is_empty()
                 {
-                    let problem = format!("entry {index} is not found by {term:?}");
-                    self.find(self.index.path().into(), problem);
+                    self.find(tables.path(), format!("entry {index} is not found by the key {}", row.key()));
                 }
             }
         }
@@ -208,16 +219,18 @@ impl Check {
 
     /// Computes the subject map after the batch that ends at this size, and compares it with the stored one.
     fn end_batch(&mut self, size: TreeSize) -> Result<(), LogError> {
-        let batch = std::mem::take(&mut self.batch);
+        let batch = SubjectBatch::of_keys(std::mem::take(&mut self.batch));
         let Some(subjects) = &mut self.subjects else { return Ok(()) };
-        subjects.repeats +=
-            subjects.map.add(&mut &self.index, &SubjectBatch::of_subjects(&batch))?.len() as u64;
-        self.maps += u64::from(!batch.is_empty());
-        let (found, expected) = (self.index.subject_map(size)?, subjects.map.root());
-        if found.root() != expected {
+        let added = subjects.map.add(&subjects.rows, &batch);
+        subjects.rows.0.extend(batch.keys());
+        self.maps += u64::from(!batch.keys().is_empty());
+
+        let found = self.index.subject_root(size)?;
+        let expected = subjects.map.root();
+        if added.is_err() || found != expected {
             let problem = format!(
                 "the subject map after {size} entries has the root {}, the entries make {}",
-                found.root().digest(),
+                found.digest(),
                 expected.digest()
             );
             self.find(self.index.path().into(), problem);
@@ -226,34 +239,25 @@ impl Check {
         Ok(())
     }
 
-    /// Compares the pages of the subject map with those computed from the entries.
-    fn check_subject_pages(&mut self) -> Result<(), LogError> {
-        let Some((mut subjects, mut stored)) = self.subjects.take().zip(self.stored.take()) else {
-            return Ok(());
-        };
-        let pages = |map: &mut SubjectCache| -> BTreeMap<Vec<u8>, Arc<[u8]>> {
-            map.take_changes(u16::MAX)
-                .pages
-                .into_iter()
-                .map(|(region, page)| (region.to_bytes(), page))
-                .collect()
-        };
-        let (mut expected, replayed) = (pages(&mut subjects.map), pages(&mut stored));
-        let mut is_expected =
-            |region: &[u8], page: &[u8]| expected.remove(region).is_some_and(|made| *made == *page);
-        let is_same = replayed.iter().all(|(region, page)| is_expected(region, page))
-            && self.index.all_subject_pages(|region, page| {
-                replayed.contains_key(region) || is_expected(region, page)
-            })?
-            && expected.is_empty();
-        let (maps, (_, repeats)) = (self.index.subject_map_count()?, self.index.term_counts()?);
-        if !is_same || (maps, repeats) != (self.maps, subjects.repeats) {
-            let problem = format!(
-                "the subject map has other parts than the entries make, or {maps} versions and {repeats} repeated \
-                 subjects instead of {} and {}",
-                self.maps, subjects.repeats
-            );
+    /// Looks for rows and roots that no entry accounts for.
+    fn check_counts(&mut self) -> Result<(), LogError> {
+        let subjects = self.subjects.take().map(|subjects| subjects.rows.0.len() as u64);
+        let maps = self.index.subject_map_count()?;
+        if subjects.is_some() && maps != self.maps {
+            let problem = format!("the subject map has {maps} versions instead of {}", self.maps);
             self.find(self.index.path().into(), problem);
+        }
+
+        let Some(tables) = self.tables.take() else { return Ok(()) };
+        for (table, what, expected) in [
+            (Table::Names, "leaf hashes", Some(self.report.head.size.value())),
+            (Table::Subjects, "subjects", subjects),
+            (Table::Attestors, "attestors", self.attested),
+        ] {
+            let found = tables.count(table);
+            if let Some(expected) = expected.filter(|expected| *expected != found) {
+                self.find(tables.path(), format!("{found} {what} are recorded, the entries have {expected}"));
+            }
         }
         Ok(())
     }
@@ -275,14 +279,6 @@ impl Check {
         let found = self.index.batch_count()?;
         if found != batches {
             problems.push(format!("the times of {found} batches are recorded, {batches} have entries"));
-        }
-        let (found, _) = self.index.term_counts()?;
-        if let Some(attested) = self.attested.filter(|attested| *attested != found) {
-            problems.push(format!("{found} entries are recorded by their attestors, {attested} have one"));
-        }
-        let leaves = self.index.leaf_count()?;
-        if leaves != head.size.value() {
-            problems.push(format!("{leaves} leaf hashes are recorded, the log has {} leaves", head.size));
         }
         for problem in problems {
             self.find(self.index.path().into(), problem);

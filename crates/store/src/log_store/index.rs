@@ -1,48 +1,35 @@
-//! The index: everything that can't be found in tiles, in one redb file.
+//! The index: everything that doesn't follow from the entries, in one redb file. Its tables grow only at their ends.
 
-mod backlog;
-mod filter;
-mod names;
-mod prefixes;
 mod records;
-mod subject_map;
-mod terms;
 mod upgrade;
 
 use std::{
     error::Error,
     io,
     path::{Path, PathBuf},
-    sync::{Arc, PoisonError, RwLock},
+    sync::Arc,
 };
 
 use jurat_crypto::Digest;
-use jurat_log::{LeafIndex, PagedSubjects, SubjectRegion, SubjectRoot, TreeSize, UnixMillis};
+use jurat_log::{LeafIndex, SubjectRoot, TreeSize, UnixMillis};
 use redb::{
-    Database, ReadOnlyTable, ReadableDatabase as _, ReadableTable as _, ReadableTableMetadata as _,
-    StorageBackend, TableDefinition,
+    Database, ReadableDatabase as _, ReadableTable as _, ReadableTableMetadata as _, StorageBackend,
+    TableDefinition,
 };
 
-use self::names::{NameTables, Names};
-pub(super) use self::{
-    names::Named,
-    subject_map::{LatestSubjects, SubjectFlush},
-    upgrade::is_older,
-};
-use super::{
-    BatchOrigin, Damage, LogError, LogHead, memory::Frozen, portions::PortionedFile, sorted_file::SortedFile,
-};
+pub(super) use self::upgrade::is_older;
+use super::{BatchOrigin, LogError, LogHead, memory::Frozen, tables::Manifest};
 use crate::{DataDir, Lock, VfsFile, error::disk_failure};
 
 pub(super) const FILE: &str = "index.redb";
 
 /// Size of the database's page cache, in bytes.
-const CACHE_BYTES: usize = 32 << 20;
+const CACHE_BYTES: usize = 8 << 20;
 
-/// Page of each region of the subject map, without the rows in the backlog.
-const SUBJECT_REGIONS: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("subject-regions");
-/// Root of the subject map, by the log's size after each batch that changed it. The last row also has the checksum
-/// of the topmost stored page.
+/// A single row with the fields of the [`Manifest`].
+type ManifestRow = (u64, Vec<Vec<(u64, u32)>>);
+const MANIFEST: TableDefinition<'_, (), ManifestRow> = TableDefinition::new("manifest");
+/// Root of the subject map, by the log's size after each batch that changed it. Only older layouts use the number.
 const SUBJECT_MAPS: TableDefinition<'_, u64, (&[u8; 32], u64)> = TableDefinition::new("subject-maps");
 /// Sequence and time of each batch that has leaves, by its first leaf.
 const BATCHES: TableDefinition<'_, u64, (u64, u64)> = TableDefinition::new("batches");
@@ -53,19 +40,10 @@ type State = (u64, &'static [u8; 32], Option<u64>, u64, &'static [u8]);
 const STATE: TableDefinition<'_, (), State> = TableDefinition::new("state");
 
 pub(super) struct Index {
-    // Declared first, so that the views are closed before the database, and the database before the lock is
-    // released.
-    views: RwLock<Views>,
+    // Declared first, so that the database is closed before the lock is released.
     database: Database,
     _lock: Lock,
     path: PathBuf,
-}
-
-/// The tables in which each entry is looked up, as of the last commit. Starting a transaction and opening a
-/// table for each look-up would take several times as long as the look-up itself.
-struct Views {
-    names: Names,
-    subject_regions: ReadOnlyTable<&'static [u8], &'static [u8]>,
 }
 
 /// State of the log at its last flush.
@@ -96,16 +74,23 @@ impl Index {
             Some(0) => return Err(failed(&path, io::Error::from(io::ErrorKind::UnexpectedEof))),
             Some(_) => {}
         }
-        let (mut database, lock) = open_database(dir, &path)?;
-        upgrade::upgrade(&mut database, &path)?;
-        let views = Views::of(&database).map_err(|error| failed(&path, error))?;
-        Ok(Self { views: RwLock::new(views), database, _lock: lock, path })
+        let (database, lock) = open_database(dir, &path)?;
+        Ok(Self { database, _lock: lock, path })
     }
 
-    /// Looks something up in the state of the last commit.
-    fn look_up<T>(&self, look: impl FnOnce(&Views) -> Result<T, redb::StorageError>) -> Result<T, LogError> {
-        let views = self.views.read().unwrap_or_else(PoisonError::into_inner);
-        self.done(look(&views).map_err(redb::Error::from))
+    /// Returns the description of the search tables. It is empty in a new index, and in one of an older layout.
+    pub(super) fn manifest(&self) -> Result<Manifest, LogError> {
+        let read = || match self.database.begin_read()?.open_table(MANIFEST) {
+            Err(redb::TableError::TableDoesNotExist(_)) => Ok(None),
+            table => Ok(table?.get(())?.map(|row| row.value())),
+        };
+        let (size, levels) = self.done(read())?.unwrap_or_default();
+        Ok(Manifest { size: self.size(size)?, levels })
+    }
+
+    /// Makes a step of a rebuild durable.
+    pub(super) fn store_manifest(&self, manifest: &Manifest) -> Result<(), LogError> {
+        self.write(|transaction| write_manifest(transaction, manifest))
     }
 
     pub(super) fn flushed(&self) -> Result<Flushed, LogError> {
@@ -121,7 +106,7 @@ impl Index {
             return Ok(Flushed { head: LogHead::EMPTY, previous: TreeSize::EMPTY, state: Arc::from([]) });
         };
         let size = self.size(size)?;
-        let subjects = self.subject_map(size)?.root();
+        let subjects = self.subject_root(size)?;
         let head = LogHead { size, root, subjects, sequence };
         Ok(Flushed { head, previous: self.size(previous)?, state })
     }
@@ -132,15 +117,14 @@ impl Index {
     }
 
     /// Makes a flush durable, atomically.
-    pub(super) fn commit(&self, frozen: &Frozen) -> Result<(), LogError> {
-        let Frozen { generation, subjects, state, snapshot, .. } = frozen;
-        let names = self.look_up(|views| Ok(views.names.plan(generation)))?;
+    pub(super) fn commit(&self, frozen: &Frozen, manifest: &Manifest) -> Result<(), LogError> {
+        let Frozen { generation, state, snapshot, .. } = frozen;
         self.write(|transaction| {
-            names::insert(transaction, generation, &names)?;
-            terms::insert(transaction, &generation.lists)?;
+            write_manifest(transaction, manifest)?;
             records::insert(transaction, generation)?;
-            if let Some(subjects) = subjects {
-                subjects.write(transaction, generation)?;
+            let mut table = transaction.open_table(SUBJECT_MAPS)?;
+            for (size, root) in &generation.subject_roots {
+                table.insert(size.value(), (root.digest().as_bytes(), 0))?;
             }
             let mut table = transaction.open_table(BATCHES)?;
             for (first, (sequence, time)) in &generation.batches {
@@ -157,51 +141,16 @@ impl Index {
                 snapshot.write(transaction)?;
             }
             Ok(())
-        })?;
-        let read = || {
-            let transaction = self.database.begin_read()?;
-            Ok((NameTables::of(&transaction)?, transaction.open_table(SUBJECT_REGIONS)?))
-        };
-        let (tables, subject_regions) = self.done(read())?;
-        let mut views = self.views.write().unwrap_or_else(PoisonError::into_inner);
-        views.names.advance(tables, names);
-        views.subject_regions = subject_regions;
-        drop(views);
-        self.renew_filters()
+        })
     }
 
-    /// Returns the stored page of a region of the subject map.
-    pub(super) fn subject_page(&self, region: SubjectRegion) -> Result<Option<Arc<[u8]>>, LogError> {
-        let key = region.to_bytes();
-        self.look_up(|views| Ok(views.subject_regions.get(&*key)?.map(|page| Arc::from(page.value()))))
-    }
-
-    /// Passes the pages of the subject map to `show` until it returns false. Returns true if it received all
-    /// pages.
-    pub(super) fn all_subject_pages(
-        &self,
-        mut show: impl FnMut(&[u8], &[u8]) -> bool,
-    ) -> Result<bool, LogError> {
-        let mut read = || {
-            for row in self.database.begin_read()?.open_table(SUBJECT_REGIONS)?.iter()? {
-                let (region, page) = row?;
-                if !show(region.value(), page.value()) {
-                    return Ok(false);
-                }
-            }
-            Ok(true)
-        };
-        self.done(read())
-    }
-
-    /// Returns the subject map after the last batch that ends at this size or before.
-    pub(super) fn subject_map(&self, size: TreeSize) -> Result<PagedSubjects, LogError> {
+    /// Returns the root of the subject map after the last batch that ends at this size or before.
+    pub(super) fn subject_root(&self, size: TreeSize) -> Result<SubjectRoot, LogError> {
         let read = || {
             let table = self.database.begin_read()?.open_table(SUBJECT_MAPS)?;
             let row = table.range(..=size.value())?.next_back().transpose()?;
-            Ok(row.map_or(PagedSubjects::EMPTY, |(_, row)| {
-                let (root, check) = row.value();
-                PagedSubjects::new(SubjectRoot::from_digest(Digest::from_bytes(*root)), check)
+            Ok(row.map_or(SubjectRoot::EMPTY, |(_, row)| {
+                SubjectRoot::from_digest(Digest::from_bytes(*row.value().0))
             }))
         };
         self.done(read())
@@ -210,11 +159,6 @@ impl Index {
     /// Number of batches that changed the subject map.
     pub(super) fn subject_map_count(&self) -> Result<u64, LogError> {
         self.done((|| Ok(self.database.begin_read()?.open_table(SUBJECT_MAPS)?.len()?))())
-    }
-
-    /// Returns the error for altered pages of the subject map.
-    pub(super) fn damaged_subjects(&self) -> LogError {
-        LogError::Damaged { path: self.path.clone(), damage: Damage::SubjectMap }
     }
 
     /// Returns the batch that appended a leaf.
@@ -274,14 +218,9 @@ impl Index {
     }
 }
 
-impl Views {
-    fn of(database: &Database) -> Result<Self, redb::Error> {
-        let transaction = database.begin_read()?;
-        Ok(Self {
-            names: Names::of(&transaction)?,
-            subject_regions: transaction.open_table(SUBJECT_REGIONS)?,
-        })
-    }
+fn write_manifest(transaction: &redb::WriteTransaction, manifest: &Manifest) -> Result<(), redb::Error> {
+    transaction.open_table(MANIFEST)?.insert((), (manifest.size.value(), manifest.levels.clone()))?;
+    Ok(())
 }
 
 /// Returns the size of the log at the last flush of an index that is only examined.
@@ -291,18 +230,13 @@ pub(super) fn flushed_size(database: &Database) -> Result<u64, redb::Error> {
 
 fn open_database(dir: &DataDir, path: &Path) -> Result<(Database, Lock), LogError> {
     let Some(lock) = dir.vfs().try_lock(path)? else { return Err(LogError::InUse) };
-    let file = SortedFile::new(Box::new(PortionedFile::new(dir.vfs().open(path)?)));
-    let database = open_redb(Box::new(file), CACHE_BYTES);
+    let database = open_redb(dir.vfs().open(path)?, CACHE_BYTES);
     Ok((database.map_err(|error| failed(path, error))?, lock))
 }
 
 /// Creates the tables that are missing.
 fn make_tables(transaction: &redb::WriteTransaction) -> Result<(), redb::Error> {
-    names::make_tables(transaction)?;
     records::make_tables(transaction)?;
-    transaction.open_table(backlog::BACKLOG)?;
-    transaction.open_table(terms::LISTS)?;
-    transaction.open_table(SUBJECT_REGIONS)?;
     transaction.open_table(SUBJECT_MAPS)?;
     transaction.open_table(BATCHES)?;
     transaction.open_table(CHECKPOINTS)?;

@@ -1,15 +1,18 @@
 //! The part of the log store in memory: the right edge, and everything that is not flushed yet.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
-use jurat_crypto::Digest;
-use jurat_log::{LeafIndex, RightEdge, SearchTerm, SubjectRoot, Tile, TileCoord, TreeSize, UnixMillis};
+use jurat_log::{LeafIndex, RightEdge, SubjectBatch, SubjectRoot, Tile, TileCoord, TreeSize, UnixMillis};
 
 use super::{
     Batch, LogEntry, LogError, LogHead, MAX_UNFLUSHED_BYTES, SequenceRecord,
-    index::SubjectFlush,
     new_entries::{Bundle, NewEntries},
     snapshot::SnapshotChange,
+    subjects::term_rows,
+    tables::{Row, Table},
 };
 
 /// The state in memory. It is locked only for short moments, never while the disk is accessed.
@@ -26,16 +29,13 @@ pub(super) struct Memory {
     pub(super) refreshed: Option<(TreeSize, Arc<str>)>,
 }
 
-/// Ascending indices of the entries by each attestor, and of those about each subject except for the first. A subject
-/// is listed under its key in the subject map.
-pub(super) type Lists = BTreeMap<SearchTerm, Vec<LeafIndex>>;
-
 /// Everything appended between two flushes.
 pub(super) struct Generation {
     pub(super) start: LogHead,
     pub(super) end: LogHead,
     pub(super) entries: NewEntries,
-    pub(super) lists: Lists,
+    /// The rows for subjects and attestors.
+    pub(super) terms: BTreeSet<Row>,
     /// Roots of the subject map after the batches that changed it, by the log's size.
     pub(super) subject_roots: BTreeMap<TreeSize, SubjectRoot>,
     pub(super) full_tiles: BTreeMap<TileCoord, Arc<Tile>>,
@@ -44,7 +44,7 @@ pub(super) struct Generation {
     pub(super) batches: BTreeMap<LeafIndex, (u64, UnixMillis)>,
     /// Checkpoints added since the last planned flush, of any size.
     pub(super) checkpoints: BTreeMap<TreeSize, Arc<str>>,
-    /// Total size of entries, search terms, pages of the subject map, records and checkpoints, in bytes.
+    /// Total size of entries, search terms, records and checkpoints, in bytes.
     bytes: usize,
 }
 
@@ -52,7 +52,6 @@ pub(super) struct Generation {
 pub(super) struct Frozen {
     pub(super) generation: Generation,
     pub(super) partial_tiles: Vec<Tile>,
-    pub(super) subjects: Option<SubjectFlush>,
     /// The caller's state.
     pub(super) state: Arc<[u8]>,
     /// The caller's snapshot, if it has changed.
@@ -74,7 +73,7 @@ impl Generation {
             start,
             end: start,
             entries,
-            lists: Lists::new(),
+            terms: BTreeSet::new(),
             subject_roots: BTreeMap::new(),
             full_tiles: BTreeMap::new(),
             sequences: BTreeMap::new(),
@@ -82,6 +81,15 @@ impl Generation {
             checkpoints: BTreeMap::new(),
             bytes: 0,
         }
+    }
+
+    /// Returns the rows of all tables, sorted.
+    pub(super) fn rows(&self) -> Vec<Row> {
+        let mut rows = Vec::with_capacity(self.entries.names().len() + self.terms.len());
+        rows.extend(self.entries.indexed().map(|(index, name)| Table::Names.row(&name.digest, index)));
+        rows.sort_unstable();
+        rows.extend(&self.terms);
+        rows
     }
 }
 
@@ -98,27 +106,20 @@ impl Memory {
 
     /// Appends a batch, which must have the next sequence, with its changes to the subject map.
     /// Its size must be [reserved](Self::reserve).
-    pub(super) fn append(&mut self, batch: Batch, subjects: SubjectRoot, repeats: Vec<(Digest, LeafIndex)>) {
+    pub(super) fn append(&mut self, batch: Batch, subjects: SubjectRoot, keys: &SubjectBatch) {
         let Batch { sequence, time, record, entries } = batch;
         let growing = &mut self.growing;
         let first = growing.end.size;
         if let (Ok(leaf), false) = (LeafIndex::new(first.value()), entries.is_empty()) {
             growing.batches.insert(leaf, (sequence, time));
         }
-        for (index, entry) in (first.value()..).map_while(|index| LeafIndex::new(index).ok()).zip(&entries) {
-            for attestor in entry.terms().iter().filter(|term| matches!(term, SearchTerm::Attestor(_))) {
-                growing.lists.entry(*attestor).or_default().push(index);
-            }
-        }
+        growing.terms.extend(term_rows(first.value(), &entries, keys));
         let full = self.edge.extend(entries.iter().map(LogEntry::leaf_hash));
         growing.full_tiles.extend(full.into_iter().map(|tile| (tile.coord(), Arc::new(tile))));
         growing.sequences.insert(sequence, SequenceRecord { first, count: entries.len() as u64, record });
         growing.entries.extend(&entries);
         let size = self.edge.size();
         if subjects != growing.end.subjects {
-            for (key, index) in repeats {
-                growing.lists.entry(SearchTerm::Subject(key)).or_default().push(index);
-            }
             growing.subject_roots.insert(size, subjects);
         }
         growing.end = LogHead { size, root: self.edge.root(), subjects, sequence: Some(sequence) };
@@ -150,7 +151,6 @@ impl Memory {
         &mut self,
         state: Arc<[u8]>,
         snapshot: Option<SnapshotChange>,
-        subjects: Option<SubjectFlush>,
     ) -> Option<Arc<Frozen>> {
         if self.frozen.is_none() {
             if self.growing.sequences.is_empty() && self.growing.checkpoints.is_empty() {
@@ -160,7 +160,6 @@ impl Memory {
             self.frozen = Some(Arc::new(Frozen {
                 generation: std::mem::replace(&mut self.growing, next),
                 partial_tiles: self.edge.partial_tiles().collect(),
-                subjects,
                 state,
                 snapshot,
             }));

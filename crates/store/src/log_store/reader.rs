@@ -5,15 +5,14 @@ use std::{cell::RefCell, collections::BTreeMap, fmt, ops::Range, sync::Arc};
 use jurat_crypto::Digest;
 use jurat_log::{
     ConsistencyProof, ExpandedTile, InclusionProof, LeafIndex, Nodes as _, SearchTerm, SubjectProof,
-    SubjectRoot, TILE_WIDTH, Tile, TileCoord, TileKind, TiledNodes, TreeSize, UnixMillis, leaf_hash,
-    split_bundle, tree_root,
+    SubjectRoot, TILE_WIDTH, Tile, TileCoord, TileKind, TiledNodes, TreeSize, UnixMillis,
+    internal::prove_subject, leaf_hash, split_bundle, tree_root,
 };
 
 use super::{
     BatchOrigin, Damage, LogError, LogHead, MAX_CHECKPOINT_BYTES, SequenceRecord,
     error::{from_nodes, from_prover},
     files::encode_bundle,
-    index::Named,
     shared::Shared,
     subjects,
     upper_path::UpperPath,
@@ -54,11 +53,7 @@ impl LogReader {
         if in_memory.is_some() {
             return Ok(in_memory);
         }
-        Ok(match self.0.index.named(name)? {
-            Some(Named::Likely(index)) => self.has_leaf(index, name)?.then_some(index),
-            Some(Named::Certain(index)) => Some(index),
-            None => None,
-        })
+        self.0.tables().index_of(name)
     }
 
     /// Returns a value for each name: false if the log lacks it, and true if the log may have it. For many new names, this
@@ -71,23 +66,16 @@ impl LogReader {
                 *found |= generation.entries.index_of(name).is_some();
             }
         }
-        self.0.index.mark_possible(names, &mut found);
+        self.0.tables().mark_possible(names, &mut found);
         found
-    }
-
-    /// Returns true if a flushed leaf has this hash.
-    fn has_leaf(&self, index: LeafIndex, hash: &Digest) -> Result<bool, LogError> {
-        // Damage can't produce the wanted hash, so the tile needs to be verified only if it has another.
-        Ok(self.0.files.leaf_hash(index).as_ref() == Some(hash) || self.leaf_hash(index)? == *hash)
     }
 
     /// Returns the first entries with a search term from index `from` on, in order. At most `limit` and at
     /// most [`MAX_FOUND`] entries are returned.
     pub fn find(&self, term: SearchTerm, from: LeafIndex, limit: usize) -> Result<Vec<LeafIndex>, LogError> {
-        let limit = limit.min(MAX_FOUND);
-        let mut found = subjects::find(&*self.0, term, from, |list| self.0.list(list, from, limit))?;
-        found.truncate(limit);
-        Ok(found)
+        let first = subjects::row_of(term, from);
+        let rows = self.0.find(&first, &first.end_of_key(), limit.min(MAX_FOUND))?;
+        Ok(rows.iter().map(|row| row.index).collect())
     }
 
     /// Returns the batch that appended a leaf.
@@ -283,11 +271,11 @@ impl LogReader {
         let in_memory = self.0.memory().generations().find_map(|g| last(&g.subject_roots));
         let root = match in_memory {
             Some(root) => root,
-            None => self.0.index.subject_map(size)?.root(),
+            None => self.0.index.subject_root(size)?,
         };
-        let proof = SubjectProof::of_pages(&mut &*self.0, subject, size)?;
-        // Pages are read in their current version, and the root shows whether they are correct.
-        proof.verify(&root).map_err(|_| self.0.index.damaged_subjects())?;
+        // The trie is locked for one node at a time, so that a proof for an old size doesn't hold up the log.
+        let proof = prove_subject(&|place| self.0.subjects().node(place), &*self.0, subject, size)?;
+        proof.verify(&root).map_err(|_| self.0.tables().damaged())?;
         Ok(proof)
     }
 

@@ -2,25 +2,30 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-use jurat_log::{ExpandedTile, LeafIndex, SearchTerm, TILE_WIDTH, TileCoord, TileKind, TreeSize};
+use jurat_log::{ExpandedTile, TILE_WIDTH, TileCoord, TileKind, TreeSize, internal::SubjectTrie};
 
 use super::{
     Damage, LogError,
     files::LogFiles,
-    index::{Index, LatestSubjects},
+    index::Index,
     memory::Memory,
+    tables::{Row, Tables},
     tile_cache::TileCache,
     upper_path::UpperPath,
 };
 
 /// Height of a tile's root above its hashes.
 const TILE_HEIGHT: u8 = 8;
+/// Number of rows that few look-ups exceed.
+const USUAL_ROWS: usize = 64;
 
 pub(super) struct Shared {
     pub(super) files: LogFiles,
     pub(super) index: Index,
+    /// The tables of the last flush.
+    tables: RwLock<Arc<Tables>>,
     /// Locked before `memory` by whoever needs both.
-    subjects: RwLock<LatestSubjects>,
+    subjects: RwLock<SubjectTrie>,
     memory: RwLock<Memory>,
     cache: Mutex<TileCache>,
     /// The last bundle from which entries were read and verified. Neighbouring entries are usually read together.
@@ -30,10 +35,17 @@ pub(super) struct Shared {
 }
 
 impl Shared {
-    pub(super) fn new(files: LogFiles, index: Index, subjects: LatestSubjects, memory: Memory) -> Self {
+    pub(super) fn new(
+        files: LogFiles,
+        index: Index,
+        tables: Tables,
+        subjects: SubjectTrie,
+        memory: Memory,
+    ) -> Self {
         Self {
             files,
             index,
+            tables: RwLock::new(Arc::new(tables)),
             subjects: RwLock::new(subjects),
             memory: RwLock::new(memory),
             cache: Mutex::default(),
@@ -48,11 +60,11 @@ impl Shared {
         self.upper_paths[place].lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn subjects(&self) -> RwLockReadGuard<'_, LatestSubjects> {
+    pub(super) fn subjects(&self) -> RwLockReadGuard<'_, SubjectTrie> {
         self.subjects.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn subjects_mut(&self) -> RwLockWriteGuard<'_, LatestSubjects> {
+    pub(super) fn subjects_mut(&self) -> RwLockWriteGuard<'_, SubjectTrie> {
         self.subjects.write().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -64,24 +76,24 @@ impl Shared {
         self.memory.write().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the first entries of a [list](super::memory::Lists), from index `from` on.
-    pub(super) fn list(
-        &self,
-        term: SearchTerm,
-        from: LeafIndex,
-        limit: usize,
-    ) -> Result<Vec<LeafIndex>, LogError> {
-        // Memory comes first: an entry that is flushed meanwhile may be found twice, but is never missed.
-        let mut recent = Vec::new();
-        for list in self.memory().generations().filter_map(|generation| generation.lists.get(&term)) {
-            let later = &list[list.partition_point(|index| *index < from)..];
-            recent = [&later[..later.len().min(limit)], &recent].concat();
+    pub(super) fn tables(&self) -> Arc<Tables> {
+        Arc::clone(&self.tables.read().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Switches to the tables of a committed flush, and removes the files that they don't use.
+    pub(super) fn replace_tables(&self, tables: Tables) -> Result<(), LogError> {
+        *self.tables.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(tables);
+        self.tables().remove_unused()
+    }
+
+    /// Returns the lowest `limit` rows of search terms from `first` to `last`.
+    pub(super) fn find(&self, first: &Row, last: &Row, limit: usize) -> Result<Vec<Row>, LogError> {
+        // Memory comes first: a row that is flushed meanwhile may be found twice, but is never missed.
+        let mut recent = Vec::with_capacity(limit.min(USUAL_ROWS));
+        for generation in self.memory().generations() {
+            recent.extend(generation.terms.range(first..).take_while(|row| *row <= last).take(limit));
         }
-        let mut found = self.index.list(term, from, limit)?;
-        let last = found.last().copied();
-        found.extend(recent.into_iter().filter(|index| Some(*index) > last));
-        found.truncate(limit);
-        Ok(found)
+        self.tables().find(first, last, limit, recent)
     }
 
     /// Passes a bundle from the disk to `read`. If that succeeds, the bundle is kept for the next call.

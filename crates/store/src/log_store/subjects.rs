@@ -1,22 +1,26 @@
-//! Searches in the subject map, and the sources of its pages.
-
-use std::sync::Arc;
+//! The rows of entries' search terms, and the subject map's view of them.
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    LeafIndex, SearchTerm, SubjectCache, SubjectPages, SubjectRegion, TreeSize, first_entry_about,
+    LeafIndex, SearchTerm, SubjectBatch,
+    internal::{SubjectRow, SubjectRows},
 };
 
-use super::{LogEntry, LogError, index::Index, shared::Shared};
+use super::{
+    LogEntry, LogError,
+    rebuild::indices,
+    shared::Shared,
+    tables::{Row, Table, Tables},
+};
 
-/// Returns the subjects of entries with the entries' indices. `first` is the index of the first entry.
-pub(super) fn subjects_of(first: u64, entries: &[LogEntry]) -> Vec<(Digest, LeafIndex)> {
+/// Returns the keys of the subjects of entries, with the entries' indices. `first` is the index of the first entry.
+pub(super) fn keys_of(first: u64, entries: &[LogEntry]) -> SubjectBatch {
     let indices = (first..).map_while(|index| LeafIndex::new(index).ok());
     let pairs =
         indices.zip(entries).flat_map(|(index, entry)| entry.terms().iter().map(move |term| (*term, index)));
     let mut subjects = Vec::with_capacity(entries.len());
     subjects.extend(pairs.filter_map(|(term, index)| subject(term).map(|subject| (subject, index))));
-    subjects
+    SubjectBatch::of_subjects(&subjects)
 }
 
 /// Returns the digest if the term is a subject.
@@ -27,72 +31,56 @@ pub(super) fn subject(term: SearchTerm) -> Option<Digest> {
     }
 }
 
-/// Returns the first entries with a search term, from index `from` on. `list` returns those of a
-/// [list](super::memory::Lists).
-pub(super) fn find(
-    mut pages: impl SubjectPages<Error = LogError>,
-    term: SearchTerm,
-    from: LeafIndex,
-    list: impl FnOnce(SearchTerm) -> Result<Vec<LeafIndex>, LogError>,
-) -> Result<Vec<LeafIndex>, LogError> {
-    let SearchTerm::Subject(subject) = term else { return list(term) };
-    let Some((first, key)) = first_entry_about(&mut pages, &subject)? else { return Ok(Vec::new()) };
-    Ok((first >= from).then_some(first).into_iter().chain(list(SearchTerm::Subject(key))?).collect())
+/// Returns the rows for the search terms of entries, whose subjects have these [keys](keys_of).
+pub(super) fn term_rows(first: u64, entries: &[LogEntry], keys: &SubjectBatch) -> impl Iterator<Item = Row> {
+    let attestors = indices(first).zip(entries).flat_map(|(index, entry)| {
+        entry.terms().iter().filter(|term| subject(**term).is_none()).map(move |term| row_of(*term, index))
+    });
+    keys.keys().iter().map(|(key, index)| Table::Subjects.row(key, *index)).chain(attestors)
 }
 
-/// The pages of an open log. Memory is searched before the disk, so pages that are being flushed are never
-/// missed.
-impl SubjectPages for &Shared {
-    type Error = LogError;
-
-    fn page(&mut self, region: SubjectRegion) -> Result<Option<Arc<[u8]>>, LogError> {
-        let in_memory = self.subjects().cache.page(region);
-        in_memory.map_or_else(|| self.index.subject_page(region), |page| Ok(Some(page)))
-    }
-
-    fn repeats(&mut self, key: &Digest, size: TreeSize) -> Result<Vec<LeafIndex>, LogError> {
-        let repeats = self.list(SearchTerm::Subject(*key), LeafIndex::default(), usize::MAX)?;
-        Ok(repeats.into_iter().filter(|index| size.contains(*index)).collect())
-    }
-
-    fn damaged(&self) -> LogError {
-        self.index.damaged_subjects()
+/// Returns the row by which a search term finds an entry.
+pub(super) fn row_of(term: SearchTerm, index: LeafIndex) -> Row {
+    match term {
+        SearchTerm::Attestor(attestor) => Table::Attestors.row(&attestor, index),
+        SearchTerm::Subject(subject) => {
+            Table::Subjects.row(&SubjectBatch::of_subjects(&[(subject, index)]).keys()[0].0, index)
+        }
     }
 }
 
-/// The pages of a log that is not open: those in a cache, and the others on disk.
-pub(super) struct Cached<'a>(pub(super) &'a SubjectCache, pub(super) &'a Index);
+/// Looks up a range of subjects with a function that finds the rows between two others.
+fn subject_rows(
+    (key, index): SubjectRow,
+    last: &Digest,
+    find: impl FnOnce(&Row, &Row) -> Result<Vec<Row>, LogError>,
+) -> Result<Vec<SubjectRow>, LogError> {
+    let rows = find(&Table::Subjects.row(&key, index), &Table::Subjects.row(last, LeafIndex::MAX))?;
+    Ok(rows.iter().map(|row| (row.key(), row.index)).collect())
+}
 
-impl SubjectPages for Cached<'_> {
+/// The subjects of all appended entries.
+impl SubjectRows for Shared {
     type Error = LogError;
 
-    fn page(&mut self, region: SubjectRegion) -> Result<Option<Arc<[u8]>>, LogError> {
-        self.0.page(region).map_or_else(|| self.1.page(region), |page| Ok(Some(page)))
-    }
-
-    fn repeats(&mut self, key: &Digest, size: TreeSize) -> Result<Vec<LeafIndex>, LogError> {
-        self.1.repeats(key, size)
+    fn rows(&self, first: SubjectRow, last: &Digest, limit: usize) -> Result<Vec<SubjectRow>, LogError> {
+        subject_rows(first, last, |first, last| self.find(first, last, limit))
     }
 
     fn damaged(&self) -> LogError {
-        self.1.damaged()
+        self.tables().damaged()
     }
 }
 
-/// The pages on disk.
-impl SubjectPages for &Index {
+/// The subjects of the flushed entries.
+impl SubjectRows for Tables {
     type Error = LogError;
 
-    fn page(&mut self, region: SubjectRegion) -> Result<Option<Arc<[u8]>>, LogError> {
-        self.subject_page(region)
-    }
-
-    fn repeats(&mut self, key: &Digest, size: TreeSize) -> Result<Vec<LeafIndex>, LogError> {
-        let repeats = self.list(SearchTerm::Subject(*key), LeafIndex::default(), usize::MAX)?;
-        Ok(repeats.into_iter().filter(|index| size.contains(*index)).collect())
+    fn rows(&self, first: SubjectRow, last: &Digest, limit: usize) -> Result<Vec<SubjectRow>, LogError> {
+        subject_rows(first, last, |first, last| self.find(first, last, limit, Vec::new()))
     }
 
     fn damaged(&self) -> LogError {
-        self.damaged_subjects()
+        Self::damaged(self)
     }
 }

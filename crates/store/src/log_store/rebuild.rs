@@ -1,0 +1,114 @@
+//! Opens the [tables](super::tables), and rebuilds them from the bundles if they are missing, damaged or incomplete.
+//!
+//! This is also the conversion of every older index. Each step is committed, so an interrupted rebuild continues.
+
+use jurat_log::{
+    LeafIndex, SubjectBatch, TILE_WIDTH, TileCoord, TileKind, TreeSize, internal::SubjectTrie, split_bundle,
+};
+use tracing::{info, warn};
+
+use super::{
+    Damage, LogEntry, LogError, LogHead,
+    files::LogFiles,
+    index::{Index, failed},
+    subjects::{keys_of, term_rows},
+    tables::{Manifest, Row, Table, Tables},
+};
+use crate::DataDir;
+
+/// Number of rows after which a step ends. They take 48 bytes each in memory.
+const STEP_ROWS: usize = if cfg!(test) { 1 } else { 1 << 20 };
+
+/// Returns the tables and the subject map of the flushed log.
+pub(super) fn open(
+    dir: &DataDir,
+    index: &mut Index,
+    head: &LogHead,
+) -> Result<(Tables, SubjectTrie), LogError> {
+    let attempt = |index: &Index| {
+        let tables = complete(dir, index, head.size)?;
+        tables.remove_unused()?;
+        let trie = restore_trie(&tables)?;
+        if trie.root() == head.subjects { Ok((tables, trie)) } else { Err(tables.damaged()) }
+    };
+
+    let mut opened = attempt(index);
+    if let Err(LogError::Damaged { path, damage: Damage::SubjectMap }) = &opened {
+        warn!("{} is missing or damaged, so the search tables are rebuilt from the log", path.display());
+        index.store_manifest(&Manifest::default())?;
+        opened = attempt(index);
+    }
+    let opened = opened.map_err(|error| match error {
+        LogError::Damaged { damage: Damage::SubjectMap, .. } => failed(
+            index.path(),
+            std::io::Error::other("the entries don't make the subject map that it records"),
+        ),
+        error => error,
+    })?;
+
+    index.remove_older_tables()?;
+    Ok(opened)
+}
+
+/// Opens the stored tables, and adds the entries that they lack up to this size.
+pub(super) fn complete(dir: &DataDir, index: &Index, size: TreeSize) -> Result<Tables, LogError> {
+    let mut tables = Tables::open(dir, &index.manifest()?)?;
+    if tables.size() == size {
+        return Ok(tables);
+    }
+    tables.remove_unused()?;
+
+    let files = LogFiles::new(dir);
+    let mut rows = Vec::new();
+    for bundle in TileCoord::new_entry_tiles(tables.size(), size) {
+        let first = bundle.index() * TILE_WIDTH as u64;
+        let entries = read_entries(&files, bundle)?;
+        let keys = keys_of(first, &entries);
+        let names = indices(first).zip(&entries).map(|(index, entry)| Table::Names.row(&entry.name(), index));
+        let is_new = |row: &Row| !tables.size().contains(row.index);
+        rows.extend(names.chain(term_rows(first, &entries, &keys)).filter(is_new));
+
+        let done = TreeSize::new(first + entries.len() as u64).map_err(|_| tables.damaged())?;
+        if rows.len() >= STEP_ROWS || done == size {
+            rows.sort_unstable();
+            tables = tables.with(std::mem::take(&mut rows), done)?;
+            index.store_manifest(&tables.manifest())?;
+            tables.remove_unused()?;
+            info!("rebuilt the search tables for {done} of {size} entries");
+        }
+    }
+    if tables.size() == size { Ok(tables) } else { Err(tables.damaged()) }
+}
+
+/// Returns the indices from `first` on.
+pub(super) fn indices(first: u64) -> impl Iterator<Item = LeafIndex> {
+    (first..).map_while(|index| LeafIndex::new(index).ok())
+}
+
+/// Reads a bundle, and compares its entries with their tile of hashes.
+fn read_entries(files: &LogFiles, bundle: TileCoord) -> Result<Vec<LogEntry>, LogError> {
+    let tile = TileCoord::new(TileKind::Hashes(0), bundle.index(), bundle.width());
+    let tile =
+        files.read_tile(tile.map_err(|error| files.damaged(bundle, Damage::Bundle(error.to_string())))?)?;
+    let bytes = files.read(bundle)?;
+    let stored = split_bundle(bundle, &bytes).map_err(|error| files.bad_bundle(bundle, error))?;
+
+    let mut entries = Vec::with_capacity(stored.len());
+    for ((index, hash), entry) in indices(bundle.index() * TILE_WIDTH as u64).zip(tile.hashes()).zip(stored) {
+        let entry = LogEntry::new(entry)?;
+        if entry.leaf_hash() != *hash {
+            return Err(files.damaged(bundle, Damage::Entry(index)));
+        }
+        entries.push(entry);
+    }
+    Ok(entries)
+}
+
+/// Hashes the stored subjects.
+fn restore_trie(tables: &Tables) -> Result<SubjectTrie, LogError> {
+    let mut trie = SubjectTrie::new(tables.count(Table::Subjects));
+    tables.scan(Table::Subjects, |rows| {
+        trie.add(tables, &SubjectBatch::of_keys(rows.iter().map(|row| (row.key(), row.index)).collect()))
+    })?;
+    Ok(trie)
+}
