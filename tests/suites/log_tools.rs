@@ -226,6 +226,12 @@ fn fsck_finds_and_repairs_what_is_damaged() {
     let report = repair(&dir, &[path(&liar), &council.url(2)]).success().json();
     assert_eq!((&report["root"], report["source_problems"].as_array().unwrap().len()), (&root, 1));
 
+    // The search tables follow from the log, so they need no source.
+    fs::remove_dir_all(dir.join("data/index")).unwrap();
+    let found = fsck(&dir);
+    assert!(found.code == Some(1) && found.stderr.contains("rebuilds the search tables"), "{found:?}");
+    assert_eq!(repair(&dir, &[]).success().json()["repaired"], 1);
+
     // Only the database's checksums cover the text of a checkpoint when the node starts.
     let index = dir.join("data/index.redb");
     let whole = fs::read(&index).unwrap();

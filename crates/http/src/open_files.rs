@@ -7,6 +7,8 @@ use tracing::warn;
 /// Number of open files besides clients' connections: links, requests to others, the journal, the index and
 /// tiles.
 const OTHER_FILES: usize = 512;
+/// Number of further files to ask for. The search tables need them only in a log of hundreds of millions of entries.
+const SPARE_FILES: u64 = 2048;
 /// Limit below which a flush of the log, which opens dozens of tiles at once, may fail beside many clients.
 const LEAST_FILES: usize = 256;
 
@@ -15,7 +17,7 @@ const LEAST_FILES: usize = 256;
 /// stop the node.
 pub(crate) fn room_for_connections(wanted: usize) -> usize {
     let needed = u64::try_from(wanted.saturating_add(OTHER_FILES)).unwrap_or(u64::MAX);
-    match raise_limit(needed) {
+    match raise_limit(needed.saturating_add(SPARE_FILES)) {
         Some(current) if current < needed => {
             let current = usize::try_from(current).unwrap_or(usize::MAX);
             let room = current.saturating_sub(OTHER_FILES).max(current / 2);

@@ -129,11 +129,15 @@ impl SubjectTrie {
     /// `table` has the rows of all earlier batches. It may have others that sort after all of them, so a trie can be
     /// restored by adding the table's own rows in order.
     pub fn add<T: SubjectRows>(&mut self, table: &T, batch: &SubjectBatch) -> Result<(), T::Error> {
-        self.load(table, batch.keys())?;
-
         let was_cached = self.is_cached();
+        if !was_cached {
+            batch.keys().chunks(KEYS_AT_ONCE).try_for_each(|rows| self.load(table, rows))?;
+        }
+
         self.rows += batch.keys().len() as u64;
         for rows in batch.keys().chunks(KEYS_AT_ONCE) {
+            // Brings the paths into the processor's cache, which can't hold those of a whole batch.
+            self.descend(rows);
             self.insert(0, 0, rows);
             self.work.plan.run(|hashes| {
                 for (place, step) in self.work.planned.drain(..) {

@@ -33,6 +33,7 @@ const STAGING: &str = "staging";
 /// journal/    see `Journal`
 /// synced      length of the synced part of the journal
 /// log/        the log's tiles, bundles and checkpoint, for any web server: see `LogStore`
+/// index/      search tables, which follow from the log: see `LogStore`
 /// index.redb  see `LogStore`
 /// bulletins.redb  see `BulletinStore`
 /// damaged/    files that a repair replaced, if any

@@ -37,6 +37,8 @@ pub struct Member {
     name: String,
     dir: PathBuf,
     http: String,
+    /// Empty for a follower.
+    #[serde(default)]
     pub peer: String,
 }
 
@@ -143,6 +145,38 @@ impl Council {
         Ok(())
     }
 
+    /// Starts a follower with an empty disk as the last node, and removes it after a measurement.
+    pub fn with_follower(
+        &mut self,
+        measure: impl FnOnce(&Self) -> Result<f64, String>,
+    ) -> Result<f64, String> {
+        let Member { name, http, .. } = &self.members[0];
+        let made = self.command(&format!(
+            "init follower --json --name follower --council council/{name}/genesis.json --follow {http}"
+        ))?;
+        let follower: Member = serde_json::from_slice(&made).map_err(|error| error.to_string())?;
+        let dir = self.path().join("follower");
+        self.nodes.push(run(&self.program, &dir)?);
+        self.members.push(follower);
+
+        let measured = measure(self)?;
+
+        self.stop(self.nodes.len() - 1)?;
+        self.nodes.pop();
+        self.members.pop();
+        std::fs::remove_dir_all(dir).map_err(|error| error.to_string())?;
+        Ok(measured)
+    }
+
+    /// Returns the number after a label in one of a node's files in `/proc`.
+    pub fn counter(&self, member: usize, file: &str, label: &str) -> Result<f64, String> {
+        let text =
+            std::fs::read_to_string(format!("/proc/{}/{file}", self.nodes[member].id())).unwrap_or_default();
+        let number =
+            text.lines().find_map(|line| line.strip_prefix(label)?.split_whitespace().next()?.parse().ok());
+        number.ok_or_else(|| format!("this system doesn't report a process's {label}"))
+    }
+
     /// Runs a command of the program in the council's directory, and returns its output.
     pub fn command(&self, line: &str) -> Result<Vec<u8>, String> {
         let output = Command::new(&self.program).args(line.split(' ')).current_dir(self.path()).output();
@@ -190,7 +224,7 @@ impl Council {
         self.nodes[member] = run(&self.program, &self.members[member].dir)?;
         while !http::get(self.members[member].address(), "/status").is_ok_and(|(status, _)| status == 200) {
             sleep(Duration::from_millis(2));
-            if start.elapsed() > Duration::from_secs(120) {
+            if start.elapsed() > PATIENCE {
                 return Err("the node did not start".into());
             }
         }

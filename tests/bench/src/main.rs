@@ -56,7 +56,7 @@ const BENCHES: [Bench; 9] = [
     ("publish", "a log's published copy: whether it keeps up, and what its readers cost", publish::run),
     (
         "scale",
-        "the cost of an entry, a start and catching up, in logs of up to a million entries",
+        "the cost of an entry, a start and catching up, in logs of up to ten million entries",
         scale::run,
     ),
     (

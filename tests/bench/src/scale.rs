@@ -1,5 +1,7 @@
 //! The cost of a growing log, measured at running nodes: processor time, disk, memory, start and catching up.
 
+mod solo;
+
 use std::{fs, path::Path, time::Instant};
 
 use tokio::runtime::Runtime;
@@ -11,7 +13,7 @@ use crate::{
     report::Report,
 };
 
-const SIZES: [usize; 4] = [10_000, 100_000, 300_000, 1_000_000];
+const SIZES: [usize; 5] = [10_000, 100_000, 300_000, 1_000_000, 10_000_000];
 /// Number of attestations that are signed ahead of their submission.
 const CHUNK: usize = 100_000;
 /// Number of times that the long log is compared with a new one.
@@ -22,6 +24,21 @@ const FOUNDERS: usize = 3;
 
 pub fn run(report: &mut Report) -> Result<(), String> {
     let runtime = Runtime::new().map_err(|error| error.to_string())?;
+    let is_small = report.is_quick() || std::env::var_os("JURAT_BENCH_SMALL").is_some();
+    let size = |variable: &str, default: usize| match std::env::var(variable) {
+        Ok(text) => text.parse().map_err(|_| format!("{variable} is not a number of entries")),
+        Err(_) => Ok(if is_small { SIZES[1] } else { default }),
+    };
+    let solo = size("JURAT_BENCH_SOLO_ENTRIES", 10_000_000)?;
+    let council = size("JURAT_BENCH_COUNCIL_ENTRIES", 1_000_000)?;
+
+    if solo > 0 {
+        solo::run(report, &runtime, solo)?;
+    }
+    if council >= SIZES[0] { grow_council(report, &runtime, council) } else { Ok(()) }
+}
+
+fn grow_council(report: &mut Report, runtime: &Runtime, entries: usize) -> Result<(), String> {
     let (mut council, mut envelopes) = (Council::start()?, Envelopes::new());
     let mut lines = [
         Line::new("processor time of a node", "µs an entry"),
@@ -31,8 +48,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         Line::new("memory after a start", "MiB"),
     ];
     let mut logged = 0;
-    let is_small = report.is_quick() || std::env::var_os("JURAT_BENCH_SMALL").is_some();
-    for &size in if is_small { &SIZES[..2] } else { &SIZES[..] } {
+    for size in SIZES.into_iter().filter(|size| *size <= entries) {
         let (added, cpu) = (size - logged, council.cpu_seconds());
         while logged < size {
             let chunk = envelopes.make(CHUNK.min(size - logged));
@@ -44,10 +60,10 @@ pub fn run(report: &mut Report) -> Result<(), String> {
         let cpu = (council.cpu_seconds() - cpu) / 4.0;
         let start = council.restart(2)?;
         let (restarted, data) = (council.memory()[2], council.members[2].dir().join("data"));
-        let disk = bytes_in(&data.join("log")) + bytes_in(&data.join("index.redb"));
+        let disk: f64 = ["log", "index", "index.redb"].iter().map(|name| bytes_in(&data.join(name))).sum();
         council.wait_until_ready()?;
         council.replace_last(&format!("new-{size}"))?;
-        let copying = catch_up(&council)?;
+        let copying = catch_up(&council, 3)?;
         let entries = size as f64;
         let values = [cpu * 1e6 / added as f64, copying * 1e6 / entries, disk / entries, memory, restarted];
         for (line, value) in lines.iter_mut().zip(values) {
@@ -69,18 +85,18 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     let (mut long, mut new) = (0.0, 0.0);
     for _ in 0..TURNS {
         let chunk = envelopes.make(CHUNK / 2);
-        new += cost(&runtime, &Council::start()?, chunk.clone())? / f64::from(TURNS);
-        long += cost(&runtime, &council, chunk)? / f64::from(TURNS);
+        new += cost(runtime, &Council::start()?, chunk.clone())? / f64::from(TURNS);
+        long += cost(runtime, &council, chunk)? / f64::from(TURNS);
     }
     report.ratio(format!("beyond {logged}: processor time of a node"), long, "µs an entry", "a new log", new);
 
-    let load = envelopes.make(logged / 5);
+    let load = envelopes.make((logged / 5).min(2 * CHUNK));
     council.replace_last("under-load")?;
     let start = Instant::now();
     let load = runtime.block_on(saturate_all(&council.addresses()[..3], CONNECTIONS, LINES, load))?;
     let copied = council.metric(3, "jurat_log_size").ok_or("no metrics")? / start.elapsed().as_secs_f64();
     report.ratio("a newcomer under full load: entries copied", copied, "/s", "the log's growth", load.rate);
-    catch_up(&council).map(drop)
+    catch_up(&council, 3).map(drop)
 }
 
 /// Logs and stores attestations, and returns the processor time of a node for each, in µs.
@@ -92,9 +108,13 @@ fn cost(runtime: &Runtime, council: &Council, envelopes: Vec<String>) -> Result<
 }
 
 /// Waits until the newcomer has the log of the others, and returns the seconds that this took.
-fn catch_up(council: &Council) -> Result<f64, String> {
+fn catch_up(council: &Council, newcomer: usize) -> Result<f64, String> {
     let (start, size) = (Instant::now(), |member| council.metric(member, "jurat_log_size"));
-    wait("the newcomer", || size(3).is_some_and(|copied| Some(copied) >= size(0)))?;
+    let whole = size(0).ok_or("no metrics")?;
+    // Each tenth has its own time limit.
+    for tenth in 1..=10 {
+        wait("the newcomer", || size(newcomer) >= Some(whole * f64::from(tenth) / 10.0))?;
+    }
     let took = start.elapsed().as_secs_f64();
     council.wait_until_ready()?;
     Ok(took)

@@ -13,11 +13,12 @@ use rustix::{
     process::geteuid,
 };
 
-/// The names in a data directory that a node uses, each with true if it is a file that is written in place.
-const USED: [(&str, bool); 11] = [
+/// The names in a data directory that a node uses, each with true if its files are opened for writing.
+const USED: [(&str, bool); 12] = [
     ("lock", true),
     ("synced", true),
     ("index.redb", true),
+    ("index", true),
     ("bulletins.redb", true),
     ("journal/lock", true),
     ("format", false),

@@ -102,7 +102,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
     let index = config.data.join("index.redb");
     let unrepaired = |left| RepairReport { repaired: 0, left, sources: Vec::new() };
-    let RepairReport { repaired, left: mut checked, sources } = if let Err(error) = verified {
+    let RepairReport { mut repaired, left: mut checked, sources } = if let Err(error) = verified {
         if matches!(error, LogError::Disk(_)) {
             return Err(Failure::unreachable(error));
         }
@@ -125,6 +125,12 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     // A damaged entry would make a sound index look wrong.
     if checked.findings.is_empty() {
         checked = jurat_store::fsck(&dir).map_err(Failure::unreachable)?;
+        if arguments.repair
+            && LogStore::discard_damaged_tables(&dir, &checked).map_err(Failure::unreachable)?
+        {
+            repaired += 1;
+            checked = jurat_store::fsck(&dir).map_err(Failure::unreachable)?;
+        }
     }
     let finding = |finding: jurat_store::Finding| Finding { path: finding.path, problem: finding.problem };
     let mut findings: Vec<Finding> = checked.findings.into_iter().map(finding).collect();
@@ -146,6 +152,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let advice = if findings.iter().any(|finding| finding.path == index) {
         "the index can't be repaired: put the very same file back, or never use \
          the node's key again: docs/operating.md, \"A lost or an old data directory\""
+    } else if !arguments.repair
+        && findings.iter().any(|finding| finding.path.starts_with(config.data.join("index")))
+    {
+        "'jurat log fsck DIR --repair' rebuilds the search tables from the log"
     } else if arguments.repair {
         "name another member, a mirror or a backup with --from, and keep the data directory"
     } else {

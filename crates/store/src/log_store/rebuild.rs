@@ -8,16 +8,29 @@ use jurat_log::{
 use tracing::{info, warn};
 
 use super::{
-    Damage, LogEntry, LogError, LogHead,
+    Damage, FsckReport, LogEntry, LogError, LogHead, LogStore,
     files::LogFiles,
     index::{Index, failed},
     subjects::{keys_of, term_rows},
-    tables::{Manifest, Row, Table, Tables},
+    tables::{DIRECTORY, Manifest, Row, Table, Tables},
 };
 use crate::DataDir;
 
 /// Number of rows after which a step ends. They take 48 bytes each in memory.
 const STEP_ROWS: usize = if cfg!(test) { 1 } else { 1 << 20 };
+
+impl LogStore {
+    /// Discards the search tables if a report finds fault with them, and returns true if it did. The next
+    /// [`open`](Self::open) or [`fsck`](super::fsck()) rebuilds them.
+    #[doc(hidden)]
+    pub fn discard_damaged_tables(dir: &DataDir, report: &FsckReport) -> Result<bool, LogError> {
+        let is_damaged = report.findings.iter().any(|finding| finding.path.starts_with(dir.join(DIRECTORY)));
+        if is_damaged {
+            Index::open_existing(dir)?.store_manifest(&Manifest::default())?;
+        }
+        Ok(is_damaged)
+    }
+}
 
 /// Returns the tables and the subject map of the flushed log.
 pub(super) fn open(

@@ -22,7 +22,7 @@ use self::{merge::Merge, segment::Segment};
 use super::LogError;
 use crate::DataDir;
 
-const DIRECTORY: &str = "index";
+pub(super) const DIRECTORY: &str = "index";
 
 /// Segments that don't overlap, in ascending order.
 type Level = Vec<Arc<Segment>>;
