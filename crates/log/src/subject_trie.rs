@@ -30,8 +30,8 @@ const MIN_CAPACITY: u8 = 8;
 /// Capacity of a bucket in a large map, in rows. It bounds the work for one change.
 const MAX_CAPACITY: u8 = 64;
 /// Number of rows in the map for each row of capacity. Between the two limits, buckets grow instead of dividing, and
-/// the trie stays at about 64 MiB.
-const ROWS_PER_CAPACITY: u64 = if cfg!(test) { 20 } else { 350_000 };
+/// the trie stays at about 128 MiB.
+const ROWS_PER_CAPACITY: u64 = if cfg!(test) { 20 } else { 700_000 };
 /// Number of rows up to which buckets keep theirs in memory, at 40 bytes each.
 const MAX_CACHED_ROWS: u64 = if cfg!(test) { 100 } else { 1_500_000 };
 

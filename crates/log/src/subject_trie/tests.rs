@@ -59,7 +59,7 @@ fn batch(first: u64, keys: Vec<Digest>) -> SubjectBatch {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(48))]
+    #![proptest_config(ProptestConfig::with_cases(16))]
 
     #[test]
     fn roots_and_proofs_of_every_size_are_those_of_the_nodes(

@@ -14,7 +14,7 @@ use super::{
     files::LogFiles,
     index::Index,
     rebuild,
-    subjects::{keys_of, term_rows},
+    subjects::{keys_of, row_of, term_rows},
     tables::{Table, Tables},
 };
 use crate::DataDir;
@@ -210,7 +210,11 @@ impl Check {
                 if let Some(tables) = &self.tables
                     && tables.find(&row, &row, 1, Vec::new())?.is_empty()
                 {
-                    self.find(tables.path(), format!("entry {index} is not found by the key {}", row.key()));
+                    // An erased entry has only the keys of its subjects.
+                    let term = entry[0].terms().iter().find(|term| row_of(**term, index) == row);
+                    let term =
+                        term.map_or_else(|| format!("the key {}", row.key()), |term| format!("{term:?}"));
+                    self.find(tables.path(), format!("entry {index} is not found by {term}"));
                 }
             }
         }
@@ -256,7 +260,10 @@ impl Check {
         ] {
             let found = tables.count(table);
             if let Some(expected) = expected.filter(|expected| *expected != found) {
-                self.find(tables.path(), format!("{found} {what} are recorded, the entries have {expected}"));
+                self.find(
+                    tables.path(),
+                    format!("{found} entries are recorded by their {what}, {expected} have one"),
+                );
             }
         }
         Ok(())
