@@ -3,7 +3,6 @@
 mod arithmetic;
 mod challenges;
 mod factor;
-mod frequent;
 pub(crate) mod self_test;
 mod sums;
 
@@ -12,9 +11,8 @@ use core::fmt;
 
 use rand_core::CryptoRng;
 
-pub(crate) use self::{arithmetic::Lanes, frequent::FrequentKeys};
 use self::{
-    arithmetic::{Dalek, in_lanes},
+    arithmetic::{Dalek, Lanes, in_lanes},
     challenges::Challenges,
     sums::Sums,
 };
@@ -99,13 +97,13 @@ impl SignatureBatch {
     /// Like [`verify`](Self::verify), but returns the numbers of the invalid signatures in ascending order. The first
     /// signature has number 0. Finding a few takes about as long as verifying the batch.
     pub fn find_invalid(self, rng: impl CryptoRng) -> Vec<usize> {
-        self.find_invalid_with(rng, &mut KeyCache::new())
+        let weights = self.weights(rng);
+        self.find_weighted(&weights)
     }
 
-    /// Like [`find_invalid`](Self::find_invalid), and with vector lanes faster for keys that this cache has often seen.
-    pub fn find_invalid_with(self, rng: impl CryptoRng, keys: &mut KeyCache) -> Vec<usize> {
-        let weights = self.weights(rng);
-        self.find_weighted(&weights, &mut keys.frequent)
+    /// The same as [`find_invalid`](Self::find_invalid); stays for existing programs.
+    pub fn find_invalid_with(self, rng: impl CryptoRng, _keys: &mut KeyCache) -> Vec<usize> {
+        self.find_invalid(rng)
     }
 
     /// Returns the arithmetic in vector lanes, if the processor has it and it is faster for this batch.
@@ -128,10 +126,10 @@ impl SignatureBatch {
         Sums::of(Dalek, &self, weights).is_some_and(Sums::hold).then_some(()).ok_or(VerifyError)
     }
 
-    fn find_weighted(mut self, weights: &[[u8; 16]], frequent: &mut FrequentKeys<Lanes>) -> Vec<usize> {
+    fn find_weighted(mut self, weights: &[[u8; 16]]) -> Vec<usize> {
         self.hash();
         let suspects = match self.lanes() {
-            Some(lanes) => Sums::with_frequent(lanes, &self, weights, frequent).map(Sums::suspects),
+            Some(lanes) => Sums::of(lanes, &self, weights).map(Sums::suspects),
             None if self.len < 2 => None,
             None => Sums::of(Dalek, &self, weights).map(Sums::suspects),
         };
@@ -320,18 +318,11 @@ mod tests {
     /// The arithmetic in lanes needs this test of its own: single checks would hide it if it refused valid signatures.
     fn assert_suspects(arithmetic: impl arithmetic::Arithmetic, batch: &SignatureBatch, invalid: &[usize]) {
         let weights = batch.weights(rand::rng());
-        // No key is frequent, every second one, or all with the base point.
-        let keys = sums::keys_and_base(batch);
-        for often in [Vec::new(), keys.iter().step_by(2).copied().collect(), keys] {
-            let frequent = &mut FrequentKeys::new();
-            assert!((0..100).any(|_| frequent.count(arithmetic, &often).iter().all(Option::is_some)));
-            let mut sums = || Sums::with_frequent(arithmetic, batch, &weights, frequent).unwrap();
-            assert!(sums().frequent_keys() >= often.len());
-            let suspects = sums().suspects();
-            assert_eq!(sums().hold(), invalid.is_empty());
-            assert!(invalid.iter().all(|number| suspects.contains(number)));
-            assert_eq!(suspects.is_empty(), invalid.is_empty());
-        }
+        let sums = || Sums::of(arithmetic, batch, &weights).unwrap();
+        let suspects = sums().suspects();
+        assert_eq!(sums().hold(), invalid.is_empty());
+        assert!(invalid.iter().all(|number| suspects.contains(number)));
+        assert_eq!(suspects.is_empty(), invalid.is_empty());
     }
 
     #[test]

@@ -3,9 +3,7 @@
 use alloc::string::{String, ToString};
 
 use crate::{
-    Digest, KeyError, KeyName, KeyNameError, SignatureType, VerifyingKey, Vkey,
-    batch::{FrequentKeys, Lanes},
-    key_table::KeyTable,
+    Digest, KeyError, KeyName, KeyNameError, SignatureType, VerifyingKey, Vkey, key_table::KeyTable,
 };
 
 /// Maximum number of parsed keys, about 1 KiB each at most. All are forgotten when there is no room.
@@ -14,12 +12,10 @@ const MAX_KEYS: usize = 512;
 /// Recently parsed public keys.
 ///
 /// Parsing a key takes a square root, which costs a third as much as a signature in a batch, and most entries
-/// of a log are signed by few keys. Keys that occur in many [batches](crate::SignatureBatch::find_invalid_with) are also
-/// prepared for shorter sums. The cache never changes a result.
+/// of a log are signed by few keys. The cache never changes a result.
 #[derive(Debug, Default)]
 pub struct KeyCache {
     parsed: KeyTable<Known>,
-    pub(crate) frequent: FrequentKeys<Lanes>,
 }
 
 #[derive(Debug)]
@@ -61,7 +57,7 @@ impl KeyCache {
     /// Creates an empty cache.
     #[must_use]
     pub const fn new() -> Self {
-        Self { parsed: KeyTable::new(), frequent: FrequentKeys::new() }
+        Self { parsed: KeyTable::new() }
     }
 
     /// Parses a key as [`VerifyingKey::from_bytes`] does.

@@ -263,7 +263,7 @@ pub fn check_entries_with(
     };
     let mut verdicts: Vec<_> =
         jurat_log::leaf_hashes(&entries).into_iter().zip(entries).enumerate().map(add).collect();
-    for number in signatures.batch.find_invalid_with(rng, keys) {
+    for number in signatures.batch.find_invalid(rng) {
         verdicts[places[number]] = Err(EntryRefusal::Signature);
     }
     verdicts

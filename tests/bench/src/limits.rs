@@ -1,7 +1,6 @@
 //! Physical limits of this machine, which no program can beat by much.
 
 use std::{
-    cell::RefCell,
     fs::{self, File},
     hint::black_box,
     io::{Read as _, Write as _},
@@ -12,7 +11,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_crypto::{KeyCache, Signature, SignatureBatch, SigningKey, VerifyingKey, verify_together};
+use jurat_crypto::{Signature, SignatureBatch, SigningKey, VerifyingKey, verify_together};
 
 /// Duration of each measurement.
 const SPAN: Duration = Duration::from_secs(2);
@@ -66,13 +65,12 @@ fn signed(count: u16) -> Vec<(VerifyingKey, Vec<u8>, Signature)> {
 
 /// Signature checks a second on all cores, in batches of this size, as members check entries.
 pub fn batched_checks_per_second(size: u16) -> f64 {
-    thread_local!(static KEYS: RefCell<KeyCache> = RefCell::default());
     let signed = signed(size);
     f64::from(size)
         * per_second(|| {
             let mut batch = SignatureBatch::new();
             signed.iter().for_each(|(key, message, signature)| batch.push(key, message, signature));
-            assert!(KEYS.with_borrow_mut(|keys| batch.find_invalid_with(rand::rng(), keys)).is_empty());
+            assert!(batch.find_invalid(rand::rng()).is_empty());
         })
 }
 

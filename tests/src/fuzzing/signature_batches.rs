@@ -10,7 +10,7 @@ use super::{Seed, seed};
 /// A key, a message and a signature.
 type Signed = (VerifyingKey, [u8; 2], [u8; 64]);
 
-/// Number of keys that the cache has prepared.
+/// Number of keys in the valid batch.
 const KEYS: u8 = 24;
 /// Maximum number of edits to one batch.
 const MAX_EDITS: usize = 16;
@@ -20,11 +20,7 @@ static VALID: LazyLock<Vec<Signed>> = LazyLock::new(|| {
 });
 
 thread_local! {
-    static CACHE: RefCell<KeyCache> = {
-        let mut cache = KeyCache::new();
-        (0..40).for_each(|_| assert!(find_invalid(&VALID[..KEYS.into()], [0; 32], &mut cache).is_empty()));
-        cache.into()
-    };
+    static CACHE: RefCell<KeyCache> = const { RefCell::new(KeyCache::new()) };
 }
 
 fn sign(secret: &[u8; 32], message: [u8; 2]) -> Signed {
@@ -35,9 +31,13 @@ fn sign(secret: &[u8; 32], message: [u8; 2]) -> Signed {
 fn find_invalid(signed: &[Signed], weights: [u8; 32], cache: &mut KeyCache) -> Vec<usize> {
     let mut batch = SignatureBatch::new();
     for (key, message, signature) in signed {
-        batch.push(key, message, &Signature::from_bytes(*signature));
+        batch.push(
+            &cache.parse(*key.as_bytes()).expect("a valid key"),
+            message,
+            &Signature::from_bytes(*signature),
+        );
     }
-    batch.find_invalid_with(StdRng::from_seed(weights), cache)
+    batch.find_invalid(StdRng::from_seed(weights))
 }
 
 /// The input is the batch's size, followed by edits: a position, a kind and 32 bytes.

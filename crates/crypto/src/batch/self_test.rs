@@ -5,10 +5,9 @@ use alloc::vec::Vec;
 use core::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use super::{
-    FrequentKeys, SignatureBatch,
+    SignatureBatch,
     arithmetic::{Arithmetic, in_lanes},
-    frequent::BATCHES,
-    sums::{Sums, keys_and_base},
+    sums::Sums,
 };
 use crate::SigningKey;
 use rand_core::CryptoRng;
@@ -37,7 +36,7 @@ pub fn test_vector_arithmetic(rng: impl CryptoRng) -> Option<bool> {
     Some(has_passed)
 }
 
-/// Returns true if valid batches hold and forgeries are suspected, with new keys and with prepared ones.
+/// Returns true if valid batches hold and forgeries are suspected.
 fn passes(arithmetic: impl Arithmetic, mut rng: impl CryptoRng) -> bool {
     let sign = |number: u8| {
         let key = SigningKey::from_seed(&[number % 5; 32]);
@@ -55,14 +54,9 @@ fn passes(arithmetic: impl Arithmetic, mut rng: impl CryptoRng) -> bool {
         batch.hash();
         let weights = batch.weights(&mut rng);
 
-        [0, BATCHES].into_iter().all(|earlier_batches| {
-            let frequent = &mut FrequentKeys::new();
-            (0..earlier_batches).for_each(|_| drop(frequent.count(arithmetic, &keys_and_base(&batch))));
-            let suspects = Sums::with_frequent(arithmetic, &batch, &weights, frequent).map(Sums::suspects);
-            suspects.is_some_and(|suspects| {
-                forged.map_or(suspects.is_empty(), |forged| suspects.contains(&forged))
-            })
-        })
+        let suspects = Sums::of(arithmetic, &batch, &weights).map(Sums::suspects);
+        suspects
+            .is_some_and(|suspects| forged.map_or(suspects.is_empty(), |forged| suspects.contains(&forged)))
     })
 }
 

@@ -7,12 +7,7 @@ use curve25519_dalek::{
     constants::{ED25519_BASEPOINT_COMPRESSED, ED25519_BASEPOINT_POINT},
 };
 
-use super::{
-    SignatureBatch,
-    arithmetic::Arithmetic,
-    factor::Factor,
-    frequent::{FrequentKeys, Halves},
-};
+use super::{SignatureBatch, arithmetic::Arithmetic, factor::Factor};
 
 /// A batch with its points decoded.
 pub(super) struct Sums<'a, A: Arithmetic> {
@@ -24,38 +19,13 @@ pub(super) struct Sums<'a, A: Arithmetic> {
     /// Numbers of the other signatures.
     malformed: Vec<usize>,
     /// The batch's keys, followed by the base point.
-    keys: Vec<Key<A>>,
-}
-
-enum Key<A: Arithmetic> {
-    Rare(A::Point),
-    Frequent(Halves<A>),
+    keys: Vec<A::Point>,
 }
 
 impl<'a, A: Arithmetic> Sums<'a, A> {
     /// Decodes a batch. Returns `None` if a key can't be decoded, which only a defect in the arithmetic could cause.
     pub(super) fn of(arithmetic: A, batch: &'a SignatureBatch, weights: &'a [[u8; 16]]) -> Option<Self> {
-        Self::with_frequent(arithmetic, batch, weights, &mut FrequentKeys::new())
-    }
-
-    /// Like [`of`](Self::of), and counts the batch's keys in `frequent`.
-    pub(super) fn with_frequent(
-        arithmetic: A,
-        batch: &'a SignatureBatch,
-        weights: &'a [[u8; 16]],
-        frequent: &mut FrequentKeys<A>,
-    ) -> Option<Self> {
-        let keys = keys_and_base(batch);
-        let halves = frequent.count(arithmetic, &keys);
-        let rare: Vec<_> = keys
-            .into_iter()
-            .zip(&halves)
-            .filter(|(_, halves)| halves.is_none())
-            .map(|(key, _)| key)
-            .collect();
-        let mut rare = arithmetic.convert(&rare).into_iter();
-        let key = |halves: Option<_>| halves.map(Key::Frequent).or_else(|| rare.next()?.map(Key::Rare));
-        let keys = halves.into_iter().map(key).collect::<Option<_>>()?;
+        let keys = arithmetic.convert(&keys_and_base(batch)).into_iter().collect::<Option<_>>()?;
         let signature = |number: &usize| &batch.equations[*number].0.signature;
         let (canonical, mut malformed): (Vec<_>, Vec<_>) =
             (0..batch.equations.len()).partition(|number| signature(number).is_canonical());
@@ -68,11 +38,6 @@ impl<'a, A: Arithmetic> Sums<'a, A> {
             }
         }
         Some(Self { arithmetic, batch, weights, nonces, malformed, keys })
-    }
-
-    #[cfg(test)]
-    pub(super) fn frequent_keys(&self) -> usize {
-        self.keys.iter().filter(|key| matches!(key, Key::Frequent(_))).count()
     }
 
     /// Returns true if all signatures are well formed, and their sum holds.
@@ -110,7 +75,7 @@ impl<'a, A: Arithmetic> Sums<'a, A> {
     /// if all hold; otherwise at most one of the 2^128 weights of an invalid one makes it so.
     fn sum(&self, part: &[(usize, A::Point)]) -> A::Sum {
         let (mut of_keys, mut of_base) = (alloc::vec![None; self.batch.keys.len()], Factor::default());
-        let mut terms = Vec::with_capacity(part.len() + 2 * (part.len().min(of_keys.len()) + 1));
+        let mut terms = Vec::with_capacity(part.len() + part.len().min(of_keys.len()) + 1);
         for (number, nonce) in part {
             let ((equation, key), weight) = (&self.batch.equations[*number], &self.weights[*number]);
             of_base.add(weight, &equation.signature.s);
@@ -119,23 +84,13 @@ impl<'a, A: Arithmetic> Sums<'a, A> {
         }
         let factors = of_keys.into_iter().map(|factor| factor.map(Factor::reduced));
         let factors = factors.chain([Some(-of_base.reduced())]);
-        for (key, factor) in self.keys.iter().zip(factors).filter_map(|(key, factor)| Some((key, factor?))) {
-            match key {
-                Key::Rare(point) => terms.push((point, factor)),
-                Key::Frequent(halves) => {
-                    let factors = factor.as_bytes().as_chunks().0.iter();
-                    terms.extend(
-                        halves.iter().zip(factors.map(|half| Scalar::from(u128::from_le_bytes(*half)))),
-                    );
-                }
-            }
-        }
+        terms.extend(self.keys.iter().zip(factors).filter_map(|(key, factor)| Some((key, factor?))));
         self.arithmetic.sum(&terms)
     }
 }
 
 /// Returns a batch's keys and then the base point, each with its encoding.
-pub(super) fn keys_and_base(batch: &SignatureBatch) -> Vec<([u8; 32], EdwardsPoint)> {
+fn keys_and_base(batch: &SignatureBatch) -> Vec<([u8; 32], EdwardsPoint)> {
     let base = (ED25519_BASEPOINT_COMPRESSED.0, ED25519_BASEPOINT_POINT);
     batch.keys.values().map(|key| (*key.as_bytes(), key.point)).chain([base]).collect()
 }
