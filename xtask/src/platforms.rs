@@ -11,10 +11,14 @@ use crate::{
 };
 
 const HOST: &str = "x86_64-unknown-linux-gnu";
-const LINUX_ON_ARM: Platform = Platform { target: "aarch64-unknown-linux-gnu", conda_rust: "1.94.0" };
+/// A release below the workspace's, for targets whose standard library is not at hand in a newer one.
+const OLDER_RUST: &str = "1.94.0";
+/// Features that the build needs, and that are unstable in [`OLDER_RUST`].
+const STABLE_SINCE_THEN: &str = "ptr_as_ref_unchecked,if_let_guard";
+const LINUX_ON_ARM: Platform = Platform { target: "aarch64-unknown-linux-gnu", conda_rust: OLDER_RUST };
 /// Platforms whose linkers and system libraries Linux lacks.
 const TYPE_CHECKED: [Platform; 3] = [
-    Platform { target: "x86_64-apple-darwin", conda_rust: "1.94.0" },
+    Platform { target: "x86_64-apple-darwin", conda_rust: OLDER_RUST },
     Platform { target: "x86_64-pc-windows-msvc", conda_rust: "1.96.0" },
     Platform { target: "aarch64-apple-darwin", conda_rust: "1.96.0" },
 ];
@@ -76,7 +80,13 @@ impl Platform {
                 format!("micromamba create --yes --no-deps {packages} --channel conda-forge --prefix");
             steps.push(Step::new(name, CommandLine::new(&create).args(&[prefix.display().to_string()])));
         }
-        cargo.env("RUSTC", rustc.display().to_string())
+        let cargo = cargo.env("RUSTC", rustc.display().to_string());
+        if *conda_rust != OLDER_RUST {
+            return cargo;
+        }
+        cargo
+            .env("RUSTC_BOOTSTRAP", "1")
+            .env("RUSTFLAGS", format!("-Zcrate-attr=feature({STABLE_SINCE_THEN})"))
     }
 }
 
