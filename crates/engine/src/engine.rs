@@ -69,7 +69,6 @@ impl Engine {
         setup: Setup,
     ) -> io::Result<Self> {
         let Setup { name, seed, clock, council, addresses, announced, dialer } = setup;
-        keep_freed_memory();
         test_arithmetic();
 
         let network = core.genesis().network();
@@ -186,10 +185,4 @@ fn test_arithmetic() {
         }
         None => info!("vector arithmetic is off"),
     }
-}
-
-/// Makes the allocator of glibc reuse the memory of batches and answers. It otherwise returns that to the system, and
-/// each page costs a fault again. Freeing one large block raises its thresholds: see `M_MMAP_THRESHOLD` in mallopt(3).
-fn keep_freed_memory() {
-    drop(std::hint::black_box(Vec::<u8>::with_capacity(8 << 20)));
 }

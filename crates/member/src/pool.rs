@@ -2,7 +2,7 @@
 //!
 //! Each entry is charged to an [`Account`]. Every member has a reserved share, which nobody else can use up.
 
-use std::{collections::BTreeMap, hash::BuildHasher as _, hint::black_box};
+use std::{collections::BTreeMap, hash::BuildHasher as _};
 
 use foldhash::fast::FixedState;
 use hashbrown::{HashTable, hash_table::Entry};
@@ -181,12 +181,6 @@ impl Pool {
 
     pub(super) fn get(&self, leaf: &Digest) -> Option<&EntryBytes> {
         self.find(leaf).map(CheckedEntry::bytes)
-    }
-
-    /// Brings these entries into the processor's cache, waiting for the memory of many at once.
-    pub(super) fn prefetch<'a>(&self, leaves: impl Iterator<Item = &'a Digest>) {
-        let found: Vec<_> = leaves.filter_map(|leaf| self.find(leaf)).collect();
-        black_box(found.into_iter().fold(0, |read, entry| read ^ entry.touch()));
     }
 
     pub(super) fn remove(&mut self, leaf: &Digest) -> Option<CheckedEntry> {

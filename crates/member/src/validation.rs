@@ -114,13 +114,6 @@ impl CheckedEntry {
         }
     }
 
-    /// Reads the start of the entry's allocations. Cloning an `Arc` that is not in the processor's cache would wait for
-    /// the memory alone, while a short loop of these reads waits for many entries at once.
-    #[inline]
-    pub(super) fn touch(&self) -> usize {
-        Arc::strong_count(&self.bytes.0) ^ Arc::strong_count(&self.terms)
-    }
-
     pub(super) const fn content(&self) -> &Content {
         &self.content
     }

@@ -86,7 +86,6 @@ fn judge_by_key(
 impl<L: Ledger> Core<L> {
     /// Removes the batch's entries from the pool, and returns those that are not in the log yet.
     pub(super) fn take_bodies(&mut self, batch: &Batch) -> Result<Vec<CheckedEntry>, Halt> {
-        self.pool.prefetch(batch.requests.iter().map(|request| &request.0));
         let mut taken = Vec::with_capacity(batch.requests.len());
         for RequestDigest(leaf) in &batch.requests {
             let waiting = self.pool.remove(leaf);

@@ -137,7 +137,6 @@ impl<L: Ledger> Core<L> {
 
     /// Stores new entries, with a record for the journal.
     pub(super) fn hold_new(&mut self, origin: Origin, entries: Vec<CheckedEntry>) -> Held {
-        std::hint::black_box(entries.iter().fold(0, |read, entry| read ^ entry.touch()));
         let mut held = Held::default();
         held.new.reserve(entries.len());
         held.requests.reserve(entries.len());
