@@ -20,7 +20,7 @@ use super::{
 pub const MAX_HISTORY_BYTES: usize = 16 << 20;
 
 /// A member's place in the history. Its id is never reused, and a former member can't return with the same
-/// name or any of the same keys.
+/// name or any of the same keys. Only the node that replaces a member may take over its name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Seat {
     /// Id of the member.

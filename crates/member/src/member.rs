@@ -1,6 +1,7 @@
 //! The state machine of one member, composed of consensus, log and registry.
 
 mod admitting;
+mod arrival;
 mod certifying;
 mod changing;
 mod copying;

@@ -124,6 +124,8 @@ pub(crate) struct Links {
     next_link: AtomicU64,
     start: Instant,
     lines: Mutex<Budget>,
+    /// The key that was turned away last. A node that waits to join calls every few seconds, and is logged once.
+    last_stranger: Mutex<Option<VerifyingKey>>,
 }
 
 impl Links {
@@ -152,6 +154,7 @@ impl Links {
             next_link,
             start,
             lines,
+            last_stranger: Mutex::default(),
         })
     }
 
@@ -250,7 +253,8 @@ impl Links {
                 Some((session, member))
             }
             _ => {
-                if self.may_tell() {
+                let last = self.last_stranger.lock().unwrap_or_else(PoisonError::into_inner).replace(key);
+                if last != Some(key) && self.may_tell() {
                     info!(?key, "a key that is not the expected member's was turned away");
                 }
                 self.counters.strangers.add();

@@ -2,6 +2,7 @@
 //!
 //! Of two members, the one with the lower id connects to the other. If there is no link for a while, the one
 //! with the higher id connects, too: its address may have changed, and then the other can't know the new one.
+//! A node that waits to join connects to all members, since they may have no way to reach it.
 
 use std::{
     collections::BTreeMap,
@@ -28,6 +29,9 @@ use super::{
 const REDIAL: (u64, u64) = (50, 2_000);
 /// First and longest delay before connecting again to a member with a lower id, in milliseconds.
 const REDIAL_OUT_OF_TURN: (u64, u64) = (2_000, 30_000);
+/// First and longest delay of a node that waits to join, in milliseconds. The members turn it away until they have its
+/// request, and then expect it for only a few seconds.
+const REDIAL_TO_JOIN: (u64, u64) = (1_000, 2_000);
 /// Interval at which a link that the other member established is checked.
 const LOOK: Duration = Duration::from_millis(100);
 
@@ -64,7 +68,12 @@ impl Links {
     }
 
     async fn keep_dialling(self: Arc<Self>, member: ReplicaId, turn: Turn) {
-        let (first, longest) = if turn == Turn::Own { REDIAL } else { REDIAL_OUT_OF_TURN };
+        let is_joining = || self.peers.all().own_id().is_none();
+        let (first, longest) = match turn {
+            Turn::Own => REDIAL,
+            Turn::Other if is_joining() => REDIAL_TO_JOIN,
+            Turn::Other => REDIAL_OUT_OF_TURN,
+        };
         let mut backoff = Backoff::new(first, longest);
         let (mut attempts, mut last_link) = (0, Instant::now());
         while let Some(peer) = self.peers.peer(member) {
@@ -72,7 +81,8 @@ impl Links {
                 last_link = Instant::now();
                 backoff.succeeded();
             }
-            let waits = turn == Turn::Other && last_link.elapsed() < self.patience.out_of_turn;
+            let waits =
+                turn == Turn::Other && !is_joining() && last_link.elapsed() < self.patience.out_of_turn;
             if peer.outbox.is_open() || waits {
                 sleep(LOOK).await;
                 continue;
@@ -87,10 +97,11 @@ impl Links {
         }
     }
 
-    /// Returns the possible addresses of a member: first the last announced one, then the configured one.
+    /// Returns the possible addresses of a member: first the last announced one, then the expected ones.
     fn addresses_of(&self, member: ReplicaId, peer: &Peer) -> Vec<String> {
         let mut addresses: Vec<String> = self.addresses.peer(member).into_iter().collect();
-        addresses.extend(peer.address.clone().filter(|address| !addresses.contains(address)));
+        addresses.extend_from_slice(&peer.addresses);
+        addresses.dedup();
         addresses
     }
 
@@ -115,9 +126,8 @@ impl Links {
 }
 
 fn wanted(peers: &Known, id: ReplicaId, peer: &Peer) -> Option<(ReplicaId, (VerifyingKey, Turn))> {
-    let own_id = peers.own_id()?;
     // Former members are not called if they don't connect.
     let other = || peer.is_member().then_some(Turn::Other);
-    let turn = if id > own_id { Some(Turn::Own) } else { other() };
+    let turn = if peers.own_id().is_some_and(|own_id| id > own_id) { Some(Turn::Own) } else { other() };
     Some((id, (peer.link_key, turn?)))
 }

@@ -21,12 +21,12 @@ use super::{
 /// A node at the other end of a link.
 #[derive(Debug)]
 pub struct Peer {
-    /// The node's name.
+    /// The node's name. A node outside the council has `#ID` added if its name has had other keys.
     pub name: String,
     /// The link key, which identifies the node.
     pub link_key: VerifyingKey,
-    /// The node's address, as `host:port`, if it is known.
-    pub(crate) address: Option<String>,
+    /// The node's known addresses, as `host:port`.
+    pub(crate) addresses: Vec<String>,
     /// The node's relation to the council.
     pub(crate) kind: Neighbour,
     /// Frames that wait to be sent to the node.
@@ -93,7 +93,7 @@ impl Known {
     }
 }
 
-/// The id of a node without one. It is the highest possible id, so the node connects to nobody.
+/// The id of a node without one.
 const NO_ID: ReplicaId = ReplicaId(u16::MAX);
 
 /// The peers in the present epoch of the council. They are derived from its history.
@@ -143,10 +143,17 @@ impl Peers {
                 // A node that joins instead of a learner gets the learner's id, but none of the frames meant
                 // for it.
                 let earlier = before.peers.get(&id).filter(|earlier| earlier.link_key == *link_key);
+                let is_shared = history
+                    .seats()
+                    .any(|seat| seat.member.name.as_str() == name && seat.member.link.key() != link_key);
                 let peer = Peer {
-                    name: name.to_owned(),
+                    name: if is_shared && kind != Neighbour::Member {
+                        format!("{name}#{}", id.0)
+                    } else {
+                        name.to_owned()
+                    },
                     link_key: *link_key,
-                    address: self.addresses.get(name).cloned().or(joined_at),
+                    addresses: self.addresses_of(name, joined_at, is_shared),
                     kind,
                     outbox: earlier.map_or_else(Arc::default, |earlier| earlier.outbox.clone()),
                     inflow: earlier.map_or_else(Arc::default, |earlier| earlier.inflow.clone()),
@@ -166,6 +173,13 @@ impl Peers {
             add(id, Neighbour::Learner, node.name.as_str(), link, Some(node.peer.to_string()));
         }
         self.known.send_replace(Arc::new(known));
+    }
+
+    /// Returns the configured address, or else the one in the request to join. If the name has had other keys, the
+    /// configured address may be that of the former node, so both are returned.
+    fn addresses_of(&self, name: &str, joined_at: Option<String>, is_shared: bool) -> Vec<String> {
+        let configured = self.addresses.get(name).cloned();
+        joined_at.filter(|_| is_shared || configured.is_none()).into_iter().chain(configured).collect()
     }
 
     /// Returns the longer of the given history and the executed one. Both begin with the same genesis.

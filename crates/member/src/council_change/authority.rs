@@ -2,10 +2,10 @@
 
 use jurat_crypto::{Digest, Signature};
 use jurat_pbft::{Change, Council, ReplicaId, Sequence};
-use jurat_trust::{Action, Registry};
+use jurat_trust::{Action, Registry, RulesVersion};
 
 use super::{Approved, Authority, CHANGE, ChangeRefusal, CouncilChange, MembershipChange};
-use crate::{CouncilHistory, Newcomer};
+use crate::{CouncilHistory, MemberName, Newcomer};
 
 impl CouncilChange {
     /// Returns the change to make to the consensus council, if it is authorised for the last epoch of this
@@ -17,7 +17,18 @@ impl CouncilChange {
         if let Authority::Proposals(approved) = &self.authority {
             self.check_proposals(history, registry, approved)?;
         }
+        if let Some(name) = self.kept_name(history).filter(|_| registry.version() < RulesVersion::FOURTH) {
+            return Err(ChangeRefusal::NameTaken(name.clone()));
+        }
         self.follow(history)
+    }
+
+    /// Returns the name that the joining node takes over from the member that it replaces, if it does.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn kept_name(&self, history: &CouncilHistory) -> Option<&MemberName> {
+        let name = &self.change.joins()?.name;
+        (history.seat(self.change.leaves()?)?.member.name == *name).then_some(name)
     }
 
     /// Like [`authorise`](Self::authorise), but without the registry, for readers that have the council's
@@ -121,7 +132,7 @@ impl CouncilChange {
     fn check_newcomer(&self, history: &CouncilHistory, newcomer: &Newcomer) -> Result<(), ChangeRefusal> {
         newcomer.verify(history.genesis().network(), self.epoch)?;
         let member = newcomer.member(history.genesis().origin())?;
-        if history.seats().any(|seat| seat.member.name == member.name) {
+        if self.kept_name(history).is_none() && history.seats().any(|seat| seat.member.name == member.name) {
             return Err(ChangeRefusal::NameTaken(member.name));
         }
         let holds = |other: &[_]| member.keys().into_iter().any(|key| other.contains(&key));

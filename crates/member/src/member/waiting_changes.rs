@@ -3,12 +3,13 @@
 //! A change stays in the log for ever, and judging it takes signature checks. Therefore it is stored only
 //! while the council would make it. It is proposed only once the resulting council could decide; the joining
 //! node counts for this as soon as it has caught up. Until then, the node is a learner: it has links to the
-//! members but no vote, and the current council continues without it.
+//! members but no vote, and the current council continues without it. Even a council that could do without the
+//! learner waits for its [`Arrival`].
 
 use jurat_crypto::Digest;
 use jurat_pbft::{Council, Epoch, Input, ReplicaId, RequestDigest, Sequence};
 
-use super::{Core, Standing};
+use super::{Core, Standing, arrival::Arrival};
 use crate::{CheckedEntry, CouncilChange, Ledger, Newcomer};
 
 /// Maximum number of waiting changes. The same number again is reserved for changes that can be made
@@ -30,9 +31,15 @@ pub(crate) struct WaitingChange {
     judged: (Epoch, u64),
     /// True if the replica may propose the change.
     is_offered: bool,
+    arrival: Arrival,
 }
 
 impl WaitingChange {
+    fn joining_id(&self) -> Option<ReplicaId> {
+        let (change, next) = self.possible.as_ref()?;
+        next.id_of(change.change().joins()?.vote())
+    }
+
     /// Returns the joining node, if there is one.
     fn learner(&self) -> Option<Learner> {
         let (change, next) = self.possible.as_ref()?;
@@ -92,7 +99,6 @@ impl<L: Ledger> Core<L> {
             if !entry.is_council_change() || self.changes.contains_key(entry.leaf()) {
                 return true;
             }
-            let judged = self.time_of_judgement();
             let request = RequestDigest(*entry.leaf());
             let is_wanted = self.replica.is_wanted(&request);
             let possible = if is_wanted { None } else { self.possible_change(from, entry) };
@@ -102,7 +108,7 @@ impl<L: Ledger> Core<L> {
             if is_taken {
                 // A change named by a proposal is needed as long as the proposal exists, even if it can't be
                 // made.
-                self.changes.insert(*entry.leaf(), WaitingChange { possible, judged, is_offered: is_wanted });
+                self.changes.insert(*entry.leaf(), self.waiting_change(possible, is_wanted));
             }
             self.counters.refused_changes += u64::from(!is_taken);
             is_taken
@@ -127,14 +133,15 @@ impl<L: Ledger> Core<L> {
     /// Records the changes among the entries of decided batches. A batch that follows the end of its epoch is void, and
     /// then its changes must be withdrawn like any other that can't be made.
     pub(super) fn note_decided_changes(&mut self, entries: &[CheckedEntry]) {
-        let judged = self.time_of_judgement();
         for entry in entries.iter().filter(|entry| entry.is_council_change()) {
-            self.changes.entry(*entry.leaf()).or_insert(WaitingChange {
-                possible: None,
-                judged,
-                is_offered: true,
-            });
+            let void = self.waiting_change(None, true);
+            self.changes.entry(*entry.leaf()).or_insert(void);
         }
+    }
+
+    fn waiting_change(&self, possible: Option<(CouncilChange, Council)>, is_offered: bool) -> WaitingChange {
+        let arrival = Arrival::begin(self.now.elapsed, self.replica.executed());
+        WaitingChange { possible, judged: self.time_of_judgement(), is_offered, arrival }
     }
 
     /// Returns the change that an entry asks for, if the council would make it now and it is new. The
@@ -174,9 +181,8 @@ impl<L: Ledger> Core<L> {
         let waiting: Vec<_> =
             self.pool.entries().filter_map(|e| Some((*e.leaf(), e.council_change()?))).collect();
         for (leaf, change) in waiting {
-            let (next, judged) = (self.council_after(&change), self.time_of_judgement());
-            let possible = next.map(|next| (change, next));
-            self.changes.insert(leaf, WaitingChange { possible, judged, is_offered: false });
+            let possible = self.council_after(&change).map(|next| (change, next));
+            self.changes.insert(leaf, self.waiting_change(possible, false));
         }
         self.choose_learner();
     }
@@ -186,12 +192,10 @@ impl<L: Ledger> Core<L> {
         if self.changes.values().all(|waiting| waiting.is_offered) {
             return;
         }
-        let possible = |(leaf, waiting): &(&Digest, &WaitingChange)| {
-            let could_decide =
-                |(_, next): &(_, Council)| self.could_decide(next, Some(**leaf) == self.learner);
-            !waiting.is_offered && waiting.possible.as_ref().is_some_and(could_decide)
+        let is_due = |(leaf, waiting): &(&Digest, &WaitingChange)| {
+            !waiting.is_offered && self.is_change_due(leaf, waiting)
         };
-        let due: Vec<Digest> = self.changes.iter().filter(possible).map(|(leaf, _)| *leaf).collect();
+        let due: Vec<Digest> = self.changes.iter().filter(is_due).map(|(leaf, _)| *leaf).collect();
         for leaf in due {
             if self.offer_waiting(leaf)
                 && let Some(waiting) = self.changes.get_mut(&leaf)
@@ -201,13 +205,45 @@ impl<L: Ledger> Core<L> {
         }
     }
 
+    fn is_change_due(&self, leaf: &Digest, waiting: &WaitingChange) -> bool {
+        let Some((_, next)) = &waiting.possible else { return false };
+        let request = RequestDigest(*leaf);
+        let has_caught_up = self.linked_learner(leaf).is_some_and(|id| {
+            self.lag_of(id).is_some_and(|lag| lag <= MAX_LAG)
+                || self
+                    .replica
+                    .status_of(id)
+                    .is_some_and(|status| waiting.arrival.is_reached(status.executed))
+        });
+
+        let is_primary = self.replica.primary() == self.replica.id();
+        let is_awaited = waiting.joining_id().is_some()
+            && !has_caught_up
+            && !waiting.arrival.is_given_up(self.now.elapsed, is_primary);
+        // Once the primary has proposed the change, waiting would only hold up the batches behind it.
+        let may_vote = !is_awaited || self.replica.is_wanted(&request);
+        (may_vote && self.could_decide(next, has_caught_up)) || self.replica.is_wanted_by_quorum(&request)
+    }
+
+    /// Returns the id of a change's joining node, if that is the one that is catching up, and has a link.
+    fn linked_learner(&self, leaf: &Digest) -> Option<ReplicaId> {
+        let id = self.changes.get(leaf)?.joining_id()?;
+        (self.learner == Some(*leaf) && self.replica.is_connected(id)).then_some(id)
+    }
+
+    fn observe_arrivals(&mut self) {
+        let linked = self.learner.filter(|leaf| self.linked_learner(leaf).is_some());
+        for (leaf, waiting) in &mut self.changes {
+            waiting.arrival.observe(self.now.elapsed, self.replica.executed(), linked == Some(*leaf));
+        }
+    }
+
     /// Returns true if enough members of a council are connected to decide. The joining node counts only if
-    /// it is the one that is catching up, at the address in this change.
-    fn could_decide(&self, next: &Council, is_learner: bool) -> bool {
+    /// it has caught up.
+    fn could_decide(&self, next: &Council, has_caught_up: bool) -> bool {
         let is_here = |id: &ReplicaId| {
             let is_member = self.replica.council().contains(*id);
-            let has_caught_up = || is_learner && self.lag_of(*id).is_some_and(|lag| lag <= MAX_LAG);
-            *id == self.replica.id() || (self.replica.is_connected(*id) && (is_member || has_caught_up()))
+            *id == self.replica.id() || (self.replica.is_connected(*id) && (is_member || has_caught_up))
         };
         next.members().filter(is_here).count() >= next.quorum()
     }
@@ -215,6 +251,7 @@ impl<L: Ledger> Core<L> {
     /// Judges the waiting changes again, because the epoch may have ended or the registry may have undone a
     /// proposal. Changes that can't be made any more are removed, because no other member would accept them.
     pub(super) fn review_changes(&mut self) {
+        self.observe_arrivals();
         let judged = self.time_of_judgement();
         for leaf in self.changes.keys().copied().collect::<Vec<_>>() {
             let stale = self.changes.get_mut(&leaf).filter(|waiting| waiting.judged != judged);

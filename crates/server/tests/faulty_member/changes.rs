@@ -10,7 +10,7 @@ use jurat_pbft::{
     Batch, BatchTime, CommitProof, Epoch, Message, Phase, Recipient, ReplicaId, RequestDigest, Sequence,
     Statement as _, View, Vote,
 };
-use jurat_trust::ProposalId;
+use jurat_trust::{ProposalId, RulesVersion};
 
 use crate::{
     net::{Net, commitment, entry_of},
@@ -44,8 +44,22 @@ fn a_newcomer_has_a_name_that_a_policy_can_have() {
     }
     let history = net.cores[0].history().clone();
     net.submit_change(0, &signed(&history, named(&history, "councils"), 3));
-    net.run(1_000);
+    net.run(crate::learners::ABSENCE + 1_000);
     assert_eq!(net.epoch(1), 1);
+}
+
+#[test]
+fn only_a_members_replacement_takes_its_name_and_only_under_the_fourth_rules() {
+    for (rules, leaves, is_allowed) in [(4, 1, true), (4, 2, false), (3, 1, false)] {
+        let genesis = genesis(4).with_rules_version(RulesVersion::numbered(rules).unwrap());
+        let history = CouncilHistory::new(genesis.clone()).unwrap();
+        let join = named(&history, "node-2").change().joins().unwrap().clone();
+        let change =
+            CouncilChange::new(Epoch(0), MembershipChange::Replace { leave: ReplicaId(leaves), join });
+
+        let refusal = signed(&history, change, 3).authorise(&history, &genesis.registry().unwrap()).err();
+        assert_eq!(refusal, (!is_allowed).then(|| ChangeRefusal::NameTaken(crate::support::name(2))));
+    }
 }
 
 /// Creates an unwanted change, depending on `number`: with too few signatures, of another epoch, or with

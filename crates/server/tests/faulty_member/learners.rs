@@ -1,11 +1,14 @@
 //! Nodes that join a council which has just enough working members.
 
-use jurat_member::{CouncilChange, CouncilHistory, MembershipChange, Newcomer, PeerAddress, Standing};
+use jurat_member::{CouncilChange, CouncilHistory, Frame, MembershipChange, Newcomer, PeerAddress, Standing};
 
 use crate::{
     net::{Net, commitment, id},
     support::{join, newcomer, replace, seed, signed},
 };
+
+/// Milliseconds for which a council expects a joining node that doesn't run.
+pub(crate) const ABSENCE: u64 = 5_000;
 
 /// Checks that an entry submitted to this member is ordered within a second.
 fn assert_orders(net: &mut Net, member: usize, number: u64) {
@@ -41,6 +44,32 @@ fn a_node_that_joins_counts_once_it_has_caught_up() {
     assert_orders(&mut net, 4, 300);
 }
 
+#[test]
+fn a_healthy_council_waits_for_a_running_node_until_it_has_the_log_or_stops() {
+    for stops in [false, true] {
+        let mut net = Net::new(4);
+        (0..20).for_each(|number| assert_orders(&mut net, 0, number));
+        let history = net.cores[0].history().clone();
+        net.submit_change(1, &signed(&history, join(&history, 5), 3));
+        net.run(1_000);
+
+        net.filter = Box::new(|_, to, frame| to != 4 || matches!(frame, Frame::Clock(_)));
+        net.add();
+        (0..4).for_each(|member| net.link(member));
+        net.run(45_000);
+        assert_orders(&mut net, 2, 100);
+        assert_eq!((net.epoch(0), net.cores[0].replica().view().0), (0, 0));
+
+        net.filter = Box::new(|_, _, _| true);
+        if stops {
+            net.kill(4);
+        }
+        assert!(net.run_until(40_000, |net| net.epoch(0) == 1) < 40_000);
+        assert_eq!(net.size(4) > 0, !stops);
+        assert!(net.cores[..4].iter().all(|core| core.replica().view_changes().0 == 0));
+    }
+}
+
 /// Creates the fifth node's request to join, with its address at this port.
 fn join_at(history: &CouncilHistory, port: u16) -> CouncilChange {
     let Newcomer { name, http, .. } = newcomer(history, 5);
@@ -59,7 +88,7 @@ fn a_node_that_never_comes_keeps_nobody_from_replacing_a_dead_member() {
     net.run(1_000);
     assert_eq!((net.epoch(0), net.cores[0].view().waiting_entries), (0, 16));
     net.submit_change(0, &signed(&history, replace(&history, 3, 6), 3));
-    assert!(net.run_until(2_000, |net| net.epoch(1) == 1) < 2_000);
+    assert!(net.run_until(ABSENCE + 2_000, |net| net.epoch(1) == 1) < ABSENCE + 2_000);
     net.run(2_000);
     assert_eq!(net.cores[0].view().waiting_entries, 0, "the others are void");
 }
@@ -106,7 +135,7 @@ fn a_dead_member_is_replaced_in_one_step() {
         let leaves = u16::try_from(dead[0]).unwrap();
         let change = signed(&history, replace(&history, leaves, members + 1), new - dead.len());
         net.submit_change(0, &change);
-        assert!(net.run_until(1_000, |net| net.epoch(0) == 1) < 1_000);
+        assert!(net.run_until(ABSENCE + 1_000, |net| net.epoch(0) == 1) < ABSENCE + 1_000);
         // The new node is not running yet, and is not needed.
         assert_orders(&mut net, 1, 1);
         net.add();
