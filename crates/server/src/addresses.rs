@@ -16,10 +16,14 @@ pub fn addresses_of_members(config: &Config, history: &CouncilHistory) -> Vec<(S
     let addresses = others.map(|seat| {
         let name = seat.member.name.to_string();
         let configured = config.peer.as_ref().and_then(|links| links.addresses.get(&name)).cloned();
-        let expected = configured.or_else(|| seat.peer.as_ref().map(ToString::to_string));
+        let is_successor = history
+            .seats()
+            .any(|other| other.member.name == seat.member.name && other.member.link != seat.member.link);
+        let requested = seat.peer.as_ref().filter(|_| is_successor || configured.is_none());
         let mut addresses: Vec<String> =
             book.get(seat.id).map(|said| said.peer.to_string()).into_iter().collect();
-        addresses.extend(expected.filter(|address| !addresses.contains(address)));
+        addresses.extend(requested.map(ToString::to_string).into_iter().chain(configured));
+        addresses.dedup();
         (name, addresses)
     });
     addresses.collect()

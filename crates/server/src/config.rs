@@ -34,7 +34,7 @@ pub struct Config {
     /// The network's genesis.
     #[serde(default = "default_genesis")]
     pub genesis: PathBuf,
-    /// File with the council's history at the time when this node asked to join; absent on a founder's node.
+    /// File with the council's history, which the node keeps up to date. A founder has none until the first change.
     #[serde(default = "default_council")]
     pub council: PathBuf,
     /// File with the node's seed.
@@ -258,10 +258,10 @@ impl Config {
         let not_a_member = || ConfigError::NotAMember { name: self.name.clone(), path: self.genesis.clone() };
         let member =
             Member::of_seed(self.name.clone(), genesis.origin(), &seed).map_err(|_| not_a_member())?;
-        let is_same = |founder: &&Member| founder.name == member.name || founder.link == member.link;
+        let is_same = |founder: &&Member| founder.link == member.link;
         match genesis.members().iter().find(is_same) {
             Some(founder) if *founder == member => {}
-            // A member that joined later has the council's history next to the genesis.
+            // A member that joined later has the council's history next to the genesis. It may have a founder's name.
             None if council.is_some() => {}
             _ => return Err(not_a_member()),
         }
@@ -287,11 +287,15 @@ impl Config {
     pub(super) fn check_addresses(&self, history: &CouncilHistory) -> Result<(), ConfigError> {
         let addresses = &self.links()?.addresses;
         let named = |name: &str| history.seats().any(|seat| seat.member.name.as_str() == name);
-        if let Some(name) = addresses.keys().find(|name| **name == self.name.as_str() || !named(name)) {
+        // An address under this node's own name can only be that of the member that it replaces.
+        let may_be_successor = self.council.exists();
+        if let Some(name) =
+            addresses.keys().find(|name| (**name == self.name.as_str() && !may_be_successor) || !named(name))
+        {
             return Err(ConfigError::UnknownPeer(name.clone()));
         }
         // Founders and earlier members connect to a member that joined later, so it needs no addresses.
-        if history.genesis().members().iter().all(|founder| founder.name != self.name) {
+        if may_be_successor || history.genesis().members().iter().all(|founder| founder.name != self.name) {
             return Ok(());
         }
         let present = history.council().members().filter_map(|id| history.seat(id)).map(|seat| &seat.member);
@@ -315,7 +319,7 @@ pub fn share_port(one: SocketAddr, other: SocketAddr) -> bool {
 /// Maximum size of a configuration, a genesis, a council's history or a policy, in bytes.
 const MAX_FILE_BYTES: usize = 16 << 20;
 
-fn read_bounded(path: &Path) -> std::io::Result<Vec<u8>> {
+pub(crate) fn read_bounded(path: &Path) -> std::io::Result<Vec<u8>> {
     use std::io::{Error, ErrorKind, Read};
 
     let mut bytes = Vec::new();

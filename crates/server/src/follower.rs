@@ -85,7 +85,7 @@ pub async fn run_follower(
     let witness = follower_witness(&origin, &config.name, &seed).map_err(RunError::Stopped)?;
     let followed_log = WitnessedLog::Followed(origin.clone(), rules.first_keys().into(), reader.clone());
     let patience = crate::config::duration(config.http.receipt_timeout.max(1));
-    let witnessed = Witnessed::open(&config, &origin, &reader)?;
+    let witnessed = Witnessed::open(&config, &origin, &reader, rules.cosigners())?;
     let outside = OutsideWitnesses::new(&witnessed, reader.clone(), outgoing.clone(), None);
     let publisher = place.map(|place| {
         Publisher::new(place, &config, reader.clone(), rules.cosigners().clone(), witnessed.clone())
@@ -115,6 +115,7 @@ pub async fn run_follower(
     let listening = Listening { http: local_address(&http_listener)?, peer: None };
     let (stop_tasks, stopped) = watch::channel(false);
     let publisher_thread = publisher.map(|publisher| publisher.start(stopped.clone())).transpose()?;
+    crate::last_stop::clear(&config);
     let news = mirrors.news();
     let mirror_task = tokio::spawn(mirrors.run(stopped.clone()));
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
@@ -146,7 +147,10 @@ pub async fn run_follower(
         let _ = tokio::task::spawn_blocking(move || thread.join()).await;
     }
     info!("follower stopped");
-    copied.map_err(|error| RunError::Stopped(error.to_string()))?.map_err(RunError::Stopped)
+    copied
+        .map_err(|error| RunError::Stopped(error.to_string()))?
+        .map_err(RunError::Stopped)
+        .inspect_err(|reason| crate::last_stop::record(&config, reason))
 }
 
 /// Checks a follower's files without starting it. Returns the origin of the followed log.

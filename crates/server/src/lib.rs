@@ -3,10 +3,12 @@
 mod addresses;
 mod bulletins;
 mod config;
+mod council_files;
 mod council_proofs;
 mod error;
 mod follower;
 mod http;
+mod last_stop;
 mod losses;
 mod member;
 mod mirror;
@@ -59,5 +61,7 @@ pub mod internal {
 
     pub use jurat_engine::internal::DiskSpace;
 
+    pub use crate::council_files::policy_for_epoch;
+    pub use crate::last_stop::last_stop;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation};
 }

@@ -78,11 +78,12 @@ pub async fn run(
         owner_tcp.as_ref().map(|_| bulletins::Token::open(dir.path())).transpose().map_err(unusable)?;
 
     let reader = member.reader.clone();
-    let witnessed = Witnessed::open(&config, genesis.origin(), &reader)?;
+    let history = member.history.clone();
+    let cosigners = Cosigners::Council(history.clone());
+    let witnessed = Witnessed::open(&config, genesis.origin(), &reader, &cosigners)?;
     let plain_signer = Arc::new(PlainSigner::new(own.log.name().clone(), &seed));
     let outside =
         OutsideWitnesses::new(&witnessed, reader.clone(), outgoing.clone(), Some(plain_signer.clone()));
-    let cosigners = Cosigners::Council(member.history.clone());
     let publisher =
         place.map(|place| Publisher::new(place, &config, reader.clone(), cosigners, witnessed.clone()));
     let mirrors = Mirrors::new(config.mirrors.clone(), &config.mirror, outgoing);
@@ -135,6 +136,8 @@ pub async fn run(
             bulletins::serve_tcp(listener, token, for_owner, owner_stop).await;
         }
     });
+    tokio::spawn(crate::council_files::keep_current(config.council.clone(), history, stopped.clone()));
+    crate::last_stop::clear(&config);
     let mirror_task = tokio::spawn(mirrors.run(stopped.clone()));
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
     let max_connections = config.http.max_connections;
@@ -151,5 +154,7 @@ pub async fn run(
         let _ = tokio::task::spawn_blocking(move || thread.join()).await;
     }
     info!("node stopped");
-    outcome.map_err(|stopped| RunError::Stopped(stopped.to_string()))
+    outcome
+        .map_err(|stopped| RunError::Stopped(stopped.to_string()))
+        .inspect_err(|reason| crate::last_stop::record(&config, reason))
 }

@@ -75,6 +75,9 @@ struct Peer {
     settled: Option<Arc<str>>,
     backoff: Backoff,
     rests_until: Instant,
+    asked: Instant,
+    /// Duration of the last request that succeeded; zero before the first.
+    took: Duration,
     /// The reason why the last request brought no cosignature.
     failure: Option<String>,
 }
@@ -96,19 +99,12 @@ impl OutsideWitnesses {
         signer: Option<Arc<PlainSigner>>,
     ) -> Option<Self> {
         let served = witnessed.0.clone()?;
-        let mut peers = BTreeMap::new();
-        for witness in served.policy.witnesses() {
-            if let Some(url) = &witness.url {
-                peers.entry(url.to_string()).or_insert_with(Peer::new).keys.push(witness.vkey.clone());
-            }
-        }
-
         let requester = Arc::new(Requester::new(served.clone(), reader.clone(), outgoing, signer));
         Some(Self {
             served,
             reader,
             requester,
-            peers,
+            peers: BTreeMap::new(),
             requests: JoinSet::new(),
             candidate: None,
             has_warned: false,
@@ -139,7 +135,8 @@ impl OutsideWitnesses {
     /// Makes the latest certified checkpoint the candidate, unless the present one may yet succeed. Witnesses that
     /// are slower than the log would otherwise never cosign the same checkpoint.
     fn advance(&mut self) -> Result<(), Failure> {
-        if self.candidate.as_ref().is_some_and(|candidate| !candidate.is_served) && self.awaits_reply() {
+        let is_promising = self.peers.values().any(|peer| peer.is_expected(Instant::now()));
+        if self.candidate.as_ref().is_some_and(|candidate| !candidate.is_served) && is_promising {
             return Ok(());
         }
 
@@ -153,8 +150,20 @@ impl OutsideWitnesses {
             self.served.fall_behind();
         }
         let note = Note::parse(certified.as_bytes())?;
+        self.list_peers(&note);
         self.candidate = Some(Candidate { certified, size, note, is_served: false });
         Ok(())
+    }
+
+    /// Makes the witnesses of a checkpoint's policy the peers. Members among them come and go.
+    fn list_peers(&mut self, note: &Note) {
+        self.peers.values_mut().for_each(|peer| peer.keys.clear());
+        for witness in self.served.policy_for(note).witnesses() {
+            if let Some(url) = &witness.url {
+                self.peers.entry(url.to_string()).or_insert_with(Peer::new).keys.push(witness.vkey.clone());
+            }
+        }
+        self.peers.retain(|_, peer| !peer.keys.is_empty());
     }
 
     /// Returns true if a request is in flight to a witness that did not fail last time.
@@ -167,6 +176,7 @@ impl OutsideWitnesses {
         let Some(candidate) = &self.candidate else { return };
         for (url, peer) in self.peers.iter_mut().filter(|(_, peer)| peer.is_due(candidate)) {
             let Some(mut client) = peer.client.take() else { continue };
+            peer.asked = Instant::now();
             // Members cosign any certified checkpoint if the old size is 0.
             if peer.keys.iter().any(|key| is_inside(key.name(), &self.served.origin)) {
                 client = WitnessClient::default();
@@ -200,13 +210,14 @@ impl OutsideWitnesses {
             }
         };
         peer.backoff.succeeded();
+        peer.took = peer.asked.elapsed();
         peer.settled = Some(reply.certified.clone());
 
         if let Some(candidate) =
             self.candidate.as_mut().filter(|candidate| candidate.certified == reply.certified)
         {
             candidate.is_served &= lines.is_empty();
-            self.served.policy.add_cosignatures(&mut candidate.note, lines);
+            self.served.policy_for(&candidate.note).add_cosignatures(&mut candidate.note, lines);
         }
     }
 
@@ -215,7 +226,7 @@ impl OutsideWitnesses {
         let Some(candidate) = self.candidate.as_mut().filter(|candidate| !candidate.is_served) else {
             return Ok(());
         };
-        if let Err(error) = self.served.policy.check(&candidate.note) {
+        if let Err(error) = self.served.policy_for(&candidate.note).check(&candidate.note) {
             return if self.awaits_reply() { Ok(()) } else { Err(error.into()) };
         }
 
@@ -250,7 +261,15 @@ impl Peer {
             backoff: Backoff::new(FIRST_REST, LONGEST_REST),
             rests_until: Instant::now(),
             failure: None,
+            asked: Instant::now(),
+            took: Duration::ZERO,
         }
+    }
+
+    /// Returns true if a reply is worth waiting for. A witness gets twice the time that it took last. So one that falls
+    /// silent holds nothing up, and one that becomes slower misses a single candidate.
+    fn is_expected(&self, now: Instant) -> bool {
+        self.client.is_none() && self.backoff.failures() == 0 && now < self.asked + 2 * self.took
     }
 
     fn is_due(&self, candidate: &Candidate) -> bool {
@@ -260,5 +279,18 @@ impl Peer {
         self.settled.as_ref() != Some(&candidate.certified)
             && self.rests_until <= Instant::now()
             && !self.keys.iter().all(has_signed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slow_witness_is_waited_for_and_a_silent_one_is_not() {
+        for (took, is_expected) in [(0, false), (50, false), (3_000, true)] {
+            let peer = Peer { client: None, took: Duration::from_millis(took), ..Peer::new() };
+            assert_eq!(peer.is_expected(peer.asked + PAUSE), is_expected, "{took}");
+        }
     }
 }

@@ -130,10 +130,16 @@ impl Publisher {
         self.publish(tasks, stop)
     }
 
+    /// Returns true if the pages are out of date. An epoch may end after its last checkpoint was published.
+    fn has_new_epoch(&self) -> bool {
+        let Cosigners::Council(history) = &self.source.cosigners else { return false };
+        self.epochs.is_some_and(|epochs| epochs < history.borrow().steps().len())
+    }
+
     /// Copies everything that is certified and not published yet.
     fn publish(&mut self, tasks: &Handle, stop: &watch::Receiver<bool>) -> Result<(), PublishError> {
         let Some((size, text)) = self.witnessed.latest(&self.source.log)? else { return Ok(()) };
-        let is_known = self.shown.as_ref() == Some(&text);
+        let is_known = self.shown.as_ref() == Some(&text) && !self.has_new_epoch();
         if is_known && self.idle_rounds < IDLE_ROUNDS {
             self.idle_rounds += 1;
             return Ok(());

@@ -306,3 +306,35 @@ fn a_store_without_conditional_writes_is_used_with_a_warning() {
     until_published(|| node.status(), 1);
     assert!(node.log().contains("let only one node publish there"));
 }
+
+#[test]
+fn keys_come_from_a_shared_credentials_file_and_may_be_replaced_there() {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    for (variable, name) in [("HOME", ""), ("AWS_SHARED_CREDENTIALS_FILE", ".aws/credentials")] {
+        let store = Bucket::start();
+        let node = Publisher::new(&store.url, &[]);
+        let home = node.dir.path();
+        let write = |secret: &str| {
+            let profile = |name, secret| {
+                format!("[{name}]\naws_access_key_id = {KEY_ID}\naws_secret_access_key = {secret}\n")
+            };
+            let file = home.join(".aws/credentials");
+            fs::write(&file, profile("default", "unused") + &profile("log", secret)).unwrap();
+            fs::set_permissions(file, fs::Permissions::from_mode(0o600)).unwrap();
+        };
+        fs::create_dir(home.join(".aws")).unwrap();
+        write("expired");
+
+        let _process = Node::start(&[], &home.join("node"), &home.join("log"), |command| {
+            // No variable of this machine may lead to its keys, or to a metadata service.
+            command.env_clear().env("JURAT_CONFIG", "/dev/null");
+            command.env("AWS_PROFILE", "log").env(variable, home.join(name));
+        });
+        until_true("the node to answer", || node.http.get("/healthz").is_ok());
+        attest(node.http, 0..1);
+        node.until_failed("SignatureDoesNotMatch");
+        write(SECRET);
+        until_published(|| node.status(), 1);
+    }
+}

@@ -4,6 +4,7 @@
 
 use std::{path::PathBuf, thread::sleep, time::Duration};
 
+use jurat_client::internal::without_passwords;
 use jurat_engine::unix_millis;
 use jurat_gossip::{
     Address, Bucket, Failure, PeerFileError, PeerKey, PeerStore, PeersFull, Role, Source, SourceState,
@@ -54,6 +55,13 @@ pub struct Peers<'a> {
 }
 
 impl Peers<'_> {
+    /// Returns the address under which a source is recorded. Its password stays in the private file of the sources.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn address_of(source: &str) -> Option<Address> {
+        without_passwords(source).parse().ok()
+    }
+
     /// Reads all known peers.
     pub fn read(self) -> Result<PeerStore, PeersError> {
         match self.dir.peers(self.log.origin())? {
@@ -99,7 +107,7 @@ impl Peers<'_> {
     /// Drops the records of former sources from which the log is no longer read.
     pub fn drop_replaced(self, former: &[String]) -> Result<(), PeersError> {
         let addresses =
-            |sources: &[String]| sources.iter().filter_map(|source| source.parse().ok()).collect();
+            |sources: &[String]| sources.iter().filter_map(|source| Self::address_of(source)).collect();
         let (mut replaced, kept): (Vec<Address>, Vec<_>) = (addresses(former), addresses(self.log.sources()));
         replaced.retain(|address| !kept.contains(address));
         if replaced.is_empty() {
@@ -117,7 +125,16 @@ impl Peers<'_> {
     pub fn takers(self) -> Vec<String> {
         let peers = self.read().unwrap_or_default();
         let takers = peers.iter().filter(|(key, peer)| key.bucket == Bucket::Push && peer.enabled);
-        takers.map(|(key, _)| key.address.to_string()).collect()
+        let with_password = |address: &Address| {
+            self.log
+                .sources()
+                .iter()
+                .find(|source| Self::address_of(source).as_ref() == Some(address))
+                .cloned()
+        };
+        takers
+            .map(|(key, _)| with_password(&key.address).unwrap_or_else(|| key.address.to_string()))
+            .collect()
     }
 
     /// Returns the peers in the file, and adds the log's sources, which the operator named.
@@ -129,7 +146,7 @@ impl Peers<'_> {
         // Read the sources again: a process that read them earlier must not restore those removed since.
         let log = self.dir.log(self.log.origin()).ok().flatten();
         let sources = log.iter().flat_map(MirroredLog::sources);
-        for address in sources.filter_map(|source| source.parse().ok()) {
+        for address in sources.filter_map(|source| Self::address_of(source)) {
             let key = PeerKey { bucket: Bucket::Sync, address };
             if peers.peer(&key).is_none() {
                 // There are few sources, and the store accepts any peer that the operator names.
@@ -163,7 +180,7 @@ impl Written {
         let (now, mut written) = (UnixMillis(unix_millis()), self.0.clone());
         let mut news: Vec<(PeerKey, &SourceState)> = Vec::new();
         for (place, (source, state)) in peers.log.sources().iter().zip(sources).enumerate() {
-            let Ok(address) = source.parse::<Address>() else { continue };
+            let Some(address) = Peers::address_of(source) else { continue };
             let Some(last) = written.get_mut(place) else { continue };
             let is_news = match *last {
                 Some((success, failures, forked)) => {

@@ -253,7 +253,7 @@ impl Worker<'_> {
     /// disabled ones are not asked.
     fn remember(&self, known: &PeerStore, follower: &mut Follower) {
         for (place, source) in self.log.sources().iter().enumerate() {
-            let key = source.parse().ok().map(|address| PeerKey { bucket: Bucket::Sync, address });
+            let key = Peers::address_of(source).map(|address| PeerKey { bucket: Bucket::Sync, address });
             if let Some(peer) = key.and_then(|key| known.peer(&key)) {
                 follower.remember(place, peer, UnixMillis(unix_millis()));
             }

@@ -1,6 +1,6 @@
 //! Requests for one witness's cosignature, and for the members' signatures on plain checkpoints.
 
-use std::{ops::Range, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use http_body_util::Full;
 use hyper::Request;
@@ -53,7 +53,7 @@ pub(super) struct Requester {
     served: Arc<Served>,
     reader: LogReader,
     outgoing: Outgoing,
-    signers: Vec<Signer>,
+    own: Option<Arc<PlainSigner>>,
 }
 
 impl Requester {
@@ -63,9 +63,13 @@ impl Requester {
         outgoing: Outgoing,
         own: Option<Arc<PlainSigner>>,
     ) -> Self {
-        let others = member_urls(&served.policy, &served.origin).into_iter().map(Signer::At);
-        let signers = own.map(Signer::Own).into_iter().chain(others).collect();
-        Self { served, reader, outgoing, signers }
+        Self { served, reader, outgoing, own }
+    }
+
+    fn signers(&self, note: &Note) -> Vec<Signer> {
+        let others =
+            member_urls(&self.served.policy_for(note), &self.served.origin).into_iter().map(Signer::At);
+        self.own.clone().map(Signer::Own).into_iter().chain(others).collect()
     }
 
     /// Asks a witness to cosign a certified checkpoint. Returns the valid lines that the note lacks.
@@ -76,12 +80,13 @@ impl Requester {
         note: &Note,
         size: TreeSize,
     ) -> Result<Vec<NoteSignature>, Failure> {
-        client.begin(size, self.signers.len());
+        let signers = self.signers(note);
+        client.begin(size, signers.len());
         loop {
             let (old, form) = client.request()?;
             let offered = match form {
                 Form::Whole => Some(note.clone()),
-                Form::Plain(signers) => self.plain(note, size, signers).await,
+                Form::Plain(chosen) => self.plain(note, size, signers.get(chosen).unwrap_or_default()).await,
             };
             let Some(offered) = offered else {
                 client.skip();
@@ -104,7 +109,7 @@ impl Requester {
 
     fn verified(&self, note: &Note, lines: Vec<NoteSignature>) -> Result<Vec<NoteSignature>, Failure> {
         let mut cosigned = note.clone();
-        self.served.policy.add_cosignatures(&mut cosigned, lines);
+        self.served.policy_for(note).add_cosignatures(&mut cosigned, lines);
         match &cosigned.signatures()[note.signatures().len()..] {
             [] => Err("the answer has no new, valid cosignature by a key of the policy".into()),
             added => Ok(added.to_vec()),
@@ -112,10 +117,10 @@ impl Requester {
     }
 
     /// Collects the signatures of some members on the plain form of a checkpoint.
-    async fn plain(&self, note: &Note, size: TreeSize, signers: Range<usize>) -> Option<Note> {
+    async fn plain(&self, note: &Note, size: TreeSize, signers: &[Signer]) -> Option<Note> {
         let mut answers = Vec::new();
         let mut requests = JoinSet::new();
-        for signer in self.signers.get(signers)? {
+        for signer in signers {
             match signer {
                 Signer::Own(own) => answers.push(own.sign(note)),
                 Signer::At(url) => {
@@ -126,7 +131,7 @@ impl Requester {
         }
 
         answers.extend(requests.join_all().await.into_iter().flatten());
-        join_plain(&self.served.policy, note, &answers)
+        join_plain(&self.served.policy_for(note), note, &answers)
     }
 }
 

@@ -1,15 +1,18 @@
 //! The checkpoint that a node serves and publishes.
 
 use std::{
+    collections::BTreeMap,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::{Duration, Instant},
 };
 
-use jurat_log::{Note, NoteSignature, Origin, Policy, TreeSize, internal::plain_cosignatures};
+use jurat_engine::Cosigners;
+use jurat_log::{Checkpoint, Note, NoteSignature, Origin, Policy, TreeSize, internal::plain_cosignatures};
+use jurat_pbft::Epoch;
 use jurat_store::{DiskError, LogError, LogReader, StdFs, WitnessDir};
 use tokio::{sync::Notify, time::timeout};
 
-use crate::{Config, ConfigError};
+use crate::{Config, ConfigError, council_files::policy_for_epoch};
 
 /// Time for which the served checkpoint may stand still behind the log without an alarm.
 const ALARM_AFTER: Duration = Duration::from_mins(1);
@@ -23,7 +26,11 @@ pub(crate) struct Witnessed(pub(super) Option<Arc<Served>>);
 /// The last checkpoint that satisfied the policy.
 #[derive(Debug)]
 pub(super) struct Served {
-    pub(super) policy: Policy,
+    /// The policy as the operator wrote it.
+    configured: Arc<Policy>,
+    cosigners: Cosigners,
+    /// The policy with the members of an epoch, by that epoch and the last one that was known then.
+    policies: Mutex<BTreeMap<(Epoch, Epoch), Arc<Policy>>>,
     pub(super) origin: Origin,
     dir: WitnessDir,
     state: Mutex<State>,
@@ -39,11 +46,23 @@ struct State {
 
 impl Witnessed {
     /// Reads the policy, and the checkpoint that the node served when it stopped.
-    pub(crate) fn open(config: &Config, origin: &Origin, log: &LogReader) -> Result<Self, ConfigError> {
+    pub(crate) fn open(
+        config: &Config,
+        origin: &Origin,
+        log: &LogReader,
+        cosigners: &Cosigners,
+    ) -> Result<Self, ConfigError> {
         let Some(policy) = config.checkpoint_policy()? else { return Ok(Self(None)) };
         let dir = WitnessDir::new(Arc::new(StdFs), &config.witness);
-        let served =
-            Served { policy, origin: origin.clone(), dir, state: Mutex::default(), replaced: Notify::new() };
+        let served = Served {
+            configured: policy.into(),
+            cosigners: cosigners.clone(),
+            policies: Mutex::default(),
+            origin: origin.clone(),
+            dir,
+            state: Mutex::default(),
+            replaced: Notify::new(),
+        };
         served.state().checkpoint = served.stored(log);
         Ok(Self(Some(Arc::new(served))))
     }
@@ -69,9 +88,9 @@ impl Witnessed {
 
     /// Returns the cosignatures in a note that are valid on its plain checkpoint.
     pub(crate) fn plain_cosignatures(&self, note: &Note) -> Vec<NoteSignature> {
-        self.0
-            .as_ref()
-            .map_or_else(Vec::new, |served| plain_cosignatures(&served.policy, &served.origin, note))
+        self.0.as_ref().map_or_else(Vec::new, |served| {
+            plain_cosignatures(&served.policy_for(note), &served.origin, note)
+        })
     }
 
     /// Returns an alarm if missing cosignatures keep new entries from readers.
@@ -88,6 +107,24 @@ impl Witnessed {
 }
 
 impl Served {
+    /// Returns the configured policy with the members of a checkpoint's epoch.
+    pub(super) fn policy_for(&self, note: &Note) -> Arc<Policy> {
+        let (Cosigners::Council(history), Ok(checkpoint)) = (&self.cosigners, Checkpoint::parse(note.text()))
+        else {
+            return self.configured.clone();
+        };
+        let history = history.borrow().clone();
+        let epoch = history.epoch_at(checkpoint.size());
+
+        let adapt = || {
+            policy_for_epoch(&self.configured, &history, epoch)
+                .map_or_else(|| self.configured.clone(), Arc::new)
+        };
+        let mut policies = self.policies.lock().unwrap_or_else(PoisonError::into_inner);
+        policies.retain(|(_, last), _| *last == history.epoch());
+        policies.entry((epoch, history.epoch())).or_insert_with(adapt).clone()
+    }
+
     pub(super) fn size(&self) -> Option<TreeSize> {
         self.state().checkpoint.as_ref().map(|(size, _)| *size)
     }
@@ -109,7 +146,7 @@ impl Served {
     /// missing, since the witnesses can be asked again.
     fn stored(&self, log: &LogReader) -> Option<(TreeSize, Arc<str>)> {
         let note = Note::parse(&self.dir.served(&self.origin).ok()?).ok()?;
-        let checkpoint = self.policy.check(&note).ok()?.checkpoint;
+        let checkpoint = self.policy_for(&note).check(&note).ok()?.checkpoint;
         let size = checkpoint.size();
         (log.root_at(size).ok()? == *checkpoint.root()).then(|| (size, note.to_string().into()))
     }
