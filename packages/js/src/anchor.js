@@ -44,7 +44,10 @@ export class Anchor {
     const { history } = this;
     const claimed = checkpoint.batch?.epoch ?? 0n;
     if (!history) {
-      const hint = claimed ? `; the checkpoint is of epoch ${claimed}: use council.json in place of a policy` : "";
+      const advice = `; the checkpoint is of epoch ${claimed}: if the policy is of another, use council.json`;
+      // A history would drop the reader's demand for outside witnesses.
+      const hasOnlyMembers = this.policy.witnesses.every(({ name }) => name.startsWith(`${checkpoint.origin}/`));
+      const hint = claimed || (checkpoint.batch && hasOnlyMembers) ? advice : "";
       return (/** @type {Note} */ note) => ({ ...endorse(note, checkpoint, this.policy, hint), council: {} });
     }
 

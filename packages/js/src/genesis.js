@@ -12,6 +12,7 @@ import { COSIGNER, isKeyName, LOG, parseVkey, writeVkey } from "./vkey.js";
  * @property {string} name
  * @property {Uint8Array[]} keys link, vote, log and cosigning key
  * @property {string} [http]
+ * @property {number} [rejoins] number of times that the member has replaced its voting key
  */
 
 const MAX_MEMBERS = 100;
@@ -38,10 +39,12 @@ export const checkCouncilSize = (size) =>
  * Adds a member's name and keys to those that can never be used again.
  * @param {Member} member
  * @param {Set<string>} used
+ * @param {Member} [replaced] the member whose name this one may take over
  */
-export function reserve({ name, keys }, used) {
+export function reserve({ name, keys }, used, replaced) {
   demand(/^[\w-][\w.-]{0,63}$/.test(name) && !["council", "none"].includes(name), "a member's name is not allowed");
   demand(keys.every(isKey), "a member's key is not an Ed25519 key");
+  if (replaced?.name === name) used.delete(`name ${name}`);
   for (const mark of [`name ${name}`, ...keys.map(hex)]) {
     demand(!used.has(mark), "a name or a key occurs twice");
     used.add(mark);

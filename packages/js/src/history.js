@@ -5,7 +5,7 @@ import { Failure } from "./failure.js";
 import { demand, readGenesis, reserve, vkeysOf } from "./genesis.js";
 import { fieldsOf, isSame, parseJson, textOf } from "./json.js";
 import { councilQuorum, readPolicy } from "./policy.js";
-import { followStep } from "./step.js";
+import { councilDigest, followStep } from "./step.js";
 
 /** @import { Checkpoint } from "./checkpoint.js" */
 /** @import { Member } from "./genesis.js" */
@@ -37,7 +37,7 @@ export function readHistory(bytes) {
 }
 
 /** @param {ReturnType<typeof followStep>} step */
-function describeStep({ left, joined, next }) {
+function describeStep({ left, joined, rejoined, isDisaster, next }) {
   /** @param {Member} [member] */
   const named = (member) => member && { id: member.id, name: member.name, http: member.http };
   return {
@@ -46,6 +46,8 @@ function describeStep({ left, joined, next }) {
     after_sequence: Number(next.sequence),
     joined: named(joined),
     left: named(left),
+    rejoined: named(rejoined),
+    disaster: isDisaster || undefined,
     members: next.members.map(({ name }) => name),
   };
 }
@@ -82,8 +84,12 @@ export function epochOf({ epochs }, { size, root, batch }) {
   return epoch;
 }
 
+/** Returns everything that histories without a conflict say alike of an epoch. @param {History} history @param {number} at */
+function identityOf(history, at) {
+  const { sequence, size, root, members } = history.epochs[at];
+  return [sequence, size, hex(root), hex(councilDigest(members)), policyText(history, at)].join();
+}
+
 /** Returns the first epoch on which two histories disagree, or -1. @param {History} one @param {History} other */
 export const firstConflict = (one, other) =>
-  one.epochs
-    .slice(0, other.epochs.length)
-    .findIndex(({ root }, at) => !equal(root, other.epochs[at].root) || policyText(one, at) !== policyText(other, at));
+  one.epochs.slice(0, other.epochs.length).findIndex((_, at) => identityOf(one, at) !== identityOf(other, at));

@@ -1,7 +1,7 @@
 // The step that ends an epoch: a change of the council, and the outgoing members' certificate for it.
 
-import { concat, equal, hash, prefixed, u16, u64, utf8 } from "./bytes.js";
-import { holds } from "./ed25519.js";
+import { concat, equal, hash, hex, prefixed, u16, u64, utf8 } from "./bytes.js";
+import { holds, isKey } from "./ed25519.js";
 import { checkCouncilSize, demand, reserve } from "./genesis.js";
 import { councilQuorum } from "./policy.js";
 import { Reader } from "./reader.js";
@@ -21,9 +21,21 @@ import { isIncluded } from "./tree.js";
  * @property {Uint8Array} root
  */
 
+/**
+ * @typedef {object} Change
+ * @property {number} kind
+ * @property {Member} [left]
+ * @property {Member} [joined]
+ * @property {Member} [rejoined] a member with its new voting key
+ * @property {boolean} [isDisaster]
+ * @property {Uint8Array | null} [proposal]
+ */
+
 const JOIN = 1;
 const LEAVE = 2;
 const REPLACE = 3;
+const REJOIN = 4;
+const MAX_REJOINS = 16;
 /** Stands in the place of the number of signatures if the registry approved the change. */
 const BY_PROPOSAL = 255;
 const PROPOSING_OPERATIONS = [13, 20];
@@ -37,7 +49,7 @@ const open = (bytes) => new Reader(bytes, "policy");
 const voteKey = ({ keys }) => keys[1];
 
 /** @param {Member[]} members */
-const councilDigest = (members) => hash(utf8("jurat/v1/council\n"), ...members.map(voteKey));
+export const councilDigest = (members) => hash(utf8("jurat/v1/council\n"), ...members.map(voteKey));
 
 /** @param {string} label @param {Epoch} epoch @param {Uint8Array[]} body */
 const labelled = (label, { network }, ...body) => concat(prefixed(`jurat/v1/${label}`), network, ...body);
@@ -50,7 +62,8 @@ const labelled = (label, { network }, ...body) => concat(prefixed(`jurat/v1/${la
  */
 export function followStep(bytes, epoch, used) {
   const step = open(bytes);
-  const { kind, left, joined, proposal } = readChange(open(step.block(4)), epoch, used);
+  const change = readChange(open(step.block(4)), epoch, used);
+  const { left, joined, rejoined, proposal } = change;
   const link = open(step.block(4));
   const size = step.u64();
   const root = step.bytes(32);
@@ -58,11 +71,12 @@ export function followStep(bytes, epoch, used) {
   if (joined && proposal) checkAction(provenOperation(open(step.block(4)), epoch, registry, proposal), joined);
   step.end();
 
-  const members = epoch.members.filter((member) => member !== left).concat(joined ?? []);
+  const staying = epoch.members.filter((member) => member !== left);
+  const members = staying.map((member) => (member.id === rejoined?.id ? rejoined : member)).concat(joined ?? []);
   checkCouncilSize(members.length);
 
-  const change = concat([kind], left ? u16(left.id) : [], joined ? voteKey(joined) : []);
-  demand(equal(link.bytes(change.length), change), "the council certified another change");
+  const expected = certified(change);
+  demand(equal(link.bytes(expected.length), expected), "the council certified another change");
   const sequence = link.u64();
   const state = concat(hash(utf8("jurat/v1/state\n"), u64(size), root, registry), [1], councilDigest(members));
   demand(equal(link.bytes(state.length), state), "the council certified another log or other members");
@@ -73,17 +87,25 @@ export function followStep(bytes, epoch, used) {
   link.end();
 
   const nextId = epoch.nextId + (joined ? 1 : 0);
-  return { left, joined, next: { ...epoch, number: epoch.number + 1n, members, nextId, sequence, size, root } };
+  return { ...change, next: { ...epoch, number: epoch.number + 1n, members, nextId, sequence, size, root } };
 }
 
-/** @param {Reader} change @param {Epoch} epoch @param {Set<string>} used */
+/** Returns a change as consensus knows it. @param {Change} change */
+function certified({ kind, left, joined, rejoined }) {
+  const old = left ?? rejoined;
+  const fresh = joined ?? rejoined;
+  return concat([kind], old ? u16(old.id) : [], fresh ? voteKey(fresh) : []);
+}
+
+/** @param {Reader} change @param {Epoch} epoch @param {Set<string>} used @returns {Change} */
 function readChange(change, epoch, used) {
   const start = change.rest;
   demand(change.u64() === epoch.number, "a change is of another epoch");
   const kind = change.number(1);
+  if (kind === REJOIN) return readRejoin(change, start, epoch, used);
   demand([JOIN, LEAVE, REPLACE].includes(kind), "a change is of a kind that this version doesn't know");
   const left = kind === JOIN ? undefined : memberWith(change.number(2), epoch);
-  const joined = kind === LEAVE ? undefined : readNewcomer(change, epoch, used);
+  const joined = kind === LEAVE ? undefined : readNewcomer(change, epoch, used, left);
 
   const message = labelled("council-change", epoch, change.since(start));
   const count = change.number(1);
@@ -93,14 +115,43 @@ function readChange(change, epoch, used) {
   return { kind, left, joined, proposal };
 }
 
-/** @param {Reader} change @param {Epoch} epoch @param {Set<string>} used @returns {Member} */
-function readNewcomer(change, epoch, used) {
+/**
+ * Reads a member's own request for a new voting key.
+ * @param {Reader} change
+ * @param {Uint8Array} start
+ * @param {Epoch} epoch
+ * @param {Set<string>} used
+ * @returns {Change}
+ */
+function readRejoin(change, start, epoch, used) {
+  const member = memberWith(change.number(2), epoch);
+  const name = change.text();
+  const keys = Array.from({ length: 4 }, () => change.bytes(32));
+  const _nonce = change.bytes(32);
+  const disaster = change.number(1);
+  const [link, vote] = keys;
+
+  const rejoins = (member.rejoins ?? 0) + 1;
+  const isSameSeat = name === member.name && keys.every((key, at) => key === vote || equal(key, member.keys[at]));
+  demand(isSameSeat && disaster <= 1, "a rejoin changes more than a voting key");
+  demand(epoch.members.length > 1 && rejoins <= MAX_REJOINS, `${name} can't rejoin`);
+  demand(isKey(vote) && !used.has(hex(vote)), "a rejoin needs a new voting key");
+  used.add(hex(vote));
+
+  const message = labelled("council-rejoin", epoch, change.since(start));
+  for (const key of [link, vote]) demand(holds(change.bytes(64), message, key), `${name} has not signed its rejoin`);
+  change.end();
+  return { kind: REJOIN, rejoined: { ...member, keys, rejoins }, isDisaster: disaster === 1 };
+}
+
+/** @param {Reader} change @param {Epoch} epoch @param {Set<string>} used @param {Member} [left] @returns {Member} */
+function readNewcomer(change, epoch, used, left) {
   const start = change.rest;
   const name = change.text();
   const keys = Array.from({ length: 4 }, () => change.bytes(32));
   const _peerAddress = change.text();
   const member = { id: epoch.nextId, name, keys, http: change.text() };
-  reserve(member, used);
+  reserve(member, used, left);
 
   const message = labelled("council-join", epoch, u64(epoch.number), change.since(start));
   for (const key of keys) demand(holds(change.bytes(64), message, key), `a signature of ${name} does not verify`);

@@ -73,8 +73,11 @@ def rule_for(anchor: Anchor, checkpoint: Checkpoint) -> Callable[[Note], Endorse
     """Returns the check of a checkpoint's signatures. Fails at once if it contradicts the history."""
     history = anchor._history
     if not history:
-        hint = f"; the checkpoint is of epoch {checkpoint.epoch}: use council.json in place of a policy"
-        return lambda note: _endorse(note, checkpoint, anchor._policy, hint if checkpoint.epoch else "")
+        hint = f"; the checkpoint is of epoch {checkpoint.epoch}: if the policy is of another, use council.json"
+        # A history would drop the reader's demand for outside witnesses.
+        has_only_members = all(key.name.startswith(f"{checkpoint.origin}/") for key in anchor._policy.witnesses)
+        may_differ = checkpoint.epoch or (checkpoint.epoch == 0 and has_only_members)
+        return lambda note: _endorse(note, checkpoint, anchor._policy, hint if may_differ else "")
     epoch = history.epoch_of(checkpoint)
 
     def endorse(note: Note) -> Endorsement:

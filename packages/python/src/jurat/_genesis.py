@@ -37,6 +37,7 @@ class Member:
     name: str
     keys: tuple[bytes, ...]
     http: str | None = None
+    rejoins: int = 0
 
     @property
     def vote_key(self) -> bytes:

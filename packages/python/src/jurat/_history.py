@@ -43,9 +43,14 @@ class History:
     def first_conflict(self, other: "History") -> int | None:
         """The first epoch on which two histories disagree."""
         for ours, theirs in zip(self.epochs, other.epochs, strict=False):
-            if ours.root != theirs.root or [*map(Member.encode, ours.members)] != [*map(Member.encode, theirs.members)]:
+            if _identity(ours) != _identity(theirs):
                 return ours.number
         return None
+
+
+def _identity(epoch: Epoch) -> tuple[object, ...]:
+    """Everything that histories without a conflict say alike of an epoch."""
+    return epoch.sequence, epoch.size, epoch.root, *map(Member.encode, epoch.members)
 
 
 def read_history(data: bytes) -> History:
@@ -78,5 +83,7 @@ def _describe(change: Change, epoch: Epoch) -> dict[str, object]:
         "after_sequence": epoch.sequence,
         "joined": named(change.joined),
         "left": named(change.left),
+        "rejoined": named(change.rejoined),
+        "disaster": change.is_disaster or None,
         "members": [member.name for member in epoch.members],
     }

@@ -1,9 +1,9 @@
 """The step that ends an epoch: a change of the council, and the outgoing members' certificate for it."""
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from ._ed25519 import holds
+from ._ed25519 import holds, is_key
 from ._genesis import Member, check_council_size, demand, invalid
 from ._policy import council_quorum
 from ._reader import Reader, prefixed, unsigned
@@ -13,6 +13,8 @@ from ._text import sha256
 JOIN = 1
 LEAVE = 2
 REPLACE = 3
+REJOIN = 4
+MAX_REJOINS = 16
 # Stands in the place of the number of signatures if the registry approved the change.
 BY_PROPOSAL = 255
 PROPOSING_OPERATIONS = (13, 20)
@@ -57,14 +59,17 @@ class Epoch:
 @dataclass(frozen=True)
 class Change:
     kind: int
-    left: Member | None
-    joined: Member | None
-    proposal: bytes | None
+    left: Member | None = None
+    joined: Member | None = None
+    proposal: bytes | None = None
+    rejoined: Member | None = None
+    is_disaster: bool = False
 
     def certified(self) -> bytes:
         """The change as consensus knows it."""
-        left = unsigned(self.left.id, 2) if self.left else b""
-        return bytes([self.kind]) + left + (self.joined.vote_key if self.joined else b"")
+        old = self.left or self.rejoined
+        fresh = self.joined or self.rejoined
+        return bytes([self.kind]) + (unsigned(old.id, 2) if old else b"") + (fresh.vote_key if fresh else b"")
 
 
 def follow_step(step: Reader, epoch: Epoch, used: set[str | bytes]) -> tuple[Change, Epoch]:
@@ -79,6 +84,8 @@ def follow_step(step: Reader, epoch: Epoch, used: set[str | bytes]) -> tuple[Cha
     step.end()
 
     members = tuple(member for member in (*epoch.members, change.joined) if member and member is not change.left)
+    if rejoined := change.rejoined:
+        members = tuple(rejoined if member.id == rejoined.id else member for member in members)
     check_council_size(len(members))
 
     demand(link.take(len(change.certified())) == change.certified(), "the council certified another change")
@@ -98,9 +105,11 @@ def follow_step(step: Reader, epoch: Epoch, used: set[str | bytes]) -> tuple[Cha
 def _read_change(change: Reader, epoch: Epoch, used: set[str | bytes]) -> Change:
     demand(change.number(8) == epoch.number, "a change is of another epoch")
     kind = change.number(1)
+    if kind == REJOIN:
+        return _read_rejoin(change, epoch, used)
     demand(kind in (JOIN, LEAVE, REPLACE), "a change is of a kind that this version doesn't know")
     left = None if kind == JOIN else epoch.member_with(change.number(2))
-    joined = None if kind == LEAVE else _read_newcomer(change, epoch, used)
+    joined = None if kind == LEAVE else _read_newcomer(change, epoch, used, left)
 
     message = epoch.labelled("council-change", change.since(0))
     count = change.number(1)
@@ -111,12 +120,36 @@ def _read_change(change: Reader, epoch: Epoch, used: set[str | bytes]) -> Change
     return Change(kind, left, joined, proposal)
 
 
-def _read_newcomer(change: Reader, epoch: Epoch, used: set[str | bytes]) -> Member:
+def _read_rejoin(change: Reader, epoch: Epoch, used: set[str | bytes]) -> Change:
+    """Reads a member's own request for a new voting key."""
+    member = epoch.member_with(change.number(2))
+    name = change.text()
+    keys = tuple(change.take(32) for _ in range(4))
+    _nonce = change.take(32)
+    disaster = change.number(1)
+    link, vote, log, cosign = keys
+
+    is_same_seat = name == member.name and (link, member.vote_key, log, cosign) == member.keys
+    demand(is_same_seat and disaster <= 1, "a rejoin changes more than a voting key")
+    demand(len(epoch.members) > 1 and member.rejoins < MAX_REJOINS, f"{name} can't rejoin")
+    demand(is_key(vote) and vote not in used, "a rejoin needs a new voting key")
+    used.add(vote)
+
+    message = epoch.labelled("council-rejoin", change.since(0))
+    for key in (link, vote):
+        demand(holds(change.take(64), message, key), f"{name} has not signed its rejoin")
+    change.end()
+    return Change(REJOIN, rejoined=replace(member, keys=keys, rejoins=member.rejoins + 1), is_disaster=disaster == 1)
+
+
+def _read_newcomer(change: Reader, epoch: Epoch, used: set[str | bytes], left: Member | None) -> Member:
     start = change.position
     name = change.text()
     keys = tuple(change.take(32) for _ in range(4))
     _peer_address = change.text()
     member = Member(epoch.next_id, name, keys, change.text())
+    if left and left.name == name:
+        used.remove(name)
     member.reserve(used)
 
     message = epoch.labelled("council-join", unsigned(epoch.number, 8), change.since(start))
