@@ -11,6 +11,7 @@ mod codec;
 mod compat;
 mod configuration;
 mod councils;
+mod data_tiles;
 mod entries;
 mod exchange;
 mod files;
@@ -104,6 +105,7 @@ pub const TARGETS: &[Target] = &[
     Target { name: "folder_manifest", body: files::manifest, seeds: files::manifest_seeds, memory: DECODER },
     Target { name: "checksums", body: files::checksums, seeds: files::checksums_seeds, memory: DECODER },
     Target { name: "pack", body: files::pack, seeds: files::pack_seeds, memory: ARCHIVE },
+    Target { name: "data_tile", body: data_tiles::tile, seeds: data_tiles::seeds, memory: DECODER },
     Target { name: "note", body: notes::note, seeds: notes::note_seeds, memory: DECODER },
     Target {
         name: "signature_lines",

@@ -191,3 +191,44 @@ fn a_fork_can_not_be_overlooked() {
     assert!(status.success().stdout.contains("ALARM"), "{status:?}");
     assert_wrong(&doctor(&dir), "evidence", "1 files");
 }
+
+#[test]
+fn what_keeps_a_node_from_starting_is_wrong_for_the_doctor() {
+    let alone = Alone::init();
+    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
+    let owner = taken.local_addr().unwrap().to_string();
+    let unused = Ports::reserve();
+    let proxy = format!("socks5://localhost:{}", unused.base());
+
+    for (check, variable, flags) in [
+        ("owner port", Some(("JURAT_OWNER_LISTEN", owner.as_str())), &[][..]),
+        ("configuration", Some(("JURAT_LOG_LEVEL", "jurat=loud")), &[]),
+        ("proxy", None, &["--proxy", &proxy]),
+    ] {
+        let [run, doctor] = ["run", "doctor"].map(|name| {
+            let mut command = jurat_tests::command();
+            command.args([name, path(&alone.dir()), "--json"]).args(flags).envs(variable);
+            jurat_tests::finish(command)
+        });
+        assert!(run.code > Some(1) && !run.stderr.contains("Usage"), "{run:?}");
+        assert!(
+            doctor.json_lines().iter().any(|line| line["check"] == check && line["verdict"] == "wrong"),
+            "{doctor:?}"
+        );
+    }
+}
+
+#[test]
+fn the_reason_of_a_stop_is_named_until_the_node_runs_again() {
+    let council = Council::found();
+    let dir = &council.members()[0].dir;
+    (1..4).for_each(|member| council.run(member));
+    council.run_with(0, |command| Calendar { ahead: 600 }.give(command));
+    assert_eq!(council.wait_for_end(0).code(), Some(3));
+    assert_wrong(&doctor(dir), "last stop", "clock");
+
+    council.run(0);
+    council.until_connected();
+    assert!(council.stop(0).success());
+    doctor(dir).success();
+}

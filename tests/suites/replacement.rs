@@ -3,6 +3,11 @@
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
+#[path = "replacement/anchors.rs"]
+mod anchors;
+#[path = "replacement/new_keys.rs"]
+mod new_keys;
+
 use std::{
     env, fs,
     path::{Path, PathBuf},
@@ -290,6 +295,7 @@ fn a_newcomer_counts_once_it_has_caught_up() {
     let waits = submit("1");
     assert_eq!(waits.code, Some(3), "{waits:?}");
     assert!(waits.stderr.contains("start it with 'jurat run'"), "{waits:?}");
+    assert!(waits.stderr.contains("no newcomer answers"), "{waits:?}");
     until_true("another member to know the newcomer", || {
         scene.council.status(1).unwrap()["learner"]["name"] == "paper"
     });
@@ -336,7 +342,7 @@ fn mistakes_are_told_and_change_nothing() {
     };
     told("leave --member node-4 --council NODE -o DIR.change", 1, "with 'jurat council replace'");
     told(&replace("3", "press"), 2, "the members are node-1, node-2, node-3, node-4");
-    told(&replace("node-4", "node-4"), 1, "choose another for the newcomer");
+    told(&replace("node-4", "node-3"), 1, "choose another for the newcomer");
     told(&replace("node-4", "none"), 1, "choose another");
     assert!(!other.exists());
 

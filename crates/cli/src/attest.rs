@@ -237,6 +237,14 @@ pub(super) fn check_log(client: &Client, policy: &Policy) -> Result<(), Failure>
         {
             Ok(())
         }
+        Err(error @ (EndorsementError::NoQuorum { .. } | EndorsementError::NoLogSignature(_))) => {
+            let fits = runtime.block_on(crate::council::begins_next_epoch(client, policy, &note));
+            if fits {
+                Ok(())
+            } else {
+                Err(wrong(&format!("{error}; {}", crate::council::OTHER_EPOCH_ADVICE)))
+            }
+        }
         verdict => verdict.map(|_| ()).map_err(|error| wrong(&error)),
     }
 }

@@ -14,11 +14,7 @@ pub(super) fn for_log(
     policy: Option<&Policy>,
     timeout: Duration,
 ) -> Result<Client, Failure> {
-    // A policy of several logs doesn't say which one is meant.
-    let policy =
-        policy.filter(|policy| policy.origins().all(|origin| Some(origin) == policy.origins().next()));
-    let logs = policy.into_iter().flat_map(Policy::logs);
-    let mut spares = logs.filter_map(|log| str::from_utf8(log.url.as_ref()?.as_bytes()).ok());
+    let mut spares = policy.into_iter().flat_map(nodes_in);
 
     let unknown = || Failure::Usage("the policy does not name the nodes of one log: give --node".into());
     let mut client = Client::new(named.or_else(|| spares.next()).ok_or_else(unknown)?, timeout)?;
@@ -26,6 +22,13 @@ pub(super) fn for_log(
         client.add_spare(spare);
     }
     Ok(client)
+}
+
+/// Returns the URLs of a log's nodes. A policy of several logs has none, since it doesn't say which log is meant.
+pub(super) fn nodes_in(policy: &Policy) -> impl Iterator<Item = &str> {
+    let has_one_log = policy.origins().all(|origin| Some(origin) == policy.origins().next());
+    let logs = policy.logs().iter().filter(move |_| has_one_log);
+    logs.filter_map(|log| str::from_utf8(log.url.as_ref()?.as_bytes()).ok())
 }
 
 /// Creates a client of the node that is to read a message. No other node can stand in for it.

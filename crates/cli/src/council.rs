@@ -2,6 +2,7 @@
 
 mod accept;
 mod agreement;
+mod anchor;
 mod change_file;
 mod former_data;
 mod found;
@@ -20,10 +21,12 @@ mod source;
 mod spoken_id;
 mod submit;
 mod typed_places;
+mod wait;
 mod work;
 
 use clap::Subcommand;
 
+pub(super) use anchor::{OTHER_EPOCH_ADVICE, begins_next_epoch, first_conflict};
 pub(super) use change_file::read_request;
 pub(super) use new::{Founded, FoundedMember, found_alone, found_at, ports};
 pub(super) use source::{fetch as fetch_history, read_history, read_pinned_history};

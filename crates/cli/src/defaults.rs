@@ -27,7 +27,7 @@ const NEED_POLICY: &[&str] = &["verify", "log export", "log import", "registry r
 #[serde(deny_unknown_fields, default)]
 pub(super) struct Defaults {
     node: Option<String>,
-    policy: Option<PathBuf>,
+    pub(super) policy: Option<PathBuf>,
     /// The key that signs attestations.
     attestor_key: Option<PathBuf>,
     federation: Option<String>,

@@ -2,15 +2,16 @@
 
 mod checks;
 mod damage;
+mod reports;
 #[cfg_attr(not(unix), path = "doctor/other_system.rs")]
 mod system;
 
 pub(crate) use damage::{IF_IT_HAS_RUN, hidden_damage};
 pub(crate) use system::{denied_access, is_write_denied, other_owner};
 
-use std::path::PathBuf;
+use std::{ffi::OsStr, net::SocketAddr, path::PathBuf};
 
-use clap::Args;
+use clap::{Args, FromArgMatches as _};
 use jurat_server::Config;
 use serde::Serialize;
 
@@ -24,6 +25,9 @@ use super::{Failure, output::Output, passphrase::PassphraseArguments};
 pub(super) struct Arguments {
     /// The node's directory, with its node.toml
     dir: PathBuf,
+    /// The SOCKS5 proxy that 'jurat run' is given; no member is then reached without it
+    #[arg(long = "proxy", value_name = "ADDRESS", value_parser = crate::network::node_proxy)]
+    outgoing_proxy: Option<SocketAddr>,
     #[command(flatten)]
     passphrase: PassphraseArguments,
 }
@@ -76,8 +80,28 @@ impl Finding {
     }
 }
 
+/// Returns the configuration with which `jurat run` would start in this environment.
+fn config(arguments: &Arguments) -> Result<Config, Failure> {
+    let command =
+        crate::without_empty_variables(crate::run::Arguments::augment_args(clap::Command::new("run")));
+    let run = command
+        .try_get_matches_from([OsStr::new("run"), OsStr::new("--"), arguments.dir.as_os_str()])
+        .and_then(|matches| crate::run::Arguments::from_arg_matches(&matches))
+        .map_err(|error| {
+            let reason = error.to_string();
+            Failure::False(format!(
+                "a variable keeps the node from starting: {}",
+                reason.lines().next().unwrap_or_default()
+            ))
+        })?;
+
+    let mut config = run.config()?;
+    config.outgoing.proxy = arguments.outgoing_proxy.or(config.outgoing.proxy);
+    Ok(config)
+}
+
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    let config = config(arguments)?;
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     let passphrase = passphrase.as_ref().map(|passphrase| passphrase.as_slice());
     let mut wrong = 0;

@@ -1,7 +1,10 @@
 //! `jurat evidence`
 
 mod fork;
+mod history;
 mod member;
+mod signers;
+mod subjects;
 
 use std::{
     ffi::OsString,
@@ -10,18 +13,23 @@ use std::{
 
 use clap::{Args, Subcommand};
 use jurat_log::{Checkpoint, ForkEvidence, MAX_FORK_EVIDENCE_BYTES, Note};
+use jurat_member::{CouncilHistory, MAX_HISTORY_BYTES};
 use jurat_pbft::Evidence;
 use jurat_trust::Act;
+use serde::Serialize;
 
 use super::{
     Failure,
-    council::{TypedNetwork, read_pinned_history},
+    council::TypedNetwork,
     files, names,
     operation::{AskArguments, By, ask},
     output::Output,
+    verify::Trust,
 };
 use fork::Fork;
+use history::Conflict;
 use member::Lie;
+use subjects::FalseMap;
 
 /// Check proof that a log forked, or that a council member contradicted itself
 #[derive(Debug, Subcommand)]
@@ -36,20 +44,24 @@ pub(super) enum Command {
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat evidence verify fork.evidence --policy council.policy\n\
     Example: jurat evidence verify epoch-0-view-0-sequence-7-prepare.evidence --council council.json\n\
-    Exit code 0 if the log has forked or the member has contradicted itself, 1 if this does not prove it.")]
+    It reads forks, contradicting votes, false subject maps and conflicting histories of a council.\n\
+    Exit code 0 if the file proves such a fault, 1 if it does not.")]
 pub(super) struct VerifyArguments {
     /// The evidence
     file: PathBuf,
-    /// For a fork: the policy of the log
+    /// For a fork or a subject map: the policy of the log
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// Against a member: the history of its council, council.json as a node serves it at
+    /// For any kind: the history of the council, council.json as a node serves it at
     /// /api/v1/council or genesis.json; a node's directory or URL will do
     #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "policy")]
-    council: Option<OsString>,
+    council: Option<PathBuf>,
     /// Refuse a history of any network but this one: its id, or its words in quotes
     #[arg(long, value_name = "ID", requires = "council", conflicts_with = "policy", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
+    /// For a subject map: any copy of the log, all of whose entries are read
+    #[arg(long, value_name = "URL|DIR")]
+    log: Option<OsString>,
 }
 
 /// Show the content of evidence, without checking signatures
@@ -91,12 +103,25 @@ pub(super) struct SubmitArguments {
     ask: AskArguments,
 }
 
-/// Evidence of either kind, not verified.
+/// Evidence of any kind, not verified.
 enum Read {
     /// A log has forked.
     Fork(ForkEvidence),
     /// A member has contradicted itself.
     Lie(Evidence),
+    /// A checkpoint may have a false subject map.
+    Subjects(Note),
+    /// A council's history may conflict with another.
+    History(Box<CouncilHistory>),
+}
+
+/// The content of evidence, for people and for programs.
+trait Description: Serialize + Sized {
+    fn describe(&self) -> String;
+
+    fn print(&self, output: Output) {
+        output.result(self, || self.describe());
+    }
 }
 
 pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
@@ -118,30 +143,48 @@ fn submit(arguments: &SubmitArguments, output: Output) -> Result<(), Failure> {
             "this is evidence of a fork: the registry takes evidence against members of its own council"
                 .into(),
         )),
+        Read::Subjects(_) | Read::History(_) => {
+            Err(Failure::Usage("the registry takes only a member's contradicting votes".into()))
+        }
     }
 }
 
 fn verify(arguments: &VerifyArguments, output: Output) -> Result<(), Failure> {
     let file = &arguments.file;
-    match (read(file)?, &arguments.policy, &arguments.council) {
-        (Read::Fork(evidence), Some(policy), _) => {
-            let policy = files::read_policy(policy)?;
-            let signers = evidence.verify(&policy).map_err(|error| proves(file, "no fork", &error))?;
-            let fork = Fork::verified(file, &evidence, &signers, &policy);
-            output.result(&fork, || fork.describe());
+    let evidence = read(file)?;
+    let trust = Trust::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
+    let usage = |advice: &str| Failure::Usage(advice.into());
+
+    match (evidence, trust) {
+        (Read::Fork(evidence), Some(trust)) => signers::verify_fork(file, &evidence, &trust)?.print(output),
+        (Read::Lie(evidence), Some(Trust::Council(history))) => {
+            let lie = Lie::verified(file, &evidence, &history);
+            lie.map_err(|error| proves(file, "nothing under this council", &error))?.print(output);
         }
-        (Read::Lie(evidence), _, Some(council)) => {
-            let history = read_pinned_history(council, arguments.network)?;
-            let lie = Lie::verified(file, &evidence, &history)
-                .map_err(|error| proves(file, "nothing under this council", &error))?;
-            output.result(&lie, || lie.describe());
+        (Read::History(theirs), Some(Trust::Council(ours))) => {
+            Conflict::verified(file, &theirs, &ours)?.print(output)
         }
-        (Read::Fork(_), ..) => {
-            return Err(Failure::Usage(
-                "this is evidence of a fork: give the policy of the log, --policy FILE".into(),
+        (Read::Subjects(note), Some(trust)) => {
+            let claimed = FalseMap::claimed(file, &note)?;
+            let signers = signers::of_checkpoint(file, &note, &trust)?;
+            let log = arguments.log.as_ref().ok_or_else(|| {
+                proves(
+                    file,
+                    "nothing by itself",
+                    &"to check its subject map, name a copy of the log with --log",
+                )
+            })?;
+            claimed.compare(log, signers, output)?.print(output);
+        }
+        (Read::Fork(_) | Read::Subjects(_), None) => {
+            return Err(usage(
+                "this is evidence against a log: give --policy FILE, or --council COUNCIL.json",
             ));
         }
-        (Read::Lie(evidence), ..) => {
+        (Read::History(_), _) => {
+            return Err(usage("this is a council's history: give your own with --council"));
+        }
+        (Read::Lie(evidence), _) => {
             return Err(Failure::Usage(format!(
                 "this is evidence against a member: give the history of its council, --council COUNCIL.json, \
                  from /api/v1/council of a node of network {}",
@@ -152,26 +195,35 @@ fn verify(arguments: &VerifyArguments, output: Output) -> Result<(), Failure> {
     Ok(())
 }
 
-fn show(arguments: &ShowArguments, output: Output) -> Result<(), Failure> {
-    match read(&arguments.file)? {
-        Read::Fork(evidence) => {
-            let fork = Fork::claimed(&arguments.file, &evidence);
-            output.result(&fork, || fork.describe());
-        }
-        Read::Lie(evidence) => {
-            let lie = Lie::claimed(&arguments.file, &evidence);
-            output.result(&lie, || lie.describe());
-        }
+fn show(ShowArguments { file }: &ShowArguments, output: Output) -> Result<(), Failure> {
+    match read(file)? {
+        Read::Fork(evidence) => Fork::claimed(file, &evidence).print(output),
+        Read::Lie(evidence) => Lie::claimed(file, &evidence).print(output),
+        Read::Subjects(note) => FalseMap::claimed(file, &note)?.print(output),
+        Read::History(history) => Conflict::claimed(file, &history).print(output),
     }
     Ok(())
 }
 
 fn read(file: &Path) -> Result<Read, Failure> {
-    let bytes = files::read_bounded(file, MAX_FORK_EVIDENCE_BYTES, "evidence")?;
+    let bytes = files::read_bounded(file, MAX_FORK_EVIDENCE_BYTES.max(MAX_HISTORY_BYTES), "evidence")?;
     if Evidence::is_labelled(&bytes) {
         return Evidence::decode(&bytes).map(Read::Lie).map_err(|error| proves(file, "nothing", &error));
     }
-    let bytes = files::restore_signed(bytes, |bytes| ForkEvidence::parse(bytes).is_ok());
+    let text = jurat_log::restore_text(&bytes);
+    if text.starts_with(b"{") {
+        let history = CouncilHistory::from_json(&text).map_err(|error| proves(file, "nothing", &error))?;
+        return Ok(Read::History(Box::new(history)));
+    }
+
+    let checkpoint =
+        |bytes: &[u8]| Note::parse(bytes).ok().filter(|note| Checkpoint::parse(note.text()).is_ok());
+    let bytes = files::restore_signed(bytes, |bytes| {
+        ForkEvidence::parse(bytes).is_ok() || checkpoint(bytes).is_some()
+    });
+    if let Some(note) = checkpoint(&bytes) {
+        return Ok(Read::Subjects(note));
+    }
     ForkEvidence::parse(&bytes).map(Read::Fork).map_err(|error| proves(file, "no fork", &error))
 }
 

@@ -2,7 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::{checksums, files, manifest::Manifest, pack::Contents};
+use jurat_log::TileCoord;
+
+use crate::{checksums, files, log::Layout, manifest::Manifest, pack::Contents};
 
 /// Returns the paths in a folder's manifest that its patterns don't exclude.
 pub fn paths_in_manifest(bytes: &[u8]) -> Option<Vec<PathBuf>> {
@@ -26,4 +28,10 @@ pub fn paths_in_checksums(bytes: &[u8]) -> Option<Vec<PathBuf>> {
 /// Returns the paths of the files in a pack.
 pub fn paths_in_pack(archive: &Path) -> Option<Vec<PathBuf>> {
     Some(Contents::read(archive).ok()?.files.into_keys().map(PathBuf::from).collect())
+}
+
+/// Returns the leaves in a data tile of a Go checksum database, or else of Certificate Transparency.
+pub fn leaves_in_data_tile(is_go: bool, bundle: TileCoord, data: &[u8]) -> Vec<Vec<u8>> {
+    let layout = if is_go { Layout::Go } else { Layout::C2sp };
+    layout.leaves(bundle, data)
 }

@@ -5,6 +5,7 @@ mod checksums;
 mod client;
 mod collusion;
 mod completions;
+mod confirmation;
 mod council;
 mod defaults;
 mod demo;
@@ -250,6 +251,8 @@ fn read_arguments(defaults: &Defaults) -> Result<Arguments, clap::Error> {
     let typed = network::join_nodes(&command, typed);
     let matches = command.try_get_matches_from(typed)?;
     network::use_proxy(&matches)?;
+    network::use_known_nodes(&matches, defaults.policy.as_deref());
+    confirmation::use_flag(&matches);
     Arguments::from_arg_matches(&matches)
 }
 
@@ -287,7 +290,7 @@ fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
 #[must_use]
 pub fn command() -> clap::Command {
     let command = Arguments::command().version(jurat_server::version());
-    help::group(network::with_proxy_flag(command, ""))
+    help::group(network::with_proxy_flag(confirmation::with_flag(command, ""), ""))
 }
 
 #[cfg(test)]

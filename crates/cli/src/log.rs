@@ -15,6 +15,7 @@ mod tail;
 use clap::Subcommand;
 
 use super::{Failure, output::Output};
+pub(super) use layout::Layout;
 pub(super) use prove::prove_failure;
 pub(super) use source::{LogArguments, OpenedLog, read_checkpoint};
 

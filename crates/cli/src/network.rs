@@ -1,12 +1,21 @@
 //! The flags that all commands share for reaching other machines: `--proxy`, and `--node` more than once.
 
-use std::ffi::OsString;
+use std::{
+    collections::BTreeSet,
+    ffi::OsString,
+    io::{self, IsTerminal as _},
+    net::SocketAddr,
+    path::Path,
+    sync::{Mutex, PoisonError},
+};
 
 use clap::{Arg, ArgAction, ArgMatches, Command, error::ErrorKind};
-use jurat_client::internal::Proxy;
+use jurat_client::internal::{Proxy, Surroundings};
 
-/// Commands without `--proxy`. They make no requests, or also open links between members, which obey only
-/// `outgoing.proxy`. Every other command has the flag, so that a new one can't forget it.
+use crate::{client::nodes_in, council::read_history, files, output::Output};
+
+/// Commands without the common `--proxy`. They make no requests, or have a [`node_proxy`], which also carries
+/// links. Every other command has the flag, so that a new one can't forget it.
 const WITHOUT_PROXY: &[&str] = &[
     "completions",
     "demo",
@@ -26,6 +35,8 @@ const WITHOUT_PROXY: &[&str] = &[
 ];
 /// Commands that do a node's work, and so obey the node's variable.
 const LIKE_A_NODE: &[&str] = &["mirror serve", "mirror sync"];
+/// Words of the commands that are about one particular node, for which no other can stand in.
+const ABOUT_ONE_NODE: &[&str] = &["dm", "fsck", "gate", "mirror", "peer", "status"];
 
 /// Adds `--proxy` to a command, or to those below it. `path` has its words.
 pub(super) fn with_proxy_flag(command: Command, path: &str) -> Command {
@@ -59,6 +70,72 @@ pub(super) fn use_proxy(matches: &ArgMatches) -> Result<(), clap::Error> {
         proxy.parse::<Proxy>().map_err(wrong)?.use_for_process();
     }
     Ok(())
+}
+
+/// Parses the proxy of a node. Links between members need SOCKS5.
+pub(super) fn node_proxy(text: &str) -> Result<SocketAddr, &'static str> {
+    let address = text.strip_prefix("socks5://").or_else(|| text.strip_prefix("socks5h://")).unwrap_or(text);
+    let address = address.replacen("localhost:", "127.0.0.1:", 1).parse();
+    address
+        .map_err(|_| "a node takes a SOCKS5 proxy at IP:PORT; for its HTTP requests alone, set HTTPS_PROXY")
+}
+
+/// Lets the command's clients fail over among the nodes that it knows, and say what they wait for.
+pub(super) fn use_known_nodes(mut matches: &ArgMatches, default_policy: Option<&Path>) {
+    let mut words = Vec::new();
+    while let Some((word, below)) = matches.subcommand() {
+        words.push(word);
+        matches = below;
+    }
+    if words == ["run"] {
+        return;
+    }
+
+    let typed = |flag: &str| matches.try_get_raw(flag).ok()??.next().map(Path::new);
+    let may_fail_over = ["node", "log", "registry"].into_iter().any(|flag| typed(flag).is_some())
+        && !words.iter().any(|word| ABOUT_ONE_NODE.contains(word));
+    let nodes = if may_fail_over {
+        known_nodes(typed("policy").or(default_policy), typed("council"))
+    } else {
+        Vec::new()
+    };
+    let on_stand_in = |node: &str| tell_once(&format!("{node} answers in place of the node that you named"));
+    Surroundings { nodes, on_wait: tell_wait, on_stand_in }.use_for_process();
+}
+
+/// Returns the URLs in a policy and in a history. The command itself reports a file that can't be read.
+fn known_nodes(policy: Option<&Path>, council: Option<&Path>) -> Vec<String> {
+    // A pipe can be read only once.
+    let policy = policy.filter(|path| path.is_file()).and_then(|path| files::read_policy(path).ok());
+    let history = council.filter(|path| path.is_file()).and_then(|path| read_history(path).ok());
+
+    // A history has no URLs of founders.
+    let url_of = |founder: &jurat_member::Member| {
+        policy
+            .as_ref()?
+            .logs()
+            .iter()
+            .find(|log| log.vkey == founder.log)?
+            .url
+            .as_ref()
+            .map(ToString::to_string)
+    };
+    let present = history.and_then(|history| history.policy_with(history.epoch(), url_of).ok()?);
+    present.or(policy).iter().flat_map(nodes_in).map(Into::into).collect()
+}
+
+/// Tells a person at a terminal what the command waits for.
+pub(crate) fn tell_wait(awaited: &str) {
+    if io::stderr().is_terminal() {
+        tell_once(&format!("waiting for {awaited}"));
+    }
+}
+
+fn tell_once(message: &str) {
+    static TOLD: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    if TOLD.lock().unwrap_or_else(PoisonError::into_inner).insert(message.into()) {
+        Output::new(false).complain(message);
+    }
 }
 
 /// Turns `--node A --node B` into `--node A,B`, which a client understands, unless the command asks each node itself.

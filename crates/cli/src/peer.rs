@@ -56,7 +56,7 @@ struct LogArguments {
 pub(super) struct AddArguments {
     #[command(flatten)]
     log: LogArguments,
-    /// Its URL
+    /// Its URL, with USER:PASSWORD@ if it needs that
     #[arg(value_name = "URL")]
     address: String,
     /// Its use: the log is read there, or a follower passes submissions on to it. Without a
@@ -203,6 +203,7 @@ fn chosen(arguments: &LogArguments) -> Result<(MirrorDir, MirroredLog), Failure>
 }
 
 fn parsed(text: &str) -> Result<Address, Failure> {
+    let text = without_passwords(text);
     text.parse().map_err(|error| Failure::Usage(format!("{text:?}: {error}")))
 }
 
@@ -220,13 +221,16 @@ fn failed(error: PeersError) -> Failure {
 
 fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
     let (dir, log) = chosen(&arguments.log)?;
-    if without_passwords(&arguments.address) != arguments.address {
-        let advice = "a peer's address can't have a password: name such a source with 'jurat mirror add'";
+    let public = without_passwords(&arguments.address);
+    let has_password = public != arguments.address;
+    if has_password && arguments.bucket != Use::Sync {
+        let advice =
+            "only a source has a password: add it without --bucket first, then again without the password";
         return Err(Failure::Usage(advice.into()));
     }
     let address = match arguments.transport {
-        Some(way) => Address::over(way.into(), &arguments.address)
-            .map_err(|error| Failure::Usage(format!("{:?}: {error}", arguments.address)))?,
+        Some(way) => Address::over(way.into(), &public)
+            .map_err(|error| Failure::Usage(format!("{public:?}: {error}")))?,
         None => parsed(&arguments.address)?,
     };
     if !is_readable(&address) {
@@ -236,6 +240,11 @@ fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
     check_private_url(address.as_str()).map_err(Failure::Usage)?;
     let key = PeerKey { bucket: arguments.bucket.into(), address };
     let with = match key.bucket {
+        Bucket::Sync if has_password => {
+            jurat_server::Source::new(&arguments.address)
+                .map_err(|error| Failure::Usage(error.to_string()))?;
+            Some(replace_source(&log, &key.address, Some(&arguments.address))?)
+        }
         Bucket::Sync => Some(with_sources(&log, std::slice::from_ref(&key.address))?),
         _ => None,
     };
@@ -258,20 +267,30 @@ fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
 fn with_sources(log: &MirroredLog, more: &[Address]) -> Result<MirroredLog, Failure> {
     let mut sources = log.sources().to_vec();
     for address in more {
-        if !sources.iter().any(|source| source.parse::<Address>().as_ref() == Ok(address)) {
+        if !sources.iter().any(|source| Peers::address_of(source).as_ref() == Some(address)) {
             sources.push(address.to_string());
         }
     }
     log.clone().read_from(sources).map_err(|error| Failure::Usage(error.to_string()))
 }
 
+/// Removes the source at an address, whatever its password, and adds another one.
+fn replace_source(
+    log: &MirroredLog,
+    address: &Address,
+    new: Option<&String>,
+) -> Result<MirroredLog, Failure> {
+    let others = log.sources().iter().filter(|source| Peers::address_of(source).as_ref() != Some(address));
+    log.clone()
+        .read_from(others.chain(new).cloned().collect())
+        .map_err(|error| Failure::Usage(error.to_string()))
+}
+
 fn remove(arguments: &RemoveArguments, output: Output) -> Result<(), Failure> {
     let (dir, log) = chosen(&arguments.log)?;
     let key = PeerKey { bucket: arguments.bucket.into(), address: parsed(&arguments.address)? };
     if key.bucket == Bucket::Sync {
-        let is_other = |source: &&String| source.parse::<Address>().as_ref() != Ok(&key.address);
-        let sources = log.sources().iter().filter(is_other).cloned().collect();
-        let without = log.clone().read_from(sources).map_err(|error| Failure::Usage(error.to_string()))?;
+        let without = replace_source(&log, &key.address, None)?;
         dir.put_sources(&without).map_err(Failure::unreachable)?;
     }
     let peers = Peers { dir: &dir, log: &log };

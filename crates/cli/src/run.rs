@@ -117,7 +117,7 @@ pub(super) struct Arguments {
     #[arg(long, env = "JURAT_OWNER_LISTEN", value_name = "ADDRESS")]
     owner_listen: Option<SocketAddr>,
     /// A SOCKS5 proxy through which all connections to others go; without it the node does not start
-    #[arg(long, env = "JURAT_OUTGOING_PROXY", value_name = "ADDRESS")]
+    #[arg(long, visible_alias = "proxy", env = "JURAT_OUTGOING_PROXY", value_name = "ADDRESS", value_parser = crate::network::node_proxy)]
     outgoing_proxy: Option<SocketAddr>,
     /// Refuse all addresses but onion, Reticulum and loopback ones
     #[arg(long, env = "JURAT_OUTGOING_PRIVATE_ONLY")]
@@ -145,7 +145,7 @@ fn peer_address(text: &str) -> Result<PeerAddress, String> {
 
 impl Arguments {
     /// Returns the configuration in the file, with the changes by flags and the environment.
-    fn config(&self) -> Result<Config, Failure> {
+    pub(super) fn config(&self) -> Result<Config, Failure> {
         let mut config = Config::read(&self.dir).map_err(Failure::unreachable)?;
         set(&mut config.http.listen, self.http_listen.as_ref());
         set(&mut config.http.max_connections, self.http_max_connections.as_ref());
@@ -316,7 +316,7 @@ pub(super) fn start_logging(config: &LogConfig) -> Result<(), Failure> {
 }
 
 /// Parses a log level, or levels by the module that writes a line.
-fn log_filter(level: &str) -> Result<Targets, Failure> {
+pub(super) fn log_filter(level: &str) -> Result<Targets, Failure> {
     // The module `jurat::runtime` consists of three crates.
     let expand = |directive: &str| {
         let Some(rest) =

@@ -86,6 +86,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         files::check_place(out, "the receipt of this withdrawal", is_same)?;
     }
 
+    crate::confirmation::confirm(&format!("Entry {} will be withdrawn, publicly.", receipt.index()))?;
     let logged = crate::runtime()?.block_on(client.attest(&withdrawal))?;
     ReceiptChecker::new(None).check(&logged, &withdrawal).map_err(Failure::False)?;
     let withdrawn = Logged {

@@ -115,6 +115,14 @@ impl Client {
         Ok(Self { outgoing, nodes, timeout })
     }
 
+    /// Asks only the nodes that were named.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn alone(mut self) -> Self {
+        self.nodes.drop_stand_ins();
+        self
+    }
+
     /// Adds a node that is asked if the others fail, unless its URL is unusable or would go around their proxy.
     #[doc(hidden)]
     pub fn add_spare(&mut self, node: &str) {
@@ -228,7 +236,9 @@ impl Client {
                 }
             }
         };
-        self.nodes.ask(self.timeout, attempt).await
+        let awaited =
+            if question.path.contains("wait=receipt") { "the council's receipt" } else { "an answer" };
+        self.nodes.ask_for(awaited, self.timeout, attempt).await
     }
 
     async fn whole(

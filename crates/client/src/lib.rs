@@ -22,6 +22,7 @@ pub mod internal {
         proxy::Proxy,
         redirect::SendError,
         reticulum::{Line, check_private_url, http_url, is_private_url, is_url},
+        surroundings::{LONG_WAIT, Surroundings},
     };
     pub use jurat_link::internal::{check_private, keep_private};
 }

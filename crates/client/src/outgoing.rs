@@ -7,6 +7,7 @@ pub(crate) mod password;
 pub(crate) mod proxy;
 pub(crate) mod redirect;
 pub(crate) mod reticulum;
+pub(crate) mod surroundings;
 mod tls;
 
 use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};

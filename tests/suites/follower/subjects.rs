@@ -7,7 +7,7 @@ use jurat_crypto::{Digest, KeyName, KeyUse};
 use jurat_log::{
     Checkpoint, ConsistencyProof, Cosignature, Note, NoteText, Origin, Tree, TreeSize, UnixSeconds,
 };
-use jurat_tests::{Council, jurat, path, until};
+use jurat_tests::{Council, jurat, jurat_in, path, until};
 
 use super::{Follower, attest};
 
@@ -27,6 +27,25 @@ fn false_checkpoint(council: &Council, note: &str) -> Note {
         note.add(signed.to_line(name, key.verifying_key())).unwrap();
     }
     note
+}
+
+/// Checks that a false map convicts its signer, as does a false root, and that a true checkpoint convicts nobody.
+fn assert_is_evidence(council: &Council, lie: &Note) {
+    let run = |line: &str| jurat_in(council.dir(), line.replace("NODE", &council.url(0)).split(' '));
+    let text = lie.to_string();
+    let fork =
+        false_checkpoint(council, &text.replace(text.lines().nth(2).unwrap(), &BASE64.encode(&[1; 32])));
+    fs::write(council.dir().join("lie"), &text).unwrap();
+    fs::write(council.dir().join("forged"), text.replace("47DEQ", "48DEQ")).unwrap();
+    fs::write(council.dir().join("fork"), fork.to_string()).unwrap();
+    fs::write(council.dir().join("true"), council.http(0).get("/checkpoint").unwrap().body).unwrap();
+
+    let verify = |file: &str| run(&format!("evidence verify {file} -c NODE --log NODE --json"));
+    assert_eq!(verify("lie").success().json()["signers"][0], council.policy().logs()[0].vkey.to_string());
+    assert_eq!(["true", "forged", "fork"].map(|file| verify(file).code), [Some(1); 3]);
+    assert_eq!(run("evidence show lie --json").success().json()["verified"], false);
+    run("evidence make lie fork -o fork.evidence").success();
+    assert_eq!(verify("fork.evidence").success().json()["both"].as_array().unwrap().len(), 4);
 }
 
 /// Each member can sign as the log. A follower that cosigned what one alone has signed could never cosign the
@@ -98,6 +117,8 @@ fn a_false_subject_map_is_neither_cosigned_nor_shown() {
     assert_eq!(fs::read_to_string(&kept[0]).unwrap(), lie.to_string());
     let doctor = jurat(["doctor", path(&follower.path())]);
     assert!(doctor.code == Some(1) && doctor.stdout.contains(path(&kept[0])), "{doctor:?}");
+    assert!(doctor.stdout.contains("false subject maps"), "the alarm itself: {doctor:?}");
+    assert_is_evidence(&council, &lie);
 
     // The next true checkpoint is cosigned, and a false map at that size is not.
     attest(&council, 5..7);

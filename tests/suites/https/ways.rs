@@ -114,6 +114,16 @@ fn commands_get_past_busy_dead_and_moved_nodes() {
     council.kill(3);
     run(&council, &format!("attest file -k key -p POLICY --node {dead}")).success();
 
+    for line in ["find file", "log entry 0", "verify file", "pack file"] {
+        let finished = run(&council, &format!("{line} -p POLICY --node {dead}"));
+        assert!(finished.success().stderr.contains("answers in place"), "{finished:?}");
+    }
+    let by_default = format!("JURAT_POLICY={} JURAT_NODE={dead}", path(council.policy_path()));
+    for line in ["registry show", "log tail", "topic list"] {
+        run(&council, &format!("{by_default} {line}")).success();
+    }
+    assert_eq!(run(&council, &format!("{by_default} status")).code, Some(3));
+
     for line in ["attest file -k key", "find file", "log entry 0"] {
         let busy = Gateway::start(&["429 Busy", "", "502 Bad Gateway"], node);
         run(&council, &format!("{line} --node {dead} --node http://{}", busy.address)).success();
@@ -144,8 +154,18 @@ fn commands_get_past_busy_dead_and_moved_nodes() {
     );
     run(&council, &format!("mirror add mirror {dead} http://{LOGIN}@{node} -p POLICY")).success();
     run(&council, "mirror sync mirror --json").success();
-    run(&council, "peer list mirror").success();
-    assert!(run(&council, &format!("peer add mirror {dead}")).stderr.contains("jurat mirror add"));
+    assert_eq!(run(&council, "peer list mirror --json").success().json_lines().len(), 2);
+
+    let guarded = Gateway::start(&[], node);
+    for login in ["staff:wrong", LOGIN] {
+        run(&council, &format!("peer add mirror http://{login}@{}", guarded.address)).success();
+    }
+    for source in [dead, format!("http://{node}")] {
+        run(&council, &format!("peer remove mirror {source}")).success();
+    }
+    run(&council, "mirror sync mirror").success();
+    assert!(run(&council, "peer list mirror --json").success().json()["last_sync_ok"].is_string());
+    assert!(guarded.heads().iter().all(|head| head.contains(BASIC)));
 }
 
 #[test]

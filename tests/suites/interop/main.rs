@@ -9,6 +9,7 @@ mod reticulum;
 mod seaweed;
 mod simple_peer;
 mod small_disk;
+mod terminal;
 mod tor;
 
 use std::{

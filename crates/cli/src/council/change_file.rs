@@ -108,6 +108,9 @@ pub(super) fn describe(change: &CouncilChange, history: &CouncilHistory) -> Stri
     };
     let (joins, leaves) = (change.change().joins(), change.change().leaves().map(name));
     let what = match (joins, &leaves) {
+        (Some(newcomer), Some(leaves)) if newcomer.name.as_str() == leaves => {
+            format!("{leaves} gets NEW KEYS in {log}")
+        }
         (Some(newcomer), Some(leaves)) => format!("{} takes the place of {leaves} in {log}", newcomer.name),
         (Some(newcomer), None) => format!("{} joins {log}", newcomer.name),
         (None, leaves) => format!("{} leaves {log}", leaves.as_deref().unwrap_or("nobody")),
@@ -119,6 +122,23 @@ pub(super) fn describe(change: &CouncilChange, history: &CouncilHistory) -> Stri
     let members =
         (council.size() + usize::from(joins.is_some())).saturating_sub(usize::from(leaves.is_some()));
     format!("{what}, when epoch {epoch} ends\n{who}  the council then has {members} members")
+}
+
+/// Warns of a step that an earlier release refuses, along with the whole history.
+pub(super) fn warn_of_older_readers(change: &CouncilChange, history: &CouncilHistory, output: Output) {
+    let joins = change.change().joins().is_some();
+    let (step, release) = if change.kept_name(history).is_some() {
+        ("a member keeps its name with new keys", "4c134ca")
+    } else if joins && change.change().leaves().is_some() {
+        ("a member is replaced", "8fca680")
+    } else if joins && change.proposal().is_some() {
+        ("a member joins by a proposal", "8fca680")
+    } else {
+        return;
+    };
+    output.complain(&format!(
+        "warning: programs up to release {release} can't read a history in which {step}: have readers and mirrors upgrade first"
+    ));
 }
 
 fn keys(newcomer: &Newcomer, history: &CouncilHistory) -> String {

@@ -10,7 +10,6 @@ use clap::Args;
 use jurat_client::url::check_peer;
 use jurat_crypto::Seed;
 use jurat_member::{CouncilChange, CouncilHistory, MemberName, MembershipChange, Newcomer};
-use jurat_pbft::ReplicaId;
 use jurat_server::Config;
 use serde::Serialize;
 
@@ -38,7 +37,7 @@ pub(crate) struct Arguments {
 pub(super) struct NewcomerArguments {
     /// The directory to make; the request is NAME.change in it
     dir: PathBuf,
-    /// The newcomer's name, which no member has or had
+    /// The newcomer's name, which no member has or had, or that of the member that it replaces
     #[arg(long)]
     name: String,
     /// The council: a node's URL, a member's directory, council.json or genesis.json
@@ -50,8 +49,8 @@ pub(super) struct NewcomerArguments {
     /// Where readers reach it; a URL if it has https [default: a free port of this machine]
     #[arg(long, value_name = "HOST:PORT|URL")]
     http: Option<String>,
-    /// Where a founder is reached, NAME=HOST:PORT; may be given several times. The members call the newcomer,
-    /// so only 'jurat doctor' needs it
+    /// Where a founder is reached, NAME=HOST:PORT; may be given several times. A newcomer that takes no calls,
+    /// as behind NAT, needs all of them
     #[arg(long, value_delimiter = ',', value_name = "NAME=HOST:PORT")]
     peer_address: Vec<String>,
     #[command(flatten)]
@@ -89,7 +88,7 @@ pub(super) fn request(
     let name = MemberName::new(arguments.name.clone()).map_err(|error| usage(&error))?;
     let history = read_history(&arguments.council)?;
     let leaves = replaces.map(|name| leave::member(name, &history)).transpose()?;
-    let addresses = addresses(arguments, &history, leaves)?;
+    let addresses = addresses(arguments, &history)?;
     let again = arguments.dir.join("node.toml").exists();
     let (free_http, free_peer) = new::ports(1, None)?[0];
     let peer = arguments.peer.clone().unwrap_or_else(|| free_peer.to_string());
@@ -134,6 +133,7 @@ pub(super) fn request(
     files::write_whole(&arguments.dir.join("council.json"), history.to_json().as_bytes())?;
     let path = arguments.dir.join(format!("{name}.change"));
     change_file::write_request(&path, &history, &change, output)?;
+    change_file::warn_of_older_readers(&change, &history, output);
     let requested = Requested {
         dir: arguments.dir.clone(),
         change: path.clone(),
@@ -146,7 +146,7 @@ pub(super) fn request(
     output.result(&requested, || {
         format!(
             "{}\nrequest: {path}\n{} members have to sign it, each with: jurat council sign {path} DIR\n\
-             start the node with: jurat run {}",
+             start the node before the request is submitted: jurat run {}",
             change_file::describe(&change, &history),
             history.council().quorum(),
             names::shown(&arguments.dir),
@@ -161,7 +161,6 @@ pub(super) fn request(
 fn addresses<'a>(
     arguments: &NewcomerArguments,
     history: &'a CouncilHistory,
-    leaves: Option<ReplicaId>,
 ) -> Result<BTreeMap<&'a str, String>, Failure> {
     let mut known: BTreeMap<String, String> = BTreeMap::new();
     if Path::new(&arguments.council).join("node.toml").exists() {
@@ -178,8 +177,8 @@ fn addresses<'a>(
         check_peer(address).map_err(|error| Failure::Usage(format!("--peer-address {name}: {error}")))?;
         known.insert(name.into(), address.into());
     }
-    let stays = history.members_of(history.epoch()).filter(|seat| Some(seat.id) != leaves);
-    let founders = stays.filter(|seat| seat.peer.is_none()).map(|seat| seat.member.name.as_str());
+    let members = history.members_of(history.epoch());
+    let founders = members.filter(|seat| seat.peer.is_none()).map(|seat| seat.member.name.as_str());
     Ok(founders.filter_map(|name| Some((name, known.remove(name)?))).collect())
 }
 

@@ -72,7 +72,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 /// Returns the id of a current member.
 pub(super) fn member(name: &str, history: &CouncilHistory) -> Result<ReplicaId, Failure> {
     let (epoch, members) = (history.epoch(), || history.members_of(history.epoch()));
-    let seat = history.seats().find(|seat| seat.member.name.as_str() == name);
+    let seat = history.seats().filter(|seat| seat.member.name.as_str() == name).last();
     let left = match seat {
         Some(Seat { id, left: None, .. }) => return Ok(*id),
         Some(Seat { left: Some(left), .. }) => format!("{name} has left already, when epoch {left} began"),

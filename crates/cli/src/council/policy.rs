@@ -45,12 +45,18 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     // The founder's copy has the founders' URLs. Without it the policy verifies just as well.
     let first = Path::new(&arguments.source).join("policy");
     let first = first.exists().then(|| files::read_policy(&first)).transpose()?;
-    // The file may be that of another log.
+    // The file may be that of another log, or of a later epoch.
     let is_founder = |log: &jurat_log::PolicyLog| {
         history.genesis().members().iter().any(|founder| founder.log == log.vkey)
     };
     let policy = match first {
-        Some(first) if epoch == Epoch(0) && first.logs().iter().all(is_founder) => first,
+        Some(first)
+            if epoch == Epoch(0)
+                && first.logs().len() == history.genesis().members().len()
+                && first.logs().iter().all(is_founder) =>
+        {
+            first
+        }
         first => {
             let logs = first.as_ref().map_or(&[][..], Policy::logs);
             let url = |founder: &Member| {

@@ -10,7 +10,7 @@ use crate::{Failure, output::Output};
 #[command(
     after_help = "Example: jurat council replace node-5 --member node-2 --name node-5 --council http://10.0.0.1:8100 \\\n    \
     --peer 10.0.0.5:8101 --http 10.0.0.5:8100\n\
-    For a member whose machine, disk or key is lost. The council goes on without it meanwhile, and keeps its size."
+    The council goes on meanwhile, and keeps its size. To give a member new keys, repeat its name in --name."
 )]
 pub(crate) struct Arguments {
     /// The member that leaves, dead or alive

@@ -1,6 +1,6 @@
 //! `jurat council show`
 
-use std::ffi::OsString;
+use std::{ffi::OsString, path::PathBuf};
 
 use clap::Args;
 use jurat_member::CouncilHistory;
@@ -8,7 +8,8 @@ use jurat_trust::ProposalId;
 use serde::Serialize;
 
 use super::{
-    source::read_history,
+    TypedNetwork, anchor,
+    source::read_pinned_history,
     spoken_id::{in_lines, spoken},
 };
 use crate::{Failure, output::Output};
@@ -16,10 +17,18 @@ use crate::{Failure, output::Output};
 /// Show a council's members and epochs, verified from its genesis on
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council show http://127.0.0.1:8100\n\
-    The network's id stands for the genesis: compare it with the one that you know.")]
+    The network's id stands for the genesis: compare it with the one that you know.\n\n\
+    Example: jurat council show https://log.example --keep council.json\n\
+    brings your history up to date. The source needs no trust, since each step proves the next.")]
 pub(crate) struct Arguments {
-    /// council.json, a node's URL or a node's directory
+    /// council.json, or the URL or directory of a node or a published log
     source: OsString,
+    /// Refuse a history of any network but this one: its id, or its words in quotes
+    #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
+    network: Option<TypedNetwork>,
+    /// Keep the newest history in this file, and report a source that conflicts with it
+    #[arg(long, value_name = "COUNCIL.json")]
+    keep: Option<PathBuf>,
 }
 
 /// A council, as `--json` prints it.
@@ -62,7 +71,11 @@ struct ShownEpoch {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    print(&read_history(&arguments.source)?, output);
+    let mut history = read_pinned_history(&arguments.source, arguments.network)?;
+    if let Some(file) = &arguments.keep {
+        history = anchor::keep(file, history, output)?;
+    }
+    print(&history, output);
     Ok(())
 }
 
@@ -124,6 +137,7 @@ fn describe(shown: &Shown) -> String {
     }
     for epoch in &shown.epochs {
         let what = match (&epoch.joined, &epoch.left) {
+            (Some(name), Some(left)) if name == left => format!("{name} got new keys"),
             (Some(name), Some(left)) => format!("{name} took the place of {left}"),
             (Some(name), _) => format!("{name} joined"),
             (_, Some(name)) => format!("{name} left"),

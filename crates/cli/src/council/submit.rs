@@ -1,17 +1,22 @@
 //! `jurat council submit`
 
-use std::{
-    path::PathBuf,
-    time::{Duration, Instant},
-};
+use std::{path::PathBuf, time::Duration};
 
 use clap::Args;
 use data_encoding::BASE64;
 use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Newcomer};
+use jurat_trust::RulesVersion;
 use serde::Serialize;
 
-use super::{change_file, show, source};
-use crate::{Failure, client::Client, output::Output, registry::TypedProposal};
+use super::{change_file, show, source, wait::Wait};
+use crate::{
+    Failure,
+    client::Client,
+    confirmation::confirm,
+    output::Output,
+    registry::{self, TypedProposal},
+    status,
+};
 
 /// Submit a signed or approved change, and wait until the council has changed
 #[derive(Debug, Args)]
@@ -28,7 +33,7 @@ pub(crate) struct Arguments {
     /// A member's node, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL")]
     node: String,
-    /// How many seconds to wait for the new epoch
+    /// How many seconds to wait for the new epoch, while the newcomer makes no progress
     #[arg(long, default_value_t = 60, value_name = "SECONDS")]
     timeout: u64,
 }
@@ -38,6 +43,7 @@ struct Submission {
     change: String,
 }
 
+const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 const POLL: Duration = Duration::from_millis(200);
 /// Minimum time for each request, so that a short wait for the epoch still shows whether the change was taken.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -61,46 +67,97 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             }
         };
         if !is_executed(&change, &history)? {
-            // Only the node knows whether a proposal was approved for it.
-            change.follow(&history).map_err(|refusal| refused(&refusal, &change, &history))?;
-            let body = serde_json::to_vec(&Submission { change: BASE64.encode(&change.encode()) });
-            let body = body.map_err(Failure::unreachable)?;
-            let answer = client.post("/api/v1/council/changes", "application/json", body).await?;
-            if let Err(refusal) = answer.success() {
-                // A node also refuses this very change if it was executed since the history was fetched.
-                history = source::fetch(&client).await.unwrap_or(history);
-                if !is_executed(&change, &history)? {
-                    return Err(refusal.into());
-                }
-            }
-            let start = Instant::now();
-            while !is_executed(&change, &history)? {
-                if start.elapsed() >= timeout {
-                    return Err(Failure::Unreachable(not_executed(&change, arguments.timeout)));
-                }
-                tokio::time::sleep(POLL).await;
-                history = source::fetch(&client).await?;
-            }
+            review(&client, &change, &history, output).await?;
+            history = execute(&client, &change, history, timeout, output).await?;
         }
         show::print(&history, output);
-        if let Some(Newcomer { name, .. }) = change.change().joins() {
-            output
-                .say(&format!("{name} takes part once it runs and has caught up: 'jurat run DIR' starts it"));
-        }
+        advise(&client, &change, output).await;
         Ok(())
     })
 }
 
-/// Returns advice about a change that was accepted and is still waiting.
-fn not_executed(change: &CouncilChange, seconds: u64) -> String {
-    let advice = match change.change().joins() {
-        Some(Newcomer { name, .. }) => format!(
-            "too few members are up to go on without {name}: start it with 'jurat run', and it joins as soon as \
-             it has caught up"
-        ),
-        None => "see 'jurat status': enough members must be up to go on afterwards".into(),
-    };
-    format!("the change was taken and waits after {seconds} s; {advice}. Submitting it again is harmless")
+/// Refuses a change that can't be made, and lets the user take back one that can.
+async fn review(
+    client: &Client,
+    change: &CouncilChange,
+    history: &CouncilHistory,
+    output: Output,
+) -> Result<(), Failure> {
+    // Only the node knows whether a proposal was approved for it.
+    change.follow(history).map_err(|refusal| refused(&refusal, change, history))?;
+    let fourth = RulesVersion::FOURTH.number();
+    if change.kept_name(history).is_some()
+        && registry::rules_at(client).await.is_some_and(|rules| rules < fourth)
+    {
+        return Err(Failure::False(format!(
+            "a member keeps its name only from version {fourth} of the rules on: adopt them first ('jurat proposal \
+             create --adopt-rules {fourth}'), or choose another name"
+        )));
+    }
+
+    change_file::warn_of_older_readers(change, history, output);
+    if let Some(newcomer) = change.change().joins()
+        && !answers(newcomer).await
+    {
+        let Newcomer { name, http, .. } = newcomer;
+        output.complain(&format!(
+            "warning: no newcomer answers at {http}. If {name} doesn't run, it joins without the log, and counts as a \
+             fault until it has caught up"
+        ));
+    }
+    confirm(&change_file::describe(change, history))
+}
+
+async fn answers(newcomer: &Newcomer) -> bool {
+    let Ok(client) = Client::new(newcomer.http.as_str(), PROBE_TIMEOUT) else { return false };
+    status::fetch(&client.alone()).await.is_ok_and(|status| status.role == "newcomer")
+}
+
+/// Submits the change, and returns the first history that has it.
+async fn execute(
+    client: &Client,
+    change: &CouncilChange,
+    mut history: CouncilHistory,
+    timeout: Duration,
+    output: Output,
+) -> Result<CouncilHistory, Failure> {
+    let body = serde_json::to_vec(&Submission { change: BASE64.encode(&change.encode()) });
+    let answer = client
+        .post("/api/v1/council/changes", "application/json", body.map_err(Failure::unreachable)?)
+        .await?;
+    if let Err(refusal) = answer.success() {
+        // A node also refuses this very change if it was executed since the history was fetched.
+        history = source::fetch(client).await.unwrap_or(history);
+        if !is_executed(change, &history)? {
+            return Err(refusal.into());
+        }
+    }
+
+    let mut wait = Wait::begin(change, timeout);
+    while !is_executed(change, &history)? {
+        wait.observe(status::fetch(client).await.ok().as_ref(), output)?;
+        tokio::time::sleep(POLL).await;
+        history = source::fetch(client).await?;
+    }
+    Ok(history)
+}
+
+/// Prints the work that a change leaves to the operators.
+async fn advise(client: &Client, change: &CouncilChange, output: Output) {
+    if let Some(Newcomer { name, .. }) = change.change().joins()
+        && let Ok(status) = status::fetch(client).await
+        && !status
+            .members
+            .iter()
+            .chain(&status.learner)
+            .any(|member| member.connected && member.name == name.as_str())
+    {
+        output.say(&format!("{name} takes part once it runs and has caught up: 'jurat run DIR' starts it"));
+    }
+    output.say("note: give readers the new history or policy, and make your own pages again");
+    for (found, advice) in registry::upkeep(client).await {
+        output.say(&format!("note: {found}; {advice}"));
+    }
 }
 
 fn merged(paths: &[PathBuf], history: &CouncilHistory) -> Result<CouncilChange, Failure> {

@@ -44,6 +44,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     ids.sort_unstable();
     ids.dedup();
     let count = ids.len();
+    crate::confirmation::confirm(&format!("Messages to erase: {count}."))?;
     match ask(&arguments.dir, &OwnerRequest::Erase { ids })? {
         OwnerAnswer::Done => output.say(&format!("{count} erased")),
         _ => return Err(other_answer()),

@@ -18,7 +18,7 @@ use jurat_server::{
 };
 use jurat_store::DataDirError;
 
-use super::{Finding, IF_IT_HAS_RUN, hidden_damage};
+use super::{Finding, IF_IT_HAS_RUN, hidden_damage, reports};
 use crate::{Failure, client::Client, council::fetch_history, files, names, status};
 
 /// Time limit for an answer of the node itself.
@@ -34,6 +34,9 @@ pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Find
     if let Err(error) = Outgoing::new(&config.outgoing, PATIENCE) {
         findings.push(Finding::wrong("outgoing", error.to_string(), "correct [outgoing] in node.toml"));
     }
+    if let Err(failure) = crate::run::log_filter(&config.log.level) {
+        findings.push(Finding::wrong("configuration", failure.message(), "correct log.level in node.toml"));
+    }
     let (found, history) = data(config, passphrase, status.is_some());
     findings.extend(found);
     findings.push(clock(config));
@@ -44,18 +47,22 @@ pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Find
         Some(status) => {
             findings.extend(other_networks(status));
             findings.push(council(status));
-            findings.extend(registry(config)?);
+            findings.extend(ask_member(config)?);
         }
         None => {
             findings.push(port("HTTP port", config.http.listen, "http.listen"));
             let links = config.peer.iter();
             findings.extend(links.map(|links| port("link port", links.listen, "peer.listen")));
+            let owner =
+                config.owner.listen.filter(|owner| config.follow.is_none() && owner.ip().is_loopback());
+            findings.extend(owner.map(|owner| port("owner port", owner, "owner.listen")));
+            findings.extend(reports::stop(config));
         }
     }
     let history = running.as_ref().and_then(|(_, history)| history.as_ref()).or(history.as_deref());
     findings.extend(members(config, history, status));
     findings.extend(status.and_then(|status| status.publishing.as_ref()).map(publishing));
-    findings.extend(status.and_then(outside_witnesses));
+    findings.extend(status.into_iter().flat_map(reports::of_status));
     findings.extend(mirrors(config));
     findings.push(evidence(config));
     findings.extend(damaged_peers(config));
@@ -72,16 +79,16 @@ fn ask_node(config: &Config) -> Result<Option<(Status, Option<CouncilHistory>)>,
     })
 }
 
-fn registry(config: &Config) -> Result<Vec<Finding>, Failure> {
+/// Asks a running member whether it is ready, and what its registry needs.
+fn ask_member(config: &Config) -> Result<Vec<Finding>, Failure> {
     let client = Client::new(&format!("http://{}", config.http.listen), PATIENCE)?;
-    let upkeep = crate::runtime()?.block_on(crate::registry::upkeep(&client));
-    let writers = crate::runtime()?.block_on(crate::writers::fetch(&client));
-    let writers = writers.map(|policy| Finding::ok("writers", crate::writers::describe(policy)));
-    Ok(upkeep
-        .into_iter()
-        .map(|(found, advice)| Finding::warning("registry", found, advice))
-        .chain(writers)
-        .collect())
+    crate::runtime()?.block_on(async {
+        let upkeep = crate::registry::upkeep(&client).await;
+        let upkeep = upkeep.into_iter().map(|(found, advice)| Finding::warning("registry", found, advice));
+        let writers = crate::writers::fetch(&client).await;
+        let writers = writers.map(|policy| Finding::ok("writers", crate::writers::describe(policy)));
+        Ok(reports::readiness(&client).await.into_iter().chain(upkeep).chain(writers).collect())
+    })
 }
 
 fn configuration(config: &Config, passphrase: Option<&[u8]>) -> Finding {
@@ -276,8 +283,8 @@ fn council(status: &Status) -> Finding {
     if status.role == "newcomer" {
         return Finding::warning(
             "council",
-            format!("not a member yet; {connected} members have called this node"),
-            "once they have executed its request they call it at the address in there: is that right, and open to them?",
+            format!("not a member yet; linked to {connected} members"),
+            "links begin once its request is submitted; the members must reach its address, or it needs theirs in [peer.addresses]",
         );
     }
     if status.role == "former member" {
@@ -378,13 +385,6 @@ fn publishing(publishing: &PublishingStatus) -> Finding {
     }
 }
 
-/// Reports that the served checkpoint stands still for lack of cosignatures.
-fn outside_witnesses(status: &Status) -> Option<Finding> {
-    let alarm = status.alarms.iter().find(|alarm| alarm.contains("http.checkpoint_policy"))?;
-    let advice = "bring the witnesses back, or restart the node with a policy that can be satisfied";
-    Some(Finding::wrong("witnesses", alarm.clone(), advice))
-}
-
 /// Checks that each mirrored log can be read.
 fn mirrors(config: &Config) -> Vec<Finding> {
     let dir = jurat_store::MirrorDir::new(std::sync::Arc::new(jurat_store::StdFs), &config.mirrors);
@@ -427,7 +427,7 @@ fn false_subjects(config: &Config) -> Option<Finding> {
     Some(Finding::wrong(
         "evidence",
         format!("the followed log has signed a false subject map: {}", names::shown(&first)),
-        "don't rely on the log's proofs about files; send this checkpoint to all who do",
+        "don't rely on the log's proofs about files; send this checkpoint to all who do, for 'jurat evidence verify --log'",
     ))
 }
 

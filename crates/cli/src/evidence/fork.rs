@@ -68,8 +68,10 @@ impl Fork {
         fork.both = names(&signers.both, &both);
         fork
     }
+}
 
-    pub(super) fn describe(&self) -> String {
+impl super::Description for Fork {
+    fn describe(&self) -> String {
         let verdict = if self.verified { "has forked" } else { "has forked, it says; nothing was verified" };
         let mut text = format!("{}: {} {verdict}", names::shown(&self.file), self.origin);
         for side in &self.checkpoints {

@@ -121,8 +121,10 @@ impl Lie {
         });
         Ok(Self { verified: true, known, ..Self::claimed(file, evidence) })
     }
+}
 
-    pub(super) fn describe(&self) -> String {
+impl super::Description for Lie {
+    fn describe(&self) -> String {
         let Self { network, epoch, council, member, signed, sequence, .. } = self;
         let name = self.known.as_ref().map_or_else(|| format!("member {member}"), |known| known.name.clone());
         let verdict = if self.verified { "" } else { ", it says; nothing was verified" };

@@ -66,7 +66,12 @@ pub(super) fn propose(
                         arguments.wait
                     )));
                 }
-                OutcomeJson::Waits => sleep(POLL),
+                OutcomeJson::Waits => {
+                    if start.elapsed() > jurat_client::internal::LONG_WAIT {
+                        crate::network::tell_wait("the council to order the change");
+                    }
+                    sleep(POLL);
+                }
             }
         }
     }

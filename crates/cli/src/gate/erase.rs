@@ -21,6 +21,7 @@ pub(crate) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    crate::confirmation::confirm("The posts that you have read will be erased.")?;
     for gate in gates(&arguments.dir, arguments.gate.as_deref())? {
         let request = GateRequest::Erase { gate: gate.id, through: gate.read };
         let GateAnswer::Done = ask_gates(&arguments.dir, request)? else { return Err(other_answer()) };

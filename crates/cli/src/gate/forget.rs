@@ -21,6 +21,7 @@ pub(crate) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    crate::confirmation::confirm("The gate will be deleted from this node, with its unread posts.")?;
     match ask_gates(&arguments.dir, GateRequest::Forget { gate: arguments.gate.clone() })? {
         GateAnswer::Done => output.say("forgotten"),
         _ => return Err(other_answer()),

@@ -19,7 +19,7 @@ const LEAF_PREFIX: [u8; 2] = [0, 0];
 
 /// The layout of a log, as far as the place of its checkpoint shows it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Layout {
+pub(crate) enum Layout {
     C2sp,
     Go,
 }
@@ -35,7 +35,7 @@ impl Layout {
     }
 
     /// Returns the unverified leaves of a bundle from its data tile. They are too few if the tile is malformed.
-    pub(super) fn leaves(self, bundle: TileCoord, mut data: &[u8]) -> Vec<Vec<u8>> {
+    pub(crate) fn leaves(self, bundle: TileCoord, mut data: &[u8]) -> Vec<Vec<u8>> {
         match self {
             Self::C2sp => iter::from_fn(|| certificate_leaf(&mut data)).take(bundle.width()).collect(),
             Self::Go => {

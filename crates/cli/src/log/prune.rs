@@ -56,6 +56,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     // Only the right edge is needed to recognise a log, and a pruned one may have nothing else.
     let log = LogArguments::latest_of(dir).open(None)?;
     let minimum = log.size_within(arguments.below)?;
+    crate::confirmation::confirm(&format!("The tiles before entry {minimum} will be deleted."))?;
     let mut removed = 0;
     for coord in TileCoord::tree_tiles(log.size()).chain(TileCoord::entry_tiles(log.size())) {
         if coord.may_be_pruned(minimum) {

@@ -382,6 +382,9 @@ pub(super) fn submit(
     }
     let is_repeated =
         *sequence > 0 && last_sequence(client, federation, act).is_ok_and(|last| last >= *sequence);
+    if crate::confirmation::is_final(act) && !is_repeated {
+        crate::confirmation::confirm(&file.does())?;
+    }
     let body = file.signed.encode();
     let leaf = file.to_entry().map_err(|error| Failure::Usage(error.to_string()))?.leaf_hash();
     let path = "/api/v1/operations?wait=receipt";

@@ -46,6 +46,11 @@ pub(crate) async fn upkeep(client: &Client) -> Vec<(String, String)> {
     findings
 }
 
+/// Returns the version of the rules in force.
+pub(crate) async fn rules_at(client: &Client) -> Option<u8> {
+    Some(summary(client).await?.rules)
+}
+
 async fn summary(client: &Client) -> Option<Summary> {
     serde_json::from_slice(&client.get(&Query::Summary.path()).await.ok()?.success().ok()?).ok()
 }

@@ -12,10 +12,14 @@ use jurat_pbft::Epoch;
 use super::Arguments;
 use crate::{
     Failure,
-    council::{TypedNetwork, read_history, read_pinned_history},
+    council::{TypedNetwork, first_conflict, read_history, read_pinned_history},
     files,
+    output::Output,
     secrets::without_values,
 };
+
+const UPDATE_ADVICE: &str =
+    "'jurat council show URL --keep council.json' gets a newer one from a node's /api/v1/council";
 
 /// The signers that a receipt must have.
 pub(crate) enum Trust {
@@ -69,7 +73,12 @@ impl Trust {
         let trust = Self::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
         let mut trust = trust.ok_or_else(|| Failure::Usage("no --policy".into()))?;
         if let Some(source) = arguments.registry.as_deref().or(arguments.node.as_deref().map(OsStr::new)) {
+            let before = trust.epoch();
             trust.update(source)?;
+            if trust.epoch() > before {
+                Output::new(false)
+                    .complain(&format!("the council has changed since your history; {UPDATE_ADVICE}"));
+            }
         }
         Ok(trust)
     }
@@ -91,6 +100,13 @@ impl Trust {
         match self {
             Self::Policy(_) => Ok(()),
             Self::Council(history) => update_history(history, source),
+        }
+    }
+
+    fn epoch(&self) -> Option<Epoch> {
+        match self {
+            Self::Policy(_) => None,
+            Self::Council(history) => Some(history.epoch()),
         }
     }
 
@@ -142,13 +158,12 @@ impl Trust {
 
     /// Explains a failed check, and mentions possible faults of the policy.
     pub(super) fn explain(&self, failed: &Failed, checkpoint: Option<&Checkpoint>) -> FailedCheck {
-        if let Failed::Endorsement(EndorsementError::NoLogSignature(_) | EndorsementError::NoQuorum { .. }) =
-            failed
+        if lacks_signers(failed)
             && let Some(epoch) = self.later_epoch(checkpoint)
         {
             let reason = format!(
                 "don't rely on it yet: it claims epoch {epoch}, whose members your history of the council doesn't \
-                 know; take a newer council.json from a node's /api/v1/council"
+                 know; {UPDATE_ADVICE}"
             );
             return FailedCheck { check: "epoch", reason, checked: false };
         }
@@ -168,9 +183,27 @@ impl Trust {
                     stamp.epoch
                 )
             }
+            // A history would drop the reader's demand for outside witnesses.
+            (Self::Policy(policy), Some(_)) if lacks_signers(failed) && has_only_members(policy) => format!(
+                "{failed}; if the council has changed since, the policy is of a later epoch: verify with --council \
+                 COUNCIL.json instead of --policy"
+            ),
             _ => failed.to_string(),
         }
     }
+}
+
+fn has_only_members(policy: &Policy) -> bool {
+    let is_member = |name: &str| policy.origins().any(|origin| name.starts_with(&format!("{origin}/")));
+    policy.witnesses().iter().all(|witness| is_member(witness.vkey.name().as_str()))
+}
+
+/// Returns true if too few known keys have signed, and none of them falsely.
+const fn lacks_signers(failed: &Failed) -> bool {
+    matches!(
+        failed,
+        Failed::Endorsement(EndorsementError::NoLogSignature(_) | EndorsementError::NoQuorum { .. })
+    )
 }
 
 /// Replaces a history by the longer one of a source, if it has one. The source needs no trust, since each step is
@@ -183,12 +216,10 @@ pub(crate) fn update_history(known: &mut CouncilHistory, source: &OsStr) -> Resu
 
 /// Replaces a history by a longer one of the same network, unless they conflict.
 pub(super) fn extend_history(known: &mut CouncilHistory, offered: CouncilHistory) -> Result<(), Failure> {
-    let mut steps = known.steps().iter().zip(offered.steps());
-    if let Some(epoch) = steps.position(|(ours, theirs)| (ours.size, ours.root) != (theirs.size, theirs.root))
-    {
+    if let Some(epoch) = first_conflict(known, &offered) {
         return Err(Failure::False(format!(
-            "the source's history of the council conflicts with yours at the end of epoch {epoch}: keep both, and \
-             ask the council's members"
+            "the source's history of the council conflicts with yours at the end of epoch {epoch}: keep both with \
+             'jurat council show SOURCE --keep council.json', and ask the council's members"
         )));
     }
     if offered.epoch() > known.epoch() {

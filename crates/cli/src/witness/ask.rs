@@ -76,8 +76,11 @@ struct Group {
 pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let policy = files::read_policy(&arguments.policy)?;
     let log = LogArguments::latest_of(&arguments.log).open_certified()?;
-    let clients: Vec<Client> =
-        arguments.witnesses.iter().map(|url| Client::new(url, TIMEOUT)).collect::<Result<_, _>>()?;
+    let clients: Vec<Client> = arguments
+        .witnesses
+        .iter()
+        .map(|url| Client::new(url, TIMEOUT).map(Client::alone))
+        .collect::<Result<_, _>>()?;
     let requester = Requester::new(&arguments.log, &log, &policy)?;
     let (mut lacking, mut may_pass) = (0, false);
     // A witness cosigns nothing smaller than the last size that it saw, so the smallest checkpoint comes first.
@@ -211,7 +214,7 @@ impl<'a> Requester<'a> {
     /// Collects the signatures of some members on the plain form of a checkpoint.
     fn plain(&self, note: &Note, size: TreeSize, signers: Range<usize>) -> Option<Note> {
         let answers = self.signers.get(signers)?.iter().filter_map(|url| {
-            let member = Client::new(url, MEMBER_TIMEOUT).ok()?;
+            let member = Client::new(url, MEMBER_TIMEOUT).ok()?.alone();
             let answer = self.runtime.block_on(member.get(&plain_checkpoint_path(size))).ok()?;
             Note::parse(&answer.body).ok()
         });

@@ -13,7 +13,12 @@ use std::{
 use hyper::{HeaderMap, Response, Uri, header};
 use tokio::time::{Instant, sleep};
 
-use super::{password::without_passwords, reticulum::http_url};
+use super::{
+    password::without_passwords,
+    proxy::Routes,
+    reticulum::http_url,
+    surroundings::{Surroundings, explaining_delay},
+};
 use crate::url::check_onion;
 
 /// Maximum number of attempts at a server that says it is busy.
@@ -78,6 +83,8 @@ pub fn retry_after(headers: &HeaderMap) -> Duration {
 #[derive(Clone)]
 pub struct Servers {
     urls: Vec<String>,
+    /// Number of URLs at the start that were named. The others are asked only if no server answers.
+    named: usize,
     /// Index of the server that answered last, and is asked first. Clones share it.
     preferred: Arc<AtomicUsize>,
 }
@@ -91,13 +98,45 @@ impl Servers {
         };
         let commas = list.match_indices(',').map(|(at, _)| at).filter(|at| starts_url(&list[at + 1..]));
 
-        let mut servers = Self { urls: Vec::new(), preferred: Arc::default() };
+        let mut servers = Self { urls: Vec::new(), named: 0, preferred: Arc::default() };
         let mut start = 0;
         for end in commas.chain([list.len()]) {
             servers.add(&list[start..end]).map_err(|error| without_passwords(&error))?;
             start = end + 1;
         }
+        if let Some(surroundings) = Surroundings::of_process() {
+            servers.add_stand_ins(&surroundings.nodes);
+        }
         Ok(servers)
+    }
+
+    /// Adds the nodes of a log if one of them was named. A user who names another server, such as a mirror of their
+    /// own, may not want the log's nodes to see the request.
+    fn add_stand_ins(&mut self, nodes: &[String]) {
+        let Ok(first) = self.preferred().parse() else { return };
+        if !nodes.iter().any(|node| self.has(node.trim_end_matches('/'))) {
+            return;
+        }
+
+        let named = self.named;
+        let routes = Routes::new(None);
+        for node in
+            nodes.iter().filter(|node| node.parse().is_ok_and(|node| !routes.goes_around(&first, &node)))
+        {
+            // The URLs are only hints, so an unusable one is left out.
+            let _ = self.add(node);
+        }
+        self.named = named;
+    }
+
+    /// Drops the servers that were not named.
+    pub(crate) fn drop_stand_ins(&mut self) {
+        self.urls.truncate(self.named);
+        self.preferred = Arc::default();
+    }
+
+    fn has(&self, url: &str) -> bool {
+        self.urls.iter().any(|known| without_passwords(known) == without_passwords(url))
     }
 
     pub(crate) fn add(&mut self, url: &str) -> Result<(), String> {
@@ -112,9 +151,10 @@ impl Servers {
         url::Url::parse(url).map_err(|error| format!("{shown:?} is not a URL: {error}"))?;
         check_onion(url)?;
 
-        if !self.urls.iter().any(|known| without_passwords(known) == without_passwords(url)) {
+        if !self.has(url) {
             self.urls.push(url.into());
         }
+        self.named = self.urls.len();
         Ok(())
     }
 
@@ -130,7 +170,28 @@ impl Servers {
 
     /// Makes attempts until one is [done](Next::Done). Each server gets one, and further ones if they can begin within
     /// `patience`. If all fail, the result is that of the last server that was reached, or else that of the first.
-    pub async fn ask<T, F>(&self, patience: Duration, mut attempt: impl FnMut(String) -> F) -> T
+    pub async fn ask<T, F>(&self, patience: Duration, attempt: impl FnMut(String) -> F) -> T
+    where
+        F: Future<Output = (T, Next)>,
+    {
+        self.ask_for("an answer", patience, attempt).await
+    }
+
+    /// Like [`ask`](Self::ask). A user who waits is told that it is for `awaited`.
+    pub(crate) async fn ask_for<T, F>(
+        &self,
+        awaited: &str,
+        patience: Duration,
+        attempt: impl FnMut(String) -> F,
+    ) -> T
+    where
+        F: Future<Output = (T, Next)>,
+    {
+        let awaited = || format!("{awaited} from {}", without_passwords(self.preferred()));
+        explaining_delay(Box::pin(self.take_turns(patience, attempt)), awaited).await
+    }
+
+    async fn take_turns<T, F>(&self, patience: Duration, mut attempt: impl FnMut(String) -> F) -> T
     where
         F: Future<Output = (T, Next)>,
     {
@@ -146,7 +207,13 @@ impl Servers {
             let (result, next) = attempt(self.urls[index].clone()).await;
             if next == Next::Done {
                 self.preferred.store(index, Ordering::Relaxed);
+                if let Some(surroundings) = Surroundings::of_process().filter(|_| index >= self.named) {
+                    (surroundings.on_stand_in)(&without_passwords(&self.urls[index]));
+                }
                 return result;
+            }
+            if next == Next::Elsewhere && index < self.named {
+                waiting.retain(|turn| (first + turn.offset) % self.count() < self.named);
             }
 
             let due =
@@ -209,6 +276,19 @@ mod tests {
             (Next::Done, Next::Done, "b b"),
         ] {
             assert_eq!(asked(&servers, a, b).await, expected);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_node_stands_in_only_for_one_of_its_log_that_does_not_answer() {
+        for (nodes, a, expected) in [
+            (["http://b", "http://a/"], Next::Down, "ab b"),
+            (["http://b", "http://a"], Next::Elsewhere, "a a"),
+            (["http://b", "http://c"], Next::Down, "a a"),
+        ] {
+            let mut servers = Servers::parse("http://me:x@a").unwrap();
+            servers.add_stand_ins(&nodes.map(String::from));
+            assert_eq!(asked(&servers, a, Next::Done).await, expected);
         }
     }
 

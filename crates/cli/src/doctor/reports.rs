@@ -1,0 +1,50 @@
+//! Findings that the node itself reports. They are passed on whole, so that `doctor` never disagrees with it.
+
+use jurat_server::{Config, Status, internal::last_stop};
+
+use super::Finding;
+use crate::client::Client;
+
+/// Returns the alarms and troubles in a running node's status.
+pub(super) fn of_status(status: &Status) -> Vec<Finding> {
+    let mut findings: Vec<Finding> = status.alarms.iter().map(|text| alarm(text)).collect();
+
+    if let Some(trouble) = &status.clock {
+        findings.push(Finding::warning("clock", trouble, "compare this machine's clock with NTP"));
+    }
+    if status.left_out {
+        let advice = "it votes again after the next view change: docs/operating.md, \"When things fail\"";
+        findings.push(Finding::warning("council", "the others continue without this node's vote", advice));
+    }
+    for member in status.members.iter().filter(|member| member.other_network.is_none()) {
+        if let Some(reason) = &member.incompatible {
+            let found = format!("no link to {}: {reason}", member.name);
+            findings.push(Finding::warning("member", found, "see docs/operating.md, \"Upgrades\""));
+        }
+    }
+    findings
+}
+
+fn alarm(text: &str) -> Finding {
+    if text.contains("http.checkpoint_policy") {
+        let advice = "bring the witnesses back, or restart the node with a policy that can be satisfied";
+        return Finding::wrong("witnesses", text, advice);
+    }
+    Finding::wrong("alarm", text, "the other findings and the node's log have the details")
+}
+
+/// Returns the reason for which a running node is not ready.
+pub(super) async fn readiness(client: &Client) -> Option<Finding> {
+    let answer = client.get("/readyz").await.ok().filter(|answer| !answer.status.is_success())?;
+    Some(Finding::warning(
+        "ready",
+        answer.problem().detail,
+        "clients may have to wait; if this lasts, read the node's log",
+    ))
+}
+
+/// Returns the reason for which a node stopped by itself.
+pub(super) fn stop(config: &Config) -> Option<Finding> {
+    let found = format!("the node stopped by itself at {}", last_stop(config)?);
+    Some(Finding::wrong("last stop", found, "remove the cause; this finding stays until the node runs again"))
+}

@@ -1,0 +1,41 @@
+//! Commands on a real terminal, which Python's `pty` provides.
+
+use std::{fs, net::TcpListener};
+
+use jurat_tests::{Council, Finished, Place, binary, finish, jurat, path};
+
+fn on_terminal(council: &Council, line: &str, typed: &str) -> Option<Finished> {
+    let mut command = super::python("interop/terminal.py")?;
+    command.arg(typed).arg(binary()).args(line.split(' '));
+    command.env("JURAT_CONFIG", "/dev/null").current_dir(council.dir());
+    Some(finish(command))
+}
+
+#[test]
+fn a_final_act_needs_a_yes_and_a_wait_is_explained() {
+    let council = Council::found_at(vec![Place::default()]);
+    council.run(0);
+    council.until_answers(0);
+    let node = council.url(0);
+    let dissolve =
+        format!("federation dissolve --as fed:node-1 -k {} --node {node}", path(&council.members()[0].dir));
+
+    for typed in ["", "no"] {
+        let Some(declined) = on_terminal(&council, &dissolve, typed) else { return };
+        assert!(declined.code == Some(1) && declined.stdout.contains("can't be undone"), "{declined:?}");
+    }
+    assert_eq!(council.status(0).unwrap()["log_size"], 0);
+
+    jurat(["keygen", "--name", "ana.example", "-o", path(&council.dir().join("key"))]).success();
+    for (file, flag, typed) in [("one", "", "y"), ("two", " --yes", "no")] {
+        fs::write(council.dir().join(file), file).unwrap();
+        on_terminal(&council, &format!("attest {file} -k key --node {node}"), "").unwrap().success();
+        let withdraw = format!("withdraw {file} --reason wrong -k key --node {node}{flag}");
+        on_terminal(&council, &withdraw, typed).unwrap().success();
+    }
+
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    let waited =
+        on_terminal(&council, &format!("status --node http://{}", silent.local_addr().unwrap()), "").unwrap();
+    assert!(waited.stdout.contains("waiting for an answer from"), "{waited:?}");
+}
