@@ -31,3 +31,22 @@ test("an empty list of pins accepts nobody", async () => {
   const { valid, pinned } = await check(0, until(0), { attestors: [], strangers: "accept" });
   assert.deepEqual([valid, pinned], [true, false]);
 });
+
+const renewed = JSON.parse(readFileSync(new URL("../../receipts/new-keys.json", import.meta.url)));
+
+for (const [kind, { history, file, receipt }] of Object.entries(renewed)) {
+  const withEpochs = (epochs) => JSON.stringify({ ...history, epochs });
+
+  test(`the first anchor follows ${kind}, and no altered step`, async () => {
+    const { valid, epoch } = await verify(file, receipt, updateAnchor(withEpochs([]), withEpochs(history.epochs)));
+    assert.deepEqual([valid, epoch], [true, history.epochs.length]);
+
+    const [first] = history.epochs;
+    const step = Buffer.from(first.step, "base64");
+    for (let at = 0; at < step.length; at += 29) {
+      const altered = Buffer.from(step.with(at, step[at] ^ 1)).toString("base64");
+      assert.throws(() => readAnchor(withEpochs([{ ...first, step: altered }])), { check: "policy" });
+    }
+    assert.throws(() => readAnchor(withEpochs([{ ...first, disaster: !first.disaster }])), /readable fields/);
+  });
+}

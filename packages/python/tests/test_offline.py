@@ -1,5 +1,6 @@
 """One anchor through the changes of a real council, hostile inputs, and secrets in the wrong place."""
 
+import base64
 import json
 import pathlib
 import traceback
@@ -10,6 +11,7 @@ from jurat._json import TOKEN
 from jurat._manifest import is_excluded
 
 COUNCIL = json.loads((pathlib.Path(__file__).parents[2] / "receipts" / "changed-council.json").read_bytes())
+RENEWED = json.loads((pathlib.Path(__file__).parents[2] / "receipts" / "new-keys.json").read_bytes())
 
 
 def until(epoch):
@@ -35,6 +37,22 @@ class Anchors(unittest.TestCase):
         with self.assertRaisesRegex(jurat.Failure, "conflict from epoch 1"):
             jurat.update_anchor(until(3), json.dumps(COUNCIL["conflicting"]).encode())
         self.assertEqual(check(0, until(3), network="0" * 64).failed, "policy")
+
+    def test_the_first_anchor_follows_kept_names_and_rejoins_and_no_altered_step(self):
+        def with_epochs(sample, epochs):
+            return json.dumps({**sample["history"], "epochs": epochs}).encode()
+
+        for sample in RENEWED.values():
+            epochs = sample["history"]["epochs"]
+            anchor = jurat.update_anchor(with_epochs(sample, []), with_epochs(sample, epochs))
+            verdict = jurat.verify(sample["file"].encode(), sample["receipt"].encode(), anchor)
+            self.assertEqual((verdict.valid, verdict.epoch), (True, len(epochs)))
+
+            step = base64.b64decode(epochs[0]["step"])
+            for at in range(0, len(step), 29):
+                altered = base64.b64encode(step[:at] + bytes([step[at] ^ 1]) + step[at + 1 :]).decode()
+                with self.assertRaises(jurat.Failure):
+                    jurat.read_anchor(with_epochs(sample, [{**epochs[0], "step": altered}]))
 
     def test_an_empty_list_of_pins_accepts_nobody(self):
         self.assertEqual(check(0, until(0), attestors=[]).failed, "attestor")
