@@ -38,6 +38,8 @@ const STATUS_INTERVAL: u64 = 20;
 pub(crate) enum Request {
     /// Submit these entries. The sender is notified once they and all earlier ones are durable on this node.
     Submit(Vec<jurat_member::CheckedEntry>, Option<oneshot::Sender<()>>),
+    /// Tell whether the core [keeps](Core::keeps) all these entries, which were submitted before.
+    Confirm(Vec<jurat_member::EntryBytes>, oneshot::Sender<bool>),
     /// Date the log's tree once more.
     Date(DateRequest),
 }
@@ -225,12 +227,14 @@ impl Driver {
     /// Passes on checked entries in one step, so that they share a frame and a proposal.
     fn feed_entries(&mut self, now: Now, checked: Checked, requests: Vec<Request>) {
         let Checked { mut events, mut admitted, replies } = checked;
+        let mut confirmations = Vec::new();
         for request in requests {
             match request {
                 Request::Submit(entries, ack) => {
                     admitted.extend(entries);
                     self.state.acks.extend(ack);
                 }
+                Request::Confirm(entries, client) => confirmations.push((entries, client)),
                 Request::Date(DateRequest { size, root, now, date, durable }) => {
                     // The client may have gone.
                     let _ = date.send(self.core.date_again(size, root, now));
@@ -244,6 +248,9 @@ impl Driver {
         }
         if !events.is_empty() {
             self.core.step_all(now, events);
+        }
+        for (entries, client) in confirmations {
+            let _ = client.send(entries.iter().all(|entry| self.core.keeps(entry)));
         }
         for (client, refusals) in replies {
             let _ = client.send(refusals);

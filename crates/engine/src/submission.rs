@@ -1,6 +1,6 @@
 //! Submission of entries by clients, from the checks to the receipt.
 
-use std::{sync::atomic::Ordering, time::Duration};
+use std::{collections::BTreeMap, sync::atomic::Ordering, time::Duration};
 
 use jurat_crypto::Digest;
 use jurat_log::{Entry, is_attestation};
@@ -159,7 +159,10 @@ impl Handle {
             }
             places.retain(|place| !matches!(taken[*place], Taken::Denied(_)));
 
-            let refusals = self.pass_on(entries).await?;
+let rationed = entries.iter().enumerate().filter(|(_, entry)| !is_attestation(&entry.0));
+let rationed = rationed.map(|(position, entry)| (position, entry.clone())).collect();
+let refusals = self.pass_on(entries).await?;
+self.confirm(rationed, &refusals).await?;
             has_admitted = refusals.len() < places.len();
             self.accepted.fetch_add((places.len() - refusals.len()) as u64, Ordering::Relaxed);
             for (position, refusal) in refusals {
@@ -230,6 +233,28 @@ impl Handle {
         let (reply, refusals) = oneshot::channel();
         self.checks.send(Job { entries, asker: Asker::Client(reply) }).await.map_err(|_| Stopping)?;
         Ok(refusals.await.map_err(|_| Stopping)?)
+    }
+
+    /// Fails if the core has dropped one of these entries, given by position. It has limits of its own for private
+    /// commitments and changes of the council.
+    async fn confirm(
+        &self,
+        mut entries: BTreeMap<usize, EntryBytes>,
+        refusals: &Refusals,
+    ) -> Result<(), SubmitError> {
+        for (position, _) in refusals {
+            entries.remove(position);
+        }
+        if entries.is_empty() {
+            return Ok(());
+        }
+
+        let (reply, are_kept) = oneshot::channel();
+        self.requests
+            .send(Request::Confirm(entries.into_values().collect(), reply))
+            .await
+            .map_err(|_| Stopping)?;
+        if are_kept.await.map_err(|_| Stopping)? { Ok(()) } else { Err(SubmitError::Overloaded) }
     }
 
     /// Checks operations outside any batch, which they would hold up while they wait for the registry's readers.

@@ -10,6 +10,8 @@ use hashbrown::HashMap;
 use jurat_crypto::Digest;
 use jurat_pbft::ReplicaId;
 
+use crate::pool::Account;
+
 /// Maximum number of remembered entries of one member. Further ones are checked as often as they arrive.
 const MAX_ENTRIES: usize = 50_000;
 /// Time for which an entry is remembered, in milliseconds. Invalid entries leave only by age, because a
@@ -21,8 +23,14 @@ const MAX_AGE: u64 = 5_000;
 #[derive(Debug)]
 pub(super) struct Checks {
     /// The order of these tables depends on the secret seed, so it must never show.
-    members: BTreeMap<ReplicaId, HashMap<(u128, u128), u64, FixedState>>,
+    members: BTreeMap<ReplicaId, HashMap<(u128, u128), Arrival, FixedState>>,
     seed: u64,
+}
+
+#[derive(Debug)]
+struct Arrival {
+    time: u64,
+    account: Account,
 }
 
 impl Checks {
@@ -35,18 +43,17 @@ impl Checks {
         self.members.get(&member).is_some_and(|waiting| waiting.contains_key(&leaf.halves()))
     }
 
-    pub(super) fn begin(&mut self, member: ReplicaId, leaf: Digest, now: u64) {
+    pub(super) fn begin(&mut self, account: Account, leaf: Digest, now: u64) {
         let new = || HashMap::with_hasher(FixedState::with_seed(self.seed));
-        let waiting = self.members.entry(member).or_insert_with(new);
+        let waiting = self.members.entry(account.member()).or_insert_with(new);
         if waiting.len() < MAX_ENTRIES {
-            waiting.insert(leaf.halves(), now);
+            waiting.insert(leaf.halves(), Arrival { time: now, account });
         }
     }
 
-    pub(super) fn end(&mut self, member: ReplicaId, leaf: &Digest) {
-        if let Some(waiting) = self.members.get_mut(&member) {
-            waiting.remove(&leaf.halves());
-        }
+    /// Ends a check, and returns the account for which the entry was sent.
+    pub(super) fn end(&mut self, member: ReplicaId, leaf: &Digest) -> Option<Account> {
+        Some(self.members.get_mut(&member)?.remove(&leaf.halves())?.account)
     }
 
     /// Forgets all entries of a member.
@@ -57,7 +64,7 @@ impl Checks {
     /// Forgets old entries.
     pub(super) fn sweep(&mut self, now: u64) {
         self.members.retain(|_, waiting| {
-            waiting.retain(|_, since| now.saturating_sub(*since) < MAX_AGE);
+            waiting.retain(|_, arrival| now.saturating_sub(arrival.time) < MAX_AGE);
             !waiting.is_empty()
         });
     }
@@ -71,7 +78,7 @@ mod tests {
     fn entries_are_remembered_within_both_limits() {
         let (mut checks, member) = (Checks::new(7), ReplicaId(1));
         let leaf = |number: usize| Digest::of(&number.to_be_bytes());
-        (0..=MAX_ENTRIES).for_each(|number| checks.begin(member, leaf(number), 10));
+        (0..=MAX_ENTRIES).for_each(|number| checks.begin(Account::Share(member), leaf(number), 10));
         checks.sweep(9 + MAX_AGE);
         assert_eq!([0, MAX_ENTRIES].map(|number| checks.has(member, &leaf(number))), [true, false]);
         assert!(!checks.has(ReplicaId(2), &leaf(0)));

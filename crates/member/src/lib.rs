@@ -72,4 +72,6 @@ pub use jurat_exchange::{
 pub mod internal {
     pub use crate::admission::{Denial, Door, Screened, Search};
     pub use jurat_exchange::internal::{Extension, Route};
+
+    pub use crate::member::entries_in;
 }

@@ -12,6 +12,7 @@ mod intake;
 mod metering;
 mod ordering;
 mod refresh;
+mod relay;
 mod supply;
 mod waiting_changes;
 
@@ -33,13 +34,16 @@ use super::{
     clocks::Clocks,
     cosigning::{Cosigning, Mark},
     electorate::Electorate,
-    pool::Pool,
+    internal::Extension as _,
+    pool::{Account, Pool},
     recovery::{Executed, Position, StateToStore},
 };
 pub(super) use changing::Ending;
 pub use changing::Standing;
 pub use folding::{judge_attestation, judge_attestor};
 use intake::Held;
+use relay::Relayed;
+pub use relay::entries_in;
 pub use waiting_changes::Learner;
 pub(crate) use waiting_changes::WaitingChange;
 
@@ -147,8 +151,8 @@ pub struct Core<L> {
     /// Entries of decided batches that were requested together with many others, with the time to ask again and the
     /// member that was asked.
     requested: BTreeMap<Digest, (u64, ReplicaId)>,
-    /// For each backup, the members whose entries it gets with proposals, and until when.
-    supplied: BTreeMap<ReplicaId, BTreeMap<ReplicaId, u64>>,
+    /// For each backup, the accounts whose entries it gets with proposals, and until when.
+    supplied: BTreeMap<ReplicaId, BTreeMap<Account, u64>>,
     /// Members whose links can't keep up.
     slow_links: Vec<ReplicaId>,
     /// Remaining allowance of each member.
@@ -313,7 +317,7 @@ impl<L: Ledger> Core<L> {
         match frame {
             Frame::Clock(wall) => self.on_clock(from, wall),
             Frame::Consensus(message) => self.consensus(Input::Message(from, message)),
-            Frame::Entries(entries) => self.on_entries(from, entries),
+            Frame::Entries(entries) => self.on_entries(Account::Share(from), entries),
             Frame::FetchEntries(leaves) => self.on_fetch_entries(from, &leaves),
             Frame::Signatures(signatures) => self.on_signatures(from, signatures),
             Frame::FetchCheckpoint(size) => self.on_fetch_checkpoint(from, size),
@@ -327,7 +331,9 @@ impl<L: Ledger> Core<L> {
 
     /// Passes an extension to its handler. Unknown and malformed ones are ignored.
     fn on_extension(&mut self, from: ReplicaId, message: &BulletinMessage) {
-        let _ = (from, message);
+        if let Some(Relayed(entries)) = Relayed::unwrap_from(message) {
+            self.on_entries(Account::Relay(from), entries);
+        }
     }
 
     fn on_down(&mut self, member: ReplicaId) {
@@ -348,8 +354,8 @@ impl<L: Ledger> Core<L> {
         // Only members order waiting entries. A member that reconnects often receives them from the primary
         // instead.
         if self.history.council().contains(member) && self.allowance(member).may_be_greeted(now) {
-            let waiting = self.pool.iter().map(|(_, entry)| entry.clone()).collect();
-            self.spread(Recipient::One(member), waiting);
+            let waiting = self.pool.iter().map(|(leaf, entry)| (*leaf, entry.clone())).collect();
+            self.pass_on(member, waiting);
         }
         self.consensus(if self.version_of(member) >= ProtocolVersion::COMPLAINTS {
             Input::ConnectedWithComplaints(member)

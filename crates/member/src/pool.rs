@@ -7,23 +7,38 @@ use std::{collections::BTreeMap, hash::BuildHasher as _};
 use foldhash::fast::FixedState;
 use hashbrown::{HashTable, hash_table::Entry};
 use jurat_crypto::Digest;
-use jurat_pbft::ReplicaId;
+use jurat_pbft::{ReplicaId, internal::Source};
 
 use super::{CheckedEntry, EntryBytes, Limits};
 
 /// The account that a waiting entry is charged to.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Account {
     /// The share of the member that sent the entry first.
     Share(ReplicaId),
+    /// The room for entries that this member has passed on for others.
+    Relay(ReplicaId),
     /// Room that is lent for a batch, under this primary. The replica limits the number and size of open batches.
     Loan(ReplicaId),
 }
 
 impl Account {
     pub(super) const fn member(self) -> ReplicaId {
-        let (Self::Share(member) | Self::Loan(member)) = self;
+        let (Self::Share(member) | Self::Relay(member) | Self::Loan(member)) = self;
         member
+    }
+
+    /// Returns the lane in which the account's entries wait.
+    pub(super) const fn source(self) -> Source {
+        match self {
+            Self::Share(member) | Self::Loan(member) => Source::Member(member),
+            Self::Relay(member) => Source::Relay(member),
+        }
+    }
+
+    /// Returns the part of a limit that is reserved. All shares have a half, and all relays an eighth.
+    pub(super) const fn reserved(self, limit: usize, members: usize) -> usize {
+        limit / (members * if matches!(self, Self::Relay(_)) { 8 } else { 2 })
     }
 }
 
@@ -46,14 +61,14 @@ struct Usage {
 /// The room that entries take, by account.
 #[derive(Debug, Default)]
 struct Accounts {
-    shares: BTreeMap<ReplicaId, Usage>,
+    shares: BTreeMap<Account, Usage>,
     lent: Usage,
 }
 
 impl Accounts {
     fn of(&mut self, account: Account) -> &mut Usage {
         match account {
-            Account::Share(member) => self.shares.entry(member).or_default(),
+            Account::Share(_) | Account::Relay(_) => self.shares.entry(account).or_default(),
             Account::Loan(_) => &mut self.lent,
         }
     }
@@ -123,24 +138,23 @@ impl Pool {
         true
     }
 
-    /// Returns true if another entry from one of this many `members` fits. Half of the limits is reserved in equal
-    /// parts.
+    /// Returns true if another entry fits an account, in a council of this many `members`.
     pub(super) fn has_room_for(
         &self,
-        from: ReplicaId,
+        account: Account,
         extra: Extra,
         members: usize,
         limits: &Limits,
     ) -> bool {
         let fits = |share: usize, all: usize, limit: usize| {
-            share < limit / (2 * members)
+            share < account.reserved(limit, members)
                 || match extra {
                     Extra::Nothing => false,
                     Extra::Half => all + share < limit,
                     Extra::All => all < limit,
                 }
         };
-        let share = self.accounts.shares.get(&from).copied().unwrap_or_default();
+        let share = self.accounts.shares.get(&account).copied().unwrap_or_default();
         let lent = self.accounts.lent;
         fits(share.entries, self.len() - lent.entries, limits.max_waiting_entries)
             && fits(share.bytes, self.bytes - lent.bytes, limits.max_waiting_bytes)

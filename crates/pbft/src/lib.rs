@@ -37,3 +37,9 @@ pub use replica::{
 };
 pub use statement::{Checkpoint, Phase, Signed, Statement, StatementError, Vote};
 pub use view_change::{NewView, ViewChange, ViewChangeError};
+
+/// Items for the other crates of this workspace. They may change in any version.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::requests::Source;
+}

@@ -10,6 +10,7 @@ mod fetching;
 mod holdings;
 mod observing;
 mod ordering;
+mod overload;
 mod peers;
 mod progress;
 mod proven;

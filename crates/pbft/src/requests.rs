@@ -8,18 +8,28 @@ use alloc::{collections::BTreeMap, vec::Vec};
 pub(crate) use self::lane::{Amount, Lane};
 use crate::{ReplicaId, RequestDigest};
 
-/// The member that submitted a request, if the application names it.
-pub(crate) type Source = Option<ReplicaId>;
+/// The name of a lane.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub enum Source {
+    /// The application does not know who submitted the request.
+    Unknown,
+    /// A member sent the request for one of its own clients.
+    Member(ReplicaId),
+    /// A member passed the request on for another.
+    Relay(ReplicaId),
+}
 
-/// Requests that are held here and not yet executed. Each is in exactly one lane.
+/// Requests that are held here and not yet executed. One that several members have sent may be in several lanes.
 #[derive(Clone, Hash, Debug)]
 pub(crate) struct Requests {
     pub(crate) lanes: BTreeMap<Source, Lane>,
     seed: u64,
     /// Number of requests that have arrived.
     arrivals: u64,
-    /// The lane that came first in the last batch.
-    led: Source,
+    /// Number of places in lanes, beyond the first of each request.
+    copies: usize,
+    /// The lane of a member and that of a relay which came first in the last batch.
+    led: [Source; 2],
     /// Requests that the application is executing, with the number of arrivals at the time it got them.
     executing: Option<(u64, Vec<RequestDigest>)>,
 }
@@ -27,7 +37,14 @@ pub(crate) struct Requests {
 impl Requests {
     /// Creates an empty set, with a secret seed for its hash tables.
     pub(crate) const fn new(seed: u64) -> Self {
-        Self { lanes: BTreeMap::new(), seed, arrivals: 0, led: None, executing: None }
+        Self {
+            lanes: BTreeMap::new(),
+            seed,
+            arrivals: 0,
+            copies: 0,
+            led: [Source::Unknown; 2],
+            executing: None,
+        }
     }
 
     /// Adds a request like [`Lane::insert`], unless any lane has it.
@@ -46,26 +63,42 @@ impl Requests {
         self.lanes.entry(source).or_insert_with(|| Lane::new(self.seed)).insert(digest, size, now, slack)
     }
 
+    /// Gives a waiting request a place in a further lane, unless that lane holds `max_len` requests.
+    pub(crate) fn claim(&mut self, source: Source, digest: RequestDigest, max_len: usize, now: u64) {
+        let Some((size, is_proposed)) = self.busy().find_map(|lane| lane.state_of(&digest)) else { return };
+        let lane = self.lanes.entry(source).or_insert_with(|| Lane::new(self.seed));
+        if lane.len() < max_len && lane.insert(digest, size, now, 0) {
+            self.copies += 1;
+            if is_proposed {
+                lane.mark_proposed(&digest);
+            }
+        }
+    }
+
     /// The lanes that are not empty.
     pub(crate) fn busy(&self) -> impl Iterator<Item = &Lane> {
         self.lanes.values().filter(|lane| !lane.is_empty())
     }
 
-    pub(crate) fn size_of(&self, digest: &RequestDigest) -> Option<usize> {
-        self.busy().find_map(|lane| lane.size_of(digest))
-    }
-
-    /// Returns a request's [place](Lane::place_of) in its lane.
-    pub(crate) fn place_of(&self, digest: &RequestDigest) -> Option<usize> {
-        self.busy().find_map(|lane| lane.place_of(digest))
+    /// Returns the size of each request, if it waits here. Neighbours in a batch mostly share a lane, so each search
+    /// begins where the last one ended.
+    pub(crate) fn sizes_of(&self, requests: &[RequestDigest]) -> impl Iterator<Item = Option<usize>> {
+        let lanes: Vec<_> = self.busy().collect();
+        let mut last = 0;
+        requests.iter().map(move |request| {
+            let mut places = (last..lanes.len()).chain(0..last);
+            let (at, (size, _)) = places.find_map(|at| Some((at, lanes[at].state_of(request)?)))?;
+            last = at;
+            Some(size)
+        })
     }
 
     pub(crate) fn contains(&self, digest: &RequestDigest) -> bool {
-        self.size_of(digest).is_some()
+        self.busy().any(|lane| lane.state_of(digest).is_some())
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.busy().map(Lane::len).sum()
+        self.busy().map(Lane::len).sum::<usize>() - self.copies
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -85,26 +118,88 @@ impl Requests {
         self.busy().map(Lane::unproposed_bytes).sum()
     }
 
-    /// Returns the requests of the next batch, and marks them as proposed. All lanes get equal shares of both limits,
-    /// and the room that some leave is divided again.
-    pub(crate) fn take(&mut self, max_requests: usize, mut room: usize) -> Vec<RequestDigest> {
-        let mut lanes: Vec<_> = self.lanes.iter_mut().filter(|(_, lane)| lane.unproposed() > 0).collect();
-        let turn = lanes.partition_point(|(source, _)| **source <= self.led);
-        lanes.rotate_left(turn);
-        self.led = lanes.first().and_then(|(source, _)| **source);
+    /// Returns the requests of the next batch, and marks them as proposed. All members get equal shares of both
+    /// limits. All relays together get one more share, since a single flooder can keep each of them busy.
+    pub(crate) fn take(&mut self, max_requests: usize, max_bytes: usize) -> Vec<RequestDigest> {
+        let members = self.next_turn(false);
+        let relays = self.next_turn(true);
+        let shares = members.len() + 1;
+        let for_relays = (max_requests / shares).max(1).min(max_requests / 2);
 
         let mut batch = Vec::new();
-        while !lanes.is_empty() {
-            let requests = (max_requests - batch.len()).div_ceil(lanes.len());
-            let bytes = room / lanes.len();
-            lanes.retain_mut(|(_, lane)| {
-                let before = batch.len();
-                let share = Amount { requests: requests.min(max_requests - before), bytes };
-                room = room.saturating_sub(lane.take(&mut batch, share, room));
-                batch.len() > before && lane.unproposed() > 0
-            });
+        let mut bytes = self.fill(&mut batch, relays.clone(), for_relays, max_bytes / shares);
+        for lanes in [members, relays] {
+            bytes += self.fill(&mut batch, lanes, max_requests, max_bytes.saturating_sub(bytes));
         }
         batch
+    }
+
+    /// Returns the lanes of one kind that have something to propose, starting after the one that led last time.
+    fn next_turn(&mut self, of_relays: bool) -> Vec<Source> {
+        let waiting = self.lanes.iter().filter(|(_, lane)| lane.unproposed() > 0).map(|(source, _)| *source);
+        let mut sources: Vec<_> =
+            waiting.filter(|source| matches!(source, Source::Relay(_)) == of_relays).collect();
+
+        let led = &mut self.led[usize::from(of_relays)];
+        let turn = sources.partition_point(|source| *source <= *led);
+        sources.rotate_left(turn);
+        *led = sources.first().copied().unwrap_or(*led);
+        sources
+    }
+
+    /// Fills a batch equally from some lanes, and divides the `room` that some leave again. Returns the added bytes.
+    fn fill(
+        &mut self,
+        batch: &mut Vec<RequestDigest>,
+        mut lanes: Vec<Source>,
+        max_requests: usize,
+        room: usize,
+    ) -> usize {
+        let mut added = 0;
+        while !lanes.is_empty() {
+            let requests = (max_requests - batch.len()).div_ceil(lanes.len());
+            let bytes = room.saturating_sub(added) / lanes.len();
+            lanes.retain(|source| {
+                let Some(lane) = self.lanes.get_mut(source) else { return false };
+                let before = batch.len();
+                let share = Amount { requests: requests.min(max_requests - before), bytes };
+                added += lane.take(batch, share, room.saturating_sub(added));
+                let has_more = lane.unproposed() > 0;
+
+                if self.copies > 0 {
+                    batch[before..].iter().for_each(|request| self.mark_proposed(request));
+                }
+                batch.len() > before && has_more
+            });
+        }
+        added
+    }
+
+    /// Removes executed requests, and returns the amount that has left each lane. If their batch `was_copied`, they
+    /// don't count as having overtaken others.
+    pub(crate) fn remove(&mut self, requests: &[RequestDigest], was_copied: bool) -> Vec<(Source, Amount)> {
+        let busy = self.lanes.iter_mut().filter(|(_, lane)| !lane.is_empty());
+        let mut lanes: Vec<_> = busy.map(|(source, lane)| (*source, lane, Amount::default())).collect();
+        let mut last = 0;
+        for request in requests {
+            let mut is_copy = false;
+            let places = (last..lanes.len()).chain(0..last);
+            for at in places {
+                let (_, lane, removed) = &mut lanes[at];
+                let Some(bytes) = lane.remove(request) else { continue };
+                *removed += Amount { requests: 1, bytes };
+                last = at;
+                self.copies -= usize::from(core::mem::replace(&mut is_copy, true));
+                if self.copies == 0 {
+                    break;
+                }
+            }
+        }
+
+        for (_, lane, removed) in &mut lanes {
+            lane.credit(*removed, was_copied);
+        }
+        lanes.into_iter().map(|(source, _, removed)| (source, removed)).collect()
     }
 
     /// Marks a request as part of an accepted proposal.
@@ -120,11 +215,13 @@ impl Requests {
     /// Removes all requests, because it is unknown which of them still wait.
     pub(crate) fn clear(&mut self) {
         self.lanes.values_mut().for_each(Lane::clear);
+        self.copies = 0;
     }
 
     /// Removes a request that need not be executed, without counting it as executed.
     pub(crate) fn withdraw(&mut self, digest: &RequestDigest) {
-        self.lanes.values_mut().for_each(|lane| lane.withdraw(digest));
+        let places = self.lanes.values_mut().filter_map(|lane| lane.remove(digest)).count();
+        self.copies -= places.saturating_sub(1);
     }
 
     /// Records that the application has received these requests for execution.
@@ -148,6 +245,7 @@ impl Requests {
 #[cfg(test)]
 mod tests {
     use jurat_crypto::Digest;
+    use proptest::prelude::*;
 
     use super::*;
 
@@ -159,8 +257,8 @@ mod tests {
     fn requests_leave_in_the_order_they_came_within_both_limits() {
         let mut requests = Requests::new(0);
         for i in 0..10 {
-            assert!(requests.insert(None, digest(i), 10, i, 0));
-            assert!(!requests.insert(None, digest(i), 10, i, 0));
+            assert!(requests.insert(Source::Unknown, digest(i), 10, i, 0));
+            assert!(!requests.insert(Source::Unknown, digest(i), 10, i, 0));
         }
         assert_eq!(requests.take(3, 1000), (0..3).map(digest).collect::<Vec<_>>());
         assert_eq!(requests.take(9, 25), (3..5).map(digest).collect::<Vec<_>>());
@@ -177,7 +275,7 @@ mod tests {
             let mut requests = Requests::new(0);
             for i in 0..105 {
                 let (source, size) = if i < 100 { (0, size) } else { (1, 1) };
-                requests.insert(Some(ReplicaId(source)), digest(i), size, 0, 0);
+                requests.insert(Source::Member(ReplicaId(source)), digest(i), size, 0, 0);
             }
             let batch = requests.take(20, 400);
             assert!((100..105).chain(0..flooded).all(|i| batch.contains(&digest(i))));
@@ -186,10 +284,63 @@ mod tests {
     }
 
     #[test]
+    fn all_relays_share_one_part_of_a_batch_and_the_room_that_members_leave() {
+        let mut requests = Requests::new(0);
+        for i in 0..90 {
+            let source = if i < 12 { Source::Member(ReplicaId(0)) } else { Source::Relay(ReplicaId(i % 3)) };
+            requests.insert(source, digest(i.into()), 1, 0, 0);
+        }
+        for own in [10, 2, 0] {
+            let batch = requests.take(20, 400);
+            assert_eq!((batch.len(), (0..12).filter(|i| batch.contains(&digest(*i))).count()), (20, own));
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn a_request_in_several_lanes_counts_and_is_proposed_once(
+            steps in prop::collection::vec((0..8, 0..3_u16, 0..9_u64), 0..80),
+        ) {
+            let mut requests = Requests::new(0);
+            let mut is_proposed = BTreeMap::new();
+            for (step, member, name) in steps {
+                let request = digest(name);
+                match step {
+                    0 | 1 => {
+                        requests.insert(Source::Member(ReplicaId(member)), request, 1, 0, 0);
+                        is_proposed.entry(request).or_insert(false);
+                    }
+                    2 => requests.claim(Source::Member(ReplicaId(member)), request, 5, 0),
+                    3 | 4 => requests.claim(Source::Relay(ReplicaId(member)), request, 5, 0),
+                    5 => {
+                        let open = is_proposed.values().filter(|is| !**is).count();
+                        let batch = requests.take(3, 99);
+                        prop_assert_eq!(batch.len(), open.min(3));
+                        for request in batch {
+                            prop_assert_eq!(is_proposed.insert(request, true), Some(false));
+                        }
+                    }
+                    6 => {
+                        requests.withdraw(&request);
+                        is_proposed.remove(&request);
+                    }
+                    _ => {
+                        let batch = [request, digest(name + 1)];
+                        requests.remove(&batch, false);
+                        is_proposed.retain(|request, _| !batch.contains(request));
+                    }
+                }
+                prop_assert_eq!(requests.len(), is_proposed.len());
+                prop_assert_eq!(requests.contains(&request), is_proposed.contains_key(&request));
+            }
+        }
+    }
+
+    #[test]
     fn lanes_take_turns_if_a_batch_has_room_for_one() {
         let mut requests = Requests::new(0);
         for i in 0..6 {
-            requests.insert(Some(ReplicaId(i / 2)), digest(i.into()), 1, 0, 0);
+            requests.insert(Source::Member(ReplicaId(i / 2)), digest(i.into()), 1, 0, 0);
         }
         for i in [0, 2, 4, 1, 3, 5] {
             assert_eq!(requests.take(1, 9), [digest(i)]);
@@ -204,6 +355,7 @@ mod tests {
             assert_eq!(requests.starved_since(), None);
             requests.insert(digest(i), 1, 7, 2);
             requests.remove(&digest(i));
+            requests.credit(Amount { requests: 1, bytes: 1 }, false);
         }
         assert_eq!(requests.starved_since(), Some(7));
     }

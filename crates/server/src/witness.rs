@@ -109,6 +109,9 @@ pub(crate) enum WitnessError {
         /// The checkpoint's size.
         size: TreeSize,
     },
+    /// The checkpoint is the latest, but this member may not date it yet.
+    #[error("the other members have not confirmed this node's clock yet: ask again")]
+    ClockUnconfirmed,
     /// The driver has ended.
     #[error("the node stops")]
     Stopping,
@@ -322,6 +325,9 @@ impl NodeWitness {
         let date =
             driver.date_again(size, *checkpoint.root(), now.value()).map_err(|_| WitnessError::Stopping)?;
         let Some(date) = date.and_then(|date| UnixSeconds::new(date).ok()) else {
+            if log.head().size == size {
+                return Err(WitnessError::ClockUnconfirmed);
+            }
             return Ok(witness.cosign_own_past(checkpoint)?);
         };
         Ok(witness.cosign_own(checkpoint, date)?)

@@ -62,6 +62,9 @@ impl Lane {
     pub(super) const fn of(frame: &Frame) -> Self {
         match frame {
             Frame::Entries(_) | Frame::Batches(_) | Frame::Consensus(Message::Decided(..)) => Self::Bulk,
+            Frame::Bulletins(message) if matches!(message.route(), jurat::core::internal::Route::Entries) => {
+                Self::Bulk
+            }
             _ => Self::Urgent,
         }
     }

@@ -1,6 +1,7 @@
 //! A primary that serves clients too slowly, between entries of its own, is replaced.
 
 use std::{
+    collections::VecDeque,
     fs,
     net::TcpStream,
     thread,
@@ -16,7 +17,7 @@ use jurat_log::{Attestation, Entry, PrivateCommitment};
 use jurat_pbft::{
     Batch, BatchTime, Message, Phase, ReplicaId, RequestDigest, Sequence, Signed, Statement as _, View, Vote,
 };
-use jurat_tests::{Attestor, Council, noise::Initiator, until_true};
+use jurat_tests::{Attestor, Council, Http, noise::Initiator, until_true};
 
 /// Time between two requests of clients, and between two proposals.
 const BEAT: Duration = Duration::from_millis(200);
@@ -48,18 +49,71 @@ fn proposal(council: &Council, sequence: u64, served: &[Attestation]) -> [Frame;
     ]
 }
 
-/// Prints the longest wait for a receipt. `JURAT_RATE` sets the clients' entries a second.
-#[test]
-#[expect(clippy::print_stdout, reason = "the wait is measured, not asserted")]
-fn a_primary_that_serves_a_fifth_of_the_load_is_replaced() {
-    let per_beat = std::env::var("JURAT_RATE").map_or(100, |rate| rate.parse::<usize>().unwrap()) / 5;
-    let attestor = Attestor::named("lab.example/ana");
-    let load: Vec<_> = (0..BEATS * per_beat).map(|number| attestor.attest(&number.to_string())).collect();
+/// Starts all members but the first.
+fn three_of_four() -> Council {
     let council = Council::found();
     (1..4).for_each(|member| council.run(member));
     until_true("a quorum", || {
         (1..4).all(|member| council.status(member).is_some_and(|of| of["has_quorum"] == true))
     });
+    council
+}
+
+fn attestations(count: usize) -> Vec<Attestation> {
+    let attestor = Attestor::named("lab.example/ana");
+    (0..count).map(|number| attestor.attest(&number.to_string())).collect()
+}
+
+fn body_of(attestations: &[Attestation]) -> String {
+    attestations.iter().map(|attestation| attestation.to_envelope() + "\n").collect()
+}
+
+/// Submits attestations, and returns the time until all have receipts.
+fn wait_for_receipts(http: &Http, body: &str) -> Duration {
+    let began = Instant::now();
+    let answer = http.post("/api/v1/attestations?wait=receipt", "application/x-ndjson", body.as_bytes());
+    let waited = began.elapsed();
+    assert!(answer.unwrap().text().lines().all(|line| line.contains(r#""receipt""#)));
+    waited
+}
+
+/// Returns the entries a second that busy clients get from three members.
+fn full_rate() -> usize {
+    const ENTRIES: usize = 12_000;
+    let load = attestations(1 + ENTRIES);
+    let bodies: Vec<_> = load[1..].chunks(250).map(body_of).collect();
+    let council = three_of_four();
+    // The first entry waits for the absent primary to be replaced.
+    wait_for_receipts(&council.http(1), &body_of(&load[..1]));
+
+    let began = Instant::now();
+    thread::scope(|scope| {
+        for (client, bodies) in bodies.chunks(8).enumerate() {
+            let http = council.http(1 + client % 3);
+            scope.spawn(move || bodies.iter().map(|body| wait_for_receipts(&http, body)).max());
+        }
+    });
+    ENTRIES * 1_000 / usize::try_from(began.elapsed().as_millis()).unwrap()
+}
+
+/// Prints the longest wait. `JURAT_RATE` sets the clients' entries a second, and `half` takes half of the full rate.
+#[test]
+#[expect(clippy::print_stdout, reason = "the wait is measured, not asserted")]
+fn a_primary_that_serves_a_fifth_of_the_load_is_replaced() {
+    let rate = match std::env::var("JURAT_RATE").as_deref() {
+        Ok("half") => full_rate() / 2,
+        Ok(rate) => rate.parse().unwrap(),
+        Err(_) => 100,
+    };
+    println!("longest wait at {rate} entries a second: {:?}", longest_wait(rate));
+}
+
+/// Returns the longest wait for a receipt if clients submit this many entries a second, and the primary serves a fifth.
+fn longest_wait(rate: usize) -> Duration {
+    let per_beat = rate / 5;
+    let load = attestations(BEATS * per_beat);
+    let mut bodies = load.chunks(per_beat).map(body_of).collect::<VecDeque<_>>();
+    let council = three_of_four();
     let mut links = [1, 2, 3].map(|member| {
         let stream = TcpStream::connect(council.members()[member].peer).unwrap();
         let mut incoming = stream.try_clone().unwrap();
@@ -70,22 +124,16 @@ fn a_primary_that_serves_a_fifth_of_the_load_is_replaced() {
 
     let mut clients = Vec::new();
     for (beat, served) in load.chunks(per_beat / 5).enumerate() {
-        if let Some(new) = load.chunks(per_beat).nth(beat) {
+        let next_beat = Instant::now() + BEAT;
+        let frames = proposal(&council, beat as u64 + 1, served);
+        if let Some(body) = bodies.pop_front() {
             let http = council.http(1 + beat % 3);
-            let body: String = new.iter().map(|attestation| attestation.to_envelope() + "\n").collect();
-            clients.push(thread::spawn(move || {
-                let began = Instant::now();
-                let answer =
-                    http.post("/api/v1/attestations?wait=receipt", "application/x-ndjson", body.as_bytes());
-                let waited = began.elapsed();
-                assert!(answer.unwrap().json_lines().iter().all(|line| line["receipt"].is_string()));
-                waited
-            }));
+            clients.push(thread::spawn(move || wait_for_receipts(&http, &body)));
         } else if clients.iter().all(thread::JoinHandle::is_finished) {
             break;
         }
-        thread::sleep(BEAT);
-        for frame in proposal(&council, beat as u64 + 1, served) {
+        thread::sleep(next_beat.saturating_duration_since(Instant::now()));
+        for frame in frames {
             for link in &mut links {
                 // A node may have closed the link.
                 let _ = link.send_frame(&codec::encode(&frame));
@@ -94,7 +142,6 @@ fn a_primary_that_serves_a_fifth_of_the_load_is_replaced() {
     }
 
     let longest = clients.into_iter().map(|client| client.join().unwrap()).max().unwrap();
-    let status = council.status(1).unwrap();
-    println!("longest wait: {longest:?}; view {}, because of {}", status["view"], status["last_view_change"]);
-    assert_ne!(status["view"], 0);
+    assert_ne!(council.status(1).unwrap()["view"], 0);
+    longest
 }

@@ -448,6 +448,15 @@ fn only_the_largest_tree_gets_a_date() {
     let time = Cosignature::from_bytes(dated.bytes()).unwrap().time();
     assert_ne!(time, UnixSeconds::UNDATED);
     assert_eq!(MlDsaCosignature::from_bytes(second.bytes()).unwrap().time(), time);
+
+    // A member that restarts alone has no clock to compare its own with, which does not make the tree a past one.
+    (0..4).for_each(|member| assert!(council.stop(member).success()));
+    council.run(0);
+    council.until_answers(0);
+    let status = || ask(council.http(0), &format!("old 0\n\n{}", notes[1])).status;
+    assert_eq!(status(), 503);
+    (1..3).for_each(|member| council.run(member));
+    until_true("a confirmed clock", || status() == 200);
 }
 
 /// Two histories of one log are pushed by several clients at once, while the node is killed and

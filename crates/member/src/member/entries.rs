@@ -7,7 +7,7 @@ use jurat_log::TILE_WIDTH;
 use jurat_pbft::{Input, Recipient, ReplicaId, RequestDigest, Wanted};
 
 use super::Core;
-use crate::{EntryBytes, Frame, Ledger, Limits};
+use crate::{EntryBytes, Frame, Ledger, Limits, pool::Account};
 
 /// Approximate size of the entries in one frame, in bytes. On a slow line, votes wait for the end of a frame.
 const ENTRIES_FRAME_BYTES: usize = 64 * 1024;
@@ -21,6 +21,22 @@ pub(super) const FETCH_ANSWER_BYTES: usize = 4 << 20;
 /// Minimum number of entries in a large request. Its answer may still be on the way when the replica asks again.
 const MANY: usize = 256;
 
+/// Divides entries into the contents of frames.
+pub(super) fn in_frames(entries: Vec<EntryBytes>) -> impl Iterator<Item = Vec<EntryBytes>> {
+    let mut entries = entries.into_iter();
+    std::iter::from_fn(move || {
+        let mut frame = Vec::new();
+        let mut bytes = 0;
+        while bytes < ENTRIES_FRAME_BYTES
+            && let Some(entry) = entries.next()
+        {
+            bytes += entry.0.len();
+            frame.push(entry);
+        }
+        (!frame.is_empty()).then_some(frame)
+    })
+}
+
 impl<L: Ledger> Core<L> {
     /// Returns a value for each leaf hash: false if the log lacks it, and true if the log may have it.
     pub(super) fn may_be_logged(&self, leaves: &[Digest]) -> Vec<bool> {
@@ -31,24 +47,14 @@ impl<L: Ledger> Core<L> {
 
     /// Sends entries in frames of limited size.
     pub(super) fn spread(&mut self, to: Recipient, entries: Vec<EntryBytes>) {
-        let (mut frame, mut bytes) = (Vec::new(), 0);
-        for entry in entries {
-            bytes += entry.0.len();
-            frame.push(entry);
-            if bytes >= ENTRIES_FRAME_BYTES {
-                self.effects.frames.push((to, Frame::Entries(std::mem::take(&mut frame))));
-                bytes = 0;
-            }
-        }
-        if !frame.is_empty() {
-            self.effects.frames.push((to, Frame::Entries(frame)));
-        }
+        self.effects.frames.extend(in_frames(entries).map(|part| (to, Frame::Entries(part))));
     }
 
     /// Removes known entries before their signatures are verified.
-    pub(super) fn on_entries(&mut self, from: ReplicaId, entries: Vec<EntryBytes>) {
+    pub(super) fn on_entries(&mut self, account: Account, entries: Vec<EntryBytes>) {
+        let from = account.member();
         let (is_member, now) = (self.history.council().contains(from), self.now.elapsed);
-        let has_room = self.has_room_for(from);
+        let has_room = self.has_room_in(account);
         let allowance = self.allowance(from);
         let allowed = entries.iter().take_while(|_| allowance.may_send_entry(now)).count();
         self.counters.overflowed_entries += (entries.len() - allowed) as u64;
@@ -60,7 +66,7 @@ impl<L: Ledger> Core<L> {
         for ((entry, leaf), may_be_logged) in entries.into_iter().zip(leaves).zip(may_be_logged) {
             if self.pool.get(&leaf).is_some() || seen.contains(&leaf) {
                 if is_member {
-                    self.replica.promote(from, RequestDigest(leaf));
+                    self.claim(account, leaf);
                 }
                 self.counters.repeated_entries += 1;
                 continue;
@@ -85,7 +91,7 @@ impl<L: Ledger> Core<L> {
                         || wanted()
                         || (has_room && self.is_handed_over(from, bytes)) =>
                 {
-                    self.checks.begin(from, leaf, now);
+                    self.checks.begin(account, leaf, now);
                     unknown.push(entry);
                 }
                 Ok(_) | Err(_) => self.counters.overflowed_entries += 1,

@@ -73,8 +73,8 @@ impl<L: Ledger> Core<L> {
             let (own, is_slow) = (self.replica.id(), self.slow_links.contains(&member));
             let needed =
                 overdue.iter().filter(|(leaf, _)| self.pool.note_sent(leaf, member, own) || !is_slow);
-            let entries = needed.map(|(_, entry)| entry.clone()).collect();
-            self.spread(Recipient::One(member), entries);
+            let entries = needed.cloned().collect();
+            self.pass_on(member, entries);
         }
     }
 
@@ -87,6 +87,7 @@ impl<L: Ledger> Core<L> {
         self.next_forwarding = now + self.limits.housekeeping / FORWARDINGS;
 
         let primary = self.replica.primary();
+        self.replica.set_primary_lacks_lanes(self.primary_lacks_lanes());
         let due = self.replica.forward(self.now, self.limits.overdue);
         let due: Vec<_> = due.into_iter().filter_map(|request| self.pool.restart(request.0, now)).collect();
         self.spread_overdue(Recipient::One(primary), &due);

@@ -1,7 +1,7 @@
 //! The one way into the pool: decides which checked entries are stored, and whose room they take.
 
 use jurat_crypto::Digest;
-use jurat_pbft::{Input, Recipient, ReplicaId, RequestDigest};
+use jurat_pbft::{Input, Recipient, ReplicaId, RequestDigest, internal::Source};
 
 use super::{Core, Standing};
 use crate::{
@@ -15,8 +15,8 @@ use crate::{
 pub(super) enum Origin {
     /// A client of this node, who was promised room.
     Client,
-    /// Another member.
-    Member(ReplicaId),
+    /// Another member, who sent them for this account.
+    Member(Account),
     /// A decided batch, whose entries are never refused.
     Decision,
 }
@@ -28,8 +28,10 @@ pub(super) struct Held {
     new: Vec<EntryBytes>,
     /// Entries of this node's clients that were waiting for another member.
     adopted: Vec<EntryBytes>,
-    /// New entries that may be ordered, each with the member in whose lane it waits and its size in bytes.
-    pub(super) requests: Vec<(ReplicaId, RequestDigest, usize)>,
+    /// New entries that may be ordered, each with its lane and its size in bytes.
+    pub(super) requests: Vec<(Source, RequestDigest, usize)>,
+    /// Entries that were waiting already, each with the account of its latest sender.
+    repeated: Vec<(Account, Digest)>,
     /// Entries that are already in the log.
     logged: Vec<RequestDigest>,
 }
@@ -38,6 +40,7 @@ impl Held {
     /// Adds the requests of later entries.
     pub(super) fn append(&mut self, later: Self) {
         self.requests.extend(later.requests);
+        self.repeated.extend(later.repeated);
         self.logged.extend(later.logged);
     }
 }
@@ -52,16 +55,30 @@ impl<L: Ledger> Core<L> {
         held
     }
 
-    pub(super) fn on_checked(&mut self, from: ReplicaId, entries: Vec<CheckedEntry>, refused: usize) -> Held {
+    pub(super) fn on_checked(
+        &mut self,
+        from: ReplicaId,
+        mut entries: Vec<CheckedEntry>,
+        refused: usize,
+    ) -> Held {
         self.counters.bad_entries += refused as u64;
         self.checking = self.checking.saturating_sub(entries.len() + refused);
-        for entry in &entries {
-            self.checks.end(from, entry.leaf());
-        }
+        let relay = Account::Relay(from);
+        let relayed: Vec<_> =
+            entries.extract_if(.., |entry| self.checks.end(from, entry.leaf()) == Some(relay)).collect();
 
+        let mut held = self.hold_checked(Account::Share(from), entries);
+        if !relayed.is_empty() {
+            held.append(self.hold_checked(relay, relayed));
+        }
+        held
+    }
+
+    fn hold_checked(&mut self, account: Account, entries: Vec<CheckedEntry>) -> Held {
+        let from = account.member();
         let entries = self.within_budget(from, entries);
         let entries = self.keep_possible_changes(from, entries);
-        self.hold_new(Origin::Member(from), entries)
+        self.hold_new(Origin::Member(account), entries)
     }
 
     /// Stores entries of decided batches, given with their leaf hashes. A quorum has checked them, so this program is
@@ -105,7 +122,7 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Passes stored entries to the replica.
-    pub(super) fn offer(&mut self, Held { mut requests, mut logged, .. }: Held) {
+    pub(super) fn offer(&mut self, Held { mut requests, mut logged, repeated, .. }: Held) {
         logged.retain(|request| self.may_name_again(request));
         for request in logged {
             self.consensus(Input::Held(request));
@@ -121,6 +138,18 @@ impl<L: Ledger> Core<L> {
             self.replica.submit(self.now, &requests);
             self.apply_output();
         }
+        for (account, leaf) in repeated {
+            self.claim(account, leaf);
+        }
+    }
+
+    /// Lets a waiting entry also wait in the lane of a further sender. A copy of a proposal's entry is probably a late
+    /// answer to a request, for which its sender must not pay.
+    pub(super) fn claim(&mut self, account: Account, leaf: Digest) {
+        if !matches!(self.pool.account_of(&leaf), Some(Account::Loan(_))) {
+            let max_len = account.reserved(self.limits.max_waiting_entries, self.replica.council().size());
+            self.replica.claim(account.source(), RequestDigest(leaf), max_len);
+        }
     }
 
     /// Passes an entry of the pool to the replica. Returns false if the pool lacks it.
@@ -128,7 +157,7 @@ impl<L: Ledger> Core<L> {
         let Some((account, entry)) = self.pool.account_of(&leaf).zip(self.pool.get(&leaf)) else {
             return false;
         };
-        let requests = vec![(account.member(), RequestDigest(leaf), entry.0.len())];
+        let requests = vec![(account.source(), RequestDigest(leaf), entry.0.len())];
         if !self.is_suspended(&leaf) || self.may_supply(&leaf) {
             self.offer(Held { requests, ..Held::default() });
         }
@@ -170,12 +199,12 @@ impl<L: Ledger> Core<L> {
             Origin::Client => Some(Account::Share(self.replica.id())),
             Origin::Decision => Some(loan),
             // Changes have their own limit.
-            Origin::Member(from) if entry.is_council_change() => Some(Account::Share(from)),
+            Origin::Member(account) if entry.is_council_change() => Some(account),
             // An honest member that supplies a proposal's entries must not pay for them.
             Origin::Member(_) if wants_bodies && self.replica.is_wanted(&RequestDigest(*entry.leaf())) => {
                 Some(loan)
             }
-            Origin::Member(from) => self.has_room_for(from).then_some(Account::Share(from)),
+            Origin::Member(account) => self.has_room_in(account).then_some(account),
         }
     }
 
@@ -185,12 +214,12 @@ impl<L: Ledger> Core<L> {
         let member = account.member();
         if self.pool.insert(entry, account, self.now.elapsed) {
             if !self.is_held_back(&leaf) {
-                held.requests.push((member, RequestDigest(leaf), bytes.0.len()));
+                held.requests.push((account.source(), RequestDigest(leaf), bytes.0.len()));
             }
             return held.new.push(bytes);
         }
 
-        self.replica.promote(member, RequestDigest(leaf));
+        held.repeated.push((account, leaf));
         // This node now answers for the entry: it must not drop it, nor rely on the first sender to spread it.
         if origin == Origin::Client && self.pool.transfer(&leaf, member) {
             held.adopted.push(bytes);
@@ -224,8 +253,15 @@ impl<L: Ledger> Core<L> {
 
     /// Returns true if an unrequested entry from this member, or from a client of this node, can be accepted.
     pub(super) fn has_room_for(&self, from: ReplicaId) -> bool {
-        let extra = if from != self.replica.id() {
+        self.has_room_in(Account::Share(from))
+    }
+
+    /// Returns true if an account has room for another entry.
+    pub(super) fn has_room_in(&self, account: Account) -> bool {
+        let extra = if account.member() != self.replica.id() {
             Extra::Half
+        } else if self.replica.is_overloaded() {
+            return false;
         } else if self.replica.is_backed_up() {
             // Further entries would only wait longer, and their clients can still go to another member.
             Extra::Nothing
@@ -233,6 +269,6 @@ impl<L: Ledger> Core<L> {
             Extra::All
         };
         let members = self.replica.council().size();
-        self.standing() == Standing::Member && self.pool.has_room_for(from, extra, members, &self.limits)
+        self.standing() == Standing::Member && self.pool.has_room_for(account, extra, members, &self.limits)
     }
 }

@@ -6,35 +6,45 @@ use jurat_crypto::Digest;
 use jurat_pbft::{Batch, Recipient, ReplicaId};
 
 use super::Core;
-use crate::Ledger;
+use crate::{Ledger, pool::Account};
 
 /// Time for which a backup's request makes the primary supply it with that submitter's entries, in milliseconds.
-const SUPPLIED_FOR: u64 = 3_000;
+/// A backup that was merely busy gets each of them twice, and may check both copies, so the first time is short.
+const FIRST_SUPPLY: u64 = 300;
+/// Duration of a supply that is needed again within this time after the last one, in milliseconds.
+const LATER_SUPPLY: u64 = 3_000;
 
 impl<L: Ledger> Core<L> {
     /// Records that a backup had to ask for an entry.
     pub(super) fn note_lack(&mut self, backup: ReplicaId, leaf: &Digest) {
-        if let Some(account) = self.pool.account_of(leaf) {
-            self.supplied
-                .entry(backup)
-                .or_default()
-                .insert(account.member(), self.now.elapsed + SUPPLIED_FOR);
+        // This node has sent its own clients' entries to all members.
+        let own = Account::Share(self.replica.id());
+        let Some(account) = self.pool.account_of(leaf).filter(|account| *account != own) else { return };
+
+        let now = self.now.elapsed;
+        let until = self.supplied.entry(backup).or_default().entry(account).or_insert(now + FIRST_SUPPLY);
+        if *until <= now {
+            *until = now + LATER_SUPPLY;
         }
     }
 
     /// Sends backups the entries of a new proposal that they probably lack.
     pub(super) fn supply(&mut self, batch: &Batch) {
         self.supplied.retain(|backup, submitters| {
-            submitters.retain(|_, until| *until > self.now.elapsed);
+            submitters.retain(|_, until| *until + LATER_SUPPLY > self.now.elapsed);
             !submitters.is_empty()
                 && self.replica.council().contains(*backup)
                 && !self.slow_links.contains(backup)
         });
 
-        for (backup, submitters) in self.supplied.clone() {
-            let is_lacked = |leaf: &&Digest| {
-                self.pool.account_of(leaf).is_some_and(|of| submitters.contains_key(&of.member()))
-            };
+        for (backup, mut submitters) in self.supplied.clone() {
+            submitters.retain(|_, until| *until > self.now.elapsed);
+            if submitters.is_empty() {
+                continue;
+            }
+
+            let is_lacked =
+                |leaf: &&Digest| self.pool.account_of(leaf).is_some_and(|of| submitters.contains_key(&of));
             let lacked = batch.requests.iter().map(|request| &request.0).filter(is_lacked);
             let entries = lacked.filter_map(|leaf| self.pool.get(leaf).cloned()).collect();
             self.spread(Recipient::One(backup), entries);

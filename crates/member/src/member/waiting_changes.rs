@@ -290,6 +290,24 @@ impl<L: Ledger> Core<L> {
         self.changes.get(leaf).is_some_and(|waiting| !waiting.is_offered)
     }
 
+    /// Returns true if a submitted entry is waiting or logged. A change also counts if it waits with other signatures.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn keeps(&self, entry: &crate::EntryBytes) -> bool {
+        let leaf = jurat_log::leaf_hash(&entry.0);
+        if self.pool.get(&leaf).is_some() || self.ledger.index_of(&leaf).is_ok_and(|index| index.is_some()) {
+            return true;
+        }
+
+        let Ok(jurat_log::Entry::CouncilChange(bytes)) = jurat_log::Entry::decode(&entry.0) else {
+            return false;
+        };
+        let mut waiting = self.changes.values().filter_map(|waiting| waiting.possible.as_ref());
+        CouncilChange::decode(bytes.as_bytes()).is_ok_and(|new| {
+            waiting.any(|(old, _)| (old.epoch(), old.change()) == (new.epoch(), new.change()))
+        })
+    }
+
     /// Removes a change that was ordered.
     pub(super) fn forget_change(&mut self, leaf: &Digest) {
         self.changes.remove(leaf);

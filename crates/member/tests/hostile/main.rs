@@ -13,6 +13,7 @@ mod cosignatures;
 mod ledger;
 mod net;
 mod ordering;
+mod overload;
 mod storm;
 #[path = "../support/mod.rs"]
 mod support;

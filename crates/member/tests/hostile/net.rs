@@ -10,8 +10,8 @@ use jurat_member::{
     check_entries,
 };
 use jurat_pbft::{
-    Batch, BatchTime, CommitProof, Council, Message, Now, Phase, Recipient, ReplicaId, RequestDigest,
-    Sequence, Signed, View, Vote,
+    Batch, BatchTime, CommitProof, Council, Message, NewView, Now, Phase, Recipient, ReplicaId,
+    RequestDigest, Sequence, Signed, View, ViewChange, Vote,
 };
 use rand::{SeedableRng as _, rngs::StdRng};
 
@@ -27,6 +27,10 @@ pub(crate) struct Net {
     pub(crate) halted: Vec<(u16, Halt)>,
     /// Time at which each member sent the played one its last `Clock`.
     pub(crate) clock_sent: [u64; 4],
+    /// The view in which the played member proposes and votes.
+    pub(crate) played_view: u64,
+    /// The calls for new views that honest members have sent.
+    calls: BTreeMap<(View, u16), Signed<ViewChange>>,
     played: u16,
     latency: u64,
     council: Council,
@@ -79,6 +83,8 @@ impl Net {
             ahead: [0; 4],
             halted: Vec::new(),
             clock_sent: [0; 4],
+            played_view: 0,
+            calls: BTreeMap::new(),
             played,
             latency,
             council: genesis.council().unwrap(),
@@ -103,6 +109,9 @@ impl Net {
         if matches!(frame, Frame::Clock(_)) {
             self.clock_sent[usize::from(from)] = self.now;
         }
+        if let Frame::Consensus(Message::ViewChange(call)) = frame {
+            self.calls.insert((call.statement.view, from), call.clone());
+        }
         for id in
             (0..4).filter(|id| *id != from && [Recipient::All, Recipient::One(ReplicaId(*id))].contains(&to))
         {
@@ -110,7 +119,7 @@ impl Net {
         }
     }
 
-    fn step(&mut self, id: u16, event: Event) {
+    pub(crate) fn step(&mut self, id: u16, event: Event) {
         let Some(core) = self.cores.get_mut(&id) else { return };
         let wall = BatchTime((START + self.now).checked_add_signed(self.ahead[usize::from(id)]).unwrap());
         core.step(Now { elapsed: self.now, wall }, event);
@@ -201,12 +210,13 @@ impl Net {
     }
 
     fn vote(&self, phase: Phase, sequence: u64, batch: &Batch) -> Signed<Vote> {
-        let statement = Vote { phase, view: View(0), sequence: Sequence(sequence), batch: batch.digest() };
+        let statement =
+            Vote { phase, view: View(self.played_view), sequence: Sequence(sequence), batch: batch.digest() };
         let signer = ReplicaId(self.played);
         Signed { signer, statement, signature: support::sign(&self.council, signer, statement).1 }
     }
 
-    /// Proposes entries in view 0, and sends them after the proposal.
+    /// Proposes entries, and sends them after the proposal.
     pub(crate) fn propose(&mut self, to: &[u16], sequence: u64, entries: &[CheckedEntry]) -> Batch {
         let requests = entries.iter().map(|entry| RequestDigest(*entry.leaf())).collect();
         let batch = Batch { time: BatchTime(START + self.now), requests };
@@ -214,6 +224,28 @@ impl Net {
         self.say(to, &Frame::Consensus(Message::PrePrepare(vote, batch.clone())));
         self.hand_in(to, entries);
         batch
+    }
+
+    /// Begins the view that all honest members have called for. Returns its first free sequence.
+    pub(crate) fn begin_view(&mut self) -> u64 {
+        self.played_view = self.view();
+        let view = View(self.played_view);
+        let signer = ReplicaId(self.played);
+        let calls: Vec<_> = self.cores.keys().map(|id| self.calls[&(view, *id)].clone()).collect();
+        let stable = calls.iter().filter_map(|call| Some(call.statement.stable.as_ref()?.sequence()));
+        let low = stable.max().unwrap_or(Sequence(0));
+        let prepared = calls.iter().flat_map(|call| &call.statement.prepared).filter(|of| of.sequence > low);
+        let batches: BTreeMap<_, _> = prepared.map(|of| (of.sequence, of.batch)).collect();
+
+        let propose = |(&sequence, &batch)| {
+            let statement = Vote { phase: Phase::PrePrepare, view, sequence, batch };
+            Signed { signer, statement, signature: support::sign(&self.council, signer, statement).1 }
+        };
+        let statement =
+            NewView { view, view_changes: calls, pre_prepares: batches.iter().map(propose).collect() };
+        let signature = support::sign(&self.council, signer, statement.clone()).1;
+        self.say(&[0, 1, 2, 3], &Frame::Consensus(Message::NewView(Signed { signer, statement, signature })));
+        low.0 + batches.len() as u64 + 1
     }
 
     /// Makes member 1 learn that a quorum has decided an entry, whatever it is.

@@ -111,7 +111,7 @@ fn a_primary_logs_no_changes_that_nobody_signed() {
     assert_eq!(changes.iter().filter(|change| net.is_logged(change)).count(), 0);
 }
 
-fn small_limits() -> Limits {
+pub(crate) fn small_limits() -> Limits {
     let consensus =
         Config { max_batch_requests: 32, max_batch_bytes: 16_000, max_in_flight: 2, ..Config::default() };
     Limits { consensus, max_waiting_entries: 4_000, max_waiting_bytes: 300_000, ..Limits::default() }
@@ -191,17 +191,6 @@ fn entries_that_only_the_primary_was_given_cost_no_round_trips() {
     net.hand_in(&[0], &(0..900).map(commitment).collect::<Vec<_>>());
     net.run(3_000);
     assert_eq!(net.cores[&0].view().head.0.value(), 900);
-}
-
-#[test]
-fn an_overload_costs_only_a_few_views() {
-    let mut limits = small_limits();
-    limits.consensus.max_batch_requests = 8;
-    let mut net = Net::with_limits(3, 50, limits);
-    assert!((0..1_500).all(|number| net.submit(1, &commitment(number))));
-    net.run(20_000);
-    assert_eq!(net.cores[&0].view().head.0.value(), 1_500);
-    assert!(net.view() <= 2, "{}", net.describe());
 }
 
 #[test]

@@ -10,12 +10,15 @@ use alloc::{collections::BTreeSet, vec::Vec};
 
 use super::{Refusal, Replica};
 use crate::{
-    Now, ReplicaId, RequestDigest, Sequence,
-    requests::{Amount, Lane},
+    Now, RequestDigest, Sequence,
+    requests::{Amount, Lane, Source},
 };
 
 /// The head of a lane is a full batch divided by this number.
 const HEADS_IN_A_BATCH: usize = 4;
+/// Maximum that is forwarded at once from behind the head of a lane. More would crowd out this member's own entries on
+/// the link.
+const MAX_FORWARDED: Amount = Amount { requests: 2048, bytes: 1 << 20 };
 
 impl Replica {
     /// Makes this replica hold the primary to its own `max_batch_bytes`, and to twice its `max_in_flight`. No honest
@@ -25,31 +28,26 @@ impl Replica {
         self.limits_proposals = true;
     }
 
-    /// Like a step with [`Input::Requests`](super::Input::Requests), with the member that submitted each request. The
+    /// Like a step with [`Input::Requests`](super::Input::Requests), with the lane of each request. The
     /// application has sent this replica's own requests to all members.
     #[doc(hidden)]
-    pub fn submit(&mut self, now: Now, requests: &[(ReplicaId, RequestDigest, usize)]) {
+    pub fn submit(&mut self, now: Now, requests: &[(Source, RequestDigest, usize)]) {
         self.begin_step(now);
         for (source, digest, size) in requests {
-            self.requests.insert(Some(*source), *digest, *size, self.now.elapsed, 0);
+            self.requests.insert(*source, *digest, *size, self.now.elapsed, 0);
         }
         self.on_held(&requests.iter().map(|(_, digest, size)| (*digest, *size)).collect::<Vec<_>>());
         self.end_step();
     }
 
-    /// Moves a waiting request to the lane of a member that has sent it too, if that halves its way. Otherwise a faulty
-    /// member could bury the requests of others, by relaying them quickly behind its own flood.
+    /// Adds a waiting request to the lane of a member that has sent it too, unless that lane holds `max_len` requests.
+    /// It keeps its other places and timers. So a faulty member can neither bury a request by sending it first, nor
+    /// take it out of a lane by sending it later.
     #[doc(hidden)]
-    pub fn promote(&mut self, source: ReplicaId, digest: RequestDigest) {
-        let length = self.requests.lanes.get(&Some(source)).map_or(0, Lane::len);
-        let far = self.head().requests.max(2 * length);
-        // A move must not stop a backup's timer.
-        if self.requests.place_of(&digest).is_some_and(|place| place > far)
-            && (self.primary() == self.voter.id || self.holds_back(&digest))
-            && let Some(size) = self.requests.size_of(&digest)
-        {
-            self.requests.withdraw(&digest);
-            self.requests.insert(Some(source), digest, size, self.now.elapsed, 0);
+    pub fn claim(&mut self, source: Source, digest: RequestDigest, max_len: usize) {
+        // A backup times what it has forwarded, and a flooder may have sent that to the primary in another order.
+        if matches!(source, Source::Member(_)) || self.primary() == self.voter.id {
+            self.requests.claim(source, digest, max_len, self.now.elapsed);
         }
     }
 
@@ -59,6 +57,12 @@ impl Replica {
         self.begin_step(now);
         self.on_held(bodies);
         self.end_step();
+    }
+
+    /// States whether the primary orders requests as they arrive. All lanes then count as one for its progress.
+    #[doc(hidden)]
+    pub const fn set_primary_lacks_lanes(&mut self, lacks_lanes: bool) {
+        self.progress.primary_lacks_lanes = lacks_lanes;
     }
 
     /// Like [`Input::Withdrawn`](super::Input::Withdrawn) for each request, without steps that could propose some.
@@ -72,7 +76,7 @@ impl Replica {
     /// Takes a step that starts the timers of overdue requests, and returns those that must be sent to the primary.
     ///
     /// The head of a lane is due after `overdue` milliseconds. A busy primary nearly always has the rest already, so
-    /// that follows only after one and a half timeouts, a batch for each call, and not while the lane is overloaded.
+    /// that follows only after one and a half timeouts, a part for each call.
     #[doc(hidden)]
     pub fn forward(&mut self, now: Now, overdue: u64) -> Vec<RequestDigest> {
         self.begin_step(now);
@@ -89,21 +93,40 @@ impl Replica {
 
     fn take_overdue(&mut self, overdue: u64) -> Vec<RequestDigest> {
         let head = self.head();
-        let rest = Amount { requests: self.config.max_batch_requests, ..head };
+        let rest = self.rest();
         let long_overdue = self.config.view_change_timeout.saturating_mul(3) / 2;
 
+        let timed = self.requests.lanes.iter().map(|(source, lane)| self.times_rest_of(*source, lane));
+        let timed: Vec<bool> = timed.collect();
+
         let mut due = Vec::new();
-        for lane in self.requests.lanes.values_mut() {
+        for (lane, is_timed) in self.requests.lanes.values_mut().zip(timed) {
             if let Some(arrived_by) = self.now.elapsed.checked_sub(overdue) {
                 due.extend(lane.forward(0, head, arrived_by));
             }
             if let Some(arrived_by) = self.now.elapsed.checked_sub(long_overdue)
-                && lane.late_views <= self.council.max_faulty()
+                && is_timed
             {
                 due.extend(lane.forward(lane.forwarded_below(), rest, arrived_by));
             }
         }
         due
+    }
+
+    /// Returns true if more than the head of a lane is needed to judge the primary. Copies would worsen an overload, so
+    /// its pace is checked only if the lane's member complains.
+    fn times_rest_of(&self, source: Source, lane: &Lane) -> bool {
+        let complains = matches!(source, Source::Member(member) if self.peers.complainers.contains(&member));
+        let is_below = |pace: Amount| lane.outstanding() < pace.requests as u64;
+        self.is_strict(source) || (complains && self.overload_pace(source).is_some_and(is_below))
+    }
+
+    /// Returns the amount that is forwarded at once from behind the head. A primary can throttle a lane to this rate
+    /// unnoticed, so it follows the number of batches in flight.
+    fn rest(&self) -> Amount {
+        let batch = Amount { requests: self.config.max_batch_requests, bytes: self.config.max_batch_bytes };
+        let Amount { requests, bytes } = batch.scaled(self.config.max_in_flight, 2).at_least(batch);
+        Amount { requests: requests.min(MAX_FORWARDED.requests), bytes: bytes.min(MAX_FORWARDED.bytes) }
     }
 
     const fn head(&self) -> Amount {
@@ -117,33 +140,31 @@ impl Replica {
     pub(super) fn skip_needless_forwarding(&mut self) {
         let has_link = self.is_connected(self.primary());
         for (source, lane) in &mut self.requests.lanes {
-            if !has_link || source.is_none_or(|source| source == self.voter.id) {
+            if !has_link || [Source::Unknown, Source::Member(self.voter.id)].contains(source) {
                 lane.forward_all();
             }
         }
     }
 
-    /// Returns true if another member's request is worth sending again. Copies take this replica's lane and room at
-    /// their receiver, so only the head of a lane is repeated.
+    /// Returns true if another member's request is worth sending again: it was forwarded and is in the head of a lane,
+    /// or it is in no lane.
     #[doc(hidden)]
     #[must_use]
     pub fn may_repeat(&self, digest: &RequestDigest) -> bool {
-        !self.holds_back(digest)
-            && self.requests.place_of(digest).is_none_or(|place| place < self.head().requests)
+        let is_due = |lane: &Lane| {
+            lane.place_of(digest).is_some_and(|place| place < self.head().requests)
+                && (!self.is_active() || lane.has_forwarded(digest))
+        };
+        self.requests.busy().any(is_due) || !self.requests.contains(digest)
     }
 
     /// Returns true if one of this replica's own requests has waited for a timeout, although there is a quorum.
     #[doc(hidden)]
     #[must_use]
     pub fn is_backed_up(&self) -> bool {
-        let own = self.requests.lanes.get(&Some(self.voter.id));
+        let own = self.requests.lanes.get(&Source::Member(self.voter.id));
         own.is_some_and(|lane| lane.age(self.now.elapsed) >= self.config.view_change_timeout)
             && self.has_quorum()
-    }
-
-    /// Returns true if a request waits for its turn to be [forwarded](Self::forward).
-    fn holds_back(&self, digest: &RequestDigest) -> bool {
-        self.is_active() && self.requests.busy().any(|lane| lane.holds_back(digest))
     }
 
     /// Like [`is_wanted`](Self::is_wanted), but only for batches that a quorum has prepared or committed. The

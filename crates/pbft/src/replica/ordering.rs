@@ -6,6 +6,7 @@ use super::{Decision, Refusal, Replica, Wanted};
 use crate::{
     Batch, BatchDigest, BatchTime, Evidence, Message, Now, Phase, Recipient, Record, ReplicaId,
     RequestDigest, Sequence, Signed, Vote,
+    requests::Source,
     slot::{Offered, Proposal, ProposalState},
 };
 
@@ -13,7 +14,7 @@ impl Replica {
     pub(super) fn on_requests(&mut self, requests: &[(RequestDigest, usize)]) {
         let slack = 4 * self.config.max_batch_requests;
         for (digest, size) in requests {
-            self.requests.insert(None, *digest, *size, self.now.elapsed, slack);
+            self.requests.insert(Source::Unknown, *digest, *size, self.now.elapsed, slack);
         }
         self.on_held(requests);
     }
@@ -394,8 +395,8 @@ impl Replica {
 
         let mut missing = BTreeSet::new();
         let mut bytes = 0_usize;
-        for request in &batch.requests {
-            if let Some(size) = self.requests.size_of(request) {
+        for (request, size) in batch.requests.iter().zip(self.requests.sizes_of(&batch.requests)) {
+            if let Some(size) = size {
                 bytes = bytes.saturating_add(size);
             } else {
                 missing.insert(*request);

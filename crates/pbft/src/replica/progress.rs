@@ -7,17 +7,14 @@
 //! - within two timeouts all that were waiting at the beginning of that time, or a fair share of a full
 //!   batch,
 //! - the oldest one within eight timeouts of its becoming the oldest,
-//! - each one within [a maximum wait](Replica::max_wait) if the lane is a member's, and otherwise before too many
-//!   later ones.
+//! - each one within [a maximum wait](Replica::max_wait) if the lane is a member's and not
+//!   [overloaded](super::overload), or before too many later ones if its source is unknown.
 //!
 //! These clocks stand still while this replica copies batches that were decided without it.
 
 use alloc::collections::BTreeMap;
 
-use super::{
-    Mode, Replica, ViewChangeReason,
-    watch::{MARK_INTERVAL, Watch},
-};
+use super::{Mode, Replica, ViewChangeReason, overload::Lateness, watch::Watch};
 use crate::{
     Epoch, RequestDigest, Sequence, View,
     requests::{Amount, Lane, Source},
@@ -30,21 +27,24 @@ const FAIR_SHARE: usize = 4;
 const DECAY_TIMEOUTS: u64 = 32;
 /// Maximum number of times that this period is doubled, on a network that needs the longer timeout.
 const MAX_FAILED_DECAYS: u32 = 6;
-/// Factor by which the maximum wait of an overloaded lane grows with each view.
-const OVERLOAD_FACTOR: u64 = 8;
 
 /// The progress timer and the current timeout.
 #[derive(Clone, Hash, Debug, Default)]
 pub(super) struct Progress {
     /// Start of the current wait: time since which requests are waiting and none of them was executed.
     idle_since: Option<u64>,
-    watches: BTreeMap<Source, Watch>,
+    pub(super) watches: BTreeMap<Source, Watch>,
+    pub(super) lateness: BTreeMap<Source, Lateness>,
+    /// True if the primary orders requests as they arrive, so that one lane may wait for another.
+    pub(super) primary_lacks_lanes: bool,
     /// Time at which the application received the decision that it is executing. The primary is not
     /// responsible for the duration of the execution.
-    delivered_at: u64,
-    /// Number of times that the timeout is doubled. It increases by one with each view change, and decreases
+    pub(super) delivered_at: u64,
+    /// Number of times that the timeout is doubled. It increases with view changes, and decreases
     /// as far as the execution times of batches allow.
     doublings: u32,
+    /// Number of views that were called for since the timeout was last doubled.
+    tries: usize,
     /// Time at which the timeout was last doubled, or halved because of its age.
     doubled_at: u64,
     /// True if the timeout was halved because of its age since the last view change.
@@ -94,12 +94,17 @@ impl Replica {
         doubled.clamp(self.config.view_change_timeout, self.config.max_view_change_timeout)
     }
 
+    /// Doubles the timeout for the first of several view changes, and then for every fth. Faulty primaries in a row
+    /// thus cost the same time each.
     pub(super) fn lengthen_timeout(&mut self) {
         if core::mem::take(&mut self.progress.has_decayed) {
             self.progress.failed_decays = MAX_FAILED_DECAYS.min(self.progress.failed_decays + 1);
         }
         self.progress.doubled_at = self.now.elapsed;
-        if self.timeout() < self.config.max_view_change_timeout {
+        self.progress.tries += 1;
+        let is_due = self.progress.doublings == 0 || self.progress.tries >= self.council.max_faulty();
+        if is_due && self.timeout() < self.config.max_view_change_timeout {
+            self.progress.tries = 0;
             self.progress.doublings += 1;
         }
     }
@@ -140,23 +145,19 @@ impl Replica {
 
     /// Removes the requests of a decision that is passed to the application, and credits them to their lanes.
     pub(super) fn note_delivery(&mut self, requests: &[RequestDigest], was_copied: bool) {
-        let mut has_moved = false;
-        for (source, lane) in self.requests.lanes.iter_mut().filter(|(_, lane)| !lane.is_empty()) {
-            let mut removed = Amount::default();
-            for request in requests {
-                removed += lane.remove(request);
+        let removed = self.requests.remove(requests, was_copied);
+        let mut total = Amount::default();
+        for (_, amount) in &removed {
+            total += *amount;
+        }
+        for (source, amount) in removed {
+            if let Some(watch) = self.progress.watches.get_mut(&source) {
+                watch.executed += if self.progress.primary_lacks_lanes { total } else { amount };
             }
-            if was_copied {
-                lane.excuse_overtaking(removed.requests);
-            }
-            if let Some(watch) = self.progress.watches.get_mut(source) {
-                watch.executed += removed;
-            }
-            has_moved |= removed.requests > 0;
         }
 
         self.progress.delivered_at = self.now.elapsed;
-        if has_moved || !self.requests.any_forwarded() {
+        if total.requests > 0 || !self.requests.any_forwarded() {
             self.progress.idle_since = None;
         }
     }
@@ -210,30 +211,13 @@ impl Replica {
     /// Returns the time at which the primary will have left out a request, or all but a few, for too long.
     fn starvation_deadline(&self) -> Option<u64> {
         let timeout = self.timeout();
-        let overtaken = self.requests.lanes.get(&None).and_then(Lane::starved_since);
+        let overtaken = self.requests.lanes.get(&Source::Unknown).and_then(Lane::starved_since);
         let overtaken = overtaken.map(|since| since.saturating_add(timeout.saturating_mul(2)));
-        let watches = self.progress.watches.iter();
-        watches.map(|(source, watch)| watch.deadline(timeout, self.max_wait(*source))).chain(overtaken).min()
-    }
-
-    /// Returns the time within which the primary must execute each forwarded request of a lane.
-    ///
-    /// A backup can't tell a primary that throttles a lane from one that is overloaded, so it tries the next. If f + 1
-    /// have failed, an honest one was among them: the lane gets more time until it has caught up.
-    fn max_wait(&self, source: Source) -> u64 {
-        let is_judged = source.is_some() && self.primary() != self.voter.id;
-        let Some(lane) = self.requests.lanes.get(&source).filter(|_| is_judged) else { return u64::MAX };
-        let overloaded_views = self.council.max_faulty()..lane.late_views;
-        let usual = self.config.view_change_timeout.saturating_mul(2);
-        overloaded_views.fold(usual, |wait, _| wait.saturating_mul(OVERLOAD_FACTOR)).max(self.timeout())
-    }
-
-    /// Records which lanes are behind at the end of a view.
-    pub(super) fn note_late_lanes(&mut self) {
-        let late = self.config.view_change_timeout.saturating_mul(2).saturating_sub(MARK_INTERVAL);
-        for lane in self.requests.lanes.values_mut() {
-            lane.late_views += usize::from(lane.age(self.now.elapsed) >= late);
-        }
+        let max_wait = if self.primary() == self.voter.id { u64::MAX } else { self.max_wait() };
+        let deadlines = self.progress.watches.iter().map(|(source, watch)| {
+            watch.deadline(timeout, if self.is_strict(*source) { max_wait } else { u64::MAX })
+        });
+        deadlines.chain(overtaken).min()
     }
 
     /// Extends all deadlines if this replica is stepped late, because it was stopped or lacked processor
@@ -258,6 +242,7 @@ impl Replica {
             self.progress.idle_since = Some(now);
             self.next_status = self.next_status.min(now + self.config.status_interval);
         }
+        self.note_late_lanes();
         self.watch_lanes();
         if self.progress_deadline().is_some_and(|deadline| deadline <= now) {
             let is_starved = self.starvation_deadline().is_some_and(|deadline| deadline <= now);
@@ -266,6 +251,7 @@ impl Replica {
                 Mode::Active if is_starved => ViewChangeReason::Starvation,
                 Mode::Active | Mode::Following | Mode::Retired => ViewChangeReason::NoProgress,
             };
+            self.lower_missed_paces();
             self.give_up_on_primary(reason);
         }
     }
@@ -279,11 +265,9 @@ impl Replica {
             bytes: self.config.max_batch_bytes / parts,
         };
 
-        for (source, lane) in &mut self.requests.lanes {
-            if lane.age(now) < self.config.view_change_timeout {
-                lane.late_views = 0;
-            }
+        for (source, lane) in &self.requests.lanes {
             if let Some(oldest) = lane.oldest_forwarded().filter(|_| self.progress.idle_since.is_some()) {
+                let share = share.at_least(self.overload_pace(*source).unwrap_or_default());
                 let watch = self.progress.watches.entry(*source).or_insert_with(|| Watch::new(now));
                 watch.update(lane, oldest, share, now);
             } else {

@@ -76,9 +76,6 @@ impl Replica {
     fn move_to(&mut self, view: View) {
         if view != self.view {
             self.peers.complainers.clear();
-            if self.is_active() {
-                self.note_late_lanes();
-            }
         }
         self.view = view;
     }

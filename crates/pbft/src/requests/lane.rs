@@ -17,8 +17,8 @@ pub(crate) struct Lane {
     proposed_below: u64,
     /// Arrival number below which the primary was sent all requests, and so answers for them.
     forwarded_below: u64,
-    /// Number of views that have ended with this lane behind, since it last caught up.
-    pub(crate) late_views: usize,
+    /// Time since which the lane is behind in this view, and the amount that was executed since.
+    behind: Option<(u64, Amount)>,
 }
 
 /// A number of requests, with the total size of their bodies in bytes.
@@ -28,10 +28,26 @@ pub(crate) struct Amount {
     pub(crate) bytes: usize,
 }
 
+impl Amount {
+    /// Returns the larger number of requests with the larger size.
+    pub(crate) fn at_least(self, other: Self) -> Self {
+        Self { requests: self.requests.max(other.requests), bytes: self.bytes.max(other.bytes) }
+    }
+
+    /// Multiplies both numbers by a fraction.
+    pub(crate) fn scaled(self, numerator: u64, denominator: u64) -> Self {
+        let scale = |count: usize| {
+            usize::try_from((count as u64).saturating_mul(numerator) / denominator.max(1))
+                .unwrap_or(usize::MAX)
+        };
+        Self { requests: scale(self.requests), bytes: scale(self.bytes) }
+    }
+}
+
 impl core::ops::AddAssign for Amount {
     fn add_assign(&mut self, other: Self) {
-        self.requests += other.requests;
-        self.bytes += other.bytes;
+        self.requests = self.requests.saturating_add(other.requests);
+        self.bytes = self.bytes.saturating_add(other.bytes);
     }
 }
 
@@ -57,7 +73,7 @@ impl Lane {
             unproposed: 0,
             proposed_below: 0,
             forwarded_below: 0,
-            late_views: 0,
+            behind: None,
         }
     }
 
@@ -74,8 +90,9 @@ impl Lane {
         true
     }
 
-    pub(crate) fn size_of(&self, digest: &RequestDigest) -> Option<usize> {
-        self.queue.get(digest).map(|(_, waiting)| waiting.size)
+    /// Returns the size of a waiting request, and true if it is in a proposal.
+    pub(super) fn state_of(&self, digest: &RequestDigest) -> Option<(usize, bool)> {
+        self.queue.get(digest).map(|(_, waiting)| (waiting.size, waiting.proposed))
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -142,14 +159,18 @@ impl Lane {
         self.forwarded_below
     }
 
-    /// Returns true if the request waits here and was not forwarded yet.
-    pub(crate) fn holds_back(&self, digest: &RequestDigest) -> bool {
-        self.queue.get(digest).is_some_and(|(arrival, _)| arrival >= self.forwarded_below)
+    /// Returns true if a request waits here and was forwarded.
+    pub(crate) fn has_forwarded(&self, digest: &RequestDigest) -> bool {
+        self.queue.get(digest).is_some_and(|(arrival, _)| arrival < self.forwarded_below)
     }
 
-    /// Returns an upper bound of the number of requests before this one, unless it is proposed.
-    pub(super) fn place_of(&self, digest: &RequestDigest) -> Option<usize> {
-        self.queue.get(digest).filter(|(_, waiting)| !waiting.proposed)?;
+    /// Returns an upper bound of the number of forwarded requests that wait.
+    pub(crate) fn outstanding(&self) -> u64 {
+        self.oldest_forwarded().map_or(0, |oldest| self.forwarded_below - oldest)
+    }
+
+    /// Returns an upper bound of the number of requests before this one.
+    pub(crate) fn place_of(&self, digest: &RequestDigest) -> Option<usize> {
         Some(self.queue.find(digest)?.min(self.len()))
     }
 
@@ -169,6 +190,7 @@ impl Lane {
         self.unproposed = self.queue.len();
         (self.unproposed_bytes, self.proposed_below) = (0, 0);
         self.forwarded_below = 0;
+        self.behind = None;
         for (.., waiting) in self.queue.since(0) {
             waiting.proposed = false;
             waiting.since = now;
@@ -176,9 +198,25 @@ impl Lane {
         }
     }
 
-    /// Excludes the last `count` removed requests from those that have overtaken waiting ones.
-    pub(crate) const fn excuse_overtaking(&mut self, count: usize) {
-        self.executed -= count as u64;
+    /// Counts removed requests as executed. Those of a batch that `was_copied` have overtaken nothing.
+    pub(super) fn credit(&mut self, amount: Amount, was_copied: bool) {
+        if !was_copied {
+            self.executed += amount.requests as u64;
+        }
+        if let Some((_, executed)) = &mut self.behind {
+            *executed += amount;
+        }
+    }
+
+    /// Measures the [pace](Self::pace) as long as the oldest request has waited for at least `wait`.
+    pub(crate) fn measure_after(&mut self, wait: u64, now: u64) {
+        self.behind = (self.wait(now) >= wait).then(|| self.behind.unwrap_or((now, Amount::default())));
+    }
+
+    /// Returns the average amount that was executed in a `period` while the lane has been behind.
+    pub(crate) fn pace(&self, period: u64, now: u64) -> Amount {
+        let (since, executed) = self.behind.unwrap_or_default();
+        executed.scaled(period, now.saturating_sub(since).max(period))
     }
 
     /// Removes all requests, because it is unknown which of them still wait.
@@ -187,27 +225,24 @@ impl Lane {
         (self.unproposed, self.unproposed_bytes) = (0, 0);
     }
 
-    /// Removes a request that need not be executed, without counting it as executed.
-    pub(crate) fn withdraw(&mut self, digest: &RequestDigest) {
-        let executed = self.executed;
-        self.remove(digest);
-        self.executed = executed;
-    }
-
-    /// Removes an executed request. If it was not waiting here, it was executed before and does not count.
-    pub(crate) fn remove(&mut self, digest: &RequestDigest) -> Amount {
-        let Some(waiting) = self.queue.remove(digest) else { return Amount::default() };
-        self.executed += 1;
+    /// Removes a request, and returns its size if it was waiting here.
+    pub(super) fn remove(&mut self, digest: &RequestDigest) -> Option<usize> {
+        let waiting = self.queue.remove(digest)?;
         if !waiting.proposed {
             self.unproposed -= 1;
             self.unproposed_bytes -= waiting.size;
         }
-        Amount { requests: 1, bytes: waiting.size }
+        Some(waiting.size)
     }
 
     /// Arrival number of the oldest request, if it was forwarded.
     pub(crate) fn oldest_forwarded(&self) -> Option<u64> {
         self.queue.oldest().map(|(arrival, _)| arrival).filter(|arrival| *arrival < self.forwarded_below)
+    }
+
+    /// Time for which the oldest request has waited in this view.
+    pub(crate) fn wait(&self, now: u64) -> u64 {
+        self.queue.oldest().map_or(0, |(_, oldest)| now.saturating_sub(oldest.since))
     }
 
     /// Time for which the oldest request has waited, in all views together.

@@ -37,9 +37,10 @@ pub(crate) async fn add_checkpoint(State(witness): State<NodeWitness>, body: Bod
         Ok(Err(error @ WitnessError::TooFewSigners { .. })) => {
             plain(StatusCode::FORBIDDEN, format!("{error}\n"))
         }
-        Ok(Err(error @ (WitnessError::NotCopied { .. } | WitnessError::Stopping))) => {
-            plain(StatusCode::SERVICE_UNAVAILABLE, format!("{error}\n"))
-        }
+        Ok(Err(
+            error
+            @ (WitnessError::NotCopied { .. } | WitnessError::ClockUnconfirmed | WitnessError::Stopping),
+        )) => plain(StatusCode::SERVICE_UNAVAILABLE, format!("{error}\n")),
         Ok(Err(error)) => Problem::internal(&error).into_response(),
         Err(error) => Problem::internal(&error).into_response(),
     }

@@ -3,6 +3,8 @@
 //! Traitors that lead a view can cost its timeout each time, and no more. A newcomer that has not caught up is
 //! not needed: the others already had a quorum before it came.
 
+use std::collections::BTreeSet;
+
 use jurat::core::Standing;
 use jurat_crypto::Digest;
 use jurat_pbft::{ReplicaId, quorum};
@@ -13,6 +15,8 @@ use super::{Facts, Violation};
 pub(crate) struct Waiting {
     /// Time since which nothing has disturbed a quorum.
     quiet_since: Option<u64>,
+    /// The names of the executed entries.
+    logged: BTreeSet<Digest>,
 }
 
 impl Waiting {
@@ -36,9 +40,9 @@ impl Waiting {
         }
         let quiet_since = *self.quiet_since.get_or_insert(facts.now);
         let bound = facts.setting.plan.bound();
-        let overdue = promised.find(|(leaf, since)| {
-            facts.now - quiet_since.max(*since) > bound && !facts.log.leaves.contains(leaf)
-        });
+        self.logged.extend(facts.log.leaves.iter().skip(self.logged.len()));
+        let overdue = promised
+            .find(|(leaf, since)| facts.now - quiet_since.max(*since) > bound && !self.logged.contains(leaf));
         overdue.map_or(Ok(()), |(leaf, since)| {
             let what = format!(
                 "{leaf} was promised at {since} ms and is not ordered after {bound} ms with a quorum of {ready} up"

@@ -24,6 +24,10 @@ const fn tell(topic: Topic, audience: Audience, moment: Moment) -> Plot {
 impl Plan {
     pub(super) fn draw_fairness(&mut self, dice: &mut Dice) {
         self.members = dice.pick(&[4, 4, 7]);
+        // Three hostile primaries in a row take ten members, whose histories are costly.
+        if self.scenario == Scenario::Censors && Dice::new(self.seed, "ten members", 0).happens(100) {
+            self.members = 10;
+        }
         self.consensus = Config {
             max_in_flight: 2,
             max_batch_requests: dice.pick(&[8, 12]),
@@ -90,6 +94,14 @@ impl Plan {
         if dice.happens(400) {
             let audience = dice.pick(&[Audience::One, Audience::All]);
             self.plots.push(Plot::Feed(Feeding { every: 1_000, count: 200, audience }));
+            // A flood may also be their way to the lead.
+            let later = dice.pick(&[0, 0, 1]);
+            self.traitors =
+                self.traitors.keys().map(|member| (member + later, Treason::Conspiracy)).collect();
+            let taken = self.traitors.len();
+            for submission in self.submissions.iter_mut().filter(|of| later > 0 && of.via == taken) {
+                submission.via = 0;
+            }
         }
     }
 
