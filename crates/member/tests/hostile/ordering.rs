@@ -193,6 +193,18 @@ fn entries_that_only_the_primary_was_given_cost_no_round_trips() {
     assert_eq!(net.cores[&0].view().head.0.value(), 900);
 }
 
+/// Member 1 lacks one entry of member 3, and then gets all from their submitter.
+#[test]
+fn one_missing_entry_brings_few_second_copies() {
+    let mut net = Net::new(3, 1);
+    net.hand_in(&[0, 2], &[commitment(0)]);
+    for number in 1..20 {
+        net.run(100);
+        net.hand_in(&[0, 1, 2], &[commitment(number)]);
+    }
+    assert!((1..=3).contains(&net.cores[&1].counters().repeated_entries));
+}
+
 #[test]
 fn a_decided_entry_of_an_unknown_kind_stops_a_member_with_advice() {
     let mut net = Net::new(0, 1);

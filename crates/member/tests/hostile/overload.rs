@@ -167,6 +167,27 @@ fn a_primary_that_uses_few_of_its_batches_in_flight_is_replaced() {
     assert_eq!(net.view(), 1);
 }
 
+/// A member's timers stand still while it copies batches that were decided without it.
+#[test]
+fn a_primary_that_leaves_out_each_member_in_turn_is_replaced_in_time() {
+    for turn in [3, 8, 20, 100] {
+        let mut net = Net::with_limits(0, 50, small_limits());
+        let mut status = *net.cores[&1].replica().status_of(ReplicaId(2)).unwrap();
+        status.executed.0 = 1_000_000;
+        net.say(&[1, 2, 3], &Frame::Consensus(Message::Status(status)));
+
+        let mut clients = Clients::default();
+        for beat in 0..60 {
+            clients.beat(&mut net, 1, 10);
+            let told = [[2, 3], [1, 3], [1, 2]][beat as usize / turn % 3];
+            let batch = net.propose(&told, beat + 1, &[commitment(1_000_000 + beat)]);
+            net.commit(&told, beat + 1, &batch);
+        }
+        let seen = (net.view(), clients.longest_wait);
+        assert!(seen.0 == 1 && seen.1 <= 5_000, "turns of {turn}: {seen:?}");
+    }
+}
+
 /// These links need twice the timeout, like links of 400 ms with the default one.
 #[test]
 fn a_slow_network_tries_the_short_timeout_ever_more_rarely() {
