@@ -159,10 +159,13 @@ impl Handle {
             }
             places.retain(|place| !matches!(taken[*place], Taken::Denied(_)));
 
-let rationed = entries.iter().enumerate().filter(|(_, entry)| !is_attestation(&entry.0));
-let rationed = rationed.map(|(position, entry)| (position, entry.clone())).collect();
-let refusals = self.pass_on(entries).await?;
-self.confirm(rationed, &refusals).await?;
+            let rationed = entries
+                .iter()
+                .enumerate()
+                .filter(|(_, entry)| !is_attestation(&entry.0) && !is_operation(entry));
+            let rationed = rationed.map(|(position, entry)| (position, entry.clone())).collect();
+            let refusals = self.pass_on(entries).await?;
+            self.confirm(rationed, &refusals).await?;
             has_admitted = refusals.len() < places.len();
             self.accepted.fetch_add((places.len() - refusals.len()) as u64, Ordering::Relaxed);
             for (position, refusal) in refusals {

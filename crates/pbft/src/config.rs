@@ -30,7 +30,7 @@ pub struct Config {
     /// because it may have been in transit that long.
     pub max_clock_skew: u64,
     /// Time for which a request may wait without progress before the view changes, in milliseconds. It
-    /// doubles with each view change. When a batch is executed, it returns to the shortest of these timeouts
+    /// doubles with every fth view change. When a batch is executed, it returns to the shortest of these timeouts
     /// that is at least twice the time since the batch's proposal.
     pub view_change_timeout: u64,
     /// Maximum of the doubled timeout, in milliseconds.

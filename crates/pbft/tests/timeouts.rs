@@ -201,7 +201,7 @@ fn a_view_has_its_time_from_a_quorum_of_calls_on() {
     }
 }
 
-/// Three of ten members may be faulty, and lead the next three views.
+/// Three of ten members may be faulty, and lead the first three views.
 #[test]
 fn faulty_primaries_in_a_row_get_the_same_time_each() {
     let council = council(10);
@@ -209,7 +209,7 @@ fn faulty_primaries_in_a_row_get_the_same_time_each() {
     (0..9).for_each(|other| replica.step(at(0), Input::Connected(id(other))));
     replica.step(at(0), Input::Requests(vec![(request(1), 1)]));
     let mut now = gives_up(&mut replica);
-    for (view, seconds) in (1..).zip([2, 2, 2, 4, 4, 4, 8]) {
+    for (view, seconds) in (1..).zip([1, 1, 2, 2, 2, 4]) {
         for caller in 0..6 {
             let call = ViewChange { view: View(view), stable: None, prepared: Vec::new() };
             replica

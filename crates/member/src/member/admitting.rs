@@ -109,7 +109,8 @@ impl<L: Ledger> Core<L> {
             Origin::Client => {
                 self.admit_for_client(entry).map_err(|denial| self.deny(*entry.leaf(), denial)).is_ok()
             }
-            Origin::Member(from) => {
+            Origin::Member(account) => {
+                let from = account.member();
                 let is_admitted = self.admit_for_member(from, entry);
                 if !is_admitted {
                     self.admitting.refused += 1;
@@ -322,7 +323,7 @@ impl<L: Ledger> Core<L> {
                     self.doubt(from, entry, since);
                 }
             }
-            let held = self.hold_new(Origin::Member(from), admissible);
+            let held = self.hold_new(Origin::Member(Account::Share(from)), admissible);
             self.offer(held);
         }
     }

@@ -43,7 +43,7 @@ pub(super) struct Progress {
     /// Number of times that the timeout is doubled. It increases with view changes, and decreases
     /// as far as the execution times of batches allow.
     doublings: u32,
-    /// Number of views that were called for since the timeout was last doubled.
+    /// Number of views that were called for since the timeout was last doubled, or a batch was fast.
     tries: usize,
     /// Time at which the timeout was last doubled, or halved because of its age.
     doubled_at: u64,
@@ -70,6 +70,7 @@ impl Progress {
     pub(super) fn reset(&mut self) {
         self.stop();
         self.doublings = 0;
+        self.tries = 0;
     }
 
     /// Extends all deadlines by the time from `from` to `now`, which the primary could not use.
@@ -94,15 +95,14 @@ impl Replica {
         doubled.clamp(self.config.view_change_timeout, self.config.max_view_change_timeout)
     }
 
-    /// Doubles the timeout for the first of several view changes, and then for every fth. Faulty primaries in a row
-    /// thus cost the same time each.
+    /// Doubles the timeout with every fth view change, so that faulty primaries in a row cost the same time each.
     pub(super) fn lengthen_timeout(&mut self) {
         if core::mem::take(&mut self.progress.has_decayed) {
             self.progress.failed_decays = MAX_FAILED_DECAYS.min(self.progress.failed_decays + 1);
         }
         self.progress.doubled_at = self.now.elapsed;
         self.progress.tries += 1;
-        let is_due = self.progress.doublings == 0 || self.progress.tries >= self.council.max_faulty();
+        let is_due = self.progress.tries >= self.council.max_faulty();
         if is_due && self.timeout() < self.config.max_view_change_timeout {
             self.progress.tries = 0;
             self.progress.doublings += 1;
@@ -128,6 +128,7 @@ impl Replica {
         if needed <= self.config.view_change_timeout {
             self.progress.has_decayed = false;
             self.progress.failed_decays = 0;
+            self.progress.tries = 0;
         }
     }
 

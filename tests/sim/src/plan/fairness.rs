@@ -85,10 +85,12 @@ impl Plan {
             2 => Throttling { beat: 100, served: 1, filler: Filler::Changes, ..slow },
             _ => slow,
         };
+        // A new view begins just in time. With four members, its timeout is doubled already.
+        let delay = if self.members == 4 { 1_800 } else { 800 };
         self.plots = vec![
             tell(Topic::Proposals, Audience::Nobody, Moment::AtOnce),
             tell(Topic::Calls, Audience::Nobody, Moment::AtOnce),
-            tell(Topic::NewViews, Audience::All, Moment::After(dice.pick(&[0, 1_800]))),
+            tell(Topic::NewViews, Audience::All, Moment::After(dice.pick(&[0, delay]))),
             Plot::Throttle(throttling),
         ];
         if dice.happens(400) {
