@@ -281,6 +281,31 @@ mod tests {
     use super::*;
 
     #[test]
+    fn loans_take_no_room_and_a_full_pool_keeps_the_reserved_shares() {
+        let limits = Limits { max_waiting_entries: 64, ..Limits::default() };
+        let mut entries = (0..=u8::MAX).map(|number| {
+            let commitment = Digest::of(&[number]);
+            CheckedEntry::commitment(PrivateCommitment { commitment, tag: commitment })
+        });
+        let mut pool = Pool::new(7);
+        for entry in entries.by_ref().take(64) {
+            pool.insert(entry, Account::Loan(ReplicaId(0)), 0);
+        }
+
+        for (account, extra, room) in [
+            (Account::Share(ReplicaId(0)), Extra::Half, 32),
+            (Account::Share(ReplicaId(1)), Extra::All, 32),
+            (Account::Relay(ReplicaId(2)), Extra::Half, 2),
+            (Account::Share(ReplicaId(2)), Extra::Half, 8),
+        ] {
+            let taken = entries.by_ref().take_while(|entry| {
+                pool.has_room_for(account, extra, 4, &limits) && pool.insert(entry.clone(), account, 0)
+            });
+            assert_eq!(taken.count(), room, "{account:?}");
+        }
+    }
+
+    #[test]
     fn overdue_entries_take_turns_within_both_limits() {
         let entries = [0, 1, 2, 3].map(|number| {
             let commitment = Digest::of(&[number]);

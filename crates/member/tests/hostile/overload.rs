@@ -156,13 +156,13 @@ fn a_primary_that_uses_few_of_its_batches_in_flight_is_replaced() {
     limits.consensus.max_batch_requests = 4;
     limits.consensus.max_in_flight = 8;
     let mut net = Net::with_limits(0, 50, limits);
-    let load = entries(0..900);
+    let load = entries(0..1_100);
     for (beat, new) in load.chunks(10).enumerate() {
         assert!(new.iter().all(|entry| net.submit(2, entry)));
         for batch in [2 * beat, 2 * beat + 1] {
             net.propose(&[1, 2, 3], batch as u64 + 1, &load[3 * batch..][..3]);
+            net.run(50);
         }
-        net.run(100);
     }
     assert_eq!(net.view(), 1);
 }
@@ -195,7 +195,8 @@ fn a_slow_network_tries_the_short_timeout_ever_more_rarely() {
     limits.consensus.view_change_timeout = 100;
     let mut net = Net::with_limits(4, 40, limits);
     for number in 0..100 {
-        net.submit(2, &commitment(number));
+        // The primary's own entries would save a message.
+        net.submit((net.view() as u16 + 1) % 4, &commitment(number));
         net.run(600);
     }
     assert_eq!(net.cores[&0].view().head.0.value(), 100);
