@@ -135,6 +135,7 @@ pub const TARGETS: &[Target] = &[
         memory: DECODER,
     },
     Target { name: "entry", body: entries::entry, seeds: entries::entry_seeds, memory: DECODER },
+    Target { name: "redaction", body: entries::redaction, seeds: entries::redaction_seeds, memory: DECODER },
     Target { name: "envelope", body: entries::envelope, seeds: entries::envelope_seeds, memory: DECODER },
     Target { name: "statement", body: entries::statement, seeds: entries::statement_seeds, memory: DECODER },
     Target {

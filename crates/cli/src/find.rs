@@ -3,6 +3,7 @@
 mod at_node;
 mod follow;
 mod in_log;
+mod redacted;
 mod row;
 mod scan;
 

@@ -9,14 +9,17 @@ mod layout;
 mod opaque;
 mod prove;
 mod prune;
+mod redactions;
 mod source;
 mod tail;
+mod withhold;
 
 use clap::Subcommand;
 
 use super::{Failure, output::Output};
 pub(super) use layout::Layout;
 pub(super) use prove::prove_failure;
+pub(super) use redactions::{erasure_in_words, tombstones_at, withheld_warning};
 pub(super) use source::{LogArguments, OpenedLog, read_checkpoint};
 
 /// Read, check and copy a log
@@ -30,6 +33,7 @@ pub(super) enum Command {
     Export(export::Arguments),
     Import(import::Arguments),
     Prune(prune::Arguments),
+    Withhold(withhold::Arguments),
 }
 
 pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
@@ -42,5 +46,6 @@ pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
         Command::Export(arguments) => export::run(arguments, output),
         Command::Import(arguments) => import::run(arguments, output),
         Command::Prune(arguments) => prune::run(arguments, output),
+        Command::Withhold(arguments) => withhold::run(arguments, output),
     }
 }

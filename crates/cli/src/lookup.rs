@@ -11,21 +11,22 @@ use jurat_client::{
 };
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{
-    Attestation, Checkpoint, Entry, Note, ReadError, TILE_WIDTH, UnixMillis, internal::withdrawal_subject,
+    Attestation, Checkpoint, Entry, Note, ReadError, TILE_WIDTH, UnixMillis,
+    internal::{Redaction, withdrawal_subject},
 };
 use jurat_trust::{FederationId, KeyRole};
 
 use crate::{
     Failure,
     client::Client,
-    log::{LogArguments, OpenedLog},
+    log::{LogArguments, OpenedLog, withheld_warning},
     registry::{LogChoice, OpenRegistry},
     verify::Trust,
     withdrawal::{Claim, SeenClaims, Status, Withdrawal},
 };
 
 pub(crate) use attestor_key::{AttestorKey, describe_federation, federation_of};
-pub(crate) use node::{Node, by_attestor};
+pub(crate) use node::{Hit, Node, by_attestor};
 
 /// Age from which a checkpoint is reported as stale. Members cosign an idle log more often than this.
 const STALE_AFTER: Duration = Duration::from_hours(1);
@@ -141,10 +142,23 @@ impl Lookup {
 
     /// Reads the attestation at an index.
     pub(crate) fn attestation(&self, index: u64) -> Result<Attestation, Failure> {
-        let missing =
-            || Failure::Unreachable(format!("the checkpoint covers no attestation at index {index}"));
+        let item = self.item(index)?;
+        match (Entry::decode(&item), self.log.redaction(&item)) {
+            (Ok(Entry::Attestation(attestation)), _) => Ok(attestation),
+            (_, Some(erased)) if erased.decision().is_some() => Err(Failure::Unreachable(erased.to_string())),
+            (_, Some(withheld)) => Err(Failure::Unreachable(withheld_warning(&withheld))),
+            _ => Err(no_attestation(index)),
+        }
+    }
+
+    /// Returns the stand-in at an index, if the entry is withheld or erased.
+    pub(crate) fn redaction(&self, index: u64) -> Result<Option<Redaction>, Failure> {
+        Ok(self.log.redaction(&self.item(index)?))
+    }
+
+    fn item(&self, index: u64) -> Result<Vec<u8>, Failure> {
         if index >= self.size() {
-            return Err(missing());
+            return Err(no_attestation(index));
         }
 
         let wanted = index / TILE_WIDTH as u64;
@@ -154,10 +168,7 @@ impl Lookup {
             last => last.insert((wanted, self.log.bundle(wanted)?)),
         };
         let entry = usize::try_from(index % TILE_WIDTH as u64).ok().and_then(|place| entries.get(place));
-        match entry.map(|entry| Entry::decode(entry)) {
-            Some(Ok(Entry::Attestation(attestation))) => Ok(attestation),
-            _ => Err(missing()),
-        }
+        entry.cloned().ok_or_else(|| no_attestation(index))
     }
 
     /// Returns the registry's record of a key. Followers and published logs answer no such queries.
@@ -222,6 +233,10 @@ impl Lookup {
         subject: &Digest,
         signer: &VerifyingKey,
     ) -> Result<Withdrawal, Failure> {
+        // A council never erases a withdrawal.
+        if self.redaction(index)?.is_some_and(|redaction| redaction.decision().is_some()) {
+            return Ok(Withdrawal::default());
+        }
         let attestation = self.attestation(index)?;
         let claim = Claim::of(index, &attestation).filter(|claim| claim.subjects.contains(subject));
         let Some(claim) = claim else { return Ok(Withdrawal::default()) };
@@ -256,6 +271,10 @@ impl Lookup {
         let Some(federation) = record(signer)?.federation else { return Ok(None) };
         Ok(federation_of(&record(other)?, KeyRole::Admin).filter(|id| **id == federation.id).cloned())
     }
+}
+
+fn no_attestation(index: u64) -> Failure {
+    Failure::Unreachable(format!("the checkpoint covers no attestation at index {index}"))
 }
 
 /// The mark of a fact that a lying node could have invented.

@@ -14,7 +14,10 @@ use jurat_client::{
     url::check_onion,
 };
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, Note, Origin, Policy, TILE_WIDTH, TileCoord, TreeSize, internal::all_log_urls};
+use jurat_log::{
+    Checkpoint, Note, Origin, Policy, TILE_WIDTH, TileCoord, TreeSize,
+    internal::{all_log_urls, redacted_path},
+};
 use jurat_member::CouncilHistory;
 use jurat_server::{Config, LogConfig, LogPeers, LogShown, MAX_MIRRORS, MirrorConfig, Source, SourceError};
 use jurat_store::{MirrorDir, MirrorDirError, MirroredLog, StdFs};
@@ -56,6 +59,9 @@ pub(super) struct AddArguments {
     sources: Vec<String>,
     #[command(flatten)]
     rules: RuleArguments,
+    /// Keep the entries that the log's council erases
+    #[arg(long)]
+    keep_erased: bool,
 }
 
 /// Arguments for the rule by which a log's checkpoints are accepted.
@@ -275,6 +281,9 @@ fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
     };
     let history = council.map(|council| council.to_json()).unwrap_or_default();
     dir.add(&log, history.as_bytes()).map_err(Failure::unreachable)?;
+    if arguments.keep_erased {
+        dir.keep_erased(log.origin()).map_err(Failure::unreachable)?;
+    }
     if let Some(former) = logs.iter().flatten().find(|other| other.origin() == log.origin())
         && let Err(error) = (LogPeers { dir: &dir, log: &log }).drop_replaced(former.sources())
     {
@@ -467,7 +476,11 @@ fn show(root: &Path, log: &MirroredLog, output: Output) -> Result<(), Failure> {
 fn first_entry(root: &Path, origin: &str, size: u64) -> Option<u64> {
     let (copy, size) = (root.join(Digest::of(origin.as_bytes()).to_string()), TreeSize::new(size).ok()?);
     // A running mirror may have replaced the last, partial bundle already.
-    let is_missing = |bundle: &TileCoord| bundle.width() == TILE_WIDTH && !copy.join(bundle.path()).exists();
+    let is_missing = |bundle: &TileCoord| {
+        bundle.width() == TILE_WIDTH
+            && !copy.join(bundle.path()).exists()
+            && !copy.join(redacted_path(*bundle)).exists()
+    };
     let missing = TileCoord::entry_tiles(size).take_while(is_missing).count();
     (missing > 0).then_some((missing * TILE_WIDTH) as u64)
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{
     Attestation, Entry, Subject,
-    internal::{WITHDRAWAL_TYPE, key_and_payload},
+    internal::{Redaction, WITHDRAWAL_TYPE, key_and_payload},
     validate_attestation,
 };
 use jurat_trust::FederationId;
@@ -58,13 +58,20 @@ fn reason_in(predicate: &str) -> Option<String> {
 
 /// The positions of the withdrawals that were seen while reading a log, by subject.
 #[derive(Debug, Default)]
-pub(crate) struct SeenClaims(BTreeMap<Digest, Vec<u64>>);
+pub(crate) struct SeenClaims {
+    by_subject: BTreeMap<Digest, Vec<u64>>,
+    /// The first withheld entry. It may be a withdrawal of anything, unlike an erased one.
+    withheld: Option<u64>,
+}
 
 impl SeenClaims {
     /// Remembers an entry if it is a withdrawal.
     pub(crate) fn note(&mut self, index: u64, entry: &[u8]) {
+        if Redaction::decode(entry).is_some_and(|redaction| redaction.decision().is_none()) {
+            self.withheld.get_or_insert(index);
+        }
         for subject in Claim::of_entry(index, entry).into_iter().flat_map(|claim| claim.subjects) {
-            let indexes = self.0.entry(subject).or_default();
+            let indexes = self.by_subject.entry(subject).or_default();
             if let Err(place) = indexes.binary_search(&index) {
                 indexes.insert(place, index);
             }
@@ -72,7 +79,7 @@ impl SeenClaims {
     }
 
     pub(crate) fn about(&self, subject: &Digest) -> Vec<u64> {
-        self.0.get(subject).cloned().unwrap_or_default()
+        self.by_subject.get(subject).into_iter().flatten().copied().chain(self.withheld).collect()
     }
 }
 

@@ -100,6 +100,8 @@ pub(crate) struct LoopState {
     stages: Stages,
     pace: FlushPace,
     is_flushing: bool,
+    /// Number of erased entries that the journal is known not to hold.
+    erased: usize,
     next_flush: u64,
     next_report: u64,
     /// True if the published status includes the last turn.
@@ -308,7 +310,10 @@ impl Driver {
             }
             storing = true;
             match self.disk.recv().await {
-                Some(DiskReport::Stored(_)) => storing = false,
+                Some(DiskReport::Stored(_)) => {
+                    storing = false;
+                    self.shorten_journal()?;
+                }
                 Some(DiskReport::Failed(message)) => return Err(Stopped::Disk(message)),
                 // Events can't be handled any more.
                 Some(DiskReport::Event(_)) => {}
@@ -317,9 +322,13 @@ impl Driver {
         }
     }
 
-    /// Replaces the journal by the records that are still needed, if it has grown enough.
+    /// Replaces the journal by the records that are still needed, if it has grown enough or may hold an erased entry.
     fn shorten_journal(&mut self) -> Result<(), Stopped> {
-        if self.shared.journal_stats.take_rotation(self.core.ledger().reader().unflushed_bytes()) {
+        let erased = self.shared.reader.erased_count();
+        let may_hold_erased = std::mem::replace(&mut self.state.erased, erased) < erased;
+        if may_hold_erased
+            || self.shared.journal_stats.take_rotation(self.core.ledger().reader().unflushed_bytes())
+        {
             // All effects so far have to be in the journal before the records that replace them are computed.
             self.apply_effects()?;
             let _ = self.journal.send(Job::Rotate(self.core.live_records()));

@@ -9,7 +9,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_log::{LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis};
+use jurat_log::{InclusionProof, LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis};
 use jurat_member::{Appended, CheckedEntry, Core, EntryBytes, Ledger, LedgerError, StateToStore};
 use jurat_store::{Batch, FlushPlan, LogEntry, LogError, LogReader, LogStore};
 use jurat_trust::internal::Revision;
@@ -33,7 +33,8 @@ const MAX_UNSTORED: usize = 256 << 20;
 
 impl StoredLedger {
     /// Creates a ledger over an open log.
-    pub fn new(store: LogStore) -> Result<Self, LogError> {
+    pub fn new(mut store: LogStore) -> Result<Self, LogError> {
+        store.obey_erasures()?;
         let reader = store.reader();
         let certified = reader.latest_checkpoint()?.map_or(TreeSize::EMPTY, |(size, _)| size);
         Ok(Self { store, reader, certified, operations: None, revision: Revision::default() })
@@ -193,6 +194,14 @@ impl Ledger for StoredLedger {
             entries.extend(read.into_iter().map(as_submitted));
         }
         Ok(entries)
+    }
+
+    fn item(&self, index: LeafIndex) -> Result<EntryBytes, LedgerError> {
+        self.reader.entry(index).map(EntryBytes).map_err(ledger_error)
+    }
+
+    fn inclusion_proof(&self, index: LeafIndex, size: TreeSize) -> Option<InclusionProof> {
+        self.reader.inclusion_proof(index, size).ok()
     }
 
     fn certify(&mut self, size: TreeSize, note: &str) -> Result<(), LedgerError> {

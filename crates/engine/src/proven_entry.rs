@@ -3,7 +3,10 @@
 use std::{fmt::Write as _, sync::Arc};
 
 use jurat_crypto::Digest;
-use jurat_log::{AttestationView, Entry, EntryError, InclusionProof, LeafIndex, Receipt, TreeSize};
+use jurat_log::{
+    AttestationView, Entry, EntryError, InclusionProof, LeafIndex, Receipt, TreeSize,
+    internal::{Erasure, Redaction},
+};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -66,6 +69,8 @@ impl Certified {
 pub struct ProvenEntry {
     leaf: Digest,
     is_refused: bool,
+    /// Index of the decision that erased the entry.
+    erased_by: Option<LeafIndex>,
     /// The envelope of an attestation; empty for other entries.
     envelope: String,
     index: LeafIndex,
@@ -82,11 +87,25 @@ impl ProvenEntry {
         proof: InclusionProof,
         certified: Arc<Certified>,
     ) -> Result<Self, EntryError> {
+        let erased = Redaction::decode(bytes);
         let envelope = crate::attestors::with_keys(|keys| match AttestationView::of_entry(bytes, keys) {
             Some(attestation) => Ok(attestation.to_envelope()),
+            None if erased.is_some() || Erasure::decode(bytes).is_some() => Ok(String::new()),
             None => Entry::decode_with(bytes, keys).map(|_| String::new()),
         })?;
-        Ok(Self { leaf, is_refused: jurat_log::is_refused(bytes), envelope, index, proof, certified })
+        let (leaf, is_refused) = match &erased {
+            Some(erased) => (erased.tombstone.leaf_hash, erased.tombstone.is_refused()),
+            None => (leaf, jurat_log::is_refused(bytes)),
+        };
+        let erased_by = erased.and_then(|erased| erased.decision());
+        Ok(Self { leaf, is_refused, erased_by, envelope, index, proof, certified })
+    }
+
+    /// Returns the index of the decision that erased the entry. The receipt then lacks the attestation.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn erased_by(&self) -> Option<LeafIndex> {
+        self.erased_by
     }
 
     /// Returns true if the log has the entry as refused, which makes it void.

@@ -45,6 +45,7 @@ pub struct Follower {
     next_request: u64,
     counts: FollowCounts,
     takes_pruned: bool,
+    takes_redacted: bool,
     /// Size of the log copied before this round. A source that contradicts this part is to blame for it.
     copied_before: TreeSize,
     /// True if nobody can tell which of several histories is true. No source is then turned off for showing
@@ -110,6 +111,7 @@ impl Follower {
             next_request: 0,
             counts: FollowCounts::default(),
             takes_pruned: false,
+            takes_redacted: false,
             copied_before: TreeSize::EMPTY,
             is_disputed: false,
         })
@@ -120,6 +122,14 @@ impl Follower {
     #[must_use]
     pub const fn taking_pruned(mut self) -> Self {
         self.takes_pruned = true;
+        self
+    }
+
+    /// Accepts stand-ins for erased and withheld entries of a council's log. The caller has to judge them.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn taking_redacted(mut self) -> Self {
+        self.takes_redacted = true;
         self
     }
 

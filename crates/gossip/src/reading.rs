@@ -125,7 +125,7 @@ impl Reading {
     }
 
     /// Reads one tile, as wide as it is in this tree. A bundle of entries comes with the tile of their hashes.
-    pub(crate) fn read(&mut self, coord: TileCoord) -> Result<Vec<Verified>, Stop> {
+    pub(crate) fn read(&mut self, coord: TileCoord, takes_redacted: bool) -> Result<Vec<Verified>, Stop> {
         let reader = self.reader()?;
         let hashes = |level| {
             let tile = reader.tile(level, coord.index()).map_err(stop)?;
@@ -135,7 +135,8 @@ impl Reading {
             TileKind::Hashes(level) => Ok([hashes(level)?].into()),
             TileKind::Entries => {
                 let mut bundle = Vec::new();
-                for entry in reader.entries(coord.index()).map_err(stop)? {
+                let read = if takes_redacted { LogReader::items } else { LogReader::entries };
+                for entry in read(reader, coord.index()).map_err(stop)? {
                     push_entry(&mut bundle, &entry).map_err(|error| Stop::Wrong(error.to_string()))?;
                 }
                 Ok([hashes(0)?, Verified { coord, bytes: bundle }].into())

@@ -24,6 +24,12 @@ impl OwnCouncil {
     }
 
     fn answer(&self, outcome: Outcome, wait: Option<Wait>) -> Answer {
+        if let Outcome::Certified(_, receipt) = &outcome
+            && let Some(decision) = receipt.erased_by()
+        {
+            let detail = format!("this entry was logged, and then erased by decision {decision}");
+            return self.refuse(Problem::new(StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS, "erased", detail));
+        }
         match outcome {
             Outcome::Certified(leaf, receipt) if receipt.is_refused() => Answer::Refused {
                 error: refusals::of_logged(self.member.why_refused(&leaf).as_ref(), receipt.to_answer()),

@@ -7,6 +7,7 @@
 //!               3 private commitment
 //!               4 council change
 //!               5 ordered time
+//!               6 decision to erase an entry; not an [`Entry`]
 //!               0x81, 0x82: an attestation or operation that was refused at execution
 //! attestation = name length(1) || attestor's key name
 //!            || key type(1) = 0x01 || public key(32) || signature(64)

@@ -40,6 +40,7 @@ mod policy_text;
 mod proof;
 mod quorum;
 mod receipt;
+mod redaction;
 mod right_edge;
 mod saved_text;
 mod search_term;
@@ -60,6 +61,7 @@ mod tile;
 mod tile_coord;
 mod tiled_nodes;
 mod time;
+mod tombstone;
 pub mod tree;
 mod verify;
 pub mod witness;
@@ -76,6 +78,11 @@ pub mod internal {
         foreign_log::{all_log_urls, all_origins},
         log_key::LogKey,
         plain::{is_inside, plain_cosignatures, plain_text},
+        redaction::{
+            Cause, Erasure, MAX_REASON_BYTES, Redaction, bundle_items, bundle_widths, first_redaction,
+            is_reason, item_hash, may_have_redactions, redacted_path, rewrite_bundle,
+        },
+        tombstone::{MAX_TOMBSTONES, Tombstone, is_erasable},
         witness_client::{Form, NotCosigned, WitnessClient, join_plain, member_urls, plain_checkpoint_path},
     };
 }

@@ -14,8 +14,9 @@ use jurat_crypto::Digest;
 
 use crate::{
     BundleError, Checkpoint, ExpandedTile, MAX_ENTRY_BYTES, Nodes, ResumeError, RightEdge, TILE_WIDTH, Tile,
-    TileCoord, TileDataError, TileKind, TiledNodes, TiledNodesError, TreeSize, leaf_hashes, split_bundle,
-    tree_root,
+    TileCoord, TileDataError, TileKind, TiledNodes, TiledNodesError, TreeSize, leaf_hashes,
+    redaction::{Redaction, may_have_redactions},
+    split_bundle, tree_root,
 };
 
 /// Maximum number of full tiles in a reader's cache, 16 KiB each.
@@ -40,6 +41,7 @@ pub trait Fetch {
 pub struct LogReader<F> {
     size: TreeSize,
     root: Digest,
+    may_have_redactions: bool,
     /// The partial tiles at this size, which together determine the root.
     edge: Vec<Arc<ExpandedTile>>,
     source: RefCell<Source<F>>,
@@ -128,9 +130,13 @@ impl<F: Fetch> LogReader<F> {
             Ok(tile)
         });
         match resumed {
-            Ok(_) => {
-                Ok(Self { size, root, edge, source: RefCell::new(Source { fetch, cache: BTreeMap::new() }) })
-            }
+            Ok(_) => Ok(Self {
+                size,
+                root,
+                may_have_redactions: may_have_redactions(checkpoint),
+                edge,
+                source: RefCell::new(Source { fetch, cache: BTreeMap::new() }),
+            }),
             Err(ResumeError::Read(_, error)) => Err(error),
             Err(_) => Err(ReadError::WrongRoot(size)),
         }
@@ -167,6 +173,17 @@ impl<F: Fetch> LogReader<F> {
 
     /// Reads and verifies the entries of bundle `index`: 256 of them, or fewer in the last bundle.
     pub fn entries(&self, index: u64) -> Result<Vec<Vec<u8>>, ReadError<F::Error>> {
+        self.read_bundle(index, false)
+    }
+
+    /// Like [`entries`](Self::entries), but a council's bundle may have stand-ins. Only their indices and leaf hashes
+    /// are verified.
+    #[doc(hidden)]
+    pub fn items(&self, index: u64) -> Result<Vec<Vec<u8>>, ReadError<F::Error>> {
+        self.read_bundle(index, self.may_have_redactions)
+    }
+
+    fn read_bundle(&self, index: u64, takes_stand_ins: bool) -> Result<Vec<Vec<u8>>, ReadError<F::Error>> {
         let hashes = self.tile(0, index)?;
         let bundle = TileCoord::in_tree(TileKind::Entries, index, self.size);
         let bundle = bundle.ok_or(ReadError::OutsideTree { level: 0, index, size: self.size })?;
@@ -174,7 +191,10 @@ impl<F: Fetch> LogReader<F> {
         let mut entries = split_bundle(found, &bytes)?;
         entries.truncate(bundle.width());
         for (entry, hash) in leaf_hashes(&entries).into_iter().enumerate() {
-            if hashes.node(0, entry) != Some(hash) {
+            let leaf = index * TILE_WIDTH as u64 + entry as u64;
+            let stands_in =
+                |logged| takes_stand_ins && Redaction::of_leaf(entries[entry], leaf, &logged).is_some();
+            if !hashes.node(0, entry).is_some_and(|logged| logged == hash || stands_in(logged)) {
                 return Err(ReadError::WrongEntry { bundle, entry });
             }
         }

@@ -4,7 +4,7 @@ use alloc::{string::ToString, vec::Vec};
 
 use jurat_crypto::{Digest, Vkey};
 
-use crate::{Attestation, Entry, Statement, StatementOutline, Subject};
+use crate::{Attestation, Entry, Statement, StatementOutline, Subject, redaction::Erasure};
 
 /// A key for searching an index of entries.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -33,14 +33,15 @@ impl SearchTerm {
         terms
     }
 
-    /// Returns the terms of an encoded entry; none if it is not an attestation.
+    /// Returns the terms of an encoded entry; none unless it is an attestation, or a decision to erase one.
     #[must_use]
     pub fn of_entry(entry: &[u8]) -> Vec<Self> {
         match Entry::decode(entry) {
             Ok(Entry::Attestation(attestation)) => {
                 StatementOutline::of(&attestation).map(|outline| outline.terms).unwrap_or_default()
             }
-            Ok(_) | Err(_) => Vec::new(),
+            Ok(_) => Vec::new(),
+            Err(_) => Erasure::decode(entry).map(|_| Erasure::TERM).into_iter().collect(),
         }
     }
 

@@ -1,7 +1,7 @@
 //! The interface to the log that the core appends to.
 
 use jurat_crypto::Digest;
-use jurat_log::{LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis};
+use jurat_log::{InclusionProof, LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis};
 
 use super::{CheckedEntry, EntryBytes, LedgerError};
 
@@ -62,6 +62,19 @@ pub trait Ledger {
     fn entries_of(&self, sequence: u64, leaves: &[Digest]) -> Result<Vec<EntryBytes>, LedgerError> {
         let _ = sequence;
         leaves.iter().filter_map(|leaf| self.entry(leaf).transpose()).collect()
+    }
+
+    /// Returns an entry as it is logged, or its stand-in if it is erased. Proposals to erase entries need this.
+    #[doc(hidden)]
+    fn item(&self, index: LeafIndex) -> Result<EntryBytes, LedgerError> {
+        Err(LedgerError(format!("this ledger can't read entry {index}, which a proposal would erase")))
+    }
+
+    /// Returns the proof that a leaf is in the tree of this size, if the ledger can make it.
+    #[doc(hidden)]
+    fn inclusion_proof(&self, index: LeafIndex, size: TreeSize) -> Option<InclusionProof> {
+        let _ = (index, size);
+        None
     }
 
     /// Stores a checkpoint that a quorum has cosigned.

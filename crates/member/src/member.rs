@@ -6,6 +6,7 @@ mod certifying;
 mod changing;
 mod copying;
 mod entries;
+mod erasure;
 mod folding;
 mod housekeeping;
 mod intake;
@@ -14,6 +15,7 @@ mod ordering;
 mod refresh;
 mod relay;
 mod supply;
+mod tombstones;
 mod waiting_changes;
 
 use std::{
@@ -119,6 +121,8 @@ pub struct View {
 pub struct Core<L> {
     /// History of the councils up to the one under which the next batch is executed.
     pub(super) history: Arc<CouncilHistory>,
+    /// The last verified history from a node that is ahead, which proves erasures.
+    later_history: Option<Arc<CouncilHistory>>,
     /// Members of this council.
     pub(super) electorate: Arc<Electorate>,
     /// Change that ended this council's epoch, until it is certified.
@@ -190,6 +194,7 @@ impl<L: Ledger> Core<L> {
             admitting: admitting::Admitting::default(),
             history,
             electorate,
+            later_history: None,
             ending: None,
             links: VecDeque::new(),
             limits,
@@ -334,6 +339,7 @@ impl<L: Ledger> Core<L> {
         if let Some(Relayed(entries)) = Relayed::unwrap_from(message) {
             self.on_entries(Account::Relay(from), entries);
         }
+        self.on_erased(from, message);
     }
 
     fn on_down(&mut self, member: ReplicaId) {

@@ -342,6 +342,8 @@ impl<L: Ledger> Core<L> {
     fn hold(&mut self, entries: BTreeMap<Digest, EntryBytes>) -> Result<(), RecoverError> {
         let network = self.genesis().network();
         for (leaf, entry) in entries {
+            let leaf =
+                jurat_log::internal::Redaction::decode(&entry.0).map_or(leaf, |erased| erased.tombstone.name);
             // Most entries are in the log, and decoding an entry takes much longer than finding it.
             if self.ledger.index_of(&leaf).map_err(Halt::from)?.is_none() {
                 let own = Account::Share(self.replica.id());

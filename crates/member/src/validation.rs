@@ -6,6 +6,7 @@ use jurat_crypto::{Digest, KeyCache, NetworkId, SignatureBatch};
 use jurat_log::{
     AttestationView, Entry, EntryError, OrderedTime, PrivateCommitment, SearchTerm, StatementError,
     StatementOutline, UnixMillis,
+    internal::{Erasure, Redaction, Tombstone},
 };
 use jurat_trust::{CheckedOperation, KeyBytes, SignedOperation};
 use rand_core::CryptoRng;
@@ -32,6 +33,10 @@ pub(super) enum Content {
     PrivateCommitment,
     CouncilChange,
     OrderedTime,
+    /// The council's decision to erase an entry.
+    Erasure,
+    /// An entry that the council erased after it was executed.
+    Erased(Arc<Tombstone>),
 }
 
 impl PartialEq for CheckedEntry {
@@ -51,6 +56,10 @@ impl CheckedEntry {
         network: NetworkId,
         keys: &mut KeyCache,
     ) -> Result<Self, EntryRefusal> {
+        if let Some(Redaction { tombstone, .. }) = Redaction::decode(&bytes.0) {
+            let terms = tombstone.attestor().into_iter().collect();
+            return Ok(Self::new(tombstone.name, bytes, terms, Content::Erased(tombstone.into())));
+        }
         read(leaf, bytes, network, keys, None)
     }
 
@@ -71,6 +80,12 @@ impl CheckedEntry {
     pub(super) fn ordered_time(sequence: u64, time: UnixMillis) -> Self {
         let bytes = EntryBytes(Entry::OrderedTime(OrderedTime { sequence, time }).encode().into());
         Self::new(jurat_log::leaf_hash(&bytes.0), bytes, Vec::new(), Content::OrderedTime)
+    }
+
+    /// Creates the entry of a decision to erase another.
+    pub(super) fn erasure(erasure: &Erasure) -> Self {
+        let bytes = EntryBytes(erasure.encode().into());
+        Self::new(jurat_log::leaf_hash(&bytes.0), bytes, vec![Erasure::TERM], Content::Erasure)
     }
 
     /// Converts the entry to the form that is logged after a refusal. It keeps its leaf hash as submitted, by
@@ -200,6 +215,9 @@ fn read(
         }
         let content = Content::Attestation(key.into());
         return Ok(CheckedEntry::new(leaf, bytes, terms, content));
+    }
+    if Erasure::decode(&bytes.0).is_some() {
+        return Err(EntryRefusal::MadeInOrder);
     }
     let content = match Entry::decode_with(&bytes.0, keys)? {
         Entry::Attestation(attestation) => {

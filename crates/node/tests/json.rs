@@ -119,6 +119,7 @@ fn commands_print_what_the_page_shows() {
         leaf,
         ("jurat withdraw", vec![withdrawn]),
         ("jurat log fsck", vec![fsck]),
+        ("jurat log withhold", vec![jurat(dir, "log withhold council/node-1 0 --reason order --json")]),
     ]);
     for (command, printed) in outputs {
         let section = section(command);

@@ -6,7 +6,10 @@
 
 use std::sync::Arc;
 
-use jurat_log::{Entry, LeafIndex};
+use jurat_log::{
+    Entry, LeafIndex,
+    internal::{Erasure, Redaction},
+};
 use jurat_member::{CouncilHistory, Genesis, Position, judge_evidence};
 use jurat_pbft::Sequence;
 use jurat_store::LogReader;
@@ -52,6 +55,9 @@ fn fold(
     sequence: &mut Sequence,
     entry: &[u8],
 ) -> Option<()> {
+    if Erasure::decode(entry).is_some() || Redaction::decode(entry).is_some() {
+        return Some(());
+    }
     match Entry::decode(entry).ok()? {
         Entry::OrderedTime(ordered) => {
             *sequence = Sequence(ordered.sequence);

@@ -48,6 +48,8 @@ pub(crate) struct Following {
     origin: Origin,
     started: Instant,
     data: PathBuf,
+    /// An alarm about the withheld entry at which the copy has stopped.
+    waits_for: watch::Sender<Option<String>>,
     pub(crate) log: LogView,
     pub(crate) receipts: Receipts,
     pub(crate) rules: Rules,
@@ -95,12 +97,14 @@ pub async fn run_follower(
         name: config.name.to_string(),
         origin,
         started: Instant::now(),
+        waits_for: watch::Sender::new(None),
         receipts: Receipts::naming(reader.clone(), rules.cosigners().clone()),
         log: LogView {
             empty_checkpoint: None,
             witnessed,
             reader,
             minimum_index: TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX),
+            withheld: crate::redactions::WithheldFile::of(&config),
             simple_turns: http::simple_turns(),
         },
         rules,
@@ -258,6 +262,8 @@ impl Following {
         let mut alarms = http::fork_alarms(&self.mirrors, &self.witness);
         alarms.extend(self.lacks_room().then(|| http::writers::DISK_ALARM.into()));
         alarms.extend(self.log.witnessed.alarm());
+        alarms.extend(self.log.withheld.alarm());
+        alarms.extend(self.waits_for.borrow().clone());
         alarms.extend(
             self.shown().and_then(|log| log.error).map(|error| format!("the log is not mirrored: {error}")),
         );

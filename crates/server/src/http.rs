@@ -7,7 +7,7 @@ mod bulletins;
 pub(crate) mod cors;
 pub(crate) mod council;
 pub(crate) mod events;
-mod hidden;
+pub(crate) mod hidden;
 pub(crate) mod intake;
 mod messages;
 pub(crate) mod metrics;
@@ -59,7 +59,7 @@ pub(crate) fn bulletin_turns() -> Arc<Semaphore> {
 }
 
 /// Returns all routes of a node. `openapi.json` describes each of them.
-fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 47] {
+fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 48] {
     [
         ("/", get(read::front_page)),
         ("/checkpoint", get(read::checkpoint)),
@@ -75,6 +75,7 @@ fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 47] {
         ("/witness/{origin}/checkpoint", get(witness::checkpoint)),
         ("/api/v1/attestations", get(search::find).post(attestations::submit)),
         ("/api/v1/receipts/{leaf_hash}", get(attestations::receipt)),
+        ("/api/v1/redactions", get(hidden::list)),
         ("/api/v1/council", get(council::history)),
         ("/api/v1/council/changes", post(council::change)),
         ("/api/v1/operations", post(operations::submit)),

@@ -18,6 +18,7 @@ mod on_disk;
 mod outside_witnesses;
 mod pages;
 mod publisher;
+mod redactions;
 mod run_mark;
 mod search;
 mod sockets;
@@ -64,4 +65,8 @@ pub mod internal {
     pub use crate::council_files::policy_for_epoch;
     pub use crate::last_stop::last_stop;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation};
+    pub use crate::{
+        redactions::{RedactedEntry, RedactionList, Withheld},
+        search::SearchAnswer,
+    };
 }

@@ -108,6 +108,7 @@ pub async fn run(
             empty_checkpoint: Some(http::empty_checkpoint(genesis.origin(), own.log.name(), &seed)),
             witnessed,
             minimum_index: TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX),
+            withheld: crate::redactions::WithheldFile::of(&config),
             simple_turns: http::simple_turns(),
         },
         mirrors: mirrors.clone(),

@@ -3,6 +3,7 @@
 mod council;
 mod fetch;
 mod peers;
+mod redactions;
 mod state;
 mod worker;
 
@@ -18,7 +19,10 @@ use std::{
 use jurat_client::outgoing::Outgoing;
 use jurat_crypto::Digest;
 use jurat_gossip::SyncTimes;
-use jurat_log::{Origin, TileCoord};
+use jurat_log::{
+    Origin, TileCoord,
+    internal::{Redaction, first_redaction},
+};
 use jurat_store::{DiskError, MirrorDir, MirrorDirError, MirroredLog, StdFs};
 use tokio::{runtime::Handle, sync::watch, time::sleep};
 use tracing::error;
@@ -39,6 +43,9 @@ const LOOK: Duration = Duration::from_secs(1);
 const REST: Duration = Duration::from_secs(30);
 /// Maximum number of mirrored logs. Each has a thread.
 pub const MAX_MIRRORS: usize = 64;
+
+/// The content of a tile or bundle, and its first stand-in.
+pub(crate) type StoredTile = (Vec<u8>, Option<Redaction>);
 
 /// The mirrored logs of a process.
 #[derive(Clone, Debug)]
@@ -133,8 +140,20 @@ impl Mirrors {
     }
 
     /// Returns a tile or bundle of a mirrored log.
-    pub(crate) fn tile(&self, origin: &Digest, coord: TileCoord) -> Result<Option<Vec<u8>>, DiskError> {
-        self.0.dir.tile(origin, coord)
+    pub(crate) fn tile(&self, origin: &Digest, coord: TileCoord) -> Result<Option<StoredTile>, DiskError> {
+        let whole = || Ok(self.0.dir.tile(origin, coord)?.map(|bytes| (bytes, None)));
+        if let found @ (Ok(Some(_)) | Err(_)) = whole() {
+            return found;
+        }
+        // A withheld entry may have arrived in between, which moves its bundle back.
+        let Some(bytes) = self.0.dir.redacted(origin, coord)? else { return whole() };
+        let redaction = first_redaction(coord, &bytes);
+        Ok(Some((bytes, redaction)))
+    }
+
+    /// Returns true if the copy of a log keeps the entries that its council erases.
+    pub(crate) fn keeps_erased(&self, origin: &Origin) -> Result<bool, DiskError> {
+        self.0.dir.keeps_erased(origin)
     }
 
     /// Mirrors all logs until `stop` changes.

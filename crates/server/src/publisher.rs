@@ -10,6 +10,7 @@ mod bucket;
 mod keys;
 mod place;
 mod progress;
+mod redactions;
 mod source;
 mod transport;
 
@@ -17,7 +18,7 @@ use std::{
     io,
     sync::Arc,
     thread::{self, JoinHandle},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use jurat_engine::Cosigners;
@@ -31,7 +32,11 @@ use tracing::{info, warn};
 pub(crate) use place::{Place, PlaceError};
 pub(crate) use progress::Progress;
 
-use crate::{Config, outside_witnesses::Witnessed};
+use crate::{
+    Config,
+    outside_witnesses::Witnessed,
+    redactions::{Withheld, WithheldFile},
+};
 use place::{PublishError, Writer};
 use source::{Page, Source, There};
 
@@ -39,6 +44,8 @@ use source::{Page, Source, There};
 const LONGEST_REST: u64 = 5 * 60 * 1_000;
 /// Rounds without news after which the node compares the place with the log anyway: somebody may have emptied it.
 const IDLE_ROUNDS: u32 = 30;
+/// Interval at which a resting publisher looks for newly withheld or erased entries.
+const LOOK: Duration = Duration::from_secs(1);
 /// File with the size up to which tiles are stored, in the form of an unsigned checkpoint.
 const STORED: &str = "stored";
 /// File with the council's history.
@@ -73,7 +80,14 @@ impl Publisher {
         let minimum = TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX);
         let interval = config.publish.as_ref().map_or(1, |publish| publish.interval.max(1));
         Self {
-            source: Source { log, minimum, cosigners },
+            source: Source {
+                log,
+                minimum,
+                cosigners,
+                own_list: WithheldFile::of(config),
+                withheld: Withheld::default(),
+                applied: None,
+            },
             progress: Progress::new(place.to_string()),
             witnessed,
             place,
@@ -110,8 +124,17 @@ impl Publisher {
                     Duration::from_millis(backoff.failed(rand::random())).max(error.retry_after())
                 }
             };
-            if tasks.block_on(async { timeout(rest, stop.changed()).await }).is_ok() {
-                return;
+
+            // A redaction ends the rest, unless the place has just failed.
+            let may_wake = self.progress.report().status.failures == 0;
+            let began = Instant::now();
+            while let Some(left) = rest.checked_sub(began.elapsed()) {
+                if tasks.block_on(async { timeout(left.min(LOOK), stop.changed()).await }).is_ok() {
+                    return;
+                }
+                if may_wake && self.source.has_new_redactions() {
+                    break;
+                }
             }
         }
     }
@@ -140,14 +163,16 @@ impl Publisher {
     fn publish(&mut self, tasks: &Handle, stop: &watch::Receiver<bool>) -> Result<(), PublishError> {
         let Some((size, text)) = self.witnessed.latest(&self.source.log)? else { return Ok(()) };
         let is_known = self.shown.as_ref() == Some(&text) && !self.has_new_epoch();
-        if is_known && self.idle_rounds < IDLE_ROUNDS {
+        if is_known && self.idle_rounds < IDLE_ROUNDS && !self.source.has_new_redactions() {
             self.idle_rounds += 1;
             return Ok(());
         }
         let note = Note::parse(text.as_bytes()).map_err(|_| PublishError::Damaged(size))?;
         let checkpoint = Checkpoint::parse(note.text()).map_err(|_| PublishError::Damaged(size))?;
         let mut writer = self.place.open(&self.progress, tasks, stop)?;
-        let There { shown, stored } = self.source.there(&mut *writer, checkpoint.origin())?;
+        let there = self.source.there(&mut *writer, checkpoint.origin())?;
+        self.source.redact(&mut *writer, &there)?;
+        let There { shown, stored } = there;
         if shown < size || (shown == size && !is_known) {
             // Tiles that another node stored beyond this size don't include the partial tiles of this size.
             let mut at = if stored <= size { stored } else { shown };
@@ -169,6 +194,7 @@ impl Publisher {
                 self.epochs = Some(epochs);
             }
             writer.publish(&note, shown, size)?;
+            self.source.remove_partials(&mut *writer, shown, size)?;
             info!(old = %shown, new = %size, "published");
         }
         self.progress.reached(shown.max(size));

@@ -4,9 +4,13 @@ use std::ops::Range;
 
 use jurat_client::time::rfc3339;
 use jurat_crypto::{Digest, Vkey};
-use jurat_log::{Entry, LeafIndex, SearchTerm, UnixMillis, leaf_hash, validate_attestation};
+use jurat_log::{
+    Entry, LeafIndex, SearchTerm, UnixMillis, internal::Tombstone, leaf_hash, validate_attestation,
+};
 use jurat_store::{LogError, LogReader};
 use serde::{Deserialize, Serialize};
+
+use crate::redactions::{RedactedEntry, Withheld};
 
 /// Maximum number of attestations in one answer.
 pub const MAX_SEARCH_RESULTS: usize = 1000;
@@ -43,6 +47,17 @@ pub struct Found {
     pub next: Option<u64>,
 }
 
+/// A node's answer to a search.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct SearchAnswer {
+    /// The matches that are served.
+    #[serde(flatten)]
+    pub found: Found,
+    /// The matches that are withheld or erased. They count towards the limit.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub redacted: Vec<RedactedEntry>,
+}
+
 /// An attestation in the log.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct FoundAttestation {
@@ -71,6 +86,15 @@ pub struct FoundSubject {
 
 /// Searches the log for attestations.
 pub fn search(reader: &LogReader, search: &Search) -> Result<Found, LogError> {
+    search_without(reader, search, &Withheld::default()).map(|answer| answer.found)
+}
+
+/// Like [`search`], and names withheld and erased matches without their content.
+pub(crate) fn search_without(
+    reader: &LogReader,
+    search: &Search,
+    withheld: &Withheld,
+) -> Result<SearchAnswer, LogError> {
     let head = reader.head();
     let begin = search.after.map_or(0, |after| after.size_through().value());
     let since = search.since.map(|since| reader.size_before(since)).transpose()?;
@@ -79,11 +103,17 @@ pub fn search(reader: &LogReader, search: &Search) -> Result<Found, LogError> {
     let limit = search.limit.min(MAX_SEARCH_RESULTS);
     let candidates = candidates(reader, search, range.clone())?;
     let (mut attestations, mut next) = (Vec::new(), None);
+    let mut redacted = Vec::new();
     for index in candidates.iter().copied() {
-        if attestations.len() == limit {
+        if attestations.len() + redacted.len() == limit {
             break;
         }
-        attestations.extend(look_at(reader, search, index)?);
+        let entry = reader.entry(index)?;
+        match withheld.redaction(reader, index, &entry) {
+            None => attestations.extend(look_at(reader, search, index, &entry)?),
+            Some(redaction) if matches(search, &redaction.tombstone) => redacted.push((&redaction).into()),
+            Some(_) => {}
+        }
         next = Some(index.value());
     }
     // The search is complete if the last candidate was read and the number of candidates was not limited.
@@ -91,7 +121,13 @@ pub fn search(reader: &LogReader, search: &Search) -> Result<Found, LogError> {
     if all_seen && (candidates.len() < MAX_LOOKED_AT || next.is_some_and(|last| last + 1 >= range.end)) {
         next = None;
     }
-    Ok(Found { log_size: head.size.value(), root: head.root.to_string(), attestations, next })
+    let found = Found { log_size: head.size.value(), root: head.root.to_string(), attestations, next };
+    Ok(SearchAnswer { found, redacted })
+}
+
+fn matches(search: &Search, tombstone: &Tombstone) -> bool {
+    let terms = [search.subject.map(SearchTerm::Subject), search.attestor.as_ref().map(SearchTerm::attestor)];
+    tombstone.is_attestation() && terms.into_iter().flatten().all(|term| tombstone.has(term))
 }
 
 /// Returns the entries in a range that may match, at most [`MAX_LOOKED_AT`].
@@ -114,15 +150,15 @@ fn candidates(reader: &LogReader, search: &Search, range: Range<u64>) -> Result<
     Ok(found)
 }
 
-/// Reads an entry. Returns the attestation if it matches.
+/// Returns the attestation in an entry if it matches.
 fn look_at(
     reader: &LogReader,
     search: &Search,
     index: LeafIndex,
+    bytes: &[u8],
 ) -> Result<Option<FoundAttestation>, LogError> {
-    let bytes = reader.entry(index)?;
     // Only valid attestations are ordered, and only attestations can match.
-    let Ok(Entry::Attestation(attestation)) = Entry::decode(&bytes) else { return Ok(None) };
+    let Ok(Entry::Attestation(attestation)) = Entry::decode(bytes) else { return Ok(None) };
     let Ok(statement) = validate_attestation(&attestation) else { return Ok(None) };
     let by = search.attestor.as_ref().is_none_or(|attestor| attestor == attestation.attestor());
     let about = search.subject.is_none_or(|subject| statement.subject(&subject).is_some());
@@ -135,7 +171,7 @@ fn look_at(
     };
     Ok(Some(FoundAttestation {
         index: index.value(),
-        leaf_hash: leaf_hash(&bytes).to_string(),
+        leaf_hash: leaf_hash(bytes).to_string(),
         attestor: attestation.attestor().to_string(),
         batch_time: rfc3339(reader.batch_of(index)?.time.0),
         predicate_type: statement.predicate_type().into(),

@@ -1,6 +1,7 @@
 //! Storage of the log on disk. Entries are appended in memory and written later.
 
 mod copies;
+mod erasure;
 mod error;
 mod files;
 mod flush;
@@ -127,7 +128,8 @@ impl LogEntry {
             return Err(too_long(EntryTooLong(bytes.len())));
         }
         let leaf_hash = if is_refused(&bytes) { leaf_hash(&bytes) } else { name };
-        Ok(Self { leaf_hash, name, bytes, terms })
+        let entry = Self { leaf_hash, name, bytes, terms };
+        Ok(Self { leaf_hash: entry.tombstone().map_or(leaf_hash, |erased| erased.leaf_hash), ..entry })
     }
 
     /// Hash of the entry as a leaf.
@@ -377,11 +379,11 @@ fn read_open_bundle(files: &LogFiles, edge: &RightEdge) -> Result<Bundle, LogErr
     let entries = split_bundle(coord, &bundle).map_err(|error| files.bad_bundle(coord, error))?;
     let mut open_bundle = Bundle::default();
     for ((entry, hash), index) in entries.into_iter().zip(hashes).zip(indices) {
-        let entry = LogEntry::new(entry)?;
+        let entry = LogEntry::with_hash(entry, hash)?;
         if entry.leaf_hash() != *hash {
             return Err(files.damaged(coord, Damage::Entry(index)));
         }
-        open_bundle.push(&entry);
+        open_bundle.push(entry.bytes());
     }
     Ok(open_bundle)
 }

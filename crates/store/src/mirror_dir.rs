@@ -17,6 +17,8 @@
 //! node serves it, so that others can mirror the copy like a node. Each file appears atomically, even in a
 //! crash, and the checkpoint appears after everything that it covers.
 
+mod redacted;
+
 use std::{
     collections::BTreeSet,
     path::{Path, PathBuf},
@@ -26,7 +28,8 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_log::{
     CheckpointError, MAX_ENTRY_BYTES, MAX_NOTE_BYTES, MAX_POLICY_BYTES, Note, NoteError, Origin, Policy,
-    PolicyTextError, TILE_WIDTH, TileCoord, TileKind, TreeSize, internal::all_origins,
+    PolicyTextError, TILE_WIDTH, TileCoord, TileKind, TreeSize,
+    internal::{all_origins, redacted_path},
 };
 
 use crate::{
@@ -450,7 +453,10 @@ impl MirrorWriter {
         let levels = (0..64).map(TileKind::Hashes).chain([TileKind::Entries]);
         let partial = levels.filter_map(|kind| TileCoord::partial(kind, old));
         for coord in partial.filter(|coord| coord.full().is_within(new)) {
-            self.remove_partial(coord)?;
+            self.remove_partial(&coord.path())?;
+            if coord.kind() == TileKind::Entries {
+                self.remove_partial(&redacted_path(coord))?;
+            }
         }
         Ok(())
     }
@@ -461,8 +467,8 @@ impl MirrorWriter {
         Ok(())
     }
 
-    fn remove_partial(&self, coord: TileCoord) -> Result<(), DiskError> {
-        let path = self.log.join(coord.path());
+    fn remove_partial(&self, name: &str) -> Result<(), DiskError> {
+        let path = self.log.join(name);
         let Some(dir) = path.parent() else { return Ok(()) };
         let names = match self.vfs.list(dir) {
             Err(error) if error.is_not_found() => return Ok(()),

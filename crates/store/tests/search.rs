@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used)]
 
+#[path = "search/erasure.rs"]
+mod erasure;
 mod support;
 
 use std::{path::Path, sync::Arc};

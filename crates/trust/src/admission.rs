@@ -66,6 +66,7 @@ impl Registry {
         matches!(draft.obeyed(), Ok(Some(_)))
             || matches!(self.admission_in(draft), Ok(Some(_)))
             || matches!(self.writer_settings_in(draft), Ok(Some(_)))
+            || self.erases(draft)
     }
 
     /// Finds the subject of an admission, if these federations may decide it.

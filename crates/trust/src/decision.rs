@@ -58,6 +58,9 @@ impl Registry {
         if let Some(settings) = self.writer_settings_in(draft)? {
             self.writers_with(&settings, &affected)?;
         }
+        if self.erases(draft) {
+            self.check_erasure(author, &affected)?;
+        }
         if !self.proposals.has_room(1) {
             return Err(Rejection::Full("proposals"));
         }
@@ -185,6 +188,7 @@ impl Registry {
         let Some(action) = obeyed else {
             self.complete_writers(index);
             self.complete_admission(index);
+            self.complete_erasure(index);
             return self.complete_reclaim(index, events);
         };
         let approvers = &self.proposals.at(index).affected;

@@ -12,6 +12,7 @@ mod collusion;
 mod council;
 mod decision;
 mod drawing;
+mod erasure;
 mod event;
 mod federation;
 mod graph;
@@ -90,6 +91,7 @@ pub use witness::{EligibleWitness, Requirements};
 /// Items for the other crates of Jurat. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::erasure::ERASE;
     pub use crate::payers::{Payer, Payers};
     pub use crate::writers::{WriterMode, WriterPolicy, WriterSetting, stamp_preimage};
     pub use crate::{membership::Roster, reclaim::RECLAIM_VOTES, snapshot::Revision};

@@ -73,7 +73,10 @@ fn read_operation<'a>(reader: &mut Reader<'a>) -> Result<&'a [u8], DecodeError> 
 
 impl Registry {
     pub(crate) fn body_of(&self, checked: &CheckedOperation, draft: &Draft) -> Body {
-        let is_needed = draft.payload().len() <= MAX_KEPT_PAYLOAD_BYTES || self.executes(draft);
+        // An erasure that earlier rules only recorded can still be approved under the fourth.
+        let is_needed = draft.payload().len() <= MAX_KEPT_PAYLOAD_BYTES
+            || self.executes(draft)
+            || draft.action.as_str() == crate::erasure::ERASE;
         if is_needed || checked.entry.is_none() || !self.is_stored_in_parts() {
             return Body::whole(&checked.body);
         }

@@ -75,6 +75,7 @@ impl RulesVersion {
     /// - Any key can [revoke itself](crate::Operation::self_revocation). A revocation can claim a time of theft,
     ///   and a federation's can include the key's successors.
     /// - The council can [admit](crate::Admission) a federation, and decide who may write to the log.
+    /// - The council can have entries erased from the log.
     /// - The votes are those of the members that order the log, however they joined or left. A former member's
     ///   link key doesn't sign for a federation that has a vote and enough other admins.
     /// - The records of each federation, and of all strangers together, have a maximum size.

@@ -12,8 +12,8 @@ const MAX_ATTEMPTS = 5;
 const MAX_PAUSE_SECONDS = 30;
 const MAX_DETAIL_CHARACTERS = 500;
 const BUSY = [429, 502, 503, 504];
-/** A bucket that can't be listed answers 403 for a missing file. */
-const MISSING = [403, 404];
+/** A bucket that can't be listed answers 403 for a missing file. A bundle with a withheld entry gets 451. */
+const MISSING = [403, 404, 451];
 
 /** The log gave no usable answer, which says nothing about a file. @param {string} reason */
 export const unusable = (reason) => new Unreadable("registry", reason);

@@ -80,7 +80,12 @@ export class Tiles {
     return new Reader(tile.subarray(32 * Number((from / span) % WIDTH)), "registry").bytes(32);
   }
 
-  /** @param {bigint | "entries"} level @param {bigint} number @param {bigint} count of all items on this level */
+  /**
+   * @param {bigint | "entries" | "redacted"} level
+   * @param {bigint} number
+   * @param {bigint} count of all items on this level
+   * @returns {Promise<Uint8Array>}
+   */
   async fetch(level, number, count) {
     const digits = String(number).padStart(3 * Math.ceil(String(number).length / 3), "0");
     const path = `tile/${level}/${digits.replace(/\d{3}(?=\d)/g, "x$&/")}`;
@@ -88,7 +93,8 @@ export class Tiles {
 
     // A partial tile may disappear once the full one exists.
     const tile = (width < WIDTH && (await this.source.file(`${path}.p/${width}`))) || (await this.source.file(path));
-    if (!tile) throw unusable(`the log has no ${path}`);
+    if (!tile && level === "entries") return this.fetch("redacted", number, count);
+    if (!tile) throw unusable(`the log has no ${path.replace("redacted", "entries")}`);
     return tile;
   }
 }

@@ -53,6 +53,15 @@ describe("with a node", { skip }, () => {
     assertHas(verdict, programSays(`app-2.0.tar --node ${log.url}`));
   });
 
+  test("a withheld entry is not absent, and its neighbour is found", async (t) => {
+    const { index } = readReceipt(Buffer.from(await signed("withheld")));
+    await signed("neighbour");
+    log.run(`log withhold log ${index} --reason order`);
+    t.after(() => log.run(`log withhold log ${index} --undo`));
+    assertHas(await find("withheld", log.url, log.anchor), { complete: false, absent: false });
+    assertHas(await find("neighbour", log.url, log.anchor), { entries: 1, complete: true });
+  });
+
   test("find tells a namesake from the pinned key, and says when its list is cut short", async (t) => {
     await signed("photo");
     await signed("photo", namesake);

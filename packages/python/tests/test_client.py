@@ -56,6 +56,13 @@ class Client(unittest.TestCase):
         self.assert_has(self.online(), valid=True, subject_name="photo", withdrawal={"status": "not-withdrawn"})
         self.assert_program_agrees(self.online(), "photo")
 
+    def test_a_withheld_entry_is_not_absent_and_its_neighbour_is_found(self):
+        neighbour = self.log.write("neighbour", b"a neighbour")
+        self.attest(neighbour)
+        self.log.run("log withhold log 0 --reason order")
+        self.assert_has(self.find(self.photo), complete=False, absent=False)
+        self.assert_has(self.find(neighbour), entries=1, complete=True)
+
     def test_find_tells_a_namesake_apart_and_says_when_it_is_cut_short(self):
         self.attest(self.photo, NAMESAKE)
         found = self.find(self.photo, attestors=[DESK.vkey])

@@ -4,10 +4,11 @@ use data_encoding::BASE64URL;
 use jurat::core::{CheckedEntry, EntryBytes, EntryRefusal, check_entries};
 use jurat_crypto::{Digest, KeyCache, Signature, Vkey};
 use jurat_log::{
-    Attestation, AttestationView, Entry, MAX_COUNCIL_CHANGE_BYTES, MAX_ENTRY_BYTES,
+    Attestation, AttestationView, Entry, LeafIndex, MAX_COUNCIL_CHANGE_BYTES, MAX_ENTRY_BYTES,
     MAX_OPERATION_ENTRY_BYTES, OpaqueChange, OpaqueOperation, OrderedTime, PrivateCommitment,
-    STATEMENT_PAYLOAD_TYPE, SearchTerm, Statement, StatementOutline, Subject, UnixMillis, is_refused,
-    leaf_hash, refused_form, submitted_form, validate_attestation,
+    STATEMENT_PAYLOAD_TYPE, SearchTerm, Statement, StatementOutline, Subject, UnixMillis,
+    internal::{Erasure, Redaction, Tombstone},
+    is_refused, leaf_hash, refused_form, submitted_form, validate_attestation,
 };
 use rand::{SeedableRng, rngs::StdRng};
 
@@ -36,6 +37,28 @@ pub(super) fn entry(input: &[u8]) -> Option<()> {
         }
     }
     Some(())
+}
+
+pub(super) fn redaction(input: &[u8]) -> Option<()> {
+    let encodings = [
+        Erasure::decode(input).map(|erasure| erasure.encode()),
+        Redaction::decode(input).map(|redaction| redaction.encode()),
+        Tombstone::decode_all(input).map(|all| all.iter().flat_map(Tombstone::encode).collect()),
+    ];
+    assert!(encodings.iter().flatten().all(|encoded| encoded == input));
+    encodings.into_iter().flatten().next().map(drop)
+}
+
+pub(super) fn redaction_seeds() -> Vec<Seed> {
+    let tombstone = Tombstone::of(LeafIndex::default(), &fixtures::entry(0).encode()).expect("a tombstone");
+    let erasure = Erasure { proposal: Digest::of(b"a proposal"), tombstone };
+    let erased = erasure.clone().logged_at(LeafIndex::MAX);
+    vec![
+        seed("tombstone", erasure.tombstone.encode()),
+        seed("decision", erasure.encode()),
+        seed("erased", erased.encode()),
+        seed("withheld", erased.unproven().encode()),
+    ]
 }
 
 pub(super) fn entry_seeds() -> Vec<Seed> {

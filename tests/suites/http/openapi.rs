@@ -177,6 +177,7 @@ fn what_is_described_is_what_is_answered() {
         message(b"?"),
         message(&writer.stamped(writer.message("cheap"), 0)),
         get("/api/v1/events", "/api/v1/events"),
+        get("/api/v1/redactions", "/api/v1/redactions"),
         get("/status", "/status"),
         get("/verify.html", "/verify.html"),
         get("/healthz", "/healthz"),

@@ -44,6 +44,7 @@ log export copy-{n} --log {node} --policy council/policy
 log prune copied --below 1
 log import --log {node} --policy council/policy --node {node}
 log fsck stopped
+log withhold stopped 0 --reason order
 hashcash digest --preimage x
 hashcash work --preimage x --difficulty 1
 hashcash check --preimage x --difficulty 1
@@ -195,6 +196,9 @@ impl Scene {
         let node = Node::start(&[], &dir, &self.solo.path().join("stopped.log"), |_| {});
         let status = format!("status --node http://{}", address.trim_end_matches('"'));
         until_true("the other node to answer", || self.solo.run(&status).code == Some(0));
+        self.solo
+            .run(&status.replace("status", "attest report.txt --key ana.key -o stopped.jurat"))
+            .success();
         assert!(node.stop().success());
     }
 

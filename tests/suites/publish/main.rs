@@ -3,6 +3,8 @@
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
 mod bucket;
+mod erasure;
+mod withholding;
 
 use std::{
     fs,

@@ -93,14 +93,24 @@ fn subject_root(log: &OpenedLog, output: Output) -> Result<SubjectRoot, Failure>
     let progress = output.progress(log.bundles(), "reading the log");
     for bundle in 0..log.bundles() {
         let indexes = (bundle * TILE_WIDTH as u64..).map_while(|index| LeafIndex::new(index).ok());
-        let mut subjects = Vec::new();
+        let (mut subjects, mut keys) = (Vec::new(), Vec::new());
         for (index, entry) in indexes.zip(log.bundle(bundle)?) {
+            if let Some(redaction) = log.redaction(&entry) {
+                // Nothing proves the keys of a withheld entry, so they could make an honest log look false.
+                if redaction.decision().is_none() {
+                    return Err(Failure::unreachable(format!(
+                        "entry {index} is withheld here; use another copy of the log"
+                    )));
+                }
+                keys.extend(redaction.tombstone.keys().iter().map(|key| (*key, index)));
+            }
             subjects.extend(SearchTerm::of_entry(&entry).into_iter().filter_map(|term| match term {
                 SearchTerm::Subject(subject) => Some((subject, index)),
                 SearchTerm::Attestor(_) => None,
             }));
         }
-        map.add(&mut NoPages, &SubjectBatch::of_subjects(&subjects)).map_err(Failure::unreachable)?;
+        keys.extend(SubjectBatch::of_subjects(&subjects).keys());
+        map.add(&mut NoPages, &SubjectBatch::of_keys(keys)).map_err(Failure::unreachable)?;
         progress.inc(1);
     }
     progress.finish_and_clear();

@@ -4,12 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_client::url::escape;
 use jurat_crypto::{Digest, Vkey};
-use jurat_server::FoundAttestation;
+use jurat_log::internal::Redaction;
+use jurat_server::{FoundAttestation, internal::RedactedEntry};
 
-use super::{Arguments, Listed, What, row::Row, scan};
+use super::{Arguments, Listed, What, redacted, row::Row, scan};
 use crate::{
     Failure,
-    lookup::{Claims, Lookup, Node, by_attestor},
+    lookup::{Claims, Hit, Lookup, Node, by_attestor},
+    names::printable,
     output::Output,
     withdrawal::SeenClaims,
 };
@@ -21,6 +23,8 @@ struct Uses {
     queries: BTreeSet<String>,
     /// The first entries that the key signed.
     indexes: Vec<u64>,
+    /// The first stand-ins that name the key, or are withheld.
+    redacted: BTreeMap<u64, Redaction>,
 }
 
 /// Prints the results of a node.
@@ -38,7 +42,7 @@ pub(super) fn run(arguments: &Arguments, url: &str, what: &What, output: Output)
         output.complain(&warning);
     }
 
-    let mut uses = Uses { queries: [what.query()].into(), indexes: Vec::new() };
+    let mut uses = Uses { queries: [what.query()].into(), ..Uses::default() };
     let gap = match (what, &mut lookup) {
         (What::File(_), _) => None,
         (What::Attestor(_), Err(reason)) => Some(reason.clone()),
@@ -47,7 +51,15 @@ pub(super) fn run(arguments: &Arguments, url: &str, what: &What, output: Output)
             scanned => scanned.map(|()| None)?,
         },
     };
-    let found = uses.search(&node, arguments)?;
+    let mut found = uses.search(&node, arguments)?;
+    for (index, redaction) in &uses.redacted {
+        if !what.matches_redacted(redaction) {
+            redacted::report(redaction, false, output);
+        } else if arguments.since.is_none() && arguments.until.is_none() {
+            // The entry may have been signed under a name for which no query asks.
+            found.entry(*index).or_insert_with(|| Hit::Redacted(redaction.into()));
+        }
+    }
     if let Some(gap) = gap {
         output.complain(&format!("entries that this key signed under other names may be missing: {gap}"));
     }
@@ -64,22 +76,17 @@ pub(super) fn run(arguments: &Arguments, url: &str, what: &What, output: Output)
     }
 
     for found in found.into_values().take(arguments.limit) {
-        let row = match &lookup {
-            Ok(lookup) => confirm(found, what, lookup)?,
-            Err(reason) => Row::unconfirmed(found, reason)?,
-        };
-        row.print(output);
+        match (found, &lookup) {
+            (Hit::Served(found), Ok(lookup)) => confirm(found, what, lookup)?.print(output),
+            (Hit::Served(found), Err(reason)) => Row::unconfirmed(found, reason)?.print(output),
+            (Hit::Redacted(entry), lookup) => show_redacted(&entry, what, lookup.as_ref().ok(), output)?,
+        }
     }
     Ok(listed)
 }
 
 /// Returns true if the subject map shows that the node left out no entry, such as one that debunks the file.
-fn is_proven_whole(
-    found: &BTreeMap<u64, FoundAttestation>,
-    digest: &Digest,
-    node: &Node,
-    lookup: &Lookup,
-) -> bool {
+fn is_proven_whole(found: &BTreeMap<u64, Hit>, digest: &Digest, node: &Node, lookup: &Lookup) -> bool {
     node.entries_about(digest, None, &lookup.log.checkpoint)
         .is_ok_and(|list| list.is_complete && list.indexes.iter().all(|index| found.contains_key(index)))
 }
@@ -95,11 +102,45 @@ fn confirm(found: FoundAttestation, what: &What, lookup: &Lookup) -> Result<Row,
     Ok(Row::looked_up(found.index, &attestation, Some(found.batch_time), lookup))
 }
 
+/// Prints a result that the node does not serve, as the log shows it. Another server may have supplied the entry.
+fn show_redacted(
+    listed: &RedactedEntry,
+    what: &What,
+    lookup: Option<&Lookup>,
+    output: Output,
+) -> Result<(), Failure> {
+    let index = listed.index;
+    let Some(lookup) = lookup.filter(|lookup| index < lookup.size()) else {
+        output.complain(&printable(&format!(
+            "the node does not serve entry {index}, and says: {}",
+            listed.reason
+        )));
+        return Ok(());
+    };
+
+    let mismatch = || Failure::False(format!("the node lists entry {index}, which does not match"));
+    match lookup.redaction(index)? {
+        Some(redaction) if what.matches_redacted(&redaction) => redacted::report(&redaction, true, output),
+        Some(_) => return Err(mismatch()),
+        None => {
+            let attestation = Some(lookup.attestation(index)?).filter(|found| what.matches(found));
+            Row::looked_up(index, &attestation.ok_or_else(mismatch)?, None, lookup).print(output);
+        }
+    }
+    Ok(())
+}
+
 impl Uses {
     fn scan(&mut self, lookup: &mut Lookup, attestor: &Vkey, limit: usize) -> Result<(), Failure> {
         let mut seen = SeenClaims::default();
         scan::each_entry(&mut lookup.log, 0, |index, entry| {
             seen.note(index, entry);
+            if let Some(redaction) = Redaction::decode(entry).filter(|_| self.redacted.len() <= limit)
+                && (redaction.decision().is_none()
+                    || redaction.tombstone.signer == *attestor.key().as_bytes())
+            {
+                self.redacted.insert(index, redaction);
+            }
             if let Some(attestation) = scan::signed_by(attestor.key(), entry) {
                 self.queries.insert(by_attestor(attestation.attestor()));
                 if self.indexes.len() <= limit {
@@ -113,7 +154,7 @@ impl Uses {
     }
 
     /// Merges the results of all queries. It keeps one more than the limit, which shows that there are more.
-    fn search(&self, node: &Node, arguments: &Arguments) -> Result<BTreeMap<u64, FoundAttestation>, Failure> {
+    fn search(&self, node: &Node, arguments: &Arguments) -> Result<BTreeMap<u64, Hit>, Failure> {
         let times = [("since", &arguments.since), ("until", &arguments.until)];
         let times: String = times
             .iter()
@@ -124,7 +165,7 @@ impl Uses {
         let mut found = BTreeMap::new();
         for query in &self.queries {
             found.extend(
-                node.search(&format!("{query}{times}"), limit)?.into_iter().map(|one| (one.index, one)),
+                node.search(&format!("{query}{times}"), limit)?.into_iter().map(|one| (one.index(), one)),
             );
             while found.len() > limit {
                 found.pop_last();

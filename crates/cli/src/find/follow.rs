@@ -10,10 +10,13 @@ use std::{
 };
 
 use jurat_crypto::{Digest, VerifyingKey};
-use jurat_log::{MAX_NOTE_BYTES, internal::fingerprint};
+use jurat_log::{
+    MAX_NOTE_BYTES,
+    internal::{Redaction, fingerprint},
+};
 use serde::{Deserialize, Serialize};
 
-use super::{Arguments, row::Row, scan};
+use super::{Arguments, redacted, row::Row, scan};
 use crate::{
     Failure,
     council::read_history,
@@ -115,6 +118,12 @@ impl Monitor<'_> {
             let scanned = scan::each_entry(&mut lookup.log, position.next, |index, entry| {
                 if let Some(attestation) = scan::signed_by(self.key, entry) {
                     Row::of_entry(index, &attestation).print(self.output);
+                } else if let Some(redaction) = Redaction::decode(entry) {
+                    redacted::report(
+                        &redaction,
+                        redaction.tombstone.signer == *self.key.as_bytes(),
+                        self.output,
+                    );
                 } else if scan::is_operation_by(self.key, entry) {
                     self.output.complain(&format!(
                         "the key signed a registry operation: see 'jurat log entry {index}'"

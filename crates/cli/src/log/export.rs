@@ -6,7 +6,7 @@ use std::{
 };
 
 use clap::Args;
-use jurat_log::{RightEdge, TileCoord, TileKind, leaf_hash, push_entry};
+use jurat_log::{RightEdge, TileCoord, TileKind, internal::redacted_path, push_entry};
 use serde::Serialize;
 
 use super::source::{LogArguments, OpenedLog};
@@ -64,14 +64,16 @@ fn copy(log: &OpenedLog, out: &Path, output: Output) -> Result<Exported, Failure
     let mut edge = RightEdge::new();
     for index in 0..log.bundles() {
         let entries = log.bundle(index)?;
+        log.warn_of_withheld(&entries, output);
         let mut bundle = Vec::new();
         for entry in &entries {
             push_entry(&mut bundle, entry).map_err(|error| Failure::False(error.to_string()))?;
         }
         if let Some(coord) = TileCoord::in_tree(TileKind::Entries, index, log.size()) {
-            write(out, &coord.path(), &bundle)?;
+            let is_whole = entries.iter().all(|entry| log.redaction(entry).is_none());
+            write(out, &if is_whole { coord.path() } else { redacted_path(coord) }, &bundle)?;
         }
-        for tile in edge.extend(entries.iter().map(|entry| leaf_hash(entry))) {
+        for tile in edge.extend(entries.iter().map(|entry| log.hash_of(entry))) {
             write(out, &tile.coord().path(), &tile.to_bytes())?;
         }
         bar.inc(1);

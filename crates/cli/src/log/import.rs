@@ -60,6 +60,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let mut imported = Imported::default();
     for index in 0..log.bundles() {
         let entries = log.bundle(index)?;
+        log.warn_of_withheld(&entries, output);
         let mut attestations = Vec::new();
         for entry in &entries {
             match Entry::decode(entry) {

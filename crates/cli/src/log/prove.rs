@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use jurat_log::{Entry, InclusionProof, LeafIndex, ProveError, Receipt, leaf_hash};
+use jurat_log::{Entry, InclusionProof, LeafIndex, ProveError, Receipt};
 use serde::Serialize;
 
 use super::source::{CheckedLogArguments, proof_failure};
@@ -39,9 +39,13 @@ struct Proof {
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let log = arguments.log.open()?;
     let bytes = log.entry(arguments.index)?;
+    if let Some(redaction) = log.redaction(&bytes) {
+        output
+            .complain(&names::printable(&format!("the receipt proves only a leaf hash, since {redaction}")));
+    }
     let index = LeafIndex::new(arguments.index).map_err(|error| Failure::Usage(error.to_string()))?;
     let proof = InclusionProof::generate(&log.reader, index, log.size()).map_err(prove_failure)?;
-    let (leaf, root) = (leaf_hash(&bytes), *log.checkpoint.root());
+    let (leaf, root) = (log.hash_of(&bytes), *log.checkpoint.root());
     proof.verify(index, log.size(), &leaf, &root).map_err(|error| Failure::False(error.to_string()))?;
     let shown = Proof {
         index: index.value(),

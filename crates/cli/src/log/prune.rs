@@ -7,7 +7,7 @@ use std::{
 };
 
 use clap::Args;
-use jurat_log::TileCoord;
+use jurat_log::{TileCoord, internal::redacted_path};
 use serde::Serialize;
 
 use super::source::LogArguments;
@@ -60,7 +60,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let mut removed = 0;
     for coord in TileCoord::tree_tiles(log.size()).chain(TileCoord::entry_tiles(log.size())) {
         if coord.may_be_pruned(minimum) {
-            removed += u64::from(remove(&dir.join(coord.path()))?);
+            removed +=
+                u64::from(remove(&dir.join(coord.path()))? || remove(&dir.join(redacted_path(coord)))?);
         }
     }
     let pruned =

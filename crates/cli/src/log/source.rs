@@ -97,7 +97,7 @@ impl LogArguments {
         }
         let last =
             size.checked_sub(1).ok_or_else(|| Failure::Usage("a log of size 0 has no checkpoint".into()))?;
-        let note = Source::new(&self.log)?.first_covering(&leaf_hash(&log.entry(last)?))?;
+        let note = Source::new(&self.log)?.first_covering(&log.hash_of(&log.entry(last)?))?;
         let checkpoint = parse(&note)?;
         if checkpoint.size().value() != size {
             return Err(Failure::False(format!(
@@ -201,11 +201,12 @@ impl OpenedLog {
         self.size().value().div_ceil(TILE_WIDTH as u64)
     }
 
-    /// Returns the entries of a bundle, checked against the checkpoint.
+    /// Returns the entries of a bundle, checked against the checkpoint. Some may be [stand-ins](Self::redaction).
     pub(crate) fn bundle(&self, index: u64) -> Result<Vec<Vec<u8>>, Failure> {
         let mut entries = self.latest_bundle(index).map_err(|error| read_failure(&error))?;
         let width = TileCoord::in_tree(TileKind::Entries, index, self.size()).map_or(0, TileCoord::width);
         entries.truncate(width);
+        self.check_erasures(&mut entries)?;
         Ok(entries)
     }
 
@@ -218,7 +219,7 @@ impl OpenedLog {
         let is_plain = self.checkpoint.extension_lines().next().is_none();
         let is_absent =
             |error: &ReadError<_>| matches!(error, ReadError::Missing(_) | ReadError::Fetch { .. });
-        match self.reader.entries(index) {
+        match self.reader.items(index) {
             Err(first) if is_plain && is_absent(&first) => self
                 .data_tile(index)
                 .map_err(|error| if matches!(error, ReadError::Missing(_)) { first } else { error }),
@@ -258,7 +259,7 @@ impl OpenedLog {
     }
 
     /// Returns an entry, checked against the checkpoint.
-    pub(super) fn entry(&self, index: u64) -> Result<Vec<u8>, Failure> {
+    pub(crate) fn entry(&self, index: u64) -> Result<Vec<u8>, Failure> {
         self.size_within(index.saturating_add(1))?;
         let width = TILE_WIDTH as u64;
         let mut entries = self.bundle(index / width)?;

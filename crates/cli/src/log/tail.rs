@@ -4,9 +4,12 @@ use std::{path::PathBuf, time::Duration};
 
 use clap::Args;
 use jurat_log::{
-    BatchStamp, Checkpoint, Entry, Note, OrderedTime, PrivateCommitment, TILE_WIDTH, validate_attestation,
+    BatchStamp, Checkpoint, Entry, Note, OrderedTime, PrivateCommitment, TILE_WIDTH,
+    internal::{Erasure, Redaction, may_have_redactions},
+    validate_attestation,
 };
 use jurat_member::{CouncilChange, LayoutError};
+use jurat_server::internal::RedactedEntry;
 use jurat_trust::{Operation, ProposalId, SequenceDomain, SignedOperation};
 use serde::Serialize;
 use tokio::runtime::Runtime;
@@ -61,6 +64,14 @@ pub(crate) struct Shown {
     /// The bytes of an entry in another program's log.
     #[serde(skip_serializing_if = "Option::is_none")]
     data: Option<Opaque>,
+    /// Index of the decision that erased the entry.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    decision: Option<u64>,
+    /// The reason why the entry is missing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reason: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    erases: Option<ShownErasure>,
 }
 
 impl Shown {
@@ -78,8 +89,38 @@ impl Shown {
             private: None,
             ordered: None,
             data: None,
+            decision: None,
+            reason: None,
+            erases: None,
         }
     }
+
+    /// Describes an item of a council's log if it is a stand-in, or a decision to erase an entry.
+    fn of_redaction(index: u64, item: &[u8]) -> Option<Self> {
+        if let Some(Erasure { proposal, tombstone }) = Erasure::decode(item) {
+            let erases =
+                Some(ShownErasure { index: tombstone.index.value(), proposal: ProposalId(proposal) });
+            return Some(Self {
+                erases,
+                ..Self::new(index, jurat_log::leaf_hash(item).to_string(), "erasure")
+            });
+        }
+        let redaction = Redaction::decode(item)?;
+        let RedactedEntry { decision, reason, .. } = (&redaction).into();
+        let kind = if decision.is_some() { "erased" } else { "withheld" };
+        Some(Self {
+            decision,
+            reason: Some(reason),
+            ..Self::new(index, redaction.tombstone.leaf_hash.to_string(), kind)
+        })
+    }
+}
+
+/// A decision to erase an entry.
+#[derive(Debug, Serialize)]
+struct ShownErasure {
+    index: u64,
+    proposal: ProposalId,
 }
 
 /// A registry operation.
@@ -205,6 +246,9 @@ fn show_entries(source: &Source, note: &Note, from: u64, output: Output) -> Resu
 
 /// Returns the description of an entry in the log of this checkpoint, which may be another program's.
 pub(super) fn shown_in(checkpoint: &Checkpoint, index: u64, bytes: &[u8]) -> Result<Shown, Unreadable> {
+    if let Some(shown) = Shown::of_redaction(index, bytes).filter(|_| may_have_redactions(checkpoint)) {
+        return Ok(shown);
+    }
     match (Entry::decode(bytes), BatchStamp::of(checkpoint)) {
         // Any bytes may look like Jurat's short entries by chance, but not like an attestation with its statement.
         (Ok(Entry::Attestation(attestation)), _) if validate_attestation(&attestation).is_ok() => {
@@ -302,6 +346,12 @@ pub(crate) fn describe(shown: &Shown) -> String {
             "{:>8}  (registry)  {federation}, {domain} operation {sequence}{refused}",
             shown.index
         );
+    }
+    if let Some(reason) = &shown.reason {
+        return format!("{:>8}  ({})  {}", shown.index, shown.kind, printable(reason));
+    }
+    if let Some(ShownErasure { index, proposal }) = &shown.erases {
+        return format!("{:>8}  (council)  erases entry {index}, by proposal {proposal}", shown.index);
     }
     if let Some(data) = &shown.data {
         return format!("{:>8}  {data}", shown.index);

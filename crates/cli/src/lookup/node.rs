@@ -5,7 +5,10 @@ use std::time::Duration;
 use jurat_client::url::escape;
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Checkpoint, LeafIndex, SubjectProof, SubjectRoot};
-use jurat_server::{Found, FoundAttestation, MAX_SEARCH_RESULTS, ProvenSubject};
+use jurat_server::{
+    FoundAttestation, MAX_SEARCH_RESULTS, ProvenSubject,
+    internal::{RedactedEntry, SearchAnswer},
+};
 use serde::de::DeserializeOwned;
 use tokio::runtime::Runtime;
 
@@ -19,6 +22,20 @@ const MAX_EMPTY_PAGES: usize = 1000;
 pub(crate) struct Node {
     client: Client,
     runtime: Runtime,
+}
+
+/// One result of a search at a node.
+pub(crate) enum Hit {
+    Served(FoundAttestation),
+    Redacted(RedactedEntry),
+}
+
+impl Hit {
+    pub(crate) const fn index(&self) -> u64 {
+        let (Self::Served(FoundAttestation { index, .. }) | Self::Redacted(RedactedEntry { index, .. })) =
+            self;
+        *index
+    }
 }
 
 /// A node's list of the entries about a subject.
@@ -44,16 +61,20 @@ impl Node {
     }
 
     /// Returns the first `limit` results of a query.
-    pub(crate) fn search(&self, query: &str, limit: usize) -> Result<Vec<FoundAttestation>, Failure> {
+    pub(crate) fn search(&self, query: &str, limit: usize) -> Result<Vec<Hit>, Failure> {
         let mut results = Vec::new();
         let mut after = None;
         let mut empty_pages = 0;
         while results.len() < limit {
             let wanted = (limit - results.len()).min(MAX_SEARCH_RESULTS);
             let from = after.map_or_else(String::new, |after: u64| format!("&after={after}"));
-            let page: Found = self.get(&format!("/api/v1/attestations?{query}&limit={wanted}{from}"))?;
-            empty_pages += usize::from(page.attestations.is_empty());
-            results.extend(page.attestations.into_iter().take(wanted));
+            let SearchAnswer { found: page, redacted } =
+                self.get(&format!("/api/v1/attestations?{query}&limit={wanted}{from}"))?;
+            let mut hits: Vec<_> = page.attestations.into_iter().map(Hit::Served).collect();
+            hits.extend(redacted.into_iter().map(Hit::Redacted));
+            hits.sort_by_key(Hit::index);
+            empty_pages += usize::from(hits.is_empty());
+            results.extend(hits.into_iter().take(wanted));
 
             if page.next.is_none() {
                 break;
@@ -88,7 +109,7 @@ impl Node {
 
         let covered = |query: String| -> Result<Vec<u64>, Failure> {
             let found = self.search(&query, MAX_SEARCH_RESULTS)?;
-            Ok(found.iter().map(|found| found.index).filter(|index| *index < size).collect())
+            Ok(found.iter().map(Hit::index).filter(|index| *index < size).collect())
         };
         let mut indexes = covered(format!("subject={subject}"))?;
         let leaves: Vec<LeafIndex> = indexes.iter().filter_map(|index| LeafIndex::new(*index).ok()).collect();

@@ -28,6 +28,9 @@ pub(crate) fn resolution_in_words(action: &ActionType, payload: &[u8]) -> Option
             if admitted { "admits" } else { "ends the admission of" }
         ));
     }
+    if action.as_str() == jurat_trust::internal::ERASE {
+        return crate::log::erasure_in_words(payload);
+    }
     if action.as_str() == jurat_trust::internal::RECLAIM_VOTES {
         return Some(
             "the registry uses version 4 of its rules, if the approvers are a quorum of the members".into(),

@@ -106,9 +106,9 @@ impl<'a> Collector<'a> {
 
         let mut attestations = Vec::new();
         for found in self.node.search(&format!("subject={subject}"), count)? {
-            let attestation = self.lookup.attestation(found.index)?;
-            let receipt = self.earliest_receipt(found.index, &attestation, kept)?;
-            self.contents.receipts.entry(found.index).or_insert(receipt);
+            let attestation = self.lookup.attestation(found.index())?;
+            let receipt = self.earliest_receipt(found.index(), &attestation, kept)?;
+            self.contents.receipts.entry(found.index()).or_insert(receipt);
             attestations.push(attestation);
         }
         Ok(attestations)

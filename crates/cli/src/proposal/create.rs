@@ -80,7 +80,7 @@ enum Witness {
 }
 
 /// The flags of each action.
-const ACTIONS: [&[&str]; 11] = [
+const ACTIONS: [&[&str]; 12] = [
     &["admit"],
     &["end_admission"],
     &["action", "payload"],
@@ -92,6 +92,7 @@ const ACTIONS: [&[&str]; 11] = [
     &["adopt_rules"],
     &["council_add", "member"],
     &["council_remove"],
+    &["erase"],
 ];
 
 /// Returns the flags of all other actions, with which a flag of this one conflicts.
@@ -156,6 +157,9 @@ struct What {
     /// Remove the node of a federation from the council
     #[arg(long, value_name = "FEDERATION", value_parser = federation_id, group = "what")]
     council_remove: Option<FederationId>,
+    /// Erase an attestation or a refused entry from all members' disks, for ever; repeatable
+    #[arg(long, value_name = "INDEX", group = "what", requires = "node")]
+    erase: Vec<jurat_log::LeafIndex>,
 }
 
 fn description(text: &str) -> Result<Description, TextError> {
@@ -332,6 +336,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
     let (action, payload) = if must_reclaim_votes(arguments)? {
         (ActionType::new(RECLAIM_VOTES).map_err(Failure::unreachable)?, Vec::new())
+    } else if let Some(node) = arguments.ask.node.as_ref().filter(|_| !arguments.what.erase.is_empty()) {
+        arguments.ask.require_fourth_rules("an erasure")?;
+        let tombstones = crate::log::tombstones_at(node, &arguments.what.erase, output)?;
+        (ActionType::new(jurat_trust::internal::ERASE).map_err(Failure::unreachable)?, tombstones)
     } else {
         arguments.what.read()?
     };

@@ -66,6 +66,9 @@ struct State {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let mut replayed = arguments.choice.replay(&arguments.log)?;
+    if let Some(withheld) = &replayed.withheld {
+        output.complain(&crate::log::withheld_warning(withheld));
+    }
     let refusals = std::mem::take(&mut replayed.refusals);
     let (registry, checkpoint, stamp) = (&replayed.registry, &replayed.checkpoint, replayed.stamp);
     let matches = replayed.digest() == stamp.registry;

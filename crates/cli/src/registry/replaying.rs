@@ -2,6 +2,8 @@
 //! of every operation are judged again, including those of refused ones, and the result is compared with the
 //! one that the council certified.
 
+mod erasures;
+
 use std::{
     ffi::{OsStr, OsString},
     path::{Path, PathBuf},
@@ -11,7 +13,8 @@ use std::{
 use clap::Args;
 use jurat_crypto::{Digest, KeyCache};
 use jurat_log::{
-    Attestation, BatchStamp, Checkpoint, Entry, OpaqueOperation, RefusedEntry, validate_attestation,
+    Attestation, BatchStamp, Checkpoint, Entry, OpaqueOperation, RefusedEntry, internal::Redaction,
+    validate_attestation,
 };
 use jurat_member::{CouncilHistory, OrderRefusal, judge_attestation, judge_evidence};
 use jurat_pbft::{Epoch, Sequence};
@@ -60,6 +63,8 @@ pub(crate) struct Replayed {
     pub(super) refusals: Vec<Refusal>,
     /// Number of all refused entries.
     pub(super) refused: u64,
+    /// The first entry that the source withholds.
+    pub(super) withheld: Option<Redaction>,
 }
 
 impl LogChoice {
@@ -117,8 +122,7 @@ impl LogChoice {
             let first = index * jurat_log::TILE_WIDTH as u64;
             for (place, entry) in (first..).zip(opened.bundle(index)?) {
                 visit(place, &entry);
-                fold.take(place, &entry)
-                    .map_err(|reason| Failure::False(format!("entry {place}: {reason}")))?;
+                fold.take_item(&opened, place, &entry)?;
                 if stamp.epoch > history.epoch().0 && fold.registry.version() >= RulesVersion::FOURTH {
                     return Err(Failure::Unreachable(format!(
                         "the log is in epoch {}, and the council's history ends in epoch {}: the registry's votes depend \
@@ -136,7 +140,7 @@ impl LogChoice {
                 }
             }
         }
-        let Fold { mut registry, operations, batch, refusals, refused, .. } = fold;
+        let Fold { mut registry, operations, batch, refusals, refused, withheld, .. } = fold;
         if batch.is_some_and(|(sequence, _)| sequence > stamp.sequence) {
             return Err(Failure::False(
                 "the log has operations of later batches than its checkpoint's".into(),
@@ -149,7 +153,7 @@ impl LogChoice {
             .advance(OrderedTime(stamp.time.0))
             .map_err(|error| Failure::False(format!("the checkpoint's time: {error}")))?;
         let checkpoint = opened.checkpoint.clone();
-        Ok((Replayed { registry, checkpoint, stamp, operations, refusals, refused }, opened))
+        Ok((Replayed { registry, checkpoint, stamp, operations, refusals, refused, withheld }, opened))
     }
 }
 
@@ -179,10 +183,13 @@ impl Replayed {
         if digest == certified {
             return Ok(());
         }
-        Err(Failure::False(format!(
-            "the registry that follows from the log has digest {digest}, the council certified {certified}: \
+        Err(erasures::mismatch(
+            self.withheld.as_ref(),
+            format!(
+                "the registry that follows from the log has digest {digest}, the council certified {certified}: \
              keep the log and ask the council's members"
-        )))
+            ),
+        ))
     }
 }
 
@@ -194,9 +201,12 @@ struct Fold<'h> {
     history: &'h CouncilHistory,
     /// Sequence and time of the batch to which the next operations belong.
     batch: Option<(u64, OrderedTime)>,
+    /// Index of that batch's first entry.
+    batch_start: u64,
     operations: u64,
     refusals: Vec<Refusal>,
     refused: u64,
+    withheld: Option<Redaction>,
 }
 
 /// Maximum number of refusals that are reported with their reasons; the others are only counted.
@@ -218,9 +228,11 @@ impl<'h> Fold<'h> {
             registry,
             history,
             batch: None,
+            batch_start: 0,
             operations: 0,
             refusals: Vec::new(),
             refused: 0,
+            withheld: None,
         }
     }
 
@@ -233,6 +245,7 @@ impl<'h> Fold<'h> {
                 let time = OrderedTime(ordered.time.0);
                 self.registry.advance(time).map_err(|error| error.to_string())?;
                 self.batch = Some((ordered.sequence, time));
+                self.batch_start = index;
             }
             Entry::RegistryOperation(operation) => {
                 self.apply(&operation)?
@@ -252,14 +265,18 @@ impl<'h> Fold<'h> {
                 };
                 let reason =
                     verdict.ok_or("it is marked as refused, but the registry accepts it")?.to_string();
-                self.refused += 1;
-                if self.refusals.len() < MAX_REFUSALS {
-                    self.refusals.push(Refusal { index, reason });
-                }
+                self.note_refusal(index, reason);
             }
             Entry::PrivateCommitment(_) | Entry::CouncilChange(_) => {}
         }
         Ok(())
+    }
+
+    fn note_refusal(&mut self, index: u64, reason: String) {
+        self.refused += 1;
+        if self.refusals.len() < MAX_REFUSALS {
+            self.refusals.push(Refusal { index, reason });
+        }
     }
 
     /// Lets the registry judge an operation. The outer error concerns its bytes and signatures.

@@ -25,6 +25,8 @@ pub(super) fn confirm(what: &Path, checkpoint: &Checkpoint, log: Option<&str>) -
     let mut unknown = None;
     for bundle in 0..size.div_ceil(width) {
         for (index, entry) in (bundle * width..size).zip(log.bundle(bundle)?) {
+            // A stand-in does not show the other digests of its entry.
+            unknown = unknown.or(log.redaction(&entry).map(|_| index));
             let Ok(Entry::Attestation(attestation)) = Entry::decode(&entry) else { continue };
             let Ok(statement) = validate_attestation(&attestation) else {
                 unknown = unknown.or(Some(index));
@@ -45,7 +47,7 @@ pub(super) fn confirm(what: &Path, checkpoint: &Checkpoint, log: Option<&str>) -
     }
     unknown.map_or(Ok(()), |index| {
         Err(Failure::Unreachable(format!(
-            "entry {index} may be about the file: it names one by neither SHA-256 nor SHA-512"
+            "entry {index} may be about the file: it names one by neither SHA-256 nor SHA-512, or is not served"
         )))
     })
 }

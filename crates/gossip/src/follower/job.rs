@@ -219,7 +219,7 @@ impl Follower {
         loop {
             copying.fill();
             let Some(coord) = copying.active.get(at) else { break };
-            match reading.read(*coord) {
+            match reading.read(*coord, self.takes_redacted) {
                 Ok(files) => {
                     if coord.kind() == TileKind::Entries {
                         let first =

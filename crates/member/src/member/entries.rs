@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::Digest;
-use jurat_log::TILE_WIDTH;
+use jurat_log::{TILE_WIDTH, internal::Redaction};
 use jurat_pbft::{Input, Recipient, ReplicaId, RequestDigest, Wanted};
 
 use super::Core;
@@ -45,8 +45,9 @@ impl<L: Ledger> Core<L> {
         marks
     }
 
-    /// Sends entries in frames of limited size.
-    pub(super) fn spread(&mut self, to: Recipient, entries: Vec<EntryBytes>) {
+    /// Sends entries in frames of limited size. Stand-ins are left out, since they count only with a proof.
+    pub(super) fn spread(&mut self, to: Recipient, mut entries: Vec<EntryBytes>) {
+        entries.retain(|entry| Redaction::decode(&entry.0).is_none());
         self.effects.frames.extend(in_frames(entries).map(|part| (to, Frame::Entries(part))));
     }
 
@@ -151,6 +152,7 @@ impl<L: Ledger> Core<L> {
             found.extend(entry);
         }
         self.allowance(from).answered(bytes as u64, now);
+        self.send_erased(from, &found);
         self.spread(Recipient::One(from), found);
     }
 

@@ -40,7 +40,11 @@ impl CheckedEntry {
                 let operation = judge_evidence(operation, history, Sequence(u64::MAX));
                 Ok(registry.check_before_ordering(&operation, at)?)
             }
-            Content::PrivateCommitment | Content::CouncilChange | Content::OrderedTime => Ok(()),
+            Content::PrivateCommitment
+            | Content::CouncilChange
+            | Content::OrderedTime
+            | Content::Erasure
+            | Content::Erased(_) => Ok(()),
         }
     }
 
@@ -113,15 +117,23 @@ impl<L: Ledger> Core<L> {
         let mut folded = Folded { logged: Vec::with_capacity(entries.len()), ..Folded::default() };
         // Anyone who replays the log must judge these entries at the same time.
         let mut needs_time = false;
+        let mut decisions = Vec::new();
         for entry in entries {
             let verdict = match entry.content() {
                 Content::Attestation(key) => judge_by_key(&self.registry, *key, || entry.check_findable()),
                 Content::Operation(operation) => {
                     let operation = judge_evidence(operation, &self.history, sequence);
-                    let applied = self.registry.apply(&operation, at);
-                    applied.map(|_| folded.operations.push(operation)).map_err(OrderRefusal::Operation)
+                    let applied = self.apply_operation(&operation, at).map(|made| decisions.extend(made));
+                    applied.map(|()| folded.operations.push(operation)).map_err(OrderRefusal::Operation)
                 }
-                Content::PrivateCommitment | Content::CouncilChange | Content::OrderedTime => Ok(()),
+                Content::PrivateCommitment
+                | Content::CouncilChange
+                | Content::OrderedTime
+                | Content::Erasure => Ok(()),
+                Content::Erased(tombstone) => {
+                    needs_time |= tombstone.is_refused();
+                    Ok(())
+                }
             };
             needs_time |= entry.is_operation() || verdict.is_err();
             folded.logged.push(match verdict {
@@ -135,6 +147,7 @@ impl<L: Ledger> Core<L> {
                 }
             });
         }
+        folded.logged.append(&mut decisions);
         self.registry.settle();
         self.counters.applied_operations += folded.operations.len() as u64;
         if needs_time {

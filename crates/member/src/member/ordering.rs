@@ -136,6 +136,7 @@ impl<L: Ledger> Core<L> {
         let bodies = NewEntries::of(&entries, &self.ledger);
         let Folded { logged, refused, operations } =
             if batch.is_null() { Folded::default() } else { self.fold(sequence, time, entries) };
+        self.effects.halt.take().map_or(Ok(()), Err)?;
         if let Some(rules) = self.registry.later_rules() {
             return Err(Halt::Rules(rules));
         }

@@ -17,3 +17,4 @@ mod overload;
 mod storm;
 #[path = "../support/mod.rs"]
 mod support;
+mod tombstones;

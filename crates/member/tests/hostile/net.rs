@@ -250,14 +250,17 @@ impl Net {
 
     /// Makes member 1 learn that a quorum has decided an entry, whatever it is.
     pub(crate) fn decide(&mut self, entry: EntryBytes) {
-        let batch =
-            Batch { time: BatchTime(START), requests: vec![RequestDigest(jurat_log::leaf_hash(&entry.0))] };
+        self.decide_without_body(jurat_log::leaf_hash(&entry.0));
+        self.say(&[1], &Frame::Entries(vec![entry]));
+    }
+
+    pub(crate) fn decide_without_body(&mut self, leaf: Digest) {
+        let batch = Batch { time: BatchTime(START), requests: vec![RequestDigest(leaf)] };
         let vote = self.vote(Phase::Commit, 1, &batch).statement;
         let commits =
             [0, 2, 3].map(ReplicaId).map(|id| (id, support::sign(&self.council, id, vote).1)).into();
         let proof = CommitProof { view: vote.view, sequence: vote.sequence, batch: vote.batch, commits };
         self.say(&[1], &Frame::Consensus(Message::Decided(batch, proof)));
-        self.say(&[1], &Frame::Entries(vec![entry]));
     }
 
     /// Sends entries in the name of the played member.

@@ -8,7 +8,9 @@ use std::sync::Arc;
 use jurat_crypto::Digest;
 use jurat_engine::unix_millis;
 use jurat_log::{
-    Checkpoint, LeafIndex, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize, UnixMillis, split_bundle,
+    Checkpoint, LeafIndex, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize, UnixMillis,
+    internal::{Redaction, may_have_redactions},
+    split_bundle,
 };
 use jurat_store::{Batch, LogEntry, LogError, LogStore};
 use tokio::sync::watch;
@@ -72,6 +74,11 @@ impl Copy {
         let mut missed = None;
         while let Some(published) = self.published()? {
             let (size, head) = (published.checkpoint.size(), self.store.reader().head());
+            if may_have_redactions(&published.checkpoint)
+                && !self.following.mirrors.keeps_erased(&self.following.origin)?
+            {
+                self.store.obey_erasures()?;
+            }
             // The copy was removed and is being mirrored again. It will reach this size again.
             if size < head.size {
                 return Ok(());
@@ -88,6 +95,7 @@ impl Copy {
                 return Ok(());
             }
             match self.take_entries(&published)? {
+                None if self.following.waits_for.borrow().is_some() => return Ok(()),
                 None if self.certify(&published)? => {}
                 // Keep serving the last true checkpoint until there is a new one.
                 None => return Ok(()),
@@ -115,7 +123,7 @@ impl Copy {
         Ok(Some(Published { note, checkpoint }))
     }
 
-    /// Appends the entries up to a checkpoint. Returns the first missing bundle, if there is one.
+    /// Appends the entries up to a checkpoint, or up to a withheld one. Returns the first missing bundle, if there is one.
     fn take_entries(&mut self, published: &Published) -> Result<Option<TileCoord>, CopyError> {
         let Published { note, checkpoint } = published;
         let size = checkpoint.size();
@@ -132,9 +140,9 @@ impl Copy {
             }
             let mirrors = &self.following.mirrors;
             let (stored, bytes) = match mirrors.tile(&self.origin, coord)? {
-                Some(bytes) => (coord, bytes),
+                Some((bytes, _)) => (coord, bytes),
                 None => match mirrors.tile(&self.origin, coord.full())? {
-                    Some(bytes) => (coord.full(), bytes),
+                    Some((bytes, _)) => (coord.full(), bytes),
                     None => return Ok(Some(coord)),
                 },
             };
@@ -142,7 +150,13 @@ impl Copy {
                 |error: &dyn std::fmt::Display| CopyError::Damaged(format!("{}: {error}", stored.path()));
             let entries = split_bundle(stored, &bytes).map_err(|error| damaged(&error))?;
             let known = usize::try_from(from % TILE_WIDTH as u64).unwrap_or(0);
-            let entries = entries.into_iter().take(coord.width()).skip(known).map(LogEntry::new);
+            let items = entries.into_iter().take(coord.width()).skip(known);
+            let is_of_council = may_have_redactions(checkpoint);
+            if is_of_council && self.must_wait(items.clone()) {
+                return Ok(None);
+            }
+            let entries =
+                items.map(|item| if is_of_council { LogEntry::stored(item) } else { LogEntry::new(item) });
             let entries = entries.collect::<Result<Vec<_>, _>>()?;
             let sequence = head.sequence.map_or(0, |last| last + 1);
             self.store.append(Batch { sequence, time, record: Arc::from([]), entries })?;
@@ -151,6 +165,19 @@ impl Copy {
                 self.flush()?;
             }
         }
+    }
+
+    /// Returns true, with an alarm, if one of these entries is withheld. A follower vouches for the subject map, so it
+    /// can't take a source's word for an entry's keys.
+    fn must_wait<'a>(&self, items: impl Iterator<Item = &'a [u8]>) -> bool {
+        let withheld = items.filter_map(Redaction::decode).find(|redaction| redaction.decision().is_none());
+        let alarm = withheld.as_ref().map(|withheld| {
+            format!(
+                "the copy has stopped until a source serves the next entry ('jurat peer add'): {withheld}"
+            )
+        });
+        self.following.waits_for.send_replace(alarm);
+        withheld.is_some()
     }
 
     /// Cosigns and then serves the checkpoint of all appended entries. Returns false and does neither if the

@@ -128,6 +128,10 @@ impl Following {
                 }
             };
             let leaf = leaf_hash(&bytes.0);
+            if let Some(error) = self.log.refuse_erased(&leaf) {
+                answers[place] = Some(self.refuse(error));
+                continue;
+            }
             if !is_stamped && let Some(known) = certified_by(&self.receipts, &leaf, || None)? {
                 answers[place] = Some(match (known, wait) {
                     (Err(error), _) => Answer::Refused { error },

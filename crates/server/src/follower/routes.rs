@@ -13,11 +13,10 @@ use axum::{
 use jurat_crypto::Digest;
 use jurat_engine::internal::DiskSpace;
 use jurat_http::{Problem, TileTurn};
-use jurat_log::TileCoord;
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 
 use crate::http::{
-    LogView, attestations, council, intake::Intake, metrics, mirror_metrics::MirrorMetrics, mirrors,
+    LogView, attestations, council, hidden, intake::Intake, metrics, mirror_metrics::MirrorMetrics, mirrors,
     operations, pages, publish_metrics::PublishMetrics, read, records, search, subjects, witness, writers,
 };
 use crate::{follower::Following, mirror::Mirrors, pages::PageSettings, witness::NodeWitness};
@@ -62,6 +61,7 @@ pub(crate) fn router(following: Arc<Following>) -> Router {
         .route("/witness/{origin}/checkpoint", get(witness::checkpoint))
         .route("/api/v1/attestations", get(search::find).post(attestations::submit))
         .route("/api/v1/receipts/{leaf_hash}", get(receipt))
+        .route("/api/v1/redactions", get(hidden::list))
         .route("/api/v1/council", get(history))
         .route("/api/v1/operations", post(operations::submit))
         .route("/api/v1/subjects/{sha256}/proof", get(subjects::proof))
@@ -76,7 +76,7 @@ pub(crate) fn router(following: Arc<Following>) -> Router {
         .with_state(following)
 }
 
-/// Serves a tile of a mirrored log. The followed log is one of them, and hides its beginning here, too.
+/// Serves a tile of a mirrored log. The followed log is one of them, and hides entries here, too.
 async fn mirrored_tile(
     State(following): State<Arc<Following>>,
     Path((origin, path)): Path<(String, String)>,
@@ -84,8 +84,8 @@ async fn mirrored_tile(
     headers: HeaderMap,
 ) -> Response {
     let is_followed = origin.parse().ok() == Some(Digest::of(following.origin.as_str().as_bytes()));
-    let coord = format!("tile/{path}").parse::<TileCoord>();
-    if is_followed && coord.is_ok_and(|coord| following.log.hides(coord)) {
+    let is_hidden = |(coord, _)| following.log.hides(coord) || following.log.may_withhold(coord);
+    if is_followed && read::parse_tile(&path).is_ok_and(is_hidden) {
         return read::tile(State(following.log.clone()), Path(path), turn, headers).await;
     }
     mirrors::tile(State(following.mirrors.clone()), Path((origin, path)), turn, headers).await

@@ -1,11 +1,43 @@
-//! The entries before `http.minimum_index`, which a node keeps but does not serve.
+//! The entries that a node does not serve: those before `http.minimum_index`, withheld ones and erased ones.
 
-use axum::http::StatusCode;
-use jurat_crypto::Digest;
+use std::sync::Arc;
+
+use axum::{
+    Json,
+    extract::State,
+    http::{StatusCode, header},
+    response::{IntoResponse, Response},
+};
+use jurat_crypto::{Digest, NetworkId};
 use jurat_http::Problem;
-use jurat_log::{LeafIndex, TileCoord, TileKind};
+use jurat_log::{
+    Entry, LeafIndex, TILE_WIDTH, TileCoord, TileKind,
+    internal::{Redaction, redacted_path},
+};
+use jurat_trust::{Act, ProposalId, SignedOperation};
+use serde_json::Value;
 
-use super::LogView;
+use super::{BRIEF, LogView};
+use crate::redactions::{RedactionList, Withheld};
+
+/// `GET /api/v1/redactions`: all entries that are withheld or erased here.
+pub(crate) async fn list(State(log): State<LogView>) -> Result<Response, Problem> {
+    let redacted = log.withheld.redacted(&log.reader).map_err(|error| Problem::internal(&error))?;
+    let list = RedactionList { redacted: redacted.into_values().collect() };
+    Ok(([(header::CACHE_CONTROL, BRIEF)], Json(list)).into_response())
+}
+
+/// Returns the answer to a request for a withheld or erased entry (RFC 7725).
+pub(super) fn unavailable(redaction: &Redaction) -> Problem {
+    let title = if redaction.decision().is_some() { "erased" } else { "withheld" };
+    Problem::new(StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS, title, redaction.to_string())
+}
+
+/// Returns the answer to a request for a whole bundle that has this stand-in.
+pub(super) fn unavailable_bundle(coord: TileCoord, redaction: &Redaction) -> Problem {
+    let detail = format!("{redaction}; the other entries of this bundle are at {}", redacted_path(coord));
+    Problem { detail, ..unavailable(redaction) }
+}
 
 impl LogView {
     /// Returns true if a tile is not served. A partial bundle has the entries of the full one, so it is hidden with it.
@@ -21,14 +53,86 @@ impl LogView {
 
     /// Fails if the entry with this leaf hash is hidden. Its receipt would contain it.
     pub(crate) fn check_served(&self, leaf: &Digest) -> Result<(), Problem> {
-        let Some(last) = self.last_hidden() else { return Ok(()) };
-        let index = self.reader.index_of(leaf).map_err(|error| Problem::internal(&error))?;
-        if index.is_some_and(|index| index <= last) { Err(self.pruned()) } else { Ok(()) }
+        let failed = |error| Problem::internal(&error);
+        let Some(index) = self.reader.index_of(leaf).map_err(failed)? else { return Ok(()) };
+        if self.minimum_index.contains(index) {
+            return Err(self.pruned());
+        }
+
+        let entry = self.reader.entry(index).map_err(failed)?;
+        self.withheld()?
+            .redaction(&self.reader, index, &entry)
+            .map_or(Ok(()), |redaction| Err(unavailable(&redaction)))
+    }
+
+    /// Returns the answer to a client that submits an erased entry again.
+    pub(crate) fn refuse_erased(&self, leaf: &Digest) -> Option<Problem> {
+        let index = self.reader.index_of(leaf).ok()??;
+        let entry = self.reader.entry(index).ok()?;
+        Withheld::default().redaction(&self.reader, index, &entry).as_ref().map(unavailable)
+    }
+
+    /// Returns the entries that the operator withholds at this moment.
+    pub(super) fn withheld(&self) -> Result<Arc<Withheld>, Problem> {
+        self.withheld.current().map_err(|error| Problem::internal(&error))
+    }
+
+    /// Returns false if a tile is known to have no withheld entry.
+    pub(crate) fn may_withhold(&self, coord: TileCoord) -> bool {
+        let is_outside = |index: &LeafIndex| index.value() / TILE_WIDTH as u64 != coord.index();
+        coord.kind() == TileKind::Entries
+            && !self.withheld.current().is_ok_and(|withheld| withheld.0.keys().all(is_outside))
+    }
+
+    /// Removes the texts of withheld proposals from an answer of the registry. Their effects stay visible.
+    pub(super) fn redact_proposals(&self, network: NetworkId, answer: &mut Value) -> Result<(), Problem> {
+        let withheld = self.withheld()?;
+        let size = self.reader.head().size;
+        for (index, reason) in withheld.0.iter().filter(|(index, _)| size.contains(**index)) {
+            let proposal = withheld_proposal(self, *index, network)?;
+            if let Some(id) = proposal {
+                redact(answer, &id.to_string(), &format!("entry {index} is withheld: {reason}"));
+            }
+        }
+        Ok(())
     }
 
     /// Returns the answer to a request for something hidden.
     pub(crate) fn pruned(&self) -> Problem {
         let detail = format!("this node publishes entries from {} on", self.minimum_index);
         Problem::new(StatusCode::NOT_FOUND, "pruned", detail)
+    }
+}
+
+/// Returns the proposal that an entry made. The result is kept, so that queries don't read the disk again.
+fn withheld_proposal(
+    log: &LogView,
+    index: LeafIndex,
+    network: NetworkId,
+) -> Result<Option<ProposalId>, Problem> {
+    let mut known = log.withheld.proposals.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+    if let Some(proposal) = known.get(&index) {
+        return Ok(*proposal);
+    }
+
+    let entry = log.reader.entry(index).map_err(|error| Problem::internal(&error))?;
+    let signed = match Entry::decode(&entry) {
+        Ok(Entry::RegistryOperation(operation)) => SignedOperation::decode(operation.as_bytes()).ok(),
+        _ => None,
+    };
+    let proposing = signed.filter(|signed| matches!(signed.operation().act, Act::Propose(_)));
+    Ok(*known.entry(index).or_insert(proposing.map(|signed| ProposalId(signed.operation().id(network)))))
+}
+
+/// Replaces the texts of a proposal wherever an answer shows it.
+fn redact(answer: &mut Value, id: &str, notice: &str) {
+    match answer {
+        Value::Object(fields) if fields.get("id").is_some_and(|own| own == id) => {
+            fields.entry("description").and_modify(|text| *text = notice.into());
+            fields.entry("payload").and_modify(|text| *text = "".into());
+        }
+        Value::Object(fields) => fields.values_mut().for_each(|field| redact(field, id, notice)),
+        Value::Array(items) => items.iter_mut().for_each(|item| redact(item, id, notice)),
+        _ => {}
     }
 }

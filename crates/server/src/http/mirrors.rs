@@ -10,11 +10,10 @@ use axum::{
 };
 use jurat_crypto::Digest;
 use jurat_http::{Problem, TileTurn};
-use jurat_log::{TileCoord, TileKind};
 use jurat_store::DiskError;
 
 use super::{read, state::Shared};
-use crate::mirror::Mirrors;
+use crate::mirror::{Mirrors, StoredTile};
 
 impl FromRef<Arc<Shared>> for Mirrors {
     fn from_ref(shared: &Arc<Shared>) -> Self {
@@ -71,13 +70,13 @@ pub(crate) async fn tile(
     let missing =
         |detail: String| Problem::new(StatusCode::NOT_FOUND, "no such tile", detail).into_response();
     let Ok(origin) = origin.parse::<Digest>() else { return missing("no such log is mirrored here".into()) };
-    let coord: TileCoord = match format!("tile/{path}").parse() {
-        Ok(coord) => coord,
+    let (coord, takes_redacted) = match read::parse_tile(&path) {
+        Ok(asked) => asked,
         Err(error) => return missing(format!("{error}")),
     };
-    let answer = move |bytes| {
+    let answer = move |(bytes, redaction): StoredTile| {
         let _turn = turn;
-        read::immutable(bytes, coord.kind() == TileKind::Entries, &headers)
+        read::tile_answer(coord, bytes, redaction.as_ref(), takes_redacted, &headers)
     };
     match from_disk(move || mirrors.tile(&origin, coord).map(|tile| tile.map(answer))).await {
         Ok(Some(answer)) => answer,

@@ -14,12 +14,14 @@ use axum::{
 use flate2::{Compression, write::GzEncoder};
 use jurat_crypto::{KeyName, KeyUse, Seed};
 use jurat_http::{Problem, TileTurn};
-use jurat_log::{Checkpoint, EMPTY_ROOT, Note, Origin, TileCoord, TileKind, TreeSize};
+use jurat_log::{
+    Checkpoint, EMPTY_ROOT, Note, Origin, TileCoord, TileError, TileKind, TreeSize, internal::Redaction,
+};
 use jurat_member::ClockTrouble;
 use jurat_store::LogError;
 
 use super::{
-    pages,
+    hidden, pages,
     state::{LogView, Shared},
 };
 use crate::{mirror::Mirrors, witness::NodeWitness};
@@ -68,8 +70,8 @@ pub(crate) async fn checkpoint(State(log): State<LogView>, RawQuery(query): RawQ
     }
 }
 
-/// `GET /tile/<level>/<index>` and `GET /tile/entries/<index>`: a partial or full tile. Entries are
-/// compressed for clients that accept it. Hashes can't be compressed.
+/// `GET /tile/<level>/<index>` and `GET /tile/entries/<index>`: a partial or full tile. A bundle with stand-ins is
+/// served only at `/tile/redacted/<index>`. Entries are compressed for clients that accept it.
 pub(crate) async fn tile(
     State(log): State<LogView>,
     Path(path): Path<String>,
@@ -77,8 +79,8 @@ pub(crate) async fn tile(
     headers: HeaderMap,
 ) -> Response {
     let missing = || Problem::new(StatusCode::NOT_FOUND, "no such tile", "the log has no tile of this path");
-    let coord: TileCoord = match format!("tile/{path}").parse() {
-        Ok(coord) => coord,
+    let (coord, takes_redacted) = match parse_tile(&path) {
+        Ok(asked) => asked,
         Err(error) => {
             return Problem::new(StatusCode::NOT_FOUND, "not a tile", format!("{error}")).into_response();
         }
@@ -89,8 +91,16 @@ pub(crate) async fn tile(
     // Reading, verifying and compressing a bundle takes too long for a thread that serves sockets.
     let read = tokio::task::spawn_blocking(move || {
         let _turn = turn;
-        match log.reader.served(coord) {
-            Ok(bytes) => immutable(bytes, coord.kind() == TileKind::Entries, &headers),
+        let served = match coord.kind() {
+            TileKind::Hashes(_) => log.reader.served(coord).map(|bytes| (bytes, None)),
+            TileKind::Entries => log
+                .withheld
+                .current()
+                .map_err(LogError::from)
+                .and_then(|withheld| withheld.bundle(&log.reader, coord)),
+        };
+        match served {
+            Ok((bytes, redaction)) => tile_answer(coord, bytes, redaction.as_ref(), takes_redacted, &headers),
             Err(LogError::NoSuchTile { .. }) => missing().into_response(),
             Err(error) => Problem::internal(&error).into_response(),
         }
@@ -98,8 +108,34 @@ pub(crate) async fn tile(
     read.await.unwrap_or_else(|error| Problem::internal(&error).into_response())
 }
 
+/// Parses a path below `tile/`. Also returns true if it accepts a bundle with stand-ins.
+pub(crate) fn parse_tile(path: &str) -> Result<(TileCoord, bool), TileError> {
+    match path.strip_prefix("redacted/") {
+        Some(number) => Ok((format!("tile/entries/{number}").parse()?, true)),
+        None => Ok((format!("tile/{path}").parse()?, false)),
+    }
+}
+
+/// Answers with a tile, unless it has a stand-in that the client does not expect.
+pub(super) fn tile_answer(
+    coord: TileCoord,
+    bytes: Vec<u8>,
+    redaction: Option<&Redaction>,
+    takes_redacted: bool,
+    headers: &HeaderMap,
+) -> Response {
+    let mut answer = match redaction {
+        Some(redaction) if !takes_redacted => hidden::unavailable_bundle(coord, redaction).into_response(),
+        _ => immutable(bytes, coord.kind() == TileKind::Entries, headers),
+    };
+    if takes_redacted || redaction.is_some() {
+        answer.headers_mut().insert(header::CACHE_CONTROL, BRIEF);
+    }
+    answer
+}
+
 /// Answers with a tile, which never changes.
-pub(crate) fn immutable(bytes: Vec<u8>, is_entries: bool, headers: &HeaderMap) -> Response {
+fn immutable(bytes: Vec<u8>, is_entries: bool, headers: &HeaderMap) -> Response {
     let kind = [(header::CONTENT_TYPE, OCTETS), (header::CACHE_CONTROL, FOR_EVER)];
     if !is_entries {
         return (kind, bytes).into_response();
@@ -150,6 +186,7 @@ fn alarms(shared: &Shared) -> Vec<String> {
     alarms.extend(shared.member.entrance.is_paused().then(|| super::writers::DISK_ALARM.into()));
     alarms.extend(fork_alarms(&shared.mirrors, &shared.witness));
     alarms.extend(shared.log.witnessed.alarm());
+    alarms.extend(shared.log.withheld.alarm());
     alarms
 }
 

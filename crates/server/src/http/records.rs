@@ -15,13 +15,13 @@ use axum::{
 };
 use data_encoding::BASE64;
 use jurat_http::{Answer, Problem};
-use jurat_log::{Entry, TreeSize};
+use jurat_log::{Entry, LeafIndex, TreeSize};
 use jurat_member::EntryBytes;
 use jurat_store::{LogError, LogReader};
 use serde::{Deserialize, Serialize};
 use tokio::sync::Semaphore;
 
-use super::{intake::Intake, read::BRIEF, state::LogView};
+use super::{hidden, intake::Intake, read::BRIEF, state::LogView};
 
 /// Maximum number of records in an answer and in a request.
 const MAX_RECORDS: u64 = 1024;
@@ -93,9 +93,8 @@ pub(crate) async fn records(
     State(log): State<LogView>,
     span: Result<Query<Span>, QueryRejection>,
 ) -> Response {
-    let first = log.minimum_index.value();
     let answer = match span {
-        Ok(Query(span)) => read(&log, move |reader| read_records(reader, span, first)).await,
+        Ok(Query(span)) => read(&log, move |log| read_records(log, span)).await,
         Err(error) => Err(wrong_query(&error)),
     };
     answer.map_or_else(IntoResponse::into_response, brief)
@@ -107,7 +106,7 @@ pub(crate) async fn consistency(
     sizes: Result<Query<Sizes>, QueryRejection>,
 ) -> Response {
     let answer = match sizes {
-        Ok(Query(sizes)) => read(&log, move |reader| prove(reader, sizes)).await,
+        Ok(Query(sizes)) => read(&log, move |log| prove(&log.reader, sizes)).await,
         Err(error) => Err(wrong_query(&error)),
     };
     answer.map_or_else(IntoResponse::into_response, brief)
@@ -172,13 +171,13 @@ fn parse(text: &str) -> Result<EntryBytes, Problem> {
 /// Reads the log on another thread, with a limit on the number of concurrent readers.
 async fn read<T: Send + 'static>(
     log: &LogView,
-    read: impl FnOnce(&LogReader) -> Result<T, Problem> + Send + 'static,
+    read: impl FnOnce(&LogView) -> Result<T, Problem> + Send + 'static,
 ) -> Result<T, Problem> {
     let turn = turn(&log.simple_turns)?;
-    let reader = log.reader.clone();
+    let log = log.clone();
     let read = tokio::task::spawn_blocking(move || {
         let _turn = turn;
-        read(&reader)
+        read(&log)
     });
     read.await.unwrap_or_else(|error| Err(Problem::internal(&error)))
 }
@@ -198,15 +197,15 @@ fn wrong_query(error: &QueryRejection) -> Problem {
     Problem::new(StatusCode::BAD_REQUEST, "wrong query", error.body_text())
 }
 
-fn read_records(reader: &LogReader, Span { start, count }: Span, first: u64) -> Result<Stretch, Problem> {
+fn read_records(log: &LogView, Span { start, count }: Span) -> Result<Stretch, Problem> {
+    let reader = &log.reader;
     let log_size = reader.head().size.value();
     if !(1..=MAX_RECORDS).contains(&count) {
         let detail = format!("count is 1 to {MAX_RECORDS}, not {count}");
         return Err(Problem::new(StatusCode::BAD_REQUEST, "wrong query", detail).field("count"));
     }
-    if start < first {
-        let detail = format!("this node publishes entries from {first} on");
-        return Err(Problem::new(StatusCode::NOT_FOUND, "pruned", detail));
+    if start < log.minimum_index.value() {
+        return Err(log.pruned());
     }
     if start > log_size {
         let detail = format!("the log has {log_size} entries");
@@ -215,7 +214,16 @@ fn read_records(reader: &LogReader, Span { start, count }: Span, first: u64) -> 
     // The answer may have fewer records than requested if they are long.
     let entries =
         reader.entries(start..start.saturating_add(count)).map_err(|error| Problem::internal(&error))?;
-    let records = entries.iter().map(|entry| BASE64.encode(entry)).collect();
+
+    let withheld = log.withheld()?;
+    let mut records = Vec::new();
+    for (index, entry) in (start..).map_while(|index| LeafIndex::new(index).ok()).zip(&entries) {
+        match withheld.redaction(reader, index, entry) {
+            None => records.push(BASE64.encode(entry)),
+            Some(redaction) if records.is_empty() => return Err(hidden::unavailable(&redaction)),
+            Some(_) => break,
+        }
+    }
     Ok(Stretch { log_size, start, records })
 }
 

@@ -74,6 +74,7 @@ fn answer_of(shared: &Shared, registry: &Registry, asked: &str) -> Result<Value,
         answer["votes_of_former_members"] = former.into();
         super::writers::add_to_summary(&shared.member, &mut answer);
     }
+    shared.log.redact_proposals(registry.network(), &mut answer)?;
     Ok(answer)
 }
 

@@ -13,7 +13,7 @@ use jurat_http::Problem;
 use jurat_log::UnixMillis;
 
 use super::state::LogView;
-use crate::search::{MAX_SEARCH_RESULTS, Search, search};
+use crate::search::{MAX_SEARCH_RESULTS, Search, search_without};
 
 const DEFAULT_LIMIT: usize = 100;
 
@@ -30,7 +30,9 @@ pub(crate) async fn find(
         Err(problem) => return problem.into_response(),
     };
     // This reads the disk.
-    match tokio::task::spawn_blocking(move || search(&log.reader, &asked)).await {
+    match tokio::task::spawn_blocking(move || search_without(&log.reader, &asked, &*log.withheld.current()?))
+        .await
+    {
         Ok(Ok(found)) => Json(found).into_response(),
         Ok(Err(error)) => Problem::internal(&error).into_response(),
         Err(error) => Problem::internal(&error).into_response(),

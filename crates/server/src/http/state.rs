@@ -14,6 +14,7 @@ use crate::{
     mirror::Mirrors,
     outside_witnesses::{PlainSigner, Witnessed},
     publisher::Progress,
+    redactions::WithheldFile,
     witness::NodeWitness,
 };
 
@@ -45,6 +46,7 @@ pub(crate) struct LogView {
     pub(crate) witnessed: Witnessed,
     /// Index of the first published entry.
     pub(crate) minimum_index: TreeSize,
+    pub(crate) withheld: Arc<WithheldFile>,
     /// Limits the number of simple peers that read the log at a time.
     pub(crate) simple_turns: Arc<Semaphore>,
 }

@@ -23,7 +23,7 @@ use jurat_client::{
 };
 use jurat_engine::unix_millis;
 use jurat_gossip::{GetFailure, retry_after};
-use jurat_log::UnixMillis;
+use jurat_log::{TileCoord, TileKind, UnixMillis, internal::redacted_path};
 use tokio::{
     sync::Semaphore,
     time::{Instant, timeout, timeout_at},
@@ -119,7 +119,25 @@ impl Getter {
     }
 
     /// Downloads the resource at a path below the log's prefix. Returns `None` if the source doesn't have it.
+    ///
+    /// If a bundle has a withheld or erased entry, the result is the version with a stand-in for it.
     pub async fn get(
+        &self,
+        source: &Source,
+        path: &str,
+        limit: usize,
+    ) -> Result<Option<Vec<u8>>, GetFailure> {
+        let found = self.get_exact(source, path, limit).await?;
+        match path.parse::<TileCoord>() {
+            // Servers of other logs refuse unknown paths in various ways.
+            Ok(coord) if found.is_none() && coord.kind() == TileKind::Entries => {
+                Ok(self.get_exact(source, &redacted_path(coord), limit).await.unwrap_or_default())
+            }
+            _ => Ok(found),
+        }
+    }
+
+    async fn get_exact(
         &self,
         source: &Source,
         path: &str,
@@ -175,6 +193,7 @@ impl Getter {
         match answer.status() {
             StatusCode::OK => {}
             StatusCode::NOT_FOUND | StatusCode::GONE => return Ok(None),
+            StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS if url.contains("/tile/entries/") => return Ok(None),
             // An S3-compatible store gives this answer for missing objects if readers may not list the
             // bucket.
             StatusCode::FORBIDDEN if answer.headers().contains_key("x-amz-request-id") => return Ok(None),

@@ -13,7 +13,7 @@ use jurat_gossip::{
     Bucket, FollowOutput, Follower, GetFailure, PeerKey, PeerStore, RequestId, StoredCheckpointError,
     Supplier, SyncTimes,
 };
-use jurat_log::{TileCoord, UnixMillis};
+use jurat_log::{Checkpoint, TileCoord, UnixMillis};
 use jurat_member::{CouncilHistory, HistoryError};
 use jurat_store::{DiskError, MirrorDir, MirrorDirError, MirrorWriter, MirroredLog};
 use tokio::runtime::Handle;
@@ -23,6 +23,7 @@ use super::{
     council::FollowedCouncil,
     fetch::{Getter, Source, SourceError},
     peers::{Peers, Written},
+    redactions::{Redactions, Suppliers},
     state::LogShown,
 };
 
@@ -102,7 +103,9 @@ impl Worker<'_> {
         let mut follower = match &council {
             Some(council) => Follower::new(origin, council.clone(), times, count, head)?,
             None => Follower::new(origin, policy, times, count, head)?,
-        };
+        }
+        .taking_redacted();
+        let mut redactions = Redactions::open(&writer)?;
         if !self.needs_whole {
             follower = follower.taking_pruned();
         }
@@ -156,6 +159,7 @@ impl Worker<'_> {
             let mut is_news = !follower.is_busy();
             while let Some(output) = outputs.pop_front() {
                 is_news |= !matches!(output, FollowOutput::Get { .. } | FollowOutput::Store { .. });
+                redactions.prepare(&mut writer, &output, &self.suppliers(&sources, &follower))?;
                 if let Some((request, content)) =
                     self.carry_out(output, &sources, council.as_ref(), &mut writer)?
                 {
@@ -163,6 +167,9 @@ impl Worker<'_> {
                     outputs.extend(follower.answered(request, Ok(content), now, rand::random()));
                     is_news |= !follower.is_busy();
                 }
+            }
+            if let Some(size) = follower.head().map(Checkpoint::size).filter(|_| !follower.is_busy()) {
+                redactions.retry(&mut writer, size, &self.suppliers(&sources, &follower))?;
             }
             if is_news {
                 self.show(&follower, council.as_ref())?;
@@ -174,6 +181,19 @@ impl Worker<'_> {
             if until == Until::Once && !follower.is_busy() {
                 return Ok(());
             }
+        }
+    }
+
+    /// Returns the sources that have answered, and are neither resting nor turned off.
+    fn suppliers<'s>(&'s self, sources: &'s [Source], follower: &Follower) -> Suppliers<'s> {
+        let sound = sources
+            .iter()
+            .zip(follower.sources())
+            .filter(|(_, state)| state.size.is_some() && state.failures == 0 && !state.forked);
+        Suppliers {
+            sources: sound.map(|(source, _)| source).collect(),
+            getter: &self.getter,
+            tasks: &self.tasks,
         }
     }
 

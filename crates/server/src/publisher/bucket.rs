@@ -180,6 +180,10 @@ impl Writer for Session<'_> {
         self.all(files.into_iter().map(|file| self.client.clone().put_final(file)))
     }
 
+    fn remove(&mut self, names: Vec<String>) -> Result<(), PublishError> {
+        self.all(names.into_iter().map(|name| self.client.clone().delete(name)))
+    }
+
     fn put_page(&mut self, name: &str, content: Vec<u8>) -> Result<(), PublishError> {
         let condition =
             self.conditions.remove(name).filter(|_| !self.bucket.lacks_conditions).unwrap_or_default();
@@ -252,7 +256,7 @@ impl Client {
 
     /// Stores a file, and returns the condition that it is still the same.
     async fn put(&self, name: &str, content: Vec<u8>, mode: PutMode) -> Result<PutMode, Error> {
-        let lasts = if is_final(name) { FOR_EVER } else { BRIEF };
+        let lasts = if is_binary(name) && !name.starts_with("tile/redacted/") { FOR_EVER } else { BRIEF };
         let headers = [(Attribute::CacheControl, lasts), (Attribute::ContentType, kind_of(name))];
         let attributes = headers
             .into_iter()
@@ -282,16 +286,16 @@ fn failed(name: &str, error: &Error) -> PublishError {
     PublishError::Store(name.into(), StoreError::of(error))
 }
 
-/// Returns true if a file never changes.
-fn is_final(name: &str) -> bool {
+/// Returns true for tiles and look-up files. Of these, only redacted bundles ever change.
+fn is_binary(name: &str) -> bool {
     name.starts_with("tile/") || name.starts_with("find/")
 }
 
 fn kind_of(name: &str) -> header::HeaderValue {
     match name {
-        "api/v1/council" => JSON,
+        "api/v1/council" | super::redactions::LIST => JSON,
         "verify.html" => HTML,
-        name if is_final(name) => OCTETS,
+        name if is_binary(name) => OCTETS,
         _ => TEXT,
     }
 }

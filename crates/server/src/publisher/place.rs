@@ -36,6 +36,9 @@ pub(super) trait Writer {
     /// Stores files that never change, in any order.
     fn put(&mut self, files: Vec<File>) -> Result<(), PublishError>;
 
+    /// Removes the files that exist among these, after everything before is stored.
+    fn remove(&mut self, names: Vec<String>) -> Result<(), PublishError>;
+
     /// Replaces a file after everything before it is stored. Fails if another node has replaced it since it was read.
     fn put_page(&mut self, name: &str, content: Vec<u8>) -> Result<(), PublishError>;
 
@@ -212,6 +215,10 @@ impl Writer for Directory {
             self.1.stored(content.len());
         }
         Ok(())
+    }
+
+    fn remove(&mut self, names: Vec<String>) -> Result<(), PublishError> {
+        Ok(names.iter().try_for_each(|name| self.0.remove_file(name))?)
     }
 
     fn put_page(&mut self, name: &str, content: Vec<u8>) -> Result<(), PublishError> {

@@ -1,15 +1,24 @@
 //! The published files of a log: its tiles, look-up files, the council's history and a page for readers.
 
+use std::sync::Arc;
+
 use jurat_engine::Cosigners;
-use jurat_log::{Checkpoint, LOOKUP_RUN, LookupRun, Note, NoteText, Origin, SearchTerm, TileCoord, TreeSize};
+use jurat_log::{
+    Checkpoint, LOOKUP_RUN, LookupRun, Note, NoteText, Origin, SearchTerm, TileCoord, TileKind, TreeSize,
+    internal::redacted_path,
+};
 use jurat_store::{LogError, LogReader};
 use tokio::sync::watch;
 
 use super::{
     HISTORY, STORED,
     place::{File, PublishError, Writer},
+    redactions::Applied,
 };
-use crate::pages::PageSettings;
+use crate::{
+    pages::PageSettings,
+    redactions::{Withheld, WithheldFile},
+};
 
 /// Path and content of a file.
 pub(super) type Page = (&'static str, Vec<u8>);
@@ -24,6 +33,10 @@ pub(super) struct Source {
     /// Index of the first published entry.
     pub(super) minimum: TreeSize,
     pub(super) cosigners: Cosigners,
+    pub(super) own_list: Arc<WithheldFile>,
+    /// The entries that any node keeps from the place.
+    pub(super) withheld: Withheld,
+    pub(super) applied: Option<Applied>,
 }
 
 /// The state of a published log.
@@ -78,9 +91,9 @@ impl Source {
         let (mut files, mut bytes) = (Vec::new(), 0);
         let tiles = TileCoord::new_entry_tiles(old, new).chain(TileCoord::new_tree_tiles(old, new));
         for coord in tiles.filter(|coord| !coord.may_be_pruned(self.minimum)) {
-            let content = self.log.served(coord)?;
+            let (path, content) = self.file(coord)?;
             bytes += content.len();
-            files.push((coord.path(), content));
+            files.push((path, content));
             if files.len() == FILES_AT_ONCE || bytes >= BYTES_AT_ONCE {
                 if stop.has_changed().unwrap_or(true) {
                     return Err(PublishError::Stopped);
@@ -93,6 +106,15 @@ impl Source {
             files.extend(self.lookup_files(new.value() / LOOKUP_RUN - 1)?);
         }
         writer.put(files)
+    }
+
+    /// Returns a tile or bundle as it is published.
+    pub(super) fn file(&self, coord: TileCoord) -> Result<File, LogError> {
+        if coord.kind() != TileKind::Entries {
+            return Ok((coord.path(), self.log.served(coord)?));
+        }
+        let (bundle, redaction) = self.withheld.bundle(&self.log, coord)?;
+        Ok((redaction.map_or_else(|| coord.path(), |_| redacted_path(coord)), bundle))
     }
 
     /// Creates the look-up files of a run. The log has all of its entries.

@@ -1,7 +1,8 @@
 //! Candidates for the content of a tile or bundle. Nothing here is verified.
 
 use jurat_log::{
-    Checkpoint, Fetch, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, leaf_hashes, split_bundle,
+    Checkpoint, Fetch, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, internal::item_hash,
+    split_bundle,
 };
 
 use super::files::{LogFiles, MAX_BUNDLE_BYTES, encode_bundle};
@@ -89,11 +90,11 @@ pub(super) fn narrow(coord: TileCoord, bytes: &[u8], width: usize) -> Option<Vec
 
 /// Computes a tile of hashes from the files directly below it.
 pub(super) fn recompute(files: &LogFiles, coord: TileCoord) -> Option<Vec<u8>> {
-    let hashes = match coord.kind() {
+    let hashes: Vec<_> = match coord.kind() {
         TileKind::Entries => return None,
         TileKind::Hashes(0) => {
             let bundle = TileCoord::new(TileKind::Entries, coord.index(), coord.width()).ok()?;
-            leaf_hashes(&split_bundle(bundle, &files.read(bundle).ok()?).ok()?)
+            split_bundle(bundle, &files.read(bundle).ok()?).ok()?.into_iter().map(item_hash).collect()
         }
         TileKind::Hashes(_) => {
             below(coord).map(|tile| files.read_tile(tile).ok()?.expand().root()).collect::<Option<_>>()?

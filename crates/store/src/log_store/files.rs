@@ -87,13 +87,30 @@ impl LogFiles {
         let (vfs, aside) = (self.dir.vfs(), self.dir.join("damaged"));
         vfs.create_dir_all(&aside)?;
         vfs.sync_dir(self.dir.path())?;
-        let path = |number: u64| aside.join(format!("{}.{number}", coord.path().replace('/', "-")));
+        let path = |number: u64| aside.join(format!("{}.{number}", flat_name(coord)));
         let mut number = 1;
         while vfs.file_len(&path(number))?.is_some() {
             number += 1;
         }
         vfs.rename(&self.path(coord), &path(number))?;
         vfs.sync_dir(&aside)
+    }
+
+    /// Removes the files that were [set aside](Self::set_aside) from these coordinates.
+    pub(super) fn remove_set_aside(&self, coords: impl Iterator<Item = TileCoord>) -> Result<(), DiskError> {
+        let aside = self.dir.join("damaged");
+        let names = match self.dir.vfs().list(&aside) {
+            Err(error) if error.is_not_found() => return Ok(()),
+            names => names?,
+        };
+
+        let stems: BTreeSet<String> = coords.map(flat_name).collect();
+        for name in
+            names.iter().filter(|name| name.rsplit_once('.').is_some_and(|(stem, _)| stems.contains(stem)))
+        {
+            self.dir.vfs().remove_file(&aside.join(name))?;
+        }
+        self.dir.vfs().sync_dir(&aside)
     }
 
     pub(super) fn damaged(&self, coord: TileCoord, damage: Damage) -> LogError {
@@ -164,6 +181,10 @@ impl LogFiles {
         self.dir.vfs().create_dir_all(&self.root())?;
         replace_file(&**self.dir.vfs(), &self.dir.staging("checkpoint"), &path, note.as_bytes())
     }
+}
+
+fn flat_name(coord: TileCoord) -> String {
+    coord.path().replace('/', "-")
 }
 
 /// Writer of tiles and bundles. A crash leaves some of the files, each of them complete.

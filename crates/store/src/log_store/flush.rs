@@ -5,7 +5,7 @@ use std::{fmt, sync::Arc};
 use jurat_log::{TileCoord, TileKind};
 
 use super::{
-    LogError, LogHead,
+    LogError, LogHead, LogReader,
     files::FileWriter,
     memory::{Flush, Frozen},
     shared::Shared,
@@ -37,16 +37,13 @@ impl FlushPlan {
     /// After an error, it is unknown how much was written. The log can't be flushed any more, and the node
     /// must stop. When the log is opened again, either this flush or the previous one is valid.
     pub fn write(mut self) -> Result<LogHead, LogError> {
-        let result = self.write_all();
+        let result = self.write_all().and_then(|()| {
+            self.shared.memory_mut().thaw();
+            // The next flush is not planned yet, so it can't hold an entry that is erased here.
+            LogReader(Arc::clone(&self.shared)).erase_decided()
+        });
         self.written = true;
-        let mut memory = self.shared.memory_mut();
-        if result.is_ok() {
-            memory.thaw();
-            memory.flush = Flush::Idle;
-        } else {
-            memory.flush = Flush::Failed;
-        }
-        drop(memory);
+        self.shared.memory_mut().flush = if result.is_ok() { Flush::Idle } else { Flush::Failed };
         result.map(|()| self.head())
     }
 

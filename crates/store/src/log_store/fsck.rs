@@ -149,7 +149,7 @@ impl Check {
         if let Some(bytes) = self.or_find(self.files.read(bundle))? {
             let entries = split_bundle(bundle, &bytes).map_err(|e| self.files.bad_bundle(bundle, e));
             if let Some(entries) = self.or_find(entries)? {
-                let entries = entries.into_iter().map(LogEntry::new).collect::<Result<Vec<_>, _>>()?;
+                let entries = entries.into_iter().map(LogEntry::stored).collect::<Result<Vec<_>, _>>()?;
                 self.check_entries(bundle, &entries)?;
                 return Ok(Some(entries.iter().map(LogEntry::leaf_hash).collect()));
             }

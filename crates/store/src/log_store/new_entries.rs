@@ -49,10 +49,10 @@ pub(super) struct Bundle {
 }
 
 impl Bundle {
-    pub(super) fn push(&mut self, entry: &LogEntry) {
+    pub(super) fn push(&mut self, entry: &[u8]) {
         let offset = self.tail_offset();
-        // A `LogEntry` is never too long.
-        let _ = push_entry(&mut self.tail, entry.bytes());
+        // Neither a `LogEntry` nor a stand-in is ever too long.
+        let _ = push_entry(&mut self.tail, entry);
         self.ends.push(offset + self.tail.len());
         if self.tail.len() >= PIECE_BYTES {
             self.sealed.push((offset, std::mem::take(&mut self.tail).into()));
@@ -120,7 +120,7 @@ impl NewEntries {
             self.names.push(Name { digest: entry.name, is_refused: entry.name != entry.leaf_hash });
         }
         for entry in entries {
-            self.open.push(entry);
+            self.open.push(entry.bytes());
             if self.open.ends.len() == TILE_WIDTH {
                 let size = self.open.tail.len();
                 // Bundles are usually about as large as the previous one, so little memory is moved or wasted.
@@ -129,6 +129,18 @@ impl NewEntries {
                 let next = Bundle { sealed: Vec::new(), tail, ends: Vec::with_capacity(TILE_WIDTH) };
                 self.full.push(std::mem::replace(&mut self.open, next));
             }
+        }
+    }
+
+    /// Replaces a flushed entry, if it is in the first bundle. The next flush would otherwise write it again.
+    pub(super) fn replace(&mut self, index: u64, stand_in: &[u8]) {
+        if index / TILE_WIDTH as u64 != self.first / TILE_WIDTH as u64 {
+            return;
+        }
+        let bundle = self.full.first_mut().unwrap_or(&mut self.open);
+        let old = std::mem::take(bundle);
+        for (position, entry) in (0..).zip((0..TILE_WIDTH).map_while(|position| old.entry(position))) {
+            bundle.push(if position == index % TILE_WIDTH as u64 { stand_in } else { entry });
         }
     }
 
@@ -191,7 +203,7 @@ mod tests {
             let (entries, mut bundle) = ((1..).zip(sizes).map(|(byte, size)| vec![byte; size]), Bundle::default());
             let entries: Vec<Vec<u8>> = entries.collect();
             for entry in &entries {
-                bundle.push(&LogEntry::new(&**entry).unwrap());
+                bundle.push(entry);
                 prop_assert!(bundle.tail.len() < PIECE_BYTES);
             }
             for width in 0..entries.len() + 2 {

@@ -6,7 +6,8 @@ use jurat_crypto::Digest;
 use jurat_log::{
     ConsistencyProof, ExpandedTile, InclusionProof, LeafIndex, Nodes as _, SearchTerm, SubjectProof,
     SubjectRoot, TILE_WIDTH, Tile, TileCoord, TileKind, TiledNodes, TreeSize, UnixMillis,
-    internal::prove_subject, leaf_hash, split_bundle, tree_root,
+    internal::{Redaction, prove_subject},
+    leaf_hash, split_bundle, tree_root,
 };
 
 use super::{
@@ -175,7 +176,10 @@ impl LogReader {
             let indices = (first..).map_while(|index| LeafIndex::new(index).ok());
             let mut entries = Vec::new();
             for (index, entry) in indices.zip(all).filter(|(index, _)| range.contains(&index.value())) {
-                if leaf_hash(entry) != self.leaf_hash(index)? {
+                let stand_in = self.0.erasures.stand_in(index);
+                let entry = stand_in.as_deref().unwrap_or(entry);
+                let hash = self.leaf_hash(index)?;
+                if leaf_hash(entry) != hash && Redaction::of_leaf(entry, index.value(), &hash).is_none() {
                     return Err(self.0.files.damaged(coord, Damage::Entry(index)));
                 }
                 entries.push(Arc::from(entry));

@@ -108,7 +108,7 @@ fn read_entries(files: &LogFiles, bundle: TileCoord) -> Result<Vec<LogEntry>, Lo
 
     let mut entries = Vec::with_capacity(stored.len());
     for ((index, hash), entry) in indices(bundle.index() * TILE_WIDTH as u64).zip(tile.hashes()).zip(stored) {
-        let entry = LogEntry::new(entry)?;
+        let entry = LogEntry::with_hash(entry, hash)?;
         if entry.leaf_hash() != *hash {
             return Err(files.damaged(bundle, Damage::Entry(index)));
         }

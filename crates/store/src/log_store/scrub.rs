@@ -1,7 +1,10 @@
 //! Verification and repair of tiles and bundles, from the recorded root down. In this direction a difference
 //! is the fault of exactly one file.
 
-use jurat_log::{Fetch, RightEdge, Tile, TileCoord, TileKind, TreeSize, leaf_hashes, split_bundle};
+use jurat_log::{
+    Fetch, RightEdge, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize, internal::Redaction, leaf_hashes,
+    split_bundle,
+};
 
 use super::{
     Finding, FsckReport, LogError, MAX_FINDINGS,
@@ -35,6 +38,16 @@ pub fn scrub(dir: &DataDir) -> Result<FsckReport, LogError> {
 /// Damaged files are moved to `damaged/`. After a crash each file is as it was, missing or right, and another
 /// call does the rest.
 pub fn repair(dir: &DataDir, sources: &mut [impl Fetch]) -> Result<RepairReport, LogError> {
+    let first = repair_once(dir, sources)?;
+    if first.repaired == 0 || first.left.findings.is_empty() {
+        return Ok(first);
+    }
+    // A bundle with an erased entry can be verified only once the tile of its decision is in place.
+    let second = repair_once(dir, sources)?;
+    Ok(RepairReport { repaired: first.repaired + second.repaired, ..second })
+}
+
+fn repair_once(dir: &DataDir, sources: &mut [impl Fetch]) -> Result<RepairReport, LogError> {
     let (mut own, mut copies) = (LogFiles::new(dir), Copies::none());
     copies.add_own(&mut own);
     for source in sources {
@@ -137,9 +150,9 @@ impl Walk<'_, '_> {
         if coord.kind() == TileKind::Hashes(0)
             && let Ok(bundle) = TileCoord::new(TileKind::Entries, coord.index(), coord.width())
         {
-            let is_right = |bytes: &[u8]| {
-                split_bundle(bundle, bytes).is_ok_and(|entries| leaf_hashes(&entries) == tile.hashes())
-            };
+            let files = self.files;
+            let size = self.left.head.size;
+            let is_right = |bytes: &[u8]| is_bundle_of(tile, bundle, bytes, files, size);
             if let Some(bytes) = self.obtain(bundle, is_right)? {
                 self.settle_narrower(bundle, &bytes)?;
             }
@@ -219,6 +232,26 @@ impl Walk<'_, '_> {
         };
         self.left.findings.push(Finding { path: self.files.path(coord), problem });
     }
+}
+
+/// Returns true if each item of a bundle is the entry in a verified tile, or the stand-in that the council decided.
+fn is_bundle_of(tile: &Tile, bundle: TileCoord, bytes: &[u8], files: &LogFiles, size: TreeSize) -> bool {
+    let Ok(items) = split_bundle(bundle, bytes) else { return false };
+    let is_decided = |redaction: Redaction| {
+        let (decision, hash) = redaction.proving_leaf()?;
+        if !size.contains(decision) {
+            // A node that is catching up verified its own stand-ins when they arrived.
+            return Some(files.read(bundle).ok()? == bytes);
+        }
+        let coord = TileCoord::in_tree(TileKind::Hashes(0), decision.value() / TILE_WIDTH as u64, size)?;
+        let place = usize::try_from(decision.value() % TILE_WIDTH as u64).ok()?;
+        Some(*files.read_tile(coord).ok()?.hashes().get(place)? == hash)
+    };
+
+    let leaves = (bundle.index() * TILE_WIDTH as u64..).zip(tile.hashes());
+    leaf_hashes(&items).iter().zip(&items).zip(leaves).all(|((hash, item), (index, logged))| {
+        hash == logged || Redaction::of_leaf(item, index, logged).and_then(is_decided) == Some(true)
+    })
 }
 
 const DAMAGED: &str = "it's damaged, and doesn't match the log's root";

@@ -6,6 +6,7 @@ use jurat_log::{ExpandedTile, TILE_WIDTH, TileCoord, TileKind, TreeSize, interna
 
 use super::{
     Damage, LogError,
+    erasure::Erasures,
     files::LogFiles,
     index::Index,
     memory::Memory,
@@ -24,6 +25,7 @@ pub(super) struct Shared {
     pub(super) index: Index,
     /// The tables of the last flush.
     tables: RwLock<Arc<Tables>>,
+    pub(super) erasures: Erasures,
     /// Locked before `memory` by whoever needs both.
     subjects: RwLock<SubjectTrie>,
     memory: RwLock<Memory>,
@@ -48,6 +50,7 @@ impl Shared {
             tables: RwLock::new(Arc::new(tables)),
             subjects: RwLock::new(subjects),
             memory: RwLock::new(memory),
+            erasures: Erasures::default(),
             cache: Mutex::default(),
             last_bundle: Mutex::default(),
             upper_paths: Default::default(),

@@ -13,14 +13,24 @@ use super::{
     tables::{Row, Table, Tables},
 };
 
-/// Returns the keys of the subjects of entries, with the entries' indices. `first` is the index of the first entry.
+/// Returns the keys that entries add to the subject map. `first` is the index of the first entry.
 pub(super) fn keys_of(first: u64, entries: &[LogEntry]) -> SubjectBatch {
+    let batch = SubjectBatch::of_subjects(&subjects_of(first, entries));
+    let mut erased = Vec::new();
+    for tombstone in entries.iter().filter_map(LogEntry::tombstone) {
+        erased.extend(tombstone.keys().iter().map(|key| (*key, tombstone.index)));
+    }
+    if erased.is_empty() { batch } else { SubjectBatch::of_keys([batch.keys(), &erased].concat()) }
+}
+
+/// Returns the subjects of entries with the entries' indices. `first` is the index of the first entry.
+fn subjects_of(first: u64, entries: &[LogEntry]) -> Vec<(Digest, LeafIndex)> {
     let indices = (first..).map_while(|index| LeafIndex::new(index).ok());
     let pairs =
         indices.zip(entries).flat_map(|(index, entry)| entry.terms().iter().map(move |term| (*term, index)));
     let mut subjects = Vec::with_capacity(entries.len());
     subjects.extend(pairs.filter_map(|(term, index)| subject(term).map(|subject| (subject, index))));
-    SubjectBatch::of_subjects(&subjects)
+    subjects
 }
 
 /// Returns the digest if the term is a subject.

@@ -19,7 +19,8 @@ MAX_PAUSE_SECONDS = 30
 MAX_DETAIL_CHARACTERS = 500
 BUSY = (429, 502, 503, 504)
 # A bucket that can't be listed answers 403 for a missing file.
-MISSING = (403, 404)
+# A bundle with a withheld entry gets 451.
+MISSING = (403, 404, 451)
 
 
 def unusable(reason: str) -> Unreadable:

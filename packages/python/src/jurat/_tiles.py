@@ -73,6 +73,8 @@ class Tiles:
 
         # A partial tile may disappear once the full one exists.
         tile = (width < WIDTH and self._source.file(f"{path}.p/{width}")) or self._source.file(path)
+        if not tile and level == "entries":
+            return self._fetch("redacted", number, count)
         if not tile:
-            raise unusable(f"the log has no {path}")
+            raise unusable(f"the log has no {path.replace('redacted', 'entries')}")
         return tile

@@ -1,0 +1,44 @@
+//! Results of a search whose entries are erased or withheld.
+
+use jurat_log::{SearchTerm, internal::Redaction};
+use jurat_server::internal::RedactedEntry;
+use serde::Serialize;
+
+use super::What;
+use crate::{log::withheld_warning, names::printable, output::Output};
+
+/// A missing entry, as `--json` prints it.
+#[derive(Serialize)]
+struct Shown {
+    #[serde(flatten)]
+    entry: RedactedEntry,
+    leaf_hash: String,
+    kind: &'static str,
+}
+
+impl What {
+    /// Returns true if a stand-in describes a matching attestation.
+    pub(super) fn matches_redacted(&self, Redaction { tombstone, .. }: &Redaction) -> bool {
+        match self {
+            Self::File(digest) => tombstone.has(SearchTerm::Subject(*digest)),
+            Self::Attestor(attestor) => {
+                tombstone.is_attestation() && tombstone.signer == *attestor.key().as_bytes()
+            }
+        }
+    }
+}
+
+/// Prints a stand-in that matches. Any other withheld entry gets a warning, since only the source says what it is.
+pub(super) fn report(redaction: &Redaction, matches: bool, output: Output) {
+    let is_erased = redaction.decision().is_some();
+    if matches {
+        let shown = Shown {
+            entry: redaction.into(),
+            leaf_hash: redaction.tombstone.leaf_hash.to_string(),
+            kind: if is_erased { "erased" } else { "withheld" },
+        };
+        output.result(&shown, || printable(&format!("{:>8}  {}", shown.entry.index, redaction.cause)));
+    } else if !is_erased {
+        output.complain(&withheld_warning(redaction));
+    }
+}

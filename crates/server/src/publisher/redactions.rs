@@ -1,0 +1,116 @@
+//! Removal of withheld and erased entries from the published copy.
+//!
+//! The place has a public list of them, which is replaced after the bundles, so an interrupted round is repeated.
+//! Nodes that share a place obey each other's rows in it: one's next bundle would otherwise restore what another removed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jurat_log::{
+    LeafIndex, TILE_WIDTH, TileCoord, TileKind, TreeSize,
+    internal::{bundle_widths, is_reason, redacted_path},
+};
+
+use super::{
+    place::{PublishError, Writer},
+    source::{Source, There},
+};
+use crate::redactions::{RedactedEntry, RedactionList, Withheld};
+
+/// File with the list of redacted entries.
+pub(super) const LIST: &str = "api/v1/redactions";
+
+type Rows = BTreeMap<u64, RedactedEntry>;
+
+/// The rows with which this node last brought the place up to date.
+pub(super) struct Applied {
+    own: Rows,
+    all: Rows,
+}
+
+impl Source {
+    /// Returns true if this node has withheld, released or erased an entry since it last updated the place.
+    pub(super) fn has_new_redactions(&self) -> bool {
+        let own = self.own_list.redacted(&self.log).ok();
+        self.applied.as_ref().is_some_and(|applied| own.as_ref() != Some(&applied.own))
+    }
+
+    /// Replaces the published bundles whose redactions have changed.
+    pub(super) fn redact(&mut self, writer: &mut dyn Writer, there: &There) -> Result<(), PublishError> {
+        let listed = read_list(writer)?;
+        let own = self.own_list.redacted(&self.log)?;
+        let mut all = listed.clone();
+        all.retain(|_, row| row.by.as_ref() != Some(&self.own_list.node));
+        for (index, row) in &own {
+            if row.decision.is_some() || !all.contains_key(index) {
+                all.insert(*index, row.clone());
+            }
+        }
+        let reasons =
+            all.values().filter_map(|row| Some((LeafIndex::new(row.index).ok()?, row.reason.clone())));
+        self.withheld = Withheld(reasons.collect());
+
+        let mut bundles: BTreeSet<u64> = changed_bundles(&listed, &all).collect();
+        if let Some(applied) = &self.applied {
+            // This node may have stored the entry again while another one removed it.
+            bundles.extend(changed_bundles(&applied.all, &all).chain(changed_bundles(&applied.own, &own)));
+        }
+        for number in bundles {
+            self.replace_bundle(writer, number, there)?;
+        }
+
+        if listed != all {
+            let list = RedactionList { redacted: all.values().cloned().collect() };
+            writer.put_page(LIST, serde_json::json!(list).to_string().into_bytes())?;
+        }
+        self.applied = Some(Applied { own, all });
+        Ok(())
+    }
+
+    /// Stores the versions of a bundle that readers need, and removes all others.
+    fn replace_bundle(
+        &self,
+        writer: &mut dyn Writer,
+        number: u64,
+        there: &There,
+    ) -> Result<(), PublishError> {
+        let needed =
+            [there.shown, there.stored].map(|size| TileCoord::in_tree(TileKind::Entries, number, size));
+        let needed: BTreeSet<_> =
+            needed.into_iter().flatten().filter(|coord| !coord.may_be_pruned(self.minimum)).collect();
+        let files = needed.into_iter().map(|coord| self.file(coord)).collect::<Result<Vec<_>, _>>()?;
+
+        let versions = bundle_widths(number).flat_map(|coord| [coord.path(), redacted_path(coord)]);
+        let outdated = versions.filter(|path| files.iter().all(|(kept, _)| kept != path)).collect();
+        writer.put(files)?;
+        writer.remove(outdated)
+    }
+
+    /// Removes the partial versions of a redacted bundle that became full between two sizes.
+    pub(super) fn remove_partials(
+        &self,
+        writer: &mut dyn Writer,
+        old: TreeSize,
+        new: TreeSize,
+    ) -> Result<(), PublishError> {
+        let is_redacted =
+            |number| self.withheld.0.keys().any(|index| index.value() / TILE_WIDTH as u64 == number);
+        match TileCoord::partial(TileKind::Entries, old) {
+            Some(last) if last.full().is_within(new) && is_redacted(last.index()) => {
+                writer.remove(bundle_widths(last.index()).take(last.width()).map(redacted_path).collect())
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Reads the list at the place. A damaged one counts as empty, so each node puts its own rows back.
+fn read_list(writer: &mut dyn Writer) -> Result<Rows, PublishError> {
+    let list: RedactionList =
+        writer.page(LIST)?.and_then(|json| serde_json::from_slice(&json).ok()).unwrap_or_default();
+    Ok(list.redacted.into_iter().filter(|row| is_reason(&row.reason)).map(|row| (row.index, row)).collect())
+}
+
+fn changed_bundles<'a>(old: &'a Rows, new: &'a Rows) -> impl Iterator<Item = u64> + 'a {
+    let changed = old.keys().chain(new.keys()).filter(|index| old.get(index) != new.get(index));
+    changed.map(|index| index / TILE_WIDTH as u64)
+}

@@ -1,0 +1,186 @@
+//! The entries that a node does not serve: those that its operator withholds, and those that the council erased.
+
+use std::{
+    collections::BTreeMap,
+    fs, io,
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex, PoisonError},
+};
+
+use jurat_log::{
+    LeafIndex, TileCoord,
+    internal::{Cause, Redaction, Tombstone, bundle_items, is_reason, rewrite_bundle},
+};
+use jurat_store::{DiskError, LogError, LogReader};
+use jurat_trust::ProposalId;
+use serde::{Deserialize, Serialize};
+
+use crate::Config;
+
+/// The reason for each withheld entry.
+#[derive(Clone, Default, PartialEq, Eq, Debug)]
+pub struct Withheld(pub BTreeMap<LeafIndex, String>);
+
+/// An entry that is not served, as JSON.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct RedactedEntry {
+    /// Index of the entry.
+    pub index: u64,
+    /// Index of the decision that erased the entry; `None` if it is only withheld.
+    pub decision: Option<u64>,
+    /// The operator's reason, or "erased by decision N".
+    pub reason: String,
+    /// Name of the node that withholds the entry, in lists of all redactions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub by: Option<String>,
+}
+
+/// The public list of the entries that are not served.
+#[derive(Default, Debug, Serialize, Deserialize)]
+pub struct RedactionList {
+    /// The entries, by ascending index.
+    pub redacted: Vec<RedactedEntry>,
+}
+
+impl From<&Redaction> for RedactedEntry {
+    fn from(redaction: &Redaction) -> Self {
+        let index = redaction.tombstone.index;
+        match &redaction.cause {
+            Cause::Erased { decision, .. } => Self::erased(index, *decision),
+            Cause::Withheld(reason) => {
+                Self { index: index.value(), decision: None, reason: reason.clone(), by: None }
+            }
+        }
+    }
+}
+
+impl RedactedEntry {
+    fn erased(index: LeafIndex, decision: LeafIndex) -> Self {
+        let reason = format!("erased by decision {decision}");
+        Self { index: index.value(), decision: Some(decision.value()), reason, by: None }
+    }
+}
+
+impl Withheld {
+    /// Returns the place of a node's list. It is outside the data directory, which may be emptied and filled again.
+    #[must_use]
+    pub fn path(config: &Config) -> PathBuf {
+        config.witness.with_file_name("withheld")
+    }
+
+    /// Reads a list. A missing file withholds nothing.
+    pub fn read(path: &Path) -> Result<Self, DiskError> {
+        Self::parse(path, &read_text(path)?)
+    }
+
+    fn parse(path: &Path, text: &str) -> Result<Self, DiskError> {
+        let mut withheld = BTreeMap::new();
+        for (number, line) in (1_u64..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
+            let parts = line.split_once(' ').filter(|(_, reason)| is_reason(reason));
+            let Some((Ok(index), reason)) = parts.map(|(index, reason)| (index.parse(), reason)) else {
+                let problem = format!("line {number} is not an index, a space and a reason; correct it");
+                return Err(DiskError::new(
+                    "read",
+                    path,
+                    io::Error::new(io::ErrorKind::InvalidData, problem),
+                ));
+            };
+            withheld.insert(index, reason.to_owned());
+        }
+        Ok(Self(withheld))
+    }
+
+    /// Returns the content of the list's file.
+    #[must_use]
+    pub fn to_text(&self) -> String {
+        self.0.iter().map(|(index, reason)| format!("{index} {reason}\n")).collect()
+    }
+
+    /// Returns the stand-in to serve for an item of the stored log, if it is erased or withheld.
+    pub(crate) fn redaction(&self, log: &LogReader, index: LeafIndex, item: &[u8]) -> Option<Redaction> {
+        // An entry of another program's log may look like a stand-in, but can't contain its own hash.
+        let erased = Redaction::decode(item)
+            .filter(|erased| log.leaf_hash(index).ok() == Some(erased.tombstone.leaf_hash));
+        erased.or_else(|| {
+            let cause = Cause::Withheld(self.0.get(&index)?.clone());
+            Some(Redaction { tombstone: Tombstone::of(index, item)?, cause })
+        })
+    }
+
+    /// Reads a bundle as the public may see it, with the first of its stand-ins.
+    pub(crate) fn bundle(
+        &self,
+        log: &LogReader,
+        coord: TileCoord,
+    ) -> Result<(Vec<u8>, Option<Redaction>), LogError> {
+        let bundle = log.bundle(coord)?;
+        let malformed = || LogError::NoSuchTile { asked: coord, size: log.head().size };
+        let items = bundle_items(coord, &bundle).ok_or_else(malformed)?;
+        let first = items.into_iter().find_map(|(index, item)| self.redaction(log, index, item));
+        if first.is_none() {
+            return Ok((bundle, None));
+        }
+
+        let redacted =
+            rewrite_bundle(coord, &bundle, |index, item| Some(self.redaction(log, index, item)?.encode()));
+        Ok((redacted.ok_or_else(malformed)?, first))
+    }
+}
+
+fn read_text(path: &Path) -> Result<String, DiskError> {
+    match fs::read_to_string(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(String::new()),
+        text => text.map_err(|error| DiskError::new("read", path, error)),
+    }
+}
+
+/// The list of a running node. Its file is read for each request, so a change holds as soon as it is written.
+#[derive(Debug)]
+pub(crate) struct WithheldFile {
+    pub(crate) node: String,
+    path: PathBuf,
+    /// The last text of the file, and its meaning.
+    parsed: Mutex<(String, Arc<Withheld>)>,
+    /// The proposal that each withheld entry made, as far as the entries were read.
+    pub(crate) proposals: Mutex<BTreeMap<LeafIndex, Option<ProposalId>>>,
+}
+
+impl WithheldFile {
+    pub(crate) fn of(config: &Config) -> Arc<Self> {
+        Arc::new(Self {
+            node: config.name.to_string(),
+            path: Withheld::path(config),
+            parsed: Mutex::default(),
+            proposals: Mutex::default(),
+        })
+    }
+
+    /// Returns the present list. After an error no entry may be served, since any could be on it.
+    pub(crate) fn current(&self) -> Result<Arc<Withheld>, DiskError> {
+        let text = read_text(&self.path)?;
+        let mut parsed = self.parsed.lock().unwrap_or_else(PoisonError::into_inner);
+        if parsed.0 != text {
+            let withheld = Withheld::parse(&self.path, &text)?;
+            *parsed = (text, Arc::new(withheld));
+        }
+        Ok(parsed.1.clone())
+    }
+
+    /// Returns an alarm if the list can't be read.
+    pub(crate) fn alarm(&self) -> Option<String> {
+        self.current().err().map(|error| format!("no entries are served: {error}"))
+    }
+
+    /// Returns all entries that this node does not serve, by index.
+    pub(crate) fn redacted(&self, log: &LogReader) -> Result<BTreeMap<u64, RedactedEntry>, DiskError> {
+        let current = self.current()?;
+        let withheld = current.0.iter().map(|(index, reason)| RedactedEntry {
+            index: index.value(),
+            decision: None,
+            reason: reason.clone(),
+            by: Some(self.node.clone()),
+        });
+        let erased = log.erased().into_iter().map(|(index, decision)| RedactedEntry::erased(index, decision));
+        Ok(withheld.chain(erased).map(|entry| (entry.index, entry)).collect())
+    }
+}

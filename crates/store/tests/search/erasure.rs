@@ -1,0 +1,126 @@
+//! Erased entries leave the disk, and change neither roots nor searches.
+
+use std::path::Path;
+
+use jurat_crypto::Digest;
+use jurat_log::{
+    SearchTerm, UnixMillis,
+    internal::{Erasure, Tombstone},
+    leaf_hash, refused_form, submitted_form,
+};
+use jurat_store::{Batch, Fault, LogEntry, LogStore, MemFs, Vfs as _, fsck, scrub};
+use proptest::{collection::vec, prelude::*};
+
+use crate::{
+    entry, subject,
+    support::{ROOT, data_dir, flush, index, note, open, outcomes, size},
+};
+
+const MARKER: &[u8] = b"file 4711";
+
+fn decision(at: u64, entry: &[u8]) -> Erasure {
+    Erasure { proposal: Digest::of(b"proposal"), tombstone: Tombstone::of(index(at), entry).unwrap() }
+}
+
+fn append(store: &mut LogStore, items: impl IntoIterator<Item = Vec<u8>>) {
+    let sequence = store.reader().head().sequence.map_or(1, |last| last + 1);
+    let entries = items.into_iter().map(|item| LogEntry::stored(item).unwrap()).collect();
+    store.append(Batch { sequence, time: UnixMillis(0), record: [].into(), entries }).unwrap();
+}
+
+fn obeying(fs: &MemFs) -> LogStore {
+    let (mut store, _) = open(fs).unwrap();
+    store.obey_erasures().unwrap();
+    store
+}
+
+fn has_marker(fs: &MemFs, path: &Path) -> bool {
+    match fs.read(path, u64::MAX) {
+        Ok(bytes) => String::from_utf8_lossy(&bytes).contains(str::from_utf8(MARKER).unwrap()),
+        Err(_) => fs.list(path).unwrap().iter().any(|name| has_marker(fs, &path.join(name))),
+    }
+}
+
+fn assert_sound(fs: &MemFs) {
+    let dir = data_dir(fs.clone(), Path::new(ROOT)).unwrap();
+    assert_eq!([fsck(&dir).unwrap().findings, scrub(&dir).unwrap().findings], [[], []]);
+}
+
+/// Returns a log whose first entry is in two partial bundles, and whose second is the uncertified decision.
+fn decided() -> MemFs {
+    let fs = MemFs::new();
+    let mut store = obeying(&fs);
+    let marked = entry(4711, 1, &[1]);
+    for item in [marked.clone(), decision(0, &marked).encode()] {
+        append(&mut store, [item]);
+        flush(&mut store, b"").unwrap();
+    }
+    fs
+}
+
+#[test]
+fn an_erasure_waits_for_its_certificate_and_survives_a_fault_at_any_step() {
+    let before = decided();
+    assert!(has_marker(&before, Path::new(ROOT)));
+    for failing in 0.. {
+        let fs = before.after_kill();
+        let mut store = obeying(&fs);
+        store.reader().put_checkpoint(size(2), &note(2)).unwrap();
+        let mut steps = 0..;
+        fs.set_faults(move |_| (steps.next() >= Some(failing)).then_some(Fault::PowerCut));
+        let is_done = flush(&mut store, b"").is_ok();
+
+        let (what, fs) = outcomes(&fs, failing).into_iter().cycle().nth(failing.try_into().unwrap()).unwrap();
+        let is_certified = obeying(&fs).reader().latest_checkpoint().unwrap().is_some();
+        assert_eq!(has_marker(&fs, &Path::new(ROOT).join("log")), !is_certified, "{what} at step {failing}");
+        assert_sound(&fs);
+        if is_done {
+            return assert!(!has_marker(&fs, Path::new(ROOT)));
+        }
+    }
+}
+
+#[test]
+fn later_flushes_do_not_write_an_erased_entry_again() {
+    let fs = decided();
+    let mut store = obeying(&fs);
+    store.reader().put_checkpoint(size(2), &note(2)).unwrap();
+    let plan = store.plan_flush([], None).unwrap().unwrap();
+    append(&mut store, (0..300_u16).map(|number| number.to_be_bytes().into()));
+    plan.write().unwrap();
+    flush(&mut store, b"").unwrap();
+    drop(store);
+    assert!(!has_marker(&fs, Path::new(ROOT)));
+    assert_sound(&fs);
+
+    // This byte is a part of the signer's key in the stand-in.
+    assert!(fs.damage(Path::new("/data/log/tile/entries/000"), 90, b"x"));
+    assert_eq!(scrub(&data_dir(fs, Path::new(ROOT)).unwrap()).unwrap().findings.len(), 1);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(16))]
+
+    #[test]
+    fn stand_ins_make_the_same_log_as_their_entries(
+        plan in vec((0..3_u8, vec(0..4_u8, 1..4), any::<bool>(), any::<bool>()), 1..9),
+    ) {
+        let [mut whole, mut erased] = [(); 2].map(|()| obeying(&MemFs::new()));
+        for (at, (who, subjects, is_refused, is_erased)) in (0..).zip(plan) {
+            let accepted = entry(at, who, &subjects);
+            let logged = if is_refused { refused_form(accepted.clone()) } else { accepted.clone() };
+            let stand_in = decision(at, &logged).logged_at(index(99)).encode();
+            prop_assert!(!stand_in.array_windows().any(|bytes| bytes == subject(subjects[0]).as_bytes()));
+            append(&mut whole, [logged.clone()]);
+            append(&mut erased, [if is_erased { stand_in } else { logged.clone() }]);
+            flush(&mut erased, b"").unwrap();
+
+            prop_assert_eq!(erased.reader().head(), whole.reader().head());
+            prop_assert_eq!(erased.reader().index_of(&leaf_hash(&submitted_form(&logged))).unwrap(), Some(index(at)));
+            for term in SearchTerm::of_entry(&accepted) {
+                let [found, expected] = [&erased, &whole].map(|store| store.reader().find(term, index(0), 99).unwrap());
+                prop_assert_eq!(found, expected);
+            }
+        }
+    }
+}

@@ -1,0 +1,223 @@
+//! A quorum erases entries: no disk keeps them, and everybody who comes later gets past the gaps.
+
+use std::fs;
+
+use jurat_crypto::Digest;
+use jurat_log::{
+    Attestation, Entry, LeafIndex, STATEMENT_PAYLOAD_TYPE, Statement, Subject,
+    internal::{Tombstone, WITHDRAWAL_TYPE},
+};
+use jurat_tests::{Attestor, Council, Finished, Node, Ports, path, until, until_true};
+
+use crate::{
+    Bucket, attest, until_published,
+    withholding::{MARKER, follower_of, is_in, is_marked, marked_files, run, start_publishing, submit},
+};
+
+/// A council whose first three members can vote.
+struct Scene(Council);
+
+impl Scene {
+    fn run(&self, command: &str) -> Finished {
+        run(&self.0, command)
+    }
+
+    fn dir(&self, member: usize) -> &str {
+        path(&self.0.members()[member].dir)
+    }
+
+    fn ask(&self, member: usize, command: &str) -> Finished {
+        let name = &self.0.members()[member].name;
+        self.run(&format!(
+            "{command} --as fed:{name} --key {} --node {} --json",
+            self.dir(member),
+            self.0.url(0)
+        ))
+    }
+
+    fn form_boards(&self) {
+        for member in 0..3 {
+            let key = self.run(&format!("keygen --name board -o {member}.key --json")).json();
+            let vkey = key["vkey"].as_str().unwrap();
+            self.ask(member, "federation configure --min-teams 1").success();
+            self.ask(member, &format!("federation add-team board --member {vkey} --key {member}.key"))
+                .success();
+        }
+    }
+
+    fn propose(&self, others: usize, what: &str) -> Finished {
+        let affected =
+            self.0.members()[1..=others].iter().map(|member| format!(" --affects fed:{}", member.name));
+        self.ask(
+            0,
+            &format!("proposal create {what} --team board --key 0.key{}", affected.collect::<String>()),
+        )
+    }
+
+    /// Proposes a tombstone without the command's own checks. The members log it as refused, with the marker in it.
+    fn propose_falsely(&self, index: u64, attestation: &Attestation, reason: &str) -> u64 {
+        let entry = Entry::Attestation(attestation.clone()).encode();
+        let tombstone = Tombstone::of(LeafIndex::new(index).unwrap(), &entry).unwrap();
+        fs::write(self.0.dir().join("tombstone"), tombstone.encode()).unwrap();
+        let description = if index == 0 { MARKER } else { "x" };
+        let refused =
+            self.propose(2, &format!("--action log.erase --payload tombstone --description {description}"));
+        assert!(refused.code == Some(1) && refused.stderr.contains(reason), "{refused:?}");
+        self.size() - 1
+    }
+
+    fn size(&self) -> u64 {
+        self.0.status(0).unwrap()["log_size"].as_u64().unwrap()
+    }
+
+    /// Replaces a member by a new node, and waits until that has caught up.
+    fn replace(&self, former: &str, name: &str, ports: &Ports) -> Node {
+        let node = self.0.url(0);
+        let [http, peer] = [0, 1].map(|port| format!("127.0.0.1:{}", ports.base() + port));
+        let places = format!("--council {node} --peer {peer} --http {http}");
+        self.run(&format!("council replace {name} --member {former} --name {name} {places}")).success();
+        for signer in 0..3 {
+            self.run(&format!("council sign {name}/{name}.change {} --council {node}", self.dir(signer)))
+                .success();
+        }
+        let newcomer =
+            Node::start(&[], &self.0.dir().join(name), &self.0.dir().join(format!("{name}.log")), |_| {});
+        self.run(&format!("council submit {name}/{name}.change --node {node}")).success();
+
+        until("the newcomer to catch up", || {
+            let status = self.run(&format!("status --node http://{http} --json"));
+            let is_level = status.code == Some(0) && status.json()["certified_size"] == self.size();
+            if is_level { Ok(()) } else { Err(format!("{status:?}\n{}", newcomer.log())) }
+        });
+        newcomer
+    }
+}
+
+fn withdrawal_by(attestor: &Attestor) -> Attestation {
+    let subjects = [Subject::unnamed(&Digest::of(b"a statement"))];
+    attestor.sign(
+        STATEMENT_PAYLOAD_TYPE,
+        &Statement::compose(&subjects, WITHDRAWAL_TYPE, None, &attestor.vkey()).unwrap(),
+    )
+}
+
+#[test]
+fn erased_entries_are_on_no_disk_and_newcomers_catch_up() {
+    let (scene, bucket) = (Scene(Council::found()), Bucket::start());
+    let council = &scene.0;
+    let elsewhere = tempfile::tempdir().unwrap();
+    start_publishing(council, &[&bucket.url, "../public"]);
+    let (node, http) = (council.url(0), council.http(0));
+
+    // The marker is in a full bundle and in several partial ones, as the name of a file and of a key.
+    let eve = Attestor::named(MARKER);
+    let (marked, withdrawal) = (eve.attest(MARKER), withdrawal_by(&Attestor::named("ana")));
+    fs::write(elsewhere.path().join("file"), MARKER).unwrap();
+    fs::write(elsewhere.path().join("file.jurat"), submit(http, &marked)["receipt"].as_str().unwrap())
+        .unwrap();
+    submit(http, &withdrawal);
+    attest(http, 2..257);
+    submit(http, &eve.attest("file 5"));
+    scene.form_boards();
+    let follower = follower_of(council, 1);
+    let archive = path(elsewhere.path());
+    scene.run(&format!("mirror add {archive} {node} -c {node} --keep-erased")).success();
+    scene.run(&format!("mirror sync {archive}")).success();
+
+    assert!(scene.propose(1, "--erase 0 --description x").stderr.contains("needs 3 federations"));
+    for index in [1, scene.size() - 1] {
+        assert!(
+            scene.propose(2, &format!("--erase {index} --description x")).stderr.contains("can't be erased")
+        );
+    }
+    scene.propose_falsely(1, &withdrawal, "other than withdrawals");
+    let refused = scene.propose_falsely(0, &eve.attest("another"), "describes another entry");
+    until_published(|| follower.status(), scene.size().try_into().unwrap());
+    until_true("the bucket to have the entries", || is_in(&bucket));
+    assert!(!marked_files(&council.members()[3].dir.join("data/journal")).is_empty());
+
+    // One member sleeps through the decision, and the proposer's node withholds an entry meanwhile.
+    council.kill(3);
+    scene.run(&format!("log withhold {} 0 --reason order", scene.dir(0))).success();
+    let proposed = scene.propose(2, &format!("--erase 0 --erase 257 --erase {refused} --description order"));
+    assert!(proposed.success().stderr.contains("older mirrors"));
+    let id = proposed.json()["proposal"].as_str().unwrap().to_owned();
+    for member in [1, 2] {
+        assert!(is_marked(&council.http(1).get("/tile/entries/000").unwrap().body));
+        scene.ask(member, &format!("proposal approve {id} --team board --key {member}.key")).success();
+    }
+    let decision = scene.size() - 3;
+    council.run(3);
+    let left = || [council.dir(), follower.dir.path()].map(marked_files).concat();
+    until("the marker to leave all disks", || {
+        if left().is_empty() { Ok(()) } else { Err(format!("{:?}", left())) }
+    });
+    until_true("the marker to leave the bucket", || !is_in(&bucket));
+
+    for http in [http, follower.http] {
+        assert_eq!(submit(http, &marked)["status"], 451);
+    }
+    attest(http, 300..302);
+    council.stop(3);
+    let ports = Ports::reserve();
+    let newcomer = scene.replace(&council.members()[3].name, "paper", &ports);
+    let late = follower_of(council, 0);
+    until_published(|| late.status(), scene.size().try_into().unwrap());
+    until_published(|| council.status(0).unwrap(), scene.size().try_into().unwrap());
+    scene.run(&format!("mirror sync {archive}")).success();
+    assert!(!marked_files(&elsewhere.path().join("mirrors")).is_empty());
+
+    let at_newcomer = format!("http://127.0.0.1:{}", ports.base());
+    assert_read(&scene, [&at_newcomer, &bucket.url, path(&late.dir.path().join("public"))], decision);
+    scene
+        .run(&format!("verify {archive}/file --council {}/genesis.json --node {node}", scene.dir(0)))
+        .success();
+
+    newcomer.stop();
+    scene.run("log fsck paper").success();
+    fs::remove_dir_all(council.dir().join("paper/data/log/tile")).unwrap();
+    scene.run(&format!("log fsck paper --repair --from {node}")).success();
+    scene.run(&format!("log fsck {}", scene.dir(3))).success();
+    assert!(left().is_empty() && marked_files(late.dir.path()).is_empty() && !is_in(&bucket));
+
+    // An operation that took effect can only be withheld.
+    scene
+        .run(&format!("log withhold {} {} --reason libel", scene.dir(0), proposed.json()["index"]))
+        .success();
+    let shown = http.get(&format!("/api/v1/proposals/{id}")).unwrap().json();
+    assert!(
+        shown["payload"] == "" && shown["description"].as_str().unwrap().ends_with("withheld: libel"),
+        "{shown}"
+    );
+    assert_eq!(scene.run(&format!("registry replay --log {node} -c {node}")).code, Some(3));
+}
+
+/// Searches and replays the log at a node and in two copies.
+fn assert_read(scene: &Scene, logs: [&str; 3], decision: u64) {
+    let node = logs[0];
+    for source in logs.map(|log| format!("--log {log}")).into_iter().chain([format!("--node {node}")]) {
+        let find = |what: String| scene.run(&format!("find {what} {source}"));
+        let found = find(Digest::of(MARKER.as_bytes()).to_string());
+        assert_eq!(
+            (found.stdout.trim(), &*found.stderr),
+            (&*format!("0  erased by decision {decision}"), "")
+        );
+        assert_eq!(find(Digest::of(b"file 5").to_string()).stdout.lines().count(), 2);
+        assert_eq!(find(Attestor::named(MARKER).vkey().to_string()).stdout.matches("erased by").count(), 2);
+    }
+    for log in logs {
+        let replayed = scene.run(&format!("registry replay --log {log} -c {node} --json")).success().json();
+        assert!(replayed["matches"] == true && replayed["refused"] == 2, "{replayed}");
+    }
+    assert!(scene.run(&format!("log entry {decision} --log {node}")).stdout.contains("erases entry 0"));
+
+    // A copy can't pass off an altered stand-in as the council's.
+    scene.run(&format!("log export copy --log {node} --policy {}", path(scene.0.policy_path()))).success();
+    let kind = || scene.run("log entry 0 --log copy --json").success().json()["kind"].clone();
+    assert_eq!(kind(), "erased");
+    let file = scene.0.dir().join("copy/tile/redacted/000");
+    let mut bundle = fs::read(&file).unwrap();
+    bundle[90] ^= 1;
+    fs::write(file, bundle).unwrap();
+    assert_eq!(kind(), "withheld");
+}
