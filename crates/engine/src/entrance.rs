@@ -138,7 +138,7 @@ impl Entrance {
         let is_paused = disk.is_some_and(|disk| disk.free < disk.floor + margin(disk));
         match (self.is_paused.swap(is_paused, Relaxed), is_paused) {
             (false, true) => {
-                warn!("the disk is almost full: this node only serves reads until there is room")
+                warn!("the disk is almost full: this node only serves reads until there is room");
             }
             (true, false) => info!("the disk has room again: this node resumes"),
             _ => {}
