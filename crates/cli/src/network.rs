@@ -131,7 +131,8 @@ pub(crate) fn tell_wait(awaited: &str) {
     }
 }
 
-fn tell_once(message: &str) {
+/// Prints a line on standard error, unless this command has printed it before.
+pub(crate) fn tell_once(message: &str) {
     static TOLD: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
     if TOLD.lock().unwrap_or_else(PoisonError::into_inner).insert(message.into()) {
         Output::new(false).complain(message);

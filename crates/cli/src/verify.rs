@@ -329,6 +329,9 @@ impl Demands<'_> {
                 {
                     return Judged::Fails(Verdict::unchecked(file, "receipt", reason));
                 }
+                if let Some(advice) = self.trust.advice(&failed, checkpoint.as_ref()) {
+                    crate::network::tell_once(advice);
+                }
                 let is_foreign = matches!(failed, Failed::Endorsement(EndorsementError::UnknownOrigin(_)));
                 let trust::FailedCheck { check, reason, checked } =
                     self.trust.explain(&failed, checkpoint.as_ref());

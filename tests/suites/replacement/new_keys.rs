@@ -83,7 +83,7 @@ fn members_keep_their_names_and_policies_and_pages_follow() {
     });
 
     let early = run("verify first -p DIR/policy");
-    assert!(early.code == Some(1) && early.stdout.contains("--council"), "{early:?}");
+    assert!(early.code == Some(1) && early.stderr.contains("--council"), "{early:?}");
     assert_eq!(run("verify last -c anchor.json").code, Some(3));
     assert!(run("verify last -c anchor.json --node NODE").success().stderr.contains("--keep"));
     run("council show DIR/site --keep anchor.json").success();

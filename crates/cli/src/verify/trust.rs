@@ -171,6 +171,16 @@ impl Trust {
         FailedCheck { check, reason: self.reason(failed, checkpoint), checked }
     }
 
+    /// Returns advice for a receipt of the founders that may have failed only because the policy is of a later epoch. A
+    /// policy with outside witnesses gets none, since a history would drop the demand for them.
+    pub(super) fn advice(&self, failed: &Failed, checkpoint: Option<&Checkpoint>) -> Option<&'static str> {
+        let Self::Policy(policy) = self else { return None };
+        let is_of_founders = BatchStamp::of(checkpoint?).ok()??.epoch == 0;
+        (is_of_founders && lacks_signers(failed) && has_only_members(policy)).then_some(
+            "a policy holds for one epoch: if the council has changed since the receipt, verify with --council COUNCIL.json",
+        )
+    }
+
     fn reason(&self, failed: &Failed, checkpoint: Option<&Checkpoint>) -> String {
         let stamp = checkpoint.and_then(|checkpoint| BatchStamp::of(checkpoint).ok().flatten());
         match (self, stamp) {
@@ -183,11 +193,6 @@ impl Trust {
                     stamp.epoch
                 )
             }
-            // A history would drop the reader's demand for outside witnesses.
-            (Self::Policy(policy), Some(_)) if lacks_signers(failed) && has_only_members(policy) => format!(
-                "{failed}; if the council has changed since, the policy is of a later epoch: verify with --council \
-                 COUNCIL.json instead of --policy"
-            ),
             _ => failed.to_string(),
         }
     }
