@@ -31,6 +31,7 @@ mod reconciling;
 mod registry;
 mod replica;
 mod requests;
+mod sealed_files;
 mod sealing;
 mod signature_batches;
 mod subjects;
@@ -281,6 +282,7 @@ pub const TARGETS: &[Target] = &[
         seeds: exchange::exchange_seeds,
         memory: MACHINE,
     },
+    Target { name: "sealed_file", body: sealed_files::any, seeds: sealed_files::seeds, memory: DECODER },
     Target { name: "owner_request", body: owner::request, seeds: owner::request_seeds, memory: DECODER },
     Target { name: "member", body: member::member, seeds: member::member_seeds, memory: MACHINE },
 ];

@@ -2,13 +2,15 @@
 
 mod address;
 mod answer;
-mod content;
+mod download;
 mod erase;
 mod fetch;
 mod inbox;
+mod line;
 mod metrics;
 mod send;
 mod sent;
+mod upload;
 mod words;
 mod write;
 

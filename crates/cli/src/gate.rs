@@ -15,12 +15,15 @@ mod rotate;
 use std::path::Path;
 
 use clap::Subcommand;
-use jurat_server::{GateAnswer, GateJson, GateRequest, OwnerAnswer, OwnerRequest};
+use jurat_server::{
+    GateAnswer, GateJson, GateRequest, OwnerAnswer, OwnerRequest,
+    internal::{ReaderAnswer, ReaderRequest},
+};
 
 use super::{
     Failure,
     output::Output,
-    owner::{ask, other_answer},
+    owner::{ask, ask_reader, other_answer},
     text::shown_text,
 };
 
@@ -72,6 +75,19 @@ fn gates(dir: &Path, gate: Option<&str>) -> Result<Vec<GateJson>, Failure> {
 /// Returns the whole id of the gate with this name, or whose id begins like this.
 fn id_of(dir: &Path, gate: &str) -> Result<String, Failure> {
     gates(dir, Some(gate))?.pop().map(|gate| gate.id).ok_or_else(other_answer)
+}
+
+/// Returns the numbers of the posts that were listed and stay unread.
+fn aside(dir: &Path, gate: &str) -> Result<Vec<u64>, Failure> {
+    match ask_reader(dir, &ReaderRequest::Aside(gate.into()))? {
+        ReaderAnswer::Aside(numbers) => Ok(numbers),
+        _ => Err(other_answer()),
+    }
+}
+
+/// Sets whether a post stays unread when later ones are marked as read.
+fn set_aside(dir: &Path, gate: &str, number: u64, is_aside: bool) -> Result<(), Failure> {
+    ask_reader(dir, &ReaderRequest::SetAside(gate.into(), number, is_aside)).map(drop)
 }
 
 /// Formats a gate in one line.

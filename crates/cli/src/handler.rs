@@ -1,11 +1,11 @@
 //! Commands that are run for each message or post.
 
 use std::{
-    io::Write as _,
+    io,
     process::{Command, Stdio},
 };
 
-use crate::Failure;
+use crate::{Failure, output::Output, received::Received, text::short_id};
 
 /// Facts about a message that a command finds in its environment.
 #[derive(Default)]
@@ -20,8 +20,13 @@ pub(crate) struct Head<'a> {
 }
 
 /// Runs a command as a shell reads it. The text is on its standard input and the head in the environment: what
-/// others wrote is never part of a command line.
-pub(crate) fn handle(command: &str, head: &Head<'_>, content: &[u8]) -> Result<(), Failure> {
+/// others wrote is never part of a command line. Returns false if the command fails.
+pub(crate) fn handle(
+    command: &str,
+    head: &Head<'_>,
+    content: &Received,
+    output: Output,
+) -> Result<bool, Failure> {
     let failed = |error: std::io::Error| Failure::Unreachable(format!("can't run the command: {error}"));
     let mut shell = Command::new("sh");
     shell.args(["-c", command]).stdin(Stdio::piped());
@@ -35,14 +40,27 @@ pub(crate) fn handle(command: &str, head: &Head<'_>, content: &[u8]) -> Result<(
     ];
     // A variable can't hold a zero byte.
     shell.envs(variables.map(|(name, value)| (name, value.replace('\0', ""))));
+    let mut content = content.open().map_err(Failure::unreachable)?;
     let mut child = shell.spawn().map_err(failed)?;
-    if let Some(mut stdin) = child.stdin.take() {
-        // A command need not read all of it.
-        let _ = stdin.write_all(content);
-    }
+    let given = child.stdin.take().map(|mut stdin| io::copy(&mut content, &mut stdin));
     let status = child.wait().map_err(failed)?;
-    if status.success() {
+
+    // A command need not read all of it.
+    if let Some(Err(error)) = given
+        && error.kind() != io::ErrorKind::BrokenPipe
+    {
+        return Err(failed(error));
+    }
+    if !status.success() {
+        output.complain(&format!("the command failed on {} ({status})", short_id(head.id)));
+    }
+    Ok(status.success())
+}
+
+/// Returns the outcome of a run in which the command failed so many times.
+pub(crate) fn outcome(failures: usize) -> Result<(), Failure> {
+    if failures == 0 {
         return Ok(());
     }
-    Err(Failure::Unreachable(format!("the command failed ({status}); what it was given stays unread")))
+    Err(Failure::Unreachable(format!("what the command failed on stays unread: {failures} in all")))
 }

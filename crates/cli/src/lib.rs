@@ -11,6 +11,7 @@ mod defaults;
 mod demo;
 mod dm;
 mod doctor;
+mod draft;
 mod evidence;
 mod federation;
 mod files;
@@ -41,6 +42,7 @@ mod peer;
 mod pending;
 mod proposal;
 mod public_key;
+mod received;
 mod registry;
 #[cfg(test)]
 mod required_flags;

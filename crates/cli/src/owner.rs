@@ -1,49 +1,124 @@
 //! Requests to the user's own node, over the socket in its data directory.
 
 use std::{
-    io::{BufRead, BufReader, Write},
+    io::{BufRead, BufReader, Read, Write},
     path::Path,
+    thread::sleep,
     time::Duration,
 };
 
-use jurat_server::{Config, OwnerAnswer, OwnerRequest, owner_socket};
+use jurat_server::{
+    Config, OwnerAnswer, OwnerRequest,
+    internal::{Outlook, ReaderAnswer, ReaderRequest},
+    owner_socket,
+};
+use serde::{Serialize, de::DeserializeOwned};
 
-use crate::Failure;
+use crate::{Failure, output::Output};
 
 /// Maximum time of silence. A busy node sends blanks until it has the answer.
 const TIMEOUT: Duration = Duration::from_secs(15);
+/// Time between two attempts to reach a node that has stopped.
+const RECONNECT: Duration = Duration::from_millis(500);
+/// The beginnings of the failures that pass when the node is back.
+const NO_ANSWER: &str = "no answer from the node of";
+const NO_CONNECTION: &str = "can't reach the node of";
 
 /// Sends a request to the running node of a directory.
 pub(crate) fn ask(dir: &Path, request: &OwnerRequest) -> Result<OwnerAnswer, Failure> {
-    let (mut stream, unreachable) = request_of(dir, request)?;
-    let mut answer = String::new();
-    let read = stream.read_line(&mut answer).and_then(|_| Ok(serde_json::from_str(&answer)?));
-    let answer: OwnerAnswer = read.map_err(|error| unreachable.no_answer(&error))?;
-    if let Some(reason) = answer.unavailable() {
-        return Err(Failure::Unreachable(reason.into()));
-    }
-    match answer {
-        OwnerAnswer::Refused(reason) => Err(Failure::False(reason)),
-        answer => Ok(answer),
+    let (stream, unreachable) = request_of(dir, request)?;
+    answer_on(stream, &unreachable)
+}
+
+/// Sends one of the requests that only commands make.
+pub(crate) fn ask_reader(dir: &Path, request: &ReaderRequest) -> Result<ReaderAnswer, Failure> {
+    let (stream, unreachable) = request_of(dir, request)?;
+    answer_on(stream, &unreachable).map_err(|failure| match failure {
+        Failure::False(reason) if reason.starts_with("not a request") => other_answer(),
+        failure => failure,
+    })
+}
+
+/// Sends a request, and then its content in the pieces that `read` gives.
+pub(crate) fn ask_with(
+    dir: &Path,
+    request: OwnerRequest,
+    mut read: impl FnMut(&mut [u8]) -> Result<usize, Failure>,
+) -> Result<OwnerAnswer, Failure> {
+    let (mut stream, unreachable) = request_of(dir, &ReaderRequest::Stream(request))?;
+    let mut piece = vec![0; u16::MAX.into()];
+    loop {
+        let length = u16::try_from(read(&mut piece)?).map_err(Failure::unreachable)?;
+        let written =
+            stream.get_mut().write_all(&[&length.to_be_bytes()[..], &piece[..length.into()]].concat());
+        // A node that refuses the content stops reading, and its answer says why.
+        if length == 0 || written.is_err() {
+            return answer_on(stream, &unreachable);
+        }
     }
 }
 
-/// Returns true if the node erases messages and posts as soon as they are marked as read.
-pub(crate) fn reading_erases(dir: &Path) -> Result<bool, Failure> {
-    let OwnerAnswer::ReadLife(seconds) = ask(dir, &OwnerRequest::ReadLife)? else {
-        return Err(other_answer());
-    };
-    Ok(seconds == 0)
+fn answer_on<T: DeserializeOwned>(mut stream: impl BufRead, unreachable: &Unreachable) -> Result<T, Failure> {
+    let mut line = String::new();
+    stream.read_line(&mut line).map_err(|error| unreachable.no_answer(&error))?;
+    if line.trim_start().starts_with(r#"{"refused""#)
+        && let Ok(OwnerAnswer::Refused(reason)) = serde_json::from_str(&line)
+    {
+        return Err(if is_unavailable(&reason) {
+            Failure::Unreachable(reason)
+        } else {
+            Failure::False(reason)
+        });
+    }
+    serde_json::from_str(&line).map_err(|error| unreachable.no_answer(&error.into()))
 }
 
-/// Calls back whenever there may be news at the running node of a directory, until the node stops.
-pub(crate) fn watch(dir: &Path, mut changed: impl FnMut() -> Result<(), Failure>) -> Result<(), Failure> {
+fn is_unavailable(reason: &str) -> bool {
+    OwnerAnswer::Refused(reason.into()).unavailable().is_some()
+}
+
+/// Returns what a sender should know, also about a gate.
+pub(crate) fn outlook(dir: &Path, gate: Option<&str>) -> Result<Outlook, Failure> {
+    match ask_reader(dir, &ReaderRequest::Outlook(gate.map(Into::into)))? {
+        ReaderAnswer::Outlook(outlook) => Ok(outlook),
+        _ => Err(other_answer()),
+    }
+}
+
+/// Calls back whenever there may be news at the node of a directory. If the node stops, this waits for its return.
+pub(crate) fn watch(
+    dir: &Path,
+    output: Output,
+    mut changed: impl FnMut() -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let mut is_away = false;
+    loop {
+        let Err(failure) = watch_once(dir, || {
+            is_away = false;
+            output.written()?;
+            changed()
+        });
+        let reason = failure.message();
+        if !(reason.starts_with(NO_ANSWER) || reason.starts_with(NO_CONNECTION) || is_unavailable(reason)) {
+            return Err(failure);
+        }
+        if !std::mem::replace(&mut is_away, true) {
+            output.complain(&format!("waiting for the node: {reason}"));
+        }
+        sleep(RECONNECT);
+    }
+}
+
+fn watch_once(
+    dir: &Path,
+    mut changed: impl FnMut() -> Result<(), Failure>,
+) -> Result<std::convert::Infallible, Failure> {
     let (stream, unreachable) = request_of(dir, &OwnerRequest::Watch)?;
     for line in stream.lines() {
-        let line = line.map_err(|error| unreachable.because(&error))?;
-        if let Ok(OwnerAnswer::Refused(reason)) = serde_json::from_str(&line) {
-            return Err(Failure::False(reason));
-        }
+        answer_on::<OwnerAnswer>(
+            line.map_err(|error| unreachable.because(&error))?.as_bytes(),
+            &unreachable,
+        )?;
         changed()?;
     }
     Err(unreachable.because(&"it has stopped"))
@@ -60,17 +135,20 @@ impl Unreachable {
             error.to_string()
         };
         Failure::Unreachable(format!(
-            "no answer from the node of {}: {reason}; the request may take effect all the same",
+            "{NO_ANSWER} {}: {reason}; the request may take effect all the same",
             self.0
         ))
     }
 
     fn because(&self, error: &dyn std::fmt::Display) -> Failure {
-        Failure::Unreachable(format!("can't reach the node of {}: {error}; is it running?", self.0))
+        Failure::Unreachable(format!("{NO_CONNECTION} {}: {error}; is it running?", self.0))
     }
 }
 
-fn request_of(dir: &Path, request: &OwnerRequest) -> Result<(impl BufRead + use<>, Unreachable), Failure> {
+fn request_of<R: Serialize>(
+    dir: &Path,
+    request: &R,
+) -> Result<(BufReader<impl Read + Write + use<R>>, Unreachable), Failure> {
     let config = Config::read(dir).map_err(Failure::unreachable)?;
     // A follower has no socket for its owner.
     config.links().map_err(Failure::unreachable)?;

@@ -107,6 +107,9 @@ pub(super) struct Arguments {
     /// a few seconds of one processor]
     #[arg(long, env = "JURAT_MAIL_EFFORT", value_name = "EFFORT")]
     mail_effort: Option<u32>,
+    /// Maximum size of a file in a message, post or answer, in MiB
+    #[arg(long, env = "JURAT_MAIL_FILE_MIB", value_name = "MIB")]
+    mail_file_mib: Option<std::num::NonZeroU32>,
     /// Days after which a message that was read is erased; 0 to erase it at once
     #[arg(long, env = "JURAT_MAIL_KEEP_READ_DAYS", value_name = "DAYS")]
     mail_keep_read_days: Option<u32>,
@@ -210,6 +213,10 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let config = arguments.config()?;
     if arguments.outgoing_private_only {
         jurat_client::internal::keep_private();
+    }
+    let later = jurat_server::internal::LaterSettings::read(&arguments.dir).map_err(Failure::unreachable)?;
+    if let Some(mib) = arguments.mail_file_mib.or(later.file_mib) {
+        jurat_server::internal::limit_files(mib);
     }
     if arguments.vector_arithmetic == Some(false) {
         jurat_crypto::internal::turn_off_vector_arithmetic();

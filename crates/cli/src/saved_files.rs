@@ -4,53 +4,31 @@
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::{
     fs::{DirBuilder, File, OpenOptions},
-    io::{self, Write as _},
+    io::{self, Read},
     path::{Path, PathBuf},
 };
 
-use crate::{
-    Failure,
-    text::{is_dangerous, is_file, short_id},
-};
+use crate::{Failure, text::is_dangerous};
 
 /// Maximum number of files with one name in one directory.
 const MAX_COPIES: u32 = 10_000;
 /// Maximum length of a name, in bytes. Every file system accepts it with a number added.
 const MAX_NAME_BYTES: usize = 200;
 
-/// Saves received content if it is a file and the user gave a directory. A file without a name is named by its id.
-pub(crate) fn save(
-    dir: Option<&Path>,
-    id: &str,
-    name: Option<&str>,
-    content: &[u8],
-) -> Result<Option<PathBuf>, Failure> {
-    // Text with zero bytes is usually an archive, or UTF-16 without its mark.
-    let Some(dir) = dir.filter(|_| is_file(content, name) || is_text_with_zeros(content)) else {
-        return Ok(None);
-    };
-    let unnamed = format!("{}.bin", short_id(id));
-    save_in(dir, name.unwrap_or(&unnamed), content).map(Some)
-}
-
-fn is_text_with_zeros(content: &[u8]) -> bool {
+/// Returns true for text with zero bytes, which usually is an archive, or UTF-16 without its mark.
+pub(crate) fn is_text_with_zeros(content: &[u8]) -> bool {
     str::from_utf8(content).is_ok_and(|text| text.contains('\0'))
 }
 
 /// Saves a file, durably and readable only by its owner. If the name is taken, the new file gets a number.
-fn save_in(dir: &Path, name: &str, content: &[u8]) -> Result<PathBuf, Failure> {
+pub(crate) fn save_in(dir: &Path, name: &str, mut content: impl Read) -> Result<PathBuf, Failure> {
     let failed = |path: &Path, error: io::Error| {
         Failure::Unreachable(format!("can't write {}: {error}", path.display()))
     };
-    let mut builder = DirBuilder::new();
     let mut options = OpenOptions::new();
     #[cfg(unix)]
-    {
-        builder.mode(0o700);
-        options.mode(0o600);
-    }
-
-    builder.recursive(true).create(dir).map_err(|error| failed(dir, error))?;
+    options.mode(0o600);
+    make_dir(dir)?;
     let name = safe_name(name);
     for number in 0..MAX_COPIES {
         let path = dir.join(numbered(&name, number));
@@ -59,7 +37,7 @@ fn save_in(dir: &Path, name: &str, content: &[u8]) -> Result<PathBuf, Failure> {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => continue,
             file => file.map_err(|error| failed(&path, error))?,
         };
-        let written = file.write_all(content).and_then(|()| file.sync_all());
+        let written = io::copy(&mut content, &mut file).and_then(|_| file.sync_all());
         let written = written.and_then(|()| if cfg!(unix) { File::open(dir)?.sync_all() } else { Ok(()) });
         if let Err(error) = written {
             // Somebody could take half a file for the whole.
@@ -69,6 +47,17 @@ fn save_in(dir: &Path, name: &str, content: &[u8]) -> Result<PathBuf, Failure> {
         return Ok(path);
     }
     Err(Failure::Unreachable(format!("{} has {MAX_COPIES} files called {name}", dir.display())))
+}
+
+/// Creates a directory that only its owner can enter, unless it exists.
+pub(crate) fn make_dir(dir: &Path) -> Result<(), Failure> {
+    let mut builder = DirBuilder::new();
+    #[cfg(unix)]
+    builder.mode(0o700);
+    builder
+        .recursive(true)
+        .create(dir)
+        .map_err(|error| Failure::Unreachable(format!("can't write {}: {error}", dir.display())))
 }
 
 /// Characters that a careless script could interpret.
@@ -120,7 +109,7 @@ mod tests {
         assert_eq!(names, ["نقشه.png", "نقشه-1.png", "نقشه-2.png"]);
         // A link counts as an existing file, wherever it leads.
         std::os::unix::fs::symlink(dir.path().join("outside"), inner.join("link")).unwrap();
-        assert_eq!(save_in(&inner, "link", b"x").unwrap(), inner.join("link-1"));
+        assert_eq!(save_in(&inner, "link", &b"x"[..]).unwrap(), inner.join("link-1"));
         assert!(!dir.path().join("outside").exists());
     }
 

@@ -3,7 +3,7 @@
 use std::{num::NonZeroUsize, ops::ControlFlow, thread};
 
 use hyper::body::Bytes;
-use jurat_bulletin::{Effort, EffortRule, StampSubject, UnixSeconds, WorkDone, WorkRules};
+use jurat_bulletin::{Effort, EffortRule, Rules, StampSubject, UnixSeconds, WorkDone, WorkRules};
 use jurat_client::solving::solve;
 use jurat_crypto::WorkFunction;
 use jurat_server::unix_millis;
@@ -11,7 +11,39 @@ use jurat_server::unix_millis;
 use super::{Failure, client::Client, output::Output};
 
 /// Number of stamps that are made if the price keeps rising in the meantime.
-const MOST_STAMPS: usize = 3;
+pub(super) const MOST_STAMPS: usize = 3;
+
+/// The work for one message.
+pub(super) struct Work {
+    pub(super) threads: Option<NonZeroUsize>,
+    pub(super) max_effort: Option<u32>,
+    /// Number of attempts so far.
+    pub(super) attempts: u64,
+    pub(super) output: Output,
+}
+
+impl Work {
+    pub(super) fn check_price(&self, effort: u32, rules: &Rules) -> Result<(), Failure> {
+        affordable("message", effort, (rules.work.messages, rules.work.rule), self.max_effort)
+    }
+
+    /// Makes stamps, if the user allows their price.
+    pub(super) fn stamp(
+        &mut self,
+        subjects: &[StampSubject],
+        rules: &Rules,
+    ) -> Result<Vec<WorkDone>, Failure> {
+        subjects.iter().try_for_each(|subject| self.check_price(subject.effort.amount(), rules))?;
+        let stamps = stamp_all(subjects, &rules.work, self.threads, self.output)?;
+        self.attempts += stamps.iter().map(|stamp| stamp.attempt + 1).sum::<u64>();
+        Ok(stamps)
+    }
+
+    /// Returns the failure for a price that has risen during each attempt to pay it.
+    pub(super) fn outbid(effort: u32) -> Failure {
+        Failure::Unreachable(format!("the price rises faster than stamps are made, now {effort}; try again"))
+    }
+}
 
 /// Searches for a stamp on several threads.
 pub(super) fn stamp(
@@ -20,15 +52,31 @@ pub(super) fn stamp(
     threads: Option<NonZeroUsize>,
     output: Output,
 ) -> Result<WorkDone, Failure> {
-    let search = subject.search(rules).map_err(|error| Failure::Usage(error.to_string()))?;
+    stamp_all(&[*subject], rules, threads, output)?.pop().ok_or_else(unknown)
+}
+
+/// Searches for the stamps of several subjects, with one progress bar.
+fn stamp_all(
+    subjects: &[StampSubject],
+    rules: &WorkRules,
+    threads: Option<NonZeroUsize>,
+    output: Output,
+) -> Result<Vec<WorkDone>, Failure> {
     let threads = threads.or_else(|| thread::available_parallelism().ok()).unwrap_or(NonZeroUsize::MIN);
-    let bar = output.progress(expected(subject.effort, rules), "stamping");
-    let stamp = solve(&search, u64::MAX, threads, |begun| {
-        bar.set_position(begun);
-        ControlFlow::Continue(())
+    let each = subjects.first().map_or(0, |subject| expected(subject.effort, rules));
+    let bar = output.progress(each.saturating_mul(subjects.len() as u64), "stamping");
+
+    let stamps = (0..).zip(subjects).map(|(done, subject)| {
+        let search = subject.search(rules).map_err(|error| Failure::Usage(error.to_string()))?;
+        let stamp = solve(&search, u64::MAX, threads, |begun| {
+            bar.set_position(each.saturating_mul(done).saturating_add(begun.min(each)));
+            ControlFlow::Continue(())
+        });
+        stamp.map_err(|error| Failure::False(error.to_string()))
     });
+    let stamps = stamps.collect();
     bar.finish_and_clear();
-    stamp.map_err(|error| Failure::False(error.to_string()))
+    stamps
 }
 
 /// Refuses to do more work than `most` or, by default, than 16 times the node's minimum.
@@ -72,7 +120,7 @@ pub(super) fn hand_in<T>(
         }
         return Ok((answer.success()?, made));
     }
-    Err(Failure::Unreachable(format!("the price rises faster than stamps are made, now {effort}; try again")))
+    Err(Work::outbid(effort))
 }
 
 /// Returns the time for a stamp that is made now, in seconds.

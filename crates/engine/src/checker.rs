@@ -163,14 +163,17 @@ impl Checker {
     fn begin(&mut self, jobs: Vec<Job>) {
         let entries = count(&jobs);
         self.batcher.begin(entries);
-        self.stats.count_batch(entries);
+        let public = jobs.iter().flat_map(|job| &job.entries).filter(|entry| is_public(entry)).count();
+        if public > 0 {
+            self.stats.count_batch(public);
+        }
 
         let admission = self.admission.clone();
         let histograms = self.histograms.clone();
         self.running.spawn_blocking(move || {
             let began = Instant::now();
             let checked = check(&admission, jobs);
-            let took = histograms.check.observe_since(began);
+            let took = if public > 0 { histograms.check.observe_since(began) } else { began.elapsed() };
             debug!(entries, ?took, "entries checked");
             (entries, checked)
         });
@@ -186,6 +189,12 @@ impl CheckerStats {
         self.checked.fetch_add(entries as u64, Relaxed);
         self.batches.fetch_add(1, Relaxed);
     }
+}
+
+/// Returns true if public metrics may count an entry from a member. Counting a private commitment would single out
+/// its author, the one member that doesn't receive it.
+pub(crate) fn is_public(entry: &EntryBytes) -> bool {
+    jurat_log::PrivateCommitment::of_entry(&entry.0).is_none()
 }
 
 /// Returns the number of entries in some jobs.

@@ -60,6 +60,8 @@ const MAX_UNSYNCED: usize = 32 << 20;
 /// Maximum delay of records for which nothing waits. Entries from other members are such records: they share
 /// the sync of the vote that follows them.
 const MAX_DELAY: Duration = Duration::from_millis(20);
+/// Maximum delay of private commitments. Their author has them first, and a sync of their own would show in its metrics.
+const PRIVATE_DELAY: Duration = Duration::from_secs(2);
 /// Time without jobs after which the journal makes room. The syncs of one batch follow each other more closely.
 const IDLE: Duration = Duration::from_millis(4);
 
@@ -110,7 +112,8 @@ pub(crate) fn spawn(
             while let Some(job) =
                 next_job(&mut journal, &receiver, IDLE).map_err(|error| error.to_string())?
             {
-                for released in hooks.write(&mut journal, gather(job, &receiver, MAX_DELAY))? {
+                let delay = if is_private(&job) { PRIVATE_DELAY } else { MAX_DELAY };
+                for released in hooks.write(&mut journal, gather(job, &receiver, delay))? {
                     hooks.dispatch(released);
                 }
             }
@@ -144,6 +147,12 @@ fn next_job<J>(
         }
     }
     Ok(receiver.recv().ok())
+}
+
+/// Returns true if a job stores nothing but private commitments.
+fn is_private(job: &Job) -> bool {
+    let is_hidden = |record: &Record| matches!(record, Record::Entries(entries) if !entries.iter().any(crate::checker::is_public));
+    matches!(job, Job::Write { records, .. } if records.iter().all(is_hidden))
 }
 
 /// Returns the jobs that share the next sync: all that have arrived by the time that something waits for one of

@@ -8,6 +8,7 @@
 //! of it.
 
 mod catching_up;
+mod file_handle;
 mod gate_handle;
 mod item;
 mod mail_handle;

@@ -8,13 +8,17 @@
 //! A change of a gate is a commit, which takes effect once the log has its place ([`following`]). New members
 //! get an invitation that only their own nodes can open ([`inviting`]).
 
+mod answered;
 mod answers;
 mod following;
 mod held;
 mod inviting;
 mod key_packages;
+mod numbering;
+mod reading;
 mod refusal;
 mod removing;
+mod room;
 mod rows;
 mod spool;
 
@@ -28,8 +32,11 @@ use rand::rngs::StdRng;
 
 use super::{
     MailExchange, Outgoing, READ_LIFE,
+    mail::Cargo,
     sealed_rows::{SealedRows, StorageKey},
 };
+use answered::Answered;
+pub use answered::{answer_number, expired_answers};
 pub use answers::{AnswerLetter, MAX_ANSWER_BYTES, NotAnswered, open_answers};
 pub use following::Stretch;
 use held::HeldGate;
@@ -37,6 +44,7 @@ pub use held::{GateNote, MAX_UNREAD, MAX_UNREAD_BYTES, Said};
 use inviting::Joining;
 use key_packages::MemberPackages;
 pub use refusal::{ItemRefusal, NotDone, PackageRefusal};
+use room::Purpose;
 use rows::PlainRow;
 pub use rows::{GateChange, GateRow};
 use spool::Spool;
@@ -129,6 +137,8 @@ pub struct GateExchange {
     packages: Packages,
     known: BTreeMap<[u8; 32], MemberPackages>,
     spool: Spool,
+    /// The sources that this node has answered lately, by a digest of their keys.
+    answered: BTreeMap<Digest, Answered>,
     /// Items that differ from their stored rows.
     dirty_items: BTreeSet<Digest>,
     /// Received messages that were not given to their gates yet, by time.
@@ -168,6 +178,7 @@ impl GateExchange {
             packages,
             known: BTreeMap::new(),
             spool: Spool::default(),
+            answered: BTreeMap::new(),
             dirty_items: BTreeSet::new(),
             unfed: BTreeSet::new(),
             untried: Vec::new(),
@@ -233,7 +244,8 @@ impl GateExchange {
             let package = known.and_then(|known| known.choose(self.key.verifying_key(), now));
             packages.push(package.ok_or(NotDone::NoPackage)?.clone());
         }
-        let proposed = self.propose(id, now, |gate, key| gate.invite(&packages, now.0, key, entropy))?;
+        let proposed =
+            self.propose(id, Purpose::Change, now, |gate, key| gate.invite(&packages, now.0, key, entropy))?;
         for package in &packages {
             self.use_up(package);
         }
@@ -242,7 +254,7 @@ impl GateExchange {
 
     /// Proposes new keys for this node.
     pub fn rotate(&mut self, id: &GateId, now: UnixSeconds, entropy: &mut StdRng) -> Result<Digest, NotDone> {
-        self.propose(id, now, |gate, key| gate.rotate(key, entropy))
+        self.propose(id, Purpose::Change, now, |gate, key| gate.rotate(key, entropy))
     }
 
     /// Posts to all members.
@@ -253,7 +265,7 @@ impl GateExchange {
         now: UnixSeconds,
         entropy: &mut StdRng,
     ) -> Result<(), NotDone> {
-        self.say(id, content, now, entropy).map(drop)
+        self.say(id, content, Cargo::Words, now, entropy).map(drop)
     }
 
     /// Posts a text or a file. Returns the id by which all members know the post. Members that run an earlier
@@ -269,13 +281,13 @@ impl GateExchange {
         let shared = message.shared()?;
         let gate = self.gates.get(id).and_then(|held| held.gate.as_ref());
         let understood = gate.is_none_or(|gate| mail.all_understand(&gate.members()));
-        self.say(id, if understood { &shared } else { message.content }, now, entropy)
+        self.publish(id, if understood { &shared } else { message.content }, mail, now, entropy)
     }
 
     /// Finds the post whose id begins with these digits. A whole id is taken as it is, for posts that were erased.
     pub fn find_post(&self, id: &GateId, named: &str) -> Result<Digest, NotDone> {
         let held = self.gates.get(id).ok_or(NotDone::NoSuchGate)?;
-        let posts = held.notes.values().filter_map(|note| note.id);
+        let posts = held.notes.values().chain(held.own.values()).filter_map(|note| note.id);
         let mut found = posts.filter(|post| named.len() >= 4 && post.to_string().starts_with(named));
         match (found.next(), found.next()) {
             (Some(post), None) => Ok(post),
@@ -288,15 +300,18 @@ impl GateExchange {
         &mut self,
         id: &GateId,
         content: &[u8],
+        cargo: Cargo,
         now: UnixSeconds,
         entropy: &mut StdRng,
     ) -> Result<Digest, NotDone> {
         self.may_act()?;
-        self.spool.has_room(self.key.verifying_key().as_bytes()).map_err(|_| NotDone::Full)?;
+        if !self.has_room(Purpose::Post(cargo)) {
+            return Err(NotDone::Full);
+        }
         let key = &self.key;
         let held = self.gates.get_mut(id).ok_or(NotDone::NoSuchGate)?;
         // The missing commit may remove a member, who could still read a post of this epoch.
-        if held.awaits_commit() {
+        if held.awaits_commit() || !held.departed().is_empty() {
             return Err(NotDone::Behind);
         }
         let written = Some(held.next_written(now.0));
@@ -308,6 +323,7 @@ impl GateExchange {
 
     /// Drops a gate with all of its posts, without telling its other members.
     pub fn forget(&mut self, id: &GateId) -> Result<(), NotDone> {
+        self.erase_own(id, u32::MAX);
         let held = self.gates.remove(id).ok_or(NotDone::NoSuchGate)?;
         self.changes.extend(held.notes.keys().map(|number| PlainRow::removed(GateRow::note(id, *number))));
         self.changes.push(PlainRow::removed(GateRow::Gate(*id)));
@@ -364,6 +380,7 @@ impl GateExchange {
         let was_full = held.is_full();
         self.rows.spend();
         self.drop_notes(id, through);
+        self.erase_own(id, u32::MAX);
         if was_full {
             self.feed_again(*id, now);
         }
@@ -441,11 +458,14 @@ impl GateExchange {
     fn propose(
         &mut self,
         id: &GateId,
+        purpose: Purpose,
         now: UnixSeconds,
         propose: impl FnOnce(&mut Gate, &SigningKey) -> Result<Proposed, GateError>,
     ) -> Result<Digest, NotDone> {
         self.may_act()?;
-        self.spool.has_room(self.key.verifying_key().as_bytes()).map_err(|_| NotDone::Full)?;
+        if !self.has_room(purpose) {
+            return Err(NotDone::Full);
+        }
         let held = self.gates.get_mut(id).ok_or(NotDone::NoSuchGate)?;
         if held.removal.is_some() {
             return Err(GateError::Pending.into());

@@ -3,10 +3,13 @@
 mod bulletins;
 mod commitments;
 mod extension;
+mod files;
 mod gates;
+
 mod ledger_error;
 mod mail;
 mod sealed_rows;
+mod secrets;
 
 pub use bulletins::{BulletinEffects, BulletinExchange, BulletinMessage, ExchangeCounts, PersistedPosting};
 pub use gates::{
@@ -28,5 +31,15 @@ pub use jurat_codec::EntryBytes;
 /// Items for the other crates of this workspace. They may change in any version.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::{
+        files::{
+            Account, Attachment, CHUNK_BYTES, Courier, FileId, FileMessage, FileRecord, FileSealer,
+            FileState, MAX_FILE_BYTES, Need, NotPaid, Offer, Payment, SEALED_CHUNK_BYTES, Shelf, Sweep,
+            Tally,
+        },
+        gates::{answer_number, expired_answers},
+        secrets::{SEALED_SECRET_BYTES, SecretSeal},
+    };
+
     pub use crate::extension::{Extension, Route};
 }

@@ -6,6 +6,7 @@
 //! from whomever it comes, and keeps it until it is erased ([`inbox`]). The sender remembers the state of each
 //! letter ([`sent`]). Messages from non-members wait in the same inbox ([`messages`]).
 
+mod attachments;
 mod filings;
 mod inbox;
 mod messages;
@@ -34,7 +35,7 @@ use self::{
     inbox::Filed,
     messages::MAX_REMEMBERED_MESSAGES,
     sent::SentLetters,
-    shares::Shares,
+    shares::{RESERVE, Shares},
     spool::Spool,
     unsealed::Unsealed,
 };
@@ -49,9 +50,14 @@ pub use self::{
     shares::{MAX_INBOX_BYTES_OF_ONE, MAX_INBOX_OF_ONE},
     single_letters::WaitingLetter,
 };
-pub(crate) use self::{sent::read_mark, understanding::understands_parts};
+pub(crate) use self::{
+    parts::Cargo,
+    sent::read_mark,
+    understanding::{understands_files, understands_parts},
+};
 use super::{
     commitments::entry_of,
+    files::FileId,
     sealed_rows::{PlainRow, SealedRows},
 };
 
@@ -142,6 +148,10 @@ pub struct MailExchange {
     filed_elsewhere: BTreeMap<[u8; 32], VecDeque<Digest>>,
     /// Members whose nodes can join messages that come in parts.
     understanding: BTreeSet<[u8; 32]>,
+    /// Members whose nodes also take sealed files and numbered posts.
+    taking_files: BTreeSet<[u8; 32]>,
+    /// Letters of members to this node whose files are not known to be whole.
+    unconfirmed: BTreeMap<Digest, FileId>,
     /// Letters to this node, by the digest of the event.
     inbox: BTreeMap<Digest, Filed>,
     /// Letters that continue a message, by its author and first event, and then by number.
@@ -154,6 +164,9 @@ pub struct MailExchange {
     messages: Inbox,
     max_messages: usize,
     received: BTreeMap<Digest, UnixSeconds>,
+    /// Messages that were refused after they were opened, by the digest of their bytes. One that comes again must not be
+    /// called a replay, which tells its sender that it has arrived. `messages` bounds their number.
+    turned_away: BTreeMap<Digest, (UnixSeconds, NotReceived)>,
     prekeys: BTreeMap<[u8; 32], SignedPrekey>,
     ring: PrekeyRing,
     /// End of the use of this node's latest prekey.
@@ -175,7 +188,7 @@ pub enum Arrival {
     /// The letter is for this node, and is filed now or was before. Its sender and all other members can drop
     /// it.
     Filed(Digest),
-    /// The letter is waiting for another member.
+    /// The letter is waiting for another member, or for its file.
     Spooled,
     /// The letter was refused.
     Refused,
@@ -194,6 +207,8 @@ impl MailExchange {
             spooled: Spool::default(),
             filed_elsewhere: BTreeMap::new(),
             understanding: BTreeSet::new(),
+            taking_files: BTreeSet::new(),
+            unconfirmed: BTreeMap::new(),
             inbox: BTreeMap::new(),
             parts: BTreeMap::new(),
             unread_shares: Shares::default(),
@@ -202,6 +217,7 @@ impl MailExchange {
             messages,
             max_messages: MAX_UNREAD_MESSAGES,
             received: BTreeMap::new(),
+            turned_away: BTreeMap::new(),
             prekeys: BTreeMap::new(),
             ring: PrekeyRing::default(),
             ring_until: 0,
@@ -223,6 +239,7 @@ impl MailExchange {
         self.prekeys.retain(|owner, _| members.contains(owner));
         self.filed_elsewhere.retain(|recipient, _| members.contains(recipient));
         self.understanding.retain(|member| members.contains(member));
+        self.taking_files.retain(|member| members.contains(member));
     }
 
     /// Handles a letter that came over the link of a member. A letter to another member is accepted from its
@@ -236,7 +253,7 @@ impl MailExchange {
     fn arrive_by(&mut self, from: Option<&VerifyingKey>, bytes: &[u8], now: UnixSeconds) -> Arrival {
         let id = Digest::of(bytes);
         if self.filed.contains(&id) {
-            return Arrival::Filed(id);
+            return self.confirmation(id);
         }
         if self.waits(&id) {
             return Arrival::Spooled;
@@ -281,12 +298,14 @@ impl MailExchange {
         if self.filed.may_be_forgotten(author, event.sequence) {
             return Err(MailRefusal::Replayed);
         }
-        if !self.unread_shares.has_room(author, 1, bytes.len()) {
+        let leaves_reserve = self.unread_shares.has_room(author, 1 + RESERVE.0, bytes.len() + RESERVE.1);
+        if !self.unread_shares.has_room(author, 1, bytes.len()) || !(leaves_reserve || self.has_words(&event))
+        {
             return Err(MailRefusal::InboxFull);
         }
         self.file_once(&event, now);
         self.store_unless_sealed(MailRow::Letter, id, bytes);
-        Ok(Arrival::Filed(id))
+        Ok(self.confirmation(id))
     }
 
     /// Files a letter to this node, and remembers it for as long as it may come again. A letter that does not
@@ -328,6 +347,7 @@ impl MailExchange {
         self.expire_inbox(now);
         self.expire_unsealed(now);
         self.expire_sent(now);
+        self.turned_away.retain(|_, (until, _)| *until >= now);
         let received =
             self.received.extract_if(.., |_, until| *until < now).map(|(id, _)| MailRow::Received(id));
         let mut over: Vec<MailRow> = received.collect();

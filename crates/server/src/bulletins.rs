@@ -5,18 +5,24 @@
 
 mod answers;
 mod council_price;
+mod drafts;
+pub(crate) mod files;
 mod gate_requests;
 mod letters;
 mod owner;
 mod owner_answers;
 mod owner_events;
 mod owner_http;
+mod owner_streams;
 mod owner_tcp;
 mod queue;
+pub(crate) mod reader_requests;
 mod rows;
 mod secret_files;
+mod standing;
 mod storage_keys;
 mod streams;
+mod transfers;
 
 use std::{
     collections::BTreeMap,
@@ -35,6 +41,7 @@ use jurat_bulletin::{
 use jurat_client::{key_file, message_json::MessageTermsJson};
 use jurat_crypto::{Digest, SealingKey, SigningKey, VerifyingKey};
 use jurat_engine::{BulletinSink, Clock, Commitments, Handle, Known, Peers};
+use jurat_exchange::internal::FileMessage;
 use jurat_member::{
     BulletinEffects, BulletinExchange, BulletinMessage, Frame, GateRow, INBOX_LIFE, MailRow, NotReceived,
     PersistedPosting, StorageKey,
@@ -49,6 +56,7 @@ use zeroize::Zeroizing;
 use super::{RunError, config::MailConfig};
 use answers::AnswerCache;
 use council_price::CouncilPrice;
+use files::{Files, Staged};
 pub use gate_requests::{
     GateAnswer, GateJson, GateRequest, NoteJson, OutcomeJson, PlacedNoteJson, PostedJson,
 };
@@ -57,12 +65,15 @@ pub use owner::{OwnerAnswer, OwnerRequest, socket};
 pub(crate) use owner::{listen, serve};
 pub(crate) use owner_tcp::{Token, serve_tcp};
 use queue::{Job, Queue};
+use reader_requests::{ReaderAnswer, ReaderRequest};
 use rows::changes;
 pub(crate) use rows::{Row, row_of};
 use secret_files::SecretFiles;
+use standing::Standing;
 use storage_keys::StorageKeys;
 use streams::Streams;
 pub(crate) use streams::{LastSeen, MAX_STREAMS, MAX_STREAMS_OF_ONE, StreamItem, StreamQueue};
+use transfers::Transfers;
 
 /// Names of the directories of secrets.
 const PREKEYS: &str = "prekeys";
@@ -71,6 +82,7 @@ const STORAGE_KEYS: &str = "storage-keys";
 /// Access to the bulletins for the rest of the node.
 pub(crate) struct Bulletins {
     pub(crate) rules: Rules,
+    pub(crate) files: Arc<Files>,
     exchange: RwLock<BulletinExchange>,
     answers: AnswerCache,
     clock: Clock,
@@ -130,8 +142,9 @@ impl Bulletins {
         let private = owner::private_dir(dir.path());
         let unusable = |error| RunError::Owner { path: private.clone(), error };
         owner::make_private_dir(&private).map_err(unusable)?;
-        let prekeys = SecretFiles::open(&private, PREKEYS).map_err(unusable)?;
-        let storage_keys = StorageKeys::new(SecretFiles::open(&private, STORAGE_KEYS).map_err(unusable)?);
+        let prekeys = SecretFiles::open(&private, PREKEYS, &key).map_err(unusable)?;
+        let storage_keys =
+            StorageKeys::new(SecretFiles::open(&private, STORAGE_KEYS, &key).map_err(unusable)?);
         let known = peers.all();
         exchange.set_council(known.own_id(), &others(&known), clock.now());
         let mut streams = Streams::default();
@@ -149,8 +162,10 @@ impl Bulletins {
         let keys = storage_keys.read(now).map_err(unusable)?;
         restore_mail(&mut exchange, &store, keys, &clock)?;
         info!(bulletins = restored, "bulletins are back");
+        let files = Arc::new(Files::open(dir.path(), own, now).map_err(unusable)?);
         let bulletins = Arc::new(Self {
             rules,
+            files,
             exchange: RwLock::new(exchange),
             answers: AnswerCache::default(),
             clock,
@@ -172,6 +187,8 @@ impl Bulletins {
             clock,
             peers,
             commitments: member.commitments(),
+            standing: Standing(member.clone()),
+            transfers: Transfers::default(),
             council_price: CouncilPrice::new(member.registry.clone()),
             streams,
         };
@@ -247,8 +264,20 @@ impl Bulletins {
         if matches!(request, OwnerRequest::Metrics) {
             return Some(owner::metrics(self.clone()).await);
         }
+        self.owner_sends(request, None).await
+    }
+
+    /// Answers a request of a command. Returns `None` if the node is stopping.
+    async fn reader_asks(&self, request: ReaderRequest) -> Option<ReaderAnswer> {
         let (asker, answer) = oneshot::channel();
-        if !self.queue.push(Job::Owner(request, asker)) {
+        self.queue.push(Job::Reader(request, asker));
+        answer.await.ok()
+    }
+
+    /// Answers a request of the owner whose content may be a sealed file. Returns `None` if the node is stopping.
+    async fn owner_sends(&self, request: OwnerRequest, staged: Option<Staged>) -> Option<OwnerAnswer> {
+        let (asker, answer) = oneshot::channel();
+        if !self.queue.push(Job::Owner(request, staged.map(Box::new), asker)) {
             return None;
         }
         answer.await.ok()
@@ -389,6 +418,8 @@ struct Keeper {
     clock: Clock,
     peers: Arc<Peers>,
     commitments: Commitments,
+    standing: Standing,
+    transfers: Transfers,
     council_price: CouncilPrice,
     streams: Streams,
 }
@@ -421,6 +452,8 @@ impl Keeper {
             }
             // The very first jobs may already need a prekey.
             self.publish_prekey(&mut exchange, now);
+            exchange.expel(|key| self.standing.has_left(key), now);
+            let mut reader_answers = Vec::new();
             for job in jobs {
                 match job {
                     Job::Post(posting, trust, asker) => {
@@ -429,9 +462,20 @@ impl Keeper {
                     Job::Message(message, asker) => {
                         received.push((asker, exchange.receive_message(&message, now)));
                     }
-                    Job::Heard(member, message, bytes) => exchange.receive(member, message, bytes, now),
-                    Job::Linked(member, true) => exchange.up(member, now),
-                    Job::Linked(member, false) => exchange.down(member, now),
+                    Job::Heard(member, message, bytes) => match FileMessage::of(&message) {
+                        Some(message) => {
+                            self.transfers.hear(&bulletins.files, &exchange, member, message, now)
+                        }
+                        None => exchange.receive(member, message, bytes, now),
+                    },
+                    Job::Linked(member, is_up) => {
+                        self.transfers.reset(member);
+                        if is_up {
+                            exchange.up(member, now);
+                        } else {
+                            exchange.down(member, now);
+                        }
+                    }
                     Job::Subscribe(topics, reader, last, asker) => {
                         let stream = self.streams.open(exchange.board_mut(), topics, reader, last);
                         let id = stream.as_ref().map(|stream| stream.id);
@@ -441,10 +485,17 @@ impl Keeper {
                             self.streams.close(exchange.board_mut(), id);
                         }
                     }
-                    Job::Owner(request, asker) => {
+                    Job::Reader(request, asker) => {
+                        reader_answers.push((asker, self.answer_reader(request, &mut exchange)))
+                    }
+                    Job::Owner(request, staged, asker) => {
                         exchange.renew_entropy(fresh_entropy());
                         let erases = request.erases(exchange.mail().read_life() == 0);
-                        owner_answers.push((asker, erases, self.answer_owner(request, &mut exchange, now)));
+                        owner_answers.push((
+                            asker,
+                            erases,
+                            self.answer_owner(request, staged.map(|staged| *staged), &mut exchange, now),
+                        ));
                     }
                     Job::Unsubscribe(id) => self.streams.close(exchange.board_mut(), id),
                 }
@@ -454,8 +505,12 @@ impl Keeper {
             let renewed = self.storage_keys.renew(&mut exchange, now);
             exchange.wake(now);
             deadline = if more { now.elapsed } else { exchange.next_wake(now) };
-            let effects = exchange.take_effects();
+            if exchange.confirm_files(|id| bulletins.files.have(id) == Some(id.chunks())) {
+                bulletins.changed.send_replace(());
+            }
+            let mut effects = exchange.take_effects();
             self.make_durable(&effects)?;
+            self.transfers.tend(&bulletins.files, &exchange, &mut effects, now);
             drop(exchange);
             let key_error = renewed.and(self.storage_keys.erase_former()).err();
             if let Some(error) = &key_error {
@@ -467,6 +522,9 @@ impl Keeper {
             }
             for (asker, answer) in received {
                 let _ = asker.send(answer);
+            }
+            for (asker, answer) in reader_answers {
+                let _ = asker.send(answer.unwrap_or_else(ReaderAnswer::Refused));
             }
             for (asker, erases, answer) in owner_answers {
                 let error =

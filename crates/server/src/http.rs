@@ -7,9 +7,10 @@ mod bulletins;
 pub(crate) mod cors;
 pub(crate) mod council;
 pub(crate) mod events;
+mod files;
 pub(crate) mod hidden;
 pub(crate) mod intake;
-mod messages;
+pub(crate) mod messages;
 pub(crate) mod metrics;
 pub(crate) mod mirror_metrics;
 pub(crate) mod mirrors;
@@ -59,7 +60,7 @@ pub(crate) fn bulletin_turns() -> Arc<Semaphore> {
 }
 
 /// Returns all routes of a node. `openapi.json` describes each of them.
-fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 48] {
+fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 50] {
     [
         ("/", get(read::front_page)),
         ("/checkpoint", get(read::checkpoint)),
@@ -101,6 +102,8 @@ fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 48] {
         ("/api/v1/topics/{topic}", get(topics::bulletins)),
         ("/api/v1/topics/{topic}/price", get(topics::price)),
         ("/api/v1/messages", get(messages::terms).post(messages::receive)),
+        ("/api/v1/uploads/{address}/{file}", get(files::terms).post(files::pay)),
+        ("/api/v1/files/{file}", get(files::chunks).post(files::append)),
         ("/api/v1/answers", get(answers::all)),
         ("/api/v1/events", get(events::events)),
         ("/status", get(read::status)),

@@ -58,11 +58,19 @@ pub use witness::{follower_witness, witness_named};
 /// Items for this workspace only, which may change in any version.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::bulletins::{
+        files::{
+            FileContent, FileError, Files, MAX_CHUNKS_AT_ONCE, ProgressJson, UploadTermsJson, files_dir,
+            intact_chunks, limit_files, write_chunks,
+        },
+        reader_requests::{HeldFile, HeldNote, Outlook, ReaderAnswer, ReaderRequest, Selection},
+    };
     pub use crate::config::later::LaterSettings;
 
     pub use jurat_engine::internal::DiskSpace;
 
     pub use crate::council_files::policy_for_epoch;
+    pub use crate::http::messages::SourceTermsJson;
     pub use crate::last_stop::last_stop;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation};
     pub use crate::{

@@ -132,10 +132,10 @@ fn a_source_sends_a_file_of_many_letters_and_is_answered_with_one() {
     assert_eq!(fs::read(saved.join("map.png")).unwrap(), [0xff, 0, 7]);
     // Each refusal names the limit, and nothing is sent.
     let long = council.dir().join("long");
-    fs::File::create(&long).unwrap().set_len((4 << 20) + 1).unwrap();
+    fs::File::create(&long).unwrap().set_len((100 << 20) + 1).unwrap();
     let node_and_file = |file| ["dm", "write", "--node", &node, "--to", &to, "--file", file];
     let refused = jurat(node_and_file(path(&long)));
-    assert!(refused.code == Some(1) && refused.stderr.contains("more than 4194304 bytes"), "{refused:?}");
-    let refused = jurat(["dm", "answer", dir(&council, 0), short, "--file", path(&photo)]);
-    assert!(refused.code == Some(1) && refused.stderr.contains("more than 56320 bytes"), "{refused:?}");
+    assert!(refused.code == Some(1) && refused.stderr.contains("more than 104857600 bytes"), "{refused:?}");
+    let refused = jurat(["dm", "answer", dir(&council, 0), short, "--file", path(&long)]);
+    assert!(refused.code == Some(1) && refused.stderr.contains("more than 104857600 bytes"), "{refused:?}");
 }

@@ -57,12 +57,12 @@ fn a_file_arrives_with_its_bytes_and_name_and_is_answered() {
         jurat(["dm", "erase", dir(&council, 1), "--read"]).success();
     }
     // A file that is too long is refused before anything is sent.
-    fs::File::create(&file).unwrap().set_len(50 << 20).unwrap();
+    fs::File::create(&file).unwrap().set_len(101 << 20).unwrap();
     let sent = || jurat(["dm", "sent", dir(&council, 0), "--json"]).success().json_lines().len();
     let before = sent();
     let to = &council.members()[1].name;
     let refused = jurat(["dm", "send", dir(&council, 0), "--to", to, "--file", path(&file)]);
-    assert!(refused.code == Some(1) && refused.stderr.contains("more than 4194304 bytes"), "{refused:?}");
+    assert!(refused.code == Some(1) && refused.stderr.contains("more than 104857600 bytes"), "{refused:?}");
     assert_eq!(sent(), before);
 }
 
@@ -206,6 +206,11 @@ fn whatever_is_said_arrives_as_it_was_and_the_same_twice_is_two_messages() {
     assert_eq!(fs::read(saved.join(name)).unwrap(), noise);
     assert_eq!(fs::read_dir(saved).unwrap().count(), 1, "texts are shown");
     // A message that is one byte too long is refused with the limit.
+    council.kill(0);
+    council.run_with(0, |command| {
+        command.args(["--mail-file-mib", "4"]);
+    });
+    council.until_answers(0);
     let long = given(&council, &["dm", "send", dir(&council, 0), "--to", to], &vec![b'x'; (4 << 20) + 1]);
     assert!(long.code == Some(1) && long.stderr.contains("more than 4194304 bytes"), "{long:?}");
 }

@@ -15,6 +15,7 @@ mod passing;
 mod prices;
 mod reading;
 mod saying_again;
+mod transfer;
 
 use std::fs;
 

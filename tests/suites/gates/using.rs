@@ -154,7 +154,7 @@ fn what_can_not_be_done_is_said_with_its_reason() {
     }
     refused(0, &["create", ""], "1 to 64 bytes");
     assert_eq!(gate(&council, 0, &["invite", NAME]).code, Some(2), "whom?");
-    refused(0, &["post", NAME, "--text", &"x".repeat(55 * 1024 + 1)], "at most 56320 bytes");
+
     // Without a quorum nothing is ordered; the change waits, and counts later.
     invite(&council, 0, &["node-2"]);
     council.kill(2);
@@ -210,9 +210,9 @@ fn posts_carry_files_answer_each_other_and_are_handed_to_a_command() {
     assert_eq!(fs::read_to_string(log).unwrap(), format!("whose map? of node-2 in {NAME} to {id}\n"));
     assert!(notes(&council, 0).is_empty());
     // A post that is too long is refused with the limit.
-    fs::write(&file, [&content[..], b"x"].concat()).unwrap();
+    File::create(&file).unwrap().set_len((100 << 20) + 1).unwrap();
     let long = gate(&council, 0, &["post", NAME, "--file", path(&file)]);
-    assert!(long.code == Some(1) && long.stderr.contains("more than 56320 bytes"), "{long:?}");
+    assert!(long.code == Some(1) && long.stderr.contains("more than 104857600 bytes"), "{long:?}");
     let wrong = gate(&council, 0, &["post", NAME, "--reply-to", "abcd", "--text", "x"]);
     assert!(wrong.code == Some(1) && wrong.stderr.contains("no post here"), "{wrong:?}");
 }

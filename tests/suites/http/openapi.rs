@@ -171,6 +171,12 @@ fn what_is_described_is_what_is_answered() {
         get("/api/v1/topics/{topic}", "/api/v1/topics/x"),
         get("/api/v1/topics/{topic}/price", &format!("/api/v1/topics/{LEAF}/price")),
         get(MESSAGES, MESSAGES),
+        get(
+            "/api/v1/uploads/{address}/{file}",
+            &format!("/api/v1/uploads/{}/{LEAF}00000001", Digest::from_bytes(writer.to)),
+        ),
+        get("/api/v1/files/{file}", &format!("/api/v1/files/{LEAF}00000001")),
+        get("/api/v1/files/{file}", "/api/v1/files/x"),
         get("/api/v1/answers", "/api/v1/answers"),
         message(&hello),
         message(&hello),

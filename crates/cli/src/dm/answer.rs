@@ -3,22 +3,15 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use data_encoding::BASE64;
-use jurat_member::MAX_SHARED_BYTES;
 use jurat_server::{OwnerAnswer, OwnerRequest};
 
-use super::content::ContentArguments;
-use crate::{
-    Failure,
-    output::Output,
-    owner::{ask, other_answer},
-};
+use crate::{Failure, draft::ContentArguments, output::Output, owner::other_answer};
 
 /// Answer somebody who wrote to your node from outside
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat dm answer council/node-1 3f0c5e21 --text 'call after six'\n\
     All members keep the answer for a week, sealed. Its reader fetches it from any of them, with `jurat dm fetch`;\n\
-    nobody learns whether that happened. Each reader fetches all answers, so one has at most 55 KiB.\n\
+    nobody learns whether that happened, except the member from which a file of more than 55 KiB is fetched.\n\
     Without --text and --file the answer is read from standard input.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
@@ -31,13 +24,14 @@ pub(crate) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let content = arguments.content.read(MAX_SHARED_BYTES)?;
     let request = OwnerRequest::Answer {
         to: arguments.message.clone(),
-        content: BASE64.encode(&content),
+        content: String::new(),
         file: arguments.content.file_name(),
     };
-    let OwnerAnswer::Sent(sent) = ask(&arguments.dir, &request)? else { return Err(other_answer()) };
+    let OwnerAnswer::Sent(sent) = arguments.content.send(&arguments.dir, request, output)? else {
+        return Err(other_answer());
+    };
     output.result(&sent, || format!("answered {}, the answer waits for a week", sent.to));
     Ok(())
 }

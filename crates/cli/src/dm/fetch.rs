@@ -3,21 +3,22 @@
 use std::{path::PathBuf, time::Duration};
 
 use clap::Args;
-use data_encoding::{BASE64, HEXLOWER};
+use data_encoding::HEXLOWER;
 use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::{SigningKey, VerifyingKey};
+use jurat_exchange::internal::{Attachment, answer_number, expired_answers};
 use jurat_member::{AnswerLetter, Incoming, open_answers};
 use serde::Serialize;
 
-use super::words::WordsArguments;
+use super::{download::download, line::Line, words::WordsArguments};
 use crate::{
     Failure,
     client::Client,
     operation::{public_key, signing_key},
     output::Output,
     passphrase::PassphraseArguments,
-    saved_files::save,
-    text::shown_content,
+    received::Received,
+    saved_files::make_dir,
 };
 
 /// Time limit for fetching. The answers of a whole week may come through three relays.
@@ -28,7 +29,8 @@ const TIMEOUT: Duration = Duration::from_mins(5);
 #[command(
     after_help = "Example: jurat dm fetch --node http://127.0.0.1:8101 --from ADDRESS --proxy 127.0.0.1:9050\n\
     Any member of the network has the answers, for a week, also when the node that wrote them is down. The command\n\
-    asks for all answers to anybody and opens yours here, so no node learns which are yours. They stay there."
+    asks for all answers to anybody and opens yours here, so no node learns which are yours. They stay there.\n\
+    Only with --save is a file of more than 55 KiB fetched, which that node can see."
 )]
 pub(crate) struct Arguments {
     /// A member's node, such as http://127.0.0.1:8100; repeat it to ask several, in case one withholds something
@@ -57,7 +59,8 @@ struct Shown {
     time: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     file: Option<String>,
-    content: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    content: Option<String>,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
@@ -65,50 +68,120 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         Some(path) => signing_key(path, &arguments.passphrase)?,
         None => arguments.words.read(true)?.key_for(&arguments.from),
     };
-    let (mut answers, mut failure, mut reached) = (Vec::new(), None, false);
+    let mut found = Found::default();
+    let mut result = Ok(());
     for node in &arguments.node {
-        match fetch(node, &key) {
-            Ok(fetched) => {
-                reached = true;
-                answers.extend(fetched);
-            }
-            Err(error) => {
-                output.complain(error.message());
-                failure = Some(error);
-            }
-        }
+        result = found.fetch(node, &key, output).inspect_err(|failure| output.complain(failure.message()));
     }
-    if let Some(failure) = failure.filter(|_| !reached) {
-        return Err(failure);
+    let Found { mut lines, mut answers, mut notices } = found;
+    if lines.is_empty() {
+        return result;
     }
+
     // Anyone who knows the key could seal something to it, but only the node that the reader wrote to can
     // answer.
-    answers.retain(|answer| answer.author == arguments.from);
-    answers.sort_by_key(|answer| (answer.time, answer.id));
-    answers.dedup_by_key(|answer| answer.id);
+    for letters in [&mut answers, &mut notices] {
+        letters.retain(|answer| answer.author == arguments.from);
+        letters.sort_by_key(|answer| (answer_number(answer), answer.time, answer.id));
+        letters.dedup_by_key(|answer| answer.id);
+    }
+
+    let mut last = 0;
+    let mut result = Ok(());
     for answer in &answers {
-        let Incoming { content, file, .. } = Incoming::of(&answer.text);
-        let id = HEXLOWER.encode(&answer.id.0);
-        let saved = save(arguments.save.as_deref(), &id, file.as_deref(), content)?;
-        let shown = Shown {
-            id,
-            from: HEXLOWER.encode(answer.author.as_bytes()),
-            time: rfc3339_seconds(answer.time.into()),
-            file,
-            content: BASE64.encode(content),
-        };
-        let text = || shown_content(content, shown.file.as_deref(), saved.as_deref(), "--save DIR");
-        output.result(&shown, || format!("{}  {}", shown.time, text()));
+        let number = answer_number(answer).unwrap_or(last);
+        if let missing @ 1.. = number.saturating_sub(last).saturating_sub(1) {
+            remark(
+                &format!("gap: {missing} of the answers expired after a week, or the node withholds them"),
+                output,
+            );
+        }
+        last = number;
+        // A file that can't be had keeps no later answer back.
+        result = result.and(show(arguments, answer, &mut lines, output));
     }
-    if answers.is_empty() {
-        output.say("there is no answer");
+
+    match notices.last().filter(|notice| answer_number(notice) > Some(last)) {
+        Some(notice) => remark(
+            &format!(
+                "the answer of {} has expired, and so have any before it",
+                rfc3339_seconds(notice.time.into())
+            ),
+            output,
+        ),
+        None if answers.is_empty() => output.say("there is no answer"),
+        None => {}
     }
+    result
+}
+
+/// What the nodes have for the reader.
+#[derive(Default)]
+struct Found {
+    /// The nodes that have answered.
+    lines: Vec<Line>,
+    answers: Vec<AnswerLetter>,
+    /// Notices of answers that have expired.
+    notices: Vec<AnswerLetter>,
+}
+
+impl Found {
+    fn fetch(&mut self, node: &str, key: &SigningKey, output: Output) -> Result<(), Failure> {
+        let mut line = Line::new(Client::new(node, TIMEOUT)?, output)?;
+        let sealed = line.get("/api/v1/answers")?.success()?;
+        let cut_short = || Failure::Unreachable(format!("the answers from {node} are cut short"));
+        self.answers.extend(open_answers(&sealed, key).ok_or_else(cut_short)?);
+        self.notices.extend(expired_answers(&sealed, key).ok_or_else(cut_short)?);
+        self.lines.push(line);
+        Ok(())
+    }
+}
+
+fn show(
+    arguments: &Arguments,
+    answer: &AnswerLetter,
+    lines: &mut [Line],
+    output: Output,
+) -> Result<(), Failure> {
+    let dir = arguments.save.as_deref();
+    let mut part = None;
+    let (file, content) = match (Attachment::of(&answer.text), dir) {
+        (Some(attachment), Some(dir)) => {
+            make_dir(dir)?;
+            let part = part.insert(dir.join(format!(".{}.part", attachment.id)));
+            download(lines, &attachment.id, part, output).map_err(|failure| {
+                Failure::Unreachable(format!(
+                    "the file of an answer is not whole; repeat this to go on: {}",
+                    failure.message()
+                ))
+            })?;
+            (attachment.name.clone(), Received::sealed(part.clone(), attachment)?.checked()?)
+        }
+        // Without a directory the file is only listed.
+        (Some(attachment), None) => (attachment.name.clone(), Received::Long(PathBuf::new(), attachment)),
+        (None, _) => {
+            let Incoming { content, file, .. } = Incoming::of(&answer.text);
+            (file, Received::Bytes(content.to_vec().into()))
+        }
+    };
+
+    let id = HEXLOWER.encode(&answer.id.0);
+    let saved = content.save(dir, &id, file.as_deref())?;
+    part.map_or(Ok(()), std::fs::remove_file).map_err(Failure::unreachable)?;
+
+    let from = HEXLOWER.encode(answer.author.as_bytes());
+    let shown =
+        Shown { id, from, time: rfc3339_seconds(answer.time.into()), file, content: content.base64() };
+    let text = || content.shown(shown.file.as_deref(), saved.as_deref(), "--save DIR");
+    output.result(&shown, || format!("{}  {}", shown.time, text()));
     Ok(())
 }
 
-fn fetch(node: &str, key: &SigningKey) -> Result<Vec<AnswerLetter>, Failure> {
-    let client = Client::new(node, TIMEOUT)?;
-    let answers = crate::runtime()?.block_on(client.get("/api/v1/answers"))?.success()?;
-    open_answers(&answers, key)
-        .ok_or_else(|| Failure::Unreachable(format!("the answers from {node} are cut short")))
+/// Prints a remark among the answers. Programs take each line of JSON for an answer, so theirs goes to standard error.
+fn remark(text: &str, output: Output) {
+    if output.is_json() {
+        output.complain(text);
+    } else {
+        output.say(&format!("({text})"));
+    }
 }

@@ -6,17 +6,18 @@ use std::{
 };
 
 use clap::Args;
-use data_encoding::BASE64;
-use jurat_server::{LetterJson, OwnerAnswer, OwnerRequest};
-use zeroize::Zeroizing;
+use jurat_server::{
+    LetterJson, OwnerAnswer, OwnerRequest,
+    internal::{HeldFile, ReaderAnswer, ReaderRequest},
+};
 
 use crate::{
     Failure,
-    handler::{Head, handle},
+    handler::{Head, handle, outcome},
     output::Output,
-    owner::{ask, other_answer, reading_erases, watch},
-    saved_files::save,
-    text::{is_file, short_id, shown_content},
+    owner::{ask, ask_reader, other_answer, watch},
+    received::Received,
+    text::short_id,
 };
 
 /// Show the messages you have not read yet
@@ -27,7 +28,8 @@ use crate::{
     --all shows read messages again; your node keeps them for a week (mail.keep_read_days). To erase some,\n\
     use `jurat dm erase`; to answer one, use `jurat dm send --reply-to`.\n\
     --exec gives a message to a command on its standard input, and who sent what in JURAT_ID, JURAT_FROM,\n\
-    JURAT_TIME, JURAT_FILE and JURAT_REPLY_TO. If the command fails, the message stays unread.")]
+    JURAT_TIME, JURAT_FILE and JURAT_REPLY_TO. If the command fails, the message stays unread and the next one\n\
+    follows. A file stays unread until it was saved.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     dir: PathBuf,
@@ -49,74 +51,97 @@ pub(crate) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let mut known = show_new(arguments, |letter| arguments.all || letter.read.is_none(), output)?;
-    if !arguments.follow {
-        return Ok(());
+    let mut reader = Reader { arguments, output, known: BTreeSet::new(), failures: 0 };
+    reader.show_new(arguments.all)?;
+    for (letter, file) in letters(&arguments.dir, &ReaderRequest::Arriving)? {
+        output.complain(&describe(&letter, &Received::at_node(&arguments.dir, None, file.as_ref())?, None));
     }
-    watch(&arguments.dir, || {
-        output.written()?;
+
+    if arguments.follow {
         // A message that arrives now is new, even if another reader is faster.
-        known = show_new(arguments, |letter| !known.contains(&letter.id), output)?;
-        Ok(())
-    })
+        watch(&arguments.dir, output, || reader.show_new(true))?;
+    }
+    outcome(reader.failures)
 }
 
-/// Shows the new messages. Returns the ids of all messages.
-fn show_new(
-    arguments: &Arguments,
-    is_new: impl Fn(&LetterJson) -> bool,
+struct Reader<'a> {
+    arguments: &'a Arguments,
     output: Output,
-) -> Result<BTreeSet<String>, Failure> {
-    let OwnerAnswer::Letters(letters) = ask(&arguments.dir, &OwnerRequest::Letters)? else {
-        return Err(other_answer());
-    };
-    for letter in letters.iter().filter(|letter| is_new(letter)) {
-        show(arguments, letter, output)?;
-    }
-    Ok(letters.into_iter().map(|letter| letter.id).collect())
+    /// The messages that this run has shown or passed over.
+    known: BTreeSet<String>,
+    /// Number of messages on which the command failed.
+    failures: usize,
 }
 
-fn show(arguments: &Arguments, letter: &LetterJson, output: Output) -> Result<(), Failure> {
-    let letter = match ask(&arguments.dir, &OwnerRequest::Letter { id: letter.id.clone() }) {
-        Ok(OwnerAnswer::Letter(letter)) => letter,
-        // Another reader has erased it.
-        Err(Failure::False(reason)) => {
-            output.complain(&reason);
-            return Ok(());
-        }
-        Ok(_) => return Err(other_answer()),
-        Err(failure) => return Err(failure),
-    };
-    // Another reader has read it since it was listed.
-    if letter.read.is_some() && !arguments.all && !arguments.follow {
-        return Ok(());
-    }
-    let content = letter.content.as_ref().and_then(|content| BASE64.decode(content.as_bytes()).ok());
-    let Some(content) = content.map(Zeroizing::new) else {
-        let id = short_id(&letter.id);
-        output.complain(&format!("message {id} is damaged: {} did not send what it announced", letter.from));
-        // As long as it is unread, it takes the room of a message that can be read.
-        return mark_read(arguments, &letter, output);
-    };
-    let saved = save(arguments.save.as_deref(), &letter.id, letter.file.as_deref(), &content)?;
-    if let Some(command) = &arguments.exec {
-        let head = Head {
-            id: &letter.id,
-            from: &letter.from,
-            time: &letter.time,
-            file: letter.file.as_deref(),
-            reply_to: letter.reply_to.as_deref(),
-            ..Head::default()
+impl Reader<'_> {
+    fn show_new(&mut self, with_read: bool) -> Result<(), Failure> {
+        let OwnerAnswer::Letters(letters) = ask(&self.arguments.dir, &OwnerRequest::Letters)? else {
+            return Err(other_answer());
         };
-        handle(command, &head, &content)?;
-    } else {
-        output.result(&letter, || describe(&letter, &content, saved.as_deref()));
-        let is_left_out = !output.is_json() && saved.is_none() && is_file(&content, letter.file.as_deref());
-        if is_left_out && reading_erases(&arguments.dir)? {
-            return Ok(());
+        for letter in letters.iter().filter(|letter| with_read || letter.read.is_none()) {
+            if !self.known.contains(&letter.id) {
+                let is_done = self.show(&letter.id)?;
+                // The node may stop before it has the mark, and the message must not be shown again then.
+                self.known.insert(letter.id.clone());
+                if is_done {
+                    mark_read(self.arguments, letter, self.output)?;
+                }
+            }
         }
+        self.known = letters.into_iter().map(|letter| letter.id).collect();
+        Ok(())
     }
-    mark_read(arguments, &letter, output)
+
+    /// Shows a message. Returns true if the reader has got all that there is of it.
+    fn show(&mut self, id: &str) -> Result<bool, Failure> {
+        let Self { arguments, output, .. } = *self;
+        let (mut letter, file) = match letters(&arguments.dir, &ReaderRequest::Letter(id.into())) {
+            // Another reader has erased it.
+            Err(Failure::False(reason)) => {
+                output.complain(&reason);
+                return Ok(false);
+            }
+            letters => letters?.pop().ok_or_else(other_answer)?,
+        };
+        // Another reader has read it since it was listed.
+        if letter.read.is_some() && !arguments.all && !arguments.follow {
+            return Ok(false);
+        }
+
+        let mut content = Received::at_node(&arguments.dir, letter.content.as_deref(), file.as_ref())?;
+        if arguments.save.is_some() || arguments.exec.is_some() {
+            content = content.checked()?;
+        }
+        letter.content = content.base64();
+        let name = letter.file.as_deref();
+        let saved = content.save(arguments.save.as_deref(), id, name)?;
+
+        if !content.is_here() {
+            output.complain(&describe(&letter, &content, None));
+        } else if let Some(command) = &arguments.exec {
+            let head = Head {
+                id,
+                from: &letter.from,
+                time: &letter.time,
+                file: name,
+                reply_to: letter.reply_to.as_deref(),
+                ..Head::default()
+            };
+            let is_handled = handle(command, &head, &content, output)?;
+            self.failures += usize::from(!is_handled);
+            return Ok(is_handled);
+        } else {
+            output.result(&letter, || describe(&letter, &content, saved.as_deref()));
+        }
+        Ok(saved.is_some() || !content.is_left_out(name, output))
+    }
+}
+
+fn letters(dir: &Path, request: &ReaderRequest) -> Result<Vec<(LetterJson, Option<HeldFile>)>, Failure> {
+    match ask_reader(dir, request)? {
+        ReaderAnswer::Letters(letters) => Ok(letters),
+        _ => Err(other_answer()),
+    }
 }
 
 fn mark_read(arguments: &Arguments, letter: &LetterJson, output: Output) -> Result<(), Failure> {
@@ -129,7 +154,7 @@ fn mark_read(arguments: &Arguments, letter: &LetterJson, output: Output) -> Resu
 }
 
 /// Formats a message for people.
-fn describe(letter: &LetterJson, content: &[u8], saved: Option<&Path>) -> String {
+fn describe(letter: &LetterJson, content: &Received, saved: Option<&Path>) -> String {
     let mut line = format!("{}  {}", short_id(&letter.id), letter.time);
     if let Some(arrived) = letter.arrived_late() {
         line += &format!("  (arrived {arrived})");
@@ -143,6 +168,7 @@ fn describe(letter: &LetterJson, content: &[u8], saved: Option<&Path>) -> String
         let ordered = letter.ordered_late().map(|time| format!(", ordered {time}"));
         line += &format!("  (entry {}{})", entry.index, ordered.unwrap_or_default());
     }
-    let content = shown_content(content, letter.file.as_deref(), saved, "--all --save DIR");
+    let options = if letter.read.is_some() { "--all --save DIR" } else { "--save DIR" };
+    let content = content.shown(letter.file.as_deref(), saved, options);
     format!("{line}  {content}")
 }

@@ -3,34 +3,24 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use data_encoding::BASE64;
-use jurat_member::MAX_MESSAGE_BYTES;
 use jurat_server::{OwnerAnswer, OwnerRequest};
 
-use crate::{
-    Failure, files,
-    output::Output,
-    owner::{ask, other_answer},
-};
+use crate::{Failure, draft::ContentArguments, output::Output, owner::other_answer};
 
 /// Send a sealed message or file to another member
 #[derive(Debug, Args)]
 #[command(after_help = "Examples: jurat dm send council/node-1 --to node-2 --text 'call me'\n\
     jurat dm send council/node-1 --to node-2 --file map.png\n\
     If the other node is down, the members keep the message for a week; `jurat dm sent` shows what became of it.\n\
-    Without --text and --file the message is read from standard input. It has at most 4 MiB.")]
+    Without --text and --file the message is read from standard input. It has at most 100 MiB by default.")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     dir: PathBuf,
     /// The name of the member
     #[arg(long, value_name = "NAME", required_unless_present = "reply_to")]
     to: Option<String>,
-    /// The message's text
-    #[arg(long, value_name = "TEXT", conflicts_with = "file")]
-    text: Option<String>,
-    /// A file, which keeps its name
-    #[arg(long, value_name = "FILE")]
-    file: Option<PathBuf>,
+    #[command(flatten)]
+    content: ContentArguments,
     /// The message that this one answers: its id, or the first digits of it
     #[arg(long, value_name = "ID")]
     reply_to: Option<String>,
@@ -41,19 +31,16 @@ pub(crate) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let content = match (&arguments.text, &arguments.file) {
-        (Some(text), _) => text.clone().into_bytes(),
-        (_, Some(path)) => files::read_content(path, MAX_MESSAGE_BYTES, "message")?,
-        _ => files::read_standard_input(MAX_MESSAGE_BYTES, "message")?,
-    };
     let request = OwnerRequest::SendMessage {
         to: arguments.to.clone().unwrap_or_default(),
-        content: BASE64.encode(&content),
+        content: String::new(),
         ordered: arguments.ordered,
-        file: arguments.file.as_deref().and_then(files::name_of),
+        file: arguments.content.file_name(),
         reply_to: arguments.reply_to.clone(),
     };
-    let OwnerAnswer::Sent(sent) = ask(&arguments.dir, &request)? else { return Err(other_answer()) };
+    let OwnerAnswer::Sent(sent) = arguments.content.send(&arguments.dir, request, output)? else {
+        return Err(other_answer());
+    };
     output.result(&sent, || format!("sent to {}, {}", sent.to, sent.id));
     Ok(())
 }

@@ -34,6 +34,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 fn shown(SentJson { id, to, time, state, state_time, .. }: &SentJson) -> String {
     let state = match state.as_str() {
         "waiting" => format!("waiting, until {state_time}"),
+        "undeliverable" => "undeliverable: the recipient has left".into(),
         state => format!("{state} {state_time}"),
     };
     format!("{}  {time}  {to}  {state}", id.get(..8).unwrap_or_default())

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 
 use super::gates;
-use crate::{Failure, output::Output};
+use crate::{Failure, output::Output, owner::outlook};
 
 /// Show who is in a gate
 #[derive(Debug, Args)]
@@ -29,6 +29,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             return Err(Failure::False(format!("{what}{reason}")));
         }
         output.result(&gate, || gate.members.join("\n"));
+        for member in outlook(&arguments.dir, Some(&gate.id))?.departed {
+            output.complain(&format!("{member} has left the network; its removal waits for the council"));
+        }
     }
     Ok(())
 }

@@ -1,23 +1,26 @@
 //! `jurat gate read`
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     path::{Path, PathBuf},
 };
 
 use clap::Args;
-use data_encoding::BASE64;
-use jurat_server::{GateAnswer, GateJson, GateRequest, NoteJson, PlacedNoteJson};
-use zeroize::Zeroizing;
+use jurat_exchange::internal::FileState;
+use jurat_server::{
+    GateJson, GateRequest, NoteJson, PlacedNoteJson,
+    internal::{HeldNote, ReaderAnswer, ReaderRequest, Selection},
+};
+use serde::Serialize;
 
-use super::{ask_gates, gates, id_of, other_answer};
+use super::{aside, ask_gates, gates, id_of, other_answer, set_aside};
 use crate::{
     Failure,
-    handler::{Head, handle},
+    handler::{Head, handle, outcome},
     output::Output,
-    owner::{reading_erases, watch},
-    saved_files::save,
-    text::{SHORT_ID, is_file, short_id, shown_content, shown_text},
+    owner::{ask_reader, watch},
+    received::Received,
+    text::{SHORT_ID, short_id, shown_text},
 };
 
 /// Show the posts and changes in your node's gates that you have not read yet
@@ -26,9 +29,10 @@ use crate::{
     jurat gate read council/node-2 --follow --exec ./on-post\n\
     What was written out counts as read. --all shows it again; your node keeps it for a week\n\
     (mail.keep_read_days). To erase it, use `jurat gate erase`; to answer a post, `jurat gate post --reply-to`.\n\
-    Your node's own posts are not shown.\n\
+    A file stays unread until it was saved.\n\
     --exec gives a post to a command on its standard input, and who said what where in JURAT_ID, JURAT_FROM,\n\
     JURAT_TIME, JURAT_GATE, JURAT_FILE and JURAT_REPLY_TO. If the command fails, the post stays unread.")]
+#[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct Arguments {
     /// The directory of your node, which must be running
     dir: PathBuf,
@@ -37,6 +41,9 @@ pub(crate) struct Arguments {
     /// Show posts and changes that you have read before, too
     #[arg(long)]
     all: bool,
+    /// Show the whole conversation: as --all, with your own posts in their places
+    #[arg(long, conflicts_with = "exec")]
+    own: bool,
     /// Don't mark anything as read
     #[arg(long)]
     keep: bool,
@@ -52,116 +59,214 @@ pub(crate) struct Arguments {
 }
 
 /// The reader's place in one gate.
+#[derive(Default)]
 struct Progress {
     /// The last number that was shown.
     after: u64,
-    /// True if posts are marked as read. A mark covers all earlier posts, so none may follow one that stays unread.
-    marks: bool,
+    /// The last number that this run has marked as read.
+    marked: u64,
+    /// The posts whose files were still arriving when they were shown.
+    arriving: BTreeSet<u64>,
+    /// The ids of the own posts that were shown.
+    own: BTreeSet<Option<String>>,
+}
+
+/// A post or a change, as `--json` prints it.
+#[derive(Serialize)]
+struct Shown<'a> {
+    #[serde(flatten)]
+    placed: PlacedNoteJson<'a>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    missing_before: Option<u32>,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     // Another gate may get the same name later.
     let named = arguments.gate.as_deref().map(|gate| id_of(&arguments.dir, gate)).transpose()?;
-    let mut shown = BTreeMap::new();
-    show_new(arguments, named.as_deref(), &mut shown, output)?;
-    if !arguments.follow {
-        return Ok(());
+    let mut places = BTreeMap::new();
+    let failures = show_new(arguments, named.as_deref(), &mut places, output)?;
+    if arguments.follow {
+        watch(&arguments.dir, output, || {
+            show_new(arguments, named.as_deref(), &mut places, output).map(drop)
+        })?;
     }
-    watch(&arguments.dir, || {
-        output.written()?;
-        show_new(arguments, named.as_deref(), &mut shown, output)
-    })
+    outcome(failures)
 }
 
-/// Shows the posts and changes that were not shown yet.
+/// Shows the posts and changes that were not shown yet. Returns the number of those on which the command failed.
 fn show_new(
     arguments: &Arguments,
     named: Option<&str>,
-    shown: &mut BTreeMap<String, Progress>,
+    places: &mut BTreeMap<String, Progress>,
     output: Output,
-) -> Result<(), Failure> {
+) -> Result<usize, Failure> {
     let gates = gates(&arguments.dir, named)?;
     // The numbers of a gate begin anew if the node forgets it, restarts and is invited again. The marks are then gone, too.
-    shown.retain(|id, progress| {
-        gates.iter().any(|gate| gate.id == *id && !(progress.marks && gate.read < progress.after))
-    });
-    for gate in gates {
-        let first = if arguments.all { 0 } else { gate.read };
-        let Progress { after, marks } =
-            shown.entry(gate.id.clone()).or_insert(Progress { after: first, marks: !arguments.keep });
-        loop {
-            let request = GateRequest::Read { gate: gate.id.clone(), after: *after };
-            let GateAnswer::Notes(notes) = ask_gates(&arguments.dir, request)? else {
-                return Err(other_answer());
-            };
-            if notes.is_empty() {
-                break;
-            }
-            for note in &notes {
-                let is_read = show(arguments, &gate, note, output)?;
-                if *marks && !is_read && arguments.follow {
-                    // Later posts would stay unread as well, until the gate is full and takes no more.
-                    return Err(Failure::Usage(
-                        "can't follow beyond a file that is not saved: add --save DIR".into(),
-                    ));
-                }
-                *marks &= is_read;
-                *after = note.number;
-                if *marks {
-                    // A post that was not written out stays unread. Each is marked on its own, since a reader
-                    // may end after the first.
-                    output.stored()?;
-                    let read = GateRequest::HasRead { gate: gate.id.clone(), through: note.number };
-                    ask_gates(&arguments.dir, read)?;
-                }
-            }
-        }
+    places.retain(|id, progress| gates.iter().any(|gate| gate.id == *id && gate.read >= progress.marked));
+
+    let mut failures = 0;
+    for gate in &gates {
+        let aside = aside(&arguments.dir, &gate.id)?;
+        let is_first = !places.contains_key(&gate.id);
+        let after = if arguments.all || arguments.own { 0 } else { gate.read };
+        let progress =
+            places.entry(gate.id.clone()).or_insert_with(|| Progress { after, ..Progress::default() });
+        let mut reader = Reader { arguments, gate, aside, progress, output, failures: 0 };
+        reader.show_earlier(is_first)?;
+        reader.show_later()?;
+        failures += reader.failures;
     }
-    Ok(())
+    Ok(failures)
 }
 
-/// Shows a post or a change. Returns false if it must stay unread: the node would erase a file that was not saved.
-fn show(arguments: &Arguments, gate: &GateJson, note: &NoteJson, output: Output) -> Result<bool, Failure> {
-    let content = note.content.as_ref().map(|content| BASE64.decode(content.as_bytes()).unwrap_or_default());
-    let content = content.map(Zeroizing::new);
-    let (file, time) = (note.file.as_deref(), note.written.as_ref().unwrap_or(&note.time));
-    let saved = match &content {
-        Some(content) => {
-            let id = note.id.as_ref().unwrap_or(&gate.id);
-            save(arguments.save.as_deref(), id, file, content)?
+/// One look at a gate.
+struct Reader<'a> {
+    arguments: &'a Arguments,
+    gate: &'a GateJson,
+    /// The posts that were listed and stay unread.
+    aside: Vec<u64>,
+    progress: &'a mut Progress,
+    output: Output,
+    failures: usize,
+}
+
+impl Reader<'_> {
+    /// Shows the posts that stayed unread: all at the first look, and later those whose files have arrived.
+    fn show_earlier(&mut self, is_first: bool) -> Result<(), Failure> {
+        let mut numbers = self.progress.arriving.clone();
+        numbers.extend(self.aside.iter().filter(|number| is_first && **number <= self.progress.after));
+        for number in numbers {
+            match self.notes(Selection::One(number))?.pop() {
+                Some(held) if is_first || !is_arriving(&held) => self.read(&held)?,
+                Some(_) => {}
+                None => {
+                    self.progress.arriving.remove(&number);
+                }
+            }
         }
-        None => None,
-    };
-    if let (Some(command), Some(content)) = (&arguments.exec, &content) {
-        let head = Head {
-            id: note.id.as_deref().unwrap_or_default(),
-            from: &note.from,
-            time,
-            gate: &gate.name,
-            file,
-            reply_to: note.reply_to.as_deref(),
-        };
-        return handle(command, &head, content).map(|()| true);
+        Ok(())
     }
-    let placed = PlacedNoteJson { gate: &gate.id, name: &gate.name, note };
-    output.result(&placed, || {
-        let said = match &content {
-            Some(content) => said(note, content, saved.as_deref()),
-            None => format!("({})", done(note)),
-        };
+
+    fn show_later(&mut self) -> Result<(), Failure> {
+        let mut own = if self.arguments.own { self.notes(Selection::Own)? } else { Vec::new() };
+        loop {
+            let notes = self.notes(Selection::After(self.progress.after))?;
+            if notes.is_empty() {
+                return self.show_own(&mut own, u64::MAX);
+            }
+            for held in &notes {
+                self.show_own(&mut own, held.note.number)?;
+                self.read(held)?;
+            }
+        }
+    }
+
+    /// Shows the own posts that were made before a note arrived.
+    fn show_own(&mut self, own: &mut Vec<HeldNote>, before: u64) -> Result<(), Failure> {
+        for held in own.extract_if(.., |held| held.note.number < before) {
+            if self.progress.own.insert(held.note.id.clone()) {
+                self.show(&held)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Shows a note and marks it. Each is marked on its own, since a reader may end after the first.
+    fn read(&mut self, held: &HeldNote) -> Result<(), Failure> {
+        let Arguments { dir, keep, .. } = self.arguments;
+        let number = held.note.number;
+        let is_done = self.show(held)?;
+        if !keep {
+            // A post that was not written out stays unread.
+            self.output.stored()?;
+            if is_done == self.aside.contains(&number) {
+                set_aside(dir, &self.gate.id, number, !is_done)?;
+            }
+        }
+
+        self.progress.after = number.max(self.progress.after);
+        self.progress.arriving.remove(&number);
+        self.progress.arriving.extend(is_arriving(held).then_some(number));
+        if !keep {
+            ask_gates(dir, GateRequest::HasRead { gate: self.gate.id.clone(), through: number })?;
+            self.progress.marked = number.max(self.progress.marked);
+        }
+        Ok(())
+    }
+
+    /// Shows a post or a change. Returns true if the reader has got all that there is of it.
+    fn show(&mut self, held: &HeldNote) -> Result<bool, Failure> {
+        let Self { arguments, gate, output, .. } = *self;
+        let HeldNote { note, file, missing } = held;
+        if note.kind != "post" {
+            self.print(note, 0, &format!("({})", done(note)));
+            return Ok(true);
+        }
+        if *missing > 0 {
+            output.say(&self.line(
+                note,
+                &format!("(gap: at least {missing} of the earlier posts by {} did not arrive)", note.from),
+            ));
+        }
+
+        let mut content = Received::at_node(&arguments.dir, note.content.as_deref(), file.as_ref())?;
+        if arguments.save.is_some() || arguments.exec.is_some() {
+            content = content.checked()?;
+        }
+        let name = note.file.as_deref();
+        let saved = content.save(arguments.save.as_deref(), note.id.as_ref().unwrap_or(&gate.id), name)?;
+
+        let said = said(note, &content, saved.as_deref());
+        if !content.is_here() {
+            output.complain(&self.line(note, &said));
+        } else if let Some(command) = &arguments.exec {
+            let head = Head {
+                id: note.id.as_deref().unwrap_or_default(),
+                from: &note.from,
+                time: note.written.as_ref().unwrap_or(&note.time),
+                gate: &gate.name,
+                file: name,
+                reply_to: note.reply_to.as_deref(),
+            };
+            let is_handled = handle(command, &head, &content, output)?;
+            self.failures += usize::from(!is_handled);
+            return Ok(is_handled);
+        } else {
+            self.print(&NoteJson { content: content.base64(), ..note.clone() }, *missing, &said);
+        }
+        Ok(saved.is_some() || !content.is_left_out(name, output))
+    }
+
+    fn print(&self, note: &NoteJson, missing: u32, said: &str) {
+        let placed = PlacedNoteJson { gate: &self.gate.id, name: &self.gate.name, note };
+        self.output.result(&Shown { placed, missing_before: (missing > 0).then_some(missing) }, || {
+            self.line(note, said)
+        });
+    }
+
+    fn line(&self, note: &NoteJson, said: &str) -> String {
         let id = note.id.as_deref().map_or("", short_id);
+        let time = note.written.as_ref().unwrap_or(&note.time);
         let late = note.arrived_late().map(|time| format!("  (arrived {time})")).unwrap_or_default();
-        format!("{id:SHORT_ID$}  {time}{late}  {}  {said}", shown_text(gate.name.as_bytes()))
-    });
-    let is_left_out =
-        !output.is_json() && saved.is_none() && content.is_some_and(|content| is_file(&content, file));
-    Ok(!(is_left_out && reading_erases(&arguments.dir)?))
+        format!("{id:SHORT_ID$}  {time}{late}  {}  {said}", shown_text(self.gate.name.as_bytes()))
+    }
+
+    fn notes(&self, selection: Selection) -> Result<Vec<HeldNote>, Failure> {
+        match ask_reader(&self.arguments.dir, &ReaderRequest::Notes(self.gate.id.clone(), selection))? {
+            ReaderAnswer::Notes(notes) => Ok(notes),
+            _ => Err(other_answer()),
+        }
+    }
+}
+
+fn is_arriving(held: &HeldNote) -> bool {
+    held.file.as_ref().is_some_and(|file| matches!(file.state, FileState::Arriving(_)))
 }
 
 /// A post for people.
-fn said(note: &NoteJson, content: &[u8], saved: Option<&Path>) -> String {
+fn said(note: &NoteJson, content: &Received, saved: Option<&Path>) -> String {
     let answers = note.reply_to.as_deref().map(|id| format!(" (answers {})", short_id(id)));
-    let content = shown_content(content, note.file.as_deref(), saved, "--all --save DIR");
+    let content = content.shown(note.file.as_deref(), saved, "--all --save DIR");
     format!("{}{}: {content}", note.from, answers.unwrap_or_default())
 }
 

@@ -406,7 +406,9 @@ impl Links {
                 return "a frame that can't be decoded";
             };
             // Anyone may read this counter. With messages, it would show when one arrived, and its size.
-            if !matches!(&frame, Frame::Bulletins(message) if message.route() == Route::Exchange) {
+            if !matches!(&frame, Frame::Bulletins(message) if message.route() == Route::Exchange)
+                && !matches!(&frame, Frame::Entries(entries) if !entries.iter().any(crate::checker::is_public))
+            {
                 self.counters.received_bytes.add_all(size);
             }
             let frame = match frame {

@@ -7,7 +7,7 @@ use jurat_pbft::{Now, ReplicaId};
 use super::{BulletinExchange, BulletinMessage, unix_seconds};
 use crate::{
     EntryBytes, MailRefusal, MailRow, NotReceived, NotSent, Outgoing, SentLetter, StorageKey,
-    mail::{Arrival, read_mark, understands_parts},
+    mail::{Arrival, read_mark, understands_files, understands_parts},
 };
 
 /// Time after which letters that ask to be ordered are submitted again if they are not in the log, in
@@ -76,7 +76,7 @@ impl BulletinExchange {
         Ok(self.spread_letters(sent, now))
     }
 
-    fn spread_letters(&mut self, sent: SentLetter, now: Now) -> SentLetter {
+    pub(super) fn spread_letters(&mut self, sent: SentLetter, now: Now) -> SentLetter {
         self.offers.add(&sent.events);
         self.offer_letters(now);
         self.effects.order.extend(sent.order);
@@ -128,10 +128,13 @@ impl BulletinExchange {
 
     /// Sends a member whose link has come up everything that it needs to know.
     pub(super) fn greet(&mut self, member: ReplicaId, key: &VerifyingKey, now: Now) {
+        // These come first, so that whoever has this node's keys also knows what it understands.
+        for understood in [understands_parts(), understands_files()] {
+            self.effects.send.push((member, BulletinMessage::Filed(understood)));
+        }
         self.send_prekeys(Some(member));
         let packages = self.gates.published(unix_seconds(now));
         self.effects.send.push((member, BulletinMessage::Packages(packages)));
-        self.effects.send.push((member, BulletinMessage::Filed(understands_parts())));
         if self.tells_when_read {
             let read = self.mail.read_letters_of(key).into_iter().rev().take(MAX_READ_AGAIN);
             let told = read.map(|id| (member, BulletinMessage::Filed(read_mark(&id))));

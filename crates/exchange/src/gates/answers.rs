@@ -15,10 +15,14 @@ use jurat_crypto::{
     Digest, Letter, LetterId, MAX_LETTER_BYTES, NetworkId, OpenError, SealContext, SealError, SealingKey,
     SealingPublicKey, SigningKey, VerifyingKey, open, seal,
 };
-use rand::{Rng as _, rngs::StdRng};
+use rand::rngs::StdRng;
 use zeroize::Zeroizing;
 
-use super::{GateExchange, ITEM_LIFE, spool};
+use super::{GateExchange, ITEM_LIFE, Purpose, answer_number, answered::EXPIRED, spool};
+use crate::mail::Cargo;
+
+/// The topic under which answers are sealed.
+const ANSWER: &[u8] = b"jurat/v1/answer";
 
 /// Maximum size of an answer in bytes, including the header that [`Outgoing::shared`](crate::Outgoing::shared)
 /// adds to a file.
@@ -74,8 +78,8 @@ impl std::fmt::Debug for AnswerLetter {
 }
 
 impl AnswerLetter {
-    fn open(sealed: &[u8], key: &SealingKey, network: NetworkId) -> Result<Self, OpenError> {
-        let opened = open(sealed, key, &context(network))?;
+    fn open(sealed: &[u8], key: &SealingKey, context: &SealContext) -> Result<Self, OpenError> {
+        let opened = open(sealed, key, context)?;
         let Letter { id, created, content, .. } = opened.letter;
         let (length, rest) = content.split_first_chunk().ok_or(OpenError)?;
         let length = usize::try_from(u32::from_be_bytes(*length)).map_err(|_| OpenError)?;
@@ -88,6 +92,10 @@ impl AnswerLetter {
 /// oldest first. Returns `None` if the bytes are cut short.
 #[must_use]
 pub fn open_answers(bytes: &[u8], reader: &SigningKey) -> Option<Vec<AnswerLetter>> {
+    open_all(bytes, reader, ANSWER)
+}
+
+pub(super) fn open_all(bytes: &[u8], reader: &SigningKey, topic: &[u8]) -> Option<Vec<AnswerLetter>> {
     let (network, mut rest) = bytes.split_first_chunk()?;
     let network = NetworkId(Digest::from_bytes(*network));
     let key = SealingKey::of_signer(reader);
@@ -95,10 +103,10 @@ pub fn open_answers(bytes: &[u8], reader: &SigningKey) -> Option<Vec<AnswerLette
     while let Some((length, more)) = rest.split_first_chunk() {
         let length = usize::try_from(u32::from_be_bytes(*length)).ok()?;
         let (sealed, more) = more.split_at_checked(length)?;
-        answers.extend(AnswerLetter::open(sealed, &key, network));
+        answers.extend(AnswerLetter::open(sealed, &key, &context(network, topic)));
         rest = more;
     }
-    answers.sort_by_key(|answer| (answer.time, answer.id));
+    answers.sort_by_key(|answer| (answer.time, answer_number(answer), answer.id));
     rest.is_empty().then_some(answers)
 }
 
@@ -115,13 +123,20 @@ impl GateExchange {
         if !self.is_member {
             return Err(NotAnswered::NoMember);
         }
-        self.spool.has_room(self.key.verifying_key().as_bytes()).map_err(|_| NotAnswered::Full)?;
-        let to = SealingPublicKey::of_signer(to).map_err(|_| SealError::Recipient)?;
-        let mut id = LetterId([0; 16]);
-        entropy.fill_bytes(&mut id.0);
-        let (created, expires) = (now.0, now.0.saturating_add(ITEM_LIFE));
-        let letter = Letter { id, created, expires, content: padded(text)? };
-        let sealed = seal(&letter, &self.key, &[to], &context(self.network), entropy)?;
+        if !self.has_room(Purpose::Answer(Cargo::of(text))) {
+            return Err(NotAnswered::Full);
+        }
+
+        let readers = [SealingPublicKey::of_signer(to).map_err(|_| SealError::Recipient)?];
+        let id = self.next_answer_id(to, entropy);
+        let letter =
+            |content| Letter { id, created: now.0, expires: now.0.saturating_add(ITEM_LIFE), content };
+        let sealed =
+            seal(&letter(padded(text)?), &self.key, &readers, &context(self.network, ANSWER), entropy)?;
+        let notice =
+            seal(&letter(padded(b"")?), &self.key, &readers, &context(self.network, EXPIRED), entropy)?;
+
+        self.count_answer(to, id, notice, now);
         Ok(self.keep_own(spool::INVITATION, &sealed, now))
     }
 
@@ -146,8 +161,8 @@ impl GateExchange {
     }
 }
 
-fn context(network: NetworkId) -> SealContext {
-    SealContext { network, topic: Digest::of(b"jurat/v1/answer"), epoch: 0 }
+fn context(network: NetworkId, topic: &[u8]) -> SealContext {
+    SealContext { network, topic: Digest::of(topic), epoch: 0 }
 }
 
 fn padded(text: &[u8]) -> Result<Zeroizing<Vec<u8>>, NotAnswered> {

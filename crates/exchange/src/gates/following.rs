@@ -9,8 +9,8 @@ use jurat_log::PrivateCommitment;
 use rand::rngs::StdRng;
 
 use super::{
-    GateChange, GateExchange, GateRow, ITEM_LIFE, ItemRefusal, MemberPackages, NotDone, PlainRow, StorageKey,
-    entry_of,
+    Answered, GateChange, GateExchange, GateRow, ITEM_LIFE, ItemRefusal, MemberPackages, NotDone, PlainRow,
+    StorageKey, entry_of,
     held::{HeldGate, Unsent, decode_note},
     inviting::Logged,
     spool::{self, Kind},
@@ -227,6 +227,7 @@ impl GateExchange {
         self.changes.extend(over.iter().map(|id| PlainRow::removed(GateRow::Item(*id))));
         self.gone.extend(over);
         self.expire_read(now);
+        self.spread_notices(now);
         self.refill(now, entropy);
         self.settle_invitations(mail, now, entropy);
         self.repeat_removals(now, entropy);
@@ -264,6 +265,7 @@ impl GateExchange {
         let over = self.gates.iter().map(|(id, held)| (*id, held.to_erase(now.0, life)));
         for (id, through) in over.collect::<Vec<_>>() {
             self.drop_notes(&id, through);
+            self.erase_own(&id, now.0.saturating_sub(life));
         }
     }
 
@@ -295,7 +297,10 @@ impl GateExchange {
                 GateRow::Gate(id) => {
                     HeldGate::decode(&value).is_some_and(|held| self.gates.insert(id, held).is_none())
                 }
-                GateRow::Note(_) => decode_note(&value).map(|note| notes.push(note)).is_some(),
+                GateRow::Note(name) => match Answered::decode(&value) {
+                    Some(answered) => self.answered.insert(name, answered).is_none(),
+                    None => decode_note(&value).map(|note| notes.push(note)).is_some(),
+                },
                 GateRow::Read(id) => {
                     marks.push((id, value));
                     true
@@ -335,6 +340,7 @@ impl GateExchange {
         for (id, held) in &mut self.gates {
             self.changes.extend(held.rows(id, true));
         }
+        self.changes.extend(self.answered.iter().map(|(source, answered)| answered.row(*source)));
         self.rows.keep_last();
     }
 

@@ -1,7 +1,7 @@
 //! A gate of this node, with the posts and changes for its reader.
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     mem,
 };
 
@@ -10,7 +10,12 @@ use jurat_gates::{Advance, Gate, GateId, GateName, Post, Written};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::{GateRow, GateState, GateView, PlainRow, removing::Removal};
+use super::{
+    GateRow, GateState, GateView, PlainRow,
+    numbering::Numbering,
+    reading::{MAX_FILES, MAX_FILES_BYTES, OWN},
+    removing::{Expulsion, Removal},
+};
 use jurat_codec as codec;
 
 /// Maximum number of unread notes in a gate. Further messages wait as they came, sealed, until there is room.
@@ -99,6 +104,12 @@ pub(super) struct HeldGate {
     pub(super) last_note: u64,
     /// The numbers up to which notes were read, with the times of reading in seconds.
     read: VecDeque<(u64, u32)>,
+    /// Numbers of the notes that stay unread whatever the marks say, such as files that were not saved.
+    pub(super) aside: BTreeSet<u64>,
+    /// This node's own posts, by numbers with the bit [`OWN`].
+    pub(super) own: BTreeMap<u64, GateNote>,
+    pub(super) numbering: Numbering,
+    pub(super) expulsion: Expulsion,
     /// The last successful changes of this node.
     pub(super) won: VecDeque<[u8; 32]>,
     pub(super) unsent: Vec<Unsent>,
@@ -165,6 +176,10 @@ impl HeldGate {
             notes: BTreeMap::new(),
             last_note: 0,
             read: VecDeque::new(),
+            aside: BTreeSet::new(),
+            own: BTreeMap::new(),
+            numbering: Numbering::default(),
+            expulsion: Expulsion::default(),
             won: VecDeque::new(),
             unsent: Vec::new(),
             removal: None,
@@ -188,7 +203,8 @@ impl HeldGate {
                 },
             },
         };
-        let (unread, read) = (self.size(self.read_through() + 1, u64::MAX).0, self.read_through());
+        let read = self.read_through();
+        let unread = self.notes.range(read + 1..).count() + self.aside.range(..=read).count();
         GateView { id, name: self.name.clone(), state, unread, read }
     }
 
@@ -202,15 +218,18 @@ impl HeldGate {
         self.gate.as_ref().is_some_and(|gate| gate.stopped().is_none() && gate.awaits_commit())
     }
 
+    /// Returns true if the unread words or the unread files fill their room.
     pub(super) fn is_full(&self) -> bool {
-        let (notes, bytes) = self.size(self.read_through() + 1, u64::MAX);
-        notes >= MAX_UNREAD || bytes >= MAX_UNREAD_BYTES
-    }
-
-    /// Returns the number of notes in a range of numbers, and their size in bytes.
-    fn size(&self, from: u64, through: u64) -> (usize, usize) {
-        let notes = self.notes.range(from..=through.max(from));
-        notes.fold((0, 0), |(notes, bytes), (_, note)| (notes + 1, bytes + note.bytes()))
+        let mut words = (0, 0);
+        let mut files = (0, 0);
+        for (_, note) in self.notes.range(self.read_through() + 1..) {
+            let size = if note.is_file() { &mut files } else { &mut words };
+            *size = (size.0 + 1, size.1 + note.bytes());
+        }
+        words.0 >= MAX_UNREAD
+            || words.1 >= MAX_UNREAD_BYTES
+            || files.0 >= MAX_FILES
+            || files.1 >= MAX_FILES_BYTES
     }
 
     /// Number of the last note that was read.
@@ -237,7 +256,8 @@ impl HeldGate {
     pub(super) fn to_erase(&self, now: u32, life: u32) -> u64 {
         let old = self.read.iter().filter(|(_, read)| read.saturating_add(life) < now);
         let old = old.map(|(through, _)| *through).max().unwrap_or_default();
-        let read = self.notes.range(..=self.read_through()).rev();
+        let read =
+            self.notes.range(..=self.read_through()).rev().filter(|(number, _)| !self.aside.contains(number));
         let sizes = read.scan((0, 0), |size, (number, note)| {
             *size = (size.0 + 1, size.1 + note.bytes());
             Some((*number, *size))
@@ -246,13 +266,15 @@ impl HeldGate {
         over.map(|(number, _)| number).max().unwrap_or_default().max(old)
     }
 
-    /// Returns the row that stores which notes were read.
+    /// Returns the row that stores which notes were read, and which posts are missing.
     pub(super) fn read_row(&self, id: &GateId) -> PlainRow {
-        PlainRow::open(GateRow::Read(*id), codec::encode(&self.read))
+        PlainRow::open(GateRow::Read(*id), codec::encode(&(&self.read, &self.aside, &self.numbering)))
     }
 
     pub(super) fn restore_read(&mut self, value: &[u8]) -> bool {
-        codec::decode(value).map(|read| self.read = read).is_ok()
+        // Earlier versions stored only the marks.
+        codec::decode(value).map(|stored| (self.read, self.aside, self.numbering) = stored).is_ok()
+            || codec::decode(value).map(|read| self.read = read).is_ok()
     }
 
     /// Records that a commit by this node took effect. While a removal waits, the node proposes nothing else.
@@ -294,13 +316,22 @@ impl HeldGate {
     }
 
     /// Adds a post.
-    pub(super) fn note_post(&mut self, Post { id, author: by, epoch, written, content }: Post, time: u32) {
+    pub(super) fn note_post(&mut self, mut post: Post, time: u32) {
+        self.numbering.receive(&mut post);
+        let Post { id, author: by, epoch, written, content } = post;
         self.note(GateNote { id: Some(id), time, written, epoch, by, said: Said::Post(content) });
+    }
+
+    /// Adds a post of this node.
+    pub(super) fn note_own(&mut self, number: u64, note: GateNote) {
+        self.fresh.push(number);
+        self.own.insert(number, note);
     }
 
     /// Adds the notes of a new epoch: a change by another member, and the posts that came before it.
     pub(super) fn note_advance(&mut self, advance: Advance, me: &VerifyingKey, time: u32) {
         let Advance { epoch, by, added, removed, posts, .. } = advance;
+        added.iter().chain(&removed).for_each(|member| self.numbering.forget(member.as_bytes()));
         if by != *me {
             self.note(GateNote {
                 id: None,
@@ -316,24 +347,28 @@ impl HeldGate {
         }
     }
 
-    /// Erases all notes up to a number. Returns their numbers.
+    /// Erases the notes up to a number that are not set aside. Returns their numbers.
     pub(super) fn erase(&mut self, through: u64) -> Vec<u64> {
-        let rest = self.notes.split_off(&through.saturating_add(1));
-        mem::replace(&mut self.notes, rest).into_keys().collect()
+        self.notes
+            .extract_if(..=through, |number, _| !self.aside.contains(number))
+            .map(|(number, _)| number)
+            .collect()
     }
 
     /// Returns the rows to store: the changed ones, or with `all` every row, to seal them with a new key.
     pub(super) fn rows(&mut self, id: &GateId, all: bool) -> Vec<PlainRow> {
         let numbers = mem::take(&mut self.fresh);
-        let numbers = if all { self.notes.keys().copied().collect() } else { numbers };
-        let notes = numbers.iter().filter_map(|number| Some((number, self.notes.get(number)?)));
+        let numbers = if all { self.notes.keys().chain(self.own.keys()).copied().collect() } else { numbers };
+        let notes = numbers
+            .iter()
+            .filter_map(|number| Some((number, self.notes.get(number).or(self.own.get(number))?)));
         let mut rows: Vec<PlainRow> = notes
             .map(|(number, note)| PlainRow::open(GateRow::note(id, *number), encode(id, *number, note)))
             .collect();
         if all || mem::take(&mut self.is_dirty) {
             self.is_dirty = false;
             rows.push(PlainRow::open(GateRow::Gate(*id), self.encode()));
-            rows.extend((!self.read.is_empty()).then(|| self.read_row(id)));
+            rows.push(self.read_row(id));
         }
         rows
     }
@@ -369,6 +404,10 @@ impl HeldGate {
             notes: BTreeMap::new(),
             last_note: header.last_note,
             read: VecDeque::new(),
+            aside: BTreeSet::new(),
+            own: BTreeMap::new(),
+            numbering: Numbering::default(),
+            expulsion: Expulsion::default(),
             won: header.won,
             unsent: header.unsent,
             removal,
@@ -383,6 +422,8 @@ impl HeldGate {
     pub(super) fn follow(&mut self, former: Self) {
         self.last_note = former.last_note;
         self.read = former.read;
+        self.aside = former.aside;
+        self.own = former.own;
         self.fresh = former.fresh;
         for (number, note) in former.notes {
             self.restore_note(number, note);
@@ -397,7 +438,8 @@ impl HeldGate {
     }
 
     pub(super) fn restore_note(&mut self, number: u64, note: GateNote) {
-        self.notes.insert(number, note);
+        let notes = if number & OWN == 0 { &mut self.notes } else { &mut self.own };
+        notes.insert(number, note);
     }
 }
 

@@ -179,6 +179,7 @@ impl GateExchange {
     fn has_joined(&mut self, gate: Gate, from: VerifyingKey, now: UnixSeconds) {
         let (id, epoch, cursor) = (gate.id(), gate.epoch(), gate.next_place());
         let mut held = HeldGate::new(gate, cursor);
+        held.numbering.joined = epoch;
         if let Some(former) = self.gates.remove(&id) {
             held.follow(former);
         } else if let Some((_, last)) = self.forgotten.iter().find(|(gate, _)| *gate == id) {

@@ -10,7 +10,7 @@ use jurat_gates::GateId;
 use rand::rngs::StdRng;
 use serde::{Deserialize, Serialize};
 
-use super::{GateExchange, NotDone};
+use super::{GateExchange, NotDone, Purpose, held::HeldGate};
 
 /// Number of times that a removal is repeated without a pause. Each proposal needs room at all members for a week.
 pub(super) const QUICK_REPEATS: u8 = 8;
@@ -43,7 +43,63 @@ impl Removal {
     }
 }
 
+/// The removal of members that have left the network. Every node finds them anew, so this is not stored.
+#[derive(Debug, Default)]
+pub(super) struct Expulsion {
+    members: Vec<VerifyingKey>,
+    attempts: u32,
+    /// Earliest time of the next proposal, in seconds.
+    due: u32,
+}
+
+impl HeldGate {
+    /// Returns the members of the gate that have left the network.
+    pub(super) fn departed(&self) -> Vec<VerifyingKey> {
+        let is_inside =
+            |key: &VerifyingKey| self.gate.as_ref().is_some_and(|gate| gate.members().contains(key));
+        self.expulsion.members.iter().copied().filter(is_inside).collect()
+    }
+}
+
 impl GateExchange {
+    /// Returns the members of a gate that have left the network, and whose removal is not ordered yet.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn departed(&self, id: &GateId) -> Vec<VerifyingKey> {
+        self.gates.get(id).map(HeldGate::departed).unwrap_or_default()
+    }
+
+    /// Proposes to remove the members that have left the network. All other members do so too, and any of them may win.
+    pub(crate) fn expel(
+        &mut self,
+        has_left: impl Fn(&VerifyingKey) -> bool,
+        now: UnixSeconds,
+        entropy: &mut StdRng,
+    ) {
+        let own = self.key.verifying_key();
+        let mut due = Vec::new();
+        for (id, held) in &mut self.gates {
+            let gate = held.gate.as_ref().filter(|gate| gate.stopped().is_none());
+            let is_free = gate.is_some_and(|gate| gate.proposed().is_none() && !gate.awaits_commit());
+            let expulsion = &mut held.expulsion;
+            expulsion.members = gate.map(jurat_gates::Gate::members).unwrap_or_default();
+            expulsion.members.retain(|key| *key != own && has_left(key));
+
+            if expulsion.members.is_empty() {
+                *expulsion = Expulsion::default();
+            } else if is_free && expulsion.due <= now.0 {
+                expulsion.due = now.0.saturating_add(2_u32.saturating_pow(expulsion.attempts).min(MAX_PAUSE));
+                expulsion.attempts += 1;
+                due.push((*id, expulsion.members.clone()));
+            }
+        }
+
+        for (id, members) in due {
+            // A refusal may pass, and counts as an attempt that lost.
+            let _ = self.propose(&id, Purpose::Removal, now, |gate, key| gate.remove(&members, key, entropy));
+        }
+    }
+
     /// Proposes to remove members. If another change comes first, this node proposes the removal again.
     pub fn remove(
         &mut self,
@@ -52,7 +108,8 @@ impl GateExchange {
         now: UnixSeconds,
         entropy: &mut StdRng,
     ) -> Result<Digest, NotDone> {
-        let change = self.propose(id, now, |gate, key| gate.remove(removed, key, entropy))?;
+        let change =
+            self.propose(id, Purpose::Removal, now, |gate, key| gate.remove(removed, key, entropy))?;
         if let Some(held) = self.gates.get_mut(id) {
             let members = removed.iter().map(|key| *key.as_bytes()).collect();
             held.removal = Some(Removal { change: *change.as_bytes(), members, repeats: 0, due: 0 });
@@ -76,7 +133,7 @@ impl GateExchange {
             let mut members = gate.members();
             members.retain(|key| removal.members.contains(key.as_bytes()));
             // A refusal, as for lack of room, may pass. It counts as an attempt that lost.
-            let _ = self.propose(&id, now, |gate, key| match members[..] {
+            let _ = self.propose(&id, Purpose::Removal, now, |gate, key| match members[..] {
                 [] => gate.rotate(key, entropy),
                 _ => gate.remove(&members, key, entropy),
             });

@@ -74,6 +74,12 @@ impl Spool {
         if fits { Ok(()) } else { Err(ItemRefusal::Full) }
     }
 
+    /// Returns the number and the bytes of the items of some kinds that a member was the first to pass on.
+    pub(super) fn usage(&self, introducer: &[u8; 32], counts: impl Fn(Kind) -> bool) -> (usize, usize) {
+        let items = self.items.values().filter(|item| item.introducer == *introducer && counts(item.kind));
+        items.fold((0, 0), |(count, bytes), item| (count + 1, bytes + item.bytes.len()))
+    }
+
     /// Accepts an item that a member passed on. Returns its id.
     pub(super) fn take(
         &mut self,

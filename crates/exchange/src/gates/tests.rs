@@ -6,6 +6,7 @@ mod keeping;
 mod posting;
 mod removing;
 mod storing;
+mod telling;
 
 use std::convert::Infallible;
 

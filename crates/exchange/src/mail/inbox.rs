@@ -15,9 +15,9 @@ use zeroize::Zeroizing;
 
 use super::{
     INBOX_LIFE, MailExchange, MailRefusal, MailRow, PREKEY_LIFE, entry_of,
-    parts::{Head, Place},
+    parts::{Cargo, Head, Place},
 };
-use crate::{LedgerError, sealed_rows::PlainRow};
+use crate::{LedgerError, files::Attachment, sealed_rows::PlainRow};
 
 /// Default time for which a read message is kept, in seconds.
 pub const READ_LIFE: u32 = 7 * 24 * 3600;
@@ -25,6 +25,8 @@ pub const READ_LIFE: u32 = 7 * 24 * 3600;
 pub const MAX_READ_BYTES: usize = 64 << 20;
 /// Time for which letters wait for the rest of their message, in seconds: as long as anything can be delivered.
 const PARTS_LIFE: u32 = PREKEY_LIFE + INBOX_LIFE;
+/// Time for which the letters of a non-member wait for the rest, in seconds. They raise the price meanwhile.
+const SOURCE_PARTS_LIFE: u32 = 24 * 3600;
 
 /// A message to this node's reader, without its content.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -157,6 +159,14 @@ impl MailExchange {
         self.keep(id, Filed { sequence: event.sequence, order: entry_of(event), ..filed });
     }
 
+    /// Returns true unless a letter to this node is a file or a part of one.
+    pub(super) fn has_words(&self, event: &PrivateEvent) -> bool {
+        let PrivatePayload::Mail { ciphertext, .. } = &event.payload else { return true };
+        self.open(ciphertext, &event.author)
+            .ok()
+            .is_none_or(|opened| Cargo::of(&opened.letter.content) == Cargo::Words)
+    }
+
     fn open(&self, ciphertext: &[u8], author: &VerifyingKey) -> Result<Opened, OpenError> {
         let context = Message::context(&self.rules, self.key.verifying_key().as_bytes());
         let opened = self.open_sealed(ciphertext, &context).ok_or(OpenError)?;
@@ -173,6 +183,7 @@ impl MailExchange {
     fn insert(&mut self, id: Digest, filed: Filed) {
         if filed.writer == Writer::Member {
             self.unread_shares.add(*filed.from.as_bytes(), filed.content.len());
+            self.unconfirmed.extend(Attachment::of(&filed.content).map(|file| (id, file.id)));
         }
         if let Place::Next { first, index } = filed.place {
             // The first of two letters with the same number counts; the other is removed when its time is over.
@@ -352,6 +363,7 @@ impl MailExchange {
         let Some(filed) = self.inbox.remove(id) else { return };
         self.remove(MailRow::Kept(*id));
         self.remove_unsealed(id);
+        self.unconfirmed.remove(id);
         if filed.writer == Writer::Member && filed.read.is_none() {
             self.unread_shares.subtract(filed.from.as_bytes(), filed.content.len());
         }
@@ -375,7 +387,10 @@ impl MailExchange {
         for id in read.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.drop_message(&id);
         }
-        let is_old = |filed: &Filed| filed.arrived.saturating_add(PARTS_LIFE) < now.0;
+        let is_old = |filed: &Filed| {
+            let life = if filed.writer == Writer::Anybody { SOURCE_PARTS_LIFE } else { PARTS_LIFE };
+            filed.arrived.saturating_add(life) < now.0
+        };
         let is_lost = |(id, filed): &(&Digest, &Filed)| {
             let first = filed.first().unwrap_or(id);
             let is_part = || filed.place != Place::Whole && self.letters_of(first).is_none();

@@ -12,7 +12,7 @@ use jurat_crypto::{Digest, MAX_LETTER_BYTES, SignedPrekey, VerifyingKey};
 use super::{
     MailExchange, MailRow,
     inbox::{Filed, Writer},
-    parts::{MAX_MESSAGE_BYTES, PART_BYTES},
+    parts::{Cargo, MAX_MESSAGE_BYTES, PART_BYTES},
 };
 
 /// Default maximum number of unread messages from non-members.
@@ -97,7 +97,7 @@ impl MailExchange {
     pub fn message_terms(&self, now: UnixSeconds) -> Option<(&SignedPrekey, Effort)> {
         let prekey = self.prekeys.get(self.key.verifying_key().as_bytes())?;
         prekey.key_at(now.0)?;
-        (self.max_messages > 0).then(|| (prekey, self.message_price()))
+        (self.max_messages > 0).then(|| (prekey, self.message_price(Cargo::Words)))
     }
 
     /// Returns the maximum size of a non-member's message, in bytes. It takes several letters, for which there must be
@@ -107,15 +107,23 @@ impl MailExchange {
         self.max_messages.saturating_mul(PART_BYTES).clamp(MAX_LETTER_BYTES, MAX_MESSAGE_BYTES)
     }
 
-    fn message_price(&self) -> Effort {
-        self.messages.price(Load { used: self.letters_of_anybody(), quota: self.max_messages }, 0)
+    /// Returns the price of a letter. Unfinished messages count, or sending many at once would avoid the rise.
+    fn message_price(&self, cargo: Cargo) -> Effort {
+        self.messages.price(Load { used: self.unread_of_anybody(cargo).count(), quota: self.max_messages }, 0)
     }
 
-    /// Returns the number of letters of unread messages from non-members. Unfinished messages don't count.
-    fn letters_of_anybody(&self) -> usize {
-        let is_theirs = |filed: &Filed| filed.writer == Writer::Anybody && filed.read.is_none();
-        let theirs = self.inbox.iter().filter(|(_, filed)| is_theirs(filed));
-        theirs.filter_map(|(id, _)| self.letters_of(id)).map(|(_, letters)| letters.len()).sum()
+    /// Returns the unread letters of one kind from non-members.
+    fn unread_of_anybody(&self, cargo: Cargo) -> impl Iterator<Item = &Digest> {
+        let is_theirs = move |filed: &Filed| {
+            filed.writer == Writer::Anybody && filed.read.is_none() && Cargo::of(&filed.content) == cargo
+        };
+        self.inbox.iter().filter(move |(_, filed)| is_theirs(filed)).map(|(id, _)| id)
+    }
+
+    /// Returns true if whole messages fill the room for one kind of letter.
+    fn is_full(&self, cargo: Cargo) -> bool {
+        let whole = self.unread_of_anybody(cargo).filter_map(|id| self.letters_of(id));
+        whole.map(|(_, letters)| letters.len()).sum::<usize>() >= self.max_messages
     }
 
     /// Keeps unfinished messages from non-members within the room of whole ones. The one that has been silent
@@ -150,10 +158,29 @@ impl MailExchange {
         let Some((_, asked)) = self.message_terms(now) else {
             return self.not_received("closed", NotReceived::Closed);
         };
-        if self.letters_of_anybody() >= self.max_messages {
+        if self.is_full(Cargo::Words) {
             return self.not_received("inbox_full", NotReceived::InboxFull);
         }
+        if let Some((_, refusal)) = self.turned_away.get(&Digest::of(bytes)) {
+            return self.not_received("replayed", *refusal);
+        }
+
+        let prices = [Cargo::File, Cargo::Attachment].map(|cargo| (cargo, self.message_price(cargo)));
         let received = self.messages.receive(now, bytes, asked, self.ring.keys())?;
+
+        // Only the opened letter shows which room it needs.
+        let cargo = Cargo::of(&received.opened.letter.content);
+        let promised = bytes.first_chunk().map_or(0, |word| u32::from_be_bytes(*word) & Effort::MAX.amount());
+        let price = prices.iter().find(|(of, _)| *of == cargo).map_or(asked, |(_, price)| *price).amount();
+        let cheap =
+            (promised < price).then_some(("cheap", MessageRefusal::Cheap { promised, asked: price }.into()));
+        if let Some((reason, refusal)) =
+            self.is_full(cargo).then_some(("inbox_full", NotReceived::InboxFull)).or(cheap)
+        {
+            self.turned_away.insert(Digest::of(bytes), (self.messages.end_of(received.time), refusal));
+            return self.not_received(reason, refusal);
+        }
+
         let (id, until) = (received.id, self.messages.end_of(received.time));
         self.received.insert(id, until);
         self.store(MailRow::Received(id), until.0.to_be_bytes().to_vec());

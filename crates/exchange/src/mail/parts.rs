@@ -14,12 +14,14 @@
 use jurat_crypto::{Digest, MAX_LETTER_BYTES};
 use zeroize::Zeroizing;
 
+use crate::files::Attachment;
+
 /// Maximum size of a message, in one letter or many, in bytes.
 pub const MAX_MESSAGE_BYTES: usize = 4 << 20;
 /// Maximum length of a file's name, in bytes.
 pub const MAX_FILE_NAME_BYTES: usize = 255;
 
-/// The mark of a part. Text never begins with it.
+/// The mark of a part. Text never begins with its first seven bytes, which other marks share.
 const MARK: [u8; 8] = *b"\0jurat\0\x01";
 /// Size of the fields before the header, in bytes.
 const PART_HEADER: usize = MARK.len() + 32 + 2 + 2;
@@ -60,7 +62,7 @@ pub struct Outgoing<'a> {
 impl Outgoing<'_> {
     /// Returns true if the content fits into one letter as it is.
     pub(super) fn is_plain(&self) -> bool {
-        let fits = self.content.len() <= MAX_LETTER_BYTES && !self.content.starts_with(&MARK);
+        let fits = self.content.len() <= MAX_LETTER_BYTES && !self.content.starts_with(&MARK[..7]);
         fits && self.file.is_none() && self.reply_to.is_none()
     }
 
@@ -127,6 +129,26 @@ impl<'a> Incoming<'a> {
                 Self { content, file: head.file, reply_to: head.reply_to }
             }
             _ => Self { content: bytes, file: None, reply_to: None },
+        }
+    }
+}
+
+/// The kind of a letter's content. Each kind has room of its own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Cargo {
+    Words,
+    /// A file with a name, or a part of a long message.
+    File,
+    /// The key of a sealed file.
+    Attachment,
+}
+
+impl Cargo {
+    pub(crate) fn of(content: &[u8]) -> Self {
+        match Place::of(content).0 {
+            Place::Whole if Attachment::of(content).is_some() => Self::Attachment,
+            Place::Whole | Place::First(Head { file: None, count: 1, .. }) => Self::Words,
+            Place::First(_) | Place::Next { .. } => Self::File,
         }
     }
 }

@@ -88,6 +88,7 @@ impl MailExchange {
                     continue;
                 }
                 MailRow::Understands(member) => {
+                    self.taking_files.extend((!value.is_empty()).then_some(*member));
                     self.members.contains(member) && self.understanding.insert(*member)
                 }
             };

@@ -9,6 +9,7 @@ use super::{
     CLOCKS, INBOX_LIFE, MailExchange, MailRow, NotSent, PREKEY_LIFE, entry_of,
     parts::{MAX_FILE_NAME_BYTES, MAX_MESSAGE_BYTES, Outgoing},
     sent::Sent,
+    shares::RESERVE,
 };
 
 /// Maximum number of bytes that sealing and encoding add to a letter, besides a third of its length.
@@ -39,6 +40,18 @@ impl MailExchange {
         now_millis: u64,
         entropy: &mut StdRng,
     ) -> Result<SentLetter, NotSent> {
+        self.send_letters(to, message, false, now_millis, entropy)
+    }
+
+    /// Seals and spools the letters of a message. The content of an attachment goes into one letter as it is.
+    pub(crate) fn send_letters(
+        &mut self,
+        to: &VerifyingKey,
+        message: &Outgoing<'_>,
+        is_attachment: bool,
+        now_millis: u64,
+        entropy: &mut StdRng,
+    ) -> Result<SentLetter, NotSent> {
         let now = UnixSeconds(u32::try_from(now_millis / 1000).unwrap_or(u32::MAX));
         if !self.members.contains(to.as_bytes()) {
             return Err(NotSent::Nobody);
@@ -50,16 +63,28 @@ impl MailExchange {
         if message.file.is_some_and(|name| name.len() > MAX_FILE_NAME_BYTES) {
             return Err(NotSent::FileName);
         }
-        let message = self.understood_by(to, message)?;
+        let message = if is_attachment { *message } else { self.understood_by(to, message)? };
         let (prekey, until) = self.key_for_letters(to, now).ok_or(NotSent::NoPrekey)?;
         let own = *to == self.key.verifying_key();
         let bytes = length / 3 * 4 + OVERHEAD * message.parts();
-        if !own && !self.spooled.has_room(&self.key.verifying_key(), message.parts(), bytes) {
+        let is_file = is_attachment || message.file.is_some() || message.parts() > 1;
+        let reserve = if is_file { RESERVE } else { (0, 0) };
+        if !own
+            && !self.spooled.has_room(
+                &self.key.verifying_key(),
+                message.parts() + reserve.0,
+                bytes + reserve.1,
+            )
+        {
             return Err(NotSent::Full);
         }
         let (mut events, mut order, mut first) = (Vec::<Digest>::new(), None, None);
         for index in 0..message.parts() {
-            let content = message.part(index, events.first());
+            let content = if is_attachment {
+                message.content.to_vec().into()
+            } else {
+                message.part(index, events.first())
+            };
             let salted = message.ordered && index == 0;
             let salt = salted.then(|| Digest::from_bytes(entropy.random()));
             let mut id = LetterId([0; 16]);

@@ -6,6 +6,8 @@ use std::collections::BTreeMap;
 pub const MAX_INBOX_OF_ONE: usize = 4_096;
 /// Maximum size of these letters, as they are kept, in bytes.
 pub const MAX_INBOX_BYTES_OF_ONE: usize = 16 << 20;
+/// The letters and bytes of a share that files leave free for words.
+pub(super) const RESERVE: (usize, usize) = (MAX_INBOX_OF_ONE / 8, MAX_INBOX_BYTES_OF_ONE / 8);
 
 /// Number of letters and bytes of each author.
 #[derive(Debug, Default)]

@@ -10,14 +10,34 @@ use super::{MailExchange, MailRow, NotSent, parts::Outgoing};
 /// The label whose digest reports that a node can join messages that come in parts.
 const PARTS: &[u8] = b"jurat/v1/letter-parts\n";
 
-/// Returns the digest with which a node reports that it understands all letters of this version.
+/// Returns the digest with which a node reports that it can join messages that come in parts.
 pub(crate) fn understands_parts() -> Digest {
     Digest::of(PARTS)
 }
 
+/// Returns the digest with which a node reports that it also takes sealed files and numbered posts.
+pub(crate) fn understands_files() -> Digest {
+    Digest::of(b"jurat/v1/sealed-files\n")
+}
+
 impl MailExchange {
+    /// Returns true if a member's node takes sealed files and numbered posts.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn takes_files(&self, member: &VerifyingKey) -> bool {
+        *member == self.key.verifying_key() || self.taking_files.contains(member.as_bytes())
+    }
+
     /// Records a member's report about its node. Returns true if `id` is such a report.
     pub(super) fn has_said(&mut self, member: &VerifyingKey, id: &Digest) -> bool {
+        if *id == understands_files() {
+            if self.understanding.contains(member.as_bytes()) && self.taking_files.insert(*member.as_bytes())
+            {
+                self.store(MailRow::Understands(*member.as_bytes()), vec![1]);
+            }
+            return true;
+        }
+
         let is_said = *id == understands_parts();
         if is_said
             && self.members.contains(member.as_bytes())

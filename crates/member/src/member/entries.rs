@@ -65,11 +65,13 @@ impl<L: Ledger> Core<L> {
         let mut seen = BTreeSet::new();
         let may_be_logged = self.may_be_logged(&leaves);
         for ((entry, leaf), may_be_logged) in entries.into_iter().zip(leaves).zip(may_be_logged) {
+            // The counter is public, and must not show who submitted a private commitment.
+            let counted = u64::from(jurat_log::PrivateCommitment::of_entry(&entry.0).is_none());
             if self.pool.get(&leaf).is_some() || seen.contains(&leaf) {
                 if is_member {
                     self.claim(account, leaf);
                 }
-                self.counters.repeated_entries += 1;
+                self.counters.repeated_entries += counted;
                 continue;
             }
             if self.replica.is_wanted_for_decision(&RequestDigest(leaf)) {
@@ -78,7 +80,7 @@ impl<L: Ledger> Core<L> {
                 continue;
             }
             if self.checks.has(from, &leaf) {
-                self.counters.repeated_entries += 1;
+                self.counters.repeated_entries += counted;
                 continue;
             }
             let wanted = || self.replica.is_wanted(&RequestDigest(leaf));
@@ -86,7 +88,7 @@ impl<L: Ledger> Core<L> {
             match if may_be_logged { self.ledger.index_of(&leaf) } else { Ok(None) } {
                 // A damaged tile stops the member only if ordering needs it.
                 Err(error) if wanted() => return self.halt(error),
-                Ok(Some(_)) if !wanted() => self.counters.repeated_entries += 1,
+                Ok(Some(_)) if !wanted() => self.counters.repeated_entries += counted,
                 Ok(_)
                     if (is_member && has_room)
                         || wanted()

@@ -3,14 +3,18 @@
 
 use std::sync::{Mutex, PoisonError};
 
-use data_encoding::{BASE64, HEXLOWER};
+use data_encoding::HEXLOWER;
 use hyper::body::Bytes;
 use jurat_client::time::rfc3339_seconds;
 use jurat_member::{BulletinExchange, GateExchange, Outgoing};
 use jurat_pbft::Now;
-use zeroize::Zeroizing;
 
-use super::{SentJson, seconds};
+use super::{
+    Keeper, SentJson,
+    drafts::{Draft, Packed, Route},
+    gate_requests::text,
+    seconds,
+};
 
 /// All answers as one response body, which is rebuilt only when they change.
 #[derive(Debug, Default)]
@@ -30,26 +34,36 @@ impl AnswerCache {
     }
 }
 
-/// Answers the author of a message from outside the network.
-pub(super) fn answer_writer(
-    to: &str,
-    (content, file): (&str, Option<&str>),
-    exchange: &mut BulletinExchange,
-    now: Now,
-) -> Result<SentJson, String> {
-    let content = BASE64.decode(content.as_bytes()).map(Zeroizing::new);
-    let content = content.map_err(|_| "the answer is not base64")?;
-    let writer = exchange.mail().outside_writer(to).map_err(|error| error.to_string())?;
-    let answer = Outgoing { content: &content, file, ..Outgoing::default() }.shared();
-    let answer = answer.map_err(|error| error.to_string())?;
-    let id = exchange.answer(&writer, &answer, now).map_err(|error| error.to_string())?;
-    let time = rfc3339_seconds(seconds(now).into());
-    Ok(SentJson {
-        id: id.to_string(),
-        to: HEXLOWER.encode(writer.as_bytes()),
-        time,
-        commitment: None,
-        state: String::new(),
-        state_time: String::new(),
-    })
+impl Keeper {
+    /// Answers the author of a message from outside the network.
+    pub(super) fn answer_writer(
+        &self,
+        to: &str,
+        draft: Draft,
+        exchange: &mut BulletinExchange,
+        now: Now,
+    ) -> Result<SentJson, String> {
+        let writer = exchange.mail().outside_writer(to).map_err(text)?;
+        let route = Route { takes_files: true, has_room: exchange.gates().has_room_for_files() };
+        let id = match self.pack(draft, None, route)? {
+            Packed::Inline(content, file) => {
+                let answer = Outgoing { content: &content, file: file.as_deref(), ..Outgoing::default() };
+                exchange.answer(&writer, &answer.shared().map_err(text)?, now)
+            }
+            Packed::Sealed(staged) => exchange
+                .answer(&writer, &staged.attachment.encode(), now)
+                .inspect(|_| staged.offer(None, seconds(now))),
+        }
+        .map_err(text)?;
+
+        let time = rfc3339_seconds(seconds(now).into());
+        Ok(SentJson {
+            id: id.to_string(),
+            to: HEXLOWER.encode(writer.as_bytes()),
+            time,
+            commitment: None,
+            state: String::new(),
+            state_time: String::new(),
+        })
+    }
 }

@@ -5,16 +5,21 @@ use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_gates::{GateError, GateId};
 use jurat_member::{
-    BulletinExchange, GateNote, GateState, GateView, Incoming, NotDone, Outcome, Outgoing, Said,
+    BulletinExchange, GateNote, GateState, GateView, Incoming, MAX_SHARED_BYTES, NotDone, Outcome, Outgoing,
+    Said,
 };
 use jurat_pbft::Now;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use zeroize::Zeroizing;
 
-use super::Keeper;
+use super::{
+    Keeper,
+    drafts::{Draft, Packed, Route, older_reader},
+    files::Staged,
+    seconds,
+};
 
 /// Approximate size of the posts in one answer, in bytes.
-const READ_BYTES: usize = 256 << 10;
+pub(super) const READ_BYTES: usize = 256 << 10;
 
 /// A request about gates. A gate is identified by its name or the beginning of its id.
 #[derive(Debug, Serialize, Deserialize)]
@@ -207,7 +212,7 @@ pub struct NoteJson {
     pub kind: String,
     /// Name of the author, or the author's key if it left the council.
     pub from: String,
-    /// Content of a post, in base64.
+    /// Content of a post, in base64; absent if it is a sealed file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub content: Option<String>,
     /// The name, if a post is a file.
@@ -248,6 +253,7 @@ impl Keeper {
     pub(super) fn answer_about_gates(
         &self,
         request: GateRequest,
+        staged: Option<Staged>,
         exchange: &mut BulletinExchange,
         now: Now,
     ) -> Result<GateAnswer, String> {
@@ -294,19 +300,17 @@ impl Keeper {
             }
             GateRequest::Post { gate, content } => {
                 let request = GateRequest::PostMessage { gate, content, file: None, reply_to: None };
-                self.answer_about_gates(request, exchange, now)?
+                self.answer_about_gates(request, staged, exchange, now)?
             }
             GateRequest::PostMessage { gate, content, file, reply_to } => {
-                let content = BASE64.decode(content.as_bytes()).map(Zeroizing::new);
-                let content = content.map_err(|_| "the content is not base64".to_owned())?;
-                let gate = find(exchange, &gate)?;
-                let read = |from| self.commitments.stretch(from);
-                exchange.catch_up_gate(&gate, self.commitments.log_size(), read, now).map_err(text)?;
-                let reply_to = reply_to.map(|post| exchange.gates().find_post(&gate, &post)).transpose();
-                let (file, reply_to) = (file.as_deref(), reply_to.map_err(text)?);
-                let message = Outgoing { content: &content, file, reply_to, ordered: false };
-                let id = exchange.post_message(&gate, &message, now).map_err(text)?.to_string();
-                GateAnswer::Posted(PostedJson { id })
+                let id = self.post(
+                    &find(exchange, &gate)?,
+                    Draft { content, staged, file },
+                    reply_to,
+                    exchange,
+                    now,
+                )?;
+                GateAnswer::Posted(PostedJson { id: id.to_string() })
             }
             GateRequest::Read { gate, after } => {
                 let notes = exchange.read_gate(&find(exchange, &gate)?, after, READ_BYTES).map_err(text)?;
@@ -325,6 +329,42 @@ impl Keeper {
                 GateAnswer::Done
             }
         })
+    }
+
+    fn post(
+        &self,
+        gate: &GateId,
+        draft: Draft,
+        reply_to: Option<String>,
+        exchange: &mut BulletinExchange,
+        now: Now,
+    ) -> Result<Digest, String> {
+        let read = |from| self.commitments.stretch(from);
+        exchange.catch_up_gate(gate, self.commitments.log_size(), read, now).map_err(text)?;
+        let gates = exchange.gates();
+        let departed = self.names(&gates.departed(gate)).join(", ");
+        if !departed.is_empty() {
+            return Err(format!(
+                "{departed} left the network and could read the post: wait until the council has ordered the removal"
+            ));
+        }
+
+        let reply_to = reply_to.map(|post| gates.find_post(gate, &post)).transpose().map_err(text)?;
+        let route = Route {
+            takes_files: gates.takes_files(gate, exchange.mail()),
+            has_room: gates.has_room_for_files(),
+        };
+        match self.pack(draft, reply_to, route)? {
+            Packed::Inline(content, _) if content.len() > MAX_SHARED_BYTES => return Err(older_reader()),
+            Packed::Inline(content, file) => {
+                let message = Outgoing { content: &content, file: file.as_deref(), reply_to, ordered: false };
+                exchange.post_message(gate, &message, now)
+            }
+            Packed::Sealed(staged) => exchange
+                .post_attachment(gate, &staged.attachment, now)
+                .inspect(|_| staged.offer(None, seconds(now))),
+        }
+        .map_err(text)
     }
 
     fn shown(&self, view: &GateView) -> GateJson {
@@ -356,7 +396,7 @@ impl Keeper {
         json
     }
 
-    fn note(&self, number: u64, note: &GateNote) -> NoteJson {
+    pub(super) fn note(&self, number: u64, note: &GateNote) -> NoteJson {
         let mut json = NoteJson {
             number,
             id: note.id.map(|id| id.to_string()),
@@ -371,6 +411,13 @@ impl Keeper {
             added: Vec::new(),
             removed: Vec::new(),
         };
+        if let Some((attachment, _)) = note.attachment(false) {
+            return NoteJson {
+                file: attachment.name,
+                reply_to: attachment.reply_to.map(|id| id.to_string()),
+                ..json
+            };
+        }
         match &note.said {
             Said::Post(content) => {
                 let Incoming { content, file, reply_to } = Incoming::of(content);
@@ -387,7 +434,7 @@ impl Keeper {
         json
     }
 
-    fn names(&self, keys: &[VerifyingKey]) -> Vec<String> {
+    pub(super) fn names(&self, keys: &[VerifyingKey]) -> Vec<String> {
         let mut names: Vec<String> = keys.iter().map(|key| self.name_of_member(key)).collect();
         names.sort_unstable();
         names
@@ -406,6 +453,6 @@ fn proposed(change: Result<Digest, NotDone>) -> Result<GateAnswer, String> {
     change.map(|change| GateAnswer::Proposed(change.to_string())).map_err(text)
 }
 
-fn text(error: impl std::fmt::Display) -> String {
+pub(super) fn text(error: impl std::fmt::Display) -> String {
     error.to_string()
 }

@@ -1,16 +1,25 @@
 //! Requests of the node's owner about letters, and the answers to them.
 
+use std::io::Read as _;
+
 use data_encoding::{BASE64, HEXLOWER};
 use jurat_bulletin::UnixSeconds;
 use jurat_client::time::{parse_rfc3339, rfc3339_seconds};
 use jurat_crypto::{Digest, ParseDigestError};
 use jurat_log::{Entry, PrivateCommitment};
-use jurat_member::{BulletinExchange, LetterHead, Outgoing, SentState, SentView, Writer};
+use jurat_member::{BulletinExchange, LetterHead, MAX_MESSAGE_BYTES, Outgoing, SentState, SentView, Writer};
 use jurat_pbft::Now;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::{Keeper, seconds};
+use super::{
+    Keeper,
+    drafts::{Draft, Packed, Route},
+    seconds,
+};
+
+/// Size of the contents in one answer from which sealed files are left out, in bytes.
+const MAX_ANSWER_BYTES: usize = 64 << 20;
 
 /// Minimum number of digits with which an id can be abbreviated.
 const SHORTEST_ID: usize = 4;
@@ -21,9 +30,8 @@ const MUCH_LATER: u64 = 300_000;
 /// A message that the owner wants to send.
 pub(super) struct ToSend {
     pub(super) to: String,
-    pub(super) content: String,
+    pub(super) draft: Draft,
     pub(super) ordered: bool,
-    pub(super) file: Option<String>,
     pub(super) reply_to: Option<String>,
 }
 
@@ -39,7 +47,7 @@ pub struct SentJson {
     /// Leaf hash of the message's commitment in hexadecimal, if the council orders it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub commitment: Option<String>,
-    /// `waiting`, `delivered`, `read` or `expired`.
+    /// `waiting`, `delivered`, `read`, `expired`, or `undeliverable` if the recipient has left.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub state: String,
     /// Time at which the message was delivered or read, or until which it is kept for delivery.
@@ -74,7 +82,7 @@ pub struct LetterJson {
     /// Id of the message to which this one replies, in hexadecimal.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reply_to: Option<String>,
-    /// The content, in base64; absent in lists, and if the sender did not send what it announced.
+    /// The content, in base64; absent in lists, beyond 4 MiB, and if the sender did not send what it announced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<String>,
     /// Location of its commitment in the log, if the council has ordered it.
@@ -119,11 +127,9 @@ impl Keeper {
     pub(super) fn send_message(
         &self,
         exchange: &mut BulletinExchange,
-        ToSend { to, content, ordered, file, reply_to }: ToSend,
+        ToSend { to, draft, ordered, reply_to }: ToSend,
         now: Now,
     ) -> Result<SentJson, String> {
-        let content = BASE64.decode(content.as_bytes()).map(Zeroizing::new);
-        let content = content.map_err(|_| "the content is not base64")?;
         if to.is_empty() && reply_to.as_ref().is_some_and(|id| exchange.mail().outside_writer(id).is_ok()) {
             return Err("this message came from outside the council: answer with `jurat dm answer`".into());
         }
@@ -132,8 +138,17 @@ impl Keeper {
         let to =
             if to.is_empty() { other.ok_or("name the recipient, or the message to answer")? } else { to };
         let key = self.key_of(&to).ok_or_else(|| format!("{to} is not a member of the council"))?;
-        let message = Outgoing { content: &content, file: file.as_deref(), reply_to, ordered };
-        let sent = exchange.send_message(&key, &message, now).map_err(|error| error.to_string())?;
+        let route = Route { takes_files: exchange.mail().takes_files(&key), has_room: true };
+        let sent = match self.pack(draft, reply_to, route)? {
+            Packed::Inline(content, file) => {
+                let message = Outgoing { content: &content, file: file.as_deref(), reply_to, ordered };
+                exchange.send_message(&key, &message, now)
+            }
+            Packed::Sealed(staged) => exchange
+                .send_attachment(&key, &staged.attachment, ordered, now)
+                .inspect(|sent| staged.offer(Some(sent.id), seconds(now))),
+        }
+        .map_err(|error| error.to_string())?;
         let commitment = sent.order.as_ref().map(leaf_hash);
         let view = exchange.mail().sent_message(&sent.id, UnixSeconds(seconds(now)));
         let view = view.ok_or("the message was sent, and forgotten")?;
@@ -165,6 +180,7 @@ impl Keeper {
     fn sent_json(&self, sent: &SentView) -> SentJson {
         let time = |second: UnixSeconds| rfc3339_seconds(second.0.into());
         let (state, since) = match sent.state {
+            SentState::Waiting if self.standing.has_left(&sent.to) => ("undeliverable", sent.until),
             SentState::Waiting => ("waiting", sent.until),
             SentState::Delivered(since) => ("delivered", since),
             SentState::Read(since) => ("read", since),
@@ -182,43 +198,82 @@ impl Keeper {
 
     /// Returns the letters that can be shown, without their content.
     pub(super) fn letters(&self, exchange: &BulletinExchange) -> Result<Vec<LetterJson>, String> {
-        let letters = exchange.mail().letters(|private| self.commitments.place_of(private));
-        Ok(letters.map_err(|error| error.to_string())?.iter().map(|letter| self.head(letter)).collect())
+        let mut letters = self.heads(exchange)?;
+        letters.retain(|letter| !self.is_arriving(exchange, letter));
+        Ok(letters.iter().map(|letter| self.head(exchange, letter)).collect())
+    }
+
+    pub(super) fn heads(&self, exchange: &BulletinExchange) -> Result<Vec<LetterHead>, String> {
+        exchange
+            .mail()
+            .letters(|private| self.commitments.place_of(private))
+            .map_err(|error| error.to_string())
     }
 
     /// Returns the unread letters with their content.
     pub(super) fn unread_letters(&self, exchange: &BulletinExchange) -> Result<Vec<LetterJson>, String> {
         let mut letters = self.letters(exchange)?;
         letters.retain(|letter| letter.read.is_none());
+        let mut room = MAX_ANSWER_BYTES;
         for letter in &mut letters {
-            add_content(letter, exchange);
+            self.add_content(letter, exchange, room.min(MAX_MESSAGE_BYTES));
+            room = room.saturating_sub(letter.content.as_ref().map_or(0, |_| letter.length));
         }
         Ok(letters)
     }
 
     /// Returns the letter whose id begins with `id`.
     pub(super) fn letter(&self, exchange: &BulletinExchange, id: &str) -> Result<LetterJson, String> {
+        let mut letter = self.head(exchange, &self.find_letter(exchange, id)?);
+        self.add_content(&mut letter, exchange, MAX_MESSAGE_BYTES);
+        Ok(letter)
+    }
+
+    pub(super) fn find_letter(&self, exchange: &BulletinExchange, id: &str) -> Result<LetterHead, String> {
         let mut letters = match id.parse() {
             // Readers ask for each letter of a long list by its whole id.
             Ok(id) => {
                 let letter =
                     exchange.mail().waiting_letter(&id, |private| self.commitments.place_of(private));
-                letter.map_err(|error| error.to_string())?.iter().map(|letter| self.head(letter)).collect()
+                letter.map_err(|error| error.to_string())?.into_iter().collect()
             }
-            Err(_) => self.letters(exchange)?,
+            Err(_) => self.heads(exchange)?,
         };
-        letters.retain(|letter| id.len() >= SHORTEST_ID && letter.id.starts_with(id));
+        letters.retain(|letter| id.len() >= SHORTEST_ID && letter.id.to_string().starts_with(id));
         match letters.len() {
             1 => {}
             0 => return Err(format!("there is no message {id}; see `jurat dm inbox --all`")),
             _ => return Err(format!("several messages begin with {id}; use more digits of the id")),
         }
-        let mut letter = letters.swap_remove(0);
-        add_content(&mut letter, exchange);
-        Ok(letter)
+        Ok(letters.swap_remove(0))
     }
 
-    fn head(&self, letter: &LetterHead) -> LetterJson {
+    /// Adds the content to a letter, unless it is a sealed file of more than `limit` bytes.
+    pub(super) fn add_content(&self, letter: &mut LetterJson, exchange: &BulletinExchange, limit: usize) {
+        let Ok(id) = letter.id.parse::<Digest>() else { return };
+        let content = match exchange.mail().attachment(&id) {
+            None => exchange.mail().content(&id),
+            Some(_) if letter.length > limit => None,
+            Some((attachment, _)) => {
+                let mut content = Zeroizing::new(Vec::new());
+                let read = self
+                    .bulletins
+                    .files
+                    .content(attachment)
+                    .and_then(|mut file| file.read_to_end(&mut content));
+                read.ok().map(|_| content)
+            }
+        };
+        letter.content = content.map(|content| BASE64.encode(&content));
+    }
+
+    pub(super) fn head(&self, exchange: &BulletinExchange, letter: &LetterHead) -> LetterJson {
+        let (length, file, reply_to) = match exchange.mail().attachment(&letter.id) {
+            Some((file, _)) => {
+                (usize::try_from(file.content.length).unwrap_or(usize::MAX), file.name, file.reply_to)
+            }
+            None => (letter.length, letter.file.clone(), letter.reply_to),
+        };
         let time = |second: u32| rfc3339_seconds(second.into());
         LetterJson {
             id: letter.id.to_string(),
@@ -230,9 +285,9 @@ impl Keeper {
             time: time(letter.time),
             arrived: time(letter.arrived),
             read: letter.read.map(time),
-            length: letter.length,
-            file: letter.file.clone(),
-            reply_to: letter.reply_to.map(|id| id.to_string()),
+            length,
+            file,
+            reply_to: reply_to.map(|id| id.to_string()),
             content: None,
             ordered: letter.ordered.map(|(order, index)| OrderedJson {
                 index: index.value(),
@@ -241,11 +296,6 @@ impl Keeper {
             }),
         }
     }
-}
-
-fn add_content(letter: &mut LetterJson, exchange: &BulletinExchange) {
-    let content = letter.id.parse::<Digest>().ok().and_then(|id| exchange.mail().content(&id));
-    letter.content = content.map(|content| BASE64.encode(&content));
 }
 
 /// Returns the leaf hash of a commitment's entry in hexadecimal, which names its receipt.

@@ -28,7 +28,11 @@ use tokio::{
 };
 use tracing::{debug, warn};
 
-use super::{Bulletins, GateAnswer, GateRequest, LetterJson, SentJson, owner_http};
+use super::{
+    Bulletins, GateAnswer, GateRequest, LetterJson, SentJson, owner_http,
+    owner_streams::Inflow,
+    reader_requests::{ReaderAnswer, ReaderRequest},
+};
 use crate::http::private_metrics;
 #[cfg(not(unix))]
 pub(crate) use unsupported::{
@@ -324,6 +328,9 @@ async fn answer(stream: UnixStream, bulletins: Option<Arc<Bulletins>>) -> io::Re
     let Some(bulletins) = bulletins else {
         return write(&mut stream, &OwnerAnswer::Refused(TOO_MANY.into())).await;
     };
+    if let Ok(request) = serde_json::from_str(&line) {
+        return answer_command(&mut stream, bulletins, request).await;
+    }
     match serde_json::from_str(&line) {
         Ok(OwnerRequest::Watch) => {
             let mut changes = bulletins.changes();
@@ -339,6 +346,29 @@ async fn answer(stream: UnixStream, bulletins: Option<Arc<Bulletins>>) -> io::Re
         }
         Err(error) => write(&mut stream, &OwnerAnswer::Refused(format!("not a request: {error}"))).await,
     }
+}
+
+async fn answer_command(
+    stream: &mut BufReader<UnixStream>,
+    bulletins: Arc<Bulletins>,
+    request: ReaderRequest,
+) -> io::Result<()> {
+    let ReaderRequest::Stream(request) = request else {
+        let answer = keep_alive(stream, STILL_BUSY, bulletins.reader_asks(request)).await?;
+        let answer = answer.unwrap_or_else(|| ReaderAnswer::Refused(STOPPING.into()));
+        return timeout(PATIENCE, write(stream, &answer)).await?;
+    };
+
+    let mut inflow = Inflow::new(bulletins);
+    let sent = match inflow.read_pieces(stream).await {
+        Ok(()) => keep_alive(stream, STILL_BUSY, inflow.send(request)).await?,
+        Err(error) => Err(error),
+    };
+    let answer = match sent {
+        Ok(answer) => answer.unwrap_or_else(|| OwnerAnswer::Refused(STOPPING.into())),
+        Err(error) => OwnerAnswer::Refused(format!("{error}; nothing was sent")),
+    };
+    timeout(PATIENCE, write(stream, &answer)).await?
 }
 
 /// Waits for the result of a request, however long that takes, since a queued request can't be withdrawn. Meanwhile
@@ -357,7 +387,7 @@ async fn keep_alive<T>(
     }
 }
 
-async fn write(stream: &mut BufReader<UnixStream>, answer: &OwnerAnswer) -> io::Result<()> {
+async fn write(stream: &mut BufReader<UnixStream>, answer: &impl Serialize) -> io::Result<()> {
     let mut answer = serde_json::to_vec(answer)?;
     answer.push(b'\n');
     stream.write_all(&answer).await

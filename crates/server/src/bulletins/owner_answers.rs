@@ -8,7 +8,7 @@ use jurat_pbft::Now;
 use tracing::warn;
 use zeroize::Zeroizing;
 
-use super::{Keeper, OwnerAnswer, OwnerRequest, answers::answer_writer, letters::ToSend, seconds};
+use super::{Keeper, OwnerAnswer, OwnerRequest, drafts::Draft, files::Staged, letters::ToSend, seconds};
 
 /// Delay before trying again to erase a secret, in seconds.
 const ERASE_AGAIN: u32 = 60;
@@ -17,20 +17,22 @@ impl Keeper {
     pub(super) fn answer_owner(
         &self,
         request: OwnerRequest,
+        staged: Option<Staged>,
         exchange: &mut BulletinExchange,
         now: Now,
     ) -> OwnerAnswer {
         let answered = match request {
             OwnerRequest::Send { to, content, ordered } => {
-                let message = ToSend { to, content, ordered, file: None, reply_to: None };
+                let message =
+                    ToSend { to, draft: Draft { content, staged, file: None }, ordered, reply_to: None };
                 self.send_message(exchange, message, now).map(OwnerAnswer::Sent)
             }
             OwnerRequest::SendMessage { to, content, ordered, file, reply_to } => {
-                let message = ToSend { to, content, ordered, file, reply_to };
+                let message = ToSend { to, draft: Draft { content, staged, file }, ordered, reply_to };
                 self.send_message(exchange, message, now).map(OwnerAnswer::Sent)
             }
             OwnerRequest::Answer { to, content, file } => {
-                answer_writer(&to, (&content, file.as_deref()), exchange, now).map(OwnerAnswer::Sent)
+                self.answer_writer(&to, Draft { content, staged, file }, exchange, now).map(OwnerAnswer::Sent)
             }
             // Metrics are read on the thread that requests them.
             OwnerRequest::Metrics => Err("metrics are not this thread's".into()),
@@ -57,7 +59,7 @@ impl Keeper {
                 })
             }
             OwnerRequest::Gate { request } => {
-                self.answer_about_gates(request, exchange, now).map(OwnerAnswer::Gate)
+                self.answer_about_gates(request, staged, exchange, now).map(OwnerAnswer::Gate)
             }
         };
         answered.unwrap_or_else(OwnerAnswer::Refused)

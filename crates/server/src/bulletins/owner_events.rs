@@ -2,25 +2,22 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    convert::Infallible,
-    pin::Pin,
     sync::Arc,
-    task::{Context, Poll},
     time::Duration,
 };
 
 use axum::{
-    body::{Body, Bytes},
+    body::Body,
     extract::State,
     response::{IntoResponse, Response},
 };
-use hyper::body::Frame;
 use serde::Serialize;
 use tokio::{sync::mpsc, time::timeout};
 
 use super::{
     Bulletins, GateAnswer, GateJson, GateRequest, LetterJson, NoteJson, PlacedNoteJson,
     owner_http::{ask_gates, letters},
+    owner_streams::Outflow,
 };
 
 /// Interval at which a stream looks for letters without a notification. It sends a comment if there are none,
@@ -37,13 +34,13 @@ pub(super) async fn events(State(bulletins): State<Arc<Bulletins>>) -> Response 
         loop {
             let text = told.messages(&bulletins).await + &told.posts(&bulletins).await;
             let text = if text.is_empty() { ": quiet\n\n".to_owned() } else { text };
-            if events.send(text.into()).await.is_err() {
+            if events.send(Ok(text.into())).await.is_err() {
                 return;
             }
             let _ = timeout(QUIET, changes.changed()).await;
         }
     });
-    (crate::http::events::STREAM_HEADERS, Body::new(Events(waiting))).into_response()
+    (crate::http::events::STREAM_HEADERS, Body::new(Outflow(waiting))).into_response()
 }
 
 /// The messages and posts that a stream has passed.
@@ -95,19 +92,4 @@ impl Told {
 fn event(kind: &str, id: &str, data: &impl Serialize) -> String {
     let data = serde_json::to_string(data).unwrap_or_default();
     format!("event: {kind}\nid: {id}\ndata: {data}\n\n")
-}
-
-/// A response body that continues until the reader leaves or the node stops.
-struct Events(mpsc::Receiver<Bytes>);
-
-impl hyper::body::Body for Events {
-    type Data = Bytes;
-    type Error = Infallible;
-
-    fn poll_frame(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
-        self.0.poll_recv(context).map(|event| event.map(|event| Ok(Frame::data(event))))
-    }
 }

@@ -4,7 +4,7 @@ use std::{io, sync::Arc, time::Duration};
 
 use axum::{
     Json, Router,
-    body::{Bytes, to_bytes},
+    body::{Body, Bytes, to_bytes},
     extract::{DefaultBodyLimit, Path, Query, State},
     http::{StatusCode, header},
     middleware::map_response,
@@ -12,19 +12,24 @@ use axum::{
     routing::{get, post},
 };
 use data_encoding::BASE64;
+use http_body_util::BodyExt as _;
 use hyper::server::conn::http1;
 use hyper_util::{
     rt::{TokioIo, TokioTimer},
     service::TowerToHyperService,
 };
+use jurat_exchange::internal::FileState;
 use jurat_http::Problem;
 use jurat_member::MAX_MESSAGE_BYTES;
 use serde::Deserialize;
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::{
-    Bulletins, GateAnswer, GateRequest, LetterJson, NoteJson, OwnerAnswer, OwnerRequest, owner::TOO_MANY,
+    Bulletins, GateAnswer, GateRequest, LetterJson, NoteJson, OwnerAnswer, OwnerRequest,
+    owner::TOO_MANY,
     owner_events::events,
+    owner_streams::{Inflow, body_of},
+    reader_requests::{HeldFile, ReaderAnswer, ReaderRequest, Selection},
 };
 
 /// Maximum time for the header of a request.
@@ -51,9 +56,11 @@ pub(super) fn router(bulletins: Arc<Bulletins>) -> Router {
         .route("/v1/messages/{id}", get(message).delete(erase))
         .route("/v1/messages/{id}/content", get(content))
         .route("/v1/messages/{id}/read", post(read))
+        .route("/v1/messages/{id}/answers", post(answer))
         .route("/v1/sent", get(sent))
         .route("/v1/gates", get(gates))
         .route("/v1/gates/{gate}/posts", get(posts).post(say))
+        .route("/v1/gates/{gate}/posts/{number}/content", get(post_content))
         .route("/v1/events", get(events))
         .layer(DefaultBodyLimit::max(MAX_MESSAGE_BYTES * 4 / 3 + 128 * 1024))
         .layer(map_response(as_problem))
@@ -77,7 +84,7 @@ async fn as_problem(response: Response) -> Response {
             ("no such method here", "the path accepts the methods in the Allow header".into())
         }
         StatusCode::PAYLOAD_TOO_LARGE => {
-            ("too long", format!("a message has at most {MAX_MESSAGE_BYTES} bytes; nothing was sent"))
+            ("too long", format!("content in JSON has at most {MAX_MESSAGE_BYTES} bytes; nothing was sent"))
         }
         _ => {
             let text = to_bytes(response.into_body(), MAX_REJECTION).await.unwrap_or_default();
@@ -95,7 +102,26 @@ type Owner = State<Arc<Bulletins>>;
 
 /// Makes a request to the node. A refusal becomes an error.
 async fn ask(bulletins: &Arc<Bulletins>, request: OwnerRequest) -> Result<OwnerAnswer, Problem> {
-    match bulletins.owner_asks(request).await.ok_or_else(stopping)? {
+    accepted(bulletins.owner_asks(request).await)
+}
+
+/// Makes a request whose content is a body of any length.
+async fn ask_with(
+    bulletins: Arc<Bulletins>,
+    request: OwnerRequest,
+    mut body: Body,
+) -> Result<OwnerAnswer, Problem> {
+    let mut inflow = Inflow::new(bulletins);
+    while let Some(frame) = body.frame().await {
+        let frame = frame
+            .map_err(|error| Problem::new(StatusCode::BAD_REQUEST, "not a request", error.to_string()))?;
+        inflow.push(&frame.into_data().unwrap_or_default()).await?;
+    }
+    accepted(inflow.send(request).await?)
+}
+
+fn accepted(answer: Option<OwnerAnswer>) -> Result<OwnerAnswer, Problem> {
+    match answer.ok_or_else(stopping)? {
         OwnerAnswer::Refused(reason) => {
             Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "the node refuses this", reason))
         }
@@ -151,13 +177,44 @@ async fn message(State(bulletins): Owner, Path(id): Path<String>) -> Result<Json
 
 /// `GET /v1/messages/{id}/content`: the bytes of a message's content.
 async fn content(State(bulletins): Owner, Path(id): Path<String>) -> Result<Response, Problem> {
-    let letter = find(&bulletins, id).await?;
-    let content = letter.content.ok_or_else(|| {
-        let detail = "its sender did not send what it announced";
-        Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "damaged message", detail)
-    })?;
-    let content = BASE64.decode(content.as_bytes()).unwrap_or_default();
-    Ok(([(header::CONTENT_TYPE, "application/octet-stream")], content).into_response())
+    content_of(&bulletins, ReaderRequest::Letter(id)).await
+}
+
+/// `GET /v1/gates/{gate}/posts/{number}/content`: the bytes of a post's content.
+async fn post_content(
+    State(bulletins): Owner,
+    Path((gate, number)): Path<(String, u64)>,
+) -> Result<Response, Problem> {
+    content_of(&bulletins, ReaderRequest::Notes(gate, Selection::One(number))).await
+}
+
+async fn content_of(bulletins: &Bulletins, request: ReaderRequest) -> Result<Response, Problem> {
+    let not_found = |reason: String| Problem::new(StatusCode::NOT_FOUND, "no such message", reason);
+    let found = match bulletins.reader_asks(request).await.ok_or_else(stopping)? {
+        ReaderAnswer::Letters(mut letters) => letters.pop().map(|(letter, file)| (letter.content, file)),
+        ReaderAnswer::Notes(mut notes) => {
+            notes.pop_if(|held| held.note.kind == "post").map(|held| (held.note.content, held.file))
+        }
+        ReaderAnswer::Refused(reason) => return Err(not_found(reason)),
+        _ => None,
+    };
+
+    let body = match found.ok_or_else(|| not_found("no post has this number".into()))? {
+        (Some(content), _) => BASE64.decode(content.as_bytes()).ok().map(Body::from),
+        (None, Some(HeldFile { state: FileState::Arriving(_), .. })) => {
+            return Err(Problem::new(
+                StatusCode::SERVICE_UNAVAILABLE,
+                "not yet",
+                "the file is still arriving",
+            )
+            .retry_after(5));
+        }
+        (None, file) => file.and_then(|file| bulletins.files.content(file.attachment()?).ok()).map(body_of),
+    };
+    let detail = "its sender did not send what it announced, or its file is gone";
+    let body =
+        body.ok_or_else(|| Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "damaged message", detail))?;
+    Ok(([(header::CONTENT_TYPE, "application/octet-stream")], body).into_response())
 }
 
 /// `POST /v1/messages/{id}/read`: marks a message as read.
@@ -187,12 +244,34 @@ struct Addressed {
 async fn send(
     State(bulletins): Owner,
     Query(Addressed { to, file, reply_to, ordered }): Query<Addressed>,
-    body: Bytes,
+    body: Body,
 ) -> Result<Response, Problem> {
-    let content = BASE64.encode(&body);
-    let answer = ask(&bulletins, OwnerRequest::SendMessage { to, content, ordered, file, reply_to }).await?;
-    let OwnerAnswer::Sent(sent) = answer else { return Ok(StatusCode::NO_CONTENT.into_response()) };
-    Ok((StatusCode::CREATED, Json(sent)).into_response())
+    let request = OwnerRequest::SendMessage { to, content: String::new(), ordered, file, reply_to };
+    ask_with(bulletins, request, body).await.map(created)
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Named {
+    file: Option<String>,
+}
+
+/// `POST /v1/messages/{id}/answers?file=`: sends the body as an answer to a source.
+async fn answer(
+    State(bulletins): Owner,
+    Path(to): Path<String>,
+    Query(Named { file }): Query<Named>,
+    body: Body,
+) -> Result<Response, Problem> {
+    ask_with(bulletins, OwnerRequest::Answer { to, content: String::new(), file }, body).await.map(created)
+}
+
+fn created(answer: OwnerAnswer) -> Response {
+    match answer {
+        OwnerAnswer::Sent(sent) => (StatusCode::CREATED, Json(sent)).into_response(),
+        OwnerAnswer::Gate(GateAnswer::Posted(posted)) => (StatusCode::CREATED, Json(posted)).into_response(),
+        _ => StatusCode::CREATED.into_response(),
+    }
 }
 
 /// `GET /v1/sent`: the messages that this node sent, with their states.
@@ -249,11 +328,8 @@ async fn say(
     State(bulletins): Owner,
     Path(gate): Path<String>,
     Query(Posted { file, reply_to }): Query<Posted>,
-    body: Bytes,
+    body: Body,
 ) -> Result<Response, Problem> {
-    let request = GateRequest::PostMessage { gate, content: BASE64.encode(&body), file, reply_to };
-    match ask_gates(&bulletins, request).await? {
-        GateAnswer::Posted(posted) => Ok((StatusCode::CREATED, Json(posted)).into_response()),
-        _ => Ok(StatusCode::CREATED.into_response()),
-    }
+    let request = GateRequest::PostMessage { gate, content: String::new(), file, reply_to };
+    ask_with(bulletins, OwnerRequest::Gate { request }, body).await.map(created)
 }

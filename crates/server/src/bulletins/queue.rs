@@ -18,7 +18,9 @@ use jurat_pbft::ReplicaId;
 use tokio::sync::oneshot;
 
 use super::{
+    files::Staged,
     owner::{OwnerAnswer, OwnerRequest},
+    reader_requests::{ReaderAnswer, ReaderRequest},
     streams::{LastSeen, StreamQueue},
 };
 
@@ -45,8 +47,10 @@ pub(super) enum Job {
     Subscribe(Vec<TopicId>, IpAddr, Option<LastSeen>, oneshot::Sender<Option<Arc<StreamQueue>>>),
     /// Close a stream.
     Unsubscribe(u64),
-    /// Answer the node's owner.
-    Owner(OwnerRequest, oneshot::Sender<OwnerAnswer>),
+    /// Answer the node's owner, whose content may be a sealed file.
+    Owner(OwnerRequest, Option<Box<Staged>>, oneshot::Sender<OwnerAnswer>),
+    /// Answer a command.
+    Reader(ReaderRequest, oneshot::Sender<ReaderAnswer>),
 }
 
 #[derive(Default)]
@@ -91,7 +95,9 @@ impl Queue {
                 waiting.bytes += bytes;
                 waiting.jobs.push_back(job);
             }
-            Job::Subscribe(..) | Job::Unsubscribe(_) | Job::Owner(..) => state.others.push_back(job),
+            Job::Subscribe(..) | Job::Unsubscribe(_) | Job::Owner(..) | Job::Reader(..) => {
+                state.others.push_back(job)
+            }
         }
         drop(state);
         self.changed.notify_one();

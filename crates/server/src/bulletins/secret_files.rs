@@ -1,5 +1,5 @@
-//! Secrets of 32 bytes on disk. Each is in a file of its own, named by a number, and erased when it is no
-//! longer needed.
+//! Secrets of 32 bytes on disk, sealed under the node's key. Each is in a file of its own, named by a number, and erased
+//! when it is no longer needed.
 //!
 //! A file system may keep older copies of a block. An overwritten secret is out of reach for somebody who
 //! reads files, but not for somebody who reads the disk itself.
@@ -10,34 +10,46 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use jurat_crypto::SigningKey;
+use jurat_exchange::internal::{SEALED_SECRET_BYTES, SecretSeal};
 use zeroize::Zeroizing;
 
 use super::owner::make_private_dir;
 
 /// A directory of secrets. The names of its files reveal nothing but their numbers.
 #[derive(Debug)]
-pub(super) struct SecretFiles(PathBuf);
+pub(super) struct SecretFiles {
+    dir: PathBuf,
+    seal: SecretSeal,
+}
 
 impl SecretFiles {
     /// Opens a directory of secrets, which only the owner can enter, and creates it if necessary.
-    pub(super) fn open(private: &Path, name: &str) -> io::Result<Self> {
+    pub(super) fn open(private: &Path, name: &str, link: &SigningKey) -> io::Result<Self> {
         let dir = private.join(name);
         make_private_dir(&dir)?;
-        Ok(Self(dir))
+        Ok(Self { dir, seal: SecretSeal::new(link) })
     }
 
-    /// Reads the secrets that are still needed, by number. Erases the others.
+    /// Reads the secrets that are still needed, by number. Erases the others. One that does not open stays, since the
+    /// node may have been given the wrong files.
     pub(super) fn read(
         &self,
         is_needed: impl Fn(u32) -> bool,
     ) -> io::Result<Vec<(u32, Zeroizing<[u8; 32]>)>> {
         let mut secrets = Vec::new();
-        for entry in fs::read_dir(&self.0)? {
-            let path = entry?.path();
+        for entry in fs::read_dir(&self.dir)?.collect::<io::Result<Vec<_>>>()? {
+            let path = entry.path();
             let number = path.file_name().and_then(|name| name.to_str()?.parse::<u32>().ok());
-            let bytes = read_start(&path, 32)?;
+            let bytes = read_start(&path, SEALED_SECRET_BYTES)?;
             match (number, <[u8; 32]>::try_from(&**bytes)) {
-                (Some(number), Ok(secret)) if is_needed(number) => secrets.push((number, secret.into())),
+                (Some(number), Ok(secret)) if is_needed(number) => {
+                    self.migrate(&path, &secret)?;
+                    secrets.push((number, secret.into()));
+                }
+                (Some(number), _) if is_needed(number) && bytes.len() == SEALED_SECRET_BYTES => {
+                    secrets.extend(self.seal.open(&bytes).map(|secret| (number, secret)));
+                }
                 // The secret is no longer needed, or a crash interrupted its writing before it was used.
                 _ => erase(&path)?,
             }
@@ -53,8 +65,30 @@ impl SecretFiles {
 
     /// Stores a secret durably.
     pub(super) fn keep(&self, number: u32, secret: &[u8; 32]) -> io::Result<()> {
-        write_new(&self.0.join(number.to_string()), secret)
+        write_new(&self.dir.join(number.to_string()), &self.sealed(secret)?)
     }
+
+    /// Seals a secret that an earlier version stored as it is. The plain copy is overwritten once the other is durable.
+    fn migrate(&self, path: &Path, secret: &[u8; 32]) -> io::Result<()> {
+        let mut plain = OpenOptions::new().write(true).open(path)?;
+        replace(path, &self.sealed(secret)?)?;
+        plain.write_all(&[0; 32])?;
+        plain.sync_all()
+    }
+
+    fn sealed(&self, secret: &[u8; 32]) -> io::Result<Vec<u8>> {
+        Ok(self.seal.seal(secret, rand::random()).ok_or(io::ErrorKind::InvalidInput)?)
+    }
+}
+
+/// Writes a file durably, for the node's user alone. A crash leaves the old content or the new.
+pub(super) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let dir = path.parent().ok_or(io::ErrorKind::InvalidInput)?;
+    let mut file = tempfile::NamedTempFile::new_in(dir)?;
+    file.write_all(bytes)?;
+    file.as_file().sync_all()?;
+    file.persist(path)?;
+    File::open(dir)?.sync_all()
 }
 
 /// Reads at most `limit` bytes of a secret, and one more to show that the file is too long.
@@ -102,9 +136,25 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_plain_secret_is_sealed_and_then_opens_only_with_the_nodes_key() {
+        let dir = tempfile::tempdir().unwrap();
+        let open =
+            |seed| SecretFiles::open(dir.path(), "secrets", &SigningKey::from_seed(&[seed; 32])).unwrap();
+        let own = open(1);
+        let path = dir.path().join("secrets/5");
+        fs::write(&path, [7; 32]).unwrap();
+
+        for _ in 0..2 {
+            assert_eq!(*own.read(|_| true).unwrap()[0].1, [7; 32]);
+            assert!(fs::read(&path).unwrap().windows(8).all(|bytes| bytes != [7; 8]));
+            assert!(open(2).read(|_| true).unwrap().is_empty());
+        }
+    }
+
+    #[test]
     fn secrets_are_kept_as_long_as_they_are_needed_and_then_erased() {
         let dir = tempfile::tempdir().unwrap();
-        let files = SecretFiles::open(dir.path(), "secrets").unwrap();
+        let files = SecretFiles::open(dir.path(), "secrets", &SigningKey::from_seed(&[1; 32])).unwrap();
         for (number, seed) in [(1_000, 1), (2_000, 2)] {
             files.keep(number, &[seed; 32]).unwrap();
         }

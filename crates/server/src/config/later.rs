@@ -10,12 +10,14 @@ use super::{Config, ConfigError};
 use crate::RunError;
 
 /// The section and the name of each field of [`LaterSettings`].
-const KEYS: &[(&str, &str)] = &[("outgoing", "private_only")];
+const KEYS: &[(&str, &str)] = &[("mail", "file_mib"), ("outgoing", "private_only")];
 
 /// The settings beside those of [`Config`].
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default)]
 pub struct LaterSettings {
+    /// Maximum size of a file in a message, post or answer, in MiB.
+    pub file_mib: Option<std::num::NonZeroU32>,
     /// True if the node uses only onion, Reticulum and loopback addresses.
     pub private_only: bool,
 }

@@ -6,6 +6,7 @@
 
 use std::{fmt, sync::Arc};
 
+use jurat_exchange::internal::SEALED_CHUNK_BYTES;
 use jurat_member::GateState;
 use prometheus_client::{
     collector::Collector,
@@ -89,6 +90,21 @@ impl fmt::Debug for PrivateMetrics {
 
 impl Collector for PrivateMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), fmt::Error> {
+        let files = &self.0.files;
+        let stored = files.shelf().stored_chunks() * SEALED_CHUNK_BYTES as u64;
+        let gauges = [
+            ("mail_file_bytes", "Bytes of sealed files on the disk", stored),
+            ("mail_files_missing", "Sealed files that are being fetched", files.missing().len() as u64),
+        ];
+        plain_gauges(&mut encoder, gauges)?;
+        labelled(
+            &mut encoder,
+            "mail_files_refused",
+            "Files, payments and chunks not taken",
+            "reason",
+            files.refusals(),
+        )?;
+
         let private_syncs = self.0.gauges().private_syncs;
         let exchange = self.0.read();
         let (mail, gates) = (exchange.mail(), exchange.gates());

@@ -10,11 +10,27 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use jurat_bulletin::MessageRefusal;
-use jurat_client::message_json::{MessageTermsJson, ReceivedJson};
+use jurat_client::{
+    message_json::{MessageTermsJson, ReceivedJson},
+    time::rfc3339_seconds,
+};
 use jurat_http::Problem;
 use jurat_member::NotReceived;
+use serde::{Deserialize, Serialize};
 
 use super::{bulletins::not_taken, state::Shared};
+
+/// All that a source has to know before it does any work.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct SourceTermsJson {
+    /// The terms that every version states.
+    #[serde(flatten)]
+    pub message: MessageTermsJson,
+    /// Maximum size of a sealed file, in bytes. Earlier versions take none.
+    pub max_file: Option<u64>,
+    /// The node's time in RFC 3339, by which a source can check its clock.
+    pub time: Option<String>,
+}
 
 /// `GET /api/v1/messages`: the prekey for sealing a message, and the current price.
 pub(crate) async fn terms(State(shared): State<Arc<Shared>>) -> Response {
@@ -24,10 +40,12 @@ pub(crate) async fn terms(State(shared): State<Arc<Shared>>) -> Response {
     let bulletins = shared.bulletins.clone();
     let looked = tokio::task::spawn_blocking(move || {
         let _turn = turn;
-        bulletins.message_terms()
+        let message = bulletins.message_terms()?;
+        let max_file = Some(bulletins.files.shelf().max_file());
+        Some(SourceTermsJson { message, max_file, time: Some(rfc3339_seconds(bulletins.second().into())) })
     });
     match looked.await {
-        Ok(Some(terms)) => Json::<MessageTermsJson>(terms).into_response(),
+        Ok(Some(terms)) => Json(terms).into_response(),
         Ok(None) => refused(&NotReceived::Closed).into_response(),
         Err(error) => Problem::internal(&error).into_response(),
     }

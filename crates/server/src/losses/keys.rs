@@ -1,4 +1,5 @@
-//! Missing or damaged keys of messages and gates. A key file has no checksum, so it is tried on stored rows.
+//! Missing or damaged keys of messages and gates. They are tried on stored rows. If the node's key has a passphrase,
+//! only their checksums can be looked at.
 
 use std::{
     collections::BTreeMap,
@@ -7,8 +8,9 @@ use std::{
     path::Path,
 };
 
-use jurat_crypto::{SealingKey, SignedPrekey, SigningKey};
+use jurat_crypto::{KeyUse, SealingKey, SignedPrekey, SigningKey};
 use jurat_engine::Clock;
+use jurat_exchange::internal::{SEALED_SECRET_BYTES, SecretSeal};
 use jurat_member::{BulletinExchange, GateRow, INBOX_LIFE, MailRow, StorageKey};
 use jurat_store::{BulletinStore, DataDir, StdFs};
 use rand::{SeedableRng as _, rngs::StdRng};
@@ -46,41 +48,45 @@ pub(super) fn lost(config: &Config) -> Option<Vec<String>> {
         _ => {}
     });
     read.ok()?;
+    let seal = config.read_seed(None).ok().map(|seed| SecretSeal::new(&seed.signing_key(KeyUse::Link)));
+    let seal = seal.as_ref();
     let (mut lost, now) = (Vec::new(), Clock::start().now());
     for (number, (row, value)) in sealed {
         let path = config.data.join(format!("owner/storage-keys/{number}"));
-        let opens = secret(&path).is_some_and(|key| {
-            // This exchange opens one row and is dropped. It signs and seals nothing that is kept.
-            let (signer, entropy) = (SigningKey::from_seed(&[0; 32]), StdRng::seed_from_u64(0));
-            let mut exchange =
-                BulletinExchange::new(genesis.rules(), config.bulletins.limits(), signer, entropy);
-            let keys = vec![StorageKey { number, key }];
-            exchange.restore_storage_keys(&keys);
-            let unreadable = match row {
-                Row::Mail(row) => exchange.restore_mail_rows(now, vec![(row, value)]),
-                Row::Gate(row) => exchange.restore_gates(now, keys, vec![(row, value)]),
-            };
-            unreadable == 0
-        });
+        let opens = is_locked(&path, seal)
+            || secret(&path, seal).is_some_and(|key| {
+                // This exchange opens one row and is dropped. It signs and seals nothing that is kept.
+                let (signer, entropy) = (SigningKey::from_seed(&[0; 32]), StdRng::seed_from_u64(0));
+                let mut exchange =
+                    BulletinExchange::new(genesis.rules(), config.bulletins.limits(), signer, entropy);
+                let keys = vec![StorageKey { number, key }];
+                exchange.restore_storage_keys(&keys);
+                let unreadable = match row {
+                    Row::Mail(row) => exchange.restore_mail_rows(now, vec![(row, value)]),
+                    Row::Gate(row) => exchange.restore_gates(now, keys, vec![(row, value)]),
+                };
+                unreadable == 0
+            });
         if !opens {
             lost.extend(describe(&path, STORAGE_KEY_ADVICE));
         }
     }
-    lost.extend(lost_prekeys(&config.data.join("owner/prekeys"), published.as_ref()));
+    lost.extend(lost_prekeys(&config.data.join("owner/prekeys"), published.as_ref(), seal));
     // A damaged row is not the fault of its key.
     (lost.is_empty() || BulletinStore::check_file(&config.data).is_ok()).then_some(lost)
 }
 
-/// Compares the secrets with the published prekey. Of earlier ones only the length is known.
-fn lost_prekeys(dir: &Path, published: Option<&SignedPrekey>) -> Vec<String> {
+/// Compares the secrets with the published prekey.
+fn lost_prekeys(dir: &Path, published: Option<&SignedPrekey>, seal: Option<&SecretSeal>) -> Vec<String> {
     let (mut lost, mut keys) = (Vec::new(), Vec::new());
     // A directory that can't be opened is not lost, and a start reports it.
     if fs::read_dir(dir).is_err_and(|error| error.kind() == std::io::ErrorKind::PermissionDenied) {
         return Vec::new();
     }
     for path in fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path()) {
-        match secret(&path) {
+        match secret(&path, seal) {
             Some(secret) => keys.push(SealingKey::from_bytes(&secret).public()),
+            None if is_locked(&path, seal) => lost.push(None),
             None => lost.push(describe(&path, PREKEY_ADVICE)),
         }
     }
@@ -100,8 +106,19 @@ fn describe(path: &Path, advice: &str) -> Option<String> {
     Some(format!("{} is {state}: {advice}", path.display()))
 }
 
-fn secret(path: &Path) -> Option<Zeroizing<[u8; 32]>> {
-    let (mut file, mut secret) = (File::open(path).ok()?, Zeroizing::new([0; 32]));
-    file.read_exact(&mut *secret).ok()?;
-    (file.metadata().ok()?.len() == 32).then_some(secret)
+fn secret(path: &Path, seal: Option<&SecretSeal>) -> Option<Zeroizing<[u8; 32]>> {
+    let bytes = stored(path)?;
+    // Earlier versions stored secrets as they are.
+    <[u8; 32]>::try_from(&bytes[..]).ok().map(Zeroizing::new).or_else(|| seal?.open(&bytes))
+}
+
+/// Returns true if a secret is undamaged, and the key that opens it is not at hand.
+fn is_locked(path: &Path, seal: Option<&SecretSeal>) -> bool {
+    seal.is_none() && stored(path).is_some_and(|bytes| SecretSeal::is_intact(&bytes))
+}
+
+fn stored(path: &Path) -> Option<Zeroizing<Vec<u8>>> {
+    let mut bytes = Zeroizing::new(Vec::with_capacity(SEALED_SECRET_BYTES + 1));
+    File::open(path).ok()?.take(SEALED_SECRET_BYTES as u64 + 1).read_to_end(&mut bytes).ok()?;
+    Some(bytes)
 }

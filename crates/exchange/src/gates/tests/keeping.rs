@@ -84,7 +84,8 @@ fn who_says_too_much_waits_and_is_told() {
     let posted = (0..MAX_ITEM_BYTES_OF_ONE / text.len()).take_while(|_| council.post(0, &id, &text).is_ok());
     assert!(posted.count() > 100);
     assert_eq!(council.post(0, &id, "x"), Err(NotDone::Full));
-    assert_eq!(council.rotate(0, &id), Err(NotDone::Full));
+    council.nodes[0].gates.answer(&public(9), b"do not come", council.now, &mut council.entropy).unwrap();
+    council.remove(0, &id, &[1]).unwrap();
     council.rotate(1, &id).unwrap();
 }
 

@@ -190,6 +190,7 @@ fn a_file_of_anybody_takes_the_room_of_its_letters_and_an_unfinished_one_keeps_n
     let [_, mut ben] = members::<2>();
     ben.mail.limit_messages(4);
     let first_price = price(&ben, NOW);
+    let dearest = Effort::new(first_price.amount() + 8);
     let content: Vec<u8> = (0..40_000_u32).flat_map(u32::to_le_bytes).collect();
     let file = Outgoing { content: &content, file: Some("photo.jpg"), ..Outgoing::default() };
     assert!(content.len() <= ben.mail.longest_message());
@@ -197,15 +198,23 @@ fn a_file_of_anybody_takes_the_room_of_its_letters_and_an_unfinished_one_keeps_n
     // The ends of files that never begin, and one that comes again with another beginning.
     for i in 0..12_u8 {
         let part = file.part(1 + usize::from(i % 2), Some(&Digest::of(&[i / 2])));
-        let part = letter(&ben, &stranger(), part, NOW + u32::from(i), first_price);
+        let part = letter(&ben, &stranger(), part, NOW + u32::from(i), dearest);
         take(&mut ben, &part, NOW + u32::from(i)).unwrap();
         assert!(ben.mail.inbox.len() <= 4);
     }
     assert_eq!(price(&ben, NOW + 12), first_price);
+    // Unfinished files raise the price of files, and a refusal stays the same if the letter comes again.
+    let cheap = letter(&ben, &stranger(), file.part(0, None), NOW + 12, first_price);
+    for _ in 0..2 {
+        assert!(matches!(
+            take(&mut ben, &cheap, NOW + 12),
+            Err(NotReceived::Refused(MessageRefusal::Cheap { .. }))
+        ));
+    }
     let mut first = None;
     for index in 0..file.parts() {
         let part = file.part(index, first.as_ref());
-        let part = letter(&ben, &stranger(), part, NOW + 20, price(&ben, NOW + 20));
+        let part = letter(&ben, &stranger(), part, NOW + 20, dearest);
         first.get_or_insert(take(&mut ben, &part, NOW + 20).unwrap());
     }
     let [shown] = &inbox(&ben)[..] else { panic!("one file") };
@@ -213,23 +222,19 @@ fn a_file_of_anybody_takes_the_room_of_its_letters_and_an_unfinished_one_keeps_n
     assert_eq!(**ben.mail.content(&shown.id).unwrap(), content);
     // Letters that repeat a part of it are not kept beside it for long.
     for i in 0..8_u8 {
-        let again = letter(
-            &ben,
-            &stranger(),
-            file.part(1, first.as_ref()),
-            NOW + 30 + u32::from(i),
-            price(&ben, NOW + 30),
-        );
+        let again = letter(&ben, &stranger(), file.part(1, first.as_ref()), NOW + 30 + u32::from(i), dearest);
         take(&mut ben, &again, NOW + 30 + u32::from(i)).unwrap();
         assert!(ben.mail.inbox.len() <= 3 + 4);
     }
-    assert!(price(&ben, NOW + 50) > first_price, "it takes the room of three");
-    let text = written(&ben, &stranger(), "one more", NOW + 50, price(&ben, NOW + 50));
-    take(&mut ben, &text, NOW + 50).unwrap();
-    let full = written(&ben, &stranger(), "one too many", NOW + 51, price(&ben, NOW + 51));
+    let short = Outgoing { content: b"short", ..file };
+    let [last, full] =
+        [50, 51].map(|second| letter(&ben, &stranger(), short.part(0, None), NOW + second, dearest));
+    take(&mut ben, &last, NOW + 50).unwrap();
     assert_eq!(take(&mut ben, &full, NOW + 51), Err(NotReceived::InboxFull));
+    let text = written(&ben, &stranger(), "words have room of their own", NOW + 51, first_price);
+    take(&mut ben, &text, NOW + 51).unwrap();
     assert!(ben.mail.has_read(&first.unwrap(), UnixSeconds(NOW + 52)));
-    assert_eq!(inbox(&ben).len(), 1);
+    assert_eq!(inbox(&ben).len(), 2);
     assert_eq!(**ben.mail.content(&first.unwrap()).unwrap(), content);
 }
 

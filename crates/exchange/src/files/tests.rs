@@ -1,0 +1,186 @@
+//! Sealed files: their chunks, their room, and their way over links that lose and lie.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use jurat_bulletin::{Effort, EffortRule, Rules, UnixSeconds};
+use jurat_crypto::{NetworkId, WorkFunction};
+use jurat_pbft::ReplicaId;
+use proptest::prelude::*;
+
+use super::{
+    courier::TIMEOUT_MILLIS,
+    shelf::{IDLE_LIFE, LONGEST_LIFE},
+    *,
+};
+
+const NOW: u32 = 1_700_000_000;
+const MAX_FILE: u64 = 100 << 20;
+const LEAST: Effort = Effort::new(1);
+
+fn key(seed: u8) -> VerifyingKey {
+    SigningKey::from_seed(&[seed; 32]).verifying_key()
+}
+
+fn id(number: u32, length: u64) -> FileId {
+    FileId::new(*Digest::of(&number.to_be_bytes()).as_bytes(), length).unwrap()
+}
+
+fn sealed(content: &[u8]) -> (Attachment, Vec<Vec<u8>>) {
+    let sealer = FileSealer::new(&[7; 32]);
+    let mut tally = Tally::default();
+    content.chunks(CHUNK_BYTES).for_each(|chunk| tally.add(chunk));
+    let attachment = sealer.attachment(tally).unwrap();
+    let padded = content.chunks(CHUNK_BYTES).chain(std::iter::repeat(&[][..]));
+    let chunks = (0..attachment.id.chunks)
+        .zip(padded)
+        .map(|(index, chunk)| sealer.seal(index, chunk, [1; 24]).unwrap());
+    (attachment.clone(), chunks.collect())
+}
+
+fn opened(attachment: &Attachment, chunks: &[Vec<u8>]) -> Option<Vec<u8>> {
+    let mut read = Tally::default();
+    Some(
+        chunks
+            .iter()
+            .map(|chunk| attachment.open_next(&mut read, chunk))
+            .collect::<Option<Vec<_>>>()?
+            .concat(),
+    )
+}
+
+/// Pays for a file at the present price. Returns the work, in stamps of the least effort.
+fn buy(shelf: &mut Shelf, id: FileId, now: u32) -> Result<u32, NotPaid> {
+    let price = shelf.price(&id, LEAST, EffortRule::Linear)?;
+    shelf.sell(&Payment::new(id, key(1), UnixSeconds(now), price), LEAST, EffortRule::Linear, false, now)?;
+    Ok(price.amount() * id.units())
+}
+
+#[test]
+fn a_file_of_any_length_opens_as_it_was_sealed() {
+    for length in [0, 1, CHUNK_BYTES, CHUNK_BYTES + 1] {
+        let content = vec![5; length];
+        let (attachment, chunks) = sealed(&content);
+        assert_eq!(attachment.id.genuine_chunks(0, &chunks.concat()), attachment.id.chunks);
+        assert_eq!(opened(&Attachment::of(&attachment.encode()).unwrap(), &chunks), Some(content));
+    }
+}
+
+#[test]
+fn changed_moved_and_substituted_chunks_are_noticed() {
+    let (attachment, mut chunks) = sealed(&vec![5; CHUNK_BYTES + 1]);
+    assert_eq!(attachment.id.genuine_chunks(0, &chunks[1]), 0);
+    chunks[1][100] ^= 1;
+    assert_eq!(attachment.id.genuine_chunks(0, &chunks.concat()), 1);
+
+    // The author signs other content under the same id.
+    let (_, other) = sealed(&vec![6; CHUNK_BYTES + 1]);
+    assert_eq!(attachment.id.genuine_chunks(0, &other.concat()), 2);
+    assert_eq!(opened(&attachment, &other), None);
+}
+
+#[test]
+fn a_payment_is_good_for_one_file_one_node_and_one_day() {
+    let mut rules = Rules::new(NetworkId(Digest::of(b"network")));
+    for (function, effort) in [(rules.work.function, Effort::new(8)), (WorkFunction::Equihash, LEAST)] {
+        rules.work.function = function;
+        let file = id(1, 1 << 20);
+        let payment = Payment::new(file, key(1), UnixSeconds(NOW), effort);
+        let stamps = payment
+            .subjects(&rules)
+            .map(|subject| subject.search(&rules.work).unwrap().try_attempts(0..1 << 20).unwrap());
+        let stamps: Vec<_> = stamps.collect();
+        let check = |stamps: &[_], id, to, now| {
+            Payment::check(&payment.encode(stamps), id, key(to), effort, &rules, UnixSeconds(now))
+        };
+
+        assert_eq!(check(&stamps, file, 1, NOW).as_ref(), Ok(&payment));
+        assert_eq!(check(&stamps[..1], file, 1, NOW), Err(NotPaid::NoWork));
+        assert_eq!(check(&stamps, id(2, 1 << 20), 1, NOW), Err(NotPaid::NoWork));
+        assert_eq!(check(&stamps, file, 2, NOW), Err(NotPaid::NoWork));
+        assert_eq!(check(&stamps, file, 1, NOW + 86_401), Err(NotPaid::NotNow));
+    }
+}
+
+#[test]
+fn payments_that_were_made_in_parallel_meet_the_risen_price() {
+    let mut shelf = Shelf::new(&key(1), MAX_FILE);
+    let payments = (0..20).map(|number| Payment::new(id(number, MAX_FILE), key(1), UnixSeconds(NOW), LEAST));
+    assert_eq!(
+        payments.filter(|payment| shelf.sell(payment, LEAST, EffortRule::Linear, false, NOW).is_ok()).count(),
+        11
+    );
+}
+
+#[test]
+fn an_abandoned_upload_goes_after_a_day_and_an_unsaved_file_stays() {
+    let mut shelf = Shelf::new(&key(1), MAX_FILE);
+    let [abandoned, unsaved, erased] = [1, 2, 3].map(|number| id(number, 10_000_000));
+    for (id, have) in [(abandoned, 5), (unsaved, unsaved.chunks), (erased, erased.chunks)] {
+        assert_eq!(buy(&mut shelf, id, NOW), Ok(16));
+        shelf.advance(&id, have, NOW);
+        assert!(!shelf.serves(&id));
+    }
+    let need = Need { account: Account::Sources, since: NOW, is_read: false };
+    let mut needs = BTreeMap::from([(unsaved, need), (erased, need)]);
+    assert_eq!(shelf.settle(&needs, |_| false, NOW), Sweep::default());
+
+    needs.remove(&erased);
+    assert_eq!(shelf.settle(&needs, |_| false, NOW).chunks, [erased]);
+    assert_eq!(buy(&mut shelf, erased, NOW), Err(NotPaid::NotNow), "its payment is spent");
+    assert_eq!(shelf.settle(&needs, |_| false, NOW + IDLE_LIFE + 1).chunks, [abandoned]);
+    assert_eq!(shelf.settle(&needs, |_| false, NOW + 100 * LONGEST_LIFE), Sweep::default());
+    assert_eq!(shelf.state(&unsaved, &need, NOW + 100 * LONGEST_LIFE), FileState::Whole);
+}
+
+#[test]
+fn a_member_that_offers_too_much_takes_only_its_own_room_and_not_for_ever() {
+    let mut shelf = Shelf::new(&key(1), MAX_FILE);
+    let offer = |number| Offer { id: id(number, MAX_FILE), until: u32::MAX, letter: None, for_guest: false };
+    assert_eq!((0..30).filter(|number| shelf.accept(&key(2), &offer(*number), NOW)).count(), 20);
+    assert!(shelf.accept(&key(3), &offer(30), NOW));
+    assert_eq!(shelf.settle(&BTreeMap::new(), |_| true, NOW + LONGEST_LIFE + 1).chunks.len(), 21);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(16))]
+
+    /// The manual states this cost.
+    #[test]
+    fn filling_the_room_of_sources_costs_as_much_in_files_of_any_sizes(lengths in prop::collection::vec(1..=MAX_FILE, 0..40)) {
+        let mut shelf = Shelf::new(&key(1), MAX_FILE);
+        let lengths = lengths.into_iter().chain(std::iter::repeat_n(1, 3_200));
+        let work: u32 = (0..).zip(lengths).filter_map(|(number, length)| buy(&mut shelf, id(number, length), NOW).ok()).sum();
+        prop_assert_eq!(buy(&mut shelf, id(u32::MAX, 1), NOW), Err(NotPaid::Full));
+        prop_assert!(work >= 50_000, "{}", work);
+    }
+
+    /// Member 1 is silent, member 2 forges, and member 3 has the file behind a link that loses messages.
+    #[test]
+    fn a_file_arrives_if_one_member_gives_it(losses in prop::collection::vec(any::<bool>(), 0..30)) {
+        let file = id(1, 2 << 20);
+        let links: BTreeMap<_, _> = (0..4_u8).map(|member| (ReplicaId(member.into()), key(member))).collect();
+        let mut couriers: [Courier; 4] = Default::default();
+        for courier in &mut couriers { courier.set_links(&links, 0); }
+        couriers[0].reset(ReplicaId(0));
+        let mut losses = VecDeque::from(losses);
+        let mut have = 0_u32;
+
+        for now in (0..400).map(|round| round * TIMEOUT_MILLIS / 2) {
+            let missing = Vec::from_iter((have < file.chunks).then_some((file, have)));
+            for (member, request) in couriers[0].poll(&missing, now).into_iter().filter(|(member, _)| member.0 != 1) {
+                let giver = &mut couriers[usize::from(member.0)];
+                let read = |_: &FileId, index: u32| Some(if member.0 == 3 { index.to_be_bytes().into() } else { vec![] });
+                giver.hear(ReplicaId(0), request, read, |_, _, _| false, now);
+                for (_, chunk) in giver.poll(&[], now).into_iter().filter(|_| losses.pop_front() != Some(true)) {
+                    let store = |_: &FileId, _, bytes: &[u8]| {
+                        let is_next = bytes == have.to_be_bytes();
+                        have += u32::from(is_next);
+                        is_next
+                    };
+                    couriers[0].hear(member, FileMessage::of(&chunk.wrapped()).unwrap(), |_, _| None, store, now);
+                }
+            }
+        }
+        prop_assert_eq!(have, file.chunks);
+    }
+}

@@ -1,0 +1,78 @@
+//! The price of a source's file, and its payment.
+
+use jurat_bulletin::{Effort, UnixSeconds};
+use jurat_crypto::VerifyingKey;
+use jurat_exchange::internal::{FileId, Payment};
+use serde::{Deserialize, Serialize};
+
+use super::{FileError, offset, write_chunks};
+use crate::bulletins::{Bulletins, seconds};
+
+/// The next step of a source's upload.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum UploadTermsJson {
+    /// The file has to be paid for, with stamps of this effort.
+    Effort(u32),
+    /// The file is paid for, and the node has this many chunks.
+    Have(u32),
+}
+
+/// The progress of an upload.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ProgressJson {
+    /// Number of chunks that the node has.
+    pub have: u32,
+}
+
+impl Bulletins {
+    /// Returns the least effort of a stamp, if this node takes the files of sources for an address.
+    fn upload_price(&self, to: &VerifyingKey) -> Option<Effort> {
+        let exchange = self.read();
+        exchange.mail().message_terms(UnixSeconds(self.second()))?;
+        (*to == self.files.own).then(|| exchange.mail().least_price())
+    }
+
+    /// Returns the next step of an upload. A file that would find no room is refused here, before any work is done.
+    pub(crate) fn upload_terms(&self, to: &VerifyingKey, id: &FileId) -> Result<UploadTermsJson, FileError> {
+        let least = self.upload_price(to).ok_or(FileError::Unknown)?;
+        if let Some(have) = self.files.have(id) {
+            return Ok(UploadTermsJson::Have(have));
+        }
+        let price = self.files.shelf().price(id, least, self.rules.work.rule)?;
+        self.files.check_space(offset(id.chunks()))?;
+        Ok(UploadTermsJson::Effort(price.amount()))
+    }
+
+    /// Takes the payment for a file, durably. Returns the number of chunks that are here.
+    pub(crate) fn take_payment(
+        &self,
+        to: &VerifyingKey,
+        id: &FileId,
+        payment: &[u8],
+    ) -> Result<u32, FileError> {
+        self.try_payment(to, id, payment).inspect_err(|error| self.files.count_refusal(error.reason()))
+    }
+
+    fn try_payment(&self, to: &VerifyingKey, id: &FileId, payment: &[u8]) -> Result<u32, FileError> {
+        let price = match self.upload_terms(to, id)? {
+            UploadTermsJson::Have(have) => return Ok(have),
+            UploadTermsJson::Effort(price) => Effort::new(price),
+        };
+        let now = self.second();
+        let payment = Payment::check(payment, *id, *to, price, &self.rules, UnixSeconds(now))?;
+        let least = self.upload_price(to).ok_or(FileError::Unknown)?;
+
+        let mut shelf = self.files.shelf();
+        shelf.sell(&payment, least, self.rules.work.rule, *to != self.files.own, now)?;
+        // A record without any file would count as a payment that is spent.
+        write_chunks(&self.files.path(id, "part"), 0, &[])?;
+        self.files.store_record(&shelf, id)?;
+        Ok(0)
+    }
+
+    /// Returns the calendar time, in seconds since the Unix epoch.
+    pub(crate) fn second(&self) -> u32 {
+        seconds(self.clock.now())
+    }
+}

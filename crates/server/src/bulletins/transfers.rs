@@ -1,0 +1,87 @@
+//! Moves sealed files between this node's disk and its links, as its letters and gates require.
+
+use jurat_exchange::internal::{Courier, FileId, FileMessage};
+use jurat_member::{BulletinEffects, BulletinExchange};
+use jurat_pbft::{Now, ReplicaId};
+
+use super::{files::Files, seconds};
+
+/// The transfers of the thread that keeps the bulletins.
+#[derive(Debug, Default)]
+pub(super) struct Transfers {
+    courier: Courier,
+    /// The last second in which the files were compared with what is needed; `None` if that is due.
+    settled: Option<u32>,
+}
+
+impl Transfers {
+    /// Handles a member's message about files.
+    pub(super) fn hear(
+        &mut self,
+        files: &Files,
+        exchange: &BulletinExchange,
+        from: ReplicaId,
+        message: FileMessage,
+        now: Now,
+    ) {
+        if matches!(message, FileMessage::Offers(_)) {
+            self.settled = None;
+        }
+        let read = |id: &FileId, index| {
+            files.read(id, index, 1).inspect_err(|_| files.count_refusal("disk")).ok().flatten()
+        };
+        let store = |id: &FileId, index, chunk: &[u8]| {
+            files.append(id, index, chunk, seconds(now)).is_ok_and(|have| have > index)
+        };
+
+        self.courier.set_links(&exchange.file_links(), now.elapsed);
+        if !self.courier.hear(from, message, read, store, now.elapsed) {
+            files.count_refusal("member");
+        }
+    }
+
+    /// Forgets what was under way on a link.
+    pub(super) fn reset(&mut self, member: ReplicaId) {
+        self.courier.reset(member);
+    }
+
+    /// Removes and admits files, and adds the messages about them to `effects`. Those must be durable, or a crash could
+    /// bring back a letter whose file is gone.
+    pub(super) fn tend(
+        &mut self,
+        files: &Files,
+        exchange: &BulletinExchange,
+        effects: &mut BulletinEffects,
+        now: Now,
+    ) {
+        self.courier.set_links(&exchange.file_links(), now.elapsed);
+        let second = seconds(now);
+        if self.settled.replace(second) != Some(second)
+            || !effects.mail.is_empty()
+            || !effects.gates.is_empty()
+        {
+            self.settle(files, exchange, second);
+            self.courier.offer(files.offers(), now.elapsed);
+        }
+
+        let messages = self.courier.poll(&files.missing(), now.elapsed);
+        effects.send.extend(messages.into_iter().map(|(member, message)| (member, message.wrapped())));
+    }
+
+    fn settle(&self, files: &Files, exchange: &BulletinExchange, now: u32) {
+        let needs = exchange.needed_files();
+        files.settle(&needs, |letter| exchange.mail().waits(letter), now);
+
+        let mut shelf = files.shelf();
+        let mut all_fit = true;
+        for (member, offer) in self.courier.offered().filter(|(_, offer)| offer.until >= now) {
+            let is_needed = needs.get(&offer.id).is_some_and(|need| !need.is_read);
+            if is_needed || offer.letter.is_none_or(|letter| exchange.mail().waits(&letter)) {
+                all_fit &= shelf.accept(member, offer, now);
+            }
+        }
+        if !all_fit {
+            files.count_refusal("full");
+        }
+    }
+}
