@@ -240,9 +240,7 @@ fn fsck_finds_and_repairs_what_is_damaged() {
         damaged[at + 4] ^= 1;
     }
     fs::write(&index, &damaged).unwrap();
-    assert_named(&dir, &["index.redb", "must not be used again"]);
-    let refused = repair(&dir, &[&council.url(1)]);
-    assert!(refused.code == Some(1) && refused.stderr.contains("can't be repaired"), "{refused:?}");
+    assert_named(&dir, &["index.redb", "--repair"]);
     assert!(fs::read(&index).unwrap() == damaged, "the index was changed");
     fs::write(&index, whole).unwrap();
 

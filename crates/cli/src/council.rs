@@ -14,6 +14,8 @@ mod node_files;
 mod policy;
 mod prepare;
 mod reachable;
+mod rejoin;
+mod remains;
 mod replace;
 mod show;
 mod sign;
@@ -29,6 +31,7 @@ use clap::Subcommand;
 pub(super) use anchor::{OTHER_EPOCH_ADVICE, begins_next_epoch, first_conflict};
 pub(super) use change_file::read_request;
 pub(super) use new::{Founded, FoundedMember, found_alone, found_at, ports};
+pub(super) use remains::rebuild_lost_index;
 pub(super) use source::{fetch as fetch_history, read_history, read_pinned_history};
 pub(super) use spoken_id::TypedNetwork;
 
@@ -44,6 +47,7 @@ pub(super) enum Command {
     Join(join::Arguments),
     Leave(leave::Arguments),
     Replace(replace::Arguments),
+    Rejoin(rejoin::Arguments),
     Sign(sign::Arguments),
     Submit(submit::Arguments),
     Show(show::Arguments),
@@ -59,6 +63,7 @@ pub(super) fn run(command: &Command, output: Output) -> Result<(), Failure> {
         Command::Join(arguments) => join::run(arguments, output),
         Command::Leave(arguments) => leave::run(arguments, output),
         Command::Replace(arguments) => replace::run(arguments, output),
+        Command::Rejoin(arguments) => rejoin::run(arguments, output),
         Command::Sign(arguments) => sign::run(arguments, output),
         Command::Submit(arguments) => submit::run(arguments, output),
         Command::Show(arguments) => show::run(arguments, output),

@@ -10,7 +10,7 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::TreeSize;
-use jurat_member::{Core, CouncilHistory, Effects, Event, Halt, MemberName, Standing};
+use jurat_member::{Core, CouncilHistory, Effects, Event, Halt, MemberName, Standing, internal::Absence};
 use jurat_pbft::{Now, Sequence};
 use jurat_store::LogHead;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -65,7 +65,7 @@ pub enum Stopped {
     /// The core can't continue.
     #[error(transparent)]
     Halt(#[from] Halt),
-    /// The journal or the log can't be written.
+    /// The journal or the log can't be written, or must not be used any more.
     #[error("{0}")]
     Disk(String),
 }
@@ -149,6 +149,10 @@ impl Driver {
             self.apply_effects()?;
             self.flush_if_due(now)?;
             self.report_if_due(now);
+            if let Some(absence) = self.core.absence().filter(Absence::is_fatal) {
+                self.wind_down().await?;
+                return Err(Stopped::Disk(absence.to_string()));
+            }
         }
         self.wind_down().await
     }
@@ -294,6 +298,9 @@ impl Driver {
         if detail.status.view != before.status.view {
             info!(view = detail.status.view, primary = detail.status.primary, "the view changes");
         }
+        if let Some(absence) = detail.absence.as_ref().filter(|_| detail.absence != before.absence) {
+            warn!("{absence}");
+        }
         if let Some(trouble) = self.core.clock_trouble()
             && before.clock.is_none_or(|before| discriminant(&before) != discriminant(&trouble))
         {
@@ -431,6 +438,7 @@ fn drain<T>(first: Option<T>, queue: &mut mpsc::Receiver<T>) -> Vec<T> {
 fn say_where_it_stands(core: &Core<StoredLedger>) {
     let epoch = core.history().council().epoch().0;
     match core.standing() {
+        _ if let Some(absence) = core.absence() => info!(epoch, "{absence}"),
         Standing::Member => info!(epoch, "member of the council"),
         Standing::Newcomer => info!(
             epoch,

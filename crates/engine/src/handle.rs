@@ -22,6 +22,9 @@ use crate::{
     waiters::Waiters,
 };
 
+/// Time after a start for which clients wait for a member to rejoin, in seconds.
+const QUICK_REJOIN: u64 = 10;
+
 /// A handle for submitting entries to a running member, and for reading its state.
 pub struct Handle {
     /// The log.
@@ -69,6 +72,14 @@ impl Handle {
     /// Returns the latest snapshot of the member's state.
     pub fn detail(&self) -> Arc<Detail> {
         self.detail.borrow().clone()
+    }
+
+    /// Waits while a member that has just started is rejoining, which takes a moment if its log is short.
+    pub(crate) async fn await_quick_rejoin(&self) {
+        let is_over = |detail: &Arc<Detail>| detail.absence.is_none() || detail.status.uptime >= QUICK_REJOIN;
+        if !is_over(&self.detail.borrow()) {
+            let _ = self.detail.clone().wait_for(is_over).await;
+        }
     }
 
     /// Returns the number of entries whose receipt a client waits for.

@@ -126,6 +126,10 @@ impl Ledger for StoredLedger {
         (head.size, head.root)
     }
 
+    fn root_at(&self, size: TreeSize) -> Option<Digest> {
+        self.reader.root_at(size).ok()
+    }
+
     fn subjects(&self) -> SubjectRoot {
         self.reader.head().subjects
     }

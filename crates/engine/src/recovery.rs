@@ -1,7 +1,7 @@
 //! Restoring a member from its log and its journal.
 
-use jurat_crypto::Seed;
-use jurat_member::{Core, Genesis, Keys, Limits, Record, RecoverError, State};
+use jurat_crypto::{Digest, Seed};
+use jurat_member::{Core, Genesis, Keys, Limits, Record, RecoverError, State, internal::Start};
 use jurat_store::Recovered;
 use tracing::{info, warn};
 
@@ -25,8 +25,8 @@ pub fn recover(
     clock: &Clock,
 ) -> Result<Core<StoredLedger>, RecoverError> {
     let replayed = records.len();
-    let core =
-        Core::recover(genesis, Limits::default(), &Keys { seed }, ledger, state, records, clock.now())?;
+    let start = Start { now: clock.now(), entropy: Some(Digest::from_bytes(rand::random())) };
+    let core = Core::recover_with(genesis, Limits::default(), &Keys { seed }, ledger, state, records, start)?;
     info!(
         log_size = core.view().head.0.value(),
         replayed,

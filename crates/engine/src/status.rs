@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use jurat_member::{
     ClockTrouble, Core, Counters, Incompatible, Ledger, MemberName, ProtocolVersion, Standing,
+    internal::Absence,
 };
 use jurat_pbft::Refusal;
 use jurat_trust::RulesVersion;
@@ -251,6 +252,7 @@ pub struct Detail {
     /// The node's status.
     pub status: Status,
     pub(crate) standing: Standing,
+    pub(crate) absence: Option<Absence>,
     /// A problem with the machine's clock.
     pub clock: Option<ClockTrouble>,
     /// True if there is room for more waiting entries.
@@ -272,9 +274,11 @@ impl Detail {
         let standing = core.standing();
         let (view, replica, history) = (core.view(), core.replica(), core.history());
         let name = |id| history.seat(id).map_or_else(String::new, |seat| seat.member.name.to_string());
+        // The replica of a member that rejoins has no id.
+        let own = peers.own_id().unwrap_or(replica.id());
         let executed = |id| {
             let known = replica.status_of(id).map(|status| status.executed.0);
-            if id == replica.id() { Some(replica.executed().0) } else { known }
+            if id == own { Some(replica.executed().0) } else { known }
         };
         // The replica of a removed node stays in its last epoch, so use the history.
         let council = if standing == Standing::Former { history.council() } else { replica.council() };
@@ -290,7 +294,7 @@ impl Detail {
             .iter()
             .map(|id| {
                 let lag = executed(*id).map(|executed| furthest.saturating_sub(executed));
-                if *id == replica.id() {
+                if *id == own {
                     return MemberStatus { lag, ..MemberStatus::own(name(*id)) };
                 }
                 let (connected, silence) = (replica.is_connected(*id), core.silence(*id));
@@ -340,8 +344,8 @@ impl Detail {
             view_changes,
             last_view_change: reason.map(|reason| format!("{reason:?}")),
             clock: clock.map(|trouble| trouble.to_string()),
-            // The core has no alarms. Request handlers add them.
-            alarms: Vec::new(),
+            // Request handlers add further alarms.
+            alarms: core.absence().iter().map(ToString::to_string).collect(),
             following: None,
             publishing: None,
             members,
@@ -359,6 +363,7 @@ impl Detail {
         Self {
             status,
             standing,
+            absence: core.absence(),
             clock,
             accepts_entries: view.accepts_entries,
             waiting_bytes: view.waiting_bytes,
@@ -381,6 +386,7 @@ impl Detail {
         let epoch = self.status.epoch;
         match self.standing {
             Standing::Member => None,
+            _ if let Some(absence) = &self.absence => Some(format!("{absence}. Submit to another member")),
             Standing::Newcomer => Some(format!(
                 "this node is not a member of the council yet; it knows the council up to epoch {epoch}. Submit to a member"
             )),

@@ -152,6 +152,7 @@ impl Handle {
 
         let mut has_admitted = false;
         if !new.is_empty() {
+            self.await_quick_rejoin().await;
             self.require_room()?;
             let Passage { entries, denials, under_way: _under_way } = self.screen(new, paid).await?;
             for (position, denial) in denials {

@@ -22,6 +22,8 @@ const CHANGES: (u64, u64) = (1, 16);
 const REFRESHES: (u64, u64) = (1, 4);
 /// Times that all waiting entries are sent to a member whose link comes up: per second, and as a burst.
 const GREETINGS: (u64, u64) = (1, 8);
+/// Questions and answers of the roll call that a member may send: per second, and as a burst.
+const ROLL_CALLS: (u64, u64) = (5, 16);
 
 /// Remaining allowance of a member.
 #[derive(Debug)]
@@ -36,6 +38,7 @@ pub(super) struct Allowance {
     changes: Budget,
     refreshes: Budget,
     greetings: Budget,
+    roll_calls: Budget,
     /// Number and total bytes of the entries accepted from a node that has left the council.
     handed_over: (usize, usize),
 }
@@ -56,6 +59,7 @@ impl Allowance {
             changes: budget(CHANGES, now),
             refreshes: budget(REFRESHES, now),
             greetings: budget(GREETINGS, now),
+            roll_calls: budget(ROLL_CALLS, now),
             handed_over: (0, 0),
         }
     }
@@ -121,6 +125,10 @@ impl Allowance {
 
     pub(super) fn may_refresh(&mut self, now: u64) -> bool {
         takes(&mut self.refreshes, 1, now)
+    }
+
+    pub(super) fn may_call_roll(&mut self, now: u64) -> bool {
+        takes(&mut self.roll_calls, 1, now)
     }
 
     pub(super) fn may_be_greeted(&mut self, now: u64) -> bool {

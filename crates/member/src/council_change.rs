@@ -3,6 +3,7 @@
 
 mod authority;
 mod layout;
+pub(crate) mod rejoin;
 
 use jurat_crypto::{Domain, NetworkId, Signature, SigningKey};
 use jurat_log::{Entry, EntryError, OpaqueChange};
@@ -57,6 +58,8 @@ enum Authority {
     Members(Vec<(ReplicaId, Signature)>),
     /// Approved proposals.
     Proposals(Approved),
+    /// The keys of the member that rejoins.
+    Own(Box<rejoin::Rejoin>),
 }
 
 /// The proposals that authorise a change. If one suffices, both ids are the same.
@@ -172,7 +175,7 @@ impl CouncilChange {
     pub const fn proposal(&self) -> Option<ProposalId> {
         match self.authority {
             Authority::Proposals(Approved { add, .. }) => Some(add),
-            Authority::Members(_) => None,
+            Authority::Members(_) | Authority::Own(_) => None,
         }
     }
 
@@ -197,7 +200,7 @@ impl CouncilChange {
     fn signatures(&self) -> &[(ReplicaId, Signature)] {
         match &self.authority {
             Authority::Members(signatures) => signatures,
-            Authority::Proposals(_) => &[],
+            Authority::Proposals(_) | Authority::Own(_) => &[],
         }
     }
 

@@ -11,7 +11,7 @@ use jurat_trust::Registry;
 pub use step::{EpochStep, StepError, state_digest};
 
 use super::{
-    ChangeRefusal, Genesis, GenesisError, HttpUrl, LayoutError, Member, PeerAddress,
+    ChangeRefusal, Genesis, GenesisError, HttpUrl, LayoutError, Member, MembershipChange, PeerAddress,
     genesis::policy_of_members,
     layout::{Reader, push_block},
 };
@@ -25,7 +25,7 @@ pub const MAX_HISTORY_BYTES: usize = 16 << 20;
 pub struct Seat {
     /// Id of the member.
     pub id: ReplicaId,
-    /// Name and keys of the member.
+    /// Name and keys with which the member joined. If it has rejoined since, the council has another voting key.
     pub member: Member,
     /// Address for other members, from the member's request to join. Founders made no such request.
     pub peer: Option<PeerAddress>,
@@ -152,12 +152,17 @@ impl CouncilHistory {
         if step.size <= self.steps.last().map_or(TreeSize::EMPTY, |last| last.size) {
             return Err(StepError::Size(step.size));
         }
-        let change = step.change.change();
-        let joins = change.joins().map(|newcomer| Ok((newcomer.member(self.genesis.origin())?, newcomer)));
+        // A member that rejoins keeps its seat.
+        let change = step.change.rejoin().is_none().then(|| step.change.change());
+        let joins = change
+            .and_then(MembershipChange::joins)
+            .map(|newcomer| Ok((newcomer.member(self.genesis.origin())?, newcomer)));
         let joins = joins.transpose().map_err(ChangeRefusal::Newcomer)?;
         let next = self.chain.push(step.link.clone())?;
         let epoch = next.epoch();
-        if let Some(seat) = change.leaves().and_then(|id| self.seats.get_mut(usize::from(id.0))) {
+        if let Some(seat) =
+            change.and_then(MembershipChange::leaves).and_then(|id| self.seats.get_mut(usize::from(id.0)))
+        {
             seat.left = Some(epoch);
         }
         if let Some((member, newcomer)) = joins {

@@ -11,6 +11,13 @@ pub trait Ledger {
     /// Size and root of the log.
     fn head(&self) -> (TreeSize, Digest);
 
+    /// Returns the root at an earlier size, if the ledger can tell.
+    #[doc(hidden)]
+    fn root_at(&self, size: TreeSize) -> Option<Digest> {
+        let (last, root) = self.head();
+        (last == size).then_some(root)
+    }
+
     /// Root of the subject map over the log's entries.
     fn subjects(&self) -> SubjectRoot;
 

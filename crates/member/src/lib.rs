@@ -15,6 +15,7 @@ mod founder;
 mod frame;
 mod genesis;
 mod halt;
+mod incarnation;
 mod layout;
 mod ledger;
 mod limits;
@@ -74,4 +75,10 @@ pub mod internal {
     pub use jurat_exchange::internal::{Extension, Route};
 
     pub use crate::member::entries_in;
+    pub use crate::{
+        council_change::rejoin::{MAX_REJOINS, Rejoin},
+        incarnation::Incarnation,
+        member::{rejoin::Absence, roll_call::RollCall},
+        recovery::Start,
+    };
 }

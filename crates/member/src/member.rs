@@ -13,7 +13,9 @@ mod intake;
 mod metering;
 mod ordering;
 mod refresh;
+pub(crate) mod rejoin;
 mod relay;
+pub(crate) mod roll_call;
 mod supply;
 mod tombstones;
 mod waiting_changes;
@@ -173,6 +175,8 @@ pub struct Core<L> {
     next_housekeeping: u64,
     next_forwarding: u64,
     refresh: refresh::Refresh,
+    pub(super) rejoin: rejoin::Return,
+    pub(super) roll: roll_call::Roll,
     next_certification: Option<u64>,
     pub(super) now: Now,
     counters: Counters,
@@ -223,6 +227,8 @@ impl<L: Ledger> Core<L> {
             next_housekeeping: 0,
             next_forwarding: 0,
             refresh: refresh::Refresh::default(),
+            rejoin: rejoin::Return::new(&keys.seed),
+            roll: roll_call::Roll::default(),
             next_certification: None,
             now: Now::default(),
             counters: Counters::default(),
@@ -321,7 +327,10 @@ impl<L: Ledger> Core<L> {
         self.heard.insert(from, self.now.elapsed);
         match frame {
             Frame::Clock(wall) => self.on_clock(from, wall),
-            Frame::Consensus(message) => self.consensus(Input::Message(from, message)),
+            Frame::Consensus(message) => {
+                self.roll.hear(from, &message);
+                self.consensus(Input::Message(from, message));
+            }
             Frame::Entries(entries) => self.on_entries(Account::Share(from), entries),
             Frame::FetchEntries(leaves) => self.on_fetch_entries(from, &leaves),
             Frame::Signatures(signatures) => self.on_signatures(from, signatures),
@@ -340,6 +349,9 @@ impl<L: Ledger> Core<L> {
             self.on_entries(Account::Relay(from), entries);
         }
         self.on_erased(from, message);
+        if let Some(call) = roll_call::RollCall::unwrap_from(message) {
+            self.on_roll_call(from, call);
+        }
     }
 
     fn on_down(&mut self, member: ReplicaId) {
@@ -356,6 +368,7 @@ impl<L: Ledger> Core<L> {
             self.effects.frames.push((Recipient::One(member), Frame::Signatures(signatures)));
         }
         self.repeat_refresh(member);
+        self.call_roll(member);
         let now = self.now.elapsed;
         // Only members order waiting entries. A member that reconnects often receives them from the primary
         // instead.

@@ -161,6 +161,13 @@ impl Newcomer {
         Self { name, keys, peer, http, proofs }
     }
 
+    /// Describes a member that rejoins. Its request has no addresses, and proves its keys in another way.
+    pub(super) fn without_addresses(name: MemberName, keys: [VerifyingKey; 4]) -> Self {
+        let peer = PeerAddress("unchanged.invalid:1".into());
+        let http = HttpUrl("http://unchanged.invalid".into());
+        Self { name, keys, peer, http, proofs: [Signature::from_bytes([0; 64]); 4] }
+    }
+
     /// Link, vote, log and cosigning keys of the node.
     #[must_use]
     pub const fn keys(&self) -> &[VerifyingKey; 4] {

@@ -1,5 +1,7 @@
 //! Start of a member, either new or from the content of its disk.
 
+mod replay;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -11,12 +13,14 @@ use jurat_pbft::{Batch, BatchTime, CommitProof, Decision, Input, Now, Replica, R
 use jurat_trust::{OrderedTime, Registry, SnapshotError};
 use serde::{Deserialize, Serialize};
 
+use self::replay::Replay;
 use super::{
     CheckedEntry, Core, CouncilHistory, EntryBytes, EntryRefusal, Genesis, GenesisError, Halt, HistoryError,
     Keys, Ledger, Limits, Record,
     admission::Usage,
     cosigning::Mark,
     electorate::Electorate,
+    incarnation::Incarnation,
     layout::{Reader, push_block},
     member::Ending,
     pool::Account,
@@ -63,6 +67,32 @@ pub struct Position {
     /// The day's use of the allowances. It is stored last, where earlier programs don't look.
     #[serde(skip)]
     pub(super) usage: Option<Usage>,
+}
+
+impl Position {
+    /// Creates the position of a log that was rebuilt from its entries, up to the batch with this stamp.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn rebuilt(history: &CouncilHistory, stamp: BatchStamp) -> Self {
+        Self {
+            sequence: stamp.sequence,
+            time: stamp.time.0,
+            council: history.encode(),
+            ending: None,
+            stamp: Some(stamp.into()),
+            signed: None,
+            usage: None,
+        }
+    }
+}
+
+/// The circumstances of a member's start.
+#[derive(Clone, Copy, Debug)]
+pub struct Start {
+    /// The time of the start.
+    pub now: Now,
+    /// A fresh random value. With one, the member calls the roll before it signs, and rejoins if its journal is old.
+    pub entropy: Option<Digest>,
 }
 
 /// An error reading the stored state.
@@ -216,7 +246,7 @@ impl Executed {
 
 /// Advice for a foreign journal. A backup would lack the node's latest promises.
 const OWN_JOURNAL: &str = "put back the very journal with which this node last stopped, never a backup. Without it \
-    the node's key must not be used again: docs/operating.md, \"A lost or an old data directory\"";
+    the node needs 'jurat council rejoin': docs/recovery.md";
 
 /// An error starting a member.
 #[derive(Debug, thiserror::Error)]
@@ -254,6 +284,20 @@ impl<L: Ledger> Core<L> {
         journal: impl IntoIterator<Item = Record>,
         now: Now,
     ) -> Result<Self, RecoverError> {
+        Self::recover_with(genesis, limits, keys, ledger, state, journal, Start { now, entropy: None })
+    }
+
+    /// Like [`recover`](Self::recover), for a member that may ask the others whether its journal is an old one.
+    #[doc(hidden)]
+    pub fn recover_with(
+        genesis: Genesis,
+        limits: Limits,
+        keys: &Keys,
+        ledger: L,
+        state: Option<State>,
+        journal: impl IntoIterator<Item = Record>,
+        start: Start,
+    ) -> Result<Self, RecoverError> {
         let (position, registry) = state.map(|State { position, registry }| (position, registry)).unzip();
         let history = match &position {
             Some(position) => CouncilHistory::decode_executed(genesis, &position.council)?,
@@ -264,38 +308,16 @@ impl<L: Ledger> Core<L> {
         });
         let epoch = history.council().epoch();
         let electorate = Electorate::of(&history, epoch).ok_or(Halt::Epoch(epoch.0))??;
-        let vote = keys.vote();
+        let journal: Replay = journal.into_iter().collect();
+        let is_ending = position.as_ref().is_some_and(|position| position.ending.is_some());
+        // The stored history has the councils of all sequences up to the next one, unless an epoch is ending.
+        journal.check_owner(&history, keys, executed.sequence.plus((!is_ending).into()))?;
+
+        let vote = journal.voting_key(&history, keys);
         // A removed member returns to its last epoch.
         let is_mine = |council: &&jurat_pbft::Council| council.id_of(&vote.verifying_key()).is_some();
         let council = history.chain().councils().rfind(is_mine).unwrap_or(history.council()).clone();
-        let mut entries: BTreeMap<Digest, EntryBytes> = BTreeMap::new();
-        let (mut promises, mut marks) = (Vec::new(), Vec::new());
-        for record in journal {
-            match record {
-                Record::Entries(new) => entries.extend(jurat_log::leaf_hashes(&new).into_iter().zip(new)),
-                Record::Consensus(record) => promises.push(record),
-                Record::Cosigned { size, root, time } => marks.push((size, root, time)),
-            }
-        }
-        let mut authors = promises.iter().filter_map(|record| match record {
-            jurat_pbft::Record::Checkpoint(own, _) => history.seat(own.signer),
-            jurat_pbft::Record::ViewChange(own) => history.seat(own.signer),
-            _ => None,
-        });
-        if let Some(other) = authors.find(|seat| *seat.member.vote.key() != vote.verifying_key()) {
-            return Err(RecoverError::ForeignJournal(other.member.name.clone()));
-        }
-        // The stored history has the councils of all sequences up to the next one, unless an epoch is ending.
-        let is_ending = position.as_ref().is_some_and(|position| position.ending.is_some());
-        let known = Sequence(executed.sequence.0.saturating_add((!is_ending).into()));
-        let decision = promises.iter().find_map(|record| match record {
-            jurat_pbft::Record::Decided(_, proof) if proof.sequence <= known => Some(proof),
-            _ => None,
-        });
-        if decision.is_some_and(|proof| !history.chain().councils().rev().any(|of| proof.verify(of).is_ok()))
-        {
-            return Err(RecoverError::OtherNetwork);
-        }
+        let Replay { entries, promises, marks, incarnation } = journal;
         let registry = registry.map_or_else(|| history.genesis().registry(), Ok)?;
         let journaled: BTreeSet<Sequence> = promises.iter().filter_map(decided_sequence).collect();
         let mut replica = Replica::follow(limits.consensus, council, vote, executed, promises);
@@ -303,7 +325,8 @@ impl<L: Ledger> Core<L> {
         let ready = replica.take_ready();
         let (history, electorate) = (Arc::new(history), Arc::new(electorate));
         let mut core = Self::assemble(history, electorate, limits, keys, replica, ledger, registry);
-        core.now = now;
+        core.now = start.now;
+        core.resume_life(keys, incarnation, start.entropy);
         core.restore_usage(position.as_ref().and_then(|position| position.usage.clone()));
         core.stored = executed.sequence;
         core.ending = position.as_ref().and_then(|position| position.ending.clone());
@@ -336,6 +359,22 @@ impl<L: Ledger> Core<L> {
         // There is nobody to receive frames yet.
         core.effects.frames.clear();
         Ok(core)
+    }
+
+    /// Continues a rejoin that the journal has begun, and begins the roll call.
+    fn resume_life(&mut self, keys: &Keys, incarnation: Option<Incarnation>, entropy: Option<Digest>) {
+        if let Some(incarnation) = incarnation {
+            let key = incarnation.key(&keys.seed);
+            self.rejoin.begin(incarnation);
+            if self.is_rejoining_with_old_key() {
+                self.replica.expect_key(key);
+            }
+        }
+
+        self.roll.entropy = entropy;
+        if entropy.is_some() {
+            self.replica.hold_votes();
+        }
     }
 
     /// Adds the journal's entries that are not in the log to the pool.
@@ -397,6 +436,7 @@ impl<L: Ledger> Core<L> {
         let promises: Vec<_> = promises.collect();
         records.extend(links.into_iter().chain(promises).map(Record::Consensus));
         records.extend(self.cosigning.live_records());
+        records.extend(self.rejoin.incarnation().map(Incarnation::to_record));
         records
     }
 }

@@ -264,3 +264,45 @@ proptest! {
         }
     }
 }
+
+/// Returns a request for the fourth seat, signed with a member's seed.
+fn rejoin(history: &CouncilHistory, signer: u8, nonce: u64) -> CouncilChange {
+    let seat = history.seat(ReplicaId(3)).expect("a seat");
+    CouncilChange::to_rejoin(history, seat, &seed(signer), Digest::of(&nonce.to_be_bytes()), nonce == 2)
+}
+
+#[test]
+fn a_member_rejoins_a_limited_number_of_times_and_no_policy_changes() {
+    let mut history = founded();
+    for number in 1..=jurat_member::internal::MAX_REJOINS as u64 {
+        let request = rejoin(&history, 4, number);
+        history.push(step(&history, request.clone(), number, number)).expect("a valid step");
+        assert!(matches!(request.follow(&history), Err(ChangeRefusal::OtherEpoch { .. })));
+        assert!(rejoin(&history, 4, 1).follow(&history).is_err(), "a key is used once");
+    }
+    assert!(matches!(rejoin(&history, 4, 99).follow(&history), Err(ChangeRefusal::TooFew { .. })));
+
+    assert_eq!(history.council().id_of(&history.voting_key(&seed(4)).verifying_key()), Some(ReplicaId(3)));
+    assert_eq!(history.council().id_of(&seed(4).signing_key(KeyUse::Vote).verifying_key()), None);
+    assert_eq!(history.policy_of(history.epoch()), history.policy_of(Epoch(0)));
+    assert_eq!(CouncilHistory::from_json(history.to_json().as_bytes()).expect("a history"), history);
+}
+
+#[test]
+fn only_the_member_itself_can_renew_its_key_and_only_under_the_fourth_rules() {
+    let history = founded();
+    let request = rejoin(&history, 4, 1);
+    assert!(matches!(rejoin(&history, 1, 1).follow(&history), Err(ChangeRefusal::Signature(_))));
+    assert!(request.authorise(&history, &genesis(4).registry().expect("a registry")).is_err());
+    // In a link, the highest bit of the leaving id marks a renewal.
+    assert!(signed(&history, support::replace(&history, 0x8003, 5), 4).follow(&history).is_err());
+
+    for place in 0..request.encode().len() {
+        let mut altered = request.encode();
+        altered[place] ^= 1;
+        assert!(
+            !CouncilChange::decode(&altered).is_ok_and(|change| change.follow(&history).is_ok()),
+            "{place}"
+        );
+    }
+}

@@ -69,6 +69,7 @@ fn commands_print_what_the_page_shows() {
         ("jurat council join", vec![join]),
         ("jurat council sign", vec![sign]),
         ("jurat council leave", vec![jurat(dir, "council leave --member node-2 --council five -o x --json")]),
+        ("jurat council rejoin", vec![jurat(dir, "council rejoin five/node-3 --json")]),
         ("jurat council show", vec![jurat(dir, "council show four --json")]),
         ("jurat witness trust` and `list", vec![witness]),
         ("jurat witness keys", vec![jurat(dir, "witness keys council/node-1 --json")]),

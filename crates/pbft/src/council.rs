@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use jurat_crypto::{Digest, NetworkId, VerifyingKey};
 
-use crate::{Change, ChangeError, Epoch, ReplicaId, Sequence, View};
+use crate::{Change, ChangeError, Epoch, ReplicaId, Sequence, View, epoch::RENEWAL};
 
 /// Maximum number of members in a council. Each batch costs n² messages, and a larger council has no benefit.
 pub const MAX_MEMBERS: usize = 100;
@@ -88,11 +88,18 @@ impl Council {
                 return Err(CouncilError::SameKey(holder, ReplicaId(next_id)).into());
             }
             members.push((ReplicaId(next_id), *join));
-            next_id = next_id.checked_add(1).ok_or(ChangeError::NoMoreIds)?;
+            next_id = next_id.checked_add(1).filter(|id| *id < RENEWAL).ok_or(ChangeError::NoMoreIds)?;
         }
         if let Some(leave) = change.leaves() {
             let place = self.members.binary_search_by_key(&leave, |(id, _)| *id);
             members.remove(place.map_err(|_| ChangeError::NoSuchMember(leave))?);
+        }
+        if let Some((member, key)) = change.renews() {
+            if let Some(holder) = self.id_of(key) {
+                return Err(CouncilError::SameKey(holder, member).into());
+            }
+            let seat = members.iter_mut().find(|(id, _)| *id == member);
+            seat.ok_or(ChangeError::NoSuchMember(member))?.1 = *key;
         }
         if base <= self.base {
             return Err(ChangeError::Backwards { base, previous: self.base });

@@ -28,11 +28,35 @@ pub enum Change {
     },
 }
 
+/// The bit in the leaving id that marks a [`Change::Replace`] as a renewal. No member's id has it. `Change` is
+/// exhaustive, so it can't gain a variant.
+pub(crate) const RENEWAL: u16 = 1 << 15;
+
 impl Change {
+    /// Creates the change by which a member keeps its id and gets a new voting key. Nobody leaves or joins.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn renewal(member: ReplicaId, key: VerifyingKey) -> Self {
+        Self::Replace { leave: ReplicaId(member.0 | RENEWAL), join: key }
+    }
+
+    /// Returns the member that gets a new voting key, with that key.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn renews(&self) -> Option<(ReplicaId, &VerifyingKey)> {
+        match self {
+            Self::Replace { leave, join } if leave.0 & RENEWAL != 0 => {
+                Some((ReplicaId(leave.0 & !RENEWAL), join))
+            }
+            _ => None,
+        }
+    }
+
     /// Id of the leaving member.
     #[must_use]
     pub const fn leaves(&self) -> Option<ReplicaId> {
         match self {
+            _ if self.renews().is_some() => None,
             Self::Add(_) => None,
             Self::Remove(leave) | Self::Replace { leave, .. } => Some(*leave),
         }
@@ -42,6 +66,7 @@ impl Change {
     #[must_use]
     pub const fn joins(&self) -> Option<&VerifyingKey> {
         match self {
+            _ if self.renews().is_some() => None,
             Self::Remove(_) => None,
             Self::Add(join) | Self::Replace { join, .. } => Some(join),
         }
@@ -57,7 +82,7 @@ pub enum ChangeError {
     /// The leaving replica is not a member.
     #[error("replica {0} is not a member of this council")]
     NoSuchMember(ReplicaId),
-    /// No ids are left, because 65535 members have joined since the network began.
+    /// No ids are left, because 32767 members have joined since the network began.
     #[error("no id is left for another member")]
     NoMoreIds,
     /// The epoch would end before it begins.
@@ -125,8 +150,8 @@ impl EpochLink {
                 out.extend_from_slice(&id.0.to_be_bytes());
             }
             Change::Replace { leave, join } => {
-                out.push(3);
-                out.extend_from_slice(&leave.0.to_be_bytes());
+                out.push(if self.change.renews().is_some() { 4 } else { 3 });
+                out.extend_from_slice(&(leave.0 & !RENEWAL).to_be_bytes());
                 out.extend_from_slice(join.as_bytes());
             }
         }
@@ -140,7 +165,11 @@ impl EpochLink {
         let change = match reader.u8("kind")? {
             1 => Change::Add(reader.key("key")?),
             2 => Change::Remove(reader.replica()?),
-            3 => Change::Replace { leave: reader.replica()?, join: reader.key("key")? },
+            kind @ (3 | 4) => match (reader.replica()?, reader.key("key")?) {
+                (ReplicaId(RENEWAL..), _) => return Err(DecodeError::Unknown(kind)),
+                (leave, join) if kind == 3 => Change::Replace { leave, join },
+                (member, key) => Change::renewal(member, key),
+            },
             unknown => return Err(DecodeError::Unknown(unknown)),
         };
         let certificate = reader.certificate()?;

@@ -15,6 +15,7 @@ mod peers;
 mod progress;
 mod proven;
 mod recovery;
+mod rejoin;
 mod transferring;
 mod view_changing;
 mod watch;
@@ -254,6 +255,10 @@ pub struct Replica {
     config: Config,
     council: Council,
     voter: Voter,
+    /// The key that replaces the voter's as soon as a council has it.
+    next_voter: Option<Voter>,
+    /// True while the replica casts no new votes, because its journal may be an old one.
+    is_held: bool,
     now: Now,
 
     view: View,
@@ -333,6 +338,8 @@ impl Replica {
             config,
             requests: Requests::new(voter.secret_number()),
             voter,
+            next_voter: None,
+            is_held: false,
             now: Now::default(),
             view: View(0),
             mode,
@@ -394,8 +401,10 @@ impl Replica {
         self.propose();
         // A single member decides its own proposals immediately, as does one whose vote completes a quorum.
         self.deliver();
-        self.watch_progress();
-        self.follow_complaints();
+        if !self.is_held {
+            self.watch_progress();
+            self.follow_complaints();
+        }
         self.tell_status();
     }
 
@@ -411,7 +420,7 @@ impl Replica {
     /// Latest time for the next call of [`step`](Self::step), on the clock of [`Now::elapsed`].
     #[must_use]
     pub fn next_deadline(&self) -> u64 {
-        let timers = [self.batch_deadline(), self.progress_deadline()];
+        let timers = [self.batch_deadline(), self.progress_deadline().filter(|_| !self.is_held)];
         timers.into_iter().flatten().fold(self.next_status, u64::min)
     }
 
@@ -456,6 +465,7 @@ impl Replica {
             return self.refuse(Refusal::NotNeeded);
         }
         match message {
+            Message::ViewChange(_) | Message::NewView(_) if self.is_held => self.refuse(Refusal::NotNeeded),
             Message::PrePrepare(vote, batch) => self.on_pre_prepare(from, vote, batch),
             Message::Vote(vote) => self.on_vote(from, vote),
             Message::Checkpoint(checkpoint) => self.on_checkpoint(checkpoint),
@@ -515,7 +525,7 @@ impl Replica {
     }
 
     fn is_active(&self) -> bool {
-        self.mode == Mode::Active
+        self.mode == Mode::Active && !self.is_held
     }
 
     /// The low watermark h: the sequence of the last stable checkpoint, or else the last of the previous

@@ -6,7 +6,7 @@ use core::{fmt, hash};
 use jurat_crypto::{Digest, Domain, Signature, SigningKey, VerifyingKey};
 use serde::{Deserialize, Serialize};
 
-use crate::{BatchDigest, Council, ReplicaId, Sequence, StateDigest, View};
+use crate::{BatchDigest, Council, Epoch, ReplicaId, Sequence, StateDigest, View};
 
 /// A statement that replicas sign.
 ///
@@ -65,9 +65,19 @@ pub(crate) fn verify<S: Statement>(
 }
 
 fn body<S: Statement>(council: &Council, signer: ReplicaId, statement: &S) -> Vec<u8> {
+    body_in(council.epoch(), council.digest(), signer, statement)
+}
+
+/// Returns the signed bytes of a statement in the council with this epoch and digest.
+pub(crate) fn body_in<S: Statement>(
+    epoch: Epoch,
+    council: &Digest,
+    signer: ReplicaId,
+    statement: &S,
+) -> Vec<u8> {
     let mut out = Vec::with_capacity(128);
-    out.extend_from_slice(&council.epoch().0.to_be_bytes());
-    out.extend_from_slice(council.digest().as_bytes());
+    out.extend_from_slice(&epoch.0.to_be_bytes());
+    out.extend_from_slice(council.as_bytes());
     out.extend_from_slice(&signer.0.to_be_bytes());
     statement.layout(&mut out);
     out

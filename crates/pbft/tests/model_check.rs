@@ -20,12 +20,14 @@
 mod forge;
 mod model;
 
+use forge::{id, key};
+use jurat_pbft::Change;
 use model::{Case, DECIDED_IN, TWO_SEQUENCES, World, counterexample, explore, walk};
 use stateright::Checker as _;
 
 /// A council of four members with these traitors.
 fn four(traitors: &[usize]) -> World {
-    World::new(Case { size: 4, traitors: traitors.to_vec(), leaves: None, asleep: None, view_changes: 2 })
+    World::new(Case { size: 4, traitors: traitors.to_vec(), change: None, asleep: None, view_changes: 2 })
 }
 
 /// The primary shows A to members 1 and 2 and B to member 3; 1 and 2 prepare A.
@@ -93,7 +95,7 @@ fn with_complaints_agreement_holds() {
         World::with_complaints(Case {
             size: 4,
             traitors: vec![0],
-            leaves: None,
+            change: None,
             asleep: None,
             view_changes: 2,
         })
@@ -142,7 +144,13 @@ fn told(members: &[usize], what: &str) -> Vec<String> {
 /// nothing. The others execute A and prepare C after it. Only the traitor's Checkpoint is missing to end the
 /// epoch.
 fn ending() -> World {
-    let case = Case { size: 5, traitors: vec![0], leaves: Some(4), asleep: Some(4), view_changes: 2 };
+    let case = Case {
+        size: 5,
+        traitors: vec![0],
+        change: Some(Change::Remove(id(4))),
+        asleep: Some(4),
+        view_changes: 2,
+    };
     let said =
         ["PrePrepare A at 1", "PrePrepare C at 2", "Prepare A at 1", "Prepare C at 2", "Commit A at 1"];
     let script: Vec<String> = said.iter().flat_map(|what| told(&[1, 2, 3], what)).collect();
@@ -176,7 +184,13 @@ fn crossed_and_begun() -> World {
 /// batch of the epoch in view 0, the others in view 1. The traitor begins view 1 for member 4 with the proof
 /// that the epoch is over. In the next epoch the traitor is silent, and member 2 leads view 1.
 fn begun_with_the_end() -> World {
-    let case = Case { size: 5, traitors: vec![1], leaves: Some(0), asleep: None, view_changes: 2 };
+    let case = Case {
+        size: 5,
+        traitors: vec![1],
+        change: Some(Change::Remove(id(0))),
+        asleep: None,
+        view_changes: 2,
+    };
     let said = ["PrePrepare A at 1", "PrePrepare D at 2", "Prepare A at 1", "Prepare D at 2"];
     let prepared: Vec<String> = said.iter().flat_map(|what| told(&[2, 3, 4], what)).collect();
     let world = World::new(case).play_all(&prepared).play_all(&told(&[4], "Commit A at 1"));
@@ -212,4 +226,43 @@ fn with_one_traitor_agreement_holds_across_epochs() {
     let report = walk(ending(), 5_000);
     println!("{} worlds, up to {} steps after the end of an epoch", report.state_count(), report.max_depth());
     assert_eq!(counterexample(&report), None);
+}
+
+/// Member 0 rejoins as process 4, and batch A renews its key. Its old process still runs, as a traitor.
+#[test]
+fn agreement_holds_while_a_member_rejoins_beside_its_old_process() {
+    let change = Some(Change::renewal(id(0), key(4).verifying_key()));
+    let start = World::new(Case { size: 4, traitors: vec![0], change, asleep: None, view_changes: 1 });
+    let lines = |lines: &[&str]| lines.iter().map(ToString::to_string).collect::<Vec<_>>();
+
+    let ending = start.clone().play_all(&lines(&[
+        "PrePrepare A",
+        "PrePrepare C",
+        "Prepare A",
+        "Prepare C",
+        "Commit A",
+    ]));
+    let begun = ending.clone().play_all(&lines(&["Checkpoint 1", "Decided", "Epoch ends"]));
+    let voted =
+        ["4 -> 1: PrePrepare", "4 -> 2: PrePrepare", "1 -> 2", "2 -> 1", "1 -> 4", "2 -> 4", "4 -> 1"];
+    assert!(begun.clone().play_all(&lines(&voted)).decided_sequences(2), "the new key completes a quorum");
+
+    for world in [start, ending, begun] {
+        assert_eq!(counterexample(&explore(world.clone(), 2)), None);
+        assert_eq!(counterexample(&walk(world, 2_000)), None);
+    }
+}
+
+/// Members 0 and 3 lose their disks after 3 has decided A. Of the survivors, only member 2 has prepared it.
+#[test]
+fn a_disaster_loses_no_decision_unless_too_many_stand_in() {
+    let script =
+        [told(&[2, 3], "PrePrepare A"), told(&[0, 2, 3], "Prepare A"), told(&[3], "Commit A")].concat();
+    let before = four(&[]).play_all(&script);
+    assert!(before.decided_sequences(1));
+
+    let recovered = walk(before.clone().lose_disks(&[0, 3], 1), 5_000);
+    assert_eq!(counterexample(&recovered), None);
+    assert!(recovered.discovery(DECIDED_IN[1]).is_some());
+    assert!(counterexample(&walk(before.lose_disks(&[0, 3], 2), 20_000)).is_some());
 }

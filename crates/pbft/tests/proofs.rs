@@ -283,3 +283,35 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn only_its_own_forgotten_vote_convinces_a_replica_that_its_journal_is_old() {
+    use jurat_pbft::{Config, Executed, Input, Message, Replica};
+
+    let council = forge::council(4);
+    let proposed = forge::batch(1, 0);
+    let signed = |member, phase, view| forge::sign(&council, member, forge::vote(phase, view, 1, &proposed));
+    let start = |journal| {
+        Replica::follow(Config::default(), council.clone(), forge::key(1), Executed::default(), journal)
+    };
+    let forgot = |replica: &Replica, vote| replica.has_forgotten(council.epoch(), council.digest(), &vote);
+
+    let mut replica = start(Vec::new());
+    replica.hold_votes();
+    replica.step(forge::at(0), Input::Requests(vec![(forge::request(1), 8)]));
+    let proposal = Message::PrePrepare(signed(0, Phase::PrePrepare, 0), proposed.clone());
+    replica.step(forge::at(0), Input::Message(forge::id(0), proposal));
+    assert_eq!(replica.take_ready().sealed, []);
+    assert!(forgot(&replica, signed(1, Phase::Prepare, 0)));
+    replica.release_votes(forge::at(0));
+
+    let restarted = start(replica.take_ready().records);
+    assert!(
+        forgot(&restarted, signed(1, Phase::Commit, 0)) && forgot(&restarted, signed(1, Phase::Prepare, 2))
+    );
+    // A hostile member shows a true vote, its own vote, a forged one, and a true one under another epoch.
+    assert!(!forgot(&restarted, signed(1, Phase::Prepare, 0)));
+    assert!(!forgot(&restarted, signed(2, Phase::Commit, 0)));
+    assert!(!forgot(&restarted, jurat_pbft::Signed { signer: forge::id(1), ..signed(2, Phase::Commit, 0) }));
+    assert!(!restarted.has_forgotten(jurat_pbft::Epoch(1), council.digest(), &signed(1, Phase::Prepare, 0)));
+}

@@ -49,7 +49,7 @@ pub fn add_council_proofs(genesis: &Genesis, position: &mut Position, log: &LogR
 }
 
 /// Applies an entry of the log to the registry.
-fn fold(
+pub(crate) fn fold(
     registry: &mut Registry,
     history: &CouncilHistory,
     sequence: &mut Sequence,

@@ -20,6 +20,7 @@ mod pages;
 mod publisher;
 mod redactions;
 mod run_mark;
+mod salvage;
 mod search;
 mod sockets;
 mod subjects;
@@ -73,6 +74,7 @@ pub mod internal {
     pub use crate::http::messages::SourceTermsJson;
     pub use crate::last_stop::last_stop;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation};
+    pub use crate::salvage::{LogCopy, Salvage};
     pub use crate::{
         redactions::{RedactedEntry, RedactionList, Withheld},
         search::SearchAnswer,

@@ -42,7 +42,7 @@ pub fn losses(config: &Config) -> Vec<Loss> {
             Loss::Mark(format!(
                 "{} is {}, so a shortened or old journal may go unnoticed. This is harmless after a power cut, or an \
                  upgrade from a version without this file. If files were copied, restored or damaged, don't run the \
-                 node: docs/operating.md, \"A lost or an old data directory\"",
+                 node: docs/recovery.md",
                 mark.display(),
                 if mark.exists() { "damaged or belongs to another journal" } else { "missing" }
             ))
@@ -51,7 +51,7 @@ pub fn losses(config: &Config) -> Vec<Loss> {
             Loss::Index(format!(
                 "{} is an old one: it has {indexed} entries, and log/checkpoint has {published}. Put the current \
                  index back. Without it, the node may need 'jurat log fsck --repair' before it starts. If the journal \
-                 is old too, the data directory is lost: docs/operating.md, \"Old files\"",
+                 is old too, the data directory is lost: docs/recovery.md, \"Old files\"",
                 data.join("index.redb").display()
             ))
         }));

@@ -2,13 +2,13 @@
 
 use jurat_engine::StoredLedger;
 use jurat_log::{Checkpoint, Note};
-use jurat_member::{Core, Ledger as _, Position, Record, Standing};
+use jurat_member::{Core, Ledger as _, Position, Record, Standing, internal::Absence};
 use jurat_store::{MAX_CHECKPOINT_BYTES, StdFs, Vfs as _};
 
 use crate::{Config, NodeFiles, RunError};
 
-const ADVICE: &str = "put the current files back. Without them this data directory is lost, and the node's key must not \
-    be used again: docs/operating.md, \"A lost or an old data directory\"";
+const ADVICE: &str = "put the current files back. Without them this data directory is lost, and the node needs \
+    'jurat council rejoin': docs/recovery.md";
 
 /// Returns the size of the published checkpoint, if this node has cosigned it.
 pub(crate) fn published_size(config: &Config, files: &NodeFiles) -> Option<u64> {
@@ -31,8 +31,13 @@ pub(crate) fn check_recovered(
     core: &Core<StoredLedger>,
     published: Option<u64>,
 ) -> Result<(), RunError> {
+    if let Some(absence) = core.absence().filter(Absence::is_fatal) {
+        return Err(RunError::Stopped(absence.to_string()));
+    }
     let (size, signed) = (core.view().head.0.value(), core.position().signed.map_or(0, |(size, ..)| size));
-    if let Some(published) = published.filter(|published| *published > signed) {
+    if let Some(published) =
+        published.filter(|published| *published > signed && !core.may_have_signed_before(*published))
+    {
         return Err(old_journal(config, published, "log/checkpoint"));
     }
     // Without room, the replay has only paused.

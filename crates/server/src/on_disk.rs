@@ -14,6 +14,7 @@ use tracing::warn;
 
 use crate::{
     Config, NodeFiles, RunError, add_council_proofs, bulletins, losses, old_data, publisher::Place, run_mark,
+    salvage::Salvage,
 };
 
 /// Contents of a data directory when a node starts.
@@ -81,6 +82,7 @@ pub(crate) fn open_data(vfs: Arc<dyn Vfs>, config: &Config, files: &NodeFiles) -
             "this node's data was set aside: move {aside} back to {data}"
         )));
     }
+    Salvage::check_finished(config)?;
     if is_unused(&config.data) {
         run_mark::check_first_start(config, files)?;
     }

@@ -21,7 +21,7 @@ pub(crate) fn check_first_start(config: &Config, files: &NodeFiles) -> Result<()
     let Some(mark) = places(config, files).into_iter().find(|place| place.exists()) else { return Ok(()) };
     Err(RunError::Stopped(format!(
         "{} has no data, but this node has run before, as {} records: don't start it without its data, or its key \
-         contradicts itself. Mount the volume, or see docs/operating.md, \"A lost or an old data directory\"",
+         contradicts itself. Mount the volume, or see docs/recovery.md",
         config.data.display(),
         mark.display()
     )))

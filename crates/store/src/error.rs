@@ -6,8 +6,8 @@ use std::{
 };
 
 /// Advice for errors about data that only this node had.
-pub(crate) const LOST: &str = "put the very same file back. Without it this data directory is lost, and the node's key must not \
-                               be used again: docs/operating.md, \"A lost or an old data directory\"";
+pub(crate) const LOST: &str = "put the very same file back. Without it this data directory is lost, and the node needs \
+                               'jurat council rejoin': docs/recovery.md";
 
 /// A disk operation failed. The function that returns this error documents the resulting state.
 #[derive(Debug, thiserror::Error)]

@@ -484,8 +484,8 @@ pub enum JournalError {
     /// A segment was written by another node, or for another network. Nothing was changed.
     #[error(
         "journal segment {path:?} belongs to another node or network: move it away, and put back the very journal \
-         with which this node last stopped, never a backup. Without that the node's key must not be used again: \
-         docs/operating.md, \"A lost or an old data directory\""
+         with which this node last stopped, never a backup. Without that the node needs 'jurat council rejoin': \
+         docs/recovery.md"
     )]
     Foreign {
         /// The segment.

@@ -180,8 +180,8 @@ fn damage_to_what_was_acknowledged_is_named_and_nothing_changes() {
         assert_eq!(
             open(&fs).unwrap_err().to_string(),
             "journal segment \"/data/journal/00000000000000000001\" is damaged at byte 4096: put the very same file \
-             back. Without it this data directory is lost, and the node's key must not be used again: \
-             docs/operating.md, \"A lost or an old data directory\""
+             back. Without it this data directory is lost, and the node needs 'jurat council rejoin': \
+             docs/recovery.md"
         );
     }
     assert_eq!(fs.read(segment, 1 << 30).unwrap(), before);

@@ -75,6 +75,14 @@ impl Clients {
         self.clients.iter().filter_map(|client| Some((*client.entry.leaf(), client.promised?)))
     }
 
+    /// Voids the promises without receipts, which a lost disk may have held. Their clients ask again.
+    pub(super) fn forget_promises(&mut self) {
+        self.clients
+            .iter_mut()
+            .filter(|client| !client.is_answered)
+            .for_each(|client| client.promised = None);
+    }
+
     /// Number of clients that are waiting for a receipt.
     pub(super) fn waiting(&self) -> usize {
         self.clients.iter().filter(|client| client.is_waiting()).count()

@@ -15,6 +15,7 @@ mod effects;
 mod invariants;
 mod letters;
 mod links;
+mod losses;
 mod mail;
 mod operations;
 mod operators;

@@ -6,7 +6,6 @@ use jurat::core::{
     CouncilChange, CouncilHistory, EntryBytes, Event, HttpUrl, MemberName, MembershipChange, Newcomer,
     PeerAddress, check_entries,
 };
-use jurat_crypto::KeyUse;
 use jurat_pbft::ReplicaId;
 use rand::{SeedableRng as _, rngs::StdRng};
 
@@ -41,11 +40,16 @@ impl Setting {
         };
         let mut change = CouncilChange::new(epoch, change);
         for signer in signers {
-            let vote = self.seeds[usize::from(signer.0)].signing_key(KeyUse::Vote);
+            let vote = history.voting_key(&self.seeds[usize::from(signer.0)]);
             change.sign(*signer, &vote, network);
         }
         change
     }
+}
+
+/// Returns the number of changes that operators have asked for. Members rejoin by themselves.
+pub(super) fn changes_made(history: &CouncilHistory) -> usize {
+    history.steps().iter().filter(|step| step.change.rejoin().is_none()).count()
 }
 
 fn id(member: usize) -> ReplicaId {
@@ -88,7 +92,7 @@ impl World {
 
     /// Submits a change to some member, and schedules a check of the result.
     pub(super) fn change_council(&mut self) {
-        let made = self.history.steps().len();
+        let made = changes_made(&self.history);
         let Some(wanted) = self.setting.plan.changes.get(made).copied() else { return };
         if wanted.at > self.now {
             return self.at(wanted.at, Happening::Change);

@@ -9,6 +9,7 @@ mod conspiracies;
 mod drawing;
 mod fairness;
 mod letters;
+mod losses;
 
 use std::{collections::BTreeMap, fmt, ops::RangeInclusive};
 
@@ -96,6 +97,10 @@ pub(super) enum Trouble {
     Clock { member: usize, by: i64, lasts: u64 },
     /// The others switch to the other one of a traitor's two processes.
     Twist { member: usize },
+    /// These members lose their disks, and their operators have them rejoin.
+    Loss { members: Vec<usize>, down_for: u64 },
+    /// A member's disk is saved, and put back after a while. Nobody tells the member.
+    Rollback { member: usize, after: u64 },
 }
 
 /// A fault with its time, in milliseconds from the start.

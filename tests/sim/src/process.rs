@@ -7,10 +7,12 @@
 use std::{path::Path, sync::Arc, sync::atomic::Ordering};
 
 use jurat::{
-    core::{Core, CouncilHistory, Effects, Event, Frame, Genesis, Keys, Limits, RecoverError},
+    core::{
+        Core, CouncilHistory, Effects, Event, Frame, Genesis, Keys, Limits, RecoverError, internal::Start,
+    },
     runtime::{Job, JournalStats, OnDisk, Receipts, Released, RunError, write_jobs},
 };
-use jurat_crypto::Seed;
+use jurat_crypto::{Digest, Seed};
 use jurat_pbft::{BatchTime, Council, Input, Now, ReplicaId, Sequence, View};
 use jurat_store::{DataDir, FlushPlan, Journal, MemFs, Operation};
 
@@ -56,6 +58,10 @@ pub(super) type Ack = usize;
 pub(super) struct Process {
     pub(super) member: ReplicaId,
     pub(super) disk: MemFs,
+    /// An earlier state of the disk, with the sequence that was executed then.
+    pub(super) snapshot: Option<(MemFs, Sequence)>,
+    /// True if a disk was ever lost or rolled back.
+    pub(super) has_lost: bool,
     /// The history of the council that a newcomer was given.
     pub(super) given: Option<Arc<CouncilHistory>>,
     /// Number of starts, so that events for an earlier life are not delivered to this one.
@@ -103,6 +109,8 @@ impl Process {
         Self {
             member,
             disk: MemFs::new(),
+            snapshot: None,
+            has_lost: false,
             given: None,
             life: 0,
             running: None,
@@ -160,8 +168,18 @@ impl Process {
         let keys = Keys { seed: setting.seeds[usize::from(self.member.0)].clone() };
         let ledger = Tampered { network: setting.genesis.network(), ledger, plant };
         let clocks = Now { elapsed: 0, wall: self.wall(now) };
-        let core: Result<_, RecoverError> =
-            Core::recover(setting.genesis.clone(), setting.limits(), &keys, ledger, state, records, clocks);
+        // A traitor keeps its key whatever it forgets, and the roll call would hide some planted bugs.
+        let calls_roll = setting.is_honest(self.member) && setting.plan.plant.is_none();
+        let start = Start { now: clocks, entropy: calls_roll.then(|| Digest::of(&self.life.to_be_bytes())) };
+        let core: Result<_, RecoverError> = Core::recover_with(
+            setting.genesis.clone(),
+            setting.limits(),
+            &keys,
+            ledger,
+            state,
+            records,
+            start,
+        );
         let core = core?;
         let (history, known) = watch::channel(core.history().clone());
         Ok(Running {

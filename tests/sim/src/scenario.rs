@@ -25,6 +25,8 @@ pub enum Scenario {
     Everything,
     /// Members write to each other for days, while some are away, clocks are off and a relay cheats.
     Letters,
+    /// Disks that are lost or rolled back, alone or too many at once, while views and members change.
+    Rejoins,
     /// Conspirators that carry certificates from one epoch into the next, and withhold the ones that end the
     /// first.
     EpochEnds,
@@ -58,7 +60,7 @@ pub enum Scenario {
 
 impl Scenario {
     /// All scenarios.
-    pub const ALL: [Self; 24] = [
+    pub const ALL: [Self; 25] = [
         Self::Calm,
         Self::Links,
         Self::Crashes,
@@ -69,6 +71,7 @@ impl Scenario {
         Self::Membership,
         Self::Everything,
         Self::Letters,
+        Self::Rejoins,
         Self::EpochEnds,
         Self::HiddenBatches,
         Self::SlowPrimaries,
@@ -99,6 +102,7 @@ impl Scenario {
             Self::Membership => "membership",
             Self::Everything => "everything",
             Self::Letters => "letters",
+            Self::Rejoins => "rejoins",
             Self::EpochEnds => "epoch-ends",
             Self::HiddenBatches => "hidden-batches",
             Self::SlowPrimaries => "slow-primaries",

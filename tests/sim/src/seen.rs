@@ -8,10 +8,13 @@ pub struct Seen(BTreeMap<&'static str, u64>);
 
 impl Seen {
     /// The ingredients that must occur in a few hundred histories of all scenarios.
-    pub const ALL: [&'static str; 12] = [
+    pub const ALL: [&'static str; 15] = [
         "batches copied with entries",
         "copies with a lie",
         "cuts by links that flap",
+        "disks lost alone",
+        "disks lost in disasters",
+        "disks rolled back",
         "epochs after the first",
         "epochs after the first with a traitor",
         "letters read",

@@ -3,6 +3,7 @@
 use jurat::core::{Event, Versions};
 
 use super::{
+    Scenario,
     links::{LinkId, SILENCE},
     plan::{Crash, Plan, Planned, Trouble, Wanted},
     schedule::Happening,
@@ -50,6 +51,14 @@ impl World {
                 self.processes[member].clock_offset += by;
                 lasts
             }
+            Trouble::Loss { members, down_for } => {
+                self.lose_disks(&members);
+                down_for
+            }
+            Trouble::Rollback { member, after } => {
+                self.take_snapshot(member);
+                after
+            }
             Trouble::Twist { member } => {
                 self.twist(member);
                 0
@@ -76,6 +85,8 @@ impl World {
             Trouble::OneWay { from, to, .. } => self.unblock(from, to),
             Trouble::SlowDisk { member, .. } => self.processes[member].slow_sync = None,
             Trouble::Clock { member, by, .. } => self.processes[member].clock_offset -= by,
+            Trouble::Loss { members, .. } => members.into_iter().for_each(|member| self.start_again(member)),
+            Trouble::Rollback { member, .. } => self.roll_back(member),
             Trouble::Pause { .. } | Trouble::Break { .. } | Trouble::Twist { .. } => {}
         }
     }
@@ -212,8 +223,9 @@ impl World {
             self.links.set_knows(id, end, true);
             let other = self.processes[id.other(end)].member;
             // In every fifth history, member 1 speaks protocol 2, which has no complaints.
-            let is_old =
-                self.setting.plan.seed % 5 == 4 && [self.processes[end].member.0, other.0].contains(&1);
+            let is_old = self.setting.plan.seed % 5 == 4
+                && self.setting.plan.scenario != Scenario::Rejoins
+                && [self.processes[end].member.0, other.0].contains(&1);
             if let Some(Ok(version)) =
                 Versions::new(1, 2).filter(|_| is_old).map(|old| Versions::OWN.agree(old))
             {

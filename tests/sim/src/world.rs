@@ -104,7 +104,10 @@ fn setting(plan: Plan) -> Setting {
         Member::of_seed(name, &origin, seed).expect("a member")
     };
     let members = seeds.iter().take(plan.members).enumerate().map(member).collect();
-    let genesis = plan.with_rules(Genesis::new(origin.clone(), members).expect("a genesis"));
+    let mut genesis = plan.with_rules(Genesis::new(origin.clone(), members).expect("a genesis"));
+    if plan.scenario == super::Scenario::Rejoins {
+        genesis = genesis.with_rules_version(jurat_trust::RulesVersion::LATEST);
+    }
     let council = genesis.council().expect("a council");
     Setting { plan, genesis, council, seeds }
 }
@@ -296,6 +299,7 @@ impl World {
     }
 
     fn check_end(&mut self) {
+        self.check_rejoins();
         self.judge(self.revival.look(self.now, true));
         if self.setting.plan.plant == Some(Plant::OtherHistory) {
             let other = CouncilHistory::new(other_genesis(&self.setting)).expect("a council");

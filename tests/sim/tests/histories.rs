@@ -62,8 +62,12 @@ fn assert_that_all_hold(plans: &[Plan]) -> Seen {
 fn some_hundred_histories_hold() {
     // Few seeds are about letters, whose histories take long.
     let letters = (0..2).map(|seed| Plan::draw(seed, Scenario::Letters).with_long_absence());
-    let plans: Vec<Plan> =
-        (0..SEEDS).map(|seed| Plan::draw(seed, Scenario::of_seed(seed))).chain(letters).collect();
+    let rejoins = (0..12).map(|seed| Plan::draw(seed, Scenario::Rejoins));
+    let plans: Vec<Plan> = (0..SEEDS)
+        .map(|seed| Plan::draw(seed, Scenario::of_seed(seed)))
+        .chain(letters)
+        .chain(rejoins)
+        .collect();
     let seen = assert_that_all_hold(&plans);
     assert_eq!(seen.missing(), Vec::<&str>::new(), "{seen}");
 }

@@ -5,6 +5,7 @@ use jurat::{
     core::{
         Core, EntryBytes, Frame, Hello, Keys, Limits, MemberAddress, MemberSignatures, Record, State,
         StateToStore, Versions,
+        internal::{Extension as _, RollCall},
     },
 };
 use jurat_crypto::{Digest, Signature};
@@ -35,7 +36,13 @@ pub(super) fn frame(input: &[u8]) -> Option<()> {
         assert_eq!(address.encode(), input);
         return Some(());
     }
-    assert_eq!(encode(&round_trip::<Frame>(input)?), input);
+    let frame = round_trip::<Frame>(input)?;
+    assert_eq!(encode(&frame), input);
+    if let Frame::Bulletins(message) = frame
+        && let Some(call) = RollCall::unwrap_from(&message)
+    {
+        assert_eq!(call.wrap(), message);
+    }
     Some(())
 }
 
@@ -69,6 +76,7 @@ pub(super) fn frame_seeds() -> Vec<Seed> {
         ("entries", Frame::Entries(vec![entry])),
         ("fetch_entries", Frame::FetchEntries(vec![Digest::of(b"a"), Digest::of(b"b")])),
         ("signatures", Frame::Signatures(signatures)),
+        ("roll_call", Frame::Bulletins(RollCall::Question(Sequence(7)).wrap())),
         ("fetch_checkpoint", Frame::FetchCheckpoint(7)),
         ("fetch_batches", Frame::FetchBatches(Sequence(1), Sequence(9))),
         ("checkpoint", Frame::Checkpoint(fixtures::receipt().checkpoint().into())),

@@ -21,8 +21,8 @@ pub(super) fn change(input: &[u8]) -> Option<()> {
     assert_eq!(change.encode(), input);
     let entry = change.to_entry().expect("whatever is a change fits into an entry");
     assert_eq!(Entry::decode(&entry.encode()).as_ref(), Ok(&entry));
-    // A change has an effect only with a quorum of real signatures.
-    if change.follow(founded()).is_ok() {
+    // A change has an effect only with a quorum of real signatures, unless it renews a key.
+    if change.follow(founded()).is_ok_and(|made| made.renews().is_none()) {
         let (signed, _) = change.support(founded());
         assert!(signed.len() >= founded().council().quorum());
     }
@@ -30,7 +30,11 @@ pub(super) fn change(input: &[u8]) -> Option<()> {
 }
 
 pub(super) fn change_seeds() -> Vec<Seed> {
+    let seat = founded().seat(ReplicaId(0)).expect("a member");
+    let rejoin =
+        CouncilChange::to_rejoin(founded(), seat, &fixtures::key_seeds()[0], Digest::of(b"nonce"), false);
     vec![
+        seed("rejoin", rejoin.encode()),
         seed("join", join().encode()),
         seed("leave", CouncilChange::new(founded().epoch(), MembershipChange::Remove(ReplicaId(1))).encode()),
     ]

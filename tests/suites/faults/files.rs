@@ -65,7 +65,7 @@ fn the_journal_of_another_member_or_network_is_refused() {
         copy_dir(own, &copy);
         swap(&copy);
         let foreign = files(&copy.join("data/journal"));
-        let told = ["belongs to another node or network", "must not be used again"];
+        let told = ["belongs to another node or network", "jurat council rejoin"];
         assert_says(&jurat(["run", path(&copy), "--check"]), &told);
         assert_says(&jurat(["run", path(&copy)]), &told);
         assert!(jurat(["doctor", path(&copy)]).stdout.contains(told[0]));
@@ -134,15 +134,12 @@ fn data_that_is_missing_or_damaged_is_refused() {
     // The journal, with the node's promises to the others.
     refused(
         &|dir| flip(&journal(dir), 4096 + 100),
-        &["journal segment", "is damaged at byte 4096", "docs/operating.md"],
+        &["journal segment", "is damaged at byte 4096", "docs/recovery.md"],
     );
-    refused(
-        &|dir| flip(&journal(dir), 10),
-        &["journal segment", "is damaged at byte 0", "docs/operating.md"],
-    );
+    refused(&|dir| flip(&journal(dir), 10), &["journal segment", "is damaged at byte 0", "docs/recovery.md"]);
     refused(
         &|dir| fs::remove_file(journal(dir)).unwrap(),
-        &["the journal", "is missing", "docs/operating.md"],
+        &["the journal", "is missing", "docs/recovery.md"],
     );
     refused(&|dir| fs::remove_dir_all(dir.join("data/journal")).unwrap(), &["the journal", "is missing"]);
     refused(
@@ -150,7 +147,7 @@ fn data_that_is_missing_or_damaged_is_refused() {
             // The first block has the segment's number and nothing that was promised.
             fs::File::options().write(true).open(journal(dir)).unwrap().set_len(4096).unwrap();
         },
-        &["journal segment", "must not be used again", "docs/operating.md"],
+        &["journal segment", "jurat council rejoin", "docs/recovery.md"],
     );
     refused(
         &|dir| {
@@ -158,7 +155,7 @@ fn data_that_is_missing_or_damaged_is_refused() {
             let old = journal(&council.members()[0].dir);
             fs::copy(&old, dir.join("data/journal").join(old.file_name().unwrap())).unwrap();
         },
-        &["the journal", "is an old one", "must not be used again"],
+        &["the journal", "is an old one", "jurat council rejoin"],
     );
     // The right edge of the log; `jurat log fsck` checks the rest.
     let (tile, bundle) = ("data/log/tile/0/000.p/5", "data/log/tile/entries/000.p/5");
@@ -174,7 +171,7 @@ fn data_that_is_missing_or_damaged_is_refused() {
     refused(&|dir| fs::remove_dir_all(dir.join("data/log")).unwrap(), &["data/log", "is missing"]);
     // The index.
     let index = "data/index.redb";
-    refused(&|dir| remove(dir, index), &["the index", index, "is missing", "must not be used again"]);
+    refused(&|dir| remove(dir, index), &["the index", index, "is missing", "--repair"]);
     // One bit of a name: the node would not find that entry, and would log it again.
     let name: Digest = leaf_hash(&ana.attest("file 4")).parse().unwrap();
     let forget = |dir: &Path| {
@@ -200,7 +197,7 @@ fn data_that_is_missing_or_damaged_is_refused() {
             fs::remove_dir_all(dir.join(name)).unwrap();
         }
     };
-    refused(&strip, &["the journal", "is missing", "must not be used again"]);
+    refused(&strip, &["the journal", "is missing", "jurat council rejoin"]);
     refused(&|dir| truncate(dir, index, 0), &[index, "can't be used", "if the disk is well"]);
     refused(&|dir| write(dir, index, &vec![7; 20_000]), &[index, "can't be used", "if the disk is well"]);
     refused(&|dir| truncate(dir, index, 5000), &[index, "can't be used", "if the disk is well"]);

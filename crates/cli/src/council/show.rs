@@ -64,6 +64,11 @@ struct ShownEpoch {
     joined: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     left: Option<String>,
+    /// The member that got a new voting key, because it had lost its journal.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rejoined: Option<String>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    disaster: bool,
     /// The approved proposal that the change is based on, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     proposal: Option<ProposalId>,
@@ -98,6 +103,8 @@ fn shown(history: &CouncilHistory) -> Shown {
         from_size: 0,
         joined: None,
         left: None,
+        rejoined: None,
+        disaster: false,
         proposal: None,
         members: names(epoch),
     };
@@ -107,6 +114,15 @@ fn shown(history: &CouncilHistory) -> Shown {
         let joined = change.joins().map(|newcomer| newcomer.name.to_string());
         let left = change.leaves().and_then(|id| history.seat(id)).map(|seat| seat.member.name.to_string());
         let (from_size, proposal) = (step.size.value() + 1, step.change.proposal());
+        if let Some(rejoin) = step.change.rejoin() {
+            return ShownEpoch {
+                epoch: epoch.0,
+                from_size,
+                rejoined: joined,
+                disaster: rejoin.is_disaster,
+                ..members_of(epoch)
+            };
+        }
         ShownEpoch { epoch: epoch.0, from_size, joined, left, proposal, ..members_of(epoch) }
     });
     Shown {
@@ -141,7 +157,11 @@ fn describe(shown: &Shown) -> String {
             (Some(name), Some(left)) => format!("{name} took the place of {left}"),
             (Some(name), _) => format!("{name} joined"),
             (_, Some(name)) => format!("{name} left"),
-            _ => "founded".into(),
+            _ => match &epoch.rejoined {
+                Some(name) if epoch.disaster => format!("{name} rejoined after a disaster"),
+                Some(name) => format!("{name} rejoined"),
+                None => "founded".into(),
+            },
         };
         let by = epoch.proposal.map_or_else(String::new, |id| format!(", by proposal {id}"));
         text += &format!("  epoch {:<4} from size {:<8} {what}{by}\n", epoch.epoch, epoch.from_size);

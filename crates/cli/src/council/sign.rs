@@ -4,7 +4,7 @@ use std::{ffi::OsString, path::PathBuf};
 
 use clap::Args;
 use jurat_client::key_file;
-use jurat_crypto::{KeyUse, SecretKey};
+use jurat_crypto::SecretKey;
 use jurat_server::Config;
 use serde::Serialize;
 
@@ -57,7 +57,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             names::shown(&config.key)
         )));
     };
-    let vote = seed.signing_key(KeyUse::Vote);
+    let vote = history.voting_key(&seed);
     let Some(id) = history.council().id_of(&vote.verifying_key()) else {
         let (name, epoch) = (&config.name, history.epoch());
         return Err(Failure::False(format!(

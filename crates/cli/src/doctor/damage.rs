@@ -9,7 +9,7 @@ use super::system::denied_access;
 
 /// The warning that goes with missing data, which may be on a volume that is not mounted.
 pub(crate) const IF_IT_HAS_RUN: &str = "if this node has run before, don't start it without its data: \
-    docs/operating.md, \"A lost or an old data directory\"";
+    docs/recovery.md";
 
 /// Reads a stopped node's databases, tiles and bundles without changing them, and describes the first damage.
 /// Faults that keep the directory or the log from opening are left to the checks of a start.

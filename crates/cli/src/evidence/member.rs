@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use jurat_crypto::Vkey;
 use jurat_member::CouncilHistory;
 use jurat_pbft::{Checkpoint, Contradiction, Evidence, EvidenceError, Phase, Signed, Vote};
 use serde::Serialize;
@@ -114,9 +115,9 @@ impl Lie {
         let council = history.chain().council_of(epoch);
         let council = council.ok_or_else(|| NotProven::Newer { epoch, last: history.epoch() })?;
         let culprit = evidence.verify(council)?;
-        let known = history.seat(culprit).map(|seat| Known {
+        let known = history.seat(culprit).zip(council.key(culprit)).map(|(seat, key)| Known {
             name: seat.member.name.to_string(),
-            vote_key: seat.member.vote.to_string(),
+            vote_key: Vkey::new(seat.member.vote.name().clone(), seat.member.vote.kind(), *key).to_string(),
             origin: history.genesis().origin().to_string(),
         });
         Ok(Self { verified: true, known, ..Self::claimed(file, evidence) })

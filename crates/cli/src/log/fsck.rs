@@ -29,7 +29,7 @@ use crate::{
 pub(crate) struct Arguments {
     /// The node's directory, with its node.toml
     dir: PathBuf,
-    /// Replace missing and damaged tiles and bundles; the damaged ones are kept in data/damaged
+    /// Replace missing and damaged tiles, bundles and index; the old files are kept in data/damaged and data/lost-N
     #[arg(long)]
     repair: bool,
     /// Another copy of the log: a member, a mirror or a backup; several are tried in order. Without one, the node
@@ -83,6 +83,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         return Err(Failure::Unreachable(format!(
             "the data belongs to user {owner}, who could not use files that root repairs: run this as that user"
         )));
+    }
+    if arguments.repair {
+        crate::council::rebuild_lost_index(&config, &arguments.from, output)?;
     }
     let mut dir = if other_owner(&config).is_some() {
         open(Arc::new(ScratchFs::default()))
@@ -150,8 +153,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         findings.extend(problems.into_iter().map(|problem| Finding { path: index.clone(), problem }));
     }
     let advice = if findings.iter().any(|finding| finding.path == index) {
-        "the index can't be repaired: put the very same file back, or never use \
-         the node's key again: docs/operating.md, \"A lost or an old data directory\""
+        "move index.redb away, and 'jurat log fsck DIR --repair' rebuilds it: docs/recovery.md"
     } else if !arguments.repair
         && findings.iter().any(|finding| finding.path.starts_with(config.data.join("index")))
     {

@@ -158,6 +158,9 @@ struct ShownChange {
     /// The id of the member that leaves.
     #[serde(skip_serializing_if = "Option::is_none")]
     leaves: Option<u16>,
+    /// Present if the member that leaves and joins is the same: `ordinary` or `disaster`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rejoin: Option<&'static str>,
     /// The proposal that the change is based on, in place of members' signatures.
     #[serde(skip_serializing_if = "Option::is_none")]
     proposal: Option<ProposalId>,
@@ -299,7 +302,10 @@ pub(crate) fn shown(index: u64, bytes: &[u8], entry: &Entry) -> Result<Shown, Un
             let change = CouncilChange::decode(change.as_bytes())?;
             let joins = change.change().joins().map(|newcomer| newcomer.name.to_string());
             let leaves = change.change().leaves().map(|id| id.0);
-            let change = ShownChange { epoch: change.epoch().0, joins, leaves, proposal: change.proposal() };
+            let rejoin =
+                change.rejoin().map(|rejoin| if rejoin.is_disaster { "disaster" } else { "ordinary" });
+            let change =
+                ShownChange { epoch: change.epoch().0, joins, leaves, rejoin, proposal: change.proposal() };
             Shown { change: Some(change), ..shown("council-change") }
         }
         Entry::OrderedTime(OrderedTime { sequence, time }) => {
@@ -332,6 +338,9 @@ pub(crate) fn describe(shown: &Shown) -> String {
             format!("{} {digest}..", printable(subject.name.as_deref().unwrap_or("(unnamed)")))
         })
         .collect();
+    if let Some(ShownChange { joins: Some(name), rejoin: Some(kind), .. }) = &shown.change {
+        return format!("{:>8}  (council)  {name} rejoins after losing its data ({kind})", shown.index);
+    }
     if let Some(ShownChange { epoch, joins, leaves, .. }) = &shown.change {
         let who = match (joins, leaves) {
             (Some(name), Some(id)) => format!("{name} takes the place of replica {id}"),

@@ -1,10 +1,10 @@
 //! Authorisation of council changes, by members' signatures or by proposals that the registry has executed.
 
 use jurat_crypto::{Digest, Signature};
-use jurat_pbft::{Change, Council, ReplicaId, Sequence};
+use jurat_pbft::{Change, ChangeError, Council, ReplicaId, Sequence};
 use jurat_trust::{Action, Registry, RulesVersion};
 
-use super::{Approved, Authority, CHANGE, ChangeRefusal, CouncilChange, MembershipChange};
+use super::{Approved, Authority, CHANGE, ChangeRefusal, CouncilChange, MembershipChange, rejoin::Rejoin};
 use crate::{CouncilHistory, MemberName, Newcomer};
 
 impl CouncilChange {
@@ -16,6 +16,9 @@ impl CouncilChange {
     pub fn authorise(&self, history: &CouncilHistory, registry: &Registry) -> Result<Change, ChangeRefusal> {
         if let Authority::Proposals(approved) = &self.authority {
             self.check_proposals(history, registry, approved)?;
+        }
+        if self.rejoin().is_some() && registry.version() < RulesVersion::FOURTH {
+            return Err(Rejoin::needs_quorum(history));
         }
         if let Some(name) = self.kept_name(history).filter(|_| registry.version() < RulesVersion::FOURTH) {
             return Err(ChangeRefusal::NameTaken(name.clone()));
@@ -101,6 +104,9 @@ impl CouncilChange {
     /// whether the change is worth signing.
     pub fn check_request(&self, history: &CouncilHistory) -> Result<Change, ChangeRefusal> {
         self.check_epoch(history)?;
+        if let Some(rejoin) = self.rejoin() {
+            return rejoin.check(history);
+        }
         let council = history.council();
         if let Some(newcomer) = self.change.joins() {
             self.check_newcomer(history, newcomer)?;
@@ -112,6 +118,9 @@ impl CouncilChange {
                 Change::Replace { leave: *leave, join: *join.vote() }
             }
         };
+        if let Some(stranger) = self.change.leaves().filter(|id| !council.contains(*id)) {
+            return Err(ChangeError::NoSuchMember(stranger).into());
+        }
         // The sequence that ends the epoch is unknown until the change is executed. Any later one suffices to
         // check whether the members form a council.
         council.successor(&change, Sequence(council.base().0.saturating_add(1)))?;

@@ -4,7 +4,10 @@ use jurat_crypto::Signature;
 use jurat_pbft::{Epoch, MAX_MEMBERS, ReplicaId};
 use jurat_trust::{ActionProof, ProposalId};
 
-use super::{Approved, Authority, CouncilChange, MembershipChange};
+use super::{
+    Approved, Authority, CouncilChange, MembershipChange,
+    rejoin::{REJOINS, Rejoin},
+};
 use crate::{
     LayoutError, Newcomer,
     layout::{Read, Reader},
@@ -39,6 +42,7 @@ impl CouncilChange {
     pub fn encode(&self) -> Vec<u8> {
         let mut out = self.body();
         match &self.authority {
+            Authority::Own(rejoin) => return rejoin.encode(self.epoch),
             Authority::Members(signatures) => {
                 // The number is at most MAX_MEMBERS, which is below the mark for proposals.
                 out.push(u8::try_from(signatures.len()).unwrap_or(u8::MAX));
@@ -71,6 +75,7 @@ impl CouncilChange {
                 let leave = reader.replica("id of who leaves")?;
                 MembershipChange::Replace { leave, join: Newcomer::read(&mut reader)? }
             }
+            REJOINS => return Ok(Rejoin::read(reader)?.into_change(epoch)),
             unknown => return Err(LayoutError::Unknown(unknown, "kind of a change")),
         };
         let authority = match reader.u8("number of signatures")? {
@@ -92,7 +97,7 @@ impl CouncilChange {
     pub(crate) fn proof(&self) -> Option<&ActionProof> {
         match &self.authority {
             Authority::Proposals(approved) => approved.proof.as_deref(),
-            Authority::Members(_) => None,
+            Authority::Members(_) | Authority::Own(_) => None,
         }
     }
 

@@ -31,6 +31,11 @@ struct LaterEpoch {
     joined: Option<Named>,
     #[serde(skip_serializing_if = "Option::is_none")]
     left: Option<Named>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rejoined: Option<Named>,
+    /// Present if the member rejoined after a disaster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    disaster: Option<bool>,
     /// Names of the members, ordered by id.
     members: Vec<String>,
     /// The step that began the epoch, in base64.
@@ -105,13 +110,15 @@ impl CouncilHistory {
             })
         };
         let joined = self.seats().find(|seat| seat.joined == epoch).and_then(|seat| named(seat.id));
-        let left = step.change.change().leaves().and_then(named);
+        let left = step.link.change.leaves().and_then(named);
         LaterEpoch {
             epoch: epoch.0,
             after_size: step.size.value(),
             after_sequence: step.link.sequence().0,
             joined,
             left,
+            rejoined: step.change.rejoin().and_then(|rejoin| named(rejoin.id)),
+            disaster: step.change.rejoin().and_then(|rejoin| rejoin.is_disaster.then_some(true)),
             members: self.members_of(epoch).map(|seat| seat.member.name.to_string()).collect(),
             step: BASE64.encode(&step.encode()),
         }

@@ -2,7 +2,7 @@
 
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, Note, TreeSize};
-use jurat_pbft::{Recipient, ReplicaId};
+use jurat_pbft::{Recipient, ReplicaId, Sequence};
 use jurat_trust::RegistryRules;
 
 use super::Core;
@@ -24,7 +24,8 @@ impl<L: Ledger> Core<L> {
         } else {
             self.electorate_of(stamp.epoch)?
         };
-        let is_mine = electorate.member(self.replica.id()).is_some();
+        let is_mine = electorate.member(self.replica.id()).is_some()
+            && !self.was_absent_after(Sequence(stamp.sequence));
         let early = self.cosigning.expect(&checkpoint, electorate);
         if is_mine {
             self.sign_postponed()?;

@@ -28,8 +28,11 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Returns true if this machine's clock may date a cosignature. Dates never go back, so one that is years ahead
-    /// would stay for years.
+    /// would stay for years. Nor can a member date anything while it may have forgotten larger checkpoints.
     pub(super) fn may_date(&self) -> bool {
+        if self.replica.holds_votes() || (self.is_rejoining() && self.replica.is_following()) {
+            return false;
+        }
         self.replica.council().size() == 1 || self.clocks.is_vouched_for(self.max_clock_offset(), self.now)
     }
 
@@ -101,6 +104,8 @@ impl<L: Ledger> Core<L> {
         self.next_housekeeping = self.now.elapsed + self.limits.housekeeping;
         self.effects.frames.push((Recipient::All, Frame::Clock(self.now.wall.0)));
         self.compare_clocks();
+        self.repeat_roll_call();
+        self.pursue_rejoin();
         self.review_changes();
         self.settle_loans();
         self.sweep_admission();

@@ -43,7 +43,7 @@ impl WaitingChange {
     /// Returns the joining node, if there is one.
     fn learner(&self) -> Option<Learner> {
         let (change, next) = self.possible.as_ref()?;
-        let node = change.change().joins()?;
+        let node = change.change().joins().filter(|_| change.rejoin().is_none())?;
         Some(Learner { id: next.id_of(node.vote())?, node: node.clone() })
     }
 }

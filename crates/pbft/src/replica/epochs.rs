@@ -104,11 +104,16 @@ impl Replica {
         if self.lag.ahead.as_ref().is_some_and(|ahead| ahead.sequence() <= base) {
             self.lag.ahead = None;
         }
+        if let Some(voter) =
+            self.next_voter.take_if(|voter| next.id_of(&voter.verifying_key()) == Some(voter.id))
+        {
+            self.voter = voter;
+        }
         let following = self.mode == Mode::Following;
         if following && let Some(id) = next.id_of(&self.voter.verifying_key()) {
             self.voter.id = id;
         }
-        if !following && !next.contains(self.voter.id) {
+        if !following && next.key(self.voter.id) != Some(&self.voter.verifying_key()) {
             self.epoch.ending = Some(Ending { sequence: base, change: link.change, next });
             self.stable = Some(link.certificate);
             self.mode = Mode::Retired;

@@ -105,6 +105,12 @@ impl Replica {
     }
 
     fn restore(&mut self, record: Record) {
+        // Any promises in a follower's journal are those of an earlier key.
+        let is_fact =
+            matches!(record, Record::Decided(..) | Record::Epoch(_) | Record::Checkpoint(_, Some(_)));
+        if self.is_following() && !is_fact {
+            return;
+        }
         match record {
             Record::Accepted(vote, batch) => {
                 let Vote { view, sequence, batch: digest, .. } = vote.statement;

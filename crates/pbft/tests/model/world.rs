@@ -12,8 +12,8 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_pbft::{
-    Batch, BatchDigest, Change, Checkpoint, Config, Council, Epoch, Input, Message, Phase, Ready, Recipient,
-    Replica, ReplicaId, Sequence, StateDigest, View,
+    Batch, BatchDigest, Change, Checkpoint, Config, Council, Epoch, Executed, Input, Message, Phase, Ready,
+    Recipient, Replica, ReplicaId, Sequence, StateDigest, View,
 };
 
 use crate::forge::{at, batch, council, id, key, request};
@@ -23,8 +23,8 @@ use crate::forge::{at, batch, council, id, key, request};
 pub(crate) struct Case {
     pub(crate) size: usize,
     pub(crate) traitors: Vec<usize>,
-    /// Member removed by the first batch, if any.
-    pub(crate) leaves: Option<usize>,
+    /// Change made by the first batch, if any. A member whose key it renews has a second process, after all others.
+    pub(crate) change: Option<Change>,
     /// An honest member that receives no messages.
     pub(crate) asleep: Option<usize>,
     /// Number of times that each member's timeout may end in an epoch.
@@ -35,7 +35,7 @@ impl Case {
     /// Batches that a traitor may propose. The second one for a sequence contradicts the first.
     pub(super) fn batches(&self) -> Vec<(u64, Batch)> {
         let batches = [(1, batch(1, 0)), (1, batch(2, 0)), (2, batch(3, 1)), (2, batch(2, 1))];
-        let used = |(i, _): &(usize, _)| match self.leaves {
+        let used = |(i, _): &(usize, _)| match self.change {
             // With an end of the epoch, the next sequence is the interesting one.
             Some(_) => *i != 1,
             None => *i != 3,
@@ -46,12 +46,23 @@ impl Case {
     /// The council of the first epoch, and the one after the first batch.
     fn councils(&self) -> Vec<Council> {
         let first = council(self.size);
-        let next = self.change().and_then(|change| first.successor(&change, Sequence(1)).ok());
+        let next = self.change.and_then(|change| first.successor(&change, Sequence(1)).ok());
         [first].into_iter().chain(next).collect()
     }
 
-    fn change(&self) -> Option<Change> {
-        self.leaves.map(|member| Change::Remove(id(member)))
+    /// Returns the member of each process.
+    fn processes(&self) -> Vec<ReplicaId> {
+        (0..self.size).map(id).chain(self.change.and_then(|change| Some(change.renews()?.0))).collect()
+    }
+}
+
+fn config() -> Config {
+    Config {
+        max_in_flight: 2,
+        max_batch_requests: 1,
+        // Nothing is sent again: lost messages stay lost.
+        status_interval: 1 << 40,
+        ..Config::default()
     }
 }
 
@@ -193,6 +204,8 @@ pub(crate) struct World {
     pub(super) used: BTreeSet<u64>,
     /// Votes of honest members, to check that none votes twice.
     votes: BTreeMap<Choice, BatchDigest>,
+    /// Time of all deliveries, in milliseconds. A disaster takes one, so that later proposals differ from earlier ones.
+    now: u64,
     /// Set if an honest member halted or contradicted itself.
     pub(super) broken: Option<&'static str>,
 }
@@ -251,16 +264,9 @@ impl World {
     }
 
     fn linked(case: Case, connected: fn(ReplicaId) -> Input) -> Self {
-        let config = Config {
-            max_in_flight: 2,
-            max_batch_requests: 1,
-            // Nothing is sent again: lost messages stay lost.
-            status_interval: 1 << 40,
-            ..Config::default()
-        };
-        let honest = (0..case.size).filter(|i| !case.traitors.contains(i));
+        let honest = (0..case.processes().len()).filter(|i| !case.traitors.contains(i));
         let members = honest.map(|i| {
-            let mut replica = Replica::new(config, council(case.size), key(i)).unwrap();
+            let mut replica = Replica::follow(config(), council(case.size), key(i), Executed::default(), []);
             replica.limit_proposals();
             for other in (0..case.size).filter(|other| *other != i) {
                 replica.step(at(0), connected(id(other)));
@@ -277,6 +283,7 @@ impl World {
             armed: usize::MAX,
             used: BTreeSet::new(),
             votes: BTreeMap::new(),
+            now: 0,
             broken: None,
         };
         let requests = Input::Requests((1..=3).map(|number| (request(number), 8)).collect());
@@ -287,10 +294,35 @@ impl World {
         world
     }
 
+    /// Ends these members, whose decisions still count. The first `standing_in` of them return without their journals.
+    /// No survivor may have executed anything or left view 0.
+    pub(crate) fn lose_disks(mut self, lost: &[usize], standing_in: usize) -> Self {
+        self.now += 1;
+        for member in lost {
+            self.members.remove(member);
+            let decided = self.decided.remove(member).unwrap_or_default();
+            self.decided.insert(usize::MAX - member, decided);
+        }
+        self.mail.retain(|_, envelope| !lost.contains(&envelope.to));
+
+        for member in lost[..standing_in].iter().copied() {
+            let new_key = key(self.case.size + member);
+            let mut replica =
+                Replica::follow(config(), council(self.case.size), new_key, Executed::default(), []);
+            replica.stand_in(at(0), key(member), View(1));
+            (0..self.case.size).for_each(|other| replica.step(at(0), Input::Connected(id(other))));
+            self.members
+                .insert(member, Member { fingerprint: fingerprint(&replica), replica: Arc::new(replica) });
+            self.step(member, 0, Input::Requests((1..=3).map(|number| (request(number), 8)).collect()));
+        }
+        self
+    }
+
     pub(super) fn post(&mut self, from: usize, epoch: Epoch, to: Recipient, message: &Message) {
         let is_honest = self.members.contains_key(&from);
-        for member in (0..self.case.size).filter(|member| *member != from) {
-            if to != Recipient::All && to != Recipient::One(id(member)) {
+        let ids = self.case.processes();
+        for member in (0..ids.len()).filter(|member| ids[*member] != ids[from]) {
+            if to != Recipient::All && to != Recipient::One(ids[member]) {
                 continue;
             }
             let envelope = Arc::new(Envelope { from, to: member, epoch, message: message.clone() });
@@ -311,7 +343,7 @@ impl World {
         else {
             return;
         };
-        if id(envelope.from) == vote.signer
+        if self.case.processes()[envelope.from] == vote.signer
             && *self.votes.entry(choice).or_insert(vote.statement.batch) != vote.statement.batch
         {
             self.broken = Some("an honest member voted twice for one slot");
@@ -324,7 +356,7 @@ impl World {
             self.mail.retain(|_, other| other.choice() != Some(choice));
         }
         self.mail.remove(&fingerprint(envelope));
-        self.step(*to, 0, Input::Message(id(*from), message.clone()));
+        self.step(*to, self.now, Input::Message(self.case.processes()[*from], message.clone()));
         self.arm();
     }
 
@@ -338,6 +370,16 @@ impl World {
         if ready.halt.is_some() {
             self.broken = Some("an honest member stopped");
         }
+        if member == self.case.size && after == Epoch(0) && !ready.sealed.is_empty() {
+            self.broken = Some("a member signed before it had rejoined");
+        }
+        if let Some(rejoiner) = self.case.processes().get(self.case.size) {
+            let decided =
+                ready.decisions.iter().map(|it| Message::Decided(it.batch.clone(), it.proof.clone()));
+            for copied in decided.chain(ready.links.into_iter().map(Message::Epoch)) {
+                self.post(member, before, Recipient::One(*rejoiner), &copied);
+            }
+        }
         for out in ready.messages.into_iter().chain(ready.sealed) {
             if !matches!(out.message, Message::Status(_) | Message::FetchDecided(..)) {
                 let epoch =
@@ -349,7 +391,7 @@ impl World {
             let (sequence, digest) = (decision.sequence, decision.batch.digest());
             self.decided.entry(member).or_default().insert(sequence, (decision.proof.view, digest));
             let state = StateDigest(Digest::of(digest.0.as_bytes()));
-            let change = self.case.change().filter(|_| decision.batch.requests.contains(&request(1)));
+            let change = self.case.change.filter(|_| decision.batch.requests.contains(&request(1)));
             let executed = match change.filter(|_| sequence == Sequence(1)) {
                 Some(change) => Input::EpochEnded(sequence, state, change),
                 None => Input::Executed(sequence, state),

@@ -6,7 +6,11 @@ use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, ProofError, ProveError, ResumeError, TileCoord, TiledNodesError, TreeSize};
 
 use super::MAX_UNFLUSHED_BYTES;
-use crate::{DiskError, error::LOST};
+use crate::DiskError;
+
+/// Advice for errors about the index.
+const REBUILD: &str = "put the very same file back, or rebuild it: move index.redb away if it exists, and run \
+    `jurat log fsck DIR --repair`; docs/recovery.md";
 
 /// An error opening, reading or writing the log on disk.
 ///
@@ -101,13 +105,13 @@ pub enum LogError {
         computed: Digest,
     },
     /// The index is missing.
-    #[error("the index {path:?} is missing: {LOST}")]
+    #[error("the index {path:?} is missing: {REBUILD}")]
     NoIndex {
         /// Path of the index.
         path: PathBuf,
     },
     /// The index can't be read or written.
-    #[error("the index {path:?} can't be used: {source}; if the disk is well, {LOST}")]
+    #[error("the index {path:?} can't be used: {source}; if the disk is well, {REBUILD}")]
     Index {
         /// Path of the index.
         path: PathBuf,

@@ -26,10 +26,13 @@ impl Liveness<'_> {
         if self.waiting > 0 {
             return Some(format!("{} clients wait for receipts", self.waiting));
         }
-        if facts.history.steps().len() < facts.setting.plan.changes.len() {
+        if crate::operators::changes_made(facts.history) < facts.setting.plan.changes.len() {
             return Some(format!("epoch {} has not ended", facts.history.epoch()));
         }
         for core in cores {
+            if let Some(absence) = core.absence() {
+                return Some(absence.to_string());
+            }
             if core.history().epoch() != facts.history.epoch() || core.standing() != Standing::Member {
                 let (id, epoch) = (core.replica().id(), core.history().epoch());
                 return Some(format!("member {id} is a {:?} in epoch {epoch}", core.standing()));

@@ -72,6 +72,10 @@ impl Plan {
             plan.draw_admission(dice);
             return plan;
         }
+        if scenario == Scenario::Rejoins {
+            plan.draw_losses(dice);
+            return plan;
+        }
         if scenario.is_conspiracy() {
             plan.draw_conspiracy(dice);
             return plan;
@@ -181,7 +185,9 @@ impl Plan {
             Scenario::Disks => 7 + dice.below(4),
             Scenario::Clocks => dice.pick(&[6, 11, 11, 11, 12]),
             // A clock that is far off would stop a member that a small council needs for its quorum.
-            Scenario::Membership => dice.pick(&[0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 13]),
+            Scenario::Membership | Scenario::Rejoins => {
+                dice.pick(&[0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 13])
+            }
             _ => dice.below(14),
         };
         match kind {

@@ -1,0 +1,199 @@
+//! `jurat council rejoin`
+
+use std::{ffi::OsString, path::PathBuf};
+
+use clap::Args;
+use jurat_member::{CouncilHistory, MemberName};
+use jurat_server::{Config, NodeFiles, internal::Salvage};
+use serde::Serialize;
+
+use super::{
+    leave,
+    remains::{Remains, describe_rejoin, kept_history},
+    source::read_history,
+};
+use crate::{
+    Failure,
+    doctor::{denied_access, other_owner},
+    files, names,
+    output::Output,
+    passphrase::PassphraseArguments,
+};
+
+const FORK_RISK: &str = "entries that no survivor or copy has are lost, and their indexes are used again. A receipt or \
+    checkpoint for them that nobody has shown would prove that the log forked";
+const QUORUM_RISK: &str = "lost members will vote with keys whose promises are forgotten. That is safe only if their old \
+    processes never run again, and every survivor is honest and has its own latest data";
+
+/// Prepare a stopped node whose data is lost, old or damaged to run again under its name
+#[derive(Debug, Args)]
+#[command(after_help = "Example: jurat council rejoin council/node-2\n\
+    Then start the node: it copies the log from the other members, and gets a new voting key. No policy changes.\n\
+    A solo log, or a council without a quorum of survivors, needs --accept-risk: read docs/recovery.md first.")]
+pub(crate) struct Arguments {
+    /// The node's directory, with its node.toml, genesis and key
+    dir: PathBuf,
+    /// A newer history of the council, if members have changed since the backup: council.json or a node's URL
+    #[arg(short = 'c', long, value_name = "SOURCE")]
+    council: Option<OsString>,
+    /// All members that lost their data, if the others are no quorum
+    #[arg(long, value_delimiter = ',', value_name = "NAMES")]
+    lost: Vec<String>,
+    /// Receipts, checkpoints, mirrors and backups that the log must reach; a solo log also takes entries from them
+    #[arg(long, num_args = 1.., value_name = "FILE|URL|DIR")]
+    reach: Vec<OsString>,
+    /// Consent to recovery from a disaster, which is recorded in the log; without this, its risk is printed
+    #[arg(long)]
+    accept_risk: bool,
+    #[command(flatten)]
+    passphrase: PassphraseArguments,
+}
+
+/// The result, as `--json` prints it.
+#[derive(Debug, Serialize)]
+struct Prepared {
+    name: String,
+    disaster: bool,
+    /// Size of the largest checkpoint that the log must reach.
+    minimum_size: u64,
+    /// Number of entries with which a solo log continues.
+    restored_size: Option<u64>,
+    /// The place of the unusable files.
+    set_aside: Option<String>,
+}
+
+pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let config = Config::read(&arguments.dir).map_err(Failure::unreachable)?;
+    let foreign =
+        other_owner(&config).map(|owner| format!("the data belongs to user {owner}: run this as that user"));
+    if let Some(obstacle) = denied_access(&config).or(foreign) {
+        return Err(Failure::Unreachable(obstacle));
+    }
+    let history = newest_history(arguments, &config, output)?;
+    let passphrase = arguments.passphrase.read_for(&config.key)?;
+    let files = config.read_files(passphrase.as_ref().map(|p| p.as_slice())).map_err(Failure::unreachable)?;
+
+    let lost = lost_members(arguments, &files, &history)?;
+    let mut remains = Remains::open(&arguments.reach, &history)?;
+    if !lost.is_empty() {
+        let risk = if lost.len() >= history.council().quorum() { FORK_RISK } else { QUORUM_RISK };
+        if !arguments.accept_risk {
+            return Err(Failure::Usage(format!(
+                "{risk}. Name the latest receipts, checkpoints and mirrors with --reach, and consent with --accept-risk"
+            )));
+        }
+        output.complain(&format!("warning: {risk}"));
+    }
+
+    let prepared =
+        prepare(&config, &files, &history, lost, &mut remains, output).map_err(Failure::unreachable)?;
+    output.result(&prepared, || describe(&prepared));
+    Ok(())
+}
+
+fn prepare(
+    config: &Config,
+    files: &NodeFiles,
+    history: &CouncilHistory,
+    lost: Vec<MemberName>,
+    remains: &mut Remains,
+    output: Output,
+) -> Result<Prepared, jurat_server::RunError> {
+    let disaster = !lost.is_empty();
+    let is_sound = Salvage::is_sound(config, files)?;
+    let salvage = Salvage::begin(config, files.genesis.network(), &files.member.link)?;
+
+    let restored_size = if history.council().size() == 1 {
+        remains.restore(&salvage, history, output)?;
+        Some(salvage.continue_alone(files, &remains.checkpoints)?)
+    } else {
+        salvage.rejoin(is_sound, lost, &remains.checkpoints)?;
+        None
+    };
+
+    Ok(Prepared {
+        name: config.name.to_string(),
+        disaster,
+        minimum_size: remains.checkpoints.iter().map(|known| known.size().value()).max().unwrap_or(0),
+        restored_size,
+        set_aside: salvage.finish()?.map(|aside| names::shown(&aside)),
+    })
+}
+
+/// Returns the longer of the node's own history and the given one. The node needs it to know whom to link with.
+fn newest_history(arguments: &Arguments, config: &Config, output: Output) -> Result<CouncilHistory, Failure> {
+    let kept = kept_history(config)?;
+    let Some(given) = arguments.council.as_ref().map(read_history).transpose()? else { return Ok(kept) };
+    if given.genesis() != kept.genesis() {
+        return Err(Failure::False(format!(
+            "the given history is of network {}, and this node belongs to {}",
+            given.genesis().network(),
+            kept.genesis().network()
+        )));
+    }
+
+    if given.continues(&kept) {
+        files::write_whole(&config.council, given.to_json().as_bytes())?;
+        Ok(given)
+    } else if kept.continues(&given) {
+        output.complain(&format!(
+            "warning: the given history ends with epoch {}: using this node's",
+            given.epoch()
+        ));
+        Ok(kept)
+    } else {
+        Err(Failure::False(format!(
+            "the given history contradicts {}: keep both",
+            names::shown(&config.council)
+        )))
+    }
+}
+
+/// Returns the members that a disaster has hit, or none for an ordinary rejoin.
+fn lost_members(
+    arguments: &Arguments,
+    files: &NodeFiles,
+    history: &CouncilHistory,
+) -> Result<Vec<MemberName>, Failure> {
+    let council = history.council();
+    let own = &files.member.name;
+    if history.seat_with_link(files.member.link.key()).is_none_or(|seat| seat.left.is_some()) {
+        return Err(Failure::False(format!(
+            "this key of {own} is not a member's in epoch {}: if it joined later, name a newer history with --council",
+            history.epoch()
+        )));
+    }
+    let ids =
+        arguments.lost.iter().map(|name| leave::member(name, history)).collect::<Result<Vec<_>, _>>()?;
+    if council.size() == 1 {
+        return Ok(vec![own.clone()]);
+    }
+
+    let lost = history.seats().filter(|seat| ids.contains(&seat.id));
+    let lost: Vec<_> = lost.map(|seat| seat.member.name.clone()).collect();
+    let mistake = match council.size() - lost.len() {
+        _ if lost.is_empty() => return Ok(lost),
+        _ if !lost.contains(own) => "--lost does not name this member: a survivor only has to run",
+        0 => "no member has survived: found a log with a new origin: docs/recovery.md, \"A new origin\"",
+        survivors if survivors >= council.quorum() => "the other members are a quorum: rejoin without --lost",
+        _ => return Ok(lost),
+    };
+    Err(Failure::Usage(mistake.into()))
+}
+
+fn describe(prepared: &Prepared) -> String {
+    let name = &prepared.name;
+    let mut text = match prepared.restored_size {
+        Some(size) => {
+            format!("{name} continues after {size} entries, and the log records that: start the node")
+        }
+        None => describe_rejoin(name),
+    };
+    if prepared.minimum_size > 0 {
+        text += &format!("\n  minimum    {} entries", prepared.minimum_size);
+    }
+    if let Some(aside) = &prepared.set_aside {
+        text += &format!("\n  set aside  {aside}");
+    }
+    text
+}

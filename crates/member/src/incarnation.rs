@@ -1,0 +1,72 @@
+//! The journal's record that its member has given up a voting key, and which one it uses instead.
+
+use jurat_codec as codec;
+use jurat_crypto::{Digest, Seed, SigningKey, VerifyingKey};
+use jurat_pbft::EpochLink;
+use serde::{Deserialize, Serialize};
+
+use crate::{EntryBytes, MemberName, Record, council_change::rejoin::voting_key};
+
+/// Start of the record. [`Record`] is exhaustive, so the record is stored like an entry, of a kind that none has.
+/// Programs that don't know it refuse the journal, instead of voting with the old key.
+const LABEL: &[u8] = b"\xffincarnation";
+
+/// A member's life since it lost its journal. The last such record in a journal counts.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Incarnation {
+    /// The random value from which the voting key is derived.
+    pub(crate) nonce: Digest,
+    /// All members that lost their data, if the operator has declared a disaster.
+    pub lost: Vec<MemberName>,
+    /// Sizes and roots that the log must reach before the member signs anything.
+    pub minimum: Vec<(u64, Digest)>,
+    /// The lost journal's key, if the member votes with it until the council has the new one.
+    pub(crate) stands_in: Option<OldKey>,
+}
+
+/// An earlier voting key, by its nonce. A member's first key has none.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct OldKey(pub(crate) Option<Digest>);
+
+impl Incarnation {
+    /// Begins a life with a nonce that was never used before.
+    #[must_use]
+    pub const fn new(nonce: Digest) -> Self {
+        Self { nonce, lost: Vec::new(), minimum: Vec::new(), stands_in: None }
+    }
+
+    /// Returns the record to append to the journal.
+    #[must_use]
+    pub fn to_record(&self) -> Record {
+        Record::Entries(vec![EntryBytes([LABEL, &codec::encode(self)].concat().into())])
+    }
+
+    pub(crate) fn of_record(record: &Record) -> Option<Self> {
+        let Record::Entries(entries) = record else { return None };
+        codec::decode(entries.first()?.0.strip_prefix(LABEL)?).ok()
+    }
+
+    /// Derives the new voting key.
+    pub(crate) fn key(&self, seed: &Seed) -> SigningKey {
+        voting_key(seed, Some(self.nonce))
+    }
+
+    /// Derives the key to vote with after these links.
+    pub(crate) fn key_after<'l>(
+        &self,
+        seed: &Seed,
+        mut links: impl Iterator<Item = &'l EpochLink>,
+    ) -> SigningKey {
+        let new = self.key(seed);
+        let is_renewed = links.any(|link| renews(link, &new.verifying_key()));
+        match self.stands_in {
+            Some(OldKey(nonce)) if !is_renewed => voting_key(seed, nonce),
+            _ => new,
+        }
+    }
+}
+
+/// Returns true if a link gives a member this new voting key.
+pub(crate) fn renews(link: &EpochLink, key: &VerifyingKey) -> bool {
+    link.change.renews().is_some_and(|(_, new)| new == key)
+}

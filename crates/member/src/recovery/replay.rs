@@ -1,0 +1,80 @@
+//! The records of a journal, sorted by their use.
+
+use std::collections::BTreeMap;
+
+use jurat_crypto::{Digest, SigningKey};
+use jurat_pbft::{Record as Promise, Sequence};
+
+use crate::{CouncilHistory, EntryBytes, Keys, Record, RecoverError, incarnation::Incarnation};
+
+/// The content of a journal.
+#[derive(Default)]
+pub(super) struct Replay {
+    /// Entries by leaf hash.
+    pub(super) entries: BTreeMap<Digest, EntryBytes>,
+    /// Records of the replica, in order.
+    pub(super) promises: Vec<Promise>,
+    /// Size, root and date of each cosignature.
+    pub(super) marks: Vec<(u64, Digest, u64)>,
+    pub(super) incarnation: Option<Incarnation>,
+}
+
+impl FromIterator<Record> for Replay {
+    fn from_iter<I: IntoIterator<Item = Record>>(records: I) -> Self {
+        let mut replay = Self::default();
+        for record in records {
+            if let Some(incarnation) = Incarnation::of_record(&record) {
+                replay.incarnation = Some(incarnation);
+                continue;
+            }
+            match record {
+                Record::Entries(new) => {
+                    replay.entries.extend(jurat_log::leaf_hashes(&new).into_iter().zip(new))
+                }
+                Record::Consensus(promise) => replay.promises.push(promise),
+                Record::Cosigned { size, root, time } => replay.marks.push((size, root, time)),
+            }
+        }
+        replay
+    }
+}
+
+impl Replay {
+    /// Refuses the journal of another member or network. The history has the councils of all sequences up to `known`.
+    pub(super) fn check_owner(
+        &self,
+        history: &CouncilHistory,
+        keys: &Keys,
+        known: Sequence,
+    ) -> Result<(), RecoverError> {
+        let first_key = keys.vote().verifying_key();
+        let mut authors = self.promises.iter().filter_map(|promise| match promise {
+            Promise::Checkpoint(own, _) => history.seat(own.signer),
+            Promise::ViewChange(own) => history.seat(own.signer),
+            _ => None,
+        });
+        if let Some(other) = authors.find(|seat| *seat.member.vote.key() != first_key) {
+            return Err(RecoverError::ForeignJournal(other.member.name.clone()));
+        }
+
+        let decision = self.promises.iter().find_map(|promise| match promise {
+            Promise::Decided(_, proof) if proof.sequence <= known => Some(proof),
+            _ => None,
+        });
+        if decision.is_some_and(|proof| !history.chain().councils().rev().any(|of| proof.verify(of).is_ok()))
+        {
+            return Err(RecoverError::OtherNetwork);
+        }
+        Ok(())
+    }
+
+    /// Derives the only key with which this journal may vote.
+    pub(super) fn voting_key(&self, history: &CouncilHistory, keys: &Keys) -> SigningKey {
+        let Some(incarnation) = &self.incarnation else { return keys.vote() };
+        let journaled = self.promises.iter().filter_map(|promise| match promise {
+            Promise::Epoch(link) => Some(link),
+            _ => None,
+        });
+        incarnation.key_after(&keys.seed, history.chain().links_from(Sequence(0)).chain(journaled))
+    }
+}

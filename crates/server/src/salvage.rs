@@ -1,0 +1,242 @@
+//! Work on the data directory of a stopped node whose data is lost, old or damaged.
+//!
+//! Nothing is deleted: unusable files move to `lost-N`. A marker keeps the node from starting until the work is done,
+//! since a directory that is half restored looks like a sound one with a shorter log.
+
+mod import;
+
+use std::{
+    fs::{self, File},
+    io,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+pub use import::LogCopy;
+use jurat_crypto::{Digest, NetworkId, Vkey};
+use jurat_engine::{Clock, StoredLedger};
+use jurat_log::{Checkpoint, TreeSize};
+use jurat_member::{
+    Ledger as _, MemberName, Record, State,
+    internal::{Absence, Incarnation},
+};
+use jurat_store::{
+    DataDir, DataDirError, DiskError, Journal, JournalError, LogError, LogStore, StdFs, catch_damage,
+};
+
+use crate::{Config, NodeFiles, RunError, examine};
+
+const MARKER: &str = "recovering";
+const LOG: [&str; 3] = ["index.redb", "index", "log"];
+const JOURNAL: [&str; 2] = ["journal", "synced"];
+
+/// A locked data directory that is being recovered.
+#[derive(Debug)]
+pub struct Salvage {
+    dir: DataDir,
+    /// The place for unusable files. It is created when it is needed.
+    aside: PathBuf,
+}
+
+impl Salvage {
+    /// Refuses a data directory whose recovery was interrupted or refused.
+    pub fn check_finished(config: &Config) -> Result<(), RunError> {
+        if !config.data.join(MARKER).exists() {
+            return Ok(());
+        }
+        Err(RunError::Stopped(format!(
+            "the recovery of {} has not finished: run 'jurat council rejoin'; docs/recovery.md",
+            config.data.display()
+        )))
+    }
+
+    /// Returns true if a node would start with its log and its journal. Fails for a reason that new data won't cure.
+    pub fn is_sound(config: &Config, files: &NodeFiles) -> Result<bool, RunError> {
+        let index = LogStore::check_index(&config.data).map_err(RunError::from);
+        Ok(unless_lost(index.and_then(|()| examine(config, files)))?.flatten().is_some())
+    }
+
+    /// Locks or creates a node's data directory. The node doesn't start again until the recovery has finished.
+    pub fn begin(config: &Config, network: NetworkId, owner: &Vkey) -> Result<Self, RunError> {
+        let dir = DataDir::open_for(Arc::new(StdFs), &config.data, network, owner)?;
+        let marker = config.data.join(MARKER);
+        durably("create", &marker, File::create(&marker).map(drop))?;
+
+        let last = numbers_aside(&config.data).max().unwrap_or(0);
+        Ok(Self { dir, aside: config.data.join(format!("lost-{}", last.saturating_add(1))) })
+    }
+
+    /// Lets the node start again. Returns the place of the files that were set aside, if there are any.
+    pub fn finish(self) -> Result<Option<PathBuf>, RunError> {
+        let marker = self.dir.path().join(MARKER);
+        durably("remove", &marker, fs::remove_file(&marker))?;
+        Ok(self.aside.exists().then_some(self.aside))
+    }
+
+    /// Returns the directories of tiles that this recovery and earlier ones have set aside.
+    #[must_use]
+    pub fn logs_aside(&self) -> Vec<PathBuf> {
+        let logs =
+            numbers_aside(self.dir.path()).map(|number| self.dir.path().join(format!("lost-{number}/log")));
+        logs.filter(|log| log.join("checkpoint").exists()).collect()
+    }
+
+    /// Prepares a member of a council to rejoin at its next start. Unless its data is sound, it begins an empty log.
+    pub fn rejoin(
+        &self,
+        is_sound: bool,
+        lost: Vec<MemberName>,
+        minimum: &[Checkpoint],
+    ) -> Result<(), RunError> {
+        let mut records = self.read_journal()?.unwrap_or_default();
+        if !is_sound {
+            // Clients may have been promised these entries.
+            records.retain(|record| matches!(record, Record::Entries(_)));
+            self.set_aside(&JOURNAL)?;
+            self.empty_log()?;
+        }
+
+        let mut incarnation = Incarnation::new(Digest::from_bytes(rand::random()));
+        incarnation.lost = lost;
+        incarnation.minimum = minimum.iter().map(tree).collect();
+        records.push(incarnation.to_record());
+        self.write_journal(&records)
+    }
+
+    /// Replaces the log by an empty one, unless it can be continued.
+    pub fn discard_unusable_log(&self) -> Result<(), RunError> {
+        let data = self.dir.path();
+        // Opening the log with an old index would replace the checkpoint that shows how long it was.
+        if LogStore::outdated_index(data).is_some() {
+            return self.empty_log();
+        }
+        let opened =
+            catch_damage(|| LogStore::check_index(data).map_err(Into::into).and_then(|()| self.open_log()));
+        match opened.map(unless_lost).transpose()?.flatten() {
+            Some(_) => Ok(()),
+            None => self.empty_log(),
+        }
+    }
+
+    /// Continues a solo log if it contains all these checkpoints, with an entry that records the restoration. Returns
+    /// the number of recovered entries.
+    pub fn continue_alone(&self, files: &NodeFiles, minimum: &[Checkpoint]) -> Result<u64, RunError> {
+        let records = self.read_journal()?;
+        if records.is_none() {
+            self.set_aside(&JOURNAL)?;
+        }
+        let (store, state) = self.open_log()?;
+        let ledger = StoredLedger::new(store)?;
+        let records = records.unwrap_or_default();
+        let mut core = jurat_engine::recover(
+            files.genesis.clone(),
+            files.seed.clone(),
+            ledger,
+            state,
+            records,
+            &Clock::start(),
+        )?;
+
+        let size = core.view().head.0.value();
+        let signed = core.position().signed.map(|(size, root, _)| (size, root));
+        check_contains(core.ledger(), minimum.iter().map(tree).chain(signed))?;
+        if size == 0 {
+            return Err(RunError::Stopped(
+                "no entries were recovered: name a backup or a mirror with --reach, or found a log with a new origin".into(),
+            ));
+        }
+
+        if !core.record_restoration(Digest::from_bytes(rand::random())) {
+            return Err(RunError::Stopped(
+                "this node can't add to the log: it is not its only member".into(),
+            ));
+        }
+        self.write_journal(&core.live_records())?;
+        Ok(size)
+    }
+
+    /// Fails unless the stored log contains all these checkpoints.
+    pub fn check_reached(&self, minimum: &[Checkpoint]) -> Result<(), RunError> {
+        check_contains(&StoredLedger::new(self.open_log()?.0)?, minimum.iter().map(tree))
+    }
+
+    fn open_log(&self) -> Result<(LogStore, Option<State>), RunError> {
+        let (store, state) = LogStore::open_existing(&self.dir)?;
+        if state.is_empty() {
+            return Ok((store, None));
+        }
+        let state = State::decode(&state, store.snapshot()?.as_deref()).map_err(RunError::State)?;
+        Ok((store, Some(state)))
+    }
+
+    fn empty_log(&self) -> Result<(), RunError> {
+        self.set_aside(&LOG)?;
+        LogStore::open(&self.dir)?;
+        Ok(())
+    }
+
+    /// Returns the journal's records, or `None` if it is missing or damaged.
+    fn read_journal(&self) -> Result<Option<Vec<Record>>, RunError> {
+        let found = Journal::check_begun(&self.dir).and_then(|()| Journal::read(&self.dir));
+        let Some(found) = unless_lost(found.map_err(Into::into))? else { return Ok(None) };
+        let records = found.records().iter().map(|bytes| jurat_codec::decode(bytes));
+        records.collect::<Result<_, _>>().map(Some).map_err(RunError::Record)
+    }
+
+    fn write_journal(&self, records: &[Record]) -> Result<(), RunError> {
+        let encoded: Vec<_> = records.iter().map(jurat_codec::encode).collect();
+        Ok(Journal::open(&self.dir)?.journal.rotate(encoded.iter().map(Vec::as_slice))?)
+    }
+
+    fn set_aside(&self, names: &[&str]) -> Result<(), RunError> {
+        for name in names {
+            let path = self.dir.path().join(name);
+            if path.exists() {
+                durably("create", &self.aside, fs::create_dir_all(&self.aside))?;
+                durably("move", &path, fs::rename(&path, self.aside.join(name)))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn tree(checkpoint: &Checkpoint) -> (u64, Digest) {
+    (checkpoint.size().value(), *checkpoint.root())
+}
+
+/// Fails unless the log contains the trees with these sizes and roots.
+fn check_contains(log: &StoredLedger, trees: impl Iterator<Item = (u64, Digest)>) -> Result<(), RunError> {
+    let root_at = |size| log.root_at(TreeSize::new(size).ok()?);
+    let missed = trees.filter(|(size, root)| root_at(*size) != Some(*root)).map(|(size, _)| size).max();
+    let Some(missed) = missed else { return Ok(()) };
+    Err(RunError::Stopped(format!(
+        "the log has {} entries, and {}",
+        log.head().0,
+        Absence::Unrecoverable(missed)
+    )))
+}
+
+/// Returns the numbers of the folders `lost-N` in a data directory.
+fn numbers_aside(data: &Path) -> impl Iterator<Item = u32> {
+    let entries = fs::read_dir(data).into_iter().flatten().flatten();
+    entries.filter_map(|entry| entry.file_name().to_str()?.strip_prefix("lost-")?.parse().ok())
+}
+
+/// Returns `None` for an error which says that the log or the journal is missing, old or damaged.
+fn unless_lost<T>(result: Result<T, RunError>) -> Result<Option<T>, RunError> {
+    match result {
+        Err(error @ (RunError::Log(LogError::Disk(_)) | RunError::Journal(JournalError::Disk(_)))) => {
+            Err(error)
+        }
+        Err(RunError::Log(_) | RunError::Journal(_) | RunError::Recover(_) | RunError::Stopped(_)) => {
+            Ok(None)
+        }
+        result => result.map(Some),
+    }
+}
+
+/// Syncs the directory in which a name has changed.
+fn durably(action: &'static str, path: &Path, changed: io::Result<()>) -> Result<(), RunError> {
+    let synced = changed.and_then(|()| File::open(path.with_file_name("."))?.sync_all());
+    synced.map_err(|error| DataDirError::from(DiskError::new(action, path, error)).into())
+}

@@ -1,0 +1,222 @@
+//! Extending a solo log by the entries of a copy, which has tiles but no index.
+//!
+//! Tiles don't show where most batches ended. An entry is therefore dated with the next time that is known, from a
+//! checkpoint or an ordered time: never earlier than it was logged.
+
+use std::{collections::BTreeMap, fmt::Display};
+
+use jurat_crypto::Digest;
+use jurat_log::{BatchStamp, Checkpoint, Entry, Note, TILE_WIDTH, TreeSize, UnixMillis, is_attestation};
+use jurat_member::{CouncilHistory, Position, StateToStore};
+use jurat_pbft::Sequence;
+use jurat_store::{Batch, LogEntry, LogStore};
+use jurat_trust::{OrderedTime, Registry};
+
+use super::Salvage;
+use crate::{RunError, council_proofs::fold};
+
+/// Number of entries in a batch whose true end is unknown.
+const BATCH_ENTRIES: u64 = 2048;
+/// Size of the appended entries at which they are stored, in bytes.
+const FLUSH_BYTES: usize = 32 << 20;
+/// Number of sequences after which they are stored, however few entries they have.
+const FLUSH_SEQUENCES: u64 = 1 << 16;
+
+/// A copy of the log at a checkpoint that the log's key has signed.
+pub trait LogCopy {
+    /// Returns the checkpoint.
+    fn checkpoint(&self) -> &Checkpoint;
+
+    /// Returns true if the copy begins with the tree of this size and root.
+    fn extends(&self, size: TreeSize, root: &Digest) -> bool;
+
+    /// Returns the entries of a bundle, verified against the checkpoint.
+    fn entries(&self, bundle: u64) -> Result<Vec<Vec<u8>>, String>;
+}
+
+/// For some sequences, a size that the log had reached after them, and a time by which they were ordered.
+#[derive(Default)]
+struct Bounds(BTreeMap<u64, (u64, UnixMillis)>);
+
+impl Bounds {
+    fn add(&mut self, sequence: u64, size: u64, time: UnixMillis) {
+        let known = self.0.entry(sequence).or_insert((size, time));
+        *known = (known.0.max(size), known.1.min(time));
+    }
+
+    /// Finds the batches that have their time in the log.
+    fn of_entries(copy: &dyn LogCopy, from: u64) -> Result<Self, RunError> {
+        let mut bounds = Self::default();
+        let mut last = None;
+        for (index, entry) in (from..).zip(entries_from(copy, from)) {
+            match registry_input(&entry?) {
+                Some(Entry::OrderedTime(ordered)) => {
+                    bounds.add(ordered.sequence.saturating_sub(1), index, ordered.time);
+                    last = Some(ordered);
+                }
+                Some(_) => {}
+                None => continue,
+            }
+            if let Some(ordered) = &last {
+                bounds.add(ordered.sequence, index + 1, ordered.time);
+            }
+        }
+        Ok(bounds)
+    }
+}
+
+/// A log that is being extended, with its registry.
+struct Import<'h> {
+    store: LogStore,
+    registry: Registry,
+    history: &'h CouncilHistory,
+    size: u64,
+    sequence: u64,
+}
+
+impl Salvage {
+    /// Appends the entries that a copy has beyond this log. `notes` are certified checkpoints, among them the copy's.
+    pub fn import(
+        &self,
+        history: &CouncilHistory,
+        copy: &dyn LogCopy,
+        notes: &[Note],
+    ) -> Result<(), RunError> {
+        let (store, state) = self.open_log()?;
+        let head = store.reader().head();
+        let last = copy.checkpoint();
+        if last.size() <= head.size {
+            return Ok(());
+        }
+        if head.size > TreeSize::EMPTY && !copy.extends(head.size, &head.root) {
+            return Err(refused("it does not continue this node's log"));
+        }
+        if stamp_of(last)?.epoch != history.epoch().0 {
+            return Err(refused(
+                "it is of another epoch than the council's history: name a newer one with --council",
+            ));
+        }
+
+        let mut bounds = Bounds::of_entries(copy, head.size.value())?;
+        let mut certified = Vec::new();
+        for note in notes {
+            let known = Checkpoint::parse(note.text()).map_err(refused)?;
+            if head.size < known.size()
+                && known.size() <= last.size()
+                && copy.extends(known.size(), known.root())
+            {
+                let stamp = stamp_of(&known)?;
+                bounds.add(stamp.sequence, known.size().value(), stamp.time);
+                certified.push((known.size(), note.to_string()));
+            }
+        }
+
+        let registry = state
+            .map_or_else(|| history.genesis().registry(), |state| Ok(state.registry))
+            .map_err(refused)?;
+        let mut import = Import {
+            store,
+            registry,
+            history,
+            size: head.size.value(),
+            sequence: head.sequence.unwrap_or(0),
+        };
+        import.append_all(copy, bounds)?;
+        import.conclude(last, certified)
+    }
+}
+
+impl Import<'_> {
+    fn append_all(&mut self, copy: &dyn LogCopy, bounds: Bounds) -> Result<(), RunError> {
+        let mut entries = entries_from(copy, self.size);
+        for (last, (size, time)) in bounds.0 {
+            while self.sequence < last {
+                let is_due = self.sequence % FLUSH_SEQUENCES == FLUSH_SEQUENCES - 1;
+                if is_due || self.store.reader().unflushed_bytes() >= FLUSH_BYTES {
+                    self.flush()?;
+                }
+
+                let later = (last - self.sequence - 1).saturating_mul(BATCH_ENTRIES);
+                let batch = (self.size..size.saturating_sub(later)).zip(&mut entries).map(|(_, entry)| entry);
+                self.append(batch.collect::<Result<_, _>>()?, time)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn append(&mut self, entries: Vec<Vec<u8>>, time: UnixMillis) -> Result<(), RunError> {
+        self.sequence += 1;
+        for entry in entries.iter().filter(|entry| registry_input(entry).is_some()) {
+            fold(&mut self.registry, self.history, &mut Sequence(self.sequence), entry)
+                .ok_or_else(|| refused("the registry refuses one of its operations"))?;
+        }
+        let time = time.max(UnixMillis(self.registry.time().0));
+        self.registry.advance(OrderedTime(time.0)).map_err(refused)?;
+
+        let entries = entries.into_iter().map(LogEntry::new).collect::<Result<_, _>>()?;
+        let head = self.store.append(Batch { sequence: self.sequence, time, record: [].into(), entries })?;
+        self.size = head.size.value();
+        Ok(())
+    }
+
+    /// Compares the result with the copy's checkpoint, and stores it.
+    fn conclude(mut self, last: &Checkpoint, certified: Vec<(TreeSize, String)>) -> Result<(), RunError> {
+        let reader = self.store.reader();
+        if reader.head().root != *last.root() || self.stamp() != stamp_of(last)? {
+            return Err(refused("its entries don't lead to the root and the registry in its checkpoint"));
+        }
+        for (size, note) in certified {
+            reader.put_checkpoint(size, &note)?;
+        }
+        self.flush()
+    }
+
+    fn stamp(&mut self) -> BatchStamp {
+        let time = UnixMillis(self.registry.time().0);
+        BatchStamp {
+            epoch: self.history.epoch().0,
+            sequence: self.sequence,
+            time,
+            registry: self.registry.settle(),
+        }
+    }
+
+    fn flush(&mut self) -> Result<(), RunError> {
+        let position = Position::rebuilt(self.history, self.stamp());
+        let stored = StateToStore::new(&position, &self.registry, 0, None);
+        if let Some(plan) = self.store.plan_flush(stored.state, stored.snapshot.map(Into::into))? {
+            plan.write()?;
+        }
+        Ok(())
+    }
+}
+
+fn entries_from(copy: &dyn LogCopy, first: u64) -> impl Iterator<Item = Result<Vec<u8>, RunError>> {
+    let width = TILE_WIDTH as u64;
+    (first / width..copy.checkpoint().size().value().div_ceil(width)).flat_map(move |bundle| {
+        match copy.entries(bundle) {
+            Ok(entries) => {
+                let wanted = (bundle * width..).zip(entries).filter(|(index, _)| *index >= first);
+                wanted.map(|(_, entry)| Ok(entry)).collect()
+            }
+            Err(reason) => vec![Err(refused(reason))],
+        }
+    })
+}
+
+/// Decodes an ordered time, or an entry that is always in a batch with one.
+fn registry_input(entry: &[u8]) -> Option<Entry> {
+    let decoded = (!is_attestation(entry)).then(|| Entry::decode(entry))?.ok()?;
+    matches!(decoded, Entry::OrderedTime(_) | Entry::RegistryOperation(_) | Entry::Refused(_))
+        .then_some(decoded)
+}
+
+fn stamp_of(checkpoint: &Checkpoint) -> Result<BatchStamp, RunError> {
+    BatchStamp::of(checkpoint)
+        .map_err(refused)?
+        .ok_or_else(|| refused("a checkpoint lacks the time of its batch"))
+}
+
+fn refused(reason: impl Display) -> RunError {
+    RunError::Stopped(format!("a copy of the log can't be used: {reason}"))
+}
