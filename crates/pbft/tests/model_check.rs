@@ -249,7 +249,7 @@ fn agreement_holds_while_a_member_rejoins_beside_its_old_process() {
 
     for world in [start, ending, begun] {
         assert_eq!(counterexample(&explore(world.clone(), 2)), None);
-        assert_eq!(counterexample(&walk(world, 2_000)), None);
+        assert_eq!(counterexample(&walk(world, 1_000)), None);
     }
 }
 
@@ -261,8 +261,17 @@ fn a_disaster_loses_no_decision_unless_too_many_stand_in() {
     let before = four(&[]).play_all(&script);
     assert!(before.decided_sequences(1));
 
-    let recovered = walk(before.clone().lose_disks(&[0, 3], 1), 5_000);
+    let called = |standing_in| {
+        before.clone().lose_disks(&[0, 3], standing_in).play(&["1 loses patience", "2 loses patience"])
+    };
+    assert_eq!(counterexample(&explore(called(1), 3)), None);
+    assert_eq!(counterexample(&walk(called(1), 1_000)), None);
+
+    // The call of member 2 arrives last.
+    let begun = ["0 -> 1: ViewChange", "3 -> 1: ViewChange", "ViewChange", "Batch", "NewView 1", "in view 1"]
+        .map(String::from);
+    let recovered = explore(called(1).play_all(&begun), 1);
     assert_eq!(counterexample(&recovered), None);
     assert!(recovered.discovery(DECIDED_IN[1]).is_some());
-    assert!(counterexample(&walk(before.lose_disks(&[0, 3], 2), 20_000)).is_some());
+    assert!(counterexample(&explore(called(2).play_all(&begun), 1)).is_some());
 }

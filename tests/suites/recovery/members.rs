@@ -37,9 +37,10 @@ fn every_disk_is_lost_in_turn_under_load() {
     start(&council, 1);
     council.kill(3);
     attest(&council, 1, "last");
-    run(&council, &format!("council join node-5 --name node-5 --council {} -o joins", council.url(0)))
-        .success();
-    let signed = run(&council, "council sign joins council/node-2 --json").success().json();
+    let join = format!("council join node-5 --name node-5 --council {} --json", council.url(0));
+    let request = run(&council, &join).success().json();
+    let sign = format!("council sign {} council/node-2 --json", request["change"].as_str().unwrap());
+    let signed = run(&council, &sign).success().json();
     assert_eq!(signed["signed_by"][0], "node-2");
 }
 
