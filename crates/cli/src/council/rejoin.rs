@@ -107,6 +107,9 @@ fn prepare(
         remains.restore(&salvage, history, output)?;
         Some(salvage.continue_alone(files, &remains.checkpoints)?)
     } else {
+        if disaster {
+            remains.add_own(&config.data.join("log/checkpoint"), history, output);
+        }
         salvage.rejoin(is_sound, lost, &remains.checkpoints)?;
         None
     };
@@ -187,7 +190,7 @@ fn describe(prepared: &Prepared) -> String {
         Some(size) => {
             format!("{name} continues after {size} entries, and the log records that: start the node")
         }
-        None => describe_rejoin(name),
+        None => describe_rejoin(name, prepared.disaster),
     };
     if prepared.minimum_size > 0 {
         text += &format!("\n  minimum    {} entries", prepared.minimum_size);

@@ -55,6 +55,15 @@ impl Remains {
         Ok(())
     }
 
+    /// Adds files that the node itself has left, if there are any. They may be damaged.
+    pub(super) fn add_own(&mut self, place: &Path, history: &CouncilHistory, output: Output) {
+        if place.exists()
+            && let Err(failure) = self.add(place, history)
+        {
+            output.complain(&format!("warning: {}: {}", names::shown(place), failure.message()));
+        }
+    }
+
     /// Extends a solo log as far as the copies and its own old tiles reach.
     pub(super) fn restore(
         &mut self,
@@ -65,9 +74,7 @@ impl Remains {
         salvage.discard_unusable_log()?;
         // A checkpoint counts even if its tiles are damaged.
         for place in salvage.logs_aside().into_iter().flat_map(|log| [log.join("checkpoint"), log]) {
-            if let Err(failure) = self.add(&place, history) {
-                output.complain(&format!("warning: {}: {}", names::shown(&place), failure.message()));
-            }
+            self.add_own(&place, history, output);
         }
 
         self.copies.sort_by_key(|copy| Reverse(copy.checkpoint.size()));
@@ -104,9 +111,11 @@ pub(super) fn kept_history(config: &Config) -> Result<CouncilHistory, Failure> {
     CouncilHistory::new(genesis).map_err(Failure::unreachable)
 }
 
-pub(super) fn describe_rejoin(name: &str) -> String {
+pub(super) fn describe_rejoin(name: &str, is_disaster: bool) -> String {
+    let condition =
+        if is_disaster { "it has heard from every survivor" } else { "the council has its new voting key" };
     format!(
-        "{name} rejoins when you start it: it copies the log, and signs nothing until the council has its new voting key\n  \
+        "{name} rejoins when you start it: it copies the log, and signs nothing until {condition}\n  \
          policies stay valid; programs from before rules 4 can't read the council's history after that"
     )
 }
@@ -135,7 +144,7 @@ pub(crate) fn rebuild_lost_index(config: &Config, from: &[String], output: Outpu
             salvage.check_reached(&remains.checkpoints)?;
         } else {
             salvage.rejoin(false, Vec::new(), &[])?;
-            output.complain(&describe_rejoin(config.name.as_str()));
+            output.complain(&describe_rejoin(config.name.as_str(), false));
         }
         salvage.finish()
     };

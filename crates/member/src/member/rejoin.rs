@@ -44,6 +44,9 @@ pub enum Absence {
         "this member lost its journal, and has rejoined {MAX_REJOINS} times already: use 'jurat council replace'"
     )]
     Exhausted,
+    /// The member was removed before it had rejoined.
+    #[error("this node can't rejoin, because it was removed from the council")]
+    Removed,
     /// After a disaster, these survivors are missing or ahead.
     #[error(
         "recovery from a disaster needs every survivor with its journal and its whole log: waiting for {0}"
@@ -164,6 +167,9 @@ impl<L: Ledger> Core<L> {
 
     fn try_to_ask(&mut self, life: &Incarnation) -> Result<(), Absence> {
         let seat = self.history.seat_with_link(&self.rejoin.link).ok_or(Absence::Copying)?.clone();
+        if seat.left.is_some() {
+            return Err(Absence::Removed);
+        }
         if self.awaits_survivors() && !self.others_suffice() {
             self.recover_from_disaster(life, seat.id)?;
         }
