@@ -30,7 +30,7 @@ impl CouncilChange {
     #[doc(hidden)]
     #[must_use]
     pub fn kept_name(&self, history: &CouncilHistory) -> Option<&MemberName> {
-        let name = &self.change.joins()?.name;
+        let name = &self.change.joins().filter(|_| self.rejoin().is_none())?.name;
         (history.seat(self.change.leaves()?)?.member.name == *name).then_some(name)
     }
 

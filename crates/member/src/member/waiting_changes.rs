@@ -37,7 +37,7 @@ pub(crate) struct WaitingChange {
 impl WaitingChange {
     fn joining_id(&self) -> Option<ReplicaId> {
         let (change, next) = self.possible.as_ref()?;
-        next.id_of(change.change().joins()?.vote())
+        next.id_of(change.change().joins().filter(|_| change.rejoin().is_none())?.vote())
     }
 
     /// Returns the joining node, if there is one.

@@ -82,7 +82,8 @@ impl Salvage {
         copy: &dyn LogCopy,
         notes: &[Note],
     ) -> Result<(), RunError> {
-        let (store, state) = self.open_log()?;
+        let (mut store, state) = self.open_log()?;
+        store.obey_erasures()?;
         let head = store.reader().head();
         let last = copy.checkpoint();
         if last.size() <= head.size {
@@ -153,7 +154,7 @@ impl Import<'_> {
         let time = time.max(UnixMillis(self.registry.time().0));
         self.registry.advance(OrderedTime(time.0)).map_err(refused)?;
 
-        let entries = entries.into_iter().map(LogEntry::new).collect::<Result<_, _>>()?;
+        let entries = entries.into_iter().map(LogEntry::stored).collect::<Result<_, _>>()?;
         let head = self.store.append(Batch { sequence: self.sequence, time, record: [].into(), entries })?;
         self.size = head.size.value();
         Ok(())
