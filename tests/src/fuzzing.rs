@@ -20,6 +20,7 @@ mod forge;
 mod gates;
 mod gossip;
 mod gossip_node;
+mod guests;
 mod journal;
 mod keys;
 mod member;
@@ -208,6 +209,7 @@ pub const TARGETS: &[Target] = &[
         memory: DECODER,
     },
     Target { name: "answers", body: answers::answers, seeds: answers::answers_seeds, memory: DECODER },
+    Target { name: "guest_visit", body: guests::visit, seeds: guests::visit_seeds, memory: DECODER },
     Target { name: "phrase", body: answers::phrase, seeds: answers::phrase_seeds, memory: DECODER },
     Target { name: "letter", body: sealing::letter, seeds: sealing::letter_seeds, memory: DECODER },
     Target { name: "prekey", body: sealing::prekey, seeds: sealing::prekey_seeds, memory: DECODER },

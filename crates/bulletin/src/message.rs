@@ -330,6 +330,35 @@ impl Inbox {
         asked: Option<Effort>,
         mut keys: impl Iterator<Item = &'k SealingKey>,
     ) -> Result<Received, MessageRefusal> {
+        let (id, fields) = self.spend_stamp(now, bytes, asked)?;
+        let context = Message::context(&self.rules, fields.dst);
+        let opened = keys.find_map(|key| open(fields.body, key, &context).ok()).ok_or(OpenError)?;
+        if opened.author.as_bytes() != fields.src {
+            return Err(MessageRefusal::Author);
+        }
+        if opened.letter.expires < now.0 {
+            return Err(MessageRefusal::Sealed);
+        }
+        Ok(Received { id, time: fields.time, body: fields.body.to_vec(), opened })
+    }
+
+    /// Makes the checks that need no key, for a node that holds the message for its receiver. Returns its id.
+    #[doc(hidden)]
+    pub fn check_unopened(
+        &mut self,
+        now: UnixSeconds,
+        bytes: &[u8],
+        asked: Effort,
+    ) -> Result<Digest, MessageRefusal> {
+        self.spend_stamp(now, bytes, Some(asked)).map(|(id, _)| id)
+    }
+
+    fn spend_stamp<'b>(
+        &mut self,
+        now: UnixSeconds,
+        bytes: &'b [u8],
+        asked: Option<Effort>,
+    ) -> Result<(Digest, Fields<'b>), MessageRefusal> {
         let truncated = MessageRefusal::Truncated(bytes.len());
         let (Promise { effort, solution }, bytes) = Promise::split(bytes).ok_or(truncated)??;
         let fields = Fields::split(bytes).ok_or(truncated)?;
@@ -379,15 +408,7 @@ impl Inbox {
         // The check above has made sure that there is room.
         let end = self.end_of(fields.time);
         self.seen.note(now, content, end).map_err(|_| MessageRefusal::Replayed)?;
-        let context = Message::context(&rules, fields.dst);
-        let opened = keys.find_map(|key| open(fields.body, key, &context).ok()).ok_or(OpenError)?;
-        if opened.author != src {
-            return Err(MessageRefusal::Author);
-        }
-        if opened.letter.expires < now.0 {
-            return Err(MessageRefusal::Sealed);
-        }
-        Ok(Received { id: content, time: fields.time, body: fields.body.to_vec(), opened })
+        Ok((content, fields))
     }
 }
 

@@ -41,6 +41,12 @@ pub(super) struct Arguments {
     follow: Vec<String>,
     #[command(flatten)]
     rules: RuleArguments,
+    /// Let the follower take part in messages and gates, once a federation vouches for it
+    #[arg(long, requires_all = ["follow", "council"])]
+    guest: bool,
+    /// The guest doesn't copy the log, and so has no gates
+    #[arg(long, requires = "guest")]
+    without_log: bool,
     /// Listen on this port and the next [default: free ones]
     #[arg(long, value_name = "PORT")]
     base_port: Option<u16>,
@@ -61,7 +67,7 @@ struct Made {
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let Arguments { dir, name, origin, base_port, follow, rules, .. } = arguments;
     if !follow.is_empty() {
-        return follower::make(dir, name, follow, rules, *base_port, output);
+        return follower::make(arguments, output);
     }
     if rules.is_given() {
         return Err(Failure::Usage(

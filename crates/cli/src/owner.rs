@@ -150,8 +150,10 @@ fn request_of<R: Serialize>(
     request: &R,
 ) -> Result<(BufReader<impl Read + Write + use<R>>, Unreachable), Failure> {
     let config = Config::read(dir).map_err(Failure::unreachable)?;
-    // A follower has no socket for its owner.
-    config.links().map_err(Failure::unreachable)?;
+    // A follower has no socket for its owner, unless it is a guest.
+    if !jurat_server::internal::LaterSettings::read(dir).map_err(Failure::unreachable)?.guest {
+        config.links().map_err(Failure::unreachable)?;
+    }
     let socket = owner_socket(&config.data);
     let unreachable = Unreachable(format!("{} at {}", dir.display(), socket.display()));
     let ask = || {

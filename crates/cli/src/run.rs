@@ -234,7 +234,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         let with_stdin = arguments.stop_with_stdin;
         return until_stopped(&super::runtime()?, with_stdin, |stopped| {
-            jurat_server::run_follower(config, seed, stopped, |_| {})
+            jurat_server::internal::run_follower_with(config, later, seed, stopped, |_| {})
         });
     }
     let files = config.read_files(passphrase).map_err(Failure::unreachable)?;

@@ -18,6 +18,12 @@ impl Commitments {
         Self { reader, requests }
     }
 
+    /// Creates access to a copy of the log, to which nothing can be submitted.
+    #[doc(hidden)]
+    pub fn read_only(reader: LogReader) -> Self {
+        Self::new(reader, mpsc::channel(1).0)
+    }
+
     /// Submits those commitments that are not in the log yet. Never blocks: if the queue is full, the caller
     /// has to submit them again.
     pub fn submit(&self, commitments: impl IntoIterator<Item = PrivateCommitment>) {

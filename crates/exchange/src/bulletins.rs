@@ -10,6 +10,7 @@
 mod catching_up;
 mod file_handle;
 mod gate_handle;
+pub(crate) mod guests;
 mod item;
 mod mail_handle;
 mod message;
@@ -31,7 +32,8 @@ use jurat_log::PrivateCommitment;
 use jurat_pbft::{Now, ReplicaId};
 use rand::{Rng, rngs::StdRng};
 
-use super::{EntryBytes, GateChange, GateExchange, MailChange, MailExchange};
+use super::{EntryBytes, GateChange, GateExchange, MailChange, MailExchange, extension::Extension as _};
+use guests::{GuestFrame, Guests};
 use item::{GATE_ITEM, Item, NotTaken, POSTING};
 pub use message::BulletinMessage;
 use offers::Offers;
@@ -123,6 +125,7 @@ pub struct BulletinExchange {
     catching_up: CatchUp<ReplicaId>,
     mail: MailExchange,
     gates: GateExchange,
+    guests: Guests,
     /// Latest time at which new gate messages are given to their gates.
     feed_by: u64,
     /// Letters on their way to other members.
@@ -149,6 +152,7 @@ impl BulletinExchange {
             spread_private: SpreadCounts::default(),
             catching_up: CatchUp::default(),
             mail: MailExchange::new(rules, key.clone()),
+            guests: Guests::new(rules, key.clone()),
             gates: GateExchange::new(rules.network, key),
             feed_by: 0,
             offers: Offers::default(),
@@ -188,8 +192,7 @@ impl BulletinExchange {
         }
         self.catching_up.retain(|id| others.contains_key(id));
         self.offers.retain(|id| others.contains_key(&id));
-        self.mail.set_members(me.is_some(), others.values());
-        self.gates.set_members(me.is_some(), others.values());
+        self.admit_guests();
         if let Some(before) = self.spreader.take() {
             self.spread_before = combine(self.spread_before, before.counts(), u64::saturating_add);
         }
@@ -207,6 +210,7 @@ impl BulletinExchange {
             neighbour.is_up = true;
             let key = neighbour.key;
             self.catching_up.due(member, now.elapsed);
+            self.guests.relink(member);
             self.greet(member, &key, now);
         }
     }
@@ -252,6 +256,9 @@ impl BulletinExchange {
             return;
         }
         match message {
+            _ if message.extension_kind() == Some(GuestFrame::KIND) => {
+                self.hear_of_guests(from, &message, now)
+            }
             BulletinMessage::Spread(message) => self.hear_spread(from, message, now),
             BulletinMessage::Ask(EntryBytes(bytes)) => self.asked(from, &bytes, now),
             BulletinMessage::Answer(EntryBytes(bytes)) => self.answered(from, &bytes, now),
@@ -297,6 +304,7 @@ impl BulletinExchange {
         self.catch_up(now);
         self.wake_mail(now);
         self.wake_gates(now);
+        self.wake_guests(now);
     }
 
     /// Latest time of the next wake, on the clock of [`Now::elapsed`].

@@ -11,6 +11,7 @@
 mod answered;
 mod answers;
 mod following;
+mod guests;
 mod held;
 mod inviting;
 mod key_packages;

@@ -31,6 +31,9 @@ pub use jurat_codec::EntryBytes;
 /// Items for the other crates of this workspace. They may change in any version.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::bulletins::guests::{
+        Errand, GuestStanding, NotHosted, Reply, Session, Ticket, TicketError, Visit,
+    };
     pub use crate::{
         files::{
             Account, Attachment, CHUNK_BYTES, Courier, FileId, FileMessage, FileRecord, FileSealer,

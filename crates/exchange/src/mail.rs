@@ -8,6 +8,7 @@
 
 mod attachments;
 mod filings;
+mod guests;
 mod inbox;
 mod messages;
 mod parts;

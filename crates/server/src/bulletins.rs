@@ -4,12 +4,14 @@
 //! too: everything they see is durable.
 
 mod answers;
+mod company;
 mod council_price;
 mod drafts;
 pub(crate) mod files;
 mod gate_requests;
 mod letters;
 mod owner;
+mod owner_access;
 mod owner_answers;
 mod owner_events;
 mod owner_http;
@@ -25,7 +27,6 @@ mod streams;
 mod transfers;
 
 use std::{
-    collections::BTreeMap,
     net::IpAddr,
     sync::{
         Arc, PoisonError, RwLock, RwLockReadGuard,
@@ -40,7 +41,7 @@ use jurat_bulletin::{
 };
 use jurat_client::{key_file, message_json::MessageTermsJson};
 use jurat_crypto::{Digest, SealingKey, SigningKey, VerifyingKey};
-use jurat_engine::{BulletinSink, Clock, Commitments, Handle, Known, Peers};
+use jurat_engine::{BulletinSink, Clock, Commitments};
 use jurat_exchange::internal::FileMessage;
 use jurat_member::{
     BulletinEffects, BulletinExchange, BulletinMessage, Frame, GateRow, INBOX_LIFE, MailRow, NotReceived,
@@ -55,6 +56,8 @@ use zeroize::Zeroizing;
 
 use super::{RunError, config::MailConfig};
 use answers::AnswerCache;
+use company::Company;
+pub(crate) use company::guest_standing;
 use council_price::CouncilPrice;
 use files::{Files, Staged};
 pub use gate_requests::{
@@ -62,14 +65,13 @@ pub use gate_requests::{
 };
 pub use letters::{LetterJson, OrderedJson, SentJson};
 pub use owner::{OwnerAnswer, OwnerRequest, socket};
-pub(crate) use owner::{listen, serve};
-pub(crate) use owner_tcp::{Token, serve_tcp};
+pub(crate) use owner_access::OwnerAccess;
 use queue::{Job, Queue};
 use reader_requests::{ReaderAnswer, ReaderRequest};
 use rows::changes;
 pub(crate) use rows::{Row, row_of};
 use secret_files::SecretFiles;
-use standing::Standing;
+pub(crate) use standing::Standing;
 use storage_keys::StorageKeys;
 use streams::Streams;
 pub(crate) use streams::{LastSeen, MAX_STREAMS, MAX_STREAMS_OF_ONE, StreamItem, StreamQueue};
@@ -93,6 +95,8 @@ pub(crate) struct Bulletins {
     private_syncs: AtomicU64,
     /// Notified when there may be news for the owner.
     changed: watch::Sender<()>,
+    /// Notified when a guest may have something to hand over.
+    stored: watch::Sender<()>,
 }
 
 /// An error submitting a posting or a message.
@@ -127,9 +131,9 @@ impl Bulletins {
         dir: &DataDir,
         (rules, limits, mail): (Rules, BoardLimits, &MailConfig),
         (name, key): (String, SigningKey),
-        member: Arc<Handle>,
+        standing: Standing,
     ) -> Result<(Arc<Self>, JoinHandle<()>), RunError> {
-        let (clock, peers) = (member.clock, member.peers.clone());
+        let clock = standing.clock();
         let store = BulletinStore::open(dir)?;
         owner::make_private_file(&BulletinStore::path(dir))
             .map_err(|error| RunError::Owner { path: BulletinStore::path(dir), error })?;
@@ -145,8 +149,13 @@ impl Bulletins {
         let prekeys = SecretFiles::open(&private, PREKEYS, &key).map_err(unusable)?;
         let storage_keys =
             StorageKeys::new(SecretFiles::open(&private, STORAGE_KEYS, &key).map_err(unusable)?);
-        let known = peers.all();
-        exchange.set_council(known.own_id(), &others(&known), clock.now());
+        let mut company = Company::default();
+        company.update_council(&standing, &name, &mut exchange, clock.now());
+        let mut notices = Vec::new();
+        store.read_mail(|name, row| notices.extend((name[0] == rows::NOTICE).then(|| row.to_vec())))?;
+        exchange.restore_notices(&notices);
+        company.update_guests(&standing, true, &mut exchange, clock.now());
+
         let mut streams = Streams::default();
         let restored = restore(&mut exchange, &store, &clock)?;
         for posting in restored.iter().cloned() {
@@ -163,6 +172,10 @@ impl Bulletins {
         restore_mail(&mut exchange, &store, keys, &clock)?;
         info!(bulletins = restored, "bulletins are back");
         let files = Arc::new(Files::open(dir.path(), own, now).map_err(unusable)?);
+        if standing.guest().is_some() {
+            files.work_as_guest();
+        }
+
         let bulletins = Arc::new(Self {
             rules,
             files,
@@ -175,6 +188,7 @@ impl Bulletins {
             syncs: AtomicU64::default(),
             private_syncs: AtomicU64::default(),
             changed: watch::Sender::default(),
+            stored: watch::Sender::default(),
         });
         let keeper = Keeper {
             bulletins: bulletins.clone(),
@@ -185,17 +199,17 @@ impl Bulletins {
             storage_keys,
             store,
             clock,
-            peers,
-            commitments: member.commitments(),
-            standing: Standing(member.clone()),
+            company,
+            commitments: standing.commitments(),
+            standing: standing.clone(),
             transfers: Transfers::default(),
-            council_price: CouncilPrice::new(member.registry.clone()),
+            council_price: standing.member().map(|member| CouncilPrice::new(member.registry.clone())),
             streams,
         };
         let thread = std::thread::Builder::new().name("bulletins".into()).spawn(move || {
             if let Err(error) = keeper.run() {
                 error!(%error, "bulletins can't be stored: this node stops");
-                member.report_disk_failure(error.to_string());
+                standing.report_disk_failure(error.to_string());
             }
         })?;
         Ok((bulletins, thread))
@@ -212,12 +226,20 @@ impl Bulletins {
         self.hand_in(|asker| Job::Message(message, asker)).await
     }
 
-    /// Returns the requirements for writing to this node, or `None` if it accepts no messages. May wait for
-    /// the disk, like [`read`](Self::read).
-    pub(crate) fn message_terms(&self) -> Option<MessageTermsJson> {
+    /// Returns the requirements for writing to the guest `to`, or else to this node. `None` if that accepts no
+    /// messages. May wait for the disk, like [`read`](Self::read).
+    pub(crate) fn message_terms(&self, to: Option<Digest>) -> Option<MessageTermsJson> {
         let exchange = self.read();
-        let (prekey, effort) = exchange.mail().message_terms(UnixSeconds(seconds(self.clock.now())))?;
-        let work = WorkRules { messages: exchange.mail().least_price(), ..self.rules.work };
+        let now = self.clock.now();
+        let own = || {
+            exchange
+                .mail()
+                .message_terms(UnixSeconds(seconds(now)))
+                .map(|(prekey, effort)| (prekey, effort, exchange.mail().least_price()))
+        };
+        let (prekey, effort, least) =
+            to.and_then(|to| exchange.guest_terms(to.as_bytes(), now)).or_else(own)?;
+        let work = WorkRules { messages: least, ..self.rules.work };
         let max_message = Some(exchange.mail().longest_message());
         let terms = MessageTermsJson::new(prekey, effort, &Rules { work, ..self.rules });
         Some(MessageTermsJson { max_message, ..terms })
@@ -286,6 +308,27 @@ impl Bulletins {
     /// Returns a receiver that is notified when there may be news for the owner.
     pub(crate) fn changes(&self) -> watch::Receiver<()> {
         self.changed.subscribe()
+    }
+
+    /// Returns a receiver that is notified when mail, gates or notices were stored.
+    pub(crate) fn stored(&self) -> watch::Receiver<()> {
+        self.stored.subscribe()
+    }
+
+    /// Works on the exchange, and returns the result once its effects are durable. Returns `None` if the node is busy or
+    /// stopping.
+    pub(crate) async fn call<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&mut BulletinExchange, Now) -> T + Send + 'static,
+    ) -> Option<T> {
+        let (asker, answer) = oneshot::channel();
+        self.queue.push(Job::Call(Box::new(
+            move |exchange: &mut BulletinExchange, now| -> Box<dyn FnOnce()> {
+                let result = work(exchange, now);
+                Box::new(move || drop(asker.send(result)))
+            },
+        )));
+        answer.await.ok()
     }
 
     /// Locks the bulletins for reading. All of them are durable. May wait for the disk, so don't call this on
@@ -386,13 +429,8 @@ fn restore_mail(
     store.change(&changes(&effects))
 }
 
-/// Returns the other members of the present council.
-fn others(known: &Known) -> BTreeMap<ReplicaId, VerifyingKey> {
-    known.iter().filter(|(_, peer)| peer.is_member()).map(|(id, peer)| (id, peer.link_key)).collect()
-}
-
 /// Returns a random number generator for sealing, seeded by the system.
-fn fresh_entropy() -> StdRng {
+pub(crate) fn fresh_entropy() -> StdRng {
     let mut seed = Zeroizing::new([0; 32]);
     // If the system fails to provide entropy, a generator that was seeded before is used.
     if key_file::fill(&mut *seed).is_err() {
@@ -401,7 +439,7 @@ fn fresh_entropy() -> StdRng {
     StdRng::from_seed(*seed)
 }
 
-fn seconds(now: Now) -> u32 {
+pub(crate) fn seconds(now: Now) -> u32 {
     u32::try_from(now.wall.0 / 1000).unwrap_or(u32::MAX)
 }
 
@@ -416,11 +454,11 @@ struct Keeper {
     storage_keys: StorageKeys,
     store: BulletinStore,
     clock: Clock,
-    peers: Arc<Peers>,
+    company: Company,
     commitments: Commitments,
     standing: Standing,
     transfers: Transfers,
-    council_price: CouncilPrice,
+    council_price: Option<CouncilPrice>,
     streams: Streams,
 }
 
@@ -434,26 +472,28 @@ impl Keeper {
 
     fn serve(&mut self) -> Result<(), BulletinStoreError> {
         let bulletins = self.bulletins.clone();
-        let mut known = None;
         let mut deadline = 0;
         while let Some(jobs) = bulletins.queue.take(self.clock.instant(deadline)) {
             let now = self.clock.now();
             let (mut answers, mut received, mut owner_answers) = (Vec::new(), Vec::new(), Vec::new());
-            let price = self.council_price.changed(&bulletins.rules.work, now.elapsed);
+            let price = self
+                .council_price
+                .as_mut()
+                .and_then(|price| price.changed(&bulletins.rules.work, now.elapsed));
             let mut exchange = bulletins.exchange.write().unwrap_or_else(PoisonError::into_inner);
-            let all = self.peers.all();
-            if known.as_ref().is_none_or(|known| !Arc::ptr_eq(known, &all)) {
-                exchange.set_council(all.own_id(), &others(&all), now);
-                known = Some(all);
-            }
+            self.company.update_council(&self.standing, &self.name, &mut exchange, now);
+            // The owner must not post to a guest that has just been revoked.
+            let owner_asks = jobs.iter().any(|job| matches!(job, Job::Owner(..) | Job::Reader(..)));
+            self.company.update_guests(&self.standing, owner_asks, &mut exchange, now);
             exchange.renew_entropy(fresh_entropy());
             if let Some(price) = price {
                 exchange.board_mut().ask_at_least(price);
             }
             // The very first jobs may already need a prekey.
             self.publish_prekey(&mut exchange, now);
-            exchange.expel(|key| self.standing.has_left(key), now);
+            exchange.expel(|key| self.has_left(key), now);
             let mut reader_answers = Vec::new();
+            let mut replies = Vec::new();
             for job in jobs {
                 match job {
                     Job::Post(posting, trust, asker) => {
@@ -497,6 +537,7 @@ impl Keeper {
                             self.answer_owner(request, staged.map(|staged| *staged), &mut exchange, now),
                         ));
                     }
+                    Job::Call(call) => replies.push(call(&mut exchange, now)),
                     Job::Unsubscribe(id) => self.streams.close(exchange.board_mut(), id),
                 }
             }
@@ -505,11 +546,11 @@ impl Keeper {
             let renewed = self.storage_keys.renew(&mut exchange, now);
             exchange.wake(now);
             deadline = if more { now.elapsed } else { exchange.next_wake(now) };
-            if exchange.confirm_files(|id| bulletins.files.have(id) == Some(id.chunks())) {
+            if exchange.confirm_files(|id| bulletins.files.have(id) == Some(id.chunks()), now) {
                 bulletins.changed.send_replace(());
             }
             let mut effects = exchange.take_effects();
-            self.make_durable(&effects)?;
+            self.make_durable(&effects, &exchange.take_notice_changes())?;
             self.transfers.tend(&bulletins.files, &exchange, &mut effects, now);
             drop(exchange);
             let key_error = renewed.and(self.storage_keys.erase_former()).err();
@@ -517,6 +558,9 @@ impl Keeper {
                 warn!(%error, "the storage key can't be replaced; this is tried again");
             }
             self.tell(effects);
+            for reply in replies {
+                reply();
+            }
             for (asker, answer) in answers {
                 let _ = asker.send(answer);
             }
@@ -535,12 +579,18 @@ impl Keeper {
         Ok(())
     }
 
-    fn make_durable(&self, effects: &BulletinEffects) -> Result<(), BulletinStoreError> {
-        let changes = changes(effects);
+    fn make_durable(
+        &self,
+        effects: &BulletinEffects,
+        notices: &[(Digest, Option<Vec<u8>>)],
+    ) -> Result<(), BulletinStoreError> {
+        let mut changes = changes(effects);
+        changes.mail.extend(notices.iter().map(|(notice, row)| (rows::notice_name(notice), row.as_deref())));
         if changes.stored.is_empty() && changes.removed.is_empty() && changes.mail.is_empty() {
             return Ok(());
         }
         self.store.change(&changes)?;
+        self.bulletins.stored.send_replace(());
         // Public metrics count only syncs for bulletins, so strangers learn nothing about mail and gates.
         let is_public = !changes.stored.is_empty() || !changes.removed.is_empty();
         self.bulletins.syncs.fetch_add(is_public.into(), Relaxed);
@@ -576,8 +626,9 @@ impl Keeper {
             self.streams.remember(posting);
         }
         self.bulletins.streams.store(self.streams.len() as u64, Relaxed);
+        let Some(own) = self.standing.member() else { return };
         for (member, message) in send {
-            self.peers.send(Recipient::One(member), &Frame::Bulletins(message));
+            own.peers.send(Recipient::One(member), &Frame::Bulletins(message));
         }
     }
 }

@@ -216,8 +216,12 @@ impl Config {
         if !owner.ip().is_loopback() {
             return Err(ConfigError::OwnerListen(owner));
         }
-        let others = [("http.listen", self.http.listen), ("peer.listen", self.links()?.listen)];
-        match others.into_iter().find(|(_, other)| share_port(owner, *other)) {
+        let links = self.peer.iter().map(|peer| ("peer.listen", peer.listen));
+        match [("http.listen", self.http.listen)]
+            .into_iter()
+            .chain(links)
+            .find(|(_, other)| share_port(owner, *other))
+        {
             Some((key, _)) => Err(ConfigError::OwnerPort(owner, key)),
             None => Ok(Some(owner)),
         }
@@ -229,8 +233,8 @@ impl Config {
         if self.http.max_connections == 0 {
             warn("http.max_connections is 0: the node answers only requests for its state");
         }
-        if self.follow.is_some() && self.owner.listen.is_some() {
-            warn("owner.listen has no effect: a follower has no messages or gates");
+        if self.follow.is_some() && self.owner.listen.is_some() && !self.data.join("owner").exists() {
+            warn("owner.listen has no effect: a follower has no messages or gates unless it is a guest");
         }
         let log = self.follow.clone().or_else(|| Some(self.own_log().ok()??.to_string()));
         if let (Some(log), Ok(Some(policy))) = (log, self.checkpoint_policy())

@@ -23,7 +23,7 @@ use jurat_http::{Bodies, HttpStats};
 use jurat_log::{Origin, TreeSize};
 use jurat_member::Member;
 use jurat_store::{DataDir, DataDirError, LogError, LogStore, MirroredLog, ScratchFs, StdFs};
-use tokio::sync::watch;
+use tokio::{sync::watch, task::JoinSet};
 use tracing::info;
 
 pub(crate) use council_nodes::CouncilNodes;
@@ -31,6 +31,8 @@ pub(crate) use rules::Rules;
 
 use super::{
     Config, Listening, LogShown, MAX_MIRRORS, Outgoing, RunError, Status,
+    config::later::LaterSettings,
+    guest::{Contacts, Guest},
     http::{self, LogView},
     mirror::Mirrors,
     on_disk::tell_conversion,
@@ -58,6 +60,7 @@ pub(crate) struct Following {
     /// Progress of publishing, if the node publishes its copy.
     pub(crate) publishing: Option<Progress>,
     pub(crate) council: CouncilNodes,
+    pub(crate) contacts: Contacts,
     pub(crate) bodies: Bodies,
     pub(crate) http_stats: Arc<HttpStats>,
     /// Number of entries that were passed on to the council.
@@ -67,6 +70,17 @@ pub(crate) struct Following {
 /// Runs a node that follows a log until `stop` changes. Calls `ready` once it listens.
 pub async fn run_follower(
     config: Config,
+    seed: Seed,
+    stop: watch::Receiver<bool>,
+    ready: impl FnOnce(Listening),
+) -> Result<(), RunError> {
+    run_follower_with(config, LaterSettings::default(), seed, stop, ready).await
+}
+
+/// Like [`run_follower`], with all settings. They may make the node a guest.
+pub async fn run_follower_with(
+    config: Config,
+    later: LaterSettings,
     seed: Seed,
     mut stop: watch::Receiver<bool>,
     ready: impl FnOnce(Listening),
@@ -111,7 +125,8 @@ pub async fn run_follower(
         witness: NodeWitness::new(witness, followed_log, config.witness.clone()),
         mirrors: mirrors.clone(),
         publishing: publisher.as_ref().map(Publisher::progress),
-        council: CouncilNodes::new(log.sources(), outgoing, patience),
+        council: CouncilNodes::new(log.sources(), outgoing.clone(), patience),
+        contacts: Contacts::default(),
         bodies: Bodies::default(),
         http_stats: Arc::default(),
         passed_on: AtomicU64::default(),
@@ -121,10 +136,15 @@ pub async fn run_follower(
     let publisher_thread = publisher.map(|publisher| publisher.start(stopped.clone())).transpose()?;
     crate::last_stop::clear(&config);
     let news = mirrors.news();
-    let mirror_task = tokio::spawn(mirrors.run(stopped.clone()));
+    let guest = later.guest.then(|| {
+        Guest::start((&config, &later), (&dir, &seed), following.clone(), outgoing, stopped.clone())
+    });
+    let mut tasks: JoinSet<_> = guest.transpose()?.into_iter().collect();
+    let mirror_task: JoinSet<_> =
+        (!later.without_log).then(|| mirrors.run(stopped.clone())).into_iter().collect();
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
     let copying = keep_copying(Copy::new(following.clone(), store)?, news, stopped.clone());
-    let mut copy_task = tokio::spawn(copying);
+    tasks.spawn(copying);
     let (router, stats) = (routes::router(following.clone()), following.http_stats.clone());
     let max_connections = config.http.max_connections;
     let http_task = tokio::spawn(serve_with(
@@ -137,22 +157,22 @@ pub async fn run_follower(
     ));
     info!(name = %following.name, log = %following.origin, http = %listening.http, "follower runs");
     ready(listening);
-    let copied = tokio::select! {
-        _ = stop.changed() => None,
-        copied = &mut copy_task => Some(copied),
+    let mut ended = tokio::select! {
+        _ = stop.changed() => Vec::new(),
+        Some(first) = tasks.join_next() => vec![first],
     };
     let _ = stop_tasks.send(true);
-    let _ = tokio::join!(mirror_task, outside_task, http_task);
-    let copied = match copied {
-        Some(copied) => copied,
-        None => copy_task.await,
-    };
+    let _ = tokio::join!(mirror_task.join_all(), outside_task, http_task);
+    while let Some(next) = tasks.join_next().await {
+        ended.push(next);
+    }
     if let Some(thread) = publisher_thread {
         let _ = tokio::task::spawn_blocking(move || thread.join()).await;
     }
     info!("follower stopped");
-    copied
-        .map_err(|error| RunError::Stopped(error.to_string()))?
+    ended
+        .into_iter()
+        .try_for_each(|task| task.map_err(|error| error.to_string())?)
         .map_err(RunError::Stopped)
         .inspect_err(|reason| crate::last_stop::record(&config, reason))
 }
@@ -236,6 +256,14 @@ fn network_of(origin: &Origin) -> NetworkId {
 fn open_log(dir: &DataDir, when_verified: impl FnOnce()) -> Result<LogStore, RunError> {
     match LogStore::check_index(dir.path()).map(|()| when_verified()).and_then(|()| LogStore::open(dir)) {
         Ok((store, _)) => Ok(store),
+        Err(LogError::NoIndex { path } | LogError::Index { path, .. })
+            if jurat_store::BulletinStore::path(dir).exists() =>
+        {
+            Err(RunError::Stopped(format!(
+                "the index {} is missing or damaged: remove it and the directory log beside it, but nothing else, which holds this guest's mail",
+                path.display()
+            )))
+        }
         // A follower's index can be rebuilt, unlike a member's.
         Err(LogError::NoIndex { path } | LogError::Index { path, .. }) => Err(RunError::Stopped(format!(
             "the index {} is missing or damaged: remove {}, which is rebuilt from the copy of the log",
@@ -257,10 +285,16 @@ impl Following {
         DiskSpace::of(&self.data).is_some_and(DiskSpace::is_full)
     }
 
+    /// Returns the present sources of the followed log. Reads the disk.
+    pub(crate) fn sources(&self) -> Option<Vec<String>> {
+        Some(self.mirrors.added(&self.origin).ok()??.sources().to_vec())
+    }
+
     /// Returns alarms that need the operator's attention.
     pub(crate) fn alarms(&self) -> Vec<String> {
         let mut alarms = http::fork_alarms(&self.mirrors, &self.witness);
         alarms.extend(self.lacks_room().then(|| http::writers::DISK_ALARM.into()));
+        alarms.extend(self.contacts.alarm());
         alarms.extend(self.log.witnessed.alarm());
         alarms.extend(self.log.withheld.alarm());
         alarms.extend(self.waits_for.borrow().clone());

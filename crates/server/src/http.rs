@@ -8,6 +8,7 @@ pub(crate) mod cors;
 pub(crate) mod council;
 pub(crate) mod events;
 mod files;
+pub(crate) mod guests;
 pub(crate) mod hidden;
 pub(crate) mod intake;
 pub(crate) mod messages;
@@ -60,7 +61,7 @@ pub(crate) fn bulletin_turns() -> Arc<Semaphore> {
 }
 
 /// Returns all routes of a node. `openapi.json` describes each of them.
-fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 50] {
+fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 51] {
     [
         ("/", get(read::front_page)),
         ("/checkpoint", get(read::checkpoint)),
@@ -105,6 +106,7 @@ fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 50] {
         ("/api/v1/uploads/{address}/{file}", get(files::terms).post(files::pay)),
         ("/api/v1/files/{file}", get(files::chunks).post(files::append)),
         ("/api/v1/answers", get(answers::all)),
+        ("/api/v1/guests", get(guests::host).post(guests::visit)),
         ("/api/v1/events", get(events::events)),
         ("/status", get(read::status)),
         ("/verify.html", get(pages::verify_page)),

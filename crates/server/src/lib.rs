@@ -7,6 +7,7 @@ mod council_files;
 mod council_proofs;
 mod error;
 mod follower;
+mod guest;
 mod http;
 mod last_stop;
 mod losses;
@@ -71,6 +72,7 @@ pub mod internal {
     pub use jurat_engine::internal::DiskSpace;
 
     pub use crate::council_files::policy_for_epoch;
+    pub use crate::follower::run_follower_with;
     pub use crate::http::messages::SourceTermsJson;
     pub use crate::last_stop::last_stop;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation};

@@ -10,16 +10,15 @@ use jurat_http::{HttpStats, OwnCouncil};
 use jurat_log::TreeSize;
 use jurat_store::{BulletinStore, LogError, LogStore, StdFs, Vfs as _};
 use tokio::sync::watch;
-use tracing::{info, warn};
+use tracing::info;
 
 use crate::{
     Config, Listening, NodeFiles, RunError,
-    bulletins::{self, Bulletins},
+    bulletins::{Bulletins, OwnerAccess, Standing},
     http::{self, LogView, Shared},
     mirror::Mirrors,
     on_disk::{open_data, recover, rehearse, tell_conversion, tell_losses},
     outside_witnesses::{OutsideWitnesses, PlainSigner, Witnessed},
-    owner_socket,
     publisher::{Place, Publisher},
     run_mark,
     sockets::{listen, local_address, reach_proxy},
@@ -50,10 +49,7 @@ pub async fn run(
     config.check_ports()?;
     let peer_listener = listen("links", links.listen, "--peer-listen")?;
     let http_listener = listen("HTTP", config.http.listen, "--http-listen")?;
-    let owner_tcp = match config.owner_listen()? {
-        Some(address) => Some(listen("the node's owner", address, "--owner-listen")?),
-        None => None,
-    };
+    let owner_access = OwnerAccess::bind(&config)?;
     tell_conversion(&config.data);
     let (core, journal) = recover(&dir, &config, &files, &clock)?;
     // Web servers and disk monitors are pointed at this directory, and a closed log may stay empty for long.
@@ -66,16 +62,8 @@ pub async fn run(
     let member = engine.handle();
     let owner = (own.name.to_string(), seed.signing_key(KeyUse::Link));
     let board = (genesis.rules(), config.bulletins.limits(), &config.mail);
-    let (bulletins, bulletins_thread) = Bulletins::start(&dir, board, owner, member.clone())?;
-    // The path of a Unix socket is limited to about a hundred bytes. A node with a longer one still keeps its
-    // log.
-    let owner_listener = bulletins::listen(dir.path()).inspect_err(|error| {
-        let path = owner_socket(dir.path());
-        warn!(%error, path = %path.display(), "can't open the socket for the node's owner: `jurat dm` and `jurat gate` don't work");
-    });
-    let unusable = |error| RunError::Owner { path: dir.path().join("owner"), error };
-    let token =
-        owner_tcp.as_ref().map(|_| bulletins::Token::open(dir.path())).transpose().map_err(unusable)?;
+    let (bulletins, bulletins_thread) =
+        Bulletins::start(&dir, board, owner, Standing::Member(member.clone()))?;
 
     let reader = member.reader.clone();
     let history = member.history.clone();
@@ -115,6 +103,7 @@ pub async fn run(
         publishing: publisher.as_ref().map(Publisher::progress),
         registry_turns: http::registry_turns(),
         bulletins: bulletins.clone(),
+        link_key: seed.signing_key(KeyUse::Link),
         bulletin_turns: http::bulletin_turns(),
         http_stats: stats.clone(),
         requests: requests.clone(),
@@ -125,18 +114,7 @@ pub async fn run(
     // The other tasks stop with the engine, whatever its reason.
     let (stop_tasks, stopped) = watch::channel(false);
     let publisher_thread = publisher.map(|publisher| publisher.start(stopped.clone())).transpose()?;
-    let (for_owner, owner_stop) = (bulletins.clone(), stopped.clone());
-    let owner_task = tokio::spawn(async move {
-        if let Ok(listener) = owner_listener {
-            bulletins::serve(listener, for_owner, owner_stop).await;
-        }
-    });
-    let (for_owner, owner_stop) = (bulletins.clone(), stopped.clone());
-    let owner_tcp_task = tokio::spawn(async move {
-        if let Some((listener, token)) = owner_tcp.zip(token) {
-            bulletins::serve_tcp(listener, token, for_owner, owner_stop).await;
-        }
-    });
+    let owner_task = tokio::spawn(owner_access.serve(dir.path(), bulletins.clone(), stopped.clone())?);
     tokio::spawn(crate::council_files::keep_current(config.council.clone(), history, stopped.clone()));
     crate::last_stop::clear(&config);
     let mirror_task = tokio::spawn(mirrors.run(stopped.clone()));
@@ -150,7 +128,7 @@ pub async fn run(
     let _ = stop_tasks.send(true);
     // This also ends the streams, which would keep their connections open.
     bulletins.stop();
-    let _ = tokio::join!(http_task, mirror_task, outside_task, owner_task, owner_tcp_task);
+    let _ = tokio::join!(http_task, mirror_task, outside_task, owner_task);
     for thread in [bulletins_thread].into_iter().chain(publisher_thread) {
         let _ = tokio::task::spawn_blocking(move || thread.join()).await;
     }

@@ -139,6 +139,11 @@ impl Mirrors {
         self.0.dir.council(origin)
     }
 
+    /// Stores the history of a log's council while no thread mirrors the log.
+    pub(crate) fn put_council(&self, origin: &Origin, history: &[u8]) -> Result<(), MirrorDirError> {
+        Ok(self.0.dir.open(origin)?.put_council(history)?)
+    }
+
     /// Returns a tile or bundle of a mirrored log.
     pub(crate) fn tile(&self, origin: &Digest, coord: TileCoord) -> Result<Option<StoredTile>, DiskError> {
         let whole = || Ok(self.0.dir.tile(origin, coord)?.map(|bytes| (bytes, None)));

@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
 mod away;
+mod guests;
 mod hostile;
 mod secrecy;
 mod using;

@@ -17,6 +17,7 @@ use super::{ATTESTATIONS, JSON, NDJSON, WAIT, ana, raw_bytes, records::record};
 
 const CHANGES: &str = "/api/v1/council/changes";
 const BULLETINS: &str = "/api/v1/bulletins";
+const GUESTS: &str = "/api/v1/guests";
 const MESSAGES: &str = "/api/v1/messages";
 const OPERATIONS: &str = "/api/v1/operations";
 const ADD_CHECKPOINT: &str = "/add-checkpoint";
@@ -178,6 +179,12 @@ fn what_is_described_is_what_is_answered() {
         get("/api/v1/files/{file}", &format!("/api/v1/files/{LEAF}00000001")),
         get("/api/v1/files/{file}", "/api/v1/files/x"),
         get("/api/v1/answers", "/api/v1/answers"),
+        get(GUESTS, GUESTS),
+        Case {
+            path: GUESTS,
+            method: "post",
+            answer: http.post(GUESTS, "application/octet-stream", b"?").unwrap(),
+        },
         message(&hello),
         message(&hello),
         message(b"?"),

@@ -20,7 +20,7 @@ use std::{
 
 use jurat_crypto::{KeyName, KeyUse};
 use jurat_log::{Checkpoint, Cosignature, Note, NoteText, SubjectRoot, UnixSeconds};
-use jurat_tests::{Attestor, Council, Finished, finish, path};
+use jurat_tests::{Attestor, Council, Finished, Node, finish, jurat_in, path};
 use serde_json::Value;
 
 /// Returns a command for a Python program, by its path from this package. Returns `None` without Python.
@@ -57,6 +57,36 @@ fn attest(council: &Council, member: usize, attestor: &Attestor, files: usize) {
     let path = "/api/v1/attestations?wait=receipt";
     let answer = council.http(member).post(path, "application/x-ndjson", body.as_bytes()).unwrap();
     assert_eq!(answer.status, 200, "{}", answer.text());
+}
+
+/// Sets up a guest that reaches a member only through a proxy, and has it write to the last member.
+fn guest_writes(council: &Council, url: &str, proxy: &str) {
+    let run = |line: &str| jurat_in(council.dir(), line.split(' '));
+    let [first, last] = [0, 3].map(|member| path(&council.members()[member].dir));
+    let made = run(&format!(
+        "init desk --name ana --guest --without-log --follow {url} --council {first} --proxy {proxy} --json"
+    ))
+    .success()
+    .json();
+    let address = made["address"].as_str().unwrap();
+    run(&format!(
+        "federation add-attestors {address} --as fed:node-1 --key {first} --key desk --node {}",
+        council.url(0)
+    ))
+    .success();
+
+    let _guest = Node::start(&[], &council.dir().join("desk"), &council.dir().join("desk.log"), |command| {
+        command.args(["--mirror-interval", "3", "--http-listen", "127.0.0.1:0"]);
+    });
+    // The members' keys take minutes on a radio line.
+    for (line, text) in [("dm send desk --to node-4 --text hello", "sent"), ("dm sent desk", "delivered")] {
+        let seen = (0..600).any(|_| {
+            std::thread::sleep(std::time::Duration::from_millis(500));
+            run(line).stdout.contains(text)
+        });
+        assert!(seen, "{line}: {:?}", run(line));
+    }
+    assert!(run(&format!("dm inbox {last}")).stdout.contains("ana@fed:node-1"));
 }
 
 #[test]

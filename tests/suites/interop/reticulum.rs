@@ -120,4 +120,6 @@ fn an_attestor_a_follower_a_source_and_a_mirror_work_over_reticulum() {
     run(&format!("mirror add copy {node} --council {node}"));
     assert_eq!(run(&format!("peer add copy {node}"))["transport"], "rns");
     assert_eq!(run("mirror sync copy")["log_size"], 300);
+
+    super::guest_writes(&council, &node, &proxy);
 }

@@ -233,6 +233,7 @@ fn a_council_a_mirror_and_who_writes_meet_over_onion_services_of_a_real_tor() {
     let other = format!("http://{}", names[6].strip_suffix(":80").unwrap());
     let fetch = ["dm", "fetch", "--node", &other, "--from", to, "--words-file", words, "--proxy", &proxy];
     until_true("the answer", || jurat(fetch).success().stdout.ends_with("  stay there\n"));
+    super::guest_writes(&council, &other, proxy.as_str());
     council.kill(1);
     assert!(jurat(fetch).success().stdout.ends_with("  stay there\n"));
 }

@@ -1,22 +1,20 @@
 //! A node outside a council that follows its log.
 
-use std::{
-    net::SocketAddr,
-    path::{Path, PathBuf},
-};
+use std::{net::SocketAddr, path::PathBuf};
 
-use jurat_client::internal::{Line, Proxy, without_passwords};
+use jurat_client::internal::{Line, Proxy, is_private_url, keep_private, without_passwords};
 use jurat_client::key_file;
-use jurat_crypto::{KeyName, SecretKey, Seed};
+use jurat_crypto::{KeyName, KeyUse, SecretKey, Seed};
 use jurat_member::MemberName;
 use jurat_server::follower_witness;
 use jurat_store::MirroredLog;
 use serde::Serialize;
 use zeroize::Zeroizing;
 
+use super::Arguments;
 use crate::{
     Failure, council, files,
-    mirror::{RuleArguments, chosen_log, mirror_dir},
+    mirror::{chosen_log, mirror_dir},
     names,
     output::Output,
 };
@@ -37,24 +35,28 @@ struct Made {
     sources: Vec<String>,
     /// The id of the network, if the node follows a council.
     network: Option<String>,
+    /// The address of a guest.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    address: Option<String>,
 }
 
 /// Creates the directory of a follower.
-pub(super) fn make(
-    dir: &Path,
-    name: &str,
-    sources: &[String],
-    rules: &RuleArguments,
-    base_port: Option<u16>,
-    output: Output,
-) -> Result<(), Failure> {
+pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let Arguments { dir, name, follow: sources, rules, base_port, guest, .. } = arguments;
+    let is_private = *guest && sources.iter().any(|source| is_private_url(source));
+    if is_private {
+        keep_private();
+    }
+
     let (log, council) = chosen_log(rules, sources)?;
     let name = MemberName::new(name.to_owned()).map_err(|error| Failure::Usage(error.to_string()))?;
     let mut bytes = Zeroizing::new([0; 32]);
     key_file::fill(&mut *bytes).map_err(Failure::unreachable)?;
     let seed = Seed::from_bytes(*bytes);
     let witness = follower_witness(log.origin(), &name, &seed).map_err(Failure::Usage)?;
-    let http = council::ports(1, base_port)?.first().map(|(http, _)| *http);
+    let address = guest
+        .then(|| data_encoding::HEXLOWER.encode(seed.signing_key(KeyUse::Link).verifying_key().as_bytes()));
+    let http = council::ports(1, *base_port)?.first().map(|(http, _)| *http);
     let http = http.ok_or_else(|| Failure::Usage("there is no free port".into()))?;
     let passphrase = crate::passphrase::for_new_node()?;
     files::make_empty_dir(dir)?;
@@ -65,9 +67,19 @@ pub(super) fn make(
     key_file::write(&dir.join("node.key"), &secret, passphrase.as_deref().map(Vec::as_slice))
         .map_err(Failure::unreachable)?;
     let network = council.as_ref().map(|council| council.genesis().network().0.to_string());
+    let faulty = council
+        .as_ref()
+        .map_or(0, |council| council.members_of(council.epoch()).count().saturating_sub(1) / 3);
+    if *guest && log.sources().len() <= faulty {
+        output.complain(&format!(
+            "a member can withhold this node's mail: name at least {} members, with 'jurat peer add'",
+            faulty + 1
+        ));
+    }
     let history = council.map(|council| council.to_json()).unwrap_or_default();
     mirror_dir(&dir.join("mirrors")).add(&log, history.as_bytes()).map_err(Failure::unreachable)?;
-    files::write_whole(&dir.join("node.toml"), node_toml(&name, &log, http).as_bytes())?;
+    let sections = outgoing_section(is_private) + &mail_section(arguments);
+    files::write_whole(&dir.join("node.toml"), node_toml(&name, &log, http, &sections).as_bytes())?;
     let made = Made {
         origin: log.origin().to_string(),
         policy,
@@ -77,6 +89,7 @@ pub(super) fn make(
         vkey: witness.vkey().to_string(),
         sources: log.sources().iter().map(|source| without_passwords(source)).collect(),
         network,
+        address,
     };
     output.result(&made, || describe(&made));
     Ok(())
@@ -84,9 +97,10 @@ pub(super) fn make(
 
 fn describe(made: &Made) -> String {
     let network = made.network.iter().map(|network| format!("\n  network {network}")).collect::<String>();
+    let address = made.address.iter().map(|address| format!("\n  address {address}\na federation has to vouch for the address: see 'jurat federation add-attestors'")).collect::<String>();
     let sources: String = made.sources.iter().map(|source| format!("\n  source  {source}")).collect();
     format!(
-        "{} follows the log {}{network}{sources}\n  HTTP    {}\n  vkey    {}\nstart it with: jurat run {}",
+        "{} follows the log {}{network}{sources}\n  HTTP    {}\n  vkey    {}{address}\nstart it with: jurat run {}",
         made.name,
         made.origin,
         made.http,
@@ -95,14 +109,32 @@ fn describe(made: &Made) -> String {
     )
 }
 
+fn outgoing_section(is_private: bool) -> String {
+    let proxy = Proxy::as_setting()
+        .map(|proxy| format!("# The SOCKS5 proxy for all connections.\nproxy = \"{proxy}\"\n"));
+    let mut keys = proxy.unwrap_or_default();
+    if is_private {
+        keys += "# Refuse all addresses but onion, Reticulum and loopback ones.\nprivate_only = true\n";
+    }
+    if keys.is_empty() { keys } else { format!("[outgoing]\n{keys}\n") }
+}
+
+fn mail_section(arguments: &Arguments) -> String {
+    if !arguments.guest {
+        return String::new();
+    }
+    format!(
+        "[mail]\n# Take part in messages and gates, through the members at which the log is read.\nguest = true\n\
+         # Without a copy of the log there are no gates.\nwithout_log = {}\n\n",
+        arguments.without_log
+    )
+}
+
 /// Returns the configuration of a follower, with a comment for each key.
-fn node_toml(name: &MemberName, log: &MirroredLog, http: SocketAddr) -> String {
+fn node_toml(name: &MemberName, log: &MirroredLog, http: SocketAddr, sections: &str) -> String {
     let origin = log.origin();
     // Asking for a checkpoint takes a radio line some seconds.
     let interval = if log.sources().iter().any(|source| Line::to(source) == Line::Radio) { 120 } else { 2 };
-    let proxy = Proxy::as_setting()
-        .map(|proxy| format!("# The SOCKS5 proxy for all connections.\nproxy = \"{proxy}\"\n"));
-    let outgoing = proxy.map(|keys| format!("[outgoing]\n{keys}\n")).unwrap_or_default();
 
     format!(
         "# Configuration of a Jurat node that follows a log. All keys but the first two can also be set by\n\
@@ -134,7 +166,7 @@ fn node_toml(name: &MemberName, log: &MirroredLog, http: SocketAddr) -> String {
          interval = {interval}\n\
          timeout = 10\n\
          \n\
-         {outgoing}[log]\n\
+         {sections}[log]\n\
          # error, warn, info, debug or trace; and text or json lines, to standard error.\n\
          level = \"info\"\n\
          format = \"text\"\n"

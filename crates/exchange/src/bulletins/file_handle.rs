@@ -42,10 +42,13 @@ impl BulletinExchange {
     }
 
     /// Confirms the letters whose files have become whole. Returns true if there are any.
-    pub fn confirm_files(&mut self, is_whole: impl Fn(&FileId) -> bool) -> bool {
+    pub fn confirm_files(&mut self, is_whole: impl Fn(&FileId) -> bool, now: Now) -> bool {
         let letters = self.mail.confirm_files(is_whole);
         for letter in &letters {
             self.send_to_all(&BulletinMessage::Filed(*letter));
+            if let Some(author) = self.mail.recent_author(letter) {
+                self.guests.confirm(author.as_bytes(), *letter, now);
+            }
         }
         !letters.is_empty()
     }

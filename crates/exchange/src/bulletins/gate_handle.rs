@@ -142,7 +142,9 @@ impl BulletinExchange {
         // Items being fetched arrive in any order.
         if !self.gates.has_unfed() {
             self.feed_by = now.elapsed + UNFED_MILLIS;
-        } else if !self.catching_up.is_under_way() || now.elapsed >= self.feed_by {
+        } else if !(self.catching_up.is_under_way() || self.guests.is_fetching(now))
+            || now.elapsed >= self.feed_by
+        {
             self.gates.feed_new(unix_seconds(now));
         }
         self.gates.wake(&self.mail, unix_seconds(now), &mut self.entropy);
@@ -150,6 +152,7 @@ impl BulletinExchange {
             self.items.remove(&id);
         }
         for id in self.gates.take_fresh() {
+            self.guests.claim(id, now);
             self.items.insert(id, Item::Gate(id));
             let Some((spreader, bytes)) = self.spreader.as_mut().zip(self.gates.item(&id)) else { continue };
             let body = item::body(GATE_ITEM, &bytes);

@@ -95,7 +95,8 @@ impl BulletinExchange {
 
     /// Accepts a message from outside. Returns its id.
     pub fn receive_message(&mut self, message: &[u8], now: Now) -> Result<Digest, NotReceived> {
-        self.mail.receive_message(message, unix_seconds(now))
+        self.hold_for_guest(message, now)
+            .unwrap_or_else(|| self.mail.receive_message(message, unix_seconds(now)))
     }
 
     /// Sets the time for which read letters and posts are kept, in seconds.
@@ -114,6 +115,7 @@ impl BulletinExchange {
         let from = self.mail.member_who_wrote(id);
         let was_unread = self.mail.has_read(id, unix_seconds(now));
         if let Some(from) = from.filter(|_| was_unread && self.tells_when_read) {
+            self.guests.confirm(from.as_bytes(), read_mark(id), now);
             let there = self.neighbours.iter().find(|(_, other)| other.is_up && other.key == from);
             let told = there.map(|(member, _)| (*member, BulletinMessage::Filed(read_mark(id))));
             self.effects.send.extend(told);
@@ -156,6 +158,10 @@ impl BulletinExchange {
     pub(super) fn mail_arrives(&mut self, from: &VerifyingKey, letter: &[u8], now: Now) {
         if let Arrival::Filed(id) = self.mail.arrive_from(from, letter, unix_seconds(now)) {
             self.send_to_all(&BulletinMessage::Filed(id));
+            // A letter begins with its author.
+            if let Some(author) = letter.first_chunk() {
+                self.guests.confirm(author, id, now);
+            }
         }
     }
 
@@ -183,7 +189,11 @@ impl BulletinExchange {
     }
 
     fn send_prekeys(&mut self, to: Option<ReplicaId>) {
-        let prekeys: Vec<_> = self.mail.prekeys().map(|prekey| EntryBytes(prekey.into())).collect();
+        // A prekey begins with its owner. Those of guests travel in their cards.
+        let of_member =
+            |prekey: &Vec<u8>| prekey.first_chunk().is_some_and(|owner| !self.guests.is_guest(owner));
+        let prekeys: Vec<_> =
+            self.mail.prekeys().filter(of_member).map(|prekey| EntryBytes(prekey.into())).collect();
         let message = BulletinMessage::Prekeys(prekeys);
         match to {
             Some(member) => self.effects.send.push((member, message)),

@@ -39,7 +39,17 @@ impl GateExchange {
         from: &VerifyingKey,
         now: UnixSeconds,
     ) -> Result<Digest, ItemRefusal> {
-        let id = self.spool.take(bytes, *from.as_bytes(), now).inspect_err(|refusal| {
+        self.arrive_in(*from.as_bytes(), bytes, now)
+    }
+
+    /// Handles an item that counts against a share.
+    pub(super) fn arrive_in(
+        &mut self,
+        share: [u8; 32],
+        bytes: &[u8],
+        now: UnixSeconds,
+    ) -> Result<Digest, ItemRefusal> {
+        let id = self.spool.take(bytes, share, now).inspect_err(|refusal| {
             if *refusal != ItemRefusal::Again {
                 self.counts.refuse(refusal.reason());
             }

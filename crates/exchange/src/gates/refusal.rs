@@ -29,7 +29,9 @@ pub enum NotDone {
     #[error("only members of the council can be invited")]
     Nobody,
     /// There is no key package to invite the member with.
-    #[error("the node has not published a key package yet; it does so once it runs and is linked")]
+    #[error(
+        "the node has not published a key package yet; it does so once it runs and is linked, unless it is a guest without the log"
+    )]
     NoPackage,
     /// There is no prekey to seal the invitation to.
     #[error("the node has not published a prekey lately; it does so once it runs and is linked")]

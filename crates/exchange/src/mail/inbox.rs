@@ -133,7 +133,7 @@ impl Filed {
     }
 
     /// Returns the row that stores the letter. Another row stores that it was read.
-    fn row(&self, id: Digest) -> PlainRow<MailRow> {
+    pub(super) fn row(&self, id: Digest) -> PlainRow<MailRow> {
         PlainRow::open(MailRow::Kept(id), self.encode())
     }
 

@@ -121,14 +121,14 @@ impl MailExchange {
     }
 
     /// Returns true if whole messages fill the room for one kind of letter.
-    fn is_full(&self, cargo: Cargo) -> bool {
+    pub(super) fn is_full(&self, cargo: Cargo) -> bool {
         let whole = self.unread_of_anybody(cargo).filter_map(|id| self.letters_of(id));
         whole.map(|(_, letters)| letters.len()).sum::<usize>() >= self.max_messages
     }
 
     /// Keeps unfinished messages from non-members within the room of whole ones. The one that has been silent
     /// longest goes first: senders that never send the rest keep nobody else from writing.
-    fn bound_unfinished(&mut self) {
+    pub(super) fn bound_unfinished(&mut self) {
         let mut unfinished: BTreeMap<([u8; 32], Digest), (u32, Vec<Digest>)> = BTreeMap::new();
         for (id, filed) in self.inbox.iter().filter(|(_, filed)| filed.writer == Writer::Anybody) {
             let first = *filed.first().unwrap_or(id);

@@ -65,7 +65,7 @@ impl MailExchange {
         Ok(())
     }
 
-    fn keep_prekey(&mut self, prekey: SignedPrekey) {
+    pub(super) fn keep_prekey(&mut self, prekey: SignedPrekey) {
         let owner = *prekey.owner().as_bytes();
         self.store(MailRow::Prekey(owner), prekey.encode());
         self.prekeys.insert(owner, prekey);

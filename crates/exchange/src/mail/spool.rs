@@ -19,7 +19,7 @@ pub(super) struct Spooled {
     pub(super) author: [u8; 32],
     pub(super) recipient: [u8; 32],
     /// A number that orders the author's letters as they were written.
-    sequence: u64,
+    pub(super) sequence: u64,
     pub(super) until: UnixSeconds,
     pub(super) bytes: Vec<u8>,
     pub(super) order: Option<PrivateCommitment>,

@@ -257,6 +257,9 @@ impl Keeper {
         exchange: &mut BulletinExchange,
         now: Now,
     ) -> Result<GateAnswer, String> {
+        if matches!(request, GateRequest::Create { .. } | GateRequest::PostMessage { .. }) {
+            self.standing.check_log()?;
+        }
         let find = |exchange: &BulletinExchange, gate: &str| exchange.gates().find(gate).map_err(text);
         Ok(match request {
             GateRequest::Create { name } => {
@@ -270,7 +273,8 @@ impl Keeper {
             }
             GateRequest::Invite { gate, members } => {
                 let key = |name: &String| {
-                    self.key_of(name).ok_or_else(|| format!("{name} is not a member of the council"))
+                    self.key_of(name)
+                        .ok_or_else(|| format!("{name} is not a member of the council, nor a guest"))
                 };
                 let keys = members.iter().map(key).collect::<Result<Vec<_>, _>>()?;
                 proposed(exchange.invite(&find(exchange, &gate)?, &keys, now))?

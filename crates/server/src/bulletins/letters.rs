@@ -137,7 +137,8 @@ impl Keeper {
         let (reply_to, other) = answered.unzip();
         let to =
             if to.is_empty() { other.ok_or("name the recipient, or the message to answer")? } else { to };
-        let key = self.key_of(&to).ok_or_else(|| format!("{to} is not a member of the council"))?;
+        let key =
+            self.key_of(&to).ok_or_else(|| format!("{to} is not a member of the council, nor a guest"))?;
         let route = Route { takes_files: exchange.mail().takes_files(&key), has_room: true };
         let sent = match self.pack(draft, reply_to, route)? {
             Packed::Inline(content, file) => {
@@ -180,7 +181,7 @@ impl Keeper {
     fn sent_json(&self, sent: &SentView) -> SentJson {
         let time = |second: UnixSeconds| rfc3339_seconds(second.0.into());
         let (state, since) = match sent.state {
-            SentState::Waiting if self.standing.has_left(&sent.to) => ("undeliverable", sent.until),
+            SentState::Waiting if self.has_left(&sent.to) => ("undeliverable", sent.until),
             SentState::Waiting => ("waiting", sent.until),
             SentState::Delivered(since) => ("delivered", since),
             SentState::Read(since) => ("read", since),

@@ -1,8 +1,7 @@
 //! Handling of the owner's requests on the thread that keeps the bulletins.
 
-use data_encoding::HEXLOWER;
 use jurat_client::key_file;
-use jurat_crypto::{Digest, ParseDigestError, SealingKey, VerifyingKey};
+use jurat_crypto::{Digest, ParseDigestError, SealingKey};
 use jurat_member::{BulletinExchange, INBOX_LIFE};
 use jurat_pbft::Now;
 use tracing::warn;
@@ -98,23 +97,6 @@ impl Keeper {
                 now.saturating_add(ERASE_AGAIN)
             }
         };
-    }
-
-    pub(super) fn key_of(&self, name: &str) -> Option<VerifyingKey> {
-        if name == self.name {
-            return Some(self.own);
-        }
-        let all = self.peers.all();
-        all.iter().find(|(_, peer)| peer.name == name && peer.is_member()).map(|(_, peer)| peer.link_key)
-    }
-
-    pub(super) fn name_of_member(&self, key: &VerifyingKey) -> String {
-        if *key == self.own {
-            return self.name.clone();
-        }
-        let all = self.peers.all();
-        let name = all.iter().find(|(_, peer)| peer.link_key == *key).map(|(_, peer)| peer.name.clone());
-        name.unwrap_or_else(|| HEXLOWER.encode(key.as_bytes()))
     }
 }
 

@@ -13,8 +13,8 @@ use std::{
 
 use jurat_bulletin::{BulletinKey, Refusal, TopicId};
 use jurat_crypto::Digest;
-use jurat_member::{BulletinMessage, NotReceived};
-use jurat_pbft::ReplicaId;
+use jurat_member::{BulletinExchange, BulletinMessage, NotReceived};
+use jurat_pbft::{Now, ReplicaId};
 use tokio::sync::oneshot;
 
 use super::{
@@ -27,10 +27,13 @@ use super::{
 /// Maximum number of a member's waiting messages, and their total size in bytes.
 const MEMBER_MESSAGES: usize = 2_048;
 const MEMBER_BYTES: usize = 8 << 20;
-/// Maximum number of waiting postings and messages from strangers.
+/// Maximum number of waiting postings, messages from strangers and visits.
 const POSTS: usize = 1_024;
 /// Maximum number of jobs taken from each queue at once. They share one sync of the disk.
 const AT_ONCE: usize = 64;
+
+/// Work on the exchange. It returns the function that answers its caller, once everything is durable.
+pub(super) type Call = Box<dyn FnOnce(&mut BulletinExchange, Now) -> Box<dyn FnOnce()> + Send>;
 
 /// A waiting job.
 pub(super) enum Job {
@@ -45,6 +48,8 @@ pub(super) enum Job {
     /// Open a stream of topics for a reader at an address, after the bulletin seen last. The answer is `None`
     /// if there are too many streams.
     Subscribe(Vec<TopicId>, IpAddr, Option<LastSeen>, oneshot::Sender<Option<Arc<StreamQueue>>>),
+    /// Do a step of a guest's visit.
+    Call(Call),
     /// Close a stream.
     Unsubscribe(u64),
     /// Answer the node's owner, whose content may be a sealed file.
@@ -83,8 +88,8 @@ impl Queue {
             return false;
         }
         match job {
-            Job::Post(..) | Job::Message(..) if state.posts.len() >= POSTS => return false,
-            Job::Post(..) | Job::Message(..) => state.posts.push_back(job),
+            Job::Post(..) | Job::Message(..) | Job::Call(_) if state.posts.len() >= POSTS => return false,
+            Job::Post(..) | Job::Message(..) | Job::Call(_) => state.posts.push_back(job),
             Job::Linked(member, _) => state.members.entry(member).or_default().jobs.push_back(job),
             Job::Heard(member, _, bytes) => {
                 let waiting = state.members.entry(member).or_default();

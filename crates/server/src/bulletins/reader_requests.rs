@@ -117,7 +117,10 @@ impl Keeper {
                     gate.as_deref().map(find).transpose()?.map(|gate| exchange.gates().departed(&gate));
                 ReaderAnswer::Outlook(Outlook {
                     max_file: self.bulletins.files.shelf().max_file(),
-                    is_cut_off: exchange.is_cut_off(),
+                    is_cut_off: self
+                        .standing
+                        .guest()
+                        .map_or_else(|| exchange.is_cut_off(), |guest| !guest.following.contacts.has_host()),
                     departed: self.names(&departed.unwrap_or_default()),
                 })
             }

@@ -86,3 +86,13 @@ pub(super) fn name_of(key: &BulletinKey) -> PostingName {
     name[36..].copy_from_slice(key.content.0.as_bytes());
     name
 }
+
+/// The kind of the rows with notices of guests and for them.
+pub(super) const NOTICE: u8 = 32;
+
+/// Returns the name of a notice's row.
+pub(super) fn notice_name(notice: &Digest) -> MailName {
+    let mut name = [NOTICE; 33];
+    name[1..].copy_from_slice(notice.as_bytes());
+    name
+}

@@ -3,26 +3,77 @@
 use std::sync::Arc;
 
 use jurat_crypto::VerifyingKey;
-use jurat_engine::Handle;
-use jurat_member::ClockTrouble;
+use jurat_engine::{Clock, Commitments, Handle};
+use jurat_member::{ClockTrouble, CouncilHistory};
+
+use crate::guest::Guest;
 
 /// Difference to the other members' clocks from which they refuse this node's letters and posts, in milliseconds.
 const MAX_OFFSET: u64 = 120_000;
 
-/// A member's view of the council.
-pub(super) struct Standing(pub(super) Arc<Handle>);
+/// A node's place in the network.
+#[derive(Clone)]
+pub(crate) enum Standing {
+    Member(Arc<Handle>),
+    Guest(Arc<Guest>),
+}
 
 impl Standing {
+    pub(super) fn member(&self) -> Option<&Handle> {
+        if let Self::Member(member) = self { Some(member) } else { None }
+    }
+
+    pub(super) fn guest(&self) -> Option<&Guest> {
+        if let Self::Guest(guest) = self { Some(guest) } else { None }
+    }
+
+    pub(super) fn clock(&self) -> Clock {
+        match self {
+            Self::Member(member) => member.clock,
+            Self::Guest(guest) => guest.clock,
+        }
+    }
+
+    pub(super) fn history(&self) -> Arc<CouncilHistory> {
+        match self {
+            Self::Member(member) => member.history.borrow().clone(),
+            Self::Guest(guest) => guest.history.borrow().clone(),
+        }
+    }
+
+    /// Returns access to the log. A guest's commitments reach it through visits.
+    pub(super) fn commitments(&self) -> Commitments {
+        match self {
+            Self::Member(member) => member.commitments(),
+            Self::Guest(guest) => Commitments::read_only(guest.following.log.reader.clone()),
+        }
+    }
+
+    pub(super) fn report_disk_failure(&self, message: String) {
+        match self {
+            Self::Member(member) => member.report_disk_failure(message),
+            Self::Guest(guest) => drop(guest.failure.send_replace(Some(message))),
+        }
+    }
+
+    /// Refuses to act in gates without a current log.
+    pub(super) fn check_log(&self) -> Result<(), String> {
+        self.guest().map_or(Ok(()), Guest::check_log)
+    }
+
     /// Returns true if a key had a seat and has none any more. An unknown key may be one that has just joined.
     pub(super) fn has_left(&self, key: &VerifyingKey) -> bool {
-        let history = self.0.history.borrow();
+        let history = self.history();
         let mut seats = history.seats().filter(|seat| seat.member.link.key() == key).peekable();
         seats.peek().is_some() && seats.all(|seat| seat.left.is_some())
     }
 
-    /// Refuses to send while the others would take it for expired or dated ahead.
-    pub(super) fn check_clock(&self) -> Result<(), String> {
-        match self.0.detail().clock {
+    /// Refuses to send while the others would take it for expired or dated ahead, or turn this guest away.
+    pub(super) fn check_sending(&self) -> Result<(), String> {
+        if let Some(refusal) = self.guest().and_then(|guest| guest.following.contacts.refusal()) {
+            return Err(format!("nothing was sent: {refusal}"));
+        }
+        match self.member().and_then(|member| member.detail().clock) {
             Some(trouble @ ClockTrouble::OffMembers { offset, .. }) if offset.unsigned_abs() > MAX_OFFSET => {
                 Err(format!("nothing was sent: {trouble}"))
             }

@@ -10,7 +10,8 @@ use super::{Config, ConfigError};
 use crate::RunError;
 
 /// The section and the name of each field of [`LaterSettings`].
-const KEYS: &[(&str, &str)] = &[("mail", "file_mib"), ("outgoing", "private_only")];
+const KEYS: &[(&str, &str)] =
+    &[("mail", "file_mib"), ("outgoing", "private_only"), ("mail", "guest"), ("mail", "without_log")];
 
 /// The settings beside those of [`Config`].
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -20,6 +21,10 @@ pub struct LaterSettings {
     pub file_mib: Option<std::num::NonZeroU32>,
     /// True if the node uses only onion, Reticulum and loopback addresses.
     pub private_only: bool,
+    /// True if a follower has mail and gates.
+    pub guest: bool,
+    /// True if a guest does not copy the log, and so has no gates.
+    pub without_log: bool,
 }
 
 impl LaterSettings {
@@ -38,6 +43,10 @@ pub(super) fn read_both(path: &Path) -> Result<(Config, LaterSettings), ConfigEr
         ConfigError::Toml { path: path.into(), line, reason: error.message().replace('\n', ", ") }
     })?;
 
+    if later.guest && config.follow.is_none() || later.without_log && !later.guest {
+        let reason = "mail.guest is for a node that follows a log, and mail.without_log for a guest";
+        return Err(ConfigError::Kind { path: path.into(), reason });
+    }
     if later.private_only {
         keep_private();
     }

@@ -35,7 +35,7 @@ pub(super) enum CopyError {
     #[error("the copy of the log is damaged: {0}; remove the log's directory in mirrors to mirror it again")]
     Damaged(String),
     #[error(
-        "the index has another root of {0} entries than the copy of the log: remove the node's data directory, which is rebuilt from the copy"
+        "the index has another root of {0} entries than the copy of the log: remove the node's data directory, which is rebuilt from the copy; on a guest, remove only log and index.redb in it"
     )]
     OtherRoot(TreeSize),
 }

@@ -45,6 +45,26 @@ impl Rules {
         self.history.as_ref().map(|history| history.borrow().clone())
     }
 
+    /// Returns the council's history as it grows, if the log has one.
+    pub(crate) fn histories(&self) -> Option<watch::Receiver<Arc<CouncilHistory>>> {
+        self.history.as_ref().map(watch::Sender::subscribe)
+    }
+
+    /// Stores a member's history if it continues the known one. This is for a guest that runs no mirror.
+    pub(crate) fn adopt(&self, json: &[u8], mirrors: &Mirrors) -> Result<(), String> {
+        let Some(history) = &self.history else { return Ok(()) };
+        let told = CouncilHistory::from_json(json).map_err(|error| error.to_string())?;
+        let mut stored = Ok(());
+        history.send_modify(|known| {
+            if told.genesis() == known.genesis() && told.epoch() > known.epoch() && told.continues(known) {
+                stored = mirrors
+                    .put_council(&self.origin, told.to_json().as_bytes())
+                    .map(|()| *known = Arc::new(told));
+            }
+        });
+        stored.map_err(|error| error.to_string())
+    }
+
     /// Returns the checkpoint in a note if it satisfies the rules.
     pub(super) fn judge(&self, note: &Note) -> Result<Checkpoint, String> {
         let checkpoint = match self.history() {

@@ -136,6 +136,13 @@ impl Collector for PrivateMetrics {
         plain_counters(&mut encoder, counters)?;
         let refused = mail.counts().refused.clone();
         labelled(&mut encoder, "mail_refused", "Letters and prekeys not taken", "reason", refused)?;
+        labelled(
+            &mut encoder,
+            "guest_refused",
+            "Visits and parcels of guests not taken",
+            "reason",
+            exchange.guest_refusals(),
+        )?;
         let help = "Messages of anybody not taken";
         labelled(&mut encoder, "messages_refused", help, "reason", mail.messages_refused())?;
         let help = "Items and key packages of gates not taken";

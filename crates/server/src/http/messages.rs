@@ -6,7 +6,7 @@ use axum::{
     Json,
     body::Body,
     extract::State,
-    http::{Request, StatusCode},
+    http::{Request, StatusCode, Uri},
     response::{IntoResponse, Response},
 };
 use jurat_bulletin::MessageRefusal;
@@ -32,15 +32,18 @@ pub struct SourceTermsJson {
     pub time: Option<String>,
 }
 
-/// `GET /api/v1/messages`: the prekey for sealing a message, and the current price.
-pub(crate) async fn terms(State(shared): State<Arc<Shared>>) -> Response {
+/// `GET /api/v1/messages?to=`: the prekey for sealing a message, and the current price.
+pub(crate) async fn terms(State(shared): State<Arc<Shared>>, uri: Uri) -> Response {
+    let to = uri
+        .query()
+        .and_then(|query| query.split('&').find_map(|pair| pair.strip_prefix("to="))?.parse().ok());
     let Ok(turn) = shared.bulletin_turns.clone().acquire_owned().await else {
         return StatusCode::INTERNAL_SERVER_ERROR.into_response();
     };
     let bulletins = shared.bulletins.clone();
     let looked = tokio::task::spawn_blocking(move || {
         let _turn = turn;
-        let message = bulletins.message_terms()?;
+        let message = bulletins.message_terms(to)?;
         let max_file = Some(bulletins.files.shelf().max_file());
         Some(SourceTermsJson { message, max_file, time: Some(rfc3339_seconds(bulletins.second().into())) })
     });

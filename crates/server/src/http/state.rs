@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use axum::extract::FromRef;
+use jurat_crypto::SigningKey;
 use jurat_engine::Handle;
 use jurat_http::{Destination, HttpStats};
 use jurat_log::TreeSize;
@@ -30,6 +31,8 @@ pub(crate) struct Shared {
     pub(crate) publishing: Option<Progress>,
     pub(crate) registry_turns: Arc<Semaphore>,
     pub(crate) bulletins: Arc<Bulletins>,
+    /// The key to which guests seal their visits.
+    pub(crate) link_key: SigningKey,
     pub(crate) bulletin_turns: Arc<Semaphore>,
     pub(crate) http_stats: Arc<HttpStats>,
     pub(crate) requests: super::request_metrics::RequestMetrics,

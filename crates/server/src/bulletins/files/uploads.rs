@@ -29,6 +29,10 @@ impl Bulletins {
     /// Returns the least effort of a stamp, if this node takes the files of sources for an address.
     fn upload_price(&self, to: &VerifyingKey) -> Option<Effort> {
         let exchange = self.read();
+        if let Some((_, _, least)) = exchange.guest_terms(to.as_bytes(), self.clock.now()) {
+            // The file takes this member's room, which a guest can't sell for less.
+            return Some(least.max(exchange.mail().least_price()));
+        }
         exchange.mail().message_terms(UnixSeconds(self.second()))?;
         (*to == self.files.own).then(|| exchange.mail().least_price())
     }

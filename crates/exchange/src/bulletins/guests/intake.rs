@@ -1,0 +1,149 @@
+//! The checks of parcels. Each parcel proves its own origin, so it hardly matters who hands it over.
+
+use jurat_crypto::{Digest, VerifyingKey};
+use jurat_pbft::Now;
+
+use super::{
+    BulletinExchange, Content, Kind, Notice, Part, Slot, admission::MAX_GUESTS, feed::Parcel, unix_seconds,
+};
+use crate::{Arrival, BulletinMessage, ItemRefusal, bulletins::item::Item};
+
+/// The reason for not taking a parcel.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Refused {
+    /// It depends on a card, a claim, a file or a time that has not come yet.
+    Early,
+    Full,
+    /// No honest node hands it over.
+    Bad,
+}
+
+impl BulletinExchange {
+    /// Takes a parcel. Returns false if it should come again later.
+    pub(super) fn take_parcel(&mut self, from: &VerifyingKey, parcel: Parcel, now: Now) -> bool {
+        let taken = match parcel {
+            Parcel::Notice(notice) => self.take_notice(from, notice, now),
+            Parcel::Letter(letter) => self.take_letter(&letter.0, now),
+            Parcel::Item(item) => self.take_item(from, &item.0, now),
+        };
+        let Err(refused) = taken else { return true };
+        self.guests.count_refusal(match refused {
+            Refused::Early => "early",
+            Refused::Full => "full",
+            Refused::Bad => "bad",
+        });
+        refused == Refused::Bad
+    }
+
+    fn take_notice(&mut self, from: &VerifyingKey, notice: Notice, now: Now) -> Result<(), Refused> {
+        let slot = notice.slot();
+        let is_known = self.guests.notices.get(&slot).is_some_and(|known| known.time >= notice.time);
+        if is_known || notice.until() < now.wall.0 {
+            return Ok(());
+        }
+        if notice.time > now.wall.0 + u64::from(self.guests.rules.ahead) * 1_000 {
+            return Err(Refused::Early);
+        }
+        let author = notice.verify(self.guests.rules.network).ok_or(Refused::Bad)?;
+        if author != *from && !self.has_seat(from.as_bytes()) {
+            return Err(Refused::Bad);
+        }
+        if slot.kind == Kind::Message {
+            return self.take_message(notice, now);
+        }
+        self.check_author(&notice)?;
+
+        self.guests.notices.keep(notice);
+        match slot.kind {
+            Kind::List => self.count_lists(),
+            Kind::Card => self.admit_guests(),
+            Kind::Confirmation => {
+                self.mail.take_notice(&author, &slot.subject, unix_seconds(now));
+                self.guests.drop_message(&slot.author, slot.subject);
+            }
+            Kind::Claim | Kind::Message => {}
+        }
+        Ok(())
+    }
+
+    fn check_author(&mut self, notice: &Notice) -> Result<(), Refused> {
+        let author = notice.author;
+        let has_seat = self.has_seat(&author);
+        let guests = &mut self.guests;
+        let is_allowed = match &notice.content {
+            Content::List(_) | Content::Message { .. } => has_seat,
+            Content::Claim(_) => guests.is_guest(&author) && !guests.is_visitor(),
+            _ if has_seat || author == guests.own => true,
+            Content::Confirmation { .. } => guests.is_guest(&author),
+            Content::Card(card) => {
+                card.name().ok_or(Refused::Bad)?;
+                if guests.standings.contains_key(&author) {
+                    guests.applicants.remove(&author);
+                } else {
+                    guests.applicants.insert(author);
+                }
+                if guests.applicants.len() > MAX_GUESTS {
+                    guests.applicants.clear();
+                }
+                guests.has_place_for(&author)
+            }
+        };
+        if is_allowed { Ok(()) } else { Err(Refused::Early) }
+    }
+
+    fn take_letter(&mut self, letter: &[u8], now: Now) -> Result<(), Refused> {
+        let (author, recipient, order) = self.mail.envelope_of(letter).ok_or(Refused::Early)?;
+        let is_own = recipient == self.guests.own;
+        // Members' letters to each other have no confirmations that would keep old ones out.
+        if !is_own && (self.guests.is_visitor() || !self.guests.is_guest(author.as_bytes())) {
+            return Err(Refused::Bad);
+        }
+        let id = Digest::of(letter);
+        if self.guests.notices.is_confirmed(&recipient, id) {
+            return Ok(());
+        }
+
+        let arrival = self.mail.arrive_from(&author, letter, unix_seconds(now));
+        if matches!(self.guests.part, Part::Guest { has_log: false, .. }) {
+            self.mail.show_unordered(&id);
+        }
+        match arrival {
+            Arrival::Refused => return Err(Refused::Full),
+            Arrival::Spooled if is_own => return Err(Refused::Early),
+            Arrival::Spooled => {}
+            Arrival::Filed(id) => {
+                self.guests.confirm(author.as_bytes(), id, now);
+                self.send_to_all(&BulletinMessage::Filed(id));
+            }
+        }
+        self.effects.order.extend(order);
+        Ok(())
+    }
+
+    fn take_item(&mut self, from: &VerifyingKey, item: &[u8], now: Now) -> Result<(), Refused> {
+        let subject = Digest::of(item);
+        let taken = if self.guests.is_visitor() {
+            self.gates.arrive_through(from, item, unix_seconds(now))
+        } else {
+            let has_claimed = |guest: &&VerifyingKey| {
+                self.guests
+                    .notices
+                    .get(&Slot { kind: Kind::Claim, author: *guest.as_bytes(), subject })
+                    .is_some()
+            };
+            let guest = self.guests.admitted.iter().find(has_claimed).ok_or(Refused::Early)?;
+            self.gates.arrive(item, guest, unix_seconds(now))
+        };
+
+        match taken {
+            Ok(id) => {
+                self.items.insert(id, Item::Gate(id));
+                Ok(())
+            }
+            Err(ItemRefusal::Again | ItemRefusal::Expired) => Ok(()),
+            Err(ItemRefusal::TooLong) => Err(Refused::Early),
+            Err(ItemRefusal::Full) => Err(Refused::Full),
+            Err(ItemRefusal::Shape) => Err(Refused::Bad),
+        }
+    }
+}

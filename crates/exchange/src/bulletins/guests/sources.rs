@@ -1,0 +1,135 @@
+//! Messages from sources to guests. Any member checks the stamp, and all hold the message unopened until the guest has it.
+
+use jurat_bulletin::{Effort, Inbox, Load, Message, MessageRefusal, UnixSeconds, price};
+use jurat_crypto::{Digest, SignedPrekey, VerifyingKey};
+use jurat_pbft::Now;
+
+use super::{BulletinExchange, Content, Guests, Key, Kind, Notice, intake::Refused, unix_seconds};
+use crate::{EntryBytes, MAX_UNREAD_MESSAGES, NotReceived};
+
+/// Number of waiting messages from which one below the guest's present price has to wait. So those can't fill the room.
+const MAX_BESIDE_CHEAP: usize = 32;
+
+impl Guests {
+    /// Returns the use of the room for one guest's messages. Each member has its own, so none can fill that of another.
+    fn load(&self, member: Key, guest: &Key) -> Load {
+        let is_theirs =
+            |notice: &&Notice| matches!(&notice.content, Content::Message { to, .. } if to == guest);
+        let quota = self.card_of(guest).map_or(0, |card| card.from_anybody as usize);
+        Load {
+            used: self.notices.of_author(Kind::Message, member).filter(is_theirs).count(),
+            quota: quota.min(MAX_UNREAD_MESSAGES),
+        }
+    }
+
+    fn held(&self, guest: Key, message: Digest) -> impl Iterator<Item = &Notice> {
+        self.notices.of_kind(Kind::Message).filter(move |notice| {
+            matches!(notice.content, Content::Message { to, id, .. } if to == guest && id == message)
+        })
+    }
+
+    pub(super) fn drop_message(&mut self, guest: &Key, id: Digest) {
+        for slot in self.held(*guest, id).map(Notice::slot).collect::<Vec<_>>() {
+            self.notices.remove(&slot);
+        }
+    }
+
+    /// Checks a message as of a time, without opening it. Returns its id.
+    fn check_stamp(
+        &self,
+        to: &Key,
+        message: &[u8],
+        asked: Effort,
+        time: UnixSeconds,
+    ) -> Result<Digest, MessageRefusal> {
+        let to = VerifyingKey::from_bytes(*to).map_err(|_| MessageRefusal::NotForUs)?;
+        Inbox::new(self.rules, &to, 1).check_unopened(time, message, asked)
+    }
+}
+
+#[doc(hidden)]
+impl BulletinExchange {
+    /// Returns the terms for writing to a guest: its prekey, the price, and the price without congestion.
+    #[must_use]
+    pub fn guest_terms(&self, guest: &[u8; 32], now: Now) -> Option<(&SignedPrekey, Effort, Effort)> {
+        let card =
+            self.guests.card_of(guest).filter(|card| card.from_anybody > 0 && self.guests.is_guest(guest))?;
+        let prekey = self.me.and(self.mail.lasting_prekey(guest, unix_seconds(now)))?;
+        let least = Effort::new(card.effort);
+        let load = self.guests.load(self.guests.own, guest);
+        Some((prekey, price(least, self.guests.rules.work.rule, &[load], 0), least))
+    }
+
+    /// Accepts or refuses a source's message, if it is for a guest.
+    pub(in crate::bulletins) fn hold_for_guest(
+        &mut self,
+        message: &[u8],
+        now: Now,
+    ) -> Option<Result<Digest, NotReceived>> {
+        let to = Message::receiver_of(message).filter(|to| self.guests.is_guest(to))?;
+        Some(self.hold(to, message, now).inspect_err(|_| self.guests.count_refusal("message")))
+    }
+
+    fn hold(&mut self, to: Key, message: &[u8], now: Now) -> Result<Digest, NotReceived> {
+        let (_, asked, _) = self.guest_terms(&to, now).ok_or(NotReceived::Closed)?;
+        let guests = &mut self.guests;
+        let load = guests.load(guests.own, &to);
+        if load.used >= load.quota {
+            return Err(NotReceived::InboxFull);
+        }
+        let id = guests.check_stamp(&to, message, asked, unix_seconds(now))?;
+        if guests.notices.is_confirmed(&to, id) || guests.held(to, id).next().is_some() {
+            return Err(MessageRefusal::Replayed.into());
+        }
+
+        guests.publish(Content::Message { to, id, message: EntryBytes(message.into()) }, now);
+        Ok(id)
+    }
+
+    /// Takes a message that a member has accepted: a guest opens it, and another member holds it too.
+    pub(super) fn take_message(&mut self, notice: Notice, now: Now) -> Result<(), Refused> {
+        let Content::Message { to, id, message } = &notice.content else { return Err(Refused::Bad) };
+        if self.guests.notices.is_confirmed(to, *id) {
+            return Ok(());
+        }
+        let card = self.guests.card_of(to).ok_or(Refused::Early)?;
+        let least = Effort::new(card.effort);
+        let accepted = UnixSeconds(u32::try_from(notice.time / 1_000).map_err(|_| Refused::Bad)?);
+        let pays = |price: Effort| self.guests.check_stamp(to, &message.0, price, accepted) == Ok(*id);
+        if !pays(least) {
+            if !pays(Effort::new(0)) {
+                return Err(Refused::Bad);
+            }
+            // Either the guest has raised its price since, or the member cheats.
+            let waiting = if self.guests.is_visitor() {
+                self.mail.unread()
+            } else {
+                self.guests.load(notice.author, to).used
+            };
+            if waiting >= MAX_BESIDE_CHEAP {
+                return Err(Refused::Full);
+            }
+        }
+
+        if self.guests.is_visitor() && *to == self.guests.own {
+            return self.open_message(*id, &message.0, now);
+        }
+        if self.guests.is_visitor() || !self.has_seat(&notice.author) || !self.guests.is_guest(to) {
+            return Err(Refused::Early);
+        }
+        if self.guests.load(notice.author, to).used >= MAX_UNREAD_MESSAGES {
+            return Err(Refused::Full);
+        }
+        self.guests.notices.keep(notice);
+        Ok(())
+    }
+
+    fn open_message(&mut self, id: Digest, message: &[u8], now: Now) -> Result<(), Refused> {
+        if !self.mail.receive_held(id, message, unix_seconds(now)) {
+            return Err(Refused::Full);
+        }
+        let own = self.guests.own;
+        self.guests.confirm(&own, id, now);
+        Ok(())
+    }
+}

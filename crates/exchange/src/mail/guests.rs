@@ -1,0 +1,96 @@
+//! The part of mail that only the exchange with guests needs.
+
+use jurat_bulletin::{Inbox, PrivatePayload, UnixSeconds};
+use jurat_crypto::{Digest, SignedPrekey, VerifyingKey};
+use jurat_log::PrivateCommitment;
+
+use super::{
+    CLOCKS, Cargo, EARLY, INBOX_LIFE, MailExchange, MailRefusal, MailRow, PREKEY_LIFE, entry_of,
+    inbox::Filed, understands_files, understands_parts,
+};
+
+impl MailExchange {
+    /// Returns this node's prekey, and the number of sources' messages that it takes.
+    pub(crate) fn own_terms(&self) -> Option<(&SignedPrekey, usize)> {
+        Some((self.prekeys.get(self.key.verifying_key().as_bytes())?, self.max_messages))
+    }
+
+    /// Returns a node's prekey for as long as the node keeps its secret.
+    pub(crate) fn lasting_prekey(&self, owner: &[u8; 32], now: UnixSeconds) -> Option<&SignedPrekey> {
+        self.prekeys
+            .get(owner)
+            .filter(|prekey| prekey.begins().saturating_add(PREKEY_LIFE + INBOX_LIFE - CLOCKS) > now.0)
+    }
+
+    /// Takes the prekey from a node's card. It may have ended, since the node may be off.
+    pub(crate) fn adopt(&mut self, owner: &VerifyingKey, prekey: &[u8], now: UnixSeconds) {
+        let Some(prekey) =
+            SignedPrekey::decode(prekey, self.rules.network).ok().filter(|prekey| prekey.owner() == owner)
+        else {
+            self.refuse(MailRefusal::BadPrekey);
+            return;
+        };
+        self.keep_prekey(prekey);
+        // Every version that signs cards understands both.
+        for understood in [understands_parts(), understands_files()] {
+            self.take_notice(owner, &understood, now);
+        }
+    }
+
+    /// Returns the author, the recipient and the commitment of a letter that passes the checks.
+    pub(crate) fn envelope_of(
+        &self,
+        letter: &[u8],
+    ) -> Option<(VerifyingKey, [u8; 32], Option<PrivateCommitment>)> {
+        let (event, _) = self.judge(letter).ok()?;
+        let PrivatePayload::Mail { recipient, .. } = event.payload else { return None };
+        Some((event.author, recipient, entry_of(&event)))
+    }
+
+    /// Returns id, author and recipient of the letters that wait here, in the order of writing.
+    pub(crate) fn envelopes(&self) -> Vec<(Digest, [u8; 32], [u8; 32])> {
+        let mut letters: Vec<_> = self.spooled.iter().collect();
+        letters.sort_by_key(|(_, letter)| letter.sequence);
+        letters.into_iter().map(|(id, letter)| (*id, letter.author, letter.recipient)).collect()
+    }
+
+    /// Returns the author of a letter to this node, for as long as members may hold the letter.
+    pub(crate) fn recent_author(&self, id: &Digest) -> Option<VerifyingKey> {
+        self.member_who_wrote(id).filter(|_| self.filed.contains(id))
+    }
+
+    /// Shows a letter without waiting for its commitment, which a node without the log would never find.
+    pub(crate) fn show_unordered(&mut self, id: &Digest) {
+        if let Some(filed) = self.inbox.get_mut(id)
+            && filed.order.take().is_some()
+        {
+            self.changes.push(filed.row(*id));
+        }
+    }
+
+    /// Opens a source's message that the members have held. Returns false if it has to wait for room.
+    pub(crate) fn receive_held(&mut self, id: Digest, message: &[u8], now: UnixSeconds) -> bool {
+        if self.received.contains_key(&id) {
+            return true;
+        }
+        let opened =
+            Inbox::new(self.rules, &self.key.verifying_key(), 1).restore(now, message, self.ring.keys());
+        let Ok(received) = opened else {
+            self.refuse(MailRefusal::Sealed);
+            return true;
+        };
+        if self.is_full(Cargo::of(&received.opened.letter.content)) {
+            return false;
+        }
+
+        let until = UnixSeconds(now.0.saturating_add(INBOX_LIFE + EARLY));
+        self.received.insert(id, until);
+        self.store(MailRow::Received(id), until.0.to_be_bytes().to_vec());
+        self.counts.messages += 1;
+        // It gets no sequence, so the time that the source has signed orders it, and not the member that hands it over.
+        self.keep(id, Filed::message(received, now));
+        self.store_unless_sealed(MailRow::Message, id, message);
+        self.bound_unfinished();
+        true
+    }
+}

@@ -1,0 +1,125 @@
+//! The nodes with which this one exchanges mail, and their names: the members and the guests.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use data_encoding::HEXLOWER;
+use jurat_crypto::VerifyingKey;
+use jurat_engine::Known;
+use jurat_exchange::internal::GuestStanding;
+use jurat_member::BulletinExchange;
+use jurat_pbft::{Epoch, Now};
+use jurat_trust::{KeyStanding, Registry, Status};
+
+use super::{Keeper, Standing};
+
+/// Interval at which the guests are compared with the registry, in milliseconds.
+const LOOK_MILLIS: u64 = 500;
+
+/// The company as the exchange last heard of it.
+#[derive(Default)]
+pub(super) struct Company {
+    /// A member's links, and a guest's epoch.
+    links: Option<Arc<Known>>,
+    epoch: Option<Epoch>,
+    look_at: u64,
+    guests: BTreeMap<VerifyingKey, String>,
+    dismissed: BTreeSet<[u8; 32]>,
+}
+
+impl Company {
+    /// Tells the exchange of a change of the council.
+    pub(super) fn update_council(
+        &mut self,
+        standing: &Standing,
+        name: &str,
+        exchange: &mut BulletinExchange,
+        now: Now,
+    ) {
+        match standing {
+            Standing::Member(member) => {
+                let all = member.peers.all();
+                if self.links.replace(all.clone()).is_none_or(|known| !Arc::ptr_eq(&known, &all)) {
+                    let others =
+                        all.iter().filter(|(_, peer)| peer.is_member()).map(|(id, peer)| (id, peer.link_key));
+                    exchange.set_council(all.own_id(), &others.collect(), now);
+                }
+            }
+            Standing::Guest(guest) => {
+                let history = standing.history();
+                if self.epoch.replace(history.epoch()) != Some(history.epoch()) {
+                    let members =
+                        history.members_of(history.epoch()).map(|seat| (seat.id, *seat.member.link.key()));
+                    exchange.set_hosts(&members.collect(), name, guest.has_log, now);
+                }
+            }
+        }
+    }
+
+    /// Brings the guests up to date. Only an `exact` update waits for the registry, or comes before its time.
+    pub(super) fn update_guests(
+        &mut self,
+        standing: &Standing,
+        exact: bool,
+        exchange: &mut BulletinExchange,
+        now: Now,
+    ) {
+        if !exact && now.elapsed < self.look_at {
+            return;
+        }
+        self.look_at = now.elapsed + LOOK_MILLIS;
+
+        if let Some(member) = standing.member() {
+            if exact {
+                exchange.judge_guests(|key| guest_standing(&member.registry.read().registry, key));
+            } else if let Some(seen) = member.registry.glance() {
+                exchange.judge_guests(|key| guest_standing(&seen.registry, key));
+            }
+        }
+        self.guests = exchange.guest_names();
+        self.dismissed = exchange.dismissed_guests();
+    }
+}
+
+/// Returns the standing of a key as a guest, if a federation has registered it.
+pub(crate) fn guest_standing(registry: &Registry, key: &VerifyingKey) -> Option<GuestStanding> {
+    let report = registry.key_report(&key.into());
+    let federation = report.federation?;
+    let works = matches!(report.standing, KeyStanding::InUse | KeyStanding::InGrace(_));
+    Some(if works && federation.admitted && federation.status == Status::Active {
+        GuestStanding::Vouched(federation.id.to_string())
+    } else {
+        GuestStanding::Dismissed
+    })
+}
+
+impl Keeper {
+    /// Returns true if a key was a member's or a guest's, and is neither any more.
+    pub(super) fn has_left(&self, key: &VerifyingKey) -> bool {
+        self.company.dismissed.contains(key.as_bytes())
+            || self.standing.has_left(key) && !self.company.guests.contains_key(key)
+    }
+
+    /// Finds a member or a guest by its name or its address.
+    pub(super) fn key_of(&self, named: &str) -> Option<VerifyingKey> {
+        let history = self.standing.history();
+        let members = history
+            .members_of(history.epoch())
+            .map(|seat| (seat.member.link.key(), seat.member.name.as_str()));
+        let guests = self.company.guests.iter().map(|(key, name)| (key, name.as_str()));
+        let all: Vec<_> = members.chain(guests).chain([(&self.own, self.name.as_str())]).collect();
+
+        // An address comes first, since a member's name could look like one.
+        let by_address = all.iter().find(|(key, _)| HEXLOWER.encode(key.as_bytes()) == named);
+        by_address.or_else(|| all.iter().find(|(_, name)| *name == named)).map(|(key, _)| **key)
+    }
+
+    pub(super) fn name_of_member(&self, key: &VerifyingKey) -> String {
+        let seated = || Some(self.standing.history().seat_with_link(key)?.member.name.to_string());
+        let own = || (*key == self.own).then(|| self.name.clone());
+        let name = self.company.guests.get(key).cloned().or_else(own).or_else(seated);
+        name.unwrap_or_else(|| HEXLOWER.encode(key.as_bytes()))
+    }
+}

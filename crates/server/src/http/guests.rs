@@ -1,0 +1,125 @@
+//! Visits of guests. Requests and replies are sealed, so a proxy in between learns only their sizes.
+
+use std::sync::Arc;
+
+use axum::{
+    Json,
+    body::Body,
+    extract::State,
+    http::{Request, StatusCode, header},
+    response::{IntoResponse, Response},
+};
+use data_encoding::HEXLOWER;
+use jurat_codec::EntryBytes;
+use jurat_crypto::VerifyingKey;
+use jurat_exchange::internal::{Errand, GuestStanding, NotHosted, Ticket, TicketError};
+use jurat_http::Problem;
+use serde::{Deserialize, Serialize};
+
+use super::{OCTETS, state::Shared};
+use crate::bulletins::{fresh_entropy, guest_standing, seconds};
+
+/// Maximum size of a request or a reply, in bytes.
+pub(crate) const MAX_VISIT_BYTES: usize = 1 << 20;
+/// Maximum number of a file's chunks in one of them.
+pub(crate) const MAX_CHUNKS: u32 = 24;
+
+/// The member that answers at a URL.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct HostJson {
+    /// Its link key, in hexadecimal.
+    pub(crate) address: String,
+}
+
+/// `GET /api/v1/guests`: the key to which visits are sealed.
+pub(super) async fn host(State(shared): State<Arc<Shared>>) -> Json<HostJson> {
+    Json(HostJson { address: HEXLOWER.encode(shared.link_key.verifying_key().as_bytes()) })
+}
+
+/// `POST /api/v1/guests`: a visit in the layout of `docs/formats.md`.
+pub(super) async fn visit(
+    State(shared): State<Arc<Shared>>,
+    request: Request<Body>,
+) -> Result<Response, Problem> {
+    let (parts, body) = request.into_parts();
+    let (body, _room) = shared.council.bodies().read(&parts, body).await?;
+    let now = seconds(shared.member.clock.now());
+    let (ticket, guest, errand) = blocking(&shared, move |shared| open(shared, &body, now)).await?;
+    let federation = blocking(&shared, move |shared| voucher(shared, &guest)).await?;
+
+    let reply = match errand {
+        Errand::Mail(visit) => {
+            let hosted =
+                shared.bulletins.call(move |exchange, now| exchange.host(&guest, federation, visit, now));
+            let reply = hosted.await.unwrap_or(Err(NotHosted::Hasty)).map_err(not_hosted)?;
+            ticket.seal_reply(&reply, &mut fresh_entropy())
+        }
+        Errand::Upload { offer, from, chunks } => {
+            let take = move |shared: &Shared| {
+                shared.bulletins.files.host(&guest, &[offer], now);
+                Ok(shared.bulletins.files.append(&offer.id, from, &chunks.0, now).ok())
+            };
+            ticket.seal_reply(&blocking(&shared, take).await?, &mut fresh_entropy())
+        }
+        Errand::Download { id, from, count } => {
+            let read = move |shared: &Shared| {
+                shared
+                    .bulletins
+                    .files
+                    .read(&id, from, count.min(MAX_CHUNKS))
+                    .map_err(|error| Problem::internal(&error))
+            };
+            let chunks = blocking(&shared, read).await?.unwrap_or_default();
+            ticket.seal_reply(&EntryBytes(chunks.into()), &mut fresh_entropy())
+        }
+    };
+    Ok(([(header::CONTENT_TYPE, OCTETS)], reply.unwrap_or_default()).into_response())
+}
+
+fn open(shared: &Shared, body: &[u8], now: u32) -> Result<(Ticket, VerifyingKey, Errand), Problem> {
+    if body.len() > MAX_VISIT_BYTES {
+        let detail = format!("a visit has at most {MAX_VISIT_BYTES} bytes");
+        return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too long", detail));
+    }
+    Ticket::open(body, &shared.link_key, shared.bulletins.rules.network, now).map_err(|error| match error {
+        TicketError::Unreadable => Problem::new(StatusCode::BAD_REQUEST, "not a visit", error.to_string()),
+        TicketError::Clock(_) => Problem::new(StatusCode::FORBIDDEN, "not now", error.to_string()),
+    })
+}
+
+fn voucher(shared: &Shared, guest: &VerifyingKey) -> Result<String, Problem> {
+    let detail = match guest_standing(&shared.member.registry.read().registry, guest) {
+        Some(GuestStanding::Vouched(federation)) => return Ok(federation),
+        Some(GuestStanding::Dismissed) => {
+            "the node's key is revoked, or its federation is not active and seated or admitted"
+        }
+        None => "no federation vouches for the node's key: see 'jurat federation add-attestors'",
+    };
+    Err(Problem::new(StatusCode::FORBIDDEN, "not a guest", detail))
+}
+
+fn not_hosted(reason: NotHosted) -> Problem {
+    match reason {
+        NotHosted::Hasty => {
+            Problem::new(StatusCode::TOO_MANY_REQUESTS, "overloaded", reason.to_string()).retry_after(1)
+        }
+        NotHosted::Seat | NotHosted::Full => {
+            Problem::new(StatusCode::FORBIDDEN, "not a guest", reason.to_string())
+        }
+    }
+}
+
+/// Does work that may wait for a lock or the disk, on one of a limited number of threads.
+async fn blocking<T: Send + 'static>(
+    shared: &Arc<Shared>,
+    work: impl FnOnce(&Shared) -> Result<T, Problem> + Send + 'static,
+) -> Result<T, Problem> {
+    let turn =
+        shared.bulletin_turns.clone().acquire_owned().await.map_err(|error| Problem::internal(&error))?;
+    let shared = shared.clone();
+    let working = tokio::task::spawn_blocking(move || {
+        let _turn = turn;
+        work(&shared)
+    });
+    working.await.map_err(|error| Problem::internal(&error))?
+}
