@@ -32,9 +32,9 @@ fn nothing_secret_is_stored_as_it_is() {
     assert!(secret.len() >= 4, "{secret:?}");
     assert_eq!(unreadable(rows.clone(), &keys), 0);
     assert_eq!(unreadable(rows.clone(), &[]), secret.len());
-    let notes = secret.iter().filter(|row| matches!(row, GateRow::Note(_))).count();
+    let notes = secret.iter().filter(|row| matches!(row, GateRow::Note(_) | GateRow::Read(_))).count();
     for (row, other) in secret.iter().zip(secret.iter().cycle().skip(1)) {
-        // The notes of a gate are useless without the gate.
+        // The notes and marks of a gate are useless without the gate.
         let lost = if matches!(row, GateRow::Gate(_)) { 1 + notes } else { 1 };
         let mut changed = rows.clone();
         *changed.get_mut(row).unwrap().last_mut().unwrap() ^= 1;
@@ -82,8 +82,8 @@ fn what_waits_in_a_gate_that_can_not_be_read_stays_on_the_disk() {
     let Disk { mut rows, keys } = council.nodes[1].disk.clone();
     rows.get_mut(&GateRow::Gate(id)).unwrap()[40] ^= 1;
     let mut gates = GateExchange::new(network(), key(1));
-    // The three rows are the gate, the note that the node has joined, and the post.
-    assert_eq!(gates.restore(keys, rows.into_iter().collect(), council.now), 3);
+    // The four rows are the gate, its marks, the note that the node has joined, and the post.
+    assert_eq!(gates.restore(keys, rows.into_iter().collect(), council.now), 4);
     let changes = gates.take_changes(&mut council.entropy);
     assert!(
         changes.iter().all(|(row, _)| !matches!(row, GateRow::Gate(_) | GateRow::Note(_))),
