@@ -177,6 +177,9 @@ fn erased_entries_are_on_no_disk_and_newcomers_catch_up() {
     scene.run("log fsck paper").success();
     fs::remove_dir_all(council.dir().join("paper/data/log/tile")).unwrap();
     scene.run(&format!("log fsck paper --repair --from {node}")).success();
+    fs::remove_dir_all(council.dir().join("paper/data/index")).unwrap();
+    scene.run(&format!("log fsck paper --repair --from {node}")).success();
+    scene.run("log fsck paper").success();
     scene.run(&format!("log fsck {}", scene.dir(3))).success();
     assert!(left().is_empty() && marked_files(late.dir.path()).is_empty() && !is_in(&bucket));
 

@@ -98,7 +98,7 @@ impl LogCopy for OpenedLog {
     }
 
     fn entries(&self, bundle: u64) -> Result<Vec<Vec<u8>>, String> {
-        self.bundle(bundle).map_err(|failure| failure.message().to_owned())
+        self.proven_bundle(bundle).map_err(|failure| failure.message().to_owned())
     }
 }
 

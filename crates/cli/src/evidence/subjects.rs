@@ -94,14 +94,8 @@ fn subject_root(log: &OpenedLog, output: Output) -> Result<SubjectRoot, Failure>
     for bundle in 0..log.bundles() {
         let indexes = (bundle * TILE_WIDTH as u64..).map_while(|index| LeafIndex::new(index).ok());
         let (mut subjects, mut keys) = (Vec::new(), Vec::new());
-        for (index, entry) in indexes.zip(log.bundle(bundle)?) {
+        for (index, entry) in indexes.zip(log.proven_bundle(bundle)?) {
             if let Some(redaction) = log.redaction(&entry) {
-                // Nothing proves the keys of a withheld entry, so they could make an honest log look false.
-                if redaction.decision().is_none() {
-                    return Err(Failure::unreachable(format!(
-                        "entry {index} is withheld here; use another copy of the log"
-                    )));
-                }
                 keys.extend(redaction.tombstone.keys().iter().map(|key| (*key, index)));
             }
             subjects.extend(SearchTerm::of_entry(&entry).into_iter().filter_map(|term| match term {

@@ -18,6 +18,19 @@ impl OpenedLog {
         Redaction::decode(item).filter(|_| may_have_redactions(&self.checkpoint))
     }
 
+    /// Like [`bundle`](Self::bundle), but fails at a withheld entry, since nothing proves what its stand-in says.
+    pub(crate) fn proven_bundle(&self, index: u64) -> Result<Vec<Vec<u8>>, Failure> {
+        let items = self.bundle(index)?;
+        let withheld =
+            items.iter().filter_map(|item| self.redaction(item)).find(|item| item.decision().is_none());
+        match withheld.map(|withheld| withheld.tombstone.index) {
+            Some(index) => {
+                Err(Failure::unreachable(format!("entry {index} is withheld; use another copy of the log")))
+            }
+            None => Ok(items),
+        }
+    }
+
     /// Returns the leaf hash of an entry, or of the entry that an item stands in for.
     pub(super) fn hash_of(&self, item: &[u8]) -> Digest {
         self.redaction(item).map_or_else(|| leaf_hash(item), |redaction| redaction.tombstone.leaf_hash)
