@@ -14,6 +14,8 @@ use crate::{
 const OTHER: &str = "the other build";
 /// Number of attestors: more than any cache of keys holds.
 const KEYS: u32 = 10_000;
+/// Number of clients that fill batches without waiting for each other's receipts.
+const CROWD: usize = 960;
 /// Attestations a second in the distant council, each with enough connections that no client waits for another.
 const DISTANT_LOADS: [(u32, usize); 2] = [(20, 32), (1_000, 640)];
 
@@ -24,7 +26,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
     // Each build goes first equally often, so that a drift of the machine's speed cancels out.
     let order = [0, 1, 1, 0].repeat(if report.is_quick() { 1 } else { TURNS as usize / 2 });
 
-    for (connections, lines, supply) in [(16, LINES, 80_000), (CLIENTS, 1, 50_000)] {
+    for (connections, lines, supply) in [(16, LINES, 80_000), (CLIENTS, 1, 50_000), (CROWD, 1, 50_000)] {
         let mut totals = [Turns::default(), Turns::default()];
         for &build in &order {
             let addresses = councils[build].addresses();
@@ -32,7 +34,7 @@ pub fn run(report: &mut Report) -> Result<(), String> {
             totals[build].add(&councils[build], addresses.len(), || runtime.block_on(load))?;
         }
         report.ratio(
-            format!("{KEYS} keys on loopback, {lines} a request"),
+            format!("{KEYS} keys on loopback, {lines} a request, {connections} clients"),
             totals[0].rate(),
             "/s",
             OTHER,

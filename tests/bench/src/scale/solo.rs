@@ -41,7 +41,7 @@ pub fn run(report: &mut Report, runtime: &Runtime, entries: usize) -> Result<(),
         let name = |what: &str| format!("solo, {size}: {what}");
         match base {
             Some((of, base)) => {
-                report.ratio(name("processor time"), cost.micros_per_entry, "µs an entry", of, base)
+                report.ratio(name("processor time"), cost.micros_per_entry, "µs an entry", of, base);
             }
             None => _ = report.figure(name("processor time"), cost.micros_per_entry, "µs an entry"),
         }
