@@ -5,16 +5,18 @@ use jurat_pbft::Sequence;
 
 /// Time for a node to get its first link, in milliseconds. A node behind NAT calls every two seconds.
 const FIRST_LINK: u64 = 5_000;
-/// Time for a node to come back after it lost its link, in milliseconds. It covers a restart.
-const NEXT_LINK: u64 = 30_000;
+/// Time for a node that had a link to report progress, in milliseconds. It covers a restart.
+const NEXT_PROGRESS: u64 = 30_000;
 /// Interval at which a node that catches up gets a new goal, in milliseconds.
 const ROUND: u64 = 5_000;
 
 /// One member's record of a joining node. Times are milliseconds since that member's start.
 #[derive(Debug)]
 pub(super) struct Arrival {
-    /// Time until which the node is expected to have a link.
+    /// Time until which the node is waited for.
     expected_until: u64,
+    /// The highest sequence that the node has reported; `None` before its first link.
+    furthest: Option<Sequence>,
     /// The last executed sequence at the start of this round. Under load, the node's reports never show the latest one.
     goal: Sequence,
     round_ends: u64,
@@ -22,12 +24,14 @@ pub(super) struct Arrival {
 
 impl Arrival {
     pub(super) const fn begin(now: u64, executed: Sequence) -> Self {
-        Self { expected_until: now + FIRST_LINK, goal: executed, round_ends: now + ROUND }
+        Self { expected_until: now + FIRST_LINK, furthest: None, goal: executed, round_ends: now + ROUND }
     }
 
-    pub(super) const fn observe(&mut self, now: u64, executed: Sequence, is_linked: bool) {
-        if is_linked {
-            self.expected_until = now + NEXT_LINK;
+    /// `reported` is the node's sequence if it has a link. A link alone must not keep a change waiting for ever.
+    pub(super) fn observe(&mut self, now: u64, executed: Sequence, reported: Option<Sequence>) {
+        if reported > self.furthest {
+            self.furthest = reported;
+            self.expected_until = now + NEXT_PROGRESS;
         }
         if now >= self.round_ends {
             self.goal = executed;
@@ -40,7 +44,7 @@ impl Arrival {
         sequence >= self.goal
     }
 
-    /// Returns true if the node doesn't seem to run. Backups wait longer, so that they don't blame a primary that waits.
+    /// Returns true if the node is absent or stuck. Backups wait longer, so that they don't blame a primary that waits.
     pub(super) const fn is_given_up(&self, now: u64, is_primary: bool) -> bool {
         now >= self.expected_until + if is_primary { 0 } else { FIRST_LINK }
     }

@@ -232,9 +232,12 @@ impl<L: Ledger> Core<L> {
     }
 
     fn observe_arrivals(&mut self) {
-        let linked = self.learner.filter(|leaf| self.linked_learner(leaf).is_some());
+        let linked = self.learner.and_then(|leaf| self.linked_learner(&leaf));
+        let reported =
+            linked.map(|id| self.replica.status_of(id).map_or(Sequence(0), |status| status.executed));
         for (leaf, waiting) in &mut self.changes {
-            waiting.arrival.observe(self.now.elapsed, self.replica.executed(), linked == Some(*leaf));
+            let reported = reported.filter(|_| self.learner == Some(*leaf));
+            waiting.arrival.observe(self.now.elapsed, self.replica.executed(), reported);
         }
     }
 

@@ -45,8 +45,8 @@ fn a_node_that_joins_counts_once_it_has_caught_up() {
 }
 
 #[test]
-fn a_healthy_council_waits_for_a_running_node_until_it_has_the_log_or_stops() {
-    for stops in [false, true] {
+fn a_healthy_council_waits_for_a_running_node_until_it_has_the_log_or_stalls() {
+    for stalls in [false, true] {
         let mut net = Net::new(4);
         (0..20).for_each(|number| assert_orders(&mut net, 0, number));
         let history = net.cores[0].history().clone();
@@ -56,16 +56,15 @@ fn a_healthy_council_waits_for_a_running_node_until_it_has_the_log_or_stops() {
         net.filter = Box::new(|_, to, frame| to != 4 || matches!(frame, Frame::Clock(_)));
         net.add();
         (0..4).for_each(|member| net.link(member));
-        net.run(45_000);
+        net.run(20_000);
         assert_orders(&mut net, 2, 100);
         assert_eq!((net.epoch(0), net.cores[0].replica().view().0), (0, 0));
 
-        net.filter = Box::new(|_, _, _| true);
-        if stops {
-            net.kill(4);
+        if !stalls {
+            net.filter = Box::new(|_, _, _| true);
         }
         assert!(net.run_until(40_000, |net| net.epoch(0) == 1) < 40_000);
-        assert_eq!(net.size(4) > 0, !stops);
+        assert_eq!(net.size(4) > 0, !stalls);
         assert!(net.cores[..4].iter().all(|core| core.replica().view_changes().0 == 0));
     }
 }
