@@ -38,6 +38,7 @@ mod signature_batches;
 mod subjects;
 mod tiles;
 mod witness;
+mod writers;
 
 use std::panic::{catch_unwind, resume_unwind};
 
@@ -137,6 +138,7 @@ pub const TARGETS: &[Target] = &[
         memory: DECODER,
     },
     Target { name: "entry", body: entries::entry, seeds: entries::entry_seeds, memory: DECODER },
+    Target { name: "writers", body: writers::screen, seeds: writers::seeds, memory: DECODER },
     Target { name: "redaction", body: entries::redaction, seeds: entries::redaction_seeds, memory: DECODER },
     Target { name: "envelope", body: entries::envelope, seeds: entries::envelope_seeds, memory: DECODER },
     Target { name: "statement", body: entries::statement, seeds: entries::statement_seeds, memory: DECODER },

@@ -20,7 +20,7 @@ use crate::EntryBytes;
 pub use denial::Denial;
 pub use door::{Door, Screened};
 pub(crate) use writing::Writing;
-use writing::{Envelope, Naming};
+use writing::{Envelope, Naming, signer_of};
 
 /// Maximum number of entries about one file that are read to find an earlier copy of an envelope.
 const MAX_COMPARED: usize = 16;
@@ -102,13 +102,15 @@ impl Terms {
         match envelope.naming() {
             Naming::Signed => Bill::to(payer),
             Naming::Contradicted => Bill::COPY,
+            // No search finds an entry that is logged as refused, so its copies would never end.
+            Naming::Unsigned if envelope.is_unfindable => Bill::COPY,
             Naming::Unsigned => {
                 let original = Digest::of(envelope.signature);
-                let is_same = |logged: &EntryBytes| {
-                    Envelope::read(&logged.0).is_some_and(|logged| logged.signature == envelope.signature)
-                };
                 if (records.has_rival)(&original)
-                    || envelope.about_same_file(records.search).iter().any(is_same)
+                    || envelope
+                        .about_same_file(records.search)
+                        .iter()
+                        .any(|logged| envelope.may_repeat(logged))
                 {
                     return Bill::COPY;
                 }
@@ -126,7 +128,7 @@ impl Terms {
         let has_attested = || {
             let term = operation.operation().revoked_attestor().map(SearchTerm::Attestor);
             let found = term.map(|term| (records.search)(term, 1)).unwrap_or_default();
-            found.iter().filter_map(|logged| Envelope::read(&logged.0)).any(|logged| logged.key == key.into())
+            found.iter().any(|logged| signer_of(logged) == Some(key.into()))
         };
         if !(records.has_rival)(&original)
             && self.payers.is_free_revocation(records.registry, operation, has_attested)

@@ -12,7 +12,10 @@ mod rules;
 
 use std::{
     path::PathBuf,
-    sync::{Arc, atomic::AtomicU64},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64},
+    },
     time::Instant,
 };
 
@@ -65,6 +68,9 @@ pub(crate) struct Following {
     pub(crate) http_stats: Arc<HttpStats>,
     /// Number of entries that were passed on to the council.
     pub(crate) passed_on: AtomicU64,
+    /// True once the council has turned a writer away. From then on this node leaves signatures to the council, which
+    /// refuses strangers without checking any.
+    council_screens: AtomicBool,
 }
 
 /// Runs a node that follows a log until `stop` changes. Calls `ready` once it listens.
@@ -130,6 +136,7 @@ pub async fn run_follower_with(
         bodies: Bodies::default(),
         http_stats: Arc::default(),
         passed_on: AtomicU64::default(),
+        council_screens: AtomicBool::default(),
     });
     let listening = Listening { http: local_address(&http_listener)?, peer: None };
     let (stop_tasks, stopped) = watch::channel(false);

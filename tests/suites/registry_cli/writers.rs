@@ -38,6 +38,13 @@ impl Office {
         ));
     }
 
+    fn erase_last_entry(&self) {
+        let index = self.council.status(0).unwrap()["log_size"].as_u64().unwrap() - 1;
+        self.decide(&format!("--erase {index}"));
+        let record = format!("/records?start={index}&count=1");
+        until_true("the erasure", || self.council.http(0).get(&record).unwrap().status == 451);
+    }
+
     /// Returns the command that attests a new file.
     fn attesting(&self, file: &str, key: &str) -> String {
         fs::write(self.keys.join(file), file).unwrap();
@@ -91,10 +98,15 @@ fn strangers_get_neither_a_byte_nor_a_signature_check_by_any_route() {
             0
         );
     }
+    let mut forged = Entry::Attestation(junk.clone()).encode();
+    forged.push(b' ');
+    let Ok(Entry::Attestation(forged)) = Entry::decode(&forged) else { unreachable!() };
+    assert_eq!(post(follower, WAIT, &forged).json()["title"], "not a known writer");
     office.refuses("revoke --key ben.key", "not a known writer");
     assert_eq!(work(), before);
 
     office.decide("--writers open");
+    assert_eq!(post(follower, WAIT, &forged).status, post(council.http(0), WAIT, &forged).status);
     assert_eq!(post(follower, WAIT, &junk).status, 200);
     office.decide("--writers known");
     assert_eq!(post(council.http(0), WAIT, &junk).status, 200, "a logged entry keeps its receipt");
@@ -190,5 +202,19 @@ fn a_logged_envelope_under_another_name_is_a_strangers() {
         let statuses =
             ["ana", "an", "eve"].map(|name| post(office.council.http(0), WAIT, &sign(name, &payload)).status);
         assert_eq!(statuses, [200, 403, 403]);
+
+        office.erase_last_entry();
+        let status = |name, payload: &[u8]| post(office.council.http(0), WAIT, &sign(name, payload)).status;
+        assert_eq!(status("eve", &payload), 403, "a stranger brings the erased text back");
+        assert_eq!(status("ana", &[&payload[..], b" "].concat()), 200);
     }
+}
+
+#[test]
+fn a_key_whose_first_attestation_was_erased_can_revoke_itself() {
+    let office = Office::with_writers("--writers limited");
+    office.ask(&office.attesting("photo", "ana"));
+    office.erase_last_entry();
+    office.decide("--writers known");
+    office.ask("revoke --key ana.key");
 }

@@ -5,7 +5,8 @@ use std::sync::LazyLock;
 use data_encoding::BASE64;
 use jurat_crypto::SignatureType;
 use jurat_log::{
-    Attestation, Entry, STATEMENT_PAYLOAD_TYPE, SearchTerm, Statement, Subject, internal::WITHDRAWAL_TYPE,
+    Attestation, Entry, STATEMENT_PAYLOAD_TYPE, SearchTerm, Statement, Subject,
+    internal::{Redaction, WITHDRAWAL_TYPE},
     is_attestation, validate_attestation,
 };
 use jurat_trust::{CheckedOperation, KeyBytes};
@@ -43,7 +44,11 @@ impl<'a> Writing<'a> {
             Content::Operation(operation) => Self::Operation(operation),
             Content::PrivateCommitment => Self::Commitment,
             _ => Envelope::read(&entry.bytes().0).map_or(Self::ByCouncil, |envelope| {
-                Self::Attestation(Envelope { terms: Some(entry.terms()), ..envelope })
+                Self::Attestation(Envelope {
+                    terms: Some(entry.terms()),
+                    is_unfindable: entry.check_findable().is_err(),
+                    ..envelope
+                })
             }),
         }
     }
@@ -79,6 +84,14 @@ pub(crate) struct Envelope<'a> {
     payload: &'a [u8],
     /// The entry's search terms, if they are known already.
     terms: Option<&'a [SearchTerm]>,
+    /// True if a subject is known to lack its SHA-256 digest.
+    pub(super) is_unfindable: bool,
+}
+
+/// Returns the key of a logged attestation, even of an erased one.
+pub(super) fn signer_of(logged: &EntryBytes) -> Option<KeyBytes> {
+    let erased = || Redaction::decode(&logged.0).map(|erased| KeyBytes(erased.tombstone.signer));
+    Envelope::read(&logged.0).map(|envelope| envelope.key).or_else(erased)
 }
 
 impl<'a> Envelope<'a> {
@@ -90,7 +103,15 @@ impl<'a> Envelope<'a> {
         let (name, rest) = short(entry.get(2..).filter(|_| is_attestation(entry))?)?;
         let ([_, key @ ..], rest) = rest.split_first_chunk::<33>()?;
         let (signature, rest) = rest.split_first_chunk()?;
-        Some(Self { entry, name, key: KeyBytes(*key), signature, payload: short(rest)?.1, terms: None })
+        Some(Self {
+            entry,
+            name,
+            key: KeyBytes(*key),
+            signature,
+            payload: short(rest)?.1,
+            terms: None,
+            is_unfindable: false,
+        })
     }
 
     /// Returns the rest of the statement after the start of its first `attestor`, as Jurat writes that field.
@@ -126,6 +147,16 @@ impl<'a> Envelope<'a> {
             None => SearchTerm::of_entry(self.entry).first().copied(),
         };
         first.map(|term| search(term, MAX_COMPARED)).unwrap_or_default()
+    }
+
+    /// Returns true if a logged entry about the same file may be this envelope. An erased one has lost its signature,
+    /// so the same key under another name is enough.
+    pub(super) fn may_repeat(&self, logged: &EntryBytes) -> bool {
+        let Some(erased) = Redaction::decode(&logged.0) else {
+            return Envelope::read(&logged.0).is_some_and(|logged| logged.signature == self.signature);
+        };
+        erased.tombstone.signer == self.key.0
+            && self.decode().is_some_and(|own| !erased.tombstone.has(SearchTerm::attestor(own.attestor())))
     }
 
     /// Returns true if the name is new to the log, and the file has too many entries to rule out a copy.

@@ -9,7 +9,7 @@ use jurat_crypto::Digest;
 use jurat_log::UnixMillis;
 use jurat_pbft::{Batch, Epoch, Sequence};
 use jurat_trust::{
-    OrderedTime, Registry,
+    KeyBytes, OrderedTime, Registry,
     internal::{Payer, Payers},
 };
 
@@ -17,6 +17,7 @@ use super::{Core, admitting::Purpose};
 use crate::{
     CheckedEntry, CouncilHistory, Ledger, Limits,
     admission::{Door, Records, Terms, Usage, Writing},
+    validation::Content,
 };
 
 /// Approximate size of a batch's record without its list of entries, in bytes.
@@ -114,6 +115,13 @@ impl<L: Ledger> Core<L> {
 
         let mut originals = BTreeSet::new();
         for entry in entries {
+            // The members that executed the entry before its erasure have counted it.
+            if let Content::Erased(tombstone) = entry.content() {
+                let payer = terms.payers.of_key(&self.registry, &KeyBytes(tombstone.signer));
+                self.meter.charge(payer, tombstone.length.into());
+                continue;
+            }
+
             let records = Records {
                 registry: &self.registry,
                 search: &|term, limit| self.ledger.entries_with(term, limit),

@@ -162,6 +162,21 @@ fn an_envelope_that_each_member_gets_under_another_name_is_logged_once() {
 }
 
 #[test]
+fn a_primary_bills_nobody_for_copies_of_an_envelope_that_no_search_finds() {
+    let payload = format!(
+        r#"{{"_type":"https://in-toto.io/Statement/v1","subject":[{{"digest":{{"gitCommit":"{}"}}}}],"predicateType":"urn:x"}}"#,
+        "ab".repeat(20)
+    );
+    let batches = propose_until_refused(&mut net(0, WriterMode::Known), |_, number| {
+        let name = KeyName::new(format!("name-{number}")).unwrap();
+        let signed =
+            Attestation::sign(&admin(), name, STATEMENT_PAYLOAD_TYPE, payload.clone().into()).unwrap();
+        net::check(vec![EntryBytes(Entry::Attestation(signed).encode().into())])
+    });
+    assert_eq!(batches, 0);
+}
+
+#[test]
 fn an_idle_log_renews_its_allowances_without_complaints_although_clocks_differ() {
     for ahead in [[0, 20_000, 20_000, 0], [20_000, 0, 0, 0]] {
         let mut net = net(3, WriterMode::Limited);

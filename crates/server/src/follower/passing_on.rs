@@ -116,6 +116,7 @@ impl Following {
         wait: Option<Wait>,
         is_stamped: bool,
     ) -> Result<Sorted, Problem> {
+        let checks_signatures = !is_stamped && !self.council_screens.load(Ordering::Relaxed);
         let mut answers: Vec<Option<Answer>> = Vec::with_capacity(parsed.len());
         let (mut attestations, mut operations) = (Vec::new(), Vec::new());
         for (place, entry) in parsed.into_iter().enumerate() {
@@ -144,7 +145,7 @@ impl Following {
             let sent = Sent { place, bytes, leaf };
             match decoded {
                 Ok(Entry::Attestation(attestation)) => {
-                    match bad_signature(&attestation).filter(|_| !is_stamped) {
+                    match checks_signatures.then(|| bad_signature(&attestation)).flatten() {
                         Some(error) => answers[place] = Some(self.refuse(error)),
                         None => attestations.push((attestation.to_envelope(), sent)),
                     }
@@ -196,6 +197,10 @@ impl Following {
     /// Verifies a logged refusal, for which the log has a proof. For any other refusal there is only the
     /// node's word.
     fn checked_refusal(&self, mut error: Problem, sent: &Sent) -> Problem {
+        if error.is_about_writer() || &*error.title == "not a known writer" {
+            self.council_screens.store(true, Ordering::Relaxed);
+        }
+
         error.logged = error
             .logged
             .and_then(|told| self.verified(&told, &refused_form(sent.bytes.0.to_vec())).ok().map(Box::new));
