@@ -18,6 +18,7 @@ pub(crate) mod mirrors;
 pub(crate) mod operations;
 pub(crate) mod pages;
 mod plain_checkpoint;
+mod proof_queues;
 pub(crate) mod publish_metrics;
 pub(crate) mod read;
 pub(crate) mod records;

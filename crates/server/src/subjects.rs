@@ -55,6 +55,17 @@ pub enum NoProof {
 /// Proves everything that the log has about the file with this digest. The proof is against the certified
 /// checkpoint of the given size, or against the latest one.
 pub fn prove(reader: &LogReader, sha256: &Digest, size: Option<TreeSize>) -> Result<ProvenSubject, NoProof> {
+    prove_within(reader, sha256, size, u64::MAX)?
+        .ok_or_else(|| NoProof::Damaged("its subject map has no end".into()))
+}
+
+/// Like [`prove`], but returns `None` if that takes more work than hashing `rows` rows of the subject map.
+pub(crate) fn prove_within(
+    reader: &LogReader,
+    sha256: &Digest,
+    size: Option<TreeSize>,
+    rows: u64,
+) -> Result<Option<ProvenSubject>, NoProof> {
     let (size, note) = certified(reader, size)?;
     let damaged = |error: &dyn std::fmt::Display| NoProof::Damaged(format!("checkpoint of {size}: {error}"));
     let note = Note::parse(note.as_bytes()).map_err(|error| damaged(&error))?;
@@ -64,16 +75,16 @@ pub fn prove(reader: &LogReader, sha256: &Digest, size: Option<TreeSize>) -> Res
         root => root.map_err(|error| damaged(&error))?,
     };
     let stamp = BatchStamp::of(&checkpoint).map_err(|error| damaged(&error))?;
-    let proof = reader.subject_proof(sha256, size)?;
+    let Some(proof) = reader.subject_proof_within(sha256, size, rows)? else { return Ok(None) };
     let entries = proof.verify(&root).map_err(|error| damaged(&error))?;
-    Ok(ProvenSubject {
+    Ok(Some(ProvenSubject {
         sha256: sha256.to_string(),
         log_size: size.value(),
         batch_time: stamp.map(|stamp| rfc3339(stamp.time.0)),
         first_index: entries.map(|entries| entries.first.value()),
         entries: entries.map_or(0, |entries| entries.count),
         proof: proof.with_checkpoint(&note).to_string(),
-    })
+    }))
 }
 
 fn certified(reader: &LogReader, size: Option<TreeSize>) -> Result<(TreeSize, std::sync::Arc<str>), NoProof> {

@@ -278,9 +278,7 @@ impl NodeWitness {
             Err(SubjectProofError::NoRoot) => return Ok(()),
             claimed => claimed.ok(),
         };
-        // A proof about any subject leads to the root of the map that follows from the entries.
-        let proof = copy.subject_proof(&Digest::of(b""), size)?;
-        if claimed.is_some_and(|claimed| proof.verify(&claimed).is_ok()) {
+        if claimed == Some(copy.subject_root_at(size)?) {
             return Ok(());
         }
         match self.0.dir.keep_false_subjects(origin, note.to_string().as_bytes()) {

@@ -15,6 +15,7 @@ mod rebuild;
 mod scrub;
 mod shared;
 mod snapshot;
+mod subject_proofs;
 mod subjects;
 mod tables;
 mod tile_cache;

@@ -187,3 +187,22 @@ fn entries_are_found_before_and_after_their_rows_are_merged() {
         }
     }
 }
+
+/// An old size is costly if many regions have changed since, or one subject with many entries.
+#[test]
+fn a_proof_with_limited_work_is_right_or_missing() {
+    for subjects in [(0..=255).map(|s| vec![s]).collect::<Vec<_>>(), vec![vec![7]; 256]] {
+        let (mut store, _) = open(&MemFs::new()).unwrap();
+        let old = store.append(batch(1, 0, &subjects)).unwrap();
+        flush(&mut store, b"").unwrap();
+        let latest = store.append(batch(2, 256, &subjects)).unwrap();
+        let reader = store.reader();
+        let within = |size, rows| reader.subject_proof_within(&subject(1), size, rows).unwrap();
+
+        assert_eq!(reader.subject_root_at(old.size).unwrap(), old.subjects);
+        assert!(within(latest.size, 150).is_some());
+        assert!(within(old.size, 150).is_none());
+        let first = (0..5000).step_by(7).find_map(|rows| within(old.size, rows)).unwrap();
+        assert!(first.verify(&old.subjects).is_ok());
+    }
+}

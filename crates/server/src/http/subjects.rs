@@ -4,33 +4,38 @@ use axum::{
     Json,
     extract::{Path, Query, State, rejection::QueryRejection},
     http::StatusCode,
-    response::{IntoResponse, Response},
 };
 use jurat_crypto::Digest;
 use jurat_http::Problem;
 use jurat_log::TreeSize;
 
-use super::state::LogView;
-use crate::subjects::{NoProof, prove};
+use super::{proof_queues, state::LogView};
+use crate::subjects::{NoProof, ProvenSubject, prove_within};
 
 /// `GET /api/v1/subjects/<SHA-256>/proof?size=`: a proof of what the log has about a file.
 pub(crate) async fn proof(
     State(log): State<LogView>,
     Path(sha256): Path<String>,
     query: Result<Query<Vec<(String, String)>>, QueryRejection>,
-) -> Response {
-    let (sha256, size) = match parse(&sha256, query) {
-        Ok(asked) => asked,
-        Err(problem) => return problem.into_response(),
-    };
-    // This reads the disk.
-    match tokio::task::spawn_blocking(move || prove(&log.reader, &sha256, size)).await {
-        Ok(Ok(proven)) => Json(proven).into_response(),
-        Ok(Err(error @ (NoProof::Log(_) | NoProof::Damaged(_)))) => Problem::internal(&error).into_response(),
-        Ok(Err(error)) => {
-            Problem::new(StatusCode::NOT_FOUND, "no such proof", error.to_string()).into_response()
+) -> Result<Json<ProvenSubject>, Problem> {
+    let (sha256, size) = parse(&sha256, query)?;
+    let age = size.map_or(0, |size| log.reader.head().size.value().saturating_sub(size.value()));
+
+    for queue in proof_queues::for_age(age) {
+        let reader = log.reader.clone();
+        let rows = queue.rows;
+        let attempt = queue.run(move || prove_within(&reader, &sha256, size, rows)).await?;
+        if let Some(proven) = attempt.map_err(|error| problem(&error))? {
+            return Ok(Json(proven));
         }
-        Err(error) => Problem::internal(&error).into_response(),
+    }
+    Err(proof_queues::overloaded())
+}
+
+fn problem(error: &NoProof) -> Problem {
+    match error {
+        NoProof::Log(_) | NoProof::Damaged(_) => Problem::internal(error),
+        _ => Problem::new(StatusCode::NOT_FOUND, "no such proof", error.to_string()),
     }
 }
 

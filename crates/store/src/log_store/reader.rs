@@ -1,13 +1,12 @@
 //! Read access to the log: entries, tiles, proofs and look-ups.
 
-use std::{cell::RefCell, collections::BTreeMap, fmt, ops::Range, sync::Arc};
+use std::{cell::RefCell, fmt, ops::Range, sync::Arc};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    ConsistencyProof, ExpandedTile, InclusionProof, LeafIndex, Nodes as _, SearchTerm, SubjectProof,
-    SubjectRoot, TILE_WIDTH, Tile, TileCoord, TileKind, TiledNodes, TreeSize, UnixMillis,
-    internal::{Redaction, prove_subject},
-    leaf_hash, split_bundle, tree_root,
+    ConsistencyProof, ExpandedTile, InclusionProof, LeafIndex, Nodes as _, SearchTerm, TILE_WIDTH, Tile,
+    TileCoord, TileKind, TiledNodes, TreeSize, UnixMillis, internal::Redaction, leaf_hash, split_bundle,
+    tree_root,
 };
 
 use super::{
@@ -259,30 +258,6 @@ impl LogReader {
         Ok(proof)
     }
 
-    /// Returns the proof of the entries about a subject, or of their absence, from the subject map at this
-    /// size of the log. `size` must be the end of a batch.
-    pub fn subject_proof(&self, subject: &Digest, size: TreeSize) -> Result<SubjectProof, LogError> {
-        self.check_size(size)?;
-        // The next leaf must begin a new batch, unless there is no next leaf.
-        if let Ok(next) = LeafIndex::new(size.value())
-            && size != self.head().size
-            && self.batch_of(next)?.first != next
-        {
-            return Err(LogError::NoSubjectMap { asked: size });
-        }
-        let last =
-            |roots: &BTreeMap<TreeSize, SubjectRoot>| roots.range(..=size).next_back().map(|(_, root)| *root);
-        let in_memory = self.0.memory().generations().find_map(|g| last(&g.subject_roots));
-        let root = match in_memory {
-            Some(root) => root,
-            None => self.0.index.subject_root(size)?,
-        };
-        // The trie is locked for one node at a time, so that a proof for an old size doesn't hold up the log.
-        let proof = prove_subject(&|place| self.0.subjects().node(place), &*self.0, subject, size)?;
-        proof.verify(&root).map_err(|_| self.0.tables().damaged())?;
-        Ok(proof)
-    }
-
     /// Number of bytes that wait for a flush, at most [`MAX_UNFLUSHED_BYTES`](crate::MAX_UNFLUSHED_BYTES).
     pub fn unflushed_bytes(&self) -> usize {
         self.0.memory().unflushed_bytes()
@@ -358,7 +333,7 @@ impl LogReader {
             .max_by_key(|(size, _)| *size))
     }
 
-    fn check_size(&self, asked: TreeSize) -> Result<(), LogError> {
+    pub(super) fn check_size(&self, asked: TreeSize) -> Result<(), LogError> {
         let size = self.head().size;
         if asked > size { Err(LogError::NoSuchSize { asked, size }) } else { Ok(()) }
     }

@@ -1,0 +1,103 @@
+//! Proofs from the subject map, with a limit on their work.
+//!
+//! A proof hashes again all regions of the map that have changed since its size, which can be the whole map.
+
+use std::{cell::Cell, collections::BTreeMap};
+
+use jurat_crypto::Digest;
+use jurat_log::{
+    LeafIndex, SubjectProof, SubjectRoot, TreeSize,
+    internal::{SubjectRow, SubjectRows, TrieNode, prove_subject},
+};
+
+use super::{LogError, LogReader, shared::Shared};
+
+/// Work for a node of the trie, in rows. It may bring a few rows with it.
+const NODE_WORK: u64 = 3;
+/// Work for a look-up in the tables, besides the rows that it finds.
+const LOOK_UP_WORK: u64 = 32;
+
+impl LogReader {
+    /// Returns the proof of the entries about a subject, or of their absence, from the subject map at this
+    /// size of the log. `size` must be the end of a batch. The older it is, the longer the proof takes.
+    pub fn subject_proof(&self, subject: &Digest, size: TreeSize) -> Result<SubjectProof, LogError> {
+        self.subject_proof_within(subject, size, u64::MAX)?.ok_or(LogError::NoSubjectMap { asked: size })
+    }
+
+    /// Like [`subject_proof`](Self::subject_proof), but returns `None` after about the work of hashing `rows` rows.
+    #[doc(hidden)]
+    pub fn subject_proof_within(
+        &self,
+        subject: &Digest,
+        size: TreeSize,
+        rows: u64,
+    ) -> Result<Option<SubjectProof>, LogError> {
+        let root = self.subject_root_at(size)?;
+        let map = Metered { shared: &self.0, left: Cell::new(rows) };
+        let proof = prove_subject(&|place| map.node(place), &map, subject, size)?;
+        if map.is_spent() {
+            return Ok(None);
+        }
+
+        proof.verify(&root).map_err(|_| map.damaged())?;
+        Ok(Some(proof))
+    }
+
+    /// Returns the root of the subject map at this size of the log, which must be the end of a batch.
+    #[doc(hidden)]
+    pub fn subject_root_at(&self, size: TreeSize) -> Result<SubjectRoot, LogError> {
+        self.check_size(size)?;
+        // The next leaf must begin a new batch, unless there is no next leaf.
+        if let Ok(next) = LeafIndex::new(size.value())
+            && size != self.head().size
+            && self.batch_of(next)?.first != next
+        {
+            return Err(LogError::NoSubjectMap { asked: size });
+        }
+
+        let last =
+            |roots: &BTreeMap<TreeSize, SubjectRoot>| roots.range(..=size).next_back().map(|(_, root)| *root);
+        let in_memory = self.0.memory().generations().find_map(|g| last(&g.subject_roots));
+        in_memory.map_or_else(|| self.0.index.subject_root(size), Ok)
+    }
+}
+
+/// A view of the map that looks empty once its work is spent. That ends a search at once, with a worthless result.
+struct Metered<'a> {
+    shared: &'a Shared,
+    left: Cell<u64>,
+}
+
+impl Metered<'_> {
+    fn spend(&self, work: u64) {
+        self.left.set(self.left.get().saturating_sub(work));
+    }
+
+    fn is_spent(&self) -> bool {
+        self.left.get() == 0
+    }
+
+    /// Locks the trie for one node only, so that a long proof doesn't hold up the log.
+    fn node(&self, place: usize) -> TrieNode {
+        self.spend(NODE_WORK);
+        // A place outside the trie is an empty region.
+        self.shared.subjects().node(if self.is_spent() { usize::MAX } else { place })
+    }
+}
+
+impl SubjectRows for Metered<'_> {
+    type Error = LogError;
+
+    fn rows(&self, first: SubjectRow, last: &Digest, limit: usize) -> Result<Vec<SubjectRow>, LogError> {
+        if self.is_spent() {
+            return Ok(Vec::new());
+        }
+        let rows = self.shared.rows(first, last, limit)?;
+        self.spend(LOOK_UP_WORK + rows.len() as u64);
+        Ok(rows)
+    }
+
+    fn damaged(&self) -> LogError {
+        self.shared.damaged()
+    }
+}
