@@ -63,7 +63,8 @@ fn a_healthy_council_waits_for_a_running_node_until_it_has_the_log_or_stalls() {
         if !stalls {
             net.filter = Box::new(|_, _, _| true);
         }
-        assert!(net.run_until(40_000, |net| net.epoch(0) == 1) < 40_000);
+        let most = if stalls { 15_000 } else { 8_000 };
+        assert!(net.run_until(most, |net| net.epoch(0) == 1) < most);
         assert_eq!(net.size(4) > 0, !stalls);
         assert!(net.cores[..4].iter().all(|core| core.replica().view_changes().0 == 0));
     }
