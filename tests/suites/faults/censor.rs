@@ -30,7 +30,7 @@ fn proposal(council: &Council, sequence: u64, served: &[Attestation]) -> [Frame;
     let tag = Digest::of(&sequence.to_be_bytes());
     let invent =
         |number| CheckedEntry::commitment(PrivateCommitment { commitment: Digest::of(&[number]), tag });
-    let filler: Vec<_> = (0..100).map(invent).collect();
+    let filler: Vec<_> = (0..10).map(invent).collect();
 
     let leaves = served.iter().map(|attestation| Entry::Attestation(attestation.clone()).leaf_hash());
     let requests = leaves.chain(filler.iter().map(|entry| *entry.leaf())).map(RequestDigest).collect();
