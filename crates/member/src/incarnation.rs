@@ -2,7 +2,7 @@
 
 use jurat_codec as codec;
 use jurat_crypto::{Digest, Seed, SigningKey, VerifyingKey};
-use jurat_pbft::EpochLink;
+use jurat_pbft::{EpochLink, ReplicaId};
 use serde::{Deserialize, Serialize};
 
 use crate::{EntryBytes, MemberName, Record, council_change::rejoin::voting_key};
@@ -24,9 +24,9 @@ pub struct Incarnation {
     pub(crate) stands_in: Option<OldKey>,
 }
 
-/// An earlier voting key, by its nonce. A member's first key has none.
+/// An earlier voting key, by its seat and its nonce. A member's first key has no nonce.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct OldKey(pub(crate) Option<Digest>);
+pub(crate) struct OldKey(pub(crate) ReplicaId, pub(crate) Option<Digest>);
 
 impl Incarnation {
     /// Begins a life with a nonce that was never used before.
@@ -55,14 +55,14 @@ impl Incarnation {
     pub(crate) fn key_after<'l>(
         &self,
         seed: &Seed,
-        mut links: impl Iterator<Item = &'l EpochLink>,
+        links: impl Iterator<Item = &'l EpochLink>,
     ) -> SigningKey {
-        let new = self.key(seed);
-        let is_renewed = links.any(|link| renews(link, &new.verifying_key()));
-        match self.stands_in {
-            Some(OldKey(nonce)) if !is_renewed => voting_key(seed, nonce),
-            _ => new,
-        }
+        let Some(OldKey(seat, nonce)) = self.stands_in else { return self.key(seed) };
+        let old = voting_key(seed, nonce);
+
+        let renewals = links.filter(|link| link.change.renews().is_some_and(|(member, _)| member == seat));
+        let last = renewals.max_by_key(|link| link.sequence());
+        if last.is_none_or(|link| renews(link, &old.verifying_key())) { old } else { self.key(seed) }
     }
 }
 

@@ -255,7 +255,7 @@ pub struct Replica {
     config: Config,
     council: Council,
     voter: Voter,
-    /// The key that replaces the voter's as soon as a council has it.
+    /// The key that replaces the voter's as soon as its seat gets a new key.
     next_voter: Option<Voter>,
     /// True while the replica casts no new votes, because its journal may be an old one.
     is_held: bool,

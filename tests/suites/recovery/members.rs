@@ -143,3 +143,32 @@ fn two_lost_disks_are_recovered_from_all_survivors() {
     run(&council, &format!("log entry 1 --log {url} --checkpoint known-to-one-survivor.jurat")).success();
     assert!(history(&council).steps().iter().all(|step| step.change.rejoin().unwrap().is_disaster));
 }
+
+#[test]
+fn a_disaster_is_declared_after_ordinary_rejoins_have_begun() {
+    let council = Council::start();
+    attest(&council, 3, "first");
+    council.stop(3);
+    fs::remove_dir_all(council.members()[3].dir.join("data/journal")).unwrap();
+    lose_disk(&council, 2);
+    for node in ["node-3", "node-4"] {
+        run(&council, &format!("council rejoin council/{node}")).success();
+    }
+    start(&council, 2);
+    until_true("the survivors to hold the request", || {
+        (0..2).all(|member| council.status(member).is_some_and(|status| status["waiting_entries"] == 1))
+    });
+    council.stop(2);
+
+    // The first request is ordered first, with a key that no journal uses.
+    let flags = "--lost node-3,node-4 --accept-risk --json";
+    run(&council, &format!("council rejoin council/node-3 {flags}")).success();
+    start(&council, 2);
+    until_epoch(&council, 2);
+    council.kill(2);
+    start(&council, 2);
+    attest(&council, 2, "later");
+
+    let prepared = run(&council, &format!("council rejoin council/node-4 {flags}")).success().json();
+    assert_eq!(prepared["minimum_size"], 1);
+}

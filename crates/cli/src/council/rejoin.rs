@@ -108,7 +108,10 @@ fn prepare(
         Some(salvage.continue_alone(files, &remains.checkpoints)?)
     } else {
         if disaster {
-            remains.add_own(&config.data.join("log/checkpoint"), history, output);
+            // An ordinary rejoin may have set the log aside before the disaster was known.
+            for log in salvage.logs_aside().into_iter().chain([config.data.join("log")]) {
+                remains.add_own(&log.join("checkpoint"), history, output);
+            }
         }
         salvage.rejoin(is_sound, lost, &remains.checkpoints)?;
         None

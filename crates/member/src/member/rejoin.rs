@@ -270,7 +270,7 @@ impl<L: Ledger> Core<L> {
             self.apply_output();
 
             // This record follows the call for the view. Without the call, a restart would vote in view 0.
-            let life = Incarnation { stands_in: Some(OldKey(old)), ..life.clone() };
+            let life = Incarnation { stands_in: Some(OldKey(own, old)), ..life.clone() };
             self.effects.records.push(life.to_record());
             self.rejoin.begin(life);
         }

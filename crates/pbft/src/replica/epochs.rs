@@ -5,7 +5,7 @@
 //! council proposed or even committed after its last batch are void: nobody executed them, and their requests
 //! wait again.
 
-use super::{Halt, Mode, Refusal, Replica};
+use super::{Halt, Mode, NOBODY, Refusal, Replica};
 use crate::{Change, CheckpointCertificate, Council, EpochLink, Message, Recipient, Record, Sequence, View};
 
 /// Maximum number of links that a replica stores beyond its current epoch. Further links are refused for now
@@ -104,10 +104,12 @@ impl Replica {
         if self.lag.ahead.as_ref().is_some_and(|ahead| ahead.sequence() <= base) {
             self.lag.ahead = None;
         }
-        if let Some(voter) =
-            self.next_voter.take_if(|voter| next.id_of(&voter.verifying_key()) == Some(voter.id))
-        {
+        // A stand-in's seat may get the key of a request from before the disaster. The stand-in then follows again.
+        let is_renewed = link.change.renews().is_some_and(|(member, _)| member == self.voter.id);
+        if let Some(voter) = self.next_voter.take_if(|_| is_renewed) {
             self.voter = voter;
+            self.voter.id = NOBODY;
+            self.mode = Mode::Following;
         }
         let following = self.mode == Mode::Following;
         if following && let Some(id) = next.id_of(&self.voter.verifying_key()) {

@@ -98,7 +98,7 @@ impl Replica {
     }
 
     /// Makes a follower vote with a member's key whose journal is lost, from `view` on. It returns to its own key once
-    /// a council has that.
+    /// the seat gets a new one.
     ///
     /// This is safe only if `view` is above those of all members that have their journals, and if no quorum can form
     /// without all of them.
