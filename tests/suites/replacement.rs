@@ -97,6 +97,11 @@ impl Scene {
         let refused = jurat(["attest", path(&file), "--key", path(&self.key), "--node", &node]);
         assert_eq!(refused.code, Some(3), "{refused:?}");
         assert!(refused.stderr.contains("Submit to a member"), "{refused:?}");
+
+        let dir = path(&self.council.members()[member].dir);
+        let other = if member == 0 { "node-2" } else { "node-1" };
+        let unsent = jurat(["dm", "send", dir, "--to", other, "--text", "late"]);
+        assert!(unsent.code == Some(1) && unsent.stderr.contains("has left the council"), "{unsent:?}");
     }
 
     /// Submits many attestations without waiting for receipts, a thousand per request.

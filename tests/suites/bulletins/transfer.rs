@@ -163,8 +163,18 @@ fn a_file_that_the_recipient_can_not_store_is_not_delivered_and_keeps_no_words_b
         jurat(["dm", "inbox", dir(&council, 1)]).success().stderr.contains("report.pdf is still arriving")
     );
 
-    fs::create_dir(files).unwrap();
+    fs::create_dir(&files).unwrap();
     until_true("the file", || states() == ["delivered"; 2]);
+
+    // No route admits to a file that is kept only for the reader.
+    let stored = fs::read_dir(files).unwrap().next().unwrap().unwrap().path();
+    let id = stored.file_stem().unwrap().to_str().unwrap();
+    let http = council.http(1);
+    let route = format!("/api/v1/files/{id}");
+    until_true("the file to be hidden", || http.get(&route).unwrap().status == 404);
+    assert_eq!(http.post(&route, "application/octet-stream", &[]).unwrap().status, 404);
+    let terms = http.get(&format!("/api/v1/uploads/{}/{id}", address(&council, 1))).unwrap();
+    assert!(terms.text().contains("effort"));
     assert!(saves_report(&council, &["dm", "inbox", dir(&council, 1)]));
 }
 

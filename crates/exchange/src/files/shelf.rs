@@ -184,11 +184,19 @@ impl Shelf {
         }
     }
 
+    /// Returns true if a fetched file is here only for this node's reader. Admitting to it would show who is in a gate.
+    #[must_use]
+    pub fn hides(&self, id: &FileId) -> bool {
+        self.record(id).is_some_and(|record| record.origin == Origin::Fetched && record.until == 0)
+    }
+
     /// Returns true if others may fetch a file. What a source has sent to this node goes no further.
     #[must_use]
     pub fn serves(&self, id: &FileId) -> bool {
         self.files.get(id).is_some_and(|(record, have)| {
-            *have == id.chunks && !matches!(record.origin, Origin::Upload { for_guest: false, .. })
+            *have == id.chunks
+                && !self.hides(id)
+                && !matches!(record.origin, Origin::Upload { for_guest: false, .. })
         })
     }
 
@@ -268,7 +276,15 @@ impl Shelf {
     /// Admits a file that a member offers. Returns false if its account has no room.
     pub fn accept(&mut self, member: &VerifyingKey, offer: &Offer, now: u32) -> bool {
         let account = if offer.for_guest { Account::Guests } else { Account::Node }(*member.as_bytes());
-        self.admit(offer.id, offered(Origin::Fetched, account, offer, now), ACCOUNT_ROOM)
+        let record = offered(Origin::Fetched, account, offer, now);
+
+        // A reader that asked before the offer came would otherwise be the one member that doesn't serve the file.
+        let used = self.used_with(account, &offer.id);
+        if self.hides(&offer.id) && offer.letter.is_none() && used <= self.units_of(ACCOUNT_ROOM) {
+            self.files.entry(offer.id).and_modify(|(kept, _)| *kept = record);
+            self.used.insert(account, used);
+        }
+        self.admit(offer.id, record, ACCOUNT_ROOM)
     }
 
     /// Admits the files that a guest wants to hand in, as far as they fit into half of the room of all guests.

@@ -141,6 +141,25 @@ fn a_member_that_offers_too_much_takes_only_its_own_room_and_not_for_ever() {
     assert_eq!(shelf.settle(&BTreeMap::new(), |_| true, NOW + LONGEST_LIFE + 1).chunks.len(), 21);
 }
 
+#[test]
+fn a_reader_serves_the_file_of_a_post_exactly_as_long_as_any_other_member() {
+    let file = id(1, 100_000);
+    let offer = Offer { id: file, until: NOW + 100, letter: None, for_guest: false };
+    let need = |since| (file, Need { account: Account::Node(*key(2).as_bytes()), since, is_read: false });
+    // No reader, a reader, and a reader that got tired of waiting for the offer.
+    for needs in [BTreeMap::new(), [need(NOW)].into(), [need(NOW - 60)].into()] {
+        let mut shelf = Shelf::new(&key(1), MAX_FILE);
+        shelf.settle(&needs, |_| false, NOW);
+        assert!(shelf.accept(&key(2), &offer, NOW));
+        shelf.advance(&file, file.chunks, NOW);
+        for (now, serves) in [(offer.until, true), (offer.until + 1, false)] {
+            shelf.settle(&needs, |_| false, now);
+            assert_eq!(shelf.serves(&file), serves);
+        }
+        assert_eq!(shelf.have(&file).is_some(), !needs.is_empty());
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(16))]
 

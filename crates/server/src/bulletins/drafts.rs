@@ -42,7 +42,7 @@ impl Keeper {
         reply_to: Option<Digest>,
         route: Route,
     ) -> Result<Packed, String> {
-        self.standing.check_sending()?;
+        self.standing.check_sending(&self.own)?;
         if draft.file.as_ref().is_some_and(|name| name.len() > MAX_FILE_NAME_BYTES) {
             return Err(NotSent::FileName.to_string());
         }

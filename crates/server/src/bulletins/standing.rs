@@ -68,8 +68,11 @@ impl Standing {
         seats.peek().is_some() && seats.all(|seat| seat.left.is_some())
     }
 
-    /// Refuses to send while the others would take it for expired or dated ahead, or turn this guest away.
-    pub(super) fn check_sending(&self) -> Result<(), String> {
+    /// Refuses to send while the others would take it for expired or dated ahead, or turn this node away.
+    pub(super) fn check_sending(&self, own: &VerifyingKey) -> Result<(), String> {
+        if self.member().is_some() && self.has_left(own) {
+            return Err("nothing was sent: this node has left the council".into());
+        }
         if let Some(refusal) = self.guest().and_then(|guest| guest.following.contacts.refusal()) {
             return Err(format!("nothing was sent: {refusal}"));
         }

@@ -63,9 +63,7 @@ pub(crate) async fn append(
     let id = file_in(&parts.uri)?;
     let from = range_in(&parts.uri)?.from;
     let (chunks, _room) = shared.council.bodies().read(&parts, body).await?;
-    let have =
-        in_turn(&shared, move |bulletins| bulletins.files.append(&id, from, &chunks, bulletins.second()))
-            .await?;
+    let have = in_turn(&shared, move |bulletins| bulletins.take_chunks(&id, from, &chunks)).await?;
     Ok(Json(ProgressJson { have }))
 }
 

@@ -140,6 +140,22 @@ fn a_full_inbox_takes_no_letter_until_one_is_read() {
 }
 
 #[test]
+fn an_inbox_that_is_full_for_files_takes_words() {
+    let [mut ann, mut ben] = members();
+    understand(&mut [&mut ann, &mut ben]);
+    for _ in 0..MAX_INBOX_OF_ONE / 8 * 7 {
+        ben.mail.unread_shares.add(*ann.key.as_bytes(), 1);
+    }
+    let file = Outgoing { content: b"map", file: Some("map.png"), ..Outgoing::default() };
+    let id = send_message(&mut ann, &ben.key, &file).unwrap().id;
+    assert_eq!(ben.arrive(ann.mail.letter(&id).unwrap(), UnixSeconds(NOW)), Arrival::Refused);
+    assert_eq!(ben.mail.counts().refused["inbox_full"], 1);
+    let words = send(&mut ann, &ben.key, "call me", NOW + 1).unwrap();
+    ben.arrive(&words, UnixSeconds(NOW + 1));
+    assert_eq!(read(&ben), ["call me"]);
+}
+
+#[test]
 fn a_file_comes_in_parts_in_any_order_and_is_shown_once_it_is_whole() {
     let [mut ann, mut ben] = members();
     let content: Vec<u8> = (0..200_000_u32).flat_map(u32::to_be_bytes).take(300_000).collect();

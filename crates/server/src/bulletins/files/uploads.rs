@@ -40,7 +40,7 @@ impl Bulletins {
     /// Returns the next step of an upload. A file that would find no room is refused here, before any work is done.
     pub(crate) fn upload_terms(&self, to: &VerifyingKey, id: &FileId) -> Result<UploadTermsJson, FileError> {
         let least = self.upload_price(to).ok_or(FileError::Unknown)?;
-        if let Some(have) = self.files.have(id) {
+        if let Some(have) = self.files.have(id).filter(|_| !self.files.shelf().hides(id)) {
             return Ok(UploadTermsJson::Have(have));
         }
         let price = self.files.shelf().price(id, least, self.rules.work.rule)?;
@@ -73,6 +73,15 @@ impl Bulletins {
         write_chunks(&self.files.path(id, "part"), 0, &[])?;
         self.files.store_record(&shelf, id)?;
         Ok(0)
+    }
+
+    /// Takes chunks from anybody. Returns the number of chunks that are here.
+    pub(crate) fn take_chunks(&self, id: &FileId, from: u32, chunks: &[u8]) -> Result<u32, FileError> {
+        if self.files.shelf().hides(id) {
+            self.files.count_refusal(FileError::Unknown.reason());
+            return Err(FileError::Unknown);
+        }
+        self.files.append(id, from, chunks, self.second())
     }
 
     /// Returns the calendar time, in seconds since the Unix epoch.
