@@ -101,6 +101,8 @@ struct Listed {
     shown: usize,
     /// True if the search stopped at its limit.
     is_cut: bool,
+    /// True if the source withholds an entry, which may match whatever its stand-in says.
+    has_gap: bool,
 }
 
 impl Arguments {
@@ -128,7 +130,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
 
     let what = What::read(&arguments.what)?;
-    let Listed { shown, is_cut } = match node {
+    let Listed { shown, is_cut, has_gap } = match node {
         Some(node) => at_node::run(arguments, node, &what, output)?,
         None => in_log::run(arguments, place, &what, output)?,
     };
@@ -137,6 +139,11 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
     if shown > 0 {
         return Ok(());
+    }
+    if has_gap {
+        return Err(Failure::Unreachable(
+            "a withheld entry may match; search another copy of the log".into(),
+        ));
     }
 
     if is_vkey_file(Path::new(&arguments.what)) {

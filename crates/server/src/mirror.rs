@@ -20,8 +20,8 @@ use jurat_client::outgoing::Outgoing;
 use jurat_crypto::Digest;
 use jurat_gossip::SyncTimes;
 use jurat_log::{
-    Origin, TileCoord,
-    internal::{Redaction, first_redaction},
+    Origin, TileCoord, TileKind,
+    internal::{Redaction, bundle_items, first_redaction},
 };
 use jurat_store::{DiskError, MirrorDir, MirrorDirError, MirroredLog, StdFs};
 use tokio::{runtime::Handle, sync::watch, time::sleep};
@@ -146,7 +146,11 @@ impl Mirrors {
 
     /// Returns a tile or bundle of a mirrored log.
     pub(crate) fn tile(&self, origin: &Digest, coord: TileCoord) -> Result<Option<StoredTile>, DiskError> {
-        let whole = || Ok(self.0.dir.tile(origin, coord)?.map(|bytes| (bytes, None)));
+        let whole = || -> Result<Option<StoredTile>, DiskError> {
+            let Some(bytes) = self.0.dir.tile(origin, coord)? else { return Ok(None) };
+            let unsettled = self.unsettled(origin, coord, &bytes)?;
+            Ok(Some((bytes, unsettled)))
+        };
         if let found @ (Ok(Some(_)) | Err(_)) = whole() {
             return found;
         }
@@ -154,6 +158,28 @@ impl Mirrors {
         let Some(bytes) = self.0.dir.redacted(origin, coord)? else { return whole() };
         let redaction = first_redaction(coord, &bytes);
         Ok(Some((bytes, redaction)))
+    }
+
+    /// Returns the first stand-in of a bundle from an unfinished round. Caches would keep it in place of the entry.
+    fn unsettled(
+        &self,
+        origin: &Digest,
+        coord: TileCoord,
+        bytes: &[u8],
+    ) -> Result<Option<Redaction>, DiskError> {
+        if coord.kind() != TileKind::Entries || first_redaction(coord, bytes).is_none() {
+            return Ok(None);
+        }
+
+        // An entry of another program's log may look like a stand-in, but can't contain its own hash.
+        let Ok(tile) = TileCoord::new(TileKind::Hashes(0), coord.index(), coord.width()) else {
+            return Ok(None);
+        };
+        let tile = self.0.dir.tile(origin, tile)?.unwrap_or_default();
+        let hashes = tile.as_chunks::<32>().0.iter().copied().map(Digest::from_bytes);
+        let mut leaves = bundle_items(coord, bytes).into_iter().flatten().zip(hashes);
+        let found = leaves.find_map(|((index, item), hash)| Redaction::of_leaf(item, index.value(), &hash));
+        Ok(found.map(Redaction::unproven))
     }
 
     /// Returns true if the copy of a log keeps the entries that its council erases.

@@ -166,6 +166,10 @@ fn erased_entries_are_on_no_disk_and_newcomers_catch_up() {
     until_published(|| council.status(0).unwrap(), scene.size().try_into().unwrap());
     scene.run(&format!("mirror sync {archive}")).success();
     assert!(!marked_files(&elsewhere.path().join("mirrors")).is_empty());
+    let kept = elsewhere.path().join("mirrors").join(Digest::of(council.origin().as_bytes()).to_string());
+    fs::remove_file(kept.join("keep-erased")).unwrap();
+    scene.run(&format!("mirror sync {archive}")).success();
+    assert!(marked_files(&kept).is_empty());
 
     let at_newcomer = format!("http://127.0.0.1:{}", ports.base());
     assert_read(&scene, [&at_newcomer, &bucket.url, path(&late.dir.path().join("public"))], decision);

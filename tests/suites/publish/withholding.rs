@@ -93,6 +93,16 @@ fn assert_withheld(http: Http, marked: &Attestation) {
     assert_eq!(get("/api/v1/redactions").json()["redacted"][0]["reason"], "order");
 }
 
+/// Leaves a bundle with a stand-in in a follower's copy, as an interrupted round does.
+fn assert_unsettled_is_not_served(follower: &Publisher, origin: &Digest, source: Http) {
+    for (from, to) in [("0", "0"), ("redacted", "entries")] {
+        let dir = follower.dir.path().join(format!("node/mirrors/{origin}/tile/{to}/000.p"));
+        fs::create_dir_all(&dir).unwrap();
+        fs::write(dir.join("2"), source.get(&format!("/tile/{from}/000.p/2")).unwrap().body).unwrap();
+    }
+    assert_eq!(follower.http.get(&format!("/logs/{origin}/tile/entries/000.p/2")).unwrap().status, 451);
+}
+
 #[test]
 fn a_withheld_entry_is_served_nowhere_by_its_node_and_everywhere_else() {
     let (council, bucket) = (Council::found(), Bucket::start());
@@ -129,6 +139,9 @@ fn a_withheld_entry_is_served_nowhere_by_its_node_and_everywhere_else() {
     // The withheld entry could be a withdrawal, so a reader of the whole log draws no conclusion.
     let found = run(&format!("find {} --log {node} --json", Digest::of(b"file 2"))).json();
     assert_eq!(found["withdrawal"]["status"], "unknown");
+    for flag in ["--log", "--node"] {
+        assert_eq!(run(&format!("find {} {flag} {node}", Attestor::named("unseen").vkey())).code, Some(3));
+    }
 
     run(&format!("log withhold {} 1 --reason order", path(&follower.dir.path().join("node")))).success();
     assert_withheld(follower.http, &marked);
@@ -145,6 +158,7 @@ fn a_withheld_entry_is_served_nowhere_by_its_node_and_everywhere_else() {
     until_published(|| council.status(1).unwrap(), 4);
     assert!(!is_in(&bucket));
     until_true("an alarm", || late.status()["alarms"].to_string().contains("entry 1 is withheld"));
+    assert_unsettled_is_not_served(&late, &Digest::of(council.origin().as_bytes()), council.http(0));
     run(&format!("mirror add {} {node} {other} -c {node}", path(&late.dir.path().join("node")))).success();
     until_published(|| late.status(), 4);
 

@@ -64,7 +64,9 @@ pub(super) fn run(arguments: &Arguments, url: &str, what: &What, output: Output)
         output.complain(&format!("entries that this key signed under other names may be missing: {gap}"));
     }
 
-    let listed = Listed { shown: found.len().min(arguments.limit), is_cut: found.len() > arguments.limit };
+    let has_gap = uses.redacted.values().any(|redaction| redaction.decision().is_none());
+    let listed =
+        Listed { shown: found.len().min(arguments.limit), is_cut: found.len() > arguments.limit, has_gap };
     let looks_whole =
         !found.is_empty() && !listed.is_cut && arguments.since.is_none() && arguments.until.is_none();
     if looks_whole

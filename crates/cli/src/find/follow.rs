@@ -119,9 +119,10 @@ impl Monitor<'_> {
                 if let Some(attestation) = scan::signed_by(self.key, entry) {
                     Row::of_entry(index, &attestation).print(self.output);
                 } else if let Some(redaction) = Redaction::decode(entry) {
+                    // The monitor never returns to this entry, and a source can misstate the signer of a withheld one.
                     redacted::report(
                         &redaction,
-                        redaction.tombstone.signer == *self.key.as_bytes(),
+                        redaction.decision().is_none() || redaction.tombstone.signer == *self.key.as_bytes(),
                         self.output,
                     );
                 } else if scan::is_operation_by(self.key, entry) {

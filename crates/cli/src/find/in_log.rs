@@ -51,7 +51,8 @@ pub(super) fn run(
     for (index, attestation) in &matches.entries {
         Row::looked_up(*index, attestation, None, &lookup).print(output);
     }
-    let mut listed = Listed { shown: matches.entries.len(), is_cut: matches.is_cut };
+    let has_gap = matches.redacted.iter().any(|redaction| redaction.decision().is_none());
+    let mut listed = Listed { shown: matches.entries.len(), is_cut: matches.is_cut, has_gap };
     for redaction in &matches.redacted {
         let is_match = what.matches_redacted(redaction);
         if is_match && listed.shown == arguments.limit {

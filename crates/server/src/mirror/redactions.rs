@@ -30,6 +30,8 @@ use super::fetch::{Getter, Source};
 const INCOMPLETE: &str = "incomplete";
 /// Maximum size of that file, in bytes: enough for every bundle of two billion entries.
 const MAX_INCOMPLETE_BYTES: usize = 64 << 20;
+/// Empty file whose presence says that all decisions under the copy's checkpoint are carried out.
+const ALL_ERASED: &str = "all-erased";
 /// Maximum size of a bundle, in bytes.
 const MAX_BUNDLE_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
 /// Time after which the sources are asked for withheld entries again.
@@ -114,6 +116,10 @@ impl Redactions {
         size: TreeSize,
         suppliers: &Suppliers<'_>,
     ) -> Result<(), DiskError> {
+        if old == TreeSize::EMPTY {
+            writer.put_page(ALL_ERASED, b"")?;
+        }
+
         let unchecked = mem::take(&mut self.unchecked);
         let listed = self.incomplete.clone();
         for coord in unchecked.iter().filter_map(|number| bundle_at(*number, size)) {
@@ -131,6 +137,27 @@ impl Redactions {
         self.erase(writer, size)?;
         self.complete(writer, &unchecked, size, suppliers)?;
         self.store_list(writer, &listed)
+    }
+
+    /// Carries out the decisions that the copy passed while it kept erased entries, or under an older program.
+    pub(super) fn erase_overdue(
+        &mut self,
+        writer: &mut MirrorWriter,
+        head: &Checkpoint,
+    ) -> Result<(), DiskError> {
+        if !may_have_redactions(head) || writer.page(ALL_ERASED, 1)?.is_some() || writer.keeps_erased()? {
+            return Ok(());
+        }
+
+        for coord in TileCoord::entry_tiles(head.size()) {
+            let bundle = writer.tile_or_redacted(coord)?.unwrap_or_default();
+            for (index, item) in bundle_items(coord, &bundle).unwrap_or_default() {
+                self.note_decision(index, item);
+            }
+        }
+
+        self.erase(writer, head.size())?;
+        writer.put_page(ALL_ERASED, b"")
     }
 
     /// Asks for withheld entries again, if that is due.
@@ -156,6 +183,9 @@ impl Redactions {
         // A failed round may have left decisions beyond the checkpoint.
         decided.retain(|_, erased| erased.decision().is_some_and(|decision| size.contains(decision)));
         let keeps = !decided.is_empty() && writer.keeps_erased()?;
+        if keeps {
+            writer.remove_file(ALL_ERASED)?;
+        }
 
         let bundles: BTreeSet<u64> = decided.keys().map(|index| index.value() / TILE_WIDTH as u64).collect();
         for coord in bundles.into_iter().flat_map(bundle_widths) {

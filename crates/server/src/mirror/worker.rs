@@ -13,7 +13,7 @@ use jurat_gossip::{
     Bucket, FollowOutput, Follower, GetFailure, PeerKey, PeerStore, RequestId, StoredCheckpointError,
     Supplier, SyncTimes,
 };
-use jurat_log::{Checkpoint, TileCoord, UnixMillis};
+use jurat_log::{TileCoord, UnixMillis};
 use jurat_member::{CouncilHistory, HistoryError};
 use jurat_store::{DiskError, MirrorDir, MirrorDirError, MirrorWriter, MirroredLog};
 use tokio::runtime::Handle;
@@ -168,8 +168,9 @@ impl Worker<'_> {
                     is_news |= !follower.is_busy();
                 }
             }
-            if let Some(size) = follower.head().map(Checkpoint::size).filter(|_| !follower.is_busy()) {
-                redactions.retry(&mut writer, size, &self.suppliers(&sources, &follower))?;
+            if let Some(head) = follower.head().filter(|_| !follower.is_busy()) {
+                redactions.erase_overdue(&mut writer, head)?;
+                redactions.retry(&mut writer, head.size(), &self.suppliers(&sources, &follower))?;
             }
             if is_news {
                 self.show(&follower, council.as_ref())?;
