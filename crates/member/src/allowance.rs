@@ -39,6 +39,8 @@ pub(super) struct Allowance {
     refreshes: Budget,
     greetings: Budget,
     roll_calls: Budget,
+    /// Time at which this node, as a member, saw the member's last rejoin take effect.
+    pub(super) rejoined_at: Option<u64>,
     /// Number and total bytes of the entries accepted from a node that has left the council.
     handed_over: (usize, usize),
 }
@@ -60,6 +62,7 @@ impl Allowance {
             refreshes: budget(REFRESHES, now),
             greetings: budget(GREETINGS, now),
             roll_calls: budget(ROLL_CALLS, now),
+            rejoined_at: None,
             handed_over: (0, 0),
         }
     }

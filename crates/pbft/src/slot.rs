@@ -106,12 +106,26 @@ impl Slot {
 
     /// Returns true if a batch in this slot contains the request.
     pub(crate) fn names(&self, request: &RequestDigest) -> bool {
-        self.requests().any(|named| named == request)
+        self.batches.values().any(|batch| batch.requests.contains(request))
     }
 
-    /// The requests of all batches in this slot.
-    pub(crate) fn requests(&self) -> impl Iterator<Item = &RequestDigest> {
-        self.batches.values().flat_map(|batch| &batch.requests)
+    /// The requests whose bodies must be kept for this slot.
+    pub(crate) fn needed_requests(&self) -> impl Iterator<Item = &RequestDigest> {
+        let needed = self.batches.iter().filter(|(digest, _)| !self.is_merely_proposed(**digest));
+        needed.flat_map(|(_, batch)| &batch.requests)
+    }
+
+    /// Returns true if nothing relies on a batch's bodies: they will be looked for before any vote or delivery.
+    fn is_merely_proposed(&self, batch: BatchDigest) -> bool {
+        self.proposed() == Some(batch)
+            && self.proposal.as_ref().is_some_and(|p| !p.inherited && p.state != ProposalState::Accepted)
+            && !self.missing.contains_key(&batch)
+            && self.prepared.as_ref().is_none_or(|certificate| certificate.batch != batch)
+            && !self.has_decided(batch)
+    }
+
+    fn has_decided(&self, batch: BatchDigest) -> bool {
+        self.decided.as_ref().is_some_and(|proof| proof.batch == batch)
     }
 
     /// Digest of the proposed batch.
@@ -177,7 +191,9 @@ impl Slot {
     pub(crate) fn refuse_above(&mut self, limit: usize) -> bool {
         let is_new =
             self.proposal.as_ref().is_some_and(|p| !p.inherited && p.state == ProposalState::Waiting);
-        let Some(digest) = self.proposed().filter(|_| is_new && self.decided.is_none()) else { return false };
+        let Some(digest) = self.proposed().filter(|batch| is_new && !self.has_decided(*batch)) else {
+            return false;
+        };
         if self.proposed_bytes <= limit || self.batch(&digest).is_none_or(|batch| batch.requests.len() == 1) {
             return false;
         }

@@ -118,6 +118,9 @@ impl<L: Ledger> Core<L> {
         let size = TreeSize::new(size).map_err(|_| Halt::Link(sequence))?;
         let change = CouncilChange::decode(&change).map_err(|_| Halt::Link(sequence))?;
         let change = change.proven_by(&self.registry);
+        if let Some(rejoin) = change.rejoin().filter(|_| !self.replica.is_following()) {
+            self.allowance(rejoin.id).rejoined_at = Some(self.now.elapsed);
+        }
         let mut history = CouncilHistory::clone(&self.history);
         history
             .push_executed(EpochStep { change, link, size, root, registry })

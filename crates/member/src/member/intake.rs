@@ -240,7 +240,9 @@ impl<L: Ledger> Core<L> {
 
         let mut dropped = Vec::new();
         for (leaf, primary) in loans {
-            if self.has_room_for(primary) || self.changes.contains_key(&leaf) {
+            // A proposal's commitments are in nobody's allowance, so the next primary would refuse them and be blamed.
+            let is_commitment = self.pool.find(&leaf).is_some_and(CheckedEntry::is_commitment);
+            if (self.has_room_for(primary) && !is_commitment) || self.changes.contains_key(&leaf) {
                 self.pool.transfer(&leaf, primary);
             } else {
                 self.pool.remove(&leaf);

@@ -17,6 +17,8 @@ use crate::{CheckedEntry, CouncilChange, Ledger, Newcomer};
 const MAX_WAITING: usize = 16;
 /// Maximum number of sequences by which a node may be behind and still count as caught up.
 const MAX_LAG: u64 = 16;
+/// Number of timeouts between two rejoins of a member, for each faulty primary that may have to be replaced meanwhile.
+const REJOIN_PAUSE: u64 = 5;
 
 /// Time for which members call an unresponsive node before they call another one that wants to join, in
 /// milliseconds.
@@ -171,9 +173,21 @@ impl<L: Ledger> Core<L> {
 
     /// Returns the council that results from a change, if the change can be made now.
     fn council_after(&self, change: &CouncilChange) -> Option<Council> {
+        if change.rejoin().is_some_and(|rejoin| self.has_just_rejoined(rejoin.id)) {
+            return None;
+        }
         let made = change.authorise(&self.history, &self.registry).ok()?;
         let council = self.history.council();
         council.successor(&made, Sequence(council.base().0.saturating_add(1))).ok()
+    }
+
+    /// Returns true if a member must wait with its next rejoin. Each one restarts all timers in view 0, so a series of
+    /// them would keep a faulty primary in place.
+    fn has_just_rejoined(&self, member: ReplicaId) -> bool {
+        let timeouts = REJOIN_PAUSE * self.history.council().max_faulty() as u64;
+        let pause = self.limits.consensus.view_change_timeout.saturating_mul(timeouts);
+        let last = self.allowances.get(&member).and_then(|allowance| allowance.rejoined_at);
+        last.is_some_and(|last| self.now.elapsed.saturating_sub(last) < pause)
     }
 
     /// Restores the waiting changes from the journal.
@@ -270,14 +284,15 @@ impl<L: Ledger> Core<L> {
             if !is_void || is_decided {
                 continue;
             }
-            let is_named = self.replica.is_named(&request);
             // The primary is not judged by a change that other members refuse.
-            self.consensus(Input::Withdrawn(request));
+            self.replica.withdraw_all(&[request]);
             // A change named by a proposal may still be decided, and its body is then needed.
-            if !is_named {
+            if !self.replica.named_requests().any(|named| *named == request) {
                 self.pool.remove(&leaf);
                 self.changes.remove(&leaf);
             }
+            // The step may count on the bodies in the pool, so it comes last.
+            self.consensus(Input::Tick);
         }
         self.choose_learner();
     }

@@ -218,11 +218,21 @@ impl Net {
 
     /// Proposes entries, and sends them after the proposal.
     pub(crate) fn propose(&mut self, to: &[u16], sequence: u64, entries: &[CheckedEntry]) -> Batch {
+        let batch = self.propose_without_bodies(to, sequence, entries);
+        self.hand_in(to, entries);
+        batch
+    }
+
+    pub(crate) fn propose_without_bodies(
+        &mut self,
+        to: &[u16],
+        sequence: u64,
+        entries: &[CheckedEntry],
+    ) -> Batch {
         let requests = entries.iter().map(|entry| RequestDigest(*entry.leaf())).collect();
         let batch = Batch { time: BatchTime(START + self.now), requests };
         let vote = self.vote(Phase::PrePrepare, sequence, &batch);
         self.say(to, &Frame::Consensus(Message::PrePrepare(vote, batch.clone())));
-        self.hand_in(to, entries);
         batch
     }
 

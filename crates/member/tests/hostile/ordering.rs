@@ -2,9 +2,10 @@
 
 use std::collections::VecDeque;
 
+use jurat_crypto::Digest;
 use jurat_log::{Entry, OrderedTime, UnixMillis};
-use jurat_member::{CheckedEntry, EntryBytes, Frame, Limits};
-use jurat_pbft::{Config, Epoch, Message, View};
+use jurat_member::{CheckedEntry, CouncilChange, EntryBytes, Frame, Limits};
+use jurat_pbft::{Config, Epoch, Message, ReplicaId, RequestDigest, View};
 
 use crate::{
     net::{self, Net, attestation, commitment},
@@ -144,6 +145,70 @@ fn an_abandoned_proposal_leaves_only_the_share_of_its_primary_and_the_entries_of
     assert!(net.is_logged(&entries[31]));
     assert!(net.cores[&3].counters().overflowed_entries > 0);
     assert!(net.cores.values().all(|core| core.view().waiting_entries == 0), "{}", net.describe());
+}
+
+/// Member 1 gets other proposals than the ones that are decided, and one far ahead that names their entries again.
+#[test]
+fn a_distant_proposal_keeps_no_entries_in_the_pool() {
+    let mut net = Net::with_limits(0, 1, Limits { max_waiting_bytes: 16_000, ..small_limits() });
+    let entries: Vec<_> = (0..8).map(|number| attestation(number, 7_000)).collect();
+    for (sequence, pair) in (1..).zip(entries.chunks(2)) {
+        net.propose(&[1], sequence, pair);
+        let decided = net.propose(&[2, 3], sequence, &[commitment(sequence)]);
+        net.commit(&BACKUPS, sequence, &decided);
+        net.run(5);
+    }
+    net.propose(&[1], 60, &entries);
+    assert!(net.cores[&1].view().waiting_entries >= 8);
+
+    net.run(900);
+    assert_eq!((net.view(), net.cores[&1].replica().executed().0), (0, 4));
+    assert!(net.cores[&1].view().waiting_entries <= 2, "{}", net.describe());
+}
+
+#[test]
+fn a_proposal_keeps_its_size_limit_after_another_is_decided() {
+    let mut net = Net::with_limits(0, 1, small_limits());
+    let entries: Vec<_> = (0..8).map(|number| attestation(number, 7_000)).collect();
+    net.propose_without_bodies(&[1], 1, &entries);
+    net.decide(commitment(0).bytes().clone());
+    net.run(5);
+    let is_wanted = |net: &Net| net.cores[&1].replica().is_wanted(&RequestDigest(*entries[7].leaf()));
+    assert!(net.is_logged(&commitment(0)) && is_wanted(&net));
+
+    net.hand_in(&[1], &entries[..3]);
+    net.run(5);
+    assert!(!is_wanted(&net));
+}
+
+/// Member 3 is left with more commitments than it may pass on.
+#[test]
+fn abandoned_commitments_depose_no_honest_primary() {
+    let mut net = Net::new(0, 1);
+    let entries: Vec<_> = (0..10_000).map(commitment).collect();
+    for (sequence, batch) in (1..).zip(entries.chunks(2_000)) {
+        net.propose(&[3], sequence, batch);
+        net.run(5);
+    }
+    for _ in 0..30 {
+        net.say(&BACKUPS, &Frame::Consensus(Message::Complaint(Epoch(0), View(net.view()))));
+        net.run(200);
+    }
+    assert_eq!(net.view(), 1, "{}", net.describe());
+}
+
+#[test]
+fn a_members_rejoins_leave_time_to_replace_a_primary() {
+    let mut net = Net::new(3, 1);
+    let epochs = [0, 1, 2, 3, 4].map(|nonce| {
+        let history = net.cores[&1].history();
+        let seat = history.seat(ReplicaId(3)).unwrap();
+        let change = CouncilChange::to_rejoin(history, seat, &support::seed(4), Digest::of(&[nonce]), false);
+        net.say(&[0, 1, 2], &Frame::Entries(vec![EntryBytes(change.to_entry().unwrap().encode().into())]));
+        net.run(1_500);
+        net.cores[&1].history().epoch().0
+    });
+    assert_eq!(epochs, [1, 1, 1, 1, 2]);
 }
 
 /// The lane moves faster than its minimum rate, but only half as fast as the clients of its member.

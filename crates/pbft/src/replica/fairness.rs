@@ -181,10 +181,11 @@ impl Replica {
         self.is_wanted_for_decision(digest) || missing.any(|missing| missing.contains(digest))
     }
 
-    /// Returns the requests of all known batches that may still be delivered.
+    /// Returns the requests whose bodies must be kept for undelivered batches. A proposal that is too large, or whose
+    /// size is still unchecked, keeps none: a primary could fill the whole window with such proposals.
     #[doc(hidden)]
     pub fn named_requests(&self) -> impl Iterator<Item = &RequestDigest> {
-        self.slots.range(self.delivered.next()..).flat_map(|(_, slot)| slot.requests())
+        self.slots.range(self.delivered.next()..).flat_map(|(_, slot)| slot.needed_requests())
     }
 
     /// Returns the highest sequence that this replica has executed, or that f + 1 members report. Liars can't raise it.
