@@ -24,5 +24,5 @@ pub mod internal {
         reticulum::{Line, check_private_url, http_url, is_private_url, is_url},
         surroundings::{LONG_WAIT, Surroundings},
     };
-    pub use jurat_link::internal::{check_private, keep_private};
+    pub use jurat_link::internal::{check_private, check_reachable, keep_private};
 }

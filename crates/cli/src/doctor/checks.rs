@@ -326,7 +326,10 @@ fn port(check: &'static str, address: SocketAddr, key: &str) -> Finding {
 /// Checks that the other members are connected, or can be reached where the node would dial them.
 fn members(config: &Config, history: Option<&CouncilHistory>, status: Option<&Status>) -> Vec<Finding> {
     let reach = |address: &str| -> io::Result<()> {
-        jurat_client::internal::check_private(address.rsplit_once(':').map_or(address, |(host, _)| host))?;
+        jurat_client::internal::check_reachable(
+            address.rsplit_once(':').map_or(address, |(host, _)| host),
+            false,
+        )?;
         let mut last = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
         for address in address.to_socket_addrs()? {
             match TcpStream::connect_timeout(&address, CONNECT) {
@@ -360,6 +363,9 @@ fn members(config: &Config, history: Option<&CouncilHistory>, status: Option<&St
         })
     };
     if let Some(proxy) = config.outgoing.proxy {
+        if let Err(error) = jurat_client::internal::check_private(&proxy.ip().to_string()) {
+            return vec![Finding::wrong("proxy", error.to_string(), "name a proxy on this machine")];
+        }
         // With a proxy, no name may be looked up and nobody may be reached without it.
         return vec![match TcpStream::connect_timeout(&proxy, CONNECT) {
             Ok(_) => Finding::ok("proxy", format!("somebody listens at {proxy}")),

@@ -131,8 +131,13 @@ impl BulletinExchange {
                     .get(&Slot { kind: Kind::Claim, author: *guest.as_bytes(), subject })
                     .is_some()
             };
-            let guest = self.guests.admitted.iter().find(has_claimed).ok_or(Refused::Early)?;
-            self.gates.arrive(item, guest, unix_seconds(now))
+            // A guest whose share is full must not hold up the item of another by claiming it too.
+            let mut claimants = self.guests.admitted.iter().filter(has_claimed).peekable();
+            claimants.peek().ok_or(Refused::Early)?;
+            claimants
+                .map(|guest| self.gates.arrive(item, guest, unix_seconds(now)))
+                .find(|taken| *taken != Err(ItemRefusal::Full))
+                .ok_or(Refused::Full)?
         };
 
         match taken {

@@ -350,3 +350,27 @@ fn a_ticket_opens_only_at_its_member_and_in_its_time() {
     let (_, reflected): (EntryBytes, EntryBytes) = codec::decode(&request).unwrap();
     assert_eq!(ticket.open_reply::<u8>(&reflected.0), None);
 }
+
+#[test]
+fn a_guest_without_room_holds_up_no_item_by_claiming_it() {
+    let mut network = Network::new(6, &[(ANA, 0), (BEN, 0)]);
+    let now = network.now;
+    let time = unix_seconds(now);
+    let gate = network.nodes[ANA].create_gate("desk", 0).unwrap();
+    network.nodes[ANA].invite(&gate, &[address(1)], now).unwrap();
+    network.run();
+    let member = &mut network.nodes[0];
+    let sample = member.gates.item(&member.gates.items_by_age()[0]).unwrap();
+    let item = |number: u32| [&(time.0 + 100 + number).to_be_bytes(), &sample[4..]].concat();
+
+    let greedy = address(ANA).min(address(BEN));
+    let refusal = (1..10_000).find_map(|number| member.gates.arrive(&item(number), &greedy, time).err());
+    assert_eq!(refusal, Some(crate::ItemRefusal::Full));
+    let id = Digest::of(&item(0));
+    for guest in [ANA, BEN] {
+        let claim = Notice::sign(Content::Claim(id), now.wall.0, &key(guest), rules().network);
+        member.take_parcel(&address(guest), Parcel::Notice(claim), now);
+    }
+    member.take_parcel(&address(CHEAT), Parcel::Item(EntryBytes(item(0).into())), now);
+    assert!(member.gates.item(&id).is_some());
+}
