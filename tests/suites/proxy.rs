@@ -277,3 +277,17 @@ fn a_private_only_node_refuses_public_addresses_and_says_so() {
     ));
     assert!(refused.stderr.contains("peer.addresses: log.invalid is refused"), "{refused:?}");
 }
+
+#[test]
+fn doctor_looks_up_no_onion_name() {
+    let council = Council::found();
+    let dir = &council.members()[0].dir;
+    // The label is too long for any name server, so not even a failing test asks one.
+    let onion = format!("node-2 = \"{}.onion:80\" # ", "a".repeat(70));
+    let text = fs::read_to_string(dir.join("node.toml")).unwrap();
+    let text = text.replace("\"node-2\" = ", "node-2 = ").replace("node-2 = ", &onion);
+    fs::write(dir.join("node.toml"), text).unwrap();
+
+    let ran = jurat(["doctor", path(dir)]);
+    assert!(ran.stdout.contains("is an onion service: set outgoing.proxy"), "{ran:?}");
+}

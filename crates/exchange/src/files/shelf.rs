@@ -2,6 +2,8 @@
 //!
 //! A file takes all of its room from the moment it is admitted, so transfers in parallel gain nothing.
 
+mod guests;
+
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use jurat_bulletin::{Effort, EffortRule, Load, price};
@@ -75,7 +77,7 @@ enum Origin {
     /// This node has sealed the file, and not sent it yet.
     Staged,
     Sent,
-    /// The guest with this key hands the file in.
+    /// A guest hands the file in. This is the digest of its federation's id.
     Guest([u8; 32]),
     /// The file is fetched from members.
     Fetched,
@@ -220,6 +222,8 @@ impl Shelf {
             .files
             .iter()
             .filter(|(id, (record, have))| record.origin == Origin::Fetched && *have < id.chunks);
+        let has_room = self.has_room_for_unproven();
+        let fetched = fetched.filter(|(_, (record, _))| has_room || !self.is_unproven(record));
         let mut missing: Vec<_> = fetched.map(|(id, (_, have))| (*id, *have)).collect();
         missing.sort_by_key(|(id, have)| id.chunks - have);
         missing
@@ -287,22 +291,6 @@ impl Shelf {
         self.admit(offer.id, record, ACCOUNT_ROOM)
     }
 
-    /// Admits the files that a guest wants to hand in, as far as they fit into half of the room of all guests.
-    pub fn host(&mut self, guest: &VerifyingKey, offers: &[Offer], now: u32) {
-        let origin = Origin::Guest(*guest.as_bytes());
-        let hosted = self.files.iter().filter(|(_, (record, _))| record.origin == origin);
-        let mut used: u64 = hosted.map(|(id, _)| u64::from(id.units())).sum();
-        for offer in offers {
-            let with_it = used + u64::from(offer.id.units());
-            let is_welcome = !self.files.contains_key(&offer.id) && with_it <= self.units_of(SENDING_ROOM);
-            if is_welcome
-                && self.admit(offer.id, offered(origin, Account::Guests(self.own), offer, now), ACCOUNT_ROOM)
-            {
-                used = with_it;
-            }
-        }
-    }
-
     /// Returns the effort that each stamp for a source's file must show. It rises with the room that the files of
     /// sources take, this one included.
     pub fn price(&self, id: &FileId, least: Effort, rule: EffortRule) -> Result<Effort, NotPaid> {
@@ -362,10 +350,11 @@ impl Shelf {
             if has_arrived || record.until < now || record.letter.is_some_and(|letter| !waits(&letter)) {
                 record.until = 0;
             }
+            let units = if self.is_unproven(&record) { FileId { chunks: have, ..id } } else { id }.units();
             match need {
                 None if record.until == 0 => over.push(id),
                 Some(need) if record.until == 0 && need.is_read => saved.push((Reverse(need.since), id)),
-                _ => *self.used.entry(record.account).or_default() += u64::from(id.units()),
+                _ => *self.used.entry(record.account).or_default() += u64::from(units),
             }
             self.files.insert(id, (record, have));
         }

@@ -160,6 +160,51 @@ fn a_reader_serves_the_file_of_a_post_exactly_as_long_as_any_other_member() {
     }
 }
 
+#[test]
+fn invented_files_keep_no_real_one_from_a_guest() {
+    let mut shelf = Shelf::new(&key(1), MAX_FILE);
+    shelf.work_as_guest();
+    let need = Need { account: Account::Sources, since: NOW, is_read: false };
+    let mut needs: BTreeMap<_, _> = (0..20).map(|number| (id(number, MAX_FILE), need)).collect();
+    shelf.settle(&needs, |_| false, NOW);
+    let real = id(20, MAX_FILE);
+    needs.insert(real, need);
+    shelf.settle(&needs, |_| false, NOW);
+    assert!(shelf.missing().contains(&(real, 0)));
+
+    for id in needs.keys() {
+        shelf.advance(id, id.chunks - 1, NOW);
+    }
+    shelf.settle(&needs, |_| false, NOW);
+    assert_eq!(shelf.missing(), [], "chunks that arrive do take room");
+}
+
+#[test]
+fn the_guests_of_one_federation_leave_room_for_others() {
+    let mut shelf = Shelf::new(&key(1), MAX_FILE);
+    let mut hand_in = |federation, number| {
+        let offer = Offer { id: id(number, MAX_FILE), until: u32::MAX, letter: None, for_guest: false };
+        shelf.host(federation, &offer, NOW);
+        shelf.have(&offer.id).is_some()
+    };
+    assert_eq!((0..30).filter(|number| hand_in("fed:lab", *number)).count(), 10);
+    assert!(hand_in("fed:press", 30));
+}
+
+#[test]
+fn nobody_shortens_the_life_of_a_guests_file() {
+    let offer = Offer { id: id(1, 1), until: NOW + 1_000, letter: None, for_guest: true };
+    for short in [Offer { until: NOW + 1, ..offer }, Offer { letter: Some(Digest::of(b"other")), ..offer }] {
+        let mut shelf = Shelf::new(&key(1), MAX_FILE);
+        shelf.accept(&key(2), &short, NOW);
+        shelf.advance(&offer.id, 1, NOW);
+        assert!(shelf.host("fed:press", &offer, NOW));
+        assert!(!shelf.host("fed:lab", &short, NOW));
+        shelf.settle(&BTreeMap::new(), |_| false, NOW + 999);
+        assert_eq!(shelf.offers(), [offer]);
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(16))]
 

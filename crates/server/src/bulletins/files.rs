@@ -143,9 +143,24 @@ impl Files {
         self.shelf().offers()
     }
 
-    /// Admits the files that a node outside the council wants to hand in.
-    pub fn host(&self, guest: &VerifyingKey, offers: &[Offer], now: u32) {
-        self.shelf().host(guest, offers, now);
+    /// Like [`append`](Self::append), for a file that a guest of this federation hands in.
+    pub fn host(
+        &self,
+        federation: &str,
+        offer: &Offer,
+        from: u32,
+        chunks: &[u8],
+        now: u32,
+    ) -> Result<u32, FileError> {
+        let admit = || {
+            let mut shelf = self.shelf();
+            if shelf.host(federation, offer, now) { self.store_record(&shelf, &offer.id) } else { Ok(()) }
+        };
+        admit()?;
+        let have = self.append(&offer.id, from, chunks, now)?;
+        // A file that another node has offered first is taken over once it is whole.
+        admit()?;
+        Ok(have)
     }
 
     /// Returns the files to fetch, each with the number of chunks that are here.
