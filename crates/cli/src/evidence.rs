@@ -162,7 +162,7 @@ fn verify(arguments: &VerifyArguments, output: Output) -> Result<(), Failure> {
             lie.map_err(|error| proves(file, "nothing under this council", &error))?.print(output);
         }
         (Read::History(theirs), Some(Trust::Council(ours))) => {
-            Conflict::verified(file, &theirs, &ours)?.print(output)
+            Conflict::verified(file, &theirs, &ours)?.print(output);
         }
         (Read::Subjects(note), Some(trust)) => {
             let claimed = FalseMap::claimed(file, &note)?;

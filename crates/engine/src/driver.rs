@@ -309,7 +309,7 @@ impl Driver {
     }
 
     /// Stores the rest of the log, so that the next start has nothing to replay.
-    async fn wind_down(mut self) -> Result<(), Stopped> {
+    async fn wind_down(&mut self) -> Result<(), Stopped> {
         let mut storing = self.state.is_flushing;
         loop {
             if !storing && !self.store()? {

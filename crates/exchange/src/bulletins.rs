@@ -257,7 +257,7 @@ impl BulletinExchange {
         }
         match message {
             _ if message.extension_kind() == Some(GuestFrame::KIND) => {
-                self.hear_of_guests(from, &message, now)
+                self.hear_of_guests(from, &message, now);
             }
             BulletinMessage::Spread(message) => self.hear_spread(from, message, now),
             BulletinMessage::Ask(EntryBytes(bytes)) => self.asked(from, &bytes, now),

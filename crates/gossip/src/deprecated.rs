@@ -422,7 +422,7 @@ mod tests {
             let times = SyncTimes::default();
             let (least, rest) = (times.rest(failures, retry_after, 0), times.rest(failures, retry_after, jitter));
             prop_assert!(least <= rest && rest <= least + least / 10);
-            prop_assert!(least >= retry_after.min(MAX_RETRY_AFTER_SECONDS) * 1_000);
+            prop_assert!(least >= retry_after.min(crate::MAX_RETRY_AFTER_SECONDS) * 1_000);
             // Nodes whose jitter differs much do not come together.
             prop_assert!(times.rest(0, 0, u16::MAX) >= 320_000);
         }

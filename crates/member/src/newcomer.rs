@@ -162,6 +162,7 @@ impl Newcomer {
     }
 
     /// Describes a member that rejoins. Its request has no addresses, and proves its keys in another way.
+    #[expect(clippy::large_types_passed_by_value, reason = "the keys are stored")]
     pub(super) fn without_addresses(name: MemberName, keys: [VerifyingKey; 4]) -> Self {
         let peer = PeerAddress("unchanged.invalid:1".into());
         let http = HttpUrl("http://unchanged.invalid".into());

@@ -504,7 +504,7 @@ impl Keeper {
                     }
                     Job::Heard(member, message, bytes) => match FileMessage::of(&message) {
                         Some(message) => {
-                            self.transfers.hear(&bulletins.files, &exchange, member, message, now)
+                            self.transfers.hear(&bulletins.files, &exchange, member, message, now);
                         }
                         None => exchange.receive(member, message, bytes, now),
                     },
@@ -526,7 +526,7 @@ impl Keeper {
                         }
                     }
                     Job::Reader(request, asker) => {
-                        reader_answers.push((asker, self.answer_reader(request, &mut exchange)))
+                        reader_answers.push((asker, self.answer_reader(request, &mut exchange)));
                     }
                     Job::Owner(request, staged, asker) => {
                         exchange.renew_entropy(fresh_entropy());

@@ -111,7 +111,9 @@ fn an_editor_without_the_log_gets_letters_and_tips_after_six_days() {
     );
     room.vouch("ana", &ana);
 
-    ["draft.pdf", "proofs.pdf", "leak.pdf", "reply.pdf"].into_iter().for_each(|name| room.make_file(name));
+    for name in ["draft.pdf", "proofs.pdf", "leak.pdf", "reply.pdf"] {
+        room.make_file(name);
+    }
     room.until("dm send ana --to node-4 --file draft.pdf", "");
     room.until_saved("dm inbox DIR4", "member", "draft.pdf");
     room.until("dm inbox DIR4 --all", "ana@fed:node-1");

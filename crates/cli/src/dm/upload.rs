@@ -23,6 +23,7 @@ use crate::{
 const MAX_SETBACKS: u32 = 64;
 
 /// Where the chunks come from.
+#[expect(clippy::large_enum_variant, reason = "a command has one upload")]
 enum Store {
     /// The user's file, with the digest of each chunk as it was first read. Nothing is written to the source's disk.
     Plain(FileSealer, Vec<Digest>),

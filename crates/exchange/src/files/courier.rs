@@ -174,7 +174,7 @@ impl Courier {
         match message {
             FileMessage::Offers(offers) if offers.len() > MAX_OFFERS => return false,
             FileMessage::Offers(offers) => {
-                link.offers = offers.into_iter().map(|offer| (offer.id, offer)).collect()
+                link.offers = offers.into_iter().map(|offer| (offer.id, offer)).collect();
             }
             FileMessage::Want(id, first, count) => {
                 let is_allowed = count <= MAX_WINDOW && link.budget.spend(count.into(), now) == Verdict::Take;

@@ -71,7 +71,7 @@ impl Payment {
         for stamp in stamps {
             // The search only tries nonces of four bytes.
             bytes.extend(stamp.nonce.to_be_bytes().last_chunk::<4>().into_iter().flatten());
-            bytes.extend(stamp.proof.iter().flat_map(|solution| solution.to_bytes()));
+            bytes.extend(stamp.proof.iter().flat_map(EquihashSolution::to_bytes));
         }
         bytes
     }

@@ -29,7 +29,7 @@ impl FromIterator<Record> for Replay {
             }
             match record {
                 Record::Entries(new) => {
-                    replay.entries.extend(jurat_log::leaf_hashes(&new).into_iter().zip(new))
+                    replay.entries.extend(jurat_log::leaf_hashes(&new).into_iter().zip(new));
                 }
                 Record::Consensus(promise) => replay.promises.push(promise),
                 Record::Cosigned { size, root, time } => replay.marks.push((size, root, time)),

@@ -101,7 +101,7 @@ impl Queue {
                 waiting.jobs.push_back(job);
             }
             Job::Subscribe(..) | Job::Unsubscribe(_) | Job::Owner(..) | Job::Reader(..) => {
-                state.others.push_back(job)
+                state.others.push_back(job);
             }
         }
         drop(state);

@@ -80,7 +80,7 @@ impl Redactions {
     ) -> Result<(), DiskError> {
         match output {
             FollowOutput::Store { coord, bytes } if coord.kind() == TileKind::Entries => {
-                self.note(*coord, bytes)
+                self.note(*coord, bytes);
             }
             FollowOutput::Publish { note, old, new } if old < new => {
                 if Checkpoint::parse(note.text()).is_ok_and(|checkpoint| may_have_redactions(&checkpoint)) {

@@ -64,7 +64,9 @@ impl Network {
             let mut others = seats();
             if others.remove(&seat(node)).is_some() {
                 exchange.set_council(Some(seat(node)), &others, now);
-                others.keys().for_each(|other| exchange.up(*other, now));
+                for other in others.keys() {
+                    exchange.up(*other, now);
+                }
             } else {
                 exchange.set_hosts(&others, ["ana", "ben"][node - ANA], true, now);
             }
