@@ -39,3 +39,13 @@ fn a_final_act_needs_a_yes_and_a_wait_is_explained() {
         on_terminal(&council, &format!("status --node http://{}", silent.local_addr().unwrap()), "").unwrap();
     assert!(waited.stdout.contains("waiting for an answer from"), "{waited:?}");
 }
+
+#[test]
+fn a_member_gives_up_its_voting_key_only_after_a_yes() {
+    let council = Council::found();
+    let Some(declined) = on_terminal(&council, "council rejoin council/node-1", "no") else { return };
+    assert!(declined.code == Some(1) && declined.stdout.contains("can't read"), "{declined:?}");
+    assert!(!council.members()[0].dir.join("data/journal").exists());
+
+    on_terminal(&council, "council rejoin council/node-1 --yes", "no").unwrap().success();
+}

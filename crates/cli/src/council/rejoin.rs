@@ -14,6 +14,7 @@ use super::{
 };
 use crate::{
     Failure,
+    confirmation::confirm,
     doctor::{denied_access, other_owner},
     files, names,
     output::Output,
@@ -75,7 +76,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
     let lost = lost_members(arguments, &files, &history)?;
     let mut remains = Remains::open(&arguments.reach, &history)?;
-    if !lost.is_empty() {
+    if lost.is_empty() {
+        confirm(&describe_rejoin(config.name.as_str(), false))?;
+    } else {
         let risk = if lost.len() >= history.council().quorum() { FORK_RISK } else { QUORUM_RISK };
         if !arguments.accept_risk {
             return Err(Failure::Usage(format!(
