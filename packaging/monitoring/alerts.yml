@@ -1,4 +1,4 @@
-# Alert rules for Prometheus, for the nodes of the scrape job "jurat". What to do is in docs/operating.md.
+# Alert rules for Prometheus, for the nodes of the scrape job "jurat". What to do is in docs/troubleshooting.md.
 groups:
   - name: jurat
     rules:
