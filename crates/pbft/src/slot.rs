@@ -181,9 +181,12 @@ impl Slot {
         self.decided.as_ref().is_some_and(|proof| proof.batch != batch)
     }
 
+    /// Refuses the proposal, which must not be of the decided batch.
     pub(crate) fn refuse_proposal(&mut self) {
         if let Some(proposal) = self.proposal.as_mut() {
             proposal.state = ProposalState::Refused;
+            // If others decide the batch or carry it into a new view, its bodies are looked for again.
+            self.missing.remove(&proposal.vote.statement.batch);
         }
     }
 
@@ -199,8 +202,6 @@ impl Slot {
         }
 
         self.refuse_proposal();
-        // If others decide the batch or carry it into a new view, its bodies are looked for again.
-        self.missing.remove(&digest);
         true
     }
 

@@ -6,6 +6,7 @@ use jurat_crypto::Digest;
 use jurat_log::{Entry, OrderedTime, UnixMillis};
 use jurat_member::{CheckedEntry, CouncilChange, EntryBytes, Frame, Limits};
 use jurat_pbft::{Config, Epoch, Message, ReplicaId, RequestDigest, View};
+use jurat_trust::RulesVersion;
 
 use crate::{
     net::{self, Net, attestation, commitment},
@@ -171,14 +172,14 @@ fn a_proposal_keeps_its_size_limit_after_another_is_decided() {
     let mut net = Net::with_limits(0, 1, small_limits());
     let entries: Vec<_> = (0..8).map(|number| attestation(number, 7_000)).collect();
     net.propose_without_bodies(&[1], 1, &entries);
-    net.decide(commitment(0).bytes().clone());
     net.run(5);
     let is_wanted = |net: &Net| net.cores[&1].replica().is_wanted(&RequestDigest(*entries[7].leaf()));
-    assert!(net.is_logged(&commitment(0)) && is_wanted(&net));
+    assert!(is_wanted(&net));
 
+    net.decide(commitment(0).bytes().clone());
     net.hand_in(&[1], &entries[..3]);
     net.run(5);
-    assert!(!is_wanted(&net));
+    assert!(net.is_logged(&commitment(0)) && !is_wanted(&net));
 }
 
 /// Member 3 is left with more commitments than it may pass on.
@@ -199,7 +200,8 @@ fn abandoned_commitments_depose_no_honest_primary() {
 
 #[test]
 fn a_members_rejoins_leave_time_to_replace_a_primary() {
-    let mut net = Net::new(3, 1);
+    let genesis = support::genesis(4).with_rules_version(RulesVersion::FOURTH);
+    let mut net = Net::with_genesis(&genesis, 3, 1, Limits::default());
     let epochs = [0, 1, 2, 3, 4].map(|nonce| {
         let history = net.cores[&1].history();
         let seat = history.seat(ReplicaId(3)).unwrap();
@@ -262,10 +264,10 @@ fn entries_that_only_the_primary_was_given_cost_no_round_trips() {
 #[test]
 fn one_missing_entry_brings_few_second_copies() {
     let mut net = Net::new(3, 1);
-    net.hand_in(&[0, 2], &[commitment(0)]);
+    net.hand_in(&[0, 2], &[attestation(0, 0)]);
     for number in 1..20 {
         net.run(100);
-        net.hand_in(&[0, 1, 2], &[commitment(number)]);
+        net.hand_in(&[0, 1, 2], &[attestation(number, 0)]);
     }
     assert!((1..=3).contains(&net.cores[&1].counters().repeated_entries));
 }
