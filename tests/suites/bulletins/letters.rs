@@ -258,4 +258,5 @@ fn the_traffic_in_the_metrics_does_not_show_that_a_message_arrived() {
     until_true("the messages to arrive", || inbox(&council, 1).len() == 6);
     let more = received() - before;
     assert!(more < 250_000, "{more} bytes more for 500 000 bytes of messages");
+    assert_eq!(received() % 16_384, 0, "single frames must not show");
 }

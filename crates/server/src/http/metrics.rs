@@ -9,6 +9,7 @@ use axum::{
 };
 use jurat_http::Problem;
 use jurat_member::ProtocolVersion;
+use jurat_pbft::Refusal;
 use prometheus_client::{
     collector::Collector,
     encoding::{DescriptorEncoder, EncodeMetric, text::encode},
@@ -24,6 +25,11 @@ use crate::{MemberStatus, version};
 
 const OPENMETRICS: HeaderValue =
     HeaderValue::from_static("application/openmetrics-text; version=1.0.0; charset=utf-8");
+
+// The member that submits a private commitment has it first, so it gets other messages than the rest, and in another
+// order. Counters that show this rise in steps far above the effect of one commitment.
+const MESSAGE_STEP: u64 = 1 << 10;
+const BYTE_STEP: u64 = 16 << 10;
 
 /// `GET /metrics`: the metrics of a member.
 pub(crate) async fn metrics(State(shared): State<Arc<Shared>>) -> Response {
@@ -182,7 +188,7 @@ impl Collector for NodeMetrics {
             (
                 "received_bytes",
                 "Bytes of frames that came from members, without bulletins, messages and gates",
-                shared.member.link_counters.received_bytes(),
+                rounded_down(shared.member.link_counters.received_bytes(), BYTE_STEP),
             ),
             ("journal_syncs", "Syncs of the journal", shared.member.journal_stats.syncs.load(Relaxed)),
             (
@@ -217,7 +223,10 @@ impl Collector for NodeMetrics {
         let help = "Ordered entries that were logged as refused";
         labelled(&mut encoder, "refused_in_order", help, "reason", refused_in_order)?;
         labelled(&mut encoder, "links", "Events on links", "event", shared.member.link_counters.all())?;
-        let refused = detail.refused.iter().map(|(refusal, count)| (format!("{refusal:?}"), *count));
+        let refused = detail
+            .refused
+            .iter()
+            .map(|(refusal, count)| (format!("{refusal:?}"), public_count(*refusal, *count)));
         labelled(&mut encoder, "consensus_refused", "Consensus messages not acted on", "reason", refused)?;
         let peers = shared.member.peers.all();
         let dropped = peers.iter().map(|(_, peer)| (peer.name.clone(), peer.dropped_frames()));
@@ -249,6 +258,19 @@ impl Collector for NodeMetrics {
         super::writers::metrics(&mut encoder, &shared.member)?;
         member_programs(&mut encoder, &status.members)
     }
+}
+
+/// Returns the number of ignored messages that anybody may see. Signs of a fault stay exact.
+const fn public_count(refusal: Refusal, count: u64) -> u64 {
+    if matches!(refusal, Refusal::NotNeeded | Refusal::Unasked) {
+        rounded_down(count, MESSAGE_STEP)
+    } else {
+        count
+    }
+}
+
+const fn rounded_down(count: u64, step: u64) -> u64 {
+    count - count % step
 }
 
 /// Encodes the versions of the members' programs, in the form of `jurat_build_info`.
@@ -321,4 +343,17 @@ fn labelled_gauge(
         ConstGauge::new(as_gauge(number)).encode(family.encode_family(&labels)?)?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Refusal, public_count};
+
+    #[test]
+    fn ordinary_refusals_rise_in_steps_and_signs_of_a_fault_at_once() {
+        for refusal in [Refusal::NotNeeded, Refusal::Unasked] {
+            assert_eq!([1, 1023, 1024, 2047].map(|count| public_count(refusal, count)), [0, 0, 1024, 1024]);
+        }
+        assert_eq!(public_count(Refusal::BadSignature, 1), 1);
+    }
 }
