@@ -33,8 +33,15 @@ pub(crate) fn ask(dir: &Path, request: &OwnerRequest) -> Result<OwnerAnswer, Fai
 /// Sends one of the requests that only commands make.
 pub(crate) fn ask_reader(dir: &Path, request: &ReaderRequest) -> Result<ReaderAnswer, Failure> {
     let (stream, unreachable) = request_of(dir, request)?;
-    answer_on(stream, &unreachable).map_err(|failure| match failure {
-        Failure::False(reason) if reason.starts_with("not a request") => other_answer(),
+    reader_answer_on(stream, &unreachable)
+}
+
+fn reader_answer_on(stream: impl BufRead, unreachable: &Unreachable) -> Result<ReaderAnswer, Failure> {
+    answer_on(stream, unreachable).map_err(|failure| match failure {
+        Failure::False(reason) if reason.starts_with("not a request") => Failure::Unreachable(format!(
+            "the node of {} runs an older version than this command; restart it with this program",
+            unreachable.0
+        )),
         failure => failure,
     })
 }
@@ -189,4 +196,16 @@ fn connect(_: &Path) -> std::io::Result<std::io::Empty> {
 /// Returns the failure for an answer of another kind than the request.
 pub(crate) fn other_answer() -> Failure {
     Failure::Unreachable("the node gave an unexpected answer: does it run a different version?".into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Failure, OwnerAnswer, Unreachable, reader_answer_on};
+
+    #[test]
+    fn a_node_that_does_not_know_a_request_is_to_be_restarted() {
+        let line = serde_json::to_vec(&OwnerAnswer::Refused("not a request: missing field".into())).unwrap();
+        let answer = reader_answer_on(line.as_slice(), &Unreachable("node-1".into()));
+        assert!(matches!(answer, Err(Failure::Unreachable(reason)) if reason.contains("restart it")));
+    }
 }

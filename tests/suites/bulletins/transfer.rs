@@ -2,8 +2,12 @@
 
 use std::{
     fs::{self, File},
-    io::{self, Read as _},
+    io::{self, Read as _, Write as _},
     net::{Shutdown, SocketAddr, TcpListener, TcpStream},
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
     thread,
 };
 
@@ -240,4 +244,45 @@ fn a_wrong_clock_is_named_before_any_work() {
         let refused = finish(write);
         assert!(refused.code == Some(1) && refused.stderr.contains(told), "{refused:?}");
     }
+}
+
+/// Returns the URL of a line that breaks at the first three requests for the list of answers.
+fn line_that_loses_answers(node: SocketAddr) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    let asked = Arc::new(AtomicUsize::new(0));
+    thread::spawn(move || {
+        for mut near in listener.incoming().flatten() {
+            let mut far = TcpStream::connect(node).unwrap();
+            let mut from = far.try_clone().unwrap();
+            let mut to = near.try_clone().unwrap();
+            thread::spawn(move || io::copy(&mut from, &mut to));
+
+            let asked = Arc::clone(&asked);
+            thread::spawn(move || {
+                let mut buffer = [0_u8; 4096];
+                while let Ok(length @ 1..) = near.read(&mut buffer) {
+                    let request = &buffer[..length];
+                    let is_lost =
+                        request.starts_with(b"GET /api/v1/answers") && asked.fetch_add(1, Relaxed) < 3;
+                    if is_lost || far.write_all(request).is_err() {
+                        break;
+                    }
+                }
+                let _ = [near, far].map(|stream| stream.shutdown(Shutdown::Both));
+            });
+        }
+    });
+    url
+}
+
+#[test]
+fn the_list_of_answers_is_requested_again_when_the_line_breaks() {
+    let (council, to) = alone();
+    let key = place(&council, "source.key");
+    jurat(["keygen", "--name", "ana.example", "-o", &key]).success();
+    let line = line_that_loses_answers(council.members()[0].http);
+
+    let fetched = jurat(["dm", "fetch", "--node", &line, "--from", &to, "--key", &key]);
+    assert!(fetched.code == Some(0) && fetched.stdout.contains("there is no answer"), "{fetched:?}");
 }

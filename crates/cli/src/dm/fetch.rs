@@ -128,6 +128,8 @@ struct Found {
 impl Found {
     fn fetch(&mut self, node: &str, key: &SigningKey, output: Output) -> Result<(), Failure> {
         let mut line = Line::new(Client::new(node, TIMEOUT)?, output)?;
+        // A line repeats requests only once the node has answered one, and a short answer is the likeliest to arrive.
+        line.get("/healthz")?;
         let sealed = line.get("/api/v1/answers")?.success()?;
         let cut_short = || Failure::Unreachable(format!("the answers from {node} are cut short"));
         self.answers.extend(open_answers(&sealed, key).ok_or_else(cut_short)?);
