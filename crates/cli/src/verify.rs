@@ -200,7 +200,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         Err(failure) => {
             for target in &targets.list {
                 let verdict = Verdict::unchecked(&target.file, "policy", failure.message().into());
-                tally.count(verdict.checked, verdict.valid);
+                tally.count(&verdict);
                 output.result(&verdict, || verdict.complaint());
             }
             return tally.outcome();
@@ -217,7 +217,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 fn judge_all(mut targets: Targets, mut demands: Demands<'_>, output: Output) -> Result<(), Failure> {
     let mut tally = Tally::default();
     let mut report = |verdict: &Verdict, text: String| {
-        tally.count(verdict.checked, verdict.valid);
+        tally.count(verdict);
         output.result(verdict, || text);
     };
 

@@ -58,6 +58,9 @@ fn no_statement_can_be_taken_out_of_a_pack() {
         solo.verify("after.zip --pack").json_lines().iter().map(|line| line["failed"].clone()).collect();
     assert_eq!(failed, json!([null, "withdrawn", null]));
     assert!(String::from_utf8_lossy(&after["data/SUMMARY.txt"]).contains("mistaken"));
+    let offline = solo.run("verify after.zip --pack --policy council/policy");
+    assert!(offline.stdout.contains("whether it was revoked is not known"), "{offline:?}");
+    assert!(offline.stderr.contains("a statement was withdrawn"), "{offline:?}");
 
     assert_eq!(verdict_after(&solo, &after, |_| {})["pack"]["statements"], 3);
     for name in after.keys().filter(|name| name.contains("/receipts/") || name.contains("/proofs/")) {

@@ -186,6 +186,14 @@ fn founders_speak_with_their_nodes_and_change_the_policy() {
         )
     };
     office.refuses(&propose(&format!("--affects fed:{second}")), "needs 3 federations of the council");
+
+    let configure = format!("federation configure --as fed:{first} --key {} --witness false", node(0));
+    office.ask(&format!("{configure} --min-teams 2"));
+    let another =
+        propose(&format!("--affects fed:{second} --affects fed:{third}")).replace("slower", "early");
+    office.refuses(&another, "federation add-team");
+    office.ask(&format!("{configure} --min-teams 1"));
+
     let id =
         office.ask(&propose(&format!("--affects fed:{second} --affects fed:{third}")))["proposal"].clone();
     let id = id.as_str().unwrap();

@@ -92,7 +92,9 @@ fn only_the_signer_and_their_admins_withdraw() {
             assert!(found.stdout.contains("[WITHDRAWN") && found.stdout.contains(reason), "{found:?}");
         }
     }
-    assert!(room.verify("photo --node {node}").stdout.starts_with("photo: WITHDRAWN\n"));
+    let withdrawn = room.verify("photo --node {node}");
+    assert!(withdrawn.stdout.starts_with("photo: WITHDRAWN\n"), "{withdrawn:?}");
+    assert!(withdrawn.stderr.contains("withdrawn, though its receipt is genuine"), "{withdrawn:?}");
     assert_eq!(outcome(&room.verify("photo --json")), "0 valid");
     assert_eq!(outcome(&room.verify("photo --receipt withdrawal --json")), "1 subject");
     assert_eq!(room.run("withdraw withdrawal --reason x --key desk.key --node {node}").code, Some(1));

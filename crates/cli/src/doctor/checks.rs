@@ -280,6 +280,14 @@ fn other_networks(status: &Status) -> Option<Finding> {
 
 fn council(status: &Status) -> Finding {
     let connected = status.members.iter().filter(|member| member.connected).count();
+    // A member that rejoins has a newcomer's role. Only the alarm about its journal tells them apart.
+    if status.role == "newcomer" && status.alarms.iter().any(|alarm| alarm.contains("journal")) {
+        return Finding::warning(
+            "council",
+            "this member has no vote until it has rejoined",
+            "its alarm says what it waits for: docs/recovery.md",
+        );
+    }
     if status.role == "newcomer" {
         return Finding::warning(
             "council",

@@ -13,13 +13,13 @@ pub(super) fn of_status(status: &Status) -> Vec<Finding> {
         findings.push(Finding::warning("clock", trouble, "compare this machine's clock with NTP"));
     }
     if status.left_out {
-        let advice = "it votes again after the next view change: docs/operating.md, \"When things fail\"";
+        let advice = "it votes again after the next view change: docs/troubleshooting.md";
         findings.push(Finding::warning("council", "the others continue without this node's vote", advice));
     }
     for member in status.members.iter().filter(|member| member.other_network.is_none()) {
         if let Some(reason) = &member.incompatible {
             let found = format!("no link to {}: {reason}", member.name);
-            findings.push(Finding::warning("member", found, "see docs/operating.md, \"Upgrades\""));
+            findings.push(Finding::warning("member", found, "see docs/upgrading.md"));
         }
     }
     findings

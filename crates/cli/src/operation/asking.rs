@@ -365,6 +365,14 @@ pub(super) fn show_written(
     Ok(())
 }
 
+/// Adds the commands that help to the refusal of a federation with too few teams.
+fn with_remedy(mut refusal: String) -> String {
+    if refusal.contains("is not operational") {
+        refusal += "; use 'jurat federation add-team', or 'jurat federation configure --min-teams N'";
+    }
+    refusal
+}
+
 /// Submits an operation and waits for its receipt.
 pub(super) fn submit(
     file: &OperationFile,
@@ -389,7 +397,8 @@ pub(super) fn submit(
     let leaf = file.to_entry().map_err(|error| Failure::Usage(error.to_string()))?.leaf_hash();
     let path = "/api/v1/operations?wait=receipt";
     let answer = crate::runtime()?.block_on(client.post(path, "application/octet-stream", body))?;
-    let line: LoggedReceipt = serde_json::from_slice(&answer.success()?)
+    let accepted = answer.success().map_err(|error| Failure::from(error).map(with_remedy))?;
+    let line: LoggedReceipt = serde_json::from_slice(&accepted)
         .map_err(|error| Failure::Unreachable(format!("the node's answer makes no sense: {error}")))?;
     line.check(&leaf, policy.as_ref()).map_err(Failure::False)?;
     if let Some(path) = receipt {

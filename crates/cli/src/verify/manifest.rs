@@ -218,6 +218,7 @@ impl ManifestReport {
         let mut text = paths("missing", missing) + &paths("added", added) + &paths("changed", changed);
 
         let scope = match (self.folder, &self.name) {
+            (true, _) if self.subjects == 1 => ", a folder of 1 file".to_owned(),
             (true, None) => format!(", a folder of {} files", self.subjects),
             (true, Some(_)) => {
                 format!(", a folder of {} files, of which only this one was checked", self.subjects)

@@ -92,29 +92,38 @@ fn optional_path<S: serde::Serializer>(path: &Option<PathBuf>, serializer: S) ->
 pub(super) struct Tally {
     pub(super) all: usize,
     bad: usize,
+    /// Those of the bad ones whose receipt is genuine, but whose statement was withdrawn.
+    withdrawn: usize,
     unchecked: usize,
 }
 
 impl Tally {
-    pub(super) fn count(&mut self, checked: bool, valid: bool) {
+    pub(super) fn count(&mut self, verdict: &Verdict) {
         self.all += 1;
-        self.bad += usize::from(checked && !valid);
-        self.unchecked += usize::from(!checked);
+        self.bad += usize::from(verdict.checked && !verdict.valid);
+        self.withdrawn += usize::from(verdict.failed == Some("withdrawn"));
+        self.unchecked += usize::from(!verdict.checked);
     }
 
     /// Returns the result for all files. An invalid one outweighs one that could not be checked.
     pub(super) fn outcome(&self) -> Result<(), Failure> {
         match *self {
             Self { bad: 0, unchecked: 0, .. } => Ok(()),
+            Self { bad: 1, withdrawn: 1, unchecked: 0, .. } => {
+                Err(Failure::False("a statement was withdrawn, though its receipt is genuine".into()))
+            }
+            Self { bad, withdrawn, unchecked: 0, .. } if bad == withdrawn => Err(Failure::False(format!(
+                "{bad} statements were withdrawn, though their receipts are genuine"
+            ))),
             Self { all: 1, bad: 1, .. } => Err(Failure::False("the receipt does not hold".into())),
             Self { all: 1, .. } => Err(Failure::Unreachable("the receipt can't be checked".into())),
-            Self { all, bad: 0, unchecked } => {
+            Self { all, bad: 0, unchecked, .. } => {
                 Err(Failure::Unreachable(format!("{unchecked} of {all} receipts can't be checked")))
             }
-            Self { all, bad, unchecked: 0 } => {
+            Self { all, bad, unchecked: 0, .. } => {
                 Err(Failure::False(format!("{bad} of {all} receipts do not hold")))
             }
-            Self { all, bad, unchecked } => Err(Failure::False(format!(
+            Self { all, bad, unchecked, .. } => Err(Failure::False(format!(
                 "{bad} of {all} receipts do not hold, and {unchecked} can't be checked"
             ))),
         }
@@ -287,7 +296,7 @@ fn signer(verdict: &Verdict, verified: &Verified) -> String {
     match &verdict.attestor_key {
         Some(key) => text.extend(key.lines().iter().map(|(label, value)| line(label, value))),
         None if verdict.withdrawal.is_some() => {
-            text += &line("key", "the node can't say whether it was revoked");
+            text += &line("key", "whether it was revoked is not known; --registry can tell");
         }
         None => {}
     }
