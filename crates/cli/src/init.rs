@@ -42,16 +42,21 @@ pub(super) struct Arguments {
     #[command(flatten)]
     rules: RuleArguments,
     /// Let the follower take part in messages and gates, once a federation vouches for it
-    #[arg(long, requires_all = ["follow", "council"])]
+    #[arg(long, requires_all = ["follow", "council"], conflicts_with_all = not_for_guests())]
     guest: bool,
     /// The guest doesn't copy the log, and so has no gates
-    #[arg(long, requires = "guest")]
+    #[arg(long, requires = "guest", conflicts_with_all = not_for_guests())]
     without_log: bool,
     /// Listen on this port and the next [default: free ones]
     #[arg(long, value_name = "PORT")]
     base_port: Option<u16>,
     #[command(flatten)]
     writers: WriterArguments,
+}
+
+/// Returns the flags that conflict with those that a guest requires. Clap would otherwise waive the requirement.
+fn not_for_guests() -> impl Iterator<Item = &'static str> {
+    ["solo", "origin", "policy"].into_iter().chain(writers::FLAGS)
 }
 
 /// The new node, as `--json` prints it.

@@ -130,7 +130,8 @@ fn what_a_node_could_have_invented_is_marked() {
     let omitting = lying("attestations?", format!("attestations?after={first}&"));
     assert!(room.run(&format!("find photo --node {omitting}")).stderr.contains("not proven complete"));
 
-    let without_entries = lying("/tile/entries/", "/nothing/".into());
+    let without_entries =
+        liar(&lying("/tile/entries/", "/nothing/".into()), "/tile/redacted/", "/nothing/".into());
     assert!(room.run(&format!("find photo --node {without_entries}")).stdout.contains("[NOT CONFIRMED"));
 }
 

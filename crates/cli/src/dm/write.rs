@@ -261,7 +261,7 @@ fn prekey(
         .map_err(|error| Failure::Unreachable(format!("the node's sealing key is not valid: {error}")))?;
     if *signed.owner() != arguments.to {
         return Err(Failure::False(format!(
-            "the node at {} has another address, {}, and no guest with yours that takes messages; nothing was sent",
+            "the node at {} has another address, {}; nothing was sent. None of its guests takes messages at the given address",
             arguments.node,
             HEXLOWER.encode(signed.owner().as_bytes())
         )));

@@ -147,10 +147,15 @@ fn members_that_come_and_go_are_not_sent_everything_each_time() {
 #[test]
 fn entries_that_are_known_are_looked_up_so_many_times_a_second() {
     let mut net = Net::new(4);
-    net.submit(0, vec![commitment(1)]);
+    // The public counter leaves out commitments.
+    let statement = r#"{"_type":"https://in-toto.io/Statement/v1","subject":[{"digest":{"sha512":"00"}}],"predicateType":"x"}"#;
+    let (key, name) = (SigningKey::from_seed(&[7; 32]), KeyName::new("ana").unwrap());
+    let attestation = Attestation::sign(&key, name, STATEMENT_PAYLOAD_TYPE, statement.into()).unwrap();
+    let entry = EntryBytes(Entry::Attestation(attestation).encode().into());
+    net.submit_bytes(0, entry.clone());
     net.run(500);
-    let known = Frame::Entries(vec![commitment(1).bytes().clone(); 100_000]);
-    for _ in 0..20 {
+    let known = Frame::Entries(vec![entry; 20_000]);
+    for _ in 0..100 {
         net.send(3, Recipient::One(id(0)), &known);
     }
     net.run(1);
