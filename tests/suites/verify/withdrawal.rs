@@ -130,8 +130,9 @@ fn what_a_node_could_have_invented_is_marked() {
     let omitting = lying("attestations?", format!("attestations?after={first}&"));
     assert!(room.run(&format!("find photo --node {omitting}")).stderr.contains("not proven complete"));
 
-    let without_entries =
-        liar(&lying("/tile/entries/", "/nothing/".into()), "/tile/redacted/", "/nothing/".into());
+    let without_bundles = lying("/tile/entries/", "/nothing/".into());
+    let without_bundles = Http::new(without_bundles.trim_start_matches("http://").parse().unwrap());
+    let without_entries = liar(without_bundles, "/tile/redacted/", "/nothing/".into());
     assert!(room.run(&format!("find photo --node {without_entries}")).stdout.contains("[NOT CONFIRMED"));
 }
 
