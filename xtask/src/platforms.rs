@@ -14,7 +14,7 @@ const HOST: &str = "x86_64-unknown-linux-gnu";
 /// A release below the workspace's, for targets whose standard library is not at hand in a newer one.
 const OLDER_RUST: &str = "1.94.0";
 /// Features that the build needs, and that are unstable in [`OLDER_RUST`].
-const STABLE_SINCE_THEN: &str = "ptr_as_ref_unchecked,if_let_guard";
+const STABLE_SINCE_THEN: &str = "ptr_as_ref_unchecked,if_let_guard,cfg_select,atomic_try_update";
 const LINUX_ON_ARM: Platform = Platform { target: "aarch64-unknown-linux-gnu", conda_rust: OLDER_RUST };
 /// Platforms whose linkers and system libraries Linux lacks.
 const TYPE_CHECKED: [Platform; 3] = [
