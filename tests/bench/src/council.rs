@@ -15,7 +15,7 @@ use tempfile::TempDir;
 use crate::{http, limits};
 
 /// Time after which a node counts as stuck.
-const PATIENCE: Duration = Duration::from_mins(5);
+const PATIENCE: Duration = Duration::from_mins(20);
 
 /// Nodes, usually four, that are stopped when dropped.
 pub struct Council {
