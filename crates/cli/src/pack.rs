@@ -107,6 +107,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         return Err(taken());
     }
 
+    if !scope.is_complete() {
+        output.complain("the node withholds entries, so readers can't check this pack: use another node");
+    }
     let written = Written { file: out, scope };
     output
         .result(&written, || format!("wrote {}\n{}", names::shown(out), written.scope.describe().trim_end()));

@@ -145,6 +145,9 @@ impl Search<'_> {
                 }
                 self.read.insert(bundle);
                 for (index, entry) in (bundle * WIDTH..).zip(self.log.bundle(bundle)?) {
+                    if Redaction::decode(&entry).is_some() && self.log.redaction(&entry).is_none() {
+                        continue;
+                    }
                     self.seen.note(index, &entry);
                     matches.note_redacted(&entry, &What::File(*digest));
                     // Look-up files may also lead to entries that don't match.

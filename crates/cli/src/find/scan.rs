@@ -3,7 +3,11 @@
 use std::{sync::mpsc, thread};
 
 use jurat_crypto::VerifyingKey;
-use jurat_log::{Attestation, Entry, TILE_WIDTH, internal::key_and_payload, is_attestation};
+use jurat_log::{
+    Attestation, Entry, TILE_WIDTH,
+    internal::{Redaction, key_and_payload, may_have_redactions},
+    is_attestation,
+};
 use jurat_trust::SignedOperation;
 
 use crate::{Failure, log::OpenedLog};
@@ -24,6 +28,7 @@ pub(super) fn each_entry(
     let others = bundles.clone().step_by(BUNDLES_PER_READER).take(MAX_READERS).skip(1);
     let mut others = others.map(|_| log.reopen()).collect::<Result<Vec<_>, _>>()?;
     let stride = others.len() + 1;
+    let is_of_council = may_have_redactions(&log.checkpoint);
 
     thread::scope(|scope| {
         let mut queues = Vec::new();
@@ -37,7 +42,10 @@ pub(super) fn each_entry(
         for (bundle, queue) in bundles.clone().zip(queues.iter().cycle()) {
             let entries = queue.recv().map_err(Failure::unreachable)??;
             for (index, entry) in (bundle * width..).zip(entries).filter(|(index, _)| *index >= from) {
-                visit(index, &entry)?;
+                // In another program's log, anybody may log bytes that look like a stand-in.
+                if is_of_council || Redaction::decode(&entry).is_none() {
+                    visit(index, &entry)?;
+                }
             }
         }
         Ok(())

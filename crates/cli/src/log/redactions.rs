@@ -71,15 +71,19 @@ pub(super) fn warn_of_tile_readers(index: LeafIndex, output: Output) {
     ));
 }
 
-/// Returns the payload of a proposal to erase these entries of a node's log.
-pub(crate) fn tombstones_at(node: &str, indices: &[LeafIndex], output: Output) -> Result<Vec<u8>, Failure> {
+/// Returns the tombstones of these entries of a node's log.
+pub(crate) fn tombstones_at(
+    node: &str,
+    indices: &[LeafIndex],
+    output: Output,
+) -> Result<Vec<Tombstone>, Failure> {
     let indices: BTreeSet<LeafIndex> = indices.iter().copied().collect();
     if indices.len() > MAX_TOMBSTONES {
         return Err(Failure::Usage(format!("a proposal erases at most {MAX_TOMBSTONES} entries")));
     }
 
     let log = LogArguments::latest_of(node).open_certified()?;
-    let mut payload = Vec::new();
+    let mut tombstones = Vec::new();
     for index in &indices {
         let entry = log.entry(index.value())?;
         let tombstone = match log.redaction(&entry) {
@@ -90,9 +94,9 @@ pub(crate) fn tombstones_at(node: &str, indices: &[LeafIndex], output: Output) -
             Some(withheld) => Some(withheld.tombstone),
             None => Tombstone::of(*index, &entry).filter(|_| is_erasable(&entry)),
         };
-        payload.extend(tombstone.as_ref().map(Tombstone::encode).ok_or_else(|| {
+        tombstones.push(tombstone.ok_or_else(|| {
             Failure::False(format!(
-                "entry {index} can't be erased: only attestations other than withdrawals, and refused entries can; \
+                "entry {index} can't be erased: only attestations and refused entries can; \
                  'jurat log withhold' stops a node from serving it"
             ))
         })?);
@@ -100,7 +104,7 @@ pub(crate) fn tombstones_at(node: &str, indices: &[LeafIndex], output: Output) -
     if let Some(first) = indices.first() {
         warn_of_tile_readers(*first, output);
     }
-    Ok(payload)
+    Ok(tombstones)
 }
 
 /// Describes the effect of a proposal to erase entries.

@@ -5,7 +5,7 @@ use std::{collections::HashSet, path::Path};
 use jurat_crypto::Digest;
 use jurat_log::{
     Attestation, Entry, InclusionProof, LeafIndex, MAX_RECEIPT_BYTES, Note, Receipt, SubjectProof,
-    internal::withdrawal_subject,
+    internal::{Redaction, withdrawal_subject},
 };
 use jurat_server::ProvenSubject;
 
@@ -106,12 +106,30 @@ impl<'a> Collector<'a> {
 
         let mut attestations = Vec::new();
         for found in self.node.search(&format!("subject={subject}"), count)? {
+            if let Some(redaction) = self.lookup.redaction(found.index())? {
+                self.add_stand_in(&redaction)?;
+                continue;
+            }
             let attestation = self.lookup.attestation(found.index())?;
             let receipt = self.earliest_receipt(found.index(), &attestation, kept)?;
             self.contents.receipts.entry(found.index()).or_insert(receipt);
             attestations.push(attestation);
         }
         Ok(attestations)
+    }
+
+    /// Adds a stand-in, with the inclusion proof of its decision, or of its own leaf if it is only withheld.
+    fn add_stand_in(&mut self, redaction: &Redaction) -> Result<(), Failure> {
+        let log = &self.lookup.log;
+        let index = redaction.tombstone.index;
+        let leaf = redaction.decision().unwrap_or(index);
+        let proof =
+            InclusionProof::generate(&log.reader, leaf, log.checkpoint.size()).map_err(prove_failure)?;
+
+        let mut text = String::new();
+        Receipt::write_head(&mut text, &redaction.encode(), leaf, &proof, "\n");
+        self.contents.stand_ins.insert(index.value(), format!("{text}{}", log.note).into());
+        Ok(())
     }
 
     /// Returns the earliest receipt of an entry that holds. Failing that, one is made from the log's tiles.

@@ -29,6 +29,8 @@ pub(crate) struct Contents {
     pub(crate) manifests: BTreeMap<String, Vec<u8>>,
     /// Receipts by the index of their entry.
     pub(crate) receipts: BTreeMap<u64, Vec<u8>>,
+    /// Stand-ins of erased and withheld entries, with their proofs, by the index of the entry.
+    pub(crate) stand_ins: BTreeMap<u64, Vec<u8>>,
     /// Proofs of the lists of entries, by subject.
     pub(crate) proofs: BTreeMap<Digest, Vec<u8>>,
     pub(crate) history: Vec<u8>,
@@ -56,6 +58,8 @@ impl Contents {
                 }
             } else if let Some(index) = stem.parse().ok().filter(|index| receipt_name(*index) == name) {
                 contents.receipts.insert(index, read(MAX_RECEIPT_BYTES)?);
+            } else if let Some(index) = stem.parse().ok().filter(|index| stand_in_name(*index) == name) {
+                contents.stand_ins.insert(index, read(MAX_RECEIPT_BYTES)?);
             } else if let Some(subject) = stem.parse().ok().filter(|subject| proof_name(subject) == name) {
                 contents.proofs.insert(subject, read(MAX_SUBJECT_PROOF_BYTES)?);
             } else if name == HISTORY {
@@ -85,6 +89,9 @@ impl Contents {
         for (index, receipt) in &self.receipts {
             bag.add_bytes(&receipt_name(*index), receipt)?;
         }
+        for (index, stand_in) in &self.stand_ins {
+            bag.add_bytes(&stand_in_name(*index), stand_in)?;
+        }
         for (subject, proof) in &self.proofs {
             bag.add_bytes(&proof_name(subject), proof)?;
         }
@@ -99,6 +106,10 @@ pub(super) fn is_named_zip(path: &Path) -> bool {
 
 pub(crate) fn receipt_name(index: u64) -> String {
     format!("receipts/{index}.jurat")
+}
+
+fn stand_in_name(index: u64) -> String {
+    format!("redacted/{index}.proof")
 }
 
 fn proof_name(subject: &Digest) -> String {

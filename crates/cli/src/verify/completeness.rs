@@ -6,8 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use jurat_crypto::Digest;
 use jurat_log::{
     Attestation, Checkpoint, Failed, LeafIndex, Policy, Receipt, Subject, SubjectProof, SubjectRoot,
-    internal::withdrawal_subject, validate_attestation, verify_receipt, verify_subject,
+    internal::{Redaction, Tombstone, withdrawal_subject},
+    validate_attestation, verify_receipt, verify_subject,
 };
+use jurat_server::internal::RedactedEntry;
 use serde::Serialize;
 
 use super::{
@@ -29,14 +31,27 @@ pub(crate) struct PackScope {
     origin: String,
     log_size: u64,
     as_of: Option<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    redacted: Vec<RedactedEntry>,
 }
 
 impl PackScope {
+    /// Returns false if an entry is withheld. Whoever makes a pack can claim that of any entry.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.redacted.iter().all(|entry| entry.decision.is_some())
+    }
+
     pub(crate) fn describe(&self) -> String {
         let as_of = self.as_of.as_ref().map(|time| format!("as of {time}, ")).unwrap_or_default();
+        let extent = if self.is_complete() { "complete" } else { "INCOMPLETE" };
+        let missing = self.redacted.iter().map(|RedactedEntry { index, decision, reason, .. }| {
+            let kind = if decision.is_some() { "" } else { "withheld: " };
+            line("missing", &format!("entry {index} is {kind}{reason}"))
+        });
         line("files", &self.files.to_string())
             + &line("statements", &self.statements.to_string())
-            + &line("complete", &format!("{as_of}when {} had {} entries", self.origin, self.log_size))
+            + &missing.collect::<String>()
+            + &line(extent, &format!("{as_of}when {} had {} entries", self.origin, self.log_size))
             + &line("scope", NOT_DISCOVERED)
     }
 }
@@ -45,18 +60,28 @@ impl PackScope {
 pub(super) struct Statements {
     pub(super) scope: PackScope,
     entries: BTreeMap<LeafIndex, Attestation>,
+    redacted: BTreeMap<LeafIndex, Redaction>,
+    /// The indexes of both, ascending, by key in the subject map.
     lists: BTreeMap<Digest, Vec<LeafIndex>>,
 }
 
 impl Statements {
     pub(super) fn verify(contents: &Contents, trust: &Trust) -> Result<Self, Failure> {
         let (scope, checkpoint) = date(contents, trust)?;
-        let mut statements = Self { scope, entries: BTreeMap::new(), lists: BTreeMap::new() };
+        let mut statements =
+            Self { scope, entries: BTreeMap::new(), redacted: BTreeMap::new(), lists: BTreeMap::new() };
         for (index, receipt) in &contents.receipts {
             statements
                 .add(*index, receipt, trust)
                 .map_err(|failure| failure.map(|reason| format!("{}: {reason}", receipt_name(*index))))?;
         }
+        for (index, bytes) in &contents.stand_ins {
+            let redaction = proven_stand_in(*index, bytes, &checkpoint);
+            statements.add_stand_in(
+                redaction.ok_or_else(|| wrong(format!("the stand-in for entry {index} is not proven")))?,
+            );
+        }
+        statements.lists.values_mut().for_each(|list| list.sort_unstable());
 
         let mut subjects = BTreeMap::new();
         let files: BTreeMap<_, _> = contents.files.iter().map(|(name, digest)| (digest, name)).collect();
@@ -74,7 +99,9 @@ impl Statements {
         }
 
         let listed: BTreeSet<_> = subjects.keys().flat_map(|subject| statements.list(subject)).collect();
-        if listed.len() != contents.receipts.len() || subjects.len() != contents.proofs.len() {
+        if listed.len() != contents.receipts.len() + contents.stand_ins.len()
+            || subjects.len() != contents.proofs.len()
+        {
             return Err(wrong("it has receipts or proofs of a file that was taken out"));
         }
         Ok(statements)
@@ -95,10 +122,19 @@ impl Statements {
             return Err(wrong("it is the receipt of another entry"));
         }
         for subject in subjects {
-            self.lists.entry(subject).or_default().push(verified.index);
+            self.lists.entry(Tombstone::key_of(&subject)).or_default().push(verified.index);
         }
         self.entries.insert(verified.index, attestation);
         Ok(())
+    }
+
+    fn add_stand_in(&mut self, redaction: Redaction) {
+        let index = redaction.tombstone.index;
+        for key in redaction.tombstone.keys() {
+            self.lists.entry(*key).or_default().push(index);
+        }
+        self.scope.redacted.push((&redaction).into());
+        self.redacted.insert(index, redaction);
     }
 
     /// Compares the receipts of a subject with its proof. All proofs must lead to one root, or an older proof could
@@ -119,33 +155,46 @@ impl Statements {
     }
 
     fn list(&self, subject: &Digest) -> &[LeafIndex] {
-        self.lists.get(subject).map_or(&[], Vec::as_slice)
+        self.lists.get(&Tombstone::key_of(subject)).map_or(&[], Vec::as_slice)
     }
 
     pub(super) fn about(&self, subject: &Digest) -> impl Iterator<Item = (u64, &Attestation)> {
         self.list(subject).iter().filter_map(|index| Some((index.value(), self.entries.get(index)?)))
     }
 
+    /// Returns the erased and withheld entries about a subject.
+    pub(super) fn missing(&self, subject: &Digest) -> impl Iterator<Item = &Redaction> {
+        self.list(subject).iter().filter_map(|index| self.redacted.get(index))
+    }
+
     /// Returns whether a statement had been withdrawn. Only the registry knows whether another key had that right.
     pub(super) fn withdrawal(&self, attestation: &Attestation) -> Withdrawal {
         let subject = withdrawal_subject(attestation);
-        let is_own = |claim: &Claim| claim.by.key() == attestation.attestor().key();
+        let is_own = |claim: &Claim| claim.signer == *attestation.attestor().key();
         let claims = self.about(&subject).filter_map(|(index, attestation)| Claim::of(index, attestation));
-        let found = match claims.min_by_key(|claim| !is_own(claim)) {
-            None => Withdrawal { status: Status::NotWithdrawn, ..Withdrawal::default() },
-            Some(claim) if is_own(&claim) => Withdrawal {
-                status: Status::Withdrawn,
-                index: Some(claim.index),
-                by: Some(claim.by.to_string()),
-                reason: claim.reason,
-                ..Withdrawal::default()
-            },
-            Some(Claim { index, .. }) => Withdrawal::unknown(&format!(
+        let claims = claims.chain(self.missing(&subject).filter_map(Claim::of_erased));
+        let withheld = self.missing(&subject).find(|redaction| redaction.decision().is_none());
+
+        let found = match (claims.min_by_key(|claim| !is_own(claim)), withheld) {
+            (Some(claim), _) if is_own(&claim) => claim.upheld(None),
+            (_, Some(withheld)) => Withdrawal::unknown(&withheld.to_string()),
+            (None, None) => Withdrawal { status: Status::NotWithdrawn, ..Withdrawal::default() },
+            (Some(Claim { index, .. }), None) => Withdrawal::unknown(&format!(
                 "another key withdraws it in entry {index}, which counts only for an admin of the signer's federation; --registry or --node can tell"
             )),
         };
         Withdrawal { as_of: self.scope.as_of.clone(), log_size: Some(self.scope.log_size), ..found }
     }
+}
+
+/// Decodes the stand-in for an entry, if the checkpoint covers its decision, or its own leaf if it is only withheld.
+fn proven_stand_in(index: u64, bytes: &[u8], checkpoint: &Checkpoint) -> Option<Redaction> {
+    let proof = Receipt::parse(bytes).ok()?;
+    let redaction = Redaction::decode(proof.extra())?;
+    let tombstone = &redaction.tombstone;
+    let (leaf, hash) = redaction.proving_leaf().unwrap_or((tombstone.index, tombstone.leaf_hash));
+    proof.proof().verify(leaf, checkpoint.size(), &hash, checkpoint.root()).ok()?;
+    (tombstone.index.value() == index).then_some(redaction)
 }
 
 /// Verifies the checkpoint as of which a pack claims to be complete.
@@ -163,6 +212,7 @@ fn date(contents: &Contents, trust: &Trust) -> Result<(PackScope, Checkpoint), F
         origin: checkpoint.origin().to_string(),
         log_size: checkpoint.size().value(),
         as_of: as_of(&verified.endorsement, &policy),
+        redacted: Vec::new(),
     };
     Ok((scope, checkpoint))
 }

@@ -6,6 +6,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
+use jurat_log::internal::Redaction;
 use jurat_member::CouncilHistory;
 
 use super::{
@@ -26,6 +27,9 @@ use crate::{
     withdrawal::Status,
 };
 
+/// Maximum number of missing entries that are named beside each statement. The pack's own verdict names all.
+const MAX_NAMED: usize = 3;
+
 const INSTRUCTIONS: &str = "\
 This summary is not signed. To check the evidence, get the council's history from a source that
 you trust, not from this archive, and run: jurat verify --pack ARCHIVE.zip --council council.json
@@ -45,13 +49,17 @@ pub(super) fn judge(path: &Path, demands: &mut Demands<'_>, report: &mut dyn FnM
 
     let scope = &statements.scope;
     let unsigned = line("not checked", "SUMMARY.txt and verify.html, which nobody signs");
-    let text = format!(
-        "{}: a complete pack; its files follow\n{}{}",
-        names::shown(path),
-        scope.describe(),
-        unsigned.trim_end()
+    let (verdict, headline) = if scope.is_complete() {
+        (Verdict::complete(path, scope.clone()), "a complete pack")
+    } else {
+        let reason = "it lacks withheld entries, which could say anything; get a pack from another node";
+        (Verdict::unchecked(path, "pack", reason.into()), "can't check: an INCOMPLETE pack")
+    };
+    let name = names::shown(path);
+    report(
+        &verdict,
+        format!("{name}: {headline}; its files follow\n{}{}", scope.describe(), unsigned.trim_end()),
     );
-    report(&Verdict::complete(path, scope.clone()), text);
     Pack { root: path, contents: &contents, statements: &statements, demands }.judge(report);
 }
 
@@ -89,11 +97,15 @@ fn open(path: &Path, trust: &mut Trust) -> Result<(Contents, Statements), Failur
     Ok((contents, statements))
 }
 
+fn describe_missing(redaction: &Redaction) -> String {
+    format!("a statement about this file can't be read: {redaction}")
+}
+
 fn is_endorsement(judged: &Judged) -> bool {
     matches!(judged, Judged::Holds(holds) if holds.verified.statement.predicate_type() == PREDICATE_TYPE)
 }
 
-/// A pack that is proven to be complete.
+/// A pack that is proven to account for every entry about its files.
 struct Pack<'a> {
     /// The path below which its files are shown.
     root: &'a Path,
@@ -133,12 +145,29 @@ impl<'a> Pack<'a> {
 
             if is_covered {
                 findings.retain(|finding| !finding.is_unwanted);
-            } else if findings.is_empty() {
-                let verdict =
-                    Verdict::bad(&file, "subject", "no attestation named its SHA-256 digest by then".into());
+            }
+            if let Some(verdict) = self.lack(&file, digest, is_covered || !findings.is_empty()) {
                 report(&verdict, verdict.complaint());
             }
-            self.conclude(findings, report);
+            let missing = self.statements.missing(digest).take(MAX_NAMED);
+            let missing: String =
+                missing.map(|redaction| line("missing", &describe_missing(redaction))).collect();
+            self.conclude(findings, &mut |verdict, text| {
+                report(verdict, format!("{text}\n{missing}").trim_end().into())
+            });
+        }
+    }
+
+    /// Returns the verdict on a file that has a withheld statement, or none that can be read.
+    fn lack(&self, file: &Path, digest: &Digest, has_statement: bool) -> Option<Verdict> {
+        match self.statements.missing(digest).min_by_key(|redaction| redaction.decision()) {
+            Some(missing) if missing.decision().is_none() || !has_statement => {
+                Some(Verdict::unchecked(file, "subject", describe_missing(missing)))
+            }
+            _ if has_statement => None,
+            _ => {
+                Some(Verdict::bad(file, "subject", "no attestation named its SHA-256 digest by then".into()))
+            }
         }
     }
 
