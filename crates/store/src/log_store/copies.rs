@@ -1,7 +1,8 @@
 //! Candidates for the content of a tile or bundle. Nothing here is verified.
 
+use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, Fetch, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, internal::item_hash,
+    Checkpoint, Fetch, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, internal::item_hash, leaf_hash,
     split_bundle,
 };
 
@@ -88,13 +89,20 @@ pub(super) fn narrow(coord: TileCoord, bytes: &[u8], width: usize) -> Option<Vec
     }
 }
 
-/// Computes a tile of hashes from the files directly below it.
-pub(super) fn recompute(files: &LogFiles, coord: TileCoord) -> Option<Vec<u8>> {
+/// Computes a tile of hashes from the files directly below it: as in a council's log, and as in another program's,
+/// whose entries may look like stand-ins.
+pub(super) fn recompute(files: &LogFiles, coord: TileCoord) -> impl Iterator<Item = Vec<u8>> {
+    let readings: &[fn(&[u8]) -> Digest] =
+        if coord.kind() == TileKind::Hashes(0) { &[item_hash, leaf_hash] } else { &[leaf_hash] };
+    readings.iter().filter_map(move |hash| recompute_with(files, coord, *hash))
+}
+
+fn recompute_with(files: &LogFiles, coord: TileCoord, hash: fn(&[u8]) -> Digest) -> Option<Vec<u8>> {
     let hashes: Vec<_> = match coord.kind() {
         TileKind::Entries => return None,
         TileKind::Hashes(0) => {
             let bundle = TileCoord::new(TileKind::Entries, coord.index(), coord.width()).ok()?;
-            split_bundle(bundle, &files.read(bundle).ok()?).ok()?.into_iter().map(item_hash).collect()
+            split_bundle(bundle, &files.read(bundle).ok()?).ok()?.into_iter().map(hash).collect()
         }
         TileKind::Hashes(_) => {
             below(coord).map(|tile| files.read_tile(tile).ok()?.expand().root()).collect::<Option<_>>()?

@@ -143,13 +143,32 @@ impl Check {
         self.check_sequences()
     }
 
+    /// Reads an item of a bundle. One that looks like a stand-in is an entry if its tile or the index has its own hash.
+    fn entry_of(&self, bundle: TileCoord, item: &[u8]) -> Result<LogEntry, LogError> {
+        let stored = LogEntry::stored(item)?;
+        if stored.tombstone().is_none() {
+            return Ok(stored);
+        }
+
+        let literal = LogEntry::new(item)?;
+        let hash = literal.leaf_hash();
+        let tile = TileCoord::new(TileKind::Hashes(0), bundle.index(), bundle.width()).ok();
+        let tile = tile.and_then(|tile| self.files.read_tile(tile).ok());
+        let is_logged = tile.is_some_and(|tile| tile.hashes().contains(&hash))
+            || self.tables.as_ref().is_some_and(|tables| matches!(tables.index_of(&hash), Ok(Some(_))));
+        Ok(if is_logged { literal } else { stored })
+    }
+
     /// Returns the hashes of a bundle's entries. If the bundle is damaged, returns those in its tile, or
     /// `None` if that is damaged too.
     fn leaf_hashes(&mut self, bundle: TileCoord) -> Result<Option<Vec<Digest>>, LogError> {
         if let Some(bytes) = self.or_find(self.files.read(bundle))? {
             let entries = split_bundle(bundle, &bytes).map_err(|e| self.files.bad_bundle(bundle, e));
             if let Some(entries) = self.or_find(entries)? {
-                let entries = entries.into_iter().map(LogEntry::stored).collect::<Result<Vec<_>, _>>()?;
+                let entries = entries
+                    .into_iter()
+                    .map(|item| self.entry_of(bundle, item))
+                    .collect::<Result<Vec<_>, _>>()?;
                 self.check_entries(bundle, &entries)?;
                 return Ok(Some(entries.iter().map(LogEntry::leaf_hash).collect()));
             }

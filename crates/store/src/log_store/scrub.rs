@@ -94,8 +94,8 @@ impl Walk<'_, '_> {
         let (files, size) = (self.files, self.left.head.size);
         let coords: Vec<_> = TileCoord::tree_tiles(size).filter(|coord| !coord.is_full()).collect();
         let versions = |&coord: &TileCoord| {
-            let found = [files.read(coord).ok(), recompute(files, coord)];
-            found.iter().flatten().filter_map(|bytes| Tile::from_bytes(coord, bytes).ok()).collect()
+            let found = files.read(coord).into_iter().chain(recompute(files, coord));
+            found.filter_map(|bytes| Tile::from_bytes(coord, &bytes).ok()).collect()
         };
         let own: Vec<Vec<Tile>> = coords.iter().map(versions).collect();
         if let Some(edge) = self.combine(&[], &own) {
@@ -169,7 +169,7 @@ impl Walk<'_, '_> {
         if let Some(bytes) = self.files.read(coord).ok().filter(|bytes| is_right(bytes)) {
             return Ok(Some(bytes));
         }
-        let right = recompute(self.files, coord).filter(|bytes| is_right(bytes)).or_else(|| {
+        let right = recompute(self.files, coord).find(|bytes| is_right(bytes)).or_else(|| {
             (0..self.copies.len()).find_map(|copy| {
                 let bytes = self.copies.get(copy, coord)?;
                 if is_right(&bytes) {

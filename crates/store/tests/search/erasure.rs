@@ -98,6 +98,21 @@ fn later_flushes_do_not_write_an_erased_entry_again() {
     assert_eq!(scrub(&data_dir(fs, Path::new(ROOT)).unwrap()).unwrap().findings.len(), 1);
 }
 
+#[test]
+fn a_foreign_entry_may_look_like_a_stand_in() {
+    let fs = MemFs::new();
+    let (mut store, _) = open(&fs).unwrap();
+    let entries = vec![LogEntry::new(decision(0, &entry(1, 1, &[1])).logged_at(index(9)).encode()).unwrap()];
+    store.append(Batch { sequence: 1, time: UnixMillis(0), record: [].into(), entries }).unwrap();
+    flush(&mut store, b"").unwrap();
+    drop(store);
+    assert_sound(&fs);
+
+    assert!(fs.damage(Path::new("/data/log/tile/0/000.p/1"), 0, b"damage"));
+    let findings = scrub(&data_dir(fs, Path::new(ROOT)).unwrap()).unwrap().findings;
+    assert!(findings.len() == 1 && !format!("{findings:?}").contains("nothing below"), "{findings:?}");
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(16))]
 
