@@ -5,10 +5,11 @@ use std::{
     fs, io,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError},
+    time::{Duration, SystemTime},
 };
 
 use jurat_log::{
-    LeafIndex, TileCoord,
+    LeafIndex, TILE_WIDTH, TileCoord,
     internal::{Cause, Redaction, Tombstone, bundle_items, is_reason, rewrite_bundle},
 };
 use jurat_store::{DiskError, LogError, LogReader};
@@ -16,6 +17,9 @@ use jurat_trust::ProposalId;
 use serde::{Deserialize, Serialize};
 
 use crate::Config;
+
+/// Age from which any further change of a file gives it another time, even on a file system with coarse times.
+const SETTLED: Duration = Duration::from_secs(3);
 
 /// The reason for each withheld entry.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
@@ -96,6 +100,13 @@ impl Withheld {
         self.0.iter().map(|(index, reason)| format!("{index} {reason}\n")).collect()
     }
 
+    /// Returns true if an entry of the bundle with this number is withheld.
+    pub(crate) fn touches(&self, bundle: u64) -> bool {
+        let first = LeafIndex::new(bundle.saturating_mul(TILE_WIDTH as u64)).ok();
+        let next = first.and_then(|first| self.0.range(first..).next());
+        next.is_some_and(|(index, _)| index.value() / TILE_WIDTH as u64 == bundle)
+    }
+
     /// Returns the stand-in to serve for an item of the stored log, if it is erased or withheld.
     pub(crate) fn redaction(&self, log: &LogReader, index: LeafIndex, item: &[u8]) -> Option<Redaction> {
         // An entry of another program's log may look like a stand-in, but can't contain its own hash.
@@ -134,13 +145,29 @@ fn read_text(path: &Path) -> Result<String, DiskError> {
     }
 }
 
-/// The list of a running node. Its file is read for each request, so a change holds as soon as it is written.
+/// The length and time of a file that has not changed lately.
+type Stamp = (u64, SystemTime);
+
+fn stamp(path: &Path) -> Option<Stamp> {
+    let metadata = fs::metadata(path).ok()?;
+    let modified = metadata.modified().ok()?;
+    (modified.elapsed().ok()? >= SETTLED).then_some((metadata.len(), modified))
+}
+
+/// The last text of the list's file, and its meaning.
+#[derive(Default, Debug)]
+struct Parsed {
+    stamp: Option<Stamp>,
+    text: String,
+    withheld: Arc<Withheld>,
+}
+
+/// The list of a running node. Its file is checked for each request, so a change holds as soon as it is written.
 #[derive(Debug)]
 pub(crate) struct WithheldFile {
     pub(crate) node: String,
     path: PathBuf,
-    /// The last text of the file, and its meaning.
-    parsed: Mutex<(String, Arc<Withheld>)>,
+    parsed: Mutex<Parsed>,
     /// The proposal that each withheld entry made, as far as the entries were read.
     pub(crate) proposals: Mutex<BTreeMap<LeafIndex, Option<ProposalId>>>,
 }
@@ -157,13 +184,17 @@ impl WithheldFile {
 
     /// Returns the present list. After an error no entry may be served, since any could be on it.
     pub(crate) fn current(&self) -> Result<Arc<Withheld>, DiskError> {
-        let text = read_text(&self.path)?;
+        let stamp = stamp(&self.path);
         let mut parsed = self.parsed.lock().unwrap_or_else(PoisonError::into_inner);
-        if parsed.0 != text {
-            let withheld = Withheld::parse(&self.path, &text)?;
-            *parsed = (text, Arc::new(withheld));
+        if stamp.is_none() || stamp != parsed.stamp {
+            let text = read_text(&self.path)?;
+            if parsed.text != text {
+                parsed.withheld = Arc::new(Withheld::parse(&self.path, &text)?);
+                parsed.text = text;
+            }
+            parsed.stamp = stamp;
         }
-        Ok(parsed.1.clone())
+        Ok(parsed.withheld.clone())
     }
 
     /// Returns an alarm if the list can't be read.

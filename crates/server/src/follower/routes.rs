@@ -158,6 +158,7 @@ async fn not_found() -> Problem {
 async fn all_metrics(State(following): State<Arc<Following>>) -> Response {
     let mut registry = metrics::registry();
     registry.register_collector(Box::new(MirrorMetrics(following.mirrors.clone())));
+    registry.register_collector(Box::new(hidden::HiddenMetrics(following.log.clone())));
     if let Some(publishing) = &following.publishing {
         registry.register_collector(Box::new(PublishMetrics(publishing.clone())));
     }

@@ -11,13 +11,14 @@ use axum::{
 use jurat_crypto::{Digest, NetworkId};
 use jurat_http::Problem;
 use jurat_log::{
-    Entry, LeafIndex, TILE_WIDTH, TileCoord, TileKind,
+    Entry, LeafIndex, TileCoord, TileKind,
     internal::{Redaction, redacted_path},
 };
 use jurat_trust::{Act, ProposalId, SignedOperation};
+use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 use serde_json::Value;
 
-use super::{BRIEF, LogView};
+use super::{BRIEF, LogView, metrics::plain_gauges};
 use crate::redactions::{RedactionList, Withheld};
 
 /// `GET /api/v1/redactions`: all entries that are withheld or erased here.
@@ -37,6 +38,28 @@ pub(super) fn unavailable(redaction: &Redaction) -> Problem {
 pub(super) fn unavailable_bundle(coord: TileCoord, redaction: &Redaction) -> Problem {
     let detail = format!("{redaction}; the other entries of this bundle are at {}", redacted_path(coord));
     Problem { detail, ..unavailable(redaction) }
+}
+
+/// Metrics of the entries that a node does not serve.
+#[derive(Debug)]
+pub(crate) struct HiddenMetrics(pub(crate) LogView);
+
+impl Collector for HiddenMetrics {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> std::fmt::Result {
+        let LogView { reader, withheld, .. } = &self.0;
+        // A node that can't read its list serves no entry.
+        let withheld =
+            withheld.current().map_or_else(|_| reader.head().size.value(), |list| list.0.len() as u64);
+        let gauges = [
+            ("withheld_entries", "Entries that the operator withholds", withheld),
+            (
+                "erased_entries",
+                "Entries erased here by decision of the council",
+                reader.erased_count() as u64,
+            ),
+        ];
+        plain_gauges(&mut encoder, gauges)
+    }
 }
 
 impl LogView {
@@ -79,9 +102,8 @@ impl LogView {
 
     /// Returns false if a tile is known to have no withheld entry.
     pub(crate) fn may_withhold(&self, coord: TileCoord) -> bool {
-        let is_outside = |index: &LeafIndex| index.value() / TILE_WIDTH as u64 != coord.index();
         coord.kind() == TileKind::Entries
-            && !self.withheld.current().is_ok_and(|withheld| withheld.0.keys().all(is_outside))
+            && !self.withheld.current().is_ok_and(|withheld| !withheld.touches(coord.index()))
     }
 
     /// Removes the texts of withheld proposals from an answer of the registry. Their effects stay visible.

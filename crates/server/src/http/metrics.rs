@@ -36,6 +36,7 @@ pub(crate) async fn metrics(State(shared): State<Arc<Shared>>) -> Response {
     let mut registry = registry();
     registry.register_collector(Box::new(MirrorMetrics(shared.mirrors.clone())));
     registry.register_collector(Box::new(BulletinMetrics(shared.bulletins.clone())));
+    registry.register_collector(Box::new(super::hidden::HiddenMetrics(shared.log.clone())));
     if let Some(publishing) = &shared.publishing {
         registry.register_collector(Box::new(PublishMetrics(publishing.clone())));
     }

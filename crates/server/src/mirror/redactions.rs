@@ -21,7 +21,7 @@ use jurat_log::{
 };
 use jurat_store::{DiskError, MirrorWriter};
 use rand::seq::SliceRandom as _;
-use tokio::{runtime::Handle, time::timeout_at};
+use tokio::{runtime::Handle, task::JoinHandle, time::timeout_at};
 use tracing::warn;
 
 use super::fetch::{Getter, Source};
@@ -34,6 +34,8 @@ const MAX_INCOMPLETE_BYTES: usize = 64 << 20;
 const ALL_ERASED: &str = "all-erased";
 /// Maximum size of a bundle, in bytes.
 const MAX_BUNDLE_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
+/// Number of bundles for which a source is asked at once.
+const AT_ONCE: usize = 8;
 /// Time after which the sources are asked for withheld entries again.
 const RETRY: Duration = Duration::from_mins(5);
 
@@ -59,16 +61,21 @@ pub(super) struct Redactions {
 }
 
 impl Redactions {
-    pub(super) fn open(writer: &MirrorWriter) -> Result<Self, DiskError> {
+    pub(super) fn open(writer: &mut MirrorWriter, head: Option<&Checkpoint>) -> Result<Self, DiskError> {
         let list = writer.page(INCOMPLETE, MAX_INCOMPLETE_BYTES)?.unwrap_or_default();
-        let incomplete =
+        let incomplete: BTreeSet<u64> =
             String::from_utf8_lossy(&list).lines().filter_map(|line| line.parse().ok()).collect();
-        Ok(Self {
+        let mut redactions = Self {
             decided: BTreeMap::new(),
             unchecked: BTreeSet::new(),
-            incomplete,
+            incomplete: incomplete.clone(),
             next_retry: Instant::now(),
-        })
+        };
+
+        // A withheld decision may have arrived just before a crash. Its bundle is listed until it is carried out.
+        let size = head.map_or(TreeSize::EMPTY, Checkpoint::size);
+        redactions.obey(writer, incomplete.iter().filter_map(|number| bundle_at(*number, size)), size)?;
+        Ok(redactions)
     }
 
     /// Does the work that has to precede an output of the follower.
@@ -149,15 +156,24 @@ impl Redactions {
             return Ok(());
         }
 
-        for coord in TileCoord::entry_tiles(head.size()) {
+        self.obey(writer, TileCoord::entry_tiles(head.size()), head.size())?;
+        writer.put_page(ALL_ERASED, b"")
+    }
+
+    /// Carries out the decisions in these stored bundles.
+    fn obey(
+        &mut self,
+        writer: &mut MirrorWriter,
+        bundles: impl Iterator<Item = TileCoord>,
+        size: TreeSize,
+    ) -> Result<(), DiskError> {
+        for coord in bundles {
             let bundle = writer.tile_or_redacted(coord)?.unwrap_or_default();
             for (index, item) in bundle_items(coord, &bundle).unwrap_or_default() {
                 self.note_decision(index, item);
             }
         }
-
-        self.erase(writer, head.size())?;
-        writer.put_page(ALL_ERASED, b"")
+        self.erase(writer, size)
     }
 
     /// Asks for withheld entries again, if that is due.
@@ -199,7 +215,7 @@ impl Redactions {
     }
 
     /// Asks the sources for the withheld entries of these bundles, for a limited time. The order is random, so that a
-    /// slow source can't use up that time again and again.
+    /// slow source can't use up that time again and again. After any success, the rest is asked for without a pause.
     fn complete(
         &mut self,
         writer: &mut MirrorWriter,
@@ -214,13 +230,27 @@ impl Redactions {
         sources.shuffle(&mut rand::rng());
         coords.shuffle(&mut rand::rng());
 
-        for (coord, source) in coords.iter().flat_map(|coord| sources.iter().map(|source| (*coord, *source)))
+        let lacking = self.incomplete.len();
+        for (group, source) in
+            coords.chunks(AT_ONCE).flat_map(|group| sources.iter().map(move |source| (group, *source)))
         {
-            if !self.incomplete.contains(&coord.index()) || Instant::now() >= deadline {
-                continue;
+            if Instant::now() >= deadline {
+                break;
             }
-            let mut bodies = suppliers.bodies(source, coord, deadline);
-            self.rewrite(writer, coord, size, |_, item| bodies.remove(&withheld(item)?.tombstone.leaf_hash))?;
+            let wanted = group.iter().filter(|coord| self.incomplete.contains(&coord.index()));
+            let downloads: Vec<_> =
+                wanted.map(|coord| (*coord, suppliers.download(source, *coord, deadline))).collect();
+            for (coord, download) in downloads {
+                let Ok(Some(bundle)) = suppliers.tasks.block_on(download) else { continue };
+                let mut bodies = bodies(coord, &bundle);
+                self.rewrite(writer, coord, size, |_, item| {
+                    bodies.remove(&withheld(item)?.tombstone.leaf_hash)
+                })?;
+            }
+        }
+
+        if self.incomplete.len() < lacking {
+            self.next_retry = Instant::now();
         }
         self.erase(writer, size)
     }
@@ -264,15 +294,14 @@ impl Redactions {
 }
 
 impl Suppliers<'_> {
-    /// Returns the items of a source's bundle, or none if it fails.
-    fn bodies(&self, source: &Source, coord: TileCoord, deadline: Instant) -> Bodies {
-        let path = coord.path();
-        let get =
-            async { timeout_at(deadline.into(), self.getter.get(source, &path, MAX_BUNDLE_BYTES)).await };
-        match self.tasks.block_on(get) {
-            Ok(Ok(Some(bundle))) => bodies(coord, &bundle),
-            _ => Bodies::new(),
-        }
+    /// Begins to download a source's bundle.
+    fn download(&self, source: &Source, coord: TileCoord, deadline: Instant) -> JoinHandle<Option<Vec<u8>>> {
+        let getter = self.getter.clone();
+        let source = source.clone();
+        self.tasks.spawn(async move {
+            let path = coord.path();
+            timeout_at(deadline.into(), getter.get(&source, &path, MAX_BUNDLE_BYTES)).await.ok()?.ok()?
+        })
     }
 }
 

@@ -105,7 +105,7 @@ impl Worker<'_> {
             None => Follower::new(origin, policy, times, count, head)?,
         }
         .taking_redacted();
-        let mut redactions = Redactions::open(&writer)?;
+        let mut redactions = Redactions::open(&mut writer, follower.head())?;
         if !self.needs_whole {
             follower = follower.taking_pruned();
         }

@@ -92,10 +92,8 @@ impl Source {
         old: TreeSize,
         new: TreeSize,
     ) -> Result<(), PublishError> {
-        let is_redacted =
-            |number| self.withheld.0.keys().any(|index| index.value() / TILE_WIDTH as u64 == number);
         match TileCoord::partial(TileKind::Entries, old) {
-            Some(last) if last.full().is_within(new) && is_redacted(last.index()) => {
+            Some(last) if last.full().is_within(new) && self.withheld.touches(last.index()) => {
                 writer.remove(bundle_widths(last.index()).take(last.width()).map(redacted_path).collect())
             }
             _ => Ok(()),
