@@ -6,10 +6,10 @@ use crate::{
     releases::compare_items,
     steps::Step,
     tasks::{
-        SHORT_FUZZING, chaos, fuzz_runs, install, interop, none, package, package_dir, packages, sim, step,
-        target_dir, upgrade, with_binary,
+        SHORT_FUZZING, chaos, fuzz_runs, install, interop, interop_with, none, package, package_dir,
+        packages, sim, step, target_dir, upgrade, with_binary,
     },
-    test_programs::LONG_SIMULATION,
+    test_programs::{LONG_SIMULATIONS, WITHOUT_OVERLAYS},
     tools::{CARGO_FUZZ, CXX, DEBOOTSTRAP, IPROUTE, SYSTEMD, cargo_deny, path_with_peers},
 };
 
@@ -27,10 +27,7 @@ pub(crate) fn check(arguments: &[String]) -> Result<Vec<Step>, String> {
 
 pub(crate) fn test(arguments: &[String]) -> Result<Vec<Step>, String> {
     let mut steps = check(arguments)?;
-    let documentation =
-        CommandLine::new("cargo doc --workspace --no-deps").env("RUSTDOCFLAGS", "--deny warnings");
     steps.extend([
-        Step::new("documentation", documentation),
         // Build everything at once, so that nothing is compiled twice and the tested program consists of the
         // same crates that the tests are linked with.
         step("build", "cargo build --workspace --all-targets"),
@@ -50,7 +47,7 @@ pub(crate) fn ci(arguments: &[String]) -> Result<Vec<Step>, String> {
     let lints = "nice -n 19 cargo clippy --manifest-path tests/bench/Cargo.toml -- --deny warnings";
     steps.push(step("benchmarks", lints).in_background());
 
-    steps.extend(interop(&[])?);
+    steps.extend(interop_with(WITHOUT_OVERLAYS));
     steps.extend(packages(&[])?);
     steps.extend(package(&["--debug".into()])?);
     steps.extend(chaos(&["--smoke".into()])?);
@@ -60,6 +57,9 @@ pub(crate) fn ci(arguments: &[String]) -> Result<Vec<Step>, String> {
 pub(crate) fn full(arguments: &[String]) -> Result<Vec<Step>, String> {
     none(arguments)?;
     let mut steps = install(&[CXX, CARGO_FUZZ, DEBOOTSTRAP, IPROUTE, SYSTEMD]);
+    let documentation =
+        CommandLine::new("cargo doc --workspace --no-deps").env("RUSTDOCFLAGS", "--deny warnings");
+    steps.push(Step::new("documentation", documentation));
     steps.extend(compare_items());
     steps.extend(upgrade(&[])?);
     steps.push(step("crates", &format!("packaging/crates.sh {}", target_dir().display())));
@@ -83,7 +83,8 @@ pub(crate) fn full(arguments: &[String]) -> Result<Vec<Step>, String> {
     steps.extend(platforms(&[])?);
     steps.push(SHORT_FUZZING.build()?);
     steps.extend(fuzz_runs(None, &SHORT_FUZZING)?);
-    steps.push(step("histories", &format!("cargo test --workspace --test histories {LONG_SIMULATION}")));
+    let long = LONG_SIMULATIONS.join(" ");
+    steps.push(step("histories", &format!("cargo test --workspace --test histories -- {long}")));
     steps.extend(sim(&[])?);
     steps.extend(chaos(&[])?);
     Ok(steps.into_iter().map(Step::without_skipping).collect())

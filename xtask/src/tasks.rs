@@ -54,7 +54,7 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "full",
         arguments: "",
-        about: "the long checks: public items, upgrades, the suites on the release build, fuzzing, simulation, chaos",
+        about: "the long checks: public items, rustdoc, upgrades, Tor, the suites on the release build, fuzzing, simulation, chaos",
         run: Run::Steps(full),
     },
     Task {
@@ -187,10 +187,14 @@ fn integration(arguments: &[String]) -> Result<Vec<Step>, String> {
 }
 
 pub(crate) fn interop(arguments: &[String]) -> Result<Vec<Step>, String> {
-    none(arguments)?;
+    none(arguments).map(|()| [install(&[TOR]), interop_with("")].concat())
+}
+
+/// Returns the steps that install the programs of others, and run the tests that `filter` selects.
+pub(crate) fn interop_with(filter: &str) -> Vec<Step> {
     // Use a separate environment, so that the tests don't depend on other installed packages.
     let python = "target/interop/bin/python";
-    let mut steps = install(&[NGINX, OPENSSH, STRACE, TOR]);
+    let mut steps = install(&[NGINX, OPENSSH, STRACE]);
     steps.extend(seaweedfs());
     steps.extend([
         step("build", "cargo build --workspace --all-targets"),
@@ -204,9 +208,11 @@ pub(crate) fn interop(arguments: &[String]) -> Result<Vec<Step>, String> {
         step("DSSE", &format!("{python} tests/interop/dsse.py {}", binary().display())),
         Step::new(
             "programs of others",
-            with_binary("cargo test --workspace --test interop").env("PATH", path_with_peers())).without_skipping(),
+            with_binary(&format!("cargo test --workspace --test interop -- {filter}")).env("PATH", path_with_peers()),
+        )
+        .without_skipping(),
     ]);
-    Ok(steps)
+    steps
 }
 
 pub(crate) fn upgrade(arguments: &[String]) -> Result<Vec<Step>, String> {

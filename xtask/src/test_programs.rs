@@ -12,8 +12,12 @@ use crate::{root, steps::on_threads};
 /// Number of programs of each kind that run at a time. Each runs as many tests at a time as there are cores.
 const AT_ONCE: usize = 2;
 
-/// Part of the name of the simulator's longest test, which `cargo xtask full` runs. The kept seeds and planted bugs stay here.
-pub(crate) const LONG_SIMULATION: &str = "some_hundred";
+/// Parts of the names of the simulator's longest tests, which `cargo xtask full` runs. The kept seeds run for each change.
+pub(crate) const LONG_SIMULATIONS: [&str; 3] = ["some_hundred", "every_planted_bug", "the_same_seed"];
+
+/// Arguments that leave out the tests over Tor and Reticulum, which wait minutes for their networks. `cargo xtask interop`
+/// and `full` run them.
+pub(crate) const WITHOUT_OVERLAYS: &str = "--skip tor:: --skip reticulum::";
 
 /// A program with tests.
 #[derive(PartialEq, Eq, Debug)]
@@ -49,7 +53,10 @@ impl Program {
         let mut command = Command::new("nice");
         command.args(["-n", if self.has_deadlines() { "0" } else { "10" }]).arg(&self.executable);
         if self.is_simulator() {
-            command.args(["--skip", LONG_SIMULATION]);
+            command.args(LONG_SIMULATIONS.iter().flat_map(|name| ["--skip", name]));
+        }
+        if self.source.ends_with("interop/main.rs") {
+            command.args(WITHOUT_OVERLAYS.split(' '));
         }
         let output = command.current_dir(&self.package).env("CARGO_MANIFEST_DIR", &self.package).output();
         let (passed, text) = match output {
