@@ -13,7 +13,6 @@ mod place;
 mod receipts;
 mod rounds;
 mod selection;
-pub(crate) mod threads;
 
 use std::{
     collections::BTreeSet,
@@ -238,11 +237,11 @@ pub(super) fn check_log(client: &Client, policy: &Policy) -> Result<(), Failure>
             Ok(())
         }
         Err(error @ (EndorsementError::NoQuorum { .. } | EndorsementError::NoLogSignature(_))) => {
-            let fits = runtime.block_on(crate::council::begins_next_epoch(client, policy, &note));
+            let fits = runtime.block_on(crate::history::anchor::begins_next_epoch(client, policy, &note));
             if fits {
                 Ok(())
             } else {
-                Err(wrong(&format!("{error}; {}", crate::council::OTHER_EPOCH_ADVICE)))
+                Err(wrong(&format!("{error}; {}", crate::history::anchor::OTHER_EPOCH_ADVICE)))
             }
         }
         verdict => verdict.map(|_| ()).map_err(|error| wrong(&error)),

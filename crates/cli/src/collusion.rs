@@ -8,7 +8,7 @@ use jurat_trust::FederationId;
 
 use super::{
     Failure,
-    operation::federation_id,
+    operation_arguments::federation_id,
     output::{Output, table},
     registry::{RegistryArguments, TypedProposal},
 };

@@ -2,7 +2,6 @@
 
 mod accept;
 mod agreement;
-mod anchor;
 mod change_file;
 mod former_data;
 mod found;
@@ -15,12 +14,9 @@ mod policy;
 mod prepare;
 mod reachable;
 mod rejoin;
-mod remains;
 mod replace;
 mod show;
 mod sign;
-mod source;
-mod spoken_id;
 mod submit;
 mod typed_places;
 mod wait;
@@ -28,12 +24,8 @@ mod work;
 
 use clap::Subcommand;
 
-pub(super) use anchor::{OTHER_EPOCH_ADVICE, begins_next_epoch, first_conflict};
 pub(super) use change_file::read_request;
 pub(super) use new::{Founded, FoundedMember, found_alone, found_at, ports};
-pub(super) use remains::rebuild_lost_index;
-pub(super) use source::{fetch as fetch_history, read_history, read_pinned_history};
-pub(super) use spoken_id::TypedNetwork;
 
 use super::{Failure, output::Output};
 

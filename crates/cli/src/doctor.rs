@@ -1,13 +1,7 @@
 //! `jurat doctor`
 
 mod checks;
-mod damage;
 mod reports;
-#[cfg_attr(not(unix), path = "doctor/other_system.rs")]
-mod system;
-
-pub(crate) use damage::{IF_IT_HAS_RUN, hidden_damage};
-pub(crate) use system::{denied_access, is_write_denied, other_owner};
 
 use std::{ffi::OsStr, net::SocketAddr, path::PathBuf};
 

@@ -19,12 +19,13 @@ use jurat_trust::Act;
 use serde::Serialize;
 
 use super::{
-    Failure,
-    council::TypedNetwork,
-    files, names,
-    operation::{AskArguments, By, ask},
+    Failure, files,
+    history::TypedNetwork,
+    names,
+    operation::{AskArguments, ask},
+    operation_arguments::By,
     output::Output,
-    verify::Trust,
+    signers::Trust,
 };
 use fork::Fork;
 use history::Conflict;
@@ -232,8 +233,10 @@ fn proves(file: &Path, what: &str, error: &dyn std::fmt::Display) -> Failure {
 }
 
 fn make(arguments: &MakeArguments, output: Output) -> Result<(), Failure> {
-    let (first, second) =
-        (crate::log::read_checkpoint(&arguments.first)?, crate::log::read_checkpoint(&arguments.second)?);
+    let (first, second) = (
+        crate::log_source::read_checkpoint(&arguments.first)?,
+        crate::log_source::read_checkpoint(&arguments.second)?,
+    );
     let size = |note: &Note| Checkpoint::parse(note.text()).map(|checkpoint| checkpoint.size());
     if let (Ok(one), Ok(other)) = (size(&first), size(&second))
         && one != other

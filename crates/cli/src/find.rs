@@ -24,7 +24,7 @@ use super::{
     manifest::NOT_DISCOVERED,
     names,
     output::Output,
-    verify::Trust,
+    signers::Trust,
 };
 
 /// Find who attested a file, or what someone attested, and when

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use jurat_log::TileCoord;
 
-use crate::{checksums, files, log::Layout, manifest::Manifest, pack::Contents};
+use crate::{checksums, files, log_source::Layout, manifest::Manifest, pack_file::Contents};
 
 /// Returns the paths in a folder's manifest that its patterns don't exclude.
 pub fn paths_in_manifest(bytes: &[u8]) -> Option<Vec<PathBuf>> {

@@ -5,22 +5,15 @@ mod entry;
 mod export;
 mod fsck;
 mod import;
-mod layout;
 mod opaque;
 mod prove;
 mod prune;
-mod redactions;
-mod source;
 mod tail;
 mod withhold;
 
 use clap::Subcommand;
 
 use super::{Failure, output::Output};
-pub(super) use layout::Layout;
-pub(super) use prove::prove_failure;
-pub(super) use redactions::{erasure_in_words, tombstones_at, withheld_warning};
-pub(super) use source::{LogArguments, OpenedLog, read_checkpoint};
 
 /// Read, check and copy a log
 #[derive(Debug, Subcommand)]

@@ -19,10 +19,10 @@ use jurat_trust::{FederationId, KeyRole};
 use crate::{
     Failure,
     client::Client,
-    log::{LogArguments, OpenedLog, withheld_warning},
+    log_source::{LogArguments, OpenedLog, redactions::withheld_warning},
     registry::{LogChoice, OpenRegistry},
-    verify::Trust,
-    withdrawal::{Claim, SeenClaims, Status, Withdrawal},
+    signers::Trust,
+    withdrawal::{Claim, READ_ALL, SeenClaims, Status, Withdrawal},
 };
 
 pub(crate) use attestor_key::{AttestorKey, describe_federation, federation_of};
@@ -104,7 +104,7 @@ impl Lookup {
 
     /// Returns a warning if the checkpoint is so old that its source may be holding entries back.
     pub(crate) fn staleness(&self) -> Option<String> {
-        let age = Duration::from_millis(crate::operation::now().0.saturating_sub(self.as_of?.0));
+        let age = Duration::from_millis(crate::operation_arguments::now().0.saturating_sub(self.as_of?.0));
         let as_of = self.as_of().filter(|_| age > STALE_AFTER)?;
         Some(format!(
             "the checkpoint is stale: nothing after {as_of} is known; try another node or a newer copy"
@@ -295,8 +295,3 @@ impl Lookup {
 fn no_attestation(index: u64) -> Failure {
     Failure::Unreachable(format!("the checkpoint covers no attestation at index {index}"))
 }
-
-/// The mark of a fact that a lying node could have invented.
-pub(crate) const NODES_WORD: &str = " (the node's word)";
-/// Advice for a question that a source leaves open.
-pub(crate) const READ_ALL: &str = "'jurat verify --registry' reads the whole log";

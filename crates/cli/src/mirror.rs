@@ -25,9 +25,9 @@ use serde::Serialize;
 use tokio::sync::watch;
 
 use super::{
-    Failure,
-    council::{TypedNetwork, read_pinned_history},
-    files, names,
+    Failure, files,
+    history::{TypedNetwork, read_pinned_history},
+    names,
     output::Output,
     run,
 };

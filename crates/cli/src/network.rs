@@ -12,7 +12,7 @@ use std::{
 use clap::{Arg, ArgAction, ArgMatches, Command, error::ErrorKind};
 use jurat_client::internal::{Proxy, Surroundings};
 
-use crate::{client::nodes_in, council::read_history, files, output::Output};
+use crate::{client::nodes_in, files, history::read_history, output::Output};
 
 /// Commands without the common `--proxy`. They make no requests, or have a [`node_proxy`], which also carries
 /// links. Every other command has the flag, so that a new one can't forget it.

@@ -1,6 +1,5 @@
 //! `jurat operation`, and code shared by all commands that submit operations to the registry.
 
-mod arguments;
 mod asking;
 mod file;
 mod needs;
@@ -14,9 +13,6 @@ use std::path::Path;
 use clap::Subcommand;
 use jurat_crypto::Digest;
 
-pub(super) use arguments::{
-    By, GraceArguments, federation_id, now, past_time, public_key, team, team_id, time,
-};
 pub(super) use asking::{AskArguments, ask, ask_for_id, signing_key};
 pub(super) use words::{action_in_words, resolution_in_words};
 

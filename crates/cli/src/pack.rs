@@ -1,8 +1,6 @@
 //! `jurat pack`
 
-mod bag;
 mod collector;
-mod contents;
 
 use std::{
     collections::BTreeMap,
@@ -15,16 +13,11 @@ use jurat_server::internal::PageSettings;
 use serde::Serialize;
 use tempfile::TempPath;
 
-pub(crate) use self::contents::{Contents, receipt_name};
-use self::{
-    bag::BagWriter,
-    collector::Collector,
-    contents::{PAGE, SUMMARY, is_named_zip},
-};
+use self::collector::Collector;
 use crate::{
     Failure,
-    council::{TypedNetwork, read_pinned_history},
-    files,
+    files::{self, affixed},
+    history::{TypedNetwork, read_pinned_history},
     left_out::LeftOut,
     manifest::{
         self, Manifest,
@@ -34,8 +27,10 @@ use crate::{
     },
     names,
     output::Output,
-    sidecar::{Kind, MANIFEST_SUFFIX, Sidecar, Sidecars, affixed, further_manifest, with_own_name},
-    verify::{self, Trust},
+    pack_file::{Contents, PAGE, SUMMARY, bag::BagWriter, is_named_zip},
+    sidecar::{Kind, MANIFEST_SUFFIX, Sidecar, Sidecars, further_manifest, with_own_name},
+    signers::Trust,
+    verify,
 };
 
 /// Maximum number of files in a pack. Each needs proofs of its own.

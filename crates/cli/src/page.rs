@@ -15,17 +15,17 @@ use jurat_trust::{FederationId, KeyBytes};
 use serde::Serialize;
 
 use super::{
-    Failure,
-    council::TypedNetwork,
-    files,
+    Failure, files,
+    history::TypedNetwork,
     lookup::{Lookup, describe_federation},
     names,
-    operation::{federation_id, now},
+    operation_arguments::{federation_id, now},
     output::Output,
     public_key::PublicKey,
     registry::LogChoice,
     secrets::is_secret,
-    verify::{Trust, public_key},
+    signers::Trust,
+    verify::public_key,
 };
 
 /// Write verify.html: a page that checks receipts in any browser, offline

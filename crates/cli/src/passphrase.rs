@@ -12,10 +12,8 @@ use console::Term;
 use jurat_client::key_file;
 use zeroize::Zeroizing;
 
-use super::{Failure, files, output::Output};
+use super::{Failure, files, output::Output, secrets::PASSPHRASE_VARIABLE};
 
-/// The environment variable with the passphrase.
-pub(super) const VARIABLE: &str = "JURAT_PASSPHRASE";
 /// Maximum size of a passphrase file, in bytes.
 const MAX_BYTES: usize = 64 << 10;
 
@@ -39,9 +37,9 @@ impl PassphraseArguments {
         let bytes = match &self.passphrase_file {
             Some(path) => Some(files::read_content(path, MAX_BYTES, "passphrase file")?),
             // Compose files and CI set a variable without a value to the empty string.
-            None => {
-                std::env::var_os(VARIABLE).filter(|text| !text.is_empty()).map(OsString::into_encoded_bytes)
-            }
+            None => std::env::var_os(PASSPHRASE_VARIABLE)
+                .filter(|text| !text.is_empty())
+                .map(OsString::into_encoded_bytes),
         };
         Ok(bytes.map(Zeroizing::new))
     }
@@ -73,8 +71,9 @@ impl PassphraseArguments {
 pub(super) fn for_new_node() -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
     let passphrase = PassphraseArguments::default().read()?;
     if passphrase.is_some() {
-        Output::new(false)
-            .complain(&format!("node.key is sealed with {VARIABLE}, which the node needs to start"));
+        Output::new(false).complain(&format!(
+            "node.key is sealed with {PASSPHRASE_VARIABLE}, which the node needs to start"
+        ));
     }
     Ok(passphrase)
 }

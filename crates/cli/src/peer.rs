@@ -23,8 +23,8 @@ use serde_json::Value;
 use super::{
     Failure,
     client::Client,
-    council::TypedNetwork,
     files,
+    history::TypedNetwork,
     mirror::{mirror_dir, root},
     output::Output,
 };

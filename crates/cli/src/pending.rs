@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::{
     Failure,
-    operation::By,
+    operation_arguments::By,
     output::Output,
     proposal::Checked,
     registry::{OpenRegistry, RegistryArguments, short},

@@ -6,10 +6,7 @@ use jurat_crypto::{SignatureType, VerifyingKey, Vkey};
 use jurat_trust::{Operation, OrderedTime};
 
 use crate::{
-    Failure,
-    defaults::KeyNames,
-    operation::{AskArguments, past_time},
-    output::Output,
+    Failure, defaults::KeyNames, operation::AskArguments, operation_arguments::past_time, output::Output,
     registry::OpenRegistry,
 };
 

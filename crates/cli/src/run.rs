@@ -23,9 +23,8 @@ use tracing_subscriber::{
 };
 
 use super::{
-    Failure,
-    doctor::{denied_access, hidden_damage, other_owner},
-    names,
+    Failure, names,
+    node_data::{denied_access, hidden_damage, other_owner},
     output::Output,
     passphrase::PassphraseArguments,
 };
@@ -243,7 +242,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if arguments.check {
         let data = check(&config, &files)?;
         if data.is_none() {
-            Output::new(false).complain(crate::doctor::IF_IT_HAS_RUN);
+            Output::new(false).complain(crate::node_data::IF_IT_HAS_RUN);
         }
         let data = data.map_or("no data yet".into(), |data| format!("data in {}", names::shown(&data)));
         Output::new(false).print(&format!("ok: configuration, key, genesis; {data}"));
@@ -263,7 +262,7 @@ fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, Failure>
     if let Some(damage) = hidden_damage(config, files) {
         return Err(Failure::Unreachable(damage));
     }
-    if crate::doctor::is_write_denied(&config.data) {
+    if crate::node_data::is_write_denied(&config.data) {
         let data = names::shown(&config.data);
         return Err(Failure::Unreachable(format!(
             "can't write in {data}: the node's user must own its data"

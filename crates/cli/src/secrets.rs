@@ -10,10 +10,13 @@ pub(super) use jurat_crypto::is_secret;
 
 use crate::Failure;
 
+/// The environment variable with the passphrase.
+pub(super) const PASSPHRASE_VARIABLE: &str = "JURAT_PASSPHRASE";
+
 /// Refuses a text for the log, or for a manifest, if it has a secret in it.
 pub(super) fn refuse_in(what: &str, text: &str) -> Result<(), Failure> {
-    let has_passphrase = text.contains(crate::passphrase::VARIABLE)
-        && std::env::var(crate::passphrase::VARIABLE).is_ok_and(|passphrase| {
+    let has_passphrase = text.contains(PASSPHRASE_VARIABLE)
+        && std::env::var(PASSPHRASE_VARIABLE).is_ok_and(|passphrase| {
             !passphrase.is_empty()
                 && text.contains(serde_json::Value::from(passphrase).to_string().trim_matches('"'))
         });

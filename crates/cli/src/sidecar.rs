@@ -10,7 +10,7 @@ use std::{
 
 use jurat_crypto::Digest;
 
-use crate::files::{RECEIPT_SUFFIX, directory_of};
+use crate::files::{RECEIPT_SUFFIX, affixed, directory_of};
 
 /// The end of a manifest's name: `NAME.jurat.json`.
 pub(crate) const MANIFEST_SUFFIX: &str = ".jurat.json";
@@ -101,12 +101,6 @@ pub(crate) fn with_own_name(path: &Path) -> PathBuf {
         Some(_) => path.components().collect(),
         None => path.canonicalize().unwrap_or_else(|_| path.into()),
     }
-}
-
-/// Returns a path with text before and after its last name.
-pub(crate) fn affixed(before: &str, path: &Path, after: &str) -> PathBuf {
-    let parts = [before.as_ref(), path.file_name().unwrap_or_default(), after.as_ref()];
-    path.with_file_name(parts.into_iter().collect::<OsString>())
 }
 
 /// Returns the path for a manifest with this digest, if the usual one is taken.

@@ -7,11 +7,11 @@ mod indirect;
 mod leaf;
 mod manifest;
 mod matching;
+mod named_signers;
 mod pack;
 mod pool;
 mod subject;
 mod targets;
-mod trust;
 mod verdict;
 
 use std::{
@@ -28,15 +28,15 @@ use jurat_log::{
 use jurat_trust::{FederationId, KeyRole};
 
 use super::{
-    Failure,
-    council::TypedNetwork,
-    files,
+    Failure, files,
+    history::TypedNetwork,
     lookup::{Lookup, federation_of},
-    operation::federation_id,
+    operation_arguments::federation_id,
     output::Output,
-    pack::Contents,
+    pack_file::Contents,
     public_key::PublicKey,
     registry::LogChoice,
+    signers::{FailedCheck, Rule, Trust, checkpoint},
     withdrawal::Withdrawal,
 };
 
@@ -44,8 +44,6 @@ pub(crate) use completeness::PackScope;
 use matching::Matcher;
 pub(crate) use pack::summarise_pack;
 use targets::Targets;
-use trust::Rule;
-pub(crate) use trust::{Trust, checkpoint, update_history};
 use verdict::{Tally, Verdict};
 
 /// Flags that make sense only with receipts, and not with a proof.
@@ -193,7 +191,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     matching::drop_renamed(&mut targets.list);
 
     let mut tally = Tally::default();
-    let trust = match Trust::of(arguments) {
+    let trust = match named_signers::read(arguments) {
         Ok(trust) => trust,
         Err(failure @ Failure::Usage(_)) => return Err(failure),
         // A policy that can't be read makes every file unverifiable.
@@ -333,8 +331,7 @@ impl Demands<'_> {
                     crate::network::tell_once(advice);
                 }
                 let is_foreign = matches!(failed, Failed::Endorsement(EndorsementError::UnknownOrigin(_)));
-                let trust::FailedCheck { check, reason, checked } =
-                    self.trust.explain(&failed, checkpoint.as_ref());
+                let FailedCheck { check, reason, checked } = self.trust.explain(&failed, checkpoint.as_ref());
                 let mut verdict = Verdict::bad(file, check, reason);
                 verdict.checked = checked;
                 return if is_foreign { Judged::Foreign(verdict) } else { Judged::Fails(verdict) };

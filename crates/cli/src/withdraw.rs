@@ -26,7 +26,7 @@ use crate::{
     output::Output,
     passphrase::PassphraseArguments,
     sidecar::{Kind, Sidecars},
-    verify::checkpoint,
+    signers::checkpoint,
     withdrawal::Claim,
 };
 

@@ -12,10 +12,13 @@ use jurat_trust::FederationId;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::{
-    lookup::{NODES_WORD, READ_ALL},
-    statement::shortened,
-};
+use crate::statement::shortened;
+
+/// The mark of a fact that a lying node could have invented.
+pub(crate) const NODES_WORD: &str = " (the node's word)";
+
+/// Advice for a question that a source leaves open.
+pub(crate) const READ_ALL: &str = "'jurat verify --registry' reads the whole log";
 
 /// A logged withdrawal. Anyone can log one, so it counts only once its signer is checked.
 #[derive(Debug)]

@@ -23,12 +23,12 @@ use super::{
 };
 use crate::{
     Failure,
-    files::{self, directory_of},
+    files::{self, affixed, directory_of},
     left_out::LeftOut,
     manifest::{self, Content, Item, Manifest, exclusions::Exclusions, folder::Folder, paths},
     names,
     output::Output,
-    sidecar::{Kind, MANIFEST_SUFFIX, Sidecars, affixed, further_manifest},
+    sidecar::{Kind, MANIFEST_SUFFIX, Sidecars, further_manifest},
 };
 
 /// Writes the manifests of one command.

@@ -5,15 +5,12 @@ use jurat_log::{Origin, Policy};
 use serde::Deserialize;
 use tempfile::TempPath;
 
-use super::{
-    Attested, Prepared,
-    place::Kept,
-    threads::{busy_threads, in_parallel},
-};
+use super::{Attested, Prepared, place::Kept};
 use crate::{
     Failure,
     client::{LoggedReceipt, Problem},
     files::{self, directory_of},
+    threads::{busy_threads, in_parallel},
 };
 
 /// Number of threads that sync receipts one by one. A disk does many such syncs together.

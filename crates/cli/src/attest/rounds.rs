@@ -14,7 +14,6 @@ use super::{
     Arguments, Attestor, Claim, Failures, Prepared, envelopes, manifests,
     place::{Place, note_vacancies},
     selection::{Selected, Selection},
-    threads::{busy_threads, in_parallel},
 };
 use crate::{
     Failure,
@@ -26,6 +25,7 @@ use crate::{
     },
     public_key::PublicKey,
     sidecar::{Sidecar, Sidecars, with_own_name},
+    threads::{busy_threads, in_parallel},
 };
 
 /// Number of files in a round.

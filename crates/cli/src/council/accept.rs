@@ -12,13 +12,12 @@ use jurat_server::Config;
 use serde::Serialize;
 
 use super::{
-    TypedNetwork,
     agreement::Agreement,
     former_data::DataMoves,
     member_file::{self, Expiry, MemberFile},
     node_files::{genesis_json, with_addresses},
 };
-use crate::{Failure, files, names, output::Output, passphrase::PassphraseArguments};
+use crate::{Failure, files, history::TypedNetwork, names, output::Output, passphrase::PassphraseArguments};
 
 /// Check the genesis of a council that you are founding, and complete your node's directory with it
 #[derive(Debug, Args)]

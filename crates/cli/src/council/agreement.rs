@@ -5,7 +5,8 @@ use jurat_member::{Genesis, GenesisError, WorkJson};
 use jurat_trust::internal::WriterPolicy;
 use serde::Serialize;
 
-use super::{member_file::MemberFile, spoken_id};
+use super::member_file::MemberFile;
+use crate::history::spoken_id;
 
 /// The terms of a founding, as `--json` prints them.
 #[derive(Debug, Serialize)]

@@ -16,10 +16,9 @@ use serde::Serialize;
 use super::{
     change_file, leave, new,
     node_files::{genesis_json, new_seed, node_toml, reuse_seed, write_key},
-    source::read_history,
     typed_places::Places,
 };
-use crate::{Failure, files, names, output::Output, passphrase::PassphraseArguments};
+use crate::{Failure, files, history::read_history, names, output::Output, passphrase::PassphraseArguments};
 
 /// Prepare a new node, and write its request to join a council
 #[derive(Debug, Args)]

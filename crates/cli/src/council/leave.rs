@@ -7,8 +7,8 @@ use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChang
 use jurat_pbft::{ChangeError, ReplicaId};
 use serde::Serialize;
 
-use super::{change_file, source::read_history};
-use crate::{Failure, names, output::Output};
+use super::change_file;
+use crate::{Failure, history::read_history, names, output::Output};
 
 /// Write a request for a member to leave the council
 #[derive(Debug, Args)]

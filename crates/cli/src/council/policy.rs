@@ -8,8 +8,7 @@ use jurat_member::Member;
 use jurat_pbft::Epoch;
 use serde::Serialize;
 
-use super::source::read_history;
-use crate::{Failure, files, output::Output};
+use crate::{Failure, files, history::read_history, output::Output};
 
 /// Print the policy file of a council, as it is or was
 #[derive(Debug, Args)]

@@ -7,18 +7,17 @@ use jurat_member::{CouncilHistory, MemberName};
 use jurat_server::{Config, NodeFiles, internal::Salvage};
 use serde::Serialize;
 
-use super::{
-    leave,
-    remains::{Remains, describe_rejoin, kept_history},
-    source::read_history,
-};
+use super::leave;
 use crate::{
     Failure,
     confirmation::confirm,
-    doctor::{denied_access, other_owner},
-    files, names,
+    files,
+    history::read_history,
+    names,
+    node_data::{denied_access, other_owner},
     output::Output,
     passphrase::PassphraseArguments,
+    remains::{Remains, describe_rejoin, kept_history},
 };
 
 const FORK_RISK: &str = "entries that no survivor or copy has are lost, and their indexes are used again. A receipt or \

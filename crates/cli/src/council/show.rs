@@ -7,12 +7,14 @@ use jurat_member::CouncilHistory;
 use jurat_trust::ProposalId;
 use serde::Serialize;
 
-use super::{
-    TypedNetwork, anchor,
-    source::read_pinned_history,
-    spoken_id::{in_lines, spoken},
+use crate::{
+    Failure,
+    history::{
+        TypedNetwork, anchor, read_pinned_history,
+        spoken_id::{in_lines, spoken},
+    },
+    output::Output,
 };
-use crate::{Failure, output::Output};
 
 /// Show a council's members and epochs, verified from its genesis on
 #[derive(Debug, Args)]

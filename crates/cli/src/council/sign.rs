@@ -8,8 +8,8 @@ use jurat_crypto::SecretKey;
 use jurat_server::Config;
 use serde::Serialize;
 
-use super::{change_file, source::read_history};
-use crate::{Failure, names, output::Output, passphrase::PassphraseArguments};
+use super::change_file;
+use crate::{Failure, history::read_history, names, output::Output, passphrase::PassphraseArguments};
 
 /// Sign a change of the council as one of its members
 #[derive(Debug, Args)]

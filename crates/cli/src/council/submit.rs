@@ -8,11 +8,12 @@ use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChang
 use jurat_trust::RulesVersion;
 use serde::Serialize;
 
-use super::{change_file, show, source, wait::Wait};
+use super::{change_file, show, wait::Wait};
 use crate::{
     Failure,
     client::Client,
     confirmation::confirm,
+    history::fetch_history,
     output::Output,
     registry::{self, TypedProposal},
     status,
@@ -54,7 +55,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let proposals = arguments.proposal.iter().map(|proposal| proposal.find_at(Some(client.clone())));
     let proposals: Vec<_> = proposals.collect::<Result<_, _>>()?;
     crate::runtime()?.block_on(async {
-        let mut history = source::fetch(&client).await?;
+        let mut history = fetch_history(&client).await?;
         let mut change = merged(&arguments.changes, &history)?;
         change = match (&proposals[..], change.change()) {
             ([], _) => change,
@@ -127,7 +128,7 @@ async fn execute(
         .await?;
     if let Err(refusal) = answer.success() {
         // A node also refuses this very change if it was executed since the history was fetched.
-        history = source::fetch(client).await.unwrap_or(history);
+        history = fetch_history(client).await.unwrap_or(history);
         if !is_executed(change, &history)? {
             return Err(refusal.into());
         }
@@ -137,7 +138,7 @@ async fn execute(
     while !is_executed(change, &history)? {
         wait.observe(status::fetch(client).await.ok().as_ref(), output)?;
         tokio::time::sleep(POLL).await;
-        history = source::fetch(client).await?;
+        history = fetch_history(client).await?;
     }
     Ok(history)
 }

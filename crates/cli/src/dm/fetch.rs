@@ -12,13 +12,8 @@ use serde::Serialize;
 
 use super::{download::download, line::Line, words::WordsArguments};
 use crate::{
-    Failure,
-    client::Client,
-    operation::{public_key, signing_key},
-    output::Output,
-    passphrase::PassphraseArguments,
-    received::Received,
-    saved_files::make_dir,
+    Failure, client::Client, operation::signing_key, operation_arguments::public_key, output::Output,
+    passphrase::PassphraseArguments, received::Received, saved_files::make_dir,
 };
 
 /// Time limit for fetching. The answers of a whole week may come through three relays.

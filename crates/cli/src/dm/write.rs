@@ -27,7 +27,8 @@ use super::{
 use crate::{
     Failure, client,
     draft::{ContentArguments, too_long},
-    operation::{public_key, signing_key},
+    operation::signing_key,
+    operation_arguments::public_key,
     output::Output,
     passphrase::PassphraseArguments,
     stamping::{MOST_STAMPS, Work, stamp_time, unknown},

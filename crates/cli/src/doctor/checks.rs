@@ -18,8 +18,16 @@ use jurat_server::{
 };
 use jurat_store::DataDirError;
 
-use super::{Finding, IF_IT_HAS_RUN, hidden_damage, reports};
-use crate::{Failure, client::Client, council::fetch_history, files, names, status};
+use super::{Finding, reports};
+use crate::{
+    Failure,
+    client::Client,
+    files,
+    history::fetch_history,
+    names,
+    node_data::{IF_IT_HAS_RUN, hidden_damage},
+    status,
+};
 
 /// Time limit for an answer of the node itself.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -230,7 +238,7 @@ fn disk(config: &Config) -> Finding {
             "the node's user must own its data",
         );
     }
-    let room = match super::system::free_bytes(there) {
+    let room = match crate::node_data::free_bytes(there) {
         Ok(room) => room,
         Err(error) => return Finding::wrong("disk", format!("{shown}: {error}"), "look at the disk"),
     };

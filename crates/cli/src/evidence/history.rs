@@ -7,7 +7,7 @@ use jurat_pbft::{Epoch, ReplicaId};
 use serde::Serialize;
 
 use super::{Description, proves};
-use crate::{Failure, council::first_conflict, names};
+use crate::{Failure, history::anchor::first_conflict, names};
 
 /// The content of the evidence, as `--json` prints it.
 #[derive(Debug, Serialize)]

@@ -6,7 +6,7 @@ use jurat_log::{Checkpoint, ForkEvidence, Note, NoteKey, Policy, PolicyDraft, Po
 use jurat_member::{CouncilHistory, Seat};
 
 use super::{fork::Fork, proves};
-use crate::{Failure, verify::Trust};
+use crate::{Failure, signers::Trust};
 
 /// Verifies a fork. Under a history, each side needs the log key of a member of its own epoch.
 pub(super) fn verify_fork(file: &Path, evidence: &ForkEvidence, trust: &Trust) -> Result<Fork, Failure> {

@@ -18,7 +18,7 @@ use serde::Serialize;
 use super::{Description, proves};
 use crate::{
     Failure,
-    log::{LogArguments, OpenedLog},
+    log_source::{LogArguments, OpenedLog},
     names,
     output::Output,
 };

@@ -11,7 +11,8 @@ use jurat_trust::{
 use crate::{
     Failure,
     defaults::KeyNames,
-    operation::{AskArguments, By, GraceArguments, ask, past_time, public_key, team_id},
+    operation::{AskArguments, ask},
+    operation_arguments::{By, GraceArguments, past_time, public_key, team_id},
     output::Output,
     registry::{OpenRegistry, TypedKey, if_offered},
 };

@@ -9,7 +9,8 @@ use jurat_trust::{
 
 use crate::{
     Failure,
-    operation::{AskArguments, By, ask, federation_id, public_key, team},
+    operation::{AskArguments, ask},
+    operation_arguments::{By, federation_id, public_key, team},
     output::Output,
     registry::ask_node,
 };

@@ -9,7 +9,7 @@ use crate::{
     Failure,
     defaults::KeyNames,
     names::printable,
-    operation::federation_id,
+    operation_arguments::federation_id,
     output::Output,
     registry::{RegistryArguments, if_offered},
 };

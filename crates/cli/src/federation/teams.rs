@@ -6,7 +6,8 @@ use jurat_trust::{Act, KeySet, NewTeam, TeamId};
 
 use crate::{
     Failure,
-    operation::{AskArguments, By, ask, public_key, team_id},
+    operation::{AskArguments, ask},
+    operation_arguments::{By, public_key, team_id},
     output::Output,
 };
 

@@ -1,6 +1,7 @@
 //! Writing of files, so that a crash or a mistyped name loses nothing.
 
 use std::{
+    ffi::OsString,
     fs::File,
     io::{self, Write},
     path::{Path, PathBuf},
@@ -12,7 +13,7 @@ use jurat_log::restore_text;
 use tempfile::{NamedTempFile, TempPath};
 
 use super::{digest, holds_secret, read_start};
-use crate::{Failure, output, sidecar::affixed};
+use crate::{Failure, output};
 
 /// Number of bytes of a file that are read to recognise its kind. No result that is read whole is larger.
 const MAX_RESULT_BYTES: usize = 2 << 20;
@@ -210,4 +211,10 @@ pub(crate) fn sync_file_systems<'a>(directories: impl Iterator<Item = &'a Path>)
 #[cfg(not(target_os = "linux"))]
 pub(crate) fn sync_file_systems<'a>(_: impl Iterator<Item = &'a Path>) -> io::Result<bool> {
     Ok(false)
+}
+
+/// Returns a path with text before and after its last name.
+pub(crate) fn affixed(before: &str, path: &Path, after: &str) -> PathBuf {
+    let parts = [before.as_ref(), path.file_name().unwrap_or_default(), after.as_ref()];
+    path.with_file_name(parts.into_iter().collect::<OsString>())
 }

@@ -18,13 +18,12 @@ use serde::{Deserialize, Serialize};
 
 use super::{Arguments, redacted, row::Row, scan};
 use crate::{
-    Failure,
-    council::read_history,
-    files,
+    Failure, files,
+    history::read_history,
     lookup::Lookup,
     names,
     output::Output,
-    verify::{Trust, checkpoint},
+    signers::{Trust, checkpoint},
 };
 
 /// Time between two looks at the log.

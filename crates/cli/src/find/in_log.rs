@@ -13,7 +13,7 @@ use jurat_server::internal::RedactionList;
 use super::{Arguments, Listed, What, redacted, row::Row, scan};
 use crate::{
     Failure,
-    log::OpenedLog,
+    log_source::OpenedLog,
     lookup::{Claims, Lookup},
     output::Output,
     withdrawal::SeenClaims,

@@ -5,7 +5,7 @@ use jurat_server::internal::RedactedEntry;
 use serde::Serialize;
 
 use super::What;
-use crate::{log::withheld_warning, names::printable, output::Output};
+use crate::{log_source::redactions::withheld_warning, names::printable, output::Output};
 
 /// A missing entry, as `--json` prints it.
 #[derive(Serialize)]

@@ -10,7 +10,7 @@ use jurat_log::{
 };
 use jurat_trust::SignedOperation;
 
-use crate::{Failure, log::OpenedLog};
+use crate::{Failure, log_source::OpenedLog};
 
 /// Maximum number of bundles that are fetched and checked at a time.
 const MAX_READERS: usize = 8;

@@ -5,11 +5,11 @@ use data_encoding::BASE64;
 use jurat_log::{ConsistencyProof, tree_root};
 use serde::Serialize;
 
-use super::{
-    prove::prove_failure,
-    source::{CheckedLogArguments, proof_failure},
+use crate::{
+    Failure,
+    log_source::{CheckedLogArguments, proof_failure, prove_failure},
+    output::Output,
 };
-use crate::{Failure, output::Output};
 
 /// Prove that a log has only grown from one size to another
 #[derive(Debug, Args)]

@@ -5,11 +5,8 @@ use jurat_log::Entry;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use super::{
-    source::CheckedLogArguments,
-    tail::{self, Shown},
-};
-use crate::{Failure, output::Output};
+use super::tail::{self, Shown};
+use crate::{Failure, log_source::CheckedLogArguments, output::Output};
 
 /// Show one entry, checked against the log's checkpoint
 #[derive(Debug, Args)]

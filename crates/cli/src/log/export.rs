@@ -9,8 +9,12 @@ use clap::Args;
 use jurat_log::{RightEdge, TileCoord, TileKind, internal::redacted_path, push_entry};
 use serde::Serialize;
 
-use super::source::{LogArguments, OpenedLog};
-use crate::{Failure, files, names, output::Output};
+use crate::{
+    Failure, files,
+    log_source::{LogArguments, OpenedLog},
+    names,
+    output::Output,
+};
 
 /// Copy a log, every entry checked, into a directory of tiles that any web server can serve
 #[derive(Debug, Args)]

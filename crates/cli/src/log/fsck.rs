@@ -15,9 +15,8 @@ use serde::Serialize;
 
 use self::other_copy::OtherCopy;
 use crate::{
-    Failure,
-    doctor::{IF_IT_HAS_RUN, denied_access, other_owner},
-    names,
+    Failure, names,
+    node_data::{IF_IT_HAS_RUN, denied_access, other_owner},
     output::Output,
 };
 
@@ -85,7 +84,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         )));
     }
     if arguments.repair {
-        crate::council::rebuild_lost_index(&config, &arguments.from, output)?;
+        crate::remains::rebuild_lost_index(&config, &arguments.from, output)?;
     }
     let mut dir = if other_owner(&config).is_some() {
         open(Arc::new(ScratchFs::default()))

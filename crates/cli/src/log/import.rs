@@ -7,8 +7,7 @@ use jurat_log::{Attestation, Entry};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::source::LogArguments;
-use crate::{Failure, client::Client, output::Output};
+use crate::{Failure, client::Client, log_source::LogArguments, output::Output};
 
 /// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no
 /// receipt.

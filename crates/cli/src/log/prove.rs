@@ -3,11 +3,16 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use jurat_log::{Entry, InclusionProof, LeafIndex, ProveError, Receipt};
+use jurat_log::{Entry, InclusionProof, LeafIndex, Receipt};
 use serde::Serialize;
 
-use super::source::{CheckedLogArguments, proof_failure};
-use crate::{Failure, attest::write_receipt, names, output::Output};
+use crate::{
+    Failure,
+    attest::write_receipt,
+    log_source::{CheckedLogArguments, prove_failure},
+    names,
+    output::Output,
+};
 
 /// Prove that an entry is in the log: make its receipt from the log's tiles
 #[derive(Debug, Args)]
@@ -68,13 +73,4 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         None => receipt.trim_end().to_owned(),
     });
     Ok(())
-}
-
-pub(crate) fn prove_failure(
-    error: ProveError<jurat_log::TiledNodesError<jurat_log::ReadError<super::source::SourceError>>>,
-) -> Failure {
-    match error {
-        ProveError::Nodes(error) => proof_failure(error),
-        ProveError::Impossible(error) => Failure::False(error.to_string()),
-    }
 }

@@ -10,8 +10,7 @@ use clap::Args;
 use jurat_log::{TileCoord, internal::redacted_path};
 use serde::Serialize;
 
-use super::source::LogArguments;
-use crate::{Failure, names, output::Output};
+use crate::{Failure, log_source::LogArguments, names, output::Output};
 
 /// Remove the beginning of a log from a directory of tiles (C2SP tlog-tiles, "Pruning")
 #[derive(Debug, Args)]

@@ -14,11 +14,15 @@ use jurat_trust::{Operation, ProposalId, SequenceDomain, SignedOperation};
 use serde::Serialize;
 use tokio::runtime::Runtime;
 
-use super::{
-    opaque::Opaque,
-    source::{OpenedLog, Source},
+use super::opaque::Opaque;
+use crate::{
+    Failure,
+    client::Client,
+    files,
+    log_source::{OpenedLog, Source},
+    names::printable,
+    output::Output,
 };
-use crate::{Failure, client::Client, files, names::printable, output::Output};
 
 /// Show the last entries of a log, and new ones as they come
 #[derive(Debug, Args)]

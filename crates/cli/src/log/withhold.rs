@@ -15,11 +15,12 @@ use jurat_log::{
 use jurat_server::{Config, internal::Withheld};
 use serde::Serialize;
 
-use super::{
-    redactions::warn_of_tile_readers,
-    source::{LogArguments, OpenedLog},
+use crate::{
+    Failure, files,
+    log_source::{LogArguments, OpenedLog, redactions::warn_of_tile_readers},
+    names,
+    output::Output,
 };
-use crate::{Failure, files, names, output::Output};
 
 /// Number of looks for an entry that the node may not have stored yet. A busy node stores its log every 10 seconds.
 const LOOKS: u32 = 48;

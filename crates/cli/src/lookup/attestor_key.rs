@@ -4,8 +4,7 @@ use jurat_client::registry_json::KeyShown;
 use jurat_trust::{FederationId, KeyRole, Status, Voucher};
 use serde::{Serialize, Serializer, ser::Error as _};
 
-use super::NODES_WORD;
-use crate::names::printable;
+use crate::{names::printable, withdrawal::NODES_WORD};
 
 /// The standing of the key that attested, as `--json` prints it.
 #[derive(Debug, Serialize)]

@@ -14,10 +14,9 @@ use serde::Serialize;
 
 use super::{Content, Item, MAX_SUBJECTS, exclusions::Exclusions, paths};
 use crate::{
-    Failure,
-    attest::threads::{busy_threads, in_parallel},
-    files, names,
+    Failure, files, names,
     output::Output,
+    threads::{busy_threads, in_parallel},
 };
 
 /// Maximum number of files, links and subfolders that are listed.

@@ -29,7 +29,7 @@ pub(crate) fn resolution_in_words(action: &ActionType, payload: &[u8]) -> Option
         ));
     }
     if action.as_str() == jurat_trust::internal::ERASE {
-        return crate::log::erasure_in_words(payload);
+        return crate::log_source::redactions::erasure_in_words(payload);
     }
     if action.as_str() == jurat_trust::internal::RECLAIM_VOTES {
         return Some(

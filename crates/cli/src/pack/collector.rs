@@ -9,16 +9,16 @@ use jurat_log::{
 };
 use jurat_server::ProvenSubject;
 
-use super::Contents;
 use crate::{
     Failure,
     client::LoggedReceipt,
-    files,
-    log::prove_failure,
+    files::{self, affixed},
+    log_source::prove_failure,
     lookup::{Lookup, Node},
     manifest,
-    sidecar::{Kind, MANIFEST_SUFFIX, Sidecars, affixed},
-    verify::Trust,
+    pack_file::Contents,
+    sidecar::{Kind, MANIFEST_SUFFIX, Sidecars},
+    signers::Trust,
 };
 
 /// Maximum number of entries about one subject.

@@ -20,7 +20,8 @@ use crate::{
     Failure,
     council::read_request,
     files,
-    operation::{AskArguments, By, ask_for_id, federation_id, now, public_key, team_id, time},
+    operation::{AskArguments, ask_for_id},
+    operation_arguments::{By, federation_id, now, public_key, team_id, time},
     output::Output,
     registry::{OpenRegistry, ask_node},
     status,
@@ -366,7 +367,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
 /// Returns the payload of a proposal to erase these entries of a node's log.
 fn erasure_payload(node: &str, indices: &[jurat_log::LeafIndex], output: Output) -> Result<Vec<u8>, Failure> {
-    let mut tombstones = crate::log::tombstones_at(node, indices, output)?;
+    let mut tombstones = crate::log_source::redactions::tombstones_at(node, indices, output)?;
     let payload = tombstones.iter().flat_map(jurat_log::internal::Tombstone::encode).collect();
 
     tombstones.retain(|tombstone| tombstone.is_withdrawal);

@@ -5,7 +5,8 @@ use jurat_trust::{Act, ProposalId, TeamId};
 
 use crate::{
     Failure,
-    operation::{AskArguments, By, ask, team_id},
+    operation::{AskArguments, ask},
+    operation_arguments::{By, team_id},
     output::Output,
     registry::TypedProposal,
 };

@@ -67,7 +67,7 @@ struct State {
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let mut replayed = arguments.choice.replay(&arguments.log)?;
     if let Some(withheld) = &replayed.withheld {
-        output.complain(&crate::log::withheld_warning(withheld));
+        output.complain(&crate::log_source::redactions::withheld_warning(withheld));
     }
     let refusals = std::mem::take(&mut replayed.refusals);
     let (registry, checkpoint, stamp) = (&replayed.registry, &replayed.checkpoint, replayed.stamp);

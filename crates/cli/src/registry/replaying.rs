@@ -22,11 +22,10 @@ use jurat_trust::{OrderedTime, Registry, RulesVersion, SignedOperation};
 use serde::Serialize;
 
 use crate::{
-    Failure,
-    council::{TypedNetwork, read_pinned_history},
-    files,
-    log::{LogArguments, OpenedLog},
-    verify::{Trust, update_history},
+    Failure, files,
+    history::{TypedNetwork, read_pinned_history},
+    log_source::{LogArguments, OpenedLog},
+    signers::{Trust, update_history},
 };
 
 /// Arguments that select a part of a log, and the required signers of its checkpoint.

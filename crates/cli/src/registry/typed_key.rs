@@ -7,7 +7,7 @@ use jurat_crypto::VerifyingKey;
 use jurat_trust::FederationId;
 
 use super::{LEAST_DIGITS, OpenRegistry, ask_node, if_offered, short};
-use crate::{Failure, client::Client, operation::public_key};
+use crate::{Failure, client::Client, operation_arguments::public_key};
 
 /// A key as the user typed it.
 #[derive(Debug, Clone, PartialEq, Eq)]

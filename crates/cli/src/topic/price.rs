@@ -8,7 +8,7 @@ use jurat_client::bulletin_json::PriceJson;
 use jurat_trust::FederationId;
 
 use super::TopicArguments;
-use crate::{Failure, client::Client, operation::federation_id, output::Output};
+use crate::{Failure, client::Client, operation_arguments::federation_id, output::Output};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 

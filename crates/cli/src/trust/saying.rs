@@ -7,7 +7,8 @@ use jurat_trust::{Act, FederationId, Relationship, Score};
 use super::score;
 use crate::{
     Failure,
-    operation::{AskArguments, By, ask, federation_id},
+    operation::{AskArguments, ask},
+    operation_arguments::{By, federation_id},
     output::Output,
     registry::ask_node,
 };

@@ -6,7 +6,7 @@ use jurat_trust::FederationId;
 
 use crate::{
     Failure,
-    operation::federation_id,
+    operation_arguments::federation_id,
     output::{Output, table},
     registry::RegistryArguments,
 };

@@ -9,7 +9,7 @@ use jurat_trust::{FederationId, OrderedTime};
 
 use crate::{
     Failure,
-    operation::{federation_id, time},
+    operation_arguments::{federation_id, time},
     output::Output,
     registry::RegistryArguments,
 };

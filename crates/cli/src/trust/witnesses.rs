@@ -7,7 +7,7 @@ use jurat_trust::{FederationId, Score};
 use super::score;
 use crate::{
     Failure,
-    operation::federation_id,
+    operation_arguments::federation_id,
     output::{Output, table},
     registry::RegistryArguments,
 };

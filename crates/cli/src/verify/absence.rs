@@ -5,7 +5,7 @@ use std::path::Path;
 
 use jurat_log::{Checkpoint, Entry, Subject, TILE_WIDTH, validate_attestation};
 
-use crate::{Failure, files, log::LogArguments};
+use crate::{Failure, files, log_source::LogArguments};
 
 /// Reads all entries that a verified checkpoint covers. An error means that one of them is about the file, or
 /// may be.

@@ -12,14 +12,12 @@ use jurat_log::{
 use jurat_server::internal::RedactedEntry;
 use serde::Serialize;
 
-use super::{
-    Trust, checkpoint,
-    verdict::{as_of, line},
-};
+use super::verdict::{as_of, line};
 use crate::{
     Failure,
     manifest::NOT_DISCOVERED,
-    pack::{Contents, receipt_name},
+    pack_file::{Contents, receipt_name},
+    signers::{Trust, checkpoint},
     withdrawal::{Claim, Status, Withdrawal},
 };
 

@@ -8,10 +8,10 @@ use jurat_log::{MAX_RECEIPT_BYTES, Receipt, verify_leaf};
 use serde::Serialize;
 
 use super::{
-    Arguments, trust,
+    Arguments, named_signers,
     verdict::{complaint, cosigned_by, name, no_later_than, ordered},
 };
-use crate::{Failure, files, names, output::Output};
+use crate::{Failure, files, names, output::Output, signers};
 
 /// The verdict on the receipt of an entry, as `--json` prints it.
 #[derive(Debug, Serialize)]
@@ -40,8 +40,9 @@ pub(super) fn run(
     let text = files::read_up_to(receipt, MAX_RECEIPT_BYTES + 1, "receipt")?;
     let text = files::restore_signed(text, files::is_receipt);
     let parsed = Receipt::parse(&text).ok();
-    let checkpoint = parsed.and_then(|receipt| trust::checkpoint(receipt.checkpoint()));
-    let verified = trust::check(arguments, checkpoint.as_ref(), |policy| verify_leaf(&text, leaf, policy))?;
+    let checkpoint = parsed.and_then(|receipt| signers::checkpoint(receipt.checkpoint()));
+    let verified =
+        named_signers::check(arguments, checkpoint.as_ref(), |policy| verify_leaf(&text, leaf, policy))?;
     let mut verdict = LeafVerdict {
         leaf_hash: leaf.to_string(),
         valid: verified.is_ok(),

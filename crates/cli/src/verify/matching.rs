@@ -20,11 +20,11 @@ use super::{
 };
 use crate::{
     Failure, checksums,
-    files::{self, receipt_path},
+    files::{self, affixed, receipt_path},
     manifest::{self, paths},
     names,
     output::Output,
-    sidecar::{Kind, MANIFEST_SUFFIX, Sidecar, Sidecars, affixed, is_hidden},
+    sidecar::{Kind, MANIFEST_SUFFIX, Sidecar, Sidecars, is_hidden},
 };
 
 /// Maximum number of receipts and manifests under other names that are tried for one file. A folder may have

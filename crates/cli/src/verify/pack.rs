@@ -10,19 +10,19 @@ use jurat_log::internal::Redaction;
 use jurat_member::CouncilHistory;
 
 use super::{
-    Arguments, Demands, Judged, Trust,
+    Arguments, Demands, Judged,
     completeness::{PackScope, Statements},
     finding::{Finding, sift},
     manifest::{Checked, Loaded},
-    trust::extend_history,
     verdict::{Verdict, line},
 };
 use crate::{
     Failure,
     manifest::{Content, Manifest, PREDICATE_TYPE, paths},
     names,
-    pack::{Contents, receipt_name},
+    pack_file::{Contents, receipt_name},
     sidecar::Sidecar,
+    signers::{Trust, extend_history},
     statement::shortened,
     withdrawal::Status,
 };

@@ -7,10 +7,10 @@ use jurat_log::{MAX_SUBJECT_PROOF_BYTES, Note, Policy, SubjectProof, VerifiedSub
 use serde::Serialize;
 
 use super::{
-    Arguments, absence, trust,
+    Arguments, absence, named_signers,
     verdict::{as_of, complaint, cosigned_by, name},
 };
-use crate::{Failure, files, manifest::NOT_DISCOVERED, names, output::Output};
+use crate::{Failure, files, manifest::NOT_DISCOVERED, names, output::Output, signers};
 
 /// The verdict on a proof about a file, as `--json` prints it.
 #[derive(Debug, Serialize)]
@@ -37,9 +37,11 @@ pub(super) fn run(what: &Path, proof: &Path, arguments: &Arguments, output: Outp
     let sha256 = files::digest_or_hex(what.as_os_str())?;
     let text = files::read_up_to(proof, MAX_SUBJECT_PROOF_BYTES + 1, "proof")?;
     let text = files::restore_signed(text, is_proof);
-    let checkpoint = SubjectProof::parse(&text).ok().and_then(|proof| trust::checkpoint(proof.checkpoint()?));
-    let verified =
-        trust::check(arguments, checkpoint.as_ref(), |policy| verify_subject(&text, &sha256, policy))?;
+    let checkpoint =
+        SubjectProof::parse(&text).ok().and_then(|proof| signers::checkpoint(proof.checkpoint()?));
+    let verified = named_signers::check(arguments, checkpoint.as_ref(), |policy| {
+        verify_subject(&text, &sha256, policy)
+    })?;
     let mut verdict = SubjectVerdict {
         sha256: sha256.to_string(),
         valid: verified.is_ok(),

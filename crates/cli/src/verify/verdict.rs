@@ -13,12 +13,13 @@ use jurat_log::{
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use super::{Holds, PackScope, manifest::ManifestReport, trust::Rule};
+use super::{Holds, PackScope, manifest::ManifestReport};
 use crate::{
     Failure,
     lookup::AttestorKey,
     names,
     secrets::without_values,
+    signers::Rule,
     statement::{claim, is_renamed, predicate_json, signed_name},
     withdrawal::{Status, Withdrawal},
 };

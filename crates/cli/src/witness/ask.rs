@@ -21,7 +21,7 @@ use crate::{
     Failure,
     client::Client,
     files,
-    log::{LogArguments, OpenedLog, prove_failure},
+    log_source::{LogArguments, OpenedLog, prove_failure},
     names,
     output::Output,
 };

@@ -10,7 +10,7 @@ use jurat_trust::{Act, ProposalId, SignedOperation};
 use super::Fold;
 use crate::{
     Failure,
-    log::{OpenedLog, withheld_warning},
+    log_source::{OpenedLog, redactions::withheld_warning},
 };
 
 /// Reports a log that does not add up. After a withheld entry, that proves nothing against the council.

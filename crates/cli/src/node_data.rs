@@ -1,11 +1,14 @@
-//! Damage that a start doesn't look for, because finding it means reading all files.
+//! Faults in a node's data: denied access, and damage that a start doesn't look for because that means reading all files.
+
+#[cfg_attr(not(unix), path = "node_data/other_system.rs")]
+mod system;
 
 use std::sync::Arc;
 
 use jurat_server::{Config, NodeFiles};
 use jurat_store::{BulletinStore, DataDir, LogStore, REPAIR_ADVICE, ScratchFs};
 
-use super::system::denied_access;
+pub(crate) use self::system::{denied_access, free_bytes, is_write_denied, other_owner};
 
 /// The warning that goes with missing data, which may be on a volume that is not mounted.
 pub(crate) const IF_IT_HAS_RUN: &str = "if this node has run before, don't start it without its data: \

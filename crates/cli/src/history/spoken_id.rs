@@ -18,7 +18,7 @@ fn words() -> Vec<&'static str> {
 }
 
 /// Returns the first 160 bits of an id as words of 10 bits each.
-pub(super) fn spoken(network: NetworkId) -> Vec<&'static str> {
+pub(crate) fn spoken(network: NetworkId) -> Vec<&'static str> {
     let words = words();
     let bytes = network.0.as_bytes();
     let bit = |at: usize| usize::from((bytes[at / 8] >> (7 - at % 8)) & 1);
@@ -30,7 +30,7 @@ pub(super) fn spoken(network: NetworkId) -> Vec<&'static str> {
 }
 
 /// Formats the words in lines of four, as they are read aloud.
-pub(super) fn in_lines(words: &[&str]) -> String {
+pub(crate) fn in_lines(words: &[&str]) -> String {
     words.chunks(WORDS_ON_A_LINE).map(|line| format!("\n    {}", line.join(" "))).collect()
 }
 

@@ -9,7 +9,7 @@ use jurat_member::{CouncilHistory, EpochStep};
 use jurat_pbft::Epoch;
 use jurat_server::internal::policy_for_epoch;
 
-use super::source::{fetch, read_history};
+use super::{fetch_history, read_history};
 use crate::{Failure, client::Client, files, names, output::Output};
 
 /// Advice for a policy that knows a log, but too few of a checkpoint's signers.
@@ -32,7 +32,7 @@ pub(crate) fn first_conflict(ours: &CouncilHistory, theirs: &CouncilHistory) -> 
 
 /// Stores a history unless the file has a longer one, and returns the longer of the two. A conflicting history is
 /// stored beside the file.
-pub(super) fn keep(file: &Path, offered: CouncilHistory, output: Output) -> Result<CouncilHistory, Failure> {
+pub(crate) fn keep(file: &Path, offered: CouncilHistory, output: Output) -> Result<CouncilHistory, Failure> {
     let shown = names::shown(file);
     // A node can't start with a history in place of its genesis.
     if file.is_dir() || file.ends_with("genesis.json") {
@@ -79,7 +79,7 @@ fn check_agreement(file: &Path, known: &CouncilHistory, offered: &CouncilHistory
 /// Returns true if a checkpoint ends an epoch, and the policy is that of the next one. Such a policy accepts the next
 /// receipt, although it may not accept this checkpoint.
 pub(crate) async fn begins_next_epoch(client: &Client, policy: &Policy, note: &Note) -> bool {
-    let Ok(history) = fetch(client).await else { return false };
+    let Ok(history) = fetch_history(client).await else { return false };
     let Some((step, checkpoint)) = history.steps().last().zip(Checkpoint::parse(note.text()).ok()) else {
         return false;
     };

@@ -16,6 +16,6 @@ pub(crate) const fn is_write_denied(_: &Path) -> bool {
     false
 }
 
-pub(super) fn free_bytes(_: &Path) -> io::Result<u64> {
+pub(crate) fn free_bytes(_: &Path) -> io::Result<u64> {
     Err(io::ErrorKind::Unsupported.into())
 }

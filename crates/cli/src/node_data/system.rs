@@ -81,7 +81,7 @@ pub(crate) fn is_write_denied(dir: &Path) -> bool {
 }
 
 /// Returns the number of free bytes on the disk of a path.
-pub(super) fn free_bytes(path: &Path) -> io::Result<u64> {
+pub(crate) fn free_bytes(path: &Path) -> io::Result<u64> {
     let room = statvfs(path)?;
     Ok(room.f_bavail.saturating_mul(room.f_frsize))
 }

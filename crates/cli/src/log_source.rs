@@ -1,6 +1,9 @@
 //! Logs on a server or in a directory of tiles. Nothing in them is trusted: entries are checked against the
 //! checkpoint, and the checkpoint against a policy.
 
+mod layout;
+pub(crate) mod redactions;
+
 use std::{
     ffi::{OsStr, OsString},
     path::{Path, PathBuf},
@@ -15,14 +18,15 @@ use jurat_client::{
 };
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, Fetch, LogReader, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, ReadError, Receipt, TILE_WIDTH,
-    TileCoord, TileKind, TiledNodesError, TreeSize, leaf_hash,
+    Checkpoint, Fetch, LogReader, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, ProveError, ReadError, Receipt,
+    TILE_WIDTH, TileCoord, TileKind, TiledNodesError, TreeSize, leaf_hash,
 };
 use jurat_server::{Config, Getter};
 use serde::Deserialize;
 use tokio::runtime::Runtime;
 
-use super::layout::{Layout, MAX_DATA_BYTES, data_path};
+pub(crate) use self::layout::Layout;
+use self::layout::{MAX_DATA_BYTES, data_path};
 use crate::{Failure, files};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -33,7 +37,7 @@ pub(crate) struct LogArguments {
     /// Where the log is: the URL of a node or of any server with C2SP tiles, a directory of tiles, or
     /// a node's directory
     #[arg(long, alias = "node", value_name = "URL|DIR")]
-    pub(super) log: OsString,
+    pub(crate) log: OsString,
     /// The log as of this signed checkpoint, or of the one in this receipt, and not of its latest
     #[arg(long, value_name = "FILE")]
     checkpoint: Option<PathBuf>,
@@ -41,7 +45,7 @@ pub(crate) struct LogArguments {
 
 /// Arguments that select a log, and a policy for its checkpoint.
 #[derive(Debug, Args)]
-pub(super) struct CheckedLogArguments {
+pub(crate) struct CheckedLogArguments {
     #[command(flatten)]
     log: LogArguments,
     /// Refuse a checkpoint that this policy does not accept
@@ -50,7 +54,7 @@ pub(super) struct CheckedLogArguments {
 }
 
 impl CheckedLogArguments {
-    pub(super) fn open(&self) -> Result<OpenedLog, Failure> {
+    pub(crate) fn open(&self) -> Result<OpenedLog, Failure> {
         self.log.open(self.policy.as_deref())
     }
 }
@@ -172,7 +176,7 @@ fn parse(note: &Note) -> Result<Checkpoint, Failure> {
 
 impl OpenedLog {
     /// Opens a log at `note`. A source only needs to have the partial tiles of its `latest` checkpoint.
-    pub(super) fn new(source: Source, latest: &Note, note: Note) -> Result<Self, Failure> {
+    pub(crate) fn new(source: Source, latest: &Note, note: Note) -> Result<Self, Failure> {
         let checkpoint = parse(&note)?;
         let reader =
             LogReader::open(&parse(latest)?, source.clone()).map_err(|error| read_failure(&error))?;
@@ -192,7 +196,7 @@ impl OpenedLog {
         confirmed.map_err(|error| read_failure(&error))
     }
 
-    pub(super) const fn size(&self) -> TreeSize {
+    pub(crate) const fn size(&self) -> TreeSize {
         self.checkpoint.size()
     }
 
@@ -251,7 +255,7 @@ impl OpenedLog {
     }
 
     /// Checks that the log has at least `size` entries.
-    pub(super) fn size_within(&self, size: u64) -> Result<TreeSize, Failure> {
+    pub(crate) fn size_within(&self, size: u64) -> Result<TreeSize, Failure> {
         TreeSize::new(size)
             .ok()
             .filter(|size| *size <= self.size())
@@ -287,7 +291,7 @@ pub(crate) fn read_checkpoint(path: &Path) -> Result<Note, Failure> {
 
 impl Source {
     /// Creates the source for a URL or else a directory.
-    pub(super) fn new(log: &OsStr) -> Result<Self, Failure> {
+    pub(crate) fn new(log: &OsStr) -> Result<Self, Failure> {
         let servers = log.to_str().and_then(|log| Servers::parse(log).ok());
         let mut place = match servers.as_ref().map(Servers::preferred).or(log.to_str()) {
             Some(log) => jurat_server::Source::new(log).map_err(|error| Failure::Usage(error.to_string()))?,
@@ -326,7 +330,7 @@ impl Source {
     }
 
     /// Returns the checkpoint if the source is a Go checksum database, and reads it as one from then on.
-    pub(super) fn checksum_database(&mut self) -> Option<Vec<u8>> {
+    pub(crate) fn checksum_database(&mut self) -> Option<Vec<u8>> {
         let bytes = self.fetch(&Layout::Go.path("checkpoint"), MAX_NOTE_BYTES).ok()??;
         Note::parse(&bytes).ok()?;
         self.layout = Layout::Go;
@@ -373,9 +377,16 @@ fn read_failure(error: &ReadError<SourceError>) -> Failure {
 }
 
 /// Like [`read_failure`], for errors while making a proof.
-pub(super) fn proof_failure(error: TiledNodesError<ReadError<SourceError>>) -> Failure {
+pub(crate) fn proof_failure(error: TiledNodesError<ReadError<SourceError>>) -> Failure {
     match error {
         TiledNodesError::Read(_, error) => read_failure(&error),
         error => Failure::False(error.to_string()),
+    }
+}
+
+pub(crate) fn prove_failure(error: ProveError<TiledNodesError<ReadError<SourceError>>>) -> Failure {
+    match error {
+        ProveError::Nodes(error) => proof_failure(error),
+        ProveError::Impossible(error) => Failure::False(error.to_string()),
     }
 }

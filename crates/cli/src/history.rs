@@ -1,12 +1,15 @@
 //! Sources of a council's history: a file, a node's directory, or a node.
 
+pub(crate) mod anchor;
+pub(crate) mod spoken_id;
+
 use std::{ffi::OsStr, path::Path, time::Duration};
 
 use jurat_client::internal::without_passwords;
 use jurat_member::{CouncilHistory, Genesis, MAX_HISTORY_BYTES};
 use jurat_server::Config;
 
-use super::TypedNetwork;
+pub(crate) use self::spoken_id::TypedNetwork;
 use crate::{Failure, client::Client, files, names};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -19,7 +22,7 @@ pub(crate) fn read_history(source: impl AsRef<OsStr>) -> Result<CouncilHistory, 
     let is_url = |text: &&str| ["http://", "https://", "rns:"].iter().any(|scheme| text.starts_with(scheme));
     if let Some(url) = source.to_str().filter(is_url) {
         let client = Client::new(url, TIMEOUT)?;
-        return crate::runtime()?.block_on(fetch(&client));
+        return crate::runtime()?.block_on(fetch_history(&client));
     }
     let path = Path::new(source);
     if !path.is_dir() {
@@ -58,7 +61,7 @@ pub(crate) fn read_pinned_history(
 }
 
 /// Fetches the history from a node. Each step is verified; the genesis is taken on the node's word.
-pub(crate) async fn fetch(client: &Client) -> Result<CouncilHistory, Failure> {
+pub(crate) async fn fetch_history(client: &Client) -> Result<CouncilHistory, Failure> {
     let body = client.get("/api/v1/council").await?.success()?;
     CouncilHistory::from_json(&body)
         .map_err(|error| Failure::False(format!("the node's council history is not valid: {error}")))

@@ -9,7 +9,7 @@ use jurat_log::{
     leaf_hash,
 };
 
-use super::source::{LogArguments, OpenedLog, proof_failure};
+use super::{LogArguments, OpenedLog, proof_failure};
 use crate::{Failure, names::printable, output::Output};
 
 impl OpenedLog {
@@ -32,12 +32,12 @@ impl OpenedLog {
     }
 
     /// Returns the leaf hash of an entry, or of the entry that an item stands in for.
-    pub(super) fn hash_of(&self, item: &[u8]) -> Digest {
+    pub(crate) fn hash_of(&self, item: &[u8]) -> Digest {
         self.redaction(item).map_or_else(|| leaf_hash(item), |redaction| redaction.tombstone.leaf_hash)
     }
 
     /// Marks each erased entry as merely withheld unless its decision is under the checkpoint.
-    pub(super) fn check_erasures(&self, items: &mut [Vec<u8>]) -> Result<(), Failure> {
+    pub(crate) fn check_erasures(&self, items: &mut [Vec<u8>]) -> Result<(), Failure> {
         for item in items {
             let Some(redaction) = self.redaction(item) else { continue };
             let Some((decision, hash)) = redaction.proving_leaf() else { continue };
@@ -51,7 +51,7 @@ impl OpenedLog {
     }
 
     /// Warns of each entry among these that the source withholds.
-    pub(super) fn warn_of_withheld(&self, items: &[Vec<u8>], output: Output) {
+    pub(crate) fn warn_of_withheld(&self, items: &[Vec<u8>], output: Output) {
         let redactions = items.iter().filter_map(|item| self.redaction(item));
         for withheld in redactions.filter(|redaction| redaction.decision().is_none()) {
             output.complain(&withheld_warning(&withheld));
@@ -64,7 +64,7 @@ pub(crate) fn withheld_warning(withheld: &Redaction) -> String {
     printable(&format!("this source is incomplete, try another: {withheld}"))
 }
 
-pub(super) fn warn_of_tile_readers(index: LeafIndex, output: Output) {
+pub(crate) fn warn_of_tile_readers(index: LeafIndex, output: Output) {
     let bundle = index.value() / TILE_WIDTH as u64;
     output.complain(&format!(
         "older mirrors and other tile readers will stop at bundle {bundle}, which has entry {index}"

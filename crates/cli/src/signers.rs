@@ -9,16 +9,12 @@ use jurat_log::{
 use jurat_member::CouncilHistory;
 use jurat_pbft::Epoch;
 
-use super::Arguments;
 use crate::{
-    Failure,
-    council::{TypedNetwork, first_conflict, read_history, read_pinned_history},
-    files,
-    output::Output,
-    secrets::without_values,
+    Failure, files,
+    history::{TypedNetwork, anchor::first_conflict, read_history, read_pinned_history},
 };
 
-const UPDATE_ADVICE: &str =
+pub(crate) const UPDATE_ADVICE: &str =
     "'jurat council show URL --keep council.json' gets a newer one from a node's /api/v1/council";
 
 /// The signers that a receipt must have.
@@ -30,59 +26,22 @@ pub(crate) enum Trust {
 }
 
 /// The rule by which one checkpoint is checked.
-pub(super) struct Rule {
-    pub(super) policy: Policy,
+pub(crate) struct Rule {
+    pub(crate) policy: Policy,
     /// The epoch and the network's id, if the council's history is known.
-    pub(super) council: Option<(Epoch, String)>,
+    pub(crate) council: Option<(Epoch, String)>,
 }
 
 /// A failed check, with the reason.
 #[derive(Debug)]
-pub(super) struct FailedCheck {
-    pub(super) check: &'static str,
-    pub(super) reason: String,
+pub(crate) struct FailedCheck {
+    pub(crate) check: &'static str,
+    pub(crate) reason: String,
     /// False if the policy or the receipt can't be parsed, or the history is too old. That says nothing about the file.
-    pub(super) checked: bool,
-}
-
-/// Verifies something with the policy that applies to its checkpoint. Also returns that policy.
-pub(super) fn check<T>(
-    arguments: &Arguments,
-    checkpoint: Option<&Checkpoint>,
-    verify: impl FnOnce(&Policy) -> Result<T, Failed>,
-) -> Result<Result<(T, Policy), FailedCheck>, Failure> {
-    let trust = match Trust::of(arguments) {
-        Ok(trust) => trust,
-        Err(failure @ Failure::Usage(_)) => return Err(failure),
-        Err(failure) => {
-            let reason = without_values(failure.message()).into_owned();
-            return Ok(Err(FailedCheck { check: "policy", reason, checked: false }));
-        }
-    };
-    Ok(match trust.rule(checkpoint)? {
-        Err(reason) => Err(FailedCheck { check: "epoch", reason, checked: true }),
-        Ok(Rule { policy, .. }) => match verify(&policy) {
-            Ok(verified) => Ok((verified, policy)),
-            Err(failed) => Err(trust.explain(&failed, checkpoint)),
-        },
-    })
+    pub(crate) checked: bool,
 }
 
 impl Trust {
-    pub(super) fn of(arguments: &Arguments) -> Result<Self, Failure> {
-        let trust = Self::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
-        let mut trust = trust.ok_or_else(|| Failure::Usage("no --policy".into()))?;
-        if let Some(source) = arguments.registry.as_deref().or(arguments.node.as_deref().map(OsStr::new)) {
-            let before = trust.epoch();
-            trust.update(source)?;
-            if trust.epoch() > before {
-                Output::new(false)
-                    .complain(&format!("the council has changed since your history; {UPDATE_ADVICE}"));
-            }
-        }
-        Ok(trust)
-    }
-
     /// Reads a council's history or else a policy, if there is either.
     pub(crate) fn read(
         policy: Option<&Path>,
@@ -103,7 +62,7 @@ impl Trust {
         }
     }
 
-    fn epoch(&self) -> Option<Epoch> {
+    pub(crate) fn epoch(&self) -> Option<Epoch> {
         match self {
             Self::Policy(_) => None,
             Self::Council(history) => Some(history.epoch()),
@@ -140,7 +99,7 @@ impl Trust {
 
     /// Returns the rule for a checkpoint; the inner error is the reason why there is none. Without a checkpoint
     /// another check fails, whatever the policy.
-    pub(super) fn rule(&self, checkpoint: Option<&Checkpoint>) -> Result<Result<Rule, String>, Failure> {
+    pub(crate) fn rule(&self, checkpoint: Option<&Checkpoint>) -> Result<Result<Rule, String>, Failure> {
         let history = match self {
             Self::Policy(policy) => return Ok(Ok(Rule { policy: policy.clone(), council: None })),
             Self::Council(history) => history,
@@ -157,7 +116,7 @@ impl Trust {
     }
 
     /// Explains a failed check, and mentions possible faults of the policy.
-    pub(super) fn explain(&self, failed: &Failed, checkpoint: Option<&Checkpoint>) -> FailedCheck {
+    pub(crate) fn explain(&self, failed: &Failed, checkpoint: Option<&Checkpoint>) -> FailedCheck {
         if lacks_signers(failed)
             && let Some(epoch) = self.later_epoch(checkpoint)
         {
@@ -173,7 +132,7 @@ impl Trust {
 
     /// Returns advice for a receipt of the founders that may have failed only because the policy is of a later epoch. A
     /// policy with outside witnesses gets none, since a history would drop the demand for them.
-    pub(super) fn advice(&self, failed: &Failed, checkpoint: Option<&Checkpoint>) -> Option<&'static str> {
+    pub(crate) fn advice(&self, failed: &Failed, checkpoint: Option<&Checkpoint>) -> Option<&'static str> {
         let Self::Policy(policy) = self else { return None };
         let is_of_founders = BatchStamp::of(checkpoint?).ok()??.epoch == 0;
         (is_of_founders && lacks_signers(failed) && has_only_members(policy)).then_some(
@@ -220,7 +179,7 @@ pub(crate) fn update_history(known: &mut CouncilHistory, source: &OsStr) -> Resu
 }
 
 /// Replaces a history by a longer one of the same network, unless they conflict.
-pub(super) fn extend_history(known: &mut CouncilHistory, offered: CouncilHistory) -> Result<(), Failure> {
+pub(crate) fn extend_history(known: &mut CouncilHistory, offered: CouncilHistory) -> Result<(), Failure> {
     if let Some(epoch) = first_conflict(known, &offered) {
         return Err(Failure::False(format!(
             "the source's history of the council conflicts with yours at the end of epoch {epoch}: keep both with \

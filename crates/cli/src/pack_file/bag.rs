@@ -30,7 +30,7 @@ const CHECKSUMS: &str = "manifest-sha256.txt";
 const PAYLOAD: &str = "data/";
 
 /// Writes a bag.
-pub(super) struct BagWriter<'a> {
+pub(crate) struct BagWriter<'a> {
     zip: ZipWriter<BufWriter<&'a File>>,
     root: String,
     checksums: Vec<String>,
@@ -38,7 +38,7 @@ pub(super) struct BagWriter<'a> {
 }
 
 impl<'a> BagWriter<'a> {
-    pub(super) fn new(file: &'a File, root: &str) -> io::Result<Self> {
+    pub(crate) fn new(file: &'a File, root: &str) -> io::Result<Self> {
         let mut bag = Self {
             zip: ZipWriter::new(BufWriter::new(file)),
             root: root.into(),
@@ -50,7 +50,7 @@ impl<'a> BagWriter<'a> {
     }
 
     /// Adds a file to the payload. The caller reads the bag back, which shows whether the digest is right.
-    pub(super) fn add(
+    pub(crate) fn add(
         &mut self,
         name: &str,
         content: impl Read,
@@ -63,11 +63,11 @@ impl<'a> BagWriter<'a> {
         Ok(())
     }
 
-    pub(super) fn add_bytes(&mut self, name: &str, bytes: &[u8]) -> io::Result<()> {
+    pub(crate) fn add_bytes(&mut self, name: &str, bytes: &[u8]) -> io::Result<()> {
         self.add(name, bytes, bytes.len() as u64, &Digest::of(bytes))
     }
 
-    pub(super) fn finish(mut self) -> io::Result<()> {
+    pub(crate) fn finish(mut self) -> io::Result<()> {
         let info = format!(
             "Bag-Software-Agent: jurat pack\nPayload-Oxum: {}.{}\n",
             self.bytes,
@@ -92,16 +92,16 @@ impl<'a> BagWriter<'a> {
 }
 
 /// A bag whose payload matches its checksums.
-pub(super) struct Bag {
+pub(crate) struct Bag {
     zip: Archive,
     /// The position and digest of each file, by its path below `data/`.
-    pub(super) payload: BTreeMap<String, (usize, Digest)>,
+    pub(crate) payload: BTreeMap<String, (usize, Digest)>,
 }
 
 impl Bag {
     /// Returns whether a file is a ZIP with a bag that has all these paths, or `None` if it begins like a bag and
     /// can't be opened.
-    pub(super) fn has(path: &Path, names: &[&str]) -> Option<bool> {
+    pub(crate) fn has(path: &Path, names: &[&str]) -> Option<bool> {
         let start = files::read_up_to(path, 512, "archive").unwrap_or_default();
         if !start.starts_with(b"PK\x03\x04") {
             return Some(false);
@@ -113,7 +113,7 @@ impl Bag {
         Some(wanted.all(|wanted| zip.file_names().flatten().any(|name| name.contains(&wanted))))
     }
 
-    pub(super) fn open(path: &Path) -> io::Result<Self> {
+    pub(crate) fn open(path: &Path) -> io::Result<Self> {
         let mut zip = open_archive(path)?;
         let entries = list(&mut zip, path.metadata()?.len())?;
         let roots = entries.keys().filter_map(|name| name.strip_suffix(DECLARATION));
@@ -138,7 +138,7 @@ impl Bag {
     }
 
     /// Reads an entry of at most `limit` bytes.
-    pub(super) fn read(&mut self, place: usize, limit: usize) -> io::Result<Vec<u8>> {
+    pub(crate) fn read(&mut self, place: usize, limit: usize) -> io::Result<Vec<u8>> {
         let entry = self.zip.by_index_data(place)?;
         if entry.size() > limit as u64 {
             return Err(io::Error::other(format!("{:?} has more than {limit} bytes", entry.name()?)));

@@ -12,25 +12,25 @@ use jurat_server::{
 };
 use jurat_store::{DataDir, Journal, LogError, LogStore, StdFs};
 
-use super::source::read_history;
 use crate::{
     Failure,
-    log::{LogArguments, OpenedLog, read_checkpoint},
+    history::read_history,
+    log_source::{LogArguments, OpenedLog, read_checkpoint},
     names,
     output::Output,
 };
 
 /// Checkpoints that the council has certified, and the copies of the log that some of them came with.
 #[derive(Default)]
-pub(super) struct Remains {
-    pub(super) checkpoints: Vec<Checkpoint>,
+pub(crate) struct Remains {
+    pub(crate) checkpoints: Vec<Checkpoint>,
     notes: Vec<Note>,
     copies: Vec<OpenedLog>,
 }
 
 impl Remains {
     /// Reads files as receipts or checkpoints, and opens everything else as a log.
-    pub(super) fn open(places: &[impl AsRef<OsStr>], history: &CouncilHistory) -> Result<Self, Failure> {
+    pub(crate) fn open(places: &[impl AsRef<OsStr>], history: &CouncilHistory) -> Result<Self, Failure> {
         let mut remains = Self::default();
         for place in places.iter().map(Path::new) {
             let named = |message| format!("{}: {message}", without_passwords(&names::shown(place)));
@@ -56,7 +56,7 @@ impl Remains {
     }
 
     /// Adds files that the node itself has left, if there are any. They may be damaged.
-    pub(super) fn add_own(&mut self, place: &Path, history: &CouncilHistory, output: Output) {
+    pub(crate) fn add_own(&mut self, place: &Path, history: &CouncilHistory, output: Output) {
         if place.exists()
             && let Err(failure) = self.add(place, history)
         {
@@ -65,7 +65,7 @@ impl Remains {
     }
 
     /// Extends a solo log as far as the copies and its own old tiles reach.
-    pub(super) fn restore(
+    pub(crate) fn restore(
         &mut self,
         salvage: &Salvage,
         history: &CouncilHistory,
@@ -103,7 +103,7 @@ impl LogCopy for OpenedLog {
 }
 
 /// Returns the council's history in a node's directory, or its genesis alone.
-pub(super) fn kept_history(config: &Config) -> Result<CouncilHistory, Failure> {
+pub(crate) fn kept_history(config: &Config) -> Result<CouncilHistory, Failure> {
     let genesis = config.read_genesis().map_err(Failure::unreachable)?;
     if config.council.exists() {
         return read_history(&config.council);
@@ -111,7 +111,7 @@ pub(super) fn kept_history(config: &Config) -> Result<CouncilHistory, Failure> {
     CouncilHistory::new(genesis).map_err(Failure::unreachable)
 }
 
-pub(super) fn describe_rejoin(name: &str, is_disaster: bool) -> String {
+pub(crate) fn describe_rejoin(name: &str, is_disaster: bool) -> String {
     let condition =
         if is_disaster { "it has heard from every survivor" } else { "the council has its new voting key" };
     format!(

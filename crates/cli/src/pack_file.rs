@@ -1,5 +1,7 @@
 //! The layout of a pack inside its bag (`docs/formats.md`).
 
+pub(crate) mod bag;
+
 use std::{
     collections::BTreeMap,
     fs::File,
@@ -11,13 +13,13 @@ use jurat_crypto::Digest;
 use jurat_log::{MAX_RECEIPT_BYTES, MAX_SUBJECT_PROOF_BYTES};
 use jurat_member::MAX_HISTORY_BYTES;
 
-use super::bag::{Bag, BagWriter};
+use self::bag::{Bag, BagWriter};
 use crate::{manifest, sidecar::MANIFEST_SUFFIX};
 
 const FILES: &str = "files/";
 const HISTORY: &str = "council.json";
-pub(super) const PAGE: &str = "verify.html";
-pub(super) const SUMMARY: &str = "SUMMARY.txt";
+pub(crate) const PAGE: &str = "verify.html";
+pub(crate) const SUMMARY: &str = "SUMMARY.txt";
 /// Maximum size of all receipts, proofs and manifests of a pack together, in bytes.
 const MAX_EVIDENCE_BYTES: usize = 256 << 20;
 
@@ -72,7 +74,7 @@ impl Contents {
     }
 
     /// Adds everything to a bag. `sources` has the same names as `files`.
-    pub(super) fn write(
+    pub(crate) fn write(
         &self,
         bag: &mut BagWriter<'_>,
         sources: &BTreeMap<String, PathBuf>,
@@ -100,7 +102,7 @@ impl Contents {
 }
 
 /// Returns true if a pack may have this name. Nobody signs a pack as a whole, so one must not pass for a program.
-pub(super) fn is_named_zip(path: &Path) -> bool {
+pub(crate) fn is_named_zip(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("zip"))
 }
 
