@@ -38,16 +38,17 @@ pub use engine::{Engine, Setup};
 pub use evidence::EvidenceStats;
 pub use handle::{Handle, Stopping};
 pub use journal_writer::{Job, JournalStats, Released, write_jobs};
+pub use jurat_api::{
+    log_json::ReceiptAnswer,
+    status_json::{FollowingStatus, MemberStatus, ProtocolStatus, PublishingStatus, SourceShown, Status},
+};
 pub use ledger::StoredLedger;
 pub use link::{BulletinSink, Known, LinkCounters, Peer, Peers};
-pub use proven_entry::{ProvenEntry, ReceiptAnswer};
+pub use proven_entry::ProvenEntry;
 pub use receipts::{Cosigners, NoReceipt, Receipts, verified};
 pub use recovery::{recover, tell_torn_tail};
 pub use registry_view::{RegistryView, Seen};
-pub use status::{
-    Detail, FollowingStatus, MemberStatus, OTHER_NETWORK_ADVICE, ProtocolStatus, PublishingStatus,
-    SourceShown, Status,
-};
+pub use status::{Detail, OTHER_NETWORK_ADVICE};
 pub use submission::{Outcome, SubmitError, Timeouts};
 pub use version::{name_build, version};
 

@@ -2,33 +2,13 @@
 
 use std::{fmt::Write as _, sync::Arc};
 
+use jurat_api::log_json::ReceiptAnswer;
 use jurat_crypto::Digest;
 use jurat_log::{
     AttestationView, Entry, EntryError, InclusionProof, LeafIndex, Receipt, TreeSize,
     internal::{Erasure, Redaction},
 };
-use serde::{Deserialize, Serialize};
 use serde_json::json;
-
-/// A receipt with details for programs.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct ReceiptAnswer {
-    /// True if the log has the entry as refused, which makes it void.
-    #[serde(skip)]
-    pub is_refused: bool,
-    /// Index of the entry in the log.
-    pub index: u64,
-    /// The entry's leaf hash, in hex.
-    pub leaf_hash: String,
-    /// Size of the log in the checkpoint.
-    pub log_size: u64,
-    /// Time at which the council ordered the entry's batch, in RFC 3339.
-    pub batch_time: Option<String>,
-    /// Names of the cosigners of the checkpoint.
-    pub cosigners: Vec<String>,
-    /// The receipt itself, in the format of a receipt file.
-    pub receipt: String,
-}
 
 /// A certified checkpoint, prepared once for all entries of its batch.
 #[derive(Debug)]

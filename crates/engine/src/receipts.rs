@@ -2,13 +2,14 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
+use jurat_api::{log_json::ReceiptAnswer, time::rfc3339};
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, LeafIndex, Note, Policy, Receipt, TreeSize, UnixMillis};
 use jurat_member::CouncilHistory;
 use jurat_store::{LogError, LogReader};
 use tokio::sync::watch;
 
-use crate::proven_entry::{Certified, ProvenEntry, ReceiptAnswer};
+use crate::proven_entry::{Certified, ProvenEntry};
 
 /// An error creating a receipt.
 #[derive(Debug, thiserror::Error)]
@@ -55,10 +56,7 @@ impl Cosigners {
     }
 
     fn certified(&self, size: TreeSize, note: &Note, checkpoint: &Checkpoint) -> Arc<Certified> {
-        let batch_time = self.batch_time(note, checkpoint).and_then(|time| {
-            let time = jiff::Timestamp::from_millisecond(time.0.try_into().ok()?).ok()?;
-            Some(format!("{time:.3}"))
-        });
+        let batch_time = self.batch_time(note, checkpoint).map(|time| rfc3339(time.0));
         Arc::new(Certified::new(size, note.to_string(), batch_time, self.of(note, size)))
     }
 

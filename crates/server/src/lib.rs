@@ -39,6 +39,7 @@ pub use config::{
 pub use council_proofs::add_council_proofs;
 pub use error::RunError;
 pub use follower::{check_follower, check_follower_with_key, run_follower};
+pub use jurat_api::log_json::{Found, FoundAttestation, FoundSubject, ProvenSubject};
 use jurat_client::outgoing::Outgoing;
 pub use jurat_client::outgoing::OutgoingConfig;
 pub use jurat_engine::{
@@ -52,9 +53,9 @@ pub use mirror::{Getter, LogShown, MAX_MIRRORS, Peers as LogPeers, PeersError, S
 pub use mirror_server::{serve_mirrors, sync_mirrors};
 pub use on_disk::{OnDisk, check, examine};
 pub use pages::policies_of;
-pub use search::{Found, FoundAttestation, FoundSubject, MAX_SEARCH_RESULTS, Search, search};
+pub use search::{MAX_SEARCH_RESULTS, Search, search};
 pub use sockets::Listening;
-pub use subjects::{NoProof, ProvenSubject, prove};
+pub use subjects::{NoProof, prove};
 pub use witness::{follower_witness, witness_named};
 
 /// Items for this workspace only, which may change in any version.
@@ -62,23 +63,22 @@ pub use witness::{follower_witness, witness_named};
 pub mod internal {
     pub use crate::bulletins::{
         files::{
-            FileContent, FileError, Files, MAX_CHUNKS_AT_ONCE, ProgressJson, UploadTermsJson, files_dir,
-            intact_chunks, limit_files, write_chunks,
+            FileContent, FileError, Files, MAX_CHUNKS_AT_ONCE, files_dir, intact_chunks, limit_files,
+            write_chunks,
         },
         reader_requests::{HeldFile, HeldNote, Outlook, ReaderAnswer, ReaderRequest, Selection},
     };
     pub use crate::config::later::LaterSettings;
 
+    pub use jurat_api::internal::{
+        ProgressJson, RedactedEntry, RedactionList, SearchAnswer, SourceTermsJson, UploadTermsJson,
+    };
     pub use jurat_engine::internal::DiskSpace;
 
     pub use crate::council_files::policy_for_epoch;
     pub use crate::follower::run_follower_with;
-    pub use crate::http::messages::SourceTermsJson;
     pub use crate::last_stop::last_stop;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation};
+    pub use crate::redactions::Withheld;
     pub use crate::salvage::{LogCopy, Salvage};
-    pub use crate::{
-        redactions::{RedactedEntry, RedactionList, Withheld},
-        search::SearchAnswer,
-    };
 }

@@ -8,13 +8,13 @@ use std::{
     time::{Duration, SystemTime},
 };
 
+use jurat_api::internal::RedactedEntry;
 use jurat_log::{
     LeafIndex, TILE_WIDTH, TileCoord,
     internal::{Cause, Redaction, Tombstone, bundle_items, is_reason, rewrite_bundle},
 };
 use jurat_store::{DiskError, LogError, LogReader};
 use jurat_trust::ProposalId;
-use serde::{Deserialize, Serialize};
 
 use crate::Config;
 
@@ -24,46 +24,6 @@ const SETTLED: Duration = Duration::from_secs(3);
 /// The reason for each withheld entry.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 pub struct Withheld(pub BTreeMap<LeafIndex, String>);
-
-/// An entry that is not served, as JSON.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct RedactedEntry {
-    /// Index of the entry.
-    pub index: u64,
-    /// Index of the decision that erased the entry; `None` if it is only withheld.
-    pub decision: Option<u64>,
-    /// The operator's reason, or "erased by decision N".
-    pub reason: String,
-    /// Name of the node that withholds the entry, in lists of all redactions.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub by: Option<String>,
-}
-
-/// The public list of the entries that are not served.
-#[derive(Default, Debug, Serialize, Deserialize)]
-pub struct RedactionList {
-    /// The entries, by ascending index.
-    pub redacted: Vec<RedactedEntry>,
-}
-
-impl From<&Redaction> for RedactedEntry {
-    fn from(redaction: &Redaction) -> Self {
-        let index = redaction.tombstone.index;
-        match &redaction.cause {
-            Cause::Erased { decision, .. } => Self::erased(index, *decision),
-            Cause::Withheld(reason) => {
-                Self { index: index.value(), decision: None, reason: reason.clone(), by: None }
-            }
-        }
-    }
-}
-
-impl RedactedEntry {
-    fn erased(index: LeafIndex, decision: LeafIndex) -> Self {
-        let reason = format!("erased by decision {decision}");
-        Self { index: index.value(), decision: Some(decision.value()), reason, by: None }
-    }
-}
 
 impl Withheld {
     /// Returns the place of a node's list. It is outside the data directory, which may be emptied and filled again.

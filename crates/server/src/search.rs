@@ -2,15 +2,18 @@
 
 use std::ops::Range;
 
+use jurat_api::{
+    internal::SearchAnswer,
+    log_json::{Found, FoundAttestation, FoundSubject},
+};
 use jurat_client::time::rfc3339;
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{
     Entry, LeafIndex, SearchTerm, UnixMillis, internal::Tombstone, leaf_hash, validate_attestation,
 };
 use jurat_store::{LogError, LogReader};
-use serde::{Deserialize, Serialize};
 
-use crate::redactions::{RedactedEntry, Withheld};
+use crate::redactions::Withheld;
 
 /// Maximum number of attestations in one answer.
 pub const MAX_SEARCH_RESULTS: usize = 1000;
@@ -32,56 +35,6 @@ pub struct Search {
     pub after: Option<LeafIndex>,
     /// Maximum number of attestations in the answer, up to [`MAX_SEARCH_RESULTS`].
     pub limit: usize,
-}
-
-/// The result of a search, in the order of the log.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Found {
-    /// Size of the log that was searched.
-    pub log_size: u64,
-    /// Root of the log, in hex.
-    pub root: String,
-    /// The matching attestations.
-    pub attestations: Vec<FoundAttestation>,
-    /// Value of [`Search::after`] for the next page; `None` if there are no more matches.
-    pub next: Option<u64>,
-}
-
-/// A node's answer to a search.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct SearchAnswer {
-    /// The matches that are served.
-    #[serde(flatten)]
-    pub found: Found,
-    /// The matches that are withheld or erased. They count towards the limit.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub redacted: Vec<RedactedEntry>,
-}
-
-/// An attestation in the log.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct FoundAttestation {
-    /// Index of the entry in the log.
-    pub index: u64,
-    /// The entry's leaf hash in hex, which names its receipt.
-    pub leaf_hash: String,
-    /// The attestor's vkey.
-    pub attestor: String,
-    /// Time at which the council ordered the attestation, in RFC 3339.
-    pub batch_time: String,
-    /// URI of the kind of claim.
-    pub predicate_type: String,
-    /// The files that the attestation is about.
-    pub subjects: Vec<FoundSubject>,
-}
-
-/// A file that an attestation is about.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct FoundSubject {
-    /// The attestor's name for the file.
-    pub name: Option<String>,
-    /// SHA-256 digest of the file's content, in hex.
-    pub sha256: Option<String>,
 }
 
 /// Searches the log for attestations.

@@ -1,28 +1,11 @@
 //! Proofs of everything that the log has about a file, or that it has nothing. They are created from the
 //! stored log.
 
+use jurat_api::log_json::ProvenSubject;
 use jurat_client::time::rfc3339;
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, LeafIndex, Note, SubjectProofError, SubjectRoot, TreeSize};
 use jurat_store::{LogError, LogReader};
-use serde::{Deserialize, Serialize};
-
-/// A proof with details for programs.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct ProvenSubject {
-    /// SHA-256 digest of the file's content, in hex.
-    pub sha256: String,
-    /// Size of the log in the checkpoint.
-    pub log_size: u64,
-    /// Time at which the council ordered the last batch covered by the proof, in RFC 3339.
-    pub batch_time: Option<String>,
-    /// Index of the first entry about the file; null if there is none.
-    pub first_index: Option<u64>,
-    /// Number of entries about the file.
-    pub entries: u64,
-    /// The proof itself with its checkpoint, in the format of a proof file.
-    pub proof: String,
-}
 
 /// An error creating a proof.
 #[derive(Debug, thiserror::Error)]

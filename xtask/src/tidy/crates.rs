@@ -10,7 +10,7 @@ const LAYERS: &[&[&str]] = &[
     &["codec", "lanes", "pages"],
     &["crypto"],
     &["log", "trust", "bulletin", "gates", "pbft"],
-    &["gossip", "link", "store"],
+    &["api", "gossip", "link", "store"],
     &["exchange", "gossip-net"],
     &["member"],
     &["engine"],
@@ -23,7 +23,7 @@ const LAYERS: &[&[&str]] = &[
 /// Crates that don't use sockets, clocks or disks.
 const SANS_IO: &[&str] = &[
     "codec", "crypto", "lanes", "pages", "log", "trust", "bulletin", "gates", "pbft", "gossip", "exchange",
-    "member",
+    "member", "api",
 ];
 
 /// Members of the workspace in addition to `crates/*`.

@@ -4,9 +4,9 @@ use std::{path::PathBuf, time::Duration};
 
 use clap::Args;
 use data_encoding::BASE64;
+use jurat_api::internal::SubmittedChange;
 use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Newcomer};
 use jurat_trust::RulesVersion;
-use serde::Serialize;
 
 use super::{change_file, show, wait::Wait};
 use crate::{
@@ -37,11 +37,6 @@ pub(crate) struct Arguments {
     /// How many seconds to wait for the new epoch, while the newcomer makes no progress
     #[arg(long, default_value_t = 60, value_name = "SECONDS")]
     timeout: u64,
-}
-
-#[derive(Serialize)]
-struct Submission {
-    change: String,
 }
 
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -122,7 +117,7 @@ async fn execute(
     timeout: Duration,
     output: Output,
 ) -> Result<CouncilHistory, Failure> {
-    let body = serde_json::to_vec(&Submission { change: BASE64.encode(&change.encode()) });
+    let body = serde_json::to_vec(&SubmittedChange { change: BASE64.encode(&change.encode()) });
     let answer = client
         .post("/api/v1/council/changes", "application/json", body.map_err(Failure::unreachable)?)
         .await?;

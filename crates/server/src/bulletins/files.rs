@@ -27,7 +27,6 @@ use super::{
 };
 pub use content::FileContent;
 pub(super) use content::{Intake, Staged};
-pub use uploads::{ProgressJson, UploadTermsJson};
 
 /// Maximum size of a file, in bytes. It belongs to the process, since a new field in the configuration would break programs.
 static MAX_FILE: AtomicU64 = AtomicU64::new(100 << 20);

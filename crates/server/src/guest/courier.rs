@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 use data_encoding::HEXLOWER;
 use http_body_util::Full;
 use hyper::{Request, StatusCode, body::Bytes, header};
+use jurat_api::internal::HostJson;
 use jurat_client::{
     Answer,
     internal::{Line, http_url},
@@ -22,10 +23,7 @@ use tokio::{
 use super::{Guest, contacts::Trouble, files::Transfers};
 use crate::{
     bulletins::{Bulletins, fresh_entropy, seconds},
-    http::{
-        OCTETS,
-        guests::{HostJson, MAX_VISIT_BYTES},
-    },
+    http::{OCTETS, guests::MAX_VISIT_BYTES},
 };
 
 const PATH: &str = "/api/v1/guests";

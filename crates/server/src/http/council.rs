@@ -9,22 +9,14 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use data_encoding::BASE64;
+use jurat_api::internal::SubmittedChange;
 use jurat_http::Problem;
 use jurat_member::{CouncilChange, CouncilHistory};
-use serde::{Deserialize, Serialize};
 
 use super::{
     read::{BRIEF, JSON},
     state::Shared,
 };
-
-/// The body of a submission, as sent by `jurat council submit`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct SubmittedChange {
-    /// A `CouncilChange` in the layout of `docs/formats.md`, in base64.
-    pub(crate) change: String,
-}
 
 /// `GET /api/v1/council`: the council's history since its genesis, with proofs of each step.
 pub(crate) async fn history(State(shared): State<Arc<Shared>>) -> Response {

@@ -9,16 +9,14 @@ use axum::{
     http::{Request, StatusCode, Uri, header},
     response::{IntoResponse, Response},
 };
+use jurat_api::internal::{ProgressJson, UploadTermsJson};
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_exchange::internal::{FileId, NotPaid};
 use jurat_http::Problem;
 use serde::Deserialize;
 
 use super::{read::OCTETS, state::Shared};
-use crate::bulletins::{
-    Bulletins,
-    files::{FileError, ProgressJson, UploadTermsJson},
-};
+use crate::bulletins::{Bulletins, files::FileError};
 
 /// Maximum number of chunks in an answer, which stays in memory for as long as its client takes.
 const MAX_CHUNKS_SERVED: u32 = 8;

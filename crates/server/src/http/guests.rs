@@ -10,11 +10,11 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use data_encoding::HEXLOWER;
+use jurat_api::internal::HostJson;
 use jurat_codec::EntryBytes;
 use jurat_crypto::VerifyingKey;
 use jurat_exchange::internal::{Errand, GuestStanding, NotHosted, Ticket, TicketError};
 use jurat_http::Problem;
-use serde::{Deserialize, Serialize};
 
 use super::{OCTETS, state::Shared};
 use crate::bulletins::{fresh_entropy, guest_standing, seconds};
@@ -23,13 +23,6 @@ use crate::bulletins::{fresh_entropy, guest_standing, seconds};
 pub(crate) const MAX_VISIT_BYTES: usize = 1 << 20;
 /// Maximum number of a file's chunks in one of them.
 pub(crate) const MAX_CHUNKS: u32 = 24;
-
-/// The member that answers at a URL.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct HostJson {
-    /// Its link key, in hexadecimal.
-    pub(crate) address: String,
-}
 
 /// `GET /api/v1/guests`: the key to which visits are sealed.
 pub(super) async fn host(State(shared): State<Arc<Shared>>) -> Json<HostJson> {

@@ -8,6 +8,7 @@ use axum::{
     http::{StatusCode, header},
     response::{IntoResponse, Response},
 };
+use jurat_api::internal::RedactionList;
 use jurat_crypto::{Digest, NetworkId};
 use jurat_http::Problem;
 use jurat_log::{
@@ -19,7 +20,7 @@ use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 use serde_json::Value;
 
 use super::{BRIEF, LogView, metrics::plain_gauges};
-use crate::redactions::{RedactionList, Withheld};
+use crate::redactions::Withheld;
 
 /// `GET /api/v1/redactions`: all entries that are withheld or erased here.
 pub(crate) async fn list(State(log): State<LogView>) -> Result<Response, Problem> {

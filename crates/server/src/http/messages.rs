@@ -9,6 +9,7 @@ use axum::{
     http::{Request, StatusCode, Uri},
     response::{IntoResponse, Response},
 };
+use jurat_api::internal::SourceTermsJson;
 use jurat_bulletin::MessageRefusal;
 use jurat_client::{
     message_json::{MessageTermsJson, ReceivedJson},
@@ -16,21 +17,8 @@ use jurat_client::{
 };
 use jurat_http::Problem;
 use jurat_member::NotReceived;
-use serde::{Deserialize, Serialize};
 
 use super::{bulletins::not_taken, state::Shared};
-
-/// All that a source has to know before it does any work.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct SourceTermsJson {
-    /// The terms that every version states.
-    #[serde(flatten)]
-    pub message: MessageTermsJson,
-    /// Maximum size of a sealed file, in bytes. Earlier versions take none.
-    pub max_file: Option<u64>,
-    /// The node's time in RFC 3339, by which a source can check its clock.
-    pub time: Option<String>,
-}
 
 /// `GET /api/v1/messages?to=`: the prekey for sealing a message, and the current price.
 pub(crate) async fn terms(State(shared): State<Arc<Shared>>, uri: Uri) -> Response {

@@ -7,20 +7,12 @@ use axum::{
     response::Response,
 };
 use data_encoding::BASE64;
+use jurat_api::internal::SubmittedOperation;
 use jurat_http::Problem;
 use jurat_log::{Entry, MAX_OPERATION_ENTRY_BYTES, OpaqueOperation};
 use jurat_trust::SignedOperation;
-use serde::Deserialize;
 
 use super::intake::Intake;
-
-/// The body of a submission as JSON.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct SubmittedOperation {
-    /// A signed operation in the layout of `docs/formats.md`, in base64.
-    operation: String,
-}
 
 /// `POST /api/v1/operations`: submits a signed operation, as bytes or in JSON.
 pub(crate) async fn submit(State(intake): State<Intake>, request: Request<Body>) -> Response {

@@ -14,6 +14,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use data_encoding::BASE64;
+use jurat_api::internal::{Growth, Stretch, SubmittedRecords};
 use jurat_http::{Answer, Problem};
 use jurat_log::{Entry, LeafIndex, TreeSize};
 use jurat_member::EntryBytes;
@@ -49,34 +50,6 @@ pub(crate) struct Sizes {
 #[derive(Debug, Deserialize)]
 struct Payment {
     stamp: Option<u64>,
-}
-
-/// Consecutive records.
-#[derive(Debug, Serialize)]
-struct Stretch {
-    /// Current size of the log.
-    log_size: u64,
-    /// Index of the first record.
-    start: u64,
-    records: Vec<String>,
-}
-
-/// A proof that the log only grew between two sizes.
-#[derive(Debug, Serialize)]
-struct Growth {
-    old_size: u64,
-    /// The larger size. Its root is in hex.
-    log_size: u64,
-    root: String,
-    /// The hashes of an RFC 6962 consistency proof, in hex.
-    proof: Vec<String>,
-}
-
-/// The body of a submission.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Submitted {
-    records: Vec<String>,
 }
 
 /// The answer to a submission.
@@ -139,7 +112,8 @@ async fn take_records(
     if commas > 16 * MAX_RECORDS {
         return Err(bad(format!("too many records; a request has 1 to {MAX_RECORDS}")));
     }
-    let submitted: Submitted = serde_json::from_slice(&body).map_err(|error| bad(error.to_string()))?;
+    let submitted: SubmittedRecords =
+        serde_json::from_slice(&body).map_err(|error| bad(error.to_string()))?;
     let count = submitted.records.len() as u64;
     if !(1..=MAX_RECORDS).contains(&count) {
         return Err(bad(format!("{count} records; a request has 1 to {MAX_RECORDS}")));

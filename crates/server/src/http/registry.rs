@@ -8,7 +8,8 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use data_encoding::BASE64;
-use jurat_client::registry_json::{AsOf, KeyQuery, Query, QueryError};
+use jurat_api::internal::MemberSummary;
+use jurat_client::registry_json::{AsOf, KeyQuery, Query, QueryError, Summary};
 use jurat_crypto::Digest;
 use jurat_http::Problem;
 use jurat_log::Entry;
@@ -59,6 +60,9 @@ fn answer_of(shared: &Shared, registry: &Registry, asked: &str) -> Result<Value,
         }
         query => query.map_err(|error| problem(&error))?,
     };
+    if query == Query::Summary {
+        return serde_json::to_value(summary(shared, registry)).map_err(|error| Problem::internal(&error));
+    }
     let mut answer = query.answer(registry).map_err(|error| problem(&error))?;
 
     if let Query::Proposal(id) = &query
@@ -66,16 +70,22 @@ fn answer_of(shared: &Shared, registry: &Registry, asked: &str) -> Result<Value,
     {
         answer["payload"] = logged_payload(shared, &leaf).map_err(|error| Problem::internal(&error))?.into();
     }
-    if query == Query::Summary {
-        let (voteless, former) = registry.membership_gaps();
-        let history = shared.member.history.borrow().clone();
-        let seats = history.seats().filter(|seat| voteless.contains(&seat.member.link.key().into()));
-        answer["members_without_vote"] = seats.map(|seat| seat.member.link.to_string()).collect();
-        answer["votes_of_former_members"] = former.into();
-        super::writers::add_to_summary(&shared.member, &mut answer);
-    }
     shared.log.redact_proposals(registry.network(), &mut answer)?;
     Ok(answer)
+}
+
+fn summary(shared: &Shared, registry: &Registry) -> MemberSummary {
+    let (voteless, votes_of_former_members) = registry.membership_gaps();
+    let history = shared.member.history.borrow().clone();
+    let seats = history.seats().filter(|seat| voteless.contains(&seat.member.link.key().into()));
+    let writers = shared.member.entrance.look().0.payers().policy;
+    MemberSummary {
+        summary: Summary::of(registry),
+        members_without_vote: seats.map(|seat| seat.member.link.to_string()).collect(),
+        votes_of_former_members,
+        writers,
+        allowances: super::writers::allowances(&shared.member),
+    }
 }
 
 /// Reads a proposal's payload from the entry that made it, in base64.

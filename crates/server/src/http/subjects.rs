@@ -5,12 +5,13 @@ use axum::{
     extract::{Path, Query, State, rejection::QueryRejection},
     http::StatusCode,
 };
+use jurat_api::log_json::ProvenSubject;
 use jurat_crypto::Digest;
 use jurat_http::Problem;
 use jurat_log::TreeSize;
 
 use super::{proof_queues, state::LogView};
-use crate::subjects::{NoProof, ProvenSubject, prove_within};
+use crate::subjects::{NoProof, prove_within};
 
 /// `GET /api/v1/subjects/<SHA-256>/proof?size=`: a proof of what the log has about a file.
 pub(crate) async fn proof(

@@ -2,14 +2,13 @@
 
 use std::{fmt, sync::atomic::Ordering::Relaxed};
 
+use jurat_api::internal::Allowance;
 use jurat_engine::{Handle, internal::DiskSpace, unix_millis};
 use jurat_trust::internal::{Payer, WriterMode};
 use prometheus_client::{
     encoding::{DescriptorEncoder, EncodeMetric as _},
     metrics::{MetricType, gauge::ConstGauge},
 };
-use serde::Serialize;
-use serde_json::{Value, json};
 
 use super::metrics::{plain_counters, plain_gauges};
 
@@ -17,16 +16,7 @@ use super::metrics::{plain_counters, plain_gauges};
 pub(crate) const DISK_ALARM: &str =
     "the disk is almost full: this node only serves reads until there is room";
 
-/// One daily allowance.
-#[derive(Serialize)]
-struct Allowance {
-    /// The holder; `None` for the strangers.
-    federation: Option<String>,
-    bytes: u64,
-    used: u64,
-}
-
-fn allowances(member: &Handle) -> Vec<Allowance> {
+pub(super) fn allowances(member: &Handle) -> Vec<Allowance> {
     let (door, _) = member.entrance.look();
     let payers = door.payers();
     if payers.policy.mode == WriterMode::Open {
@@ -40,12 +30,6 @@ fn allowances(member: &Handle) -> Vec<Allowance> {
         used: door.taken(payer, unix_millis()),
     };
     [(None, Payer::Strangers)].into_iter().chain(known).map(allowance).collect()
-}
-
-/// Adds the terms for writers to the registry's summary.
-pub(super) fn add_to_summary(member: &Handle, summary: &mut Value) {
-    summary["writers"] = json!(member.entrance.look().0.payers().policy);
-    summary["allowances"] = json!(allowances(member));
 }
 
 /// Encodes a member's metrics of admission.

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jurat_api::internal::{RedactedEntry, RedactionList};
 use jurat_log::{
     LeafIndex, TILE_WIDTH, TileCoord, TileKind, TreeSize,
     internal::{bundle_widths, is_reason, redacted_path},
@@ -14,7 +15,7 @@ use super::{
     place::{PublishError, Writer},
     source::{Source, There},
 };
-use crate::redactions::{RedactedEntry, RedactionList, Withheld};
+use crate::redactions::Withheld;
 
 /// File with the list of redacted entries.
 pub(super) const LIST: &str = "api/v1/redactions";

@@ -1,29 +1,12 @@
 //! The price of a source's file, and its payment.
 
+use jurat_api::internal::UploadTermsJson;
 use jurat_bulletin::{Effort, UnixSeconds};
 use jurat_crypto::VerifyingKey;
 use jurat_exchange::internal::{FileId, Payment};
-use serde::{Deserialize, Serialize};
 
 use super::{FileError, offset, write_chunks};
 use crate::bulletins::{Bulletins, seconds};
-
-/// The next step of a source's upload.
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum UploadTermsJson {
-    /// The file has to be paid for, with stamps of this effort.
-    Effort(u32),
-    /// The file is paid for, and the node has this many chunks.
-    Have(u32),
-}
-
-/// The progress of an upload.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct ProgressJson {
-    /// Number of chunks that the node has.
-    pub have: u32,
-}
 
 impl Bulletins {
     /// Returns the least effort of a stamp, if this node takes the files of sources for an address.

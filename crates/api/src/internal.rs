@@ -1,0 +1,13 @@
+//! Types for the other crates of this workspace. Their JSON is stable, but their Rust names may change.
+
+mod records;
+mod redactions;
+mod sources;
+mod submissions;
+mod summary;
+
+pub use records::{Growth, Stretch};
+pub use redactions::{RedactedEntry, RedactionList, SearchAnswer};
+pub use sources::{HostJson, ProgressJson, SourceTermsJson, UploadTermsJson};
+pub use submissions::{SubmittedChange, SubmittedOperation, SubmittedRecords};
+pub use summary::{Allowance, MemberSummary};

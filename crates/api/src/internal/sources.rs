@@ -1,0 +1,41 @@
+//! Answers to guests, and to sources who write to a node.
+
+use serde::{Deserialize, Serialize};
+
+use crate::message_json::MessageTermsJson;
+
+/// The member that answers at a URL.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct HostJson {
+    /// Its link key, in hexadecimal.
+    pub address: String,
+}
+
+/// All that a source has to know before it does any work.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct SourceTermsJson {
+    /// The terms that every version states.
+    #[serde(flatten)]
+    pub message: MessageTermsJson,
+    /// Maximum size of a sealed file, in bytes. Earlier versions take none.
+    pub max_file: Option<u64>,
+    /// The node's time in RFC 3339, by which a source can check its clock.
+    pub time: Option<String>,
+}
+
+/// The next step of a source's upload.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum UploadTermsJson {
+    /// The file has to be paid for, with stamps of this effort.
+    Effort(u32),
+    /// The file is paid for, and the node has this many chunks.
+    Have(u32),
+}
+
+/// The progress of an upload.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ProgressJson {
+    /// Number of chunks that the node has.
+    pub have: u32,
+}

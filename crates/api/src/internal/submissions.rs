@@ -1,0 +1,26 @@
+//! Bodies of submissions other than envelopes.
+
+use serde::{Deserialize, Serialize};
+
+/// The body of a submission.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SubmittedRecords {
+    pub records: Vec<String>,
+}
+
+/// The body of a submission, as sent by `jurat council submit`.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SubmittedChange {
+    /// A `CouncilChange` in the layout of `docs/formats.md`, in base64.
+    pub change: String,
+}
+
+/// The body of a submission as JSON.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SubmittedOperation {
+    /// A signed operation in the layout of `docs/formats.md`, in base64.
+    pub operation: String,
+}

@@ -1,0 +1,12 @@
+#![doc = include_str!("../README.md")]
+
+pub mod bulletin_json;
+#[doc(hidden)]
+pub mod internal;
+pub mod log_json;
+pub mod message_json;
+pub mod registry_json;
+pub mod stamp_json;
+pub mod status_json;
+pub mod time;
+pub mod url;

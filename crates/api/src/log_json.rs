@@ -1,0 +1,79 @@
+//! Receipts, results of searches and proofs about files, as JSON.
+
+use serde::{Deserialize, Serialize};
+
+/// A receipt with details for programs.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct ReceiptAnswer {
+    /// True if the log has the entry as refused, which makes it void.
+    #[serde(skip)]
+    pub is_refused: bool,
+    /// Index of the entry in the log.
+    pub index: u64,
+    /// The entry's leaf hash, in hex.
+    pub leaf_hash: String,
+    /// Size of the log in the checkpoint.
+    pub log_size: u64,
+    /// Time at which the council ordered the entry's batch, in RFC 3339.
+    pub batch_time: Option<String>,
+    /// Names of the cosigners of the checkpoint.
+    pub cosigners: Vec<String>,
+    /// The receipt itself, in the format of a receipt file.
+    pub receipt: String,
+}
+
+/// The result of a search, in the order of the log.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Found {
+    /// Size of the log that was searched.
+    pub log_size: u64,
+    /// Root of the log, in hex.
+    pub root: String,
+    /// The matching attestations.
+    pub attestations: Vec<FoundAttestation>,
+    /// Value of `after` for the next page; `None` if there are no more matches.
+    pub next: Option<u64>,
+}
+
+/// An attestation in the log.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct FoundAttestation {
+    /// Index of the entry in the log.
+    pub index: u64,
+    /// The entry's leaf hash in hex, which names its receipt.
+    pub leaf_hash: String,
+    /// The attestor's vkey.
+    pub attestor: String,
+    /// Time at which the council ordered the attestation, in RFC 3339.
+    pub batch_time: String,
+    /// URI of the kind of claim.
+    pub predicate_type: String,
+    /// The files that the attestation is about.
+    pub subjects: Vec<FoundSubject>,
+}
+
+/// A file that an attestation is about.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct FoundSubject {
+    /// The attestor's name for the file.
+    pub name: Option<String>,
+    /// SHA-256 digest of the file's content, in hex.
+    pub sha256: Option<String>,
+}
+
+/// A proof with details for programs.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct ProvenSubject {
+    /// SHA-256 digest of the file's content, in hex.
+    pub sha256: String,
+    /// Size of the log in the checkpoint.
+    pub log_size: u64,
+    /// Time at which the council ordered the last batch covered by the proof, in RFC 3339.
+    pub batch_time: Option<String>,
+    /// Index of the first entry about the file; null if there is none.
+    pub first_index: Option<u64>,
+    /// Number of entries about the file.
+    pub entries: u64,
+    /// The proof itself with its checkpoint, in the format of a proof file.
+    pub proof: String,
+}
