@@ -56,6 +56,14 @@ impl Admission {
     fn foresee(&self, entry: &CheckedEntry) -> Result<(), OrderRefusal> {
         let history = self.history.borrow().clone();
         let judge = |registry: &Registry| {
+            for key in entry.signers().filter(|key| registry.may_be_unlisted(key)) {
+                if let Ok(Some(notice)) = self.reader.self_revocation(&key) {
+                    return Err(OrderRefusal::RevokedKey {
+                        key,
+                        grace_until: notice.revocation().grace_until,
+                    });
+                }
+            }
             entry.judge(registry, &history, registry.time().max(OrderedTime(unix_millis())))
         };
         if !entry.is_operation() {

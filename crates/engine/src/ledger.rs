@@ -12,7 +12,10 @@ use jurat_crypto::Digest;
 use jurat_log::{InclusionProof, LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis};
 use jurat_member::{Appended, CheckedEntry, Core, EntryBytes, Ledger, LedgerError, StateToStore};
 use jurat_store::{Batch, FlushPlan, LogEntry, LogError, LogReader, LogStore};
-use jurat_trust::internal::Revision;
+use jurat_trust::{
+    KeyBytes,
+    internal::{Notice, Revision},
+};
 
 /// The log of this node's data directory.
 #[derive(Debug)]
@@ -202,6 +205,10 @@ impl Ledger for StoredLedger {
 
     fn item(&self, index: LeafIndex) -> Result<EntryBytes, LedgerError> {
         self.reader.entry(index).map(EntryBytes).map_err(ledger_error)
+    }
+
+    fn self_revocation(&self, key: &KeyBytes) -> Result<Option<Notice>, LedgerError> {
+        self.reader.self_revocation(key).map_err(ledger_error)
     }
 
     fn inclusion_proof(&self, index: LeafIndex, size: TreeSize) -> Option<InclusionProof> {

@@ -9,7 +9,8 @@ use std::sync::{Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use jurat_crypto::Digest;
 use jurat_log::TreeSize;
 use jurat_member::{Core, CouncilHistory, Ledger, RegistryStep};
-use jurat_trust::{OrderedTime, Registry, internal::Roster};
+use jurat_store::{LogError, LogReader};
+use jurat_trust::{KeyBytes, OrderedTime, Registry, internal::Roster};
 use tracing::error;
 
 use crate::clock::unix_millis;
@@ -91,6 +92,19 @@ impl RegistryView {
         self.seen.read().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Like [`read`](Self::read), for a question about a key whose revocation may be in the log alone.
+    #[doc(hidden)]
+    pub fn read_about(&self, key: &KeyBytes, log: &LogReader) -> Result<RwLockReadGuard<'_, Seen>, LogError> {
+        let seen = self.read();
+        let notice = if seen.registry.may_be_unlisted(key) { log.self_revocation(key)? } else { None };
+        let Some(notice) = notice else { return Ok(seen) };
+        drop(seen);
+
+        let mut seen = self.seen.write().unwrap_or_else(PoisonError::into_inner);
+        seen.registry.recall(notice);
+        Ok(RwLockWriteGuard::downgrade(seen))
+    }
+
     /// Returns a recent state of the registry, or `None` if that would require waiting.
     pub fn glance(&self) -> Option<RwLockReadGuard<'_, Seen>> {
         self.seen.try_read().ok()
@@ -98,6 +112,7 @@ impl RegistryView {
 
     fn replay(&self, mut seen: RwLockWriteGuard<'_, Seen>) {
         let steps = std::mem::take(&mut *self.pending.lock().unwrap_or_else(PoisonError::into_inner));
+        seen.registry.forget_unlisted();
         for RegistryStep { time, operations, size, root } in steps {
             let mut outcome = seen.registry.advance(time).map(drop);
             for operation in &operations {

@@ -12,7 +12,7 @@ use jurat_crypto::Digest;
 use jurat_log::SearchTerm;
 use jurat_trust::{
     CheckedOperation, MILLIS_PER_DAY, OrderedTime, Registry,
-    internal::{Payer, Payers, WriterMode},
+    internal::{Payer, Payers, WriterMode, envelope_mark, revocation_mark},
 };
 use serde::{Deserialize, Serialize};
 
@@ -22,7 +22,8 @@ pub use door::{Door, Screened};
 pub(crate) use writing::Writing;
 use writing::{Envelope, Naming, signer_of};
 
-/// Maximum number of entries about one file that are read to find an earlier copy of an envelope.
+/// Maximum number of entries about one file that are compared with an envelope. The index finds copies by their marks,
+/// but an index that was built after an erasure lacks the mark of that entry.
 const MAX_COMPARED: usize = 16;
 
 /// Returns the log's first entries with a search term, up to a limit.
@@ -51,6 +52,12 @@ pub(crate) struct Records<'a> {
     pub(crate) search: Search<'a>,
     /// Returns true if another entry with this [original](Bill::original) is ahead of the judged one.
     pub(crate) has_rival: &'a dyn Fn(&Digest) -> bool,
+}
+
+impl Records<'_> {
+    fn has_mark(&self, mark: Digest) -> bool {
+        !(self.search)(SearchTerm::Attestor(mark), 1).is_empty()
+    }
 }
 
 /// The payer of an entry.
@@ -105,8 +112,9 @@ impl Terms {
             // No search finds an entry that is logged as refused, so its copies would never end.
             Naming::Unsigned if envelope.is_unfindable => Bill::COPY,
             Naming::Unsigned => {
-                let original = Digest::of(envelope.signature);
+                let original = envelope_mark(envelope.signature);
                 if (records.has_rival)(&original)
+                    || records.has_mark(original)
                     || envelope
                         .about_same_file(records.search)
                         .iter()
@@ -124,14 +132,16 @@ impl Terms {
             return Bill::to(self.payers.of_operation(records.registry, operation));
         };
 
-        let original = Digest::of(key.as_bytes());
+        let original = revocation_mark(&key.into());
         let has_attested = || {
             let term = operation.operation().revoked_attestor().map(SearchTerm::Attestor);
             let found = term.map(|term| (records.search)(term, 1)).unwrap_or_default();
             found.iter().any(|logged| signer_of(logged) == Some(key.into()))
         };
         if !(records.has_rival)(&original)
-            && self.payers.is_free_revocation(records.registry, operation, has_attested)
+            && self.payers.is_free_revocation(records.registry, operation, || {
+                has_attested() && !records.has_mark(original)
+            })
         {
             return Bill { original: Some(original), ..Bill::FREE };
         }

@@ -2,6 +2,7 @@
 
 use jurat_crypto::Digest;
 use jurat_log::{InclusionProof, LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis};
+use jurat_trust::{KeyBytes, internal::Notice};
 
 use super::{CheckedEntry, EntryBytes, LedgerError};
 
@@ -75,6 +76,12 @@ pub trait Ledger {
     #[doc(hidden)]
     fn item(&self, index: LeafIndex) -> Result<EntryBytes, LedgerError> {
         Err(LedgerError(format!("this ledger can't read entry {index}, which a proposal would erase")))
+    }
+
+    /// Returns a key's revocation of itself, if one took effect. The registry lists only the first of these.
+    #[doc(hidden)]
+    fn self_revocation(&self, key: &KeyBytes) -> Result<Option<Notice>, LedgerError> {
+        Err(LedgerError(format!("this ledger can't tell whether key {key} has revoked itself")))
     }
 
     /// Returns the proof that a leaf is in the tree of this size, if the ledger can make it.

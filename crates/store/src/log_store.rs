@@ -7,6 +7,7 @@ mod files;
 mod flush;
 mod fsck;
 mod index;
+mod marks;
 mod memory;
 mod new_entries;
 mod portions;

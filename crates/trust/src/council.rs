@@ -159,7 +159,7 @@ impl Registry {
                     return Err(ActionError::NotRecoverable(federation.clone()));
                 }
                 let mut keys = recovery.admin.keys().iter().map(KeyBytes::from);
-                let taken = keys.find(|key| self.keys.is_taken(key));
+                let taken = keys.find(|key| self.keys.is_listed(key));
                 taken.map_or(Ok(()), |key| Err(ActionError::KeyTaken(key)))
             }
             Action::AdoptRules(asked) => self.check_adoption(name, asked.number()),

@@ -151,6 +151,8 @@ pub(crate) struct Keys {
     /// Revocations under the fourth rules, also of keys that were never registered.
     pub(crate) notices: Table<Notice>,
     notices_by_key: BTreeMap<(KeyBytes, Revoker), Index<Notice>>,
+    /// The notices that are [not part of the state](crate::unlisted).
+    pub(crate) unlisted: BTreeMap<KeyBytes, Notice>,
 }
 
 impl PartialEq for Keys {
@@ -166,11 +168,18 @@ impl Keys {
 
     /// Returns true if a key was registered or has revoked itself, so that nobody can register it.
     pub(crate) fn is_taken(&self, key: &KeyBytes) -> bool {
-        self.by_key.contains_key(key) || self.notice(*key, Revoker::Itself).is_some()
+        self.is_listed(key) || self.unlisted.contains_key(key)
+    }
+
+    /// Like [`is_taken`](Self::is_taken), for a key that need not have signed the present operation.
+    pub(crate) fn is_listed(&self, key: &KeyBytes) -> bool {
+        self.by_key.contains_key(key) || self.notices_by_key.contains_key(&(*key, Revoker::Itself))
     }
 
     pub(crate) fn notice(&self, key: KeyBytes, revoker: Revoker) -> Option<&Notice> {
-        self.notices_by_key.get(&(key, revoker)).map(|index| self.notices.at(*index))
+        let unlisted =
+            || self.unlisted.get(&key).filter(|notice| notice.revoker == revoker && !self.is_listed(&key));
+        self.notices_by_key.get(&(key, revoker)).map(|index| self.notices.at(*index)).or_else(unlisted)
     }
 
     /// Adds a notice. A later one by the same revoker only corrects the claim.

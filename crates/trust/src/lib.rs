@@ -44,6 +44,7 @@ mod team;
 mod text;
 mod time;
 mod trust;
+mod unlisted;
 mod wire;
 mod witness;
 mod writers;
@@ -93,6 +94,7 @@ pub use witness::{EligibleWitness, Requirements};
 pub mod internal {
     pub use crate::erasure::ERASE;
     pub use crate::payers::{Payer, Payers};
-    pub use crate::writers::{WriterMode, WriterPolicy, WriterSetting, stamp_preimage};
+    pub use crate::writers::{WriterMode, WriterPolicy, WriterSetting, envelope_mark, stamp_preimage};
     pub use crate::{membership::Roster, reclaim::RECLAIM_VOTES, snapshot::Revision};
+    pub use crate::{revocation::Notice, unlisted::revocation_mark};
 }

@@ -14,7 +14,6 @@ use crate::{
     federation::Federation,
     keys::{Key, Role},
     membership::Roster,
-    revocation::MAX_NOTICES,
     table::Index,
     writers::{WriterMode, WriterPolicy},
 };
@@ -63,8 +62,6 @@ pub struct Payers {
     roster: Roster,
     /// Number of registered federations.
     federations: u32,
-    /// Number of notices of revocation.
-    notices: u32,
     /// Weight of all records, in bytes.
     weight: u64,
 }
@@ -93,7 +90,6 @@ impl Payers {
             known: known.collect(),
             roster,
             federations: registry.federations.len(),
-            notices: registry.keys.notices.len(),
             weight: registry.indexes.weight,
         }
     }
@@ -135,11 +131,12 @@ impl Payers {
     }
 
     /// Returns true if this is the one revocation of a key by itself, and the log has seen that key.
+    /// `is_live_in_log` tells whether the log has an attestation by the key, and no revocation.
     pub fn is_free_revocation(
         &self,
         registry: &Registry,
         operation: &CheckedOperation,
-        has_attested: impl FnOnce() -> bool,
+        is_live_in_log: impl FnOnce() -> bool,
     ) -> bool {
         let Some((key, _)) = operation.operation.as_self_revocation() else { return false };
         let key = KeyBytes::from(key);
@@ -147,7 +144,7 @@ impl Payers {
 
         operation.signers == [key.0]
             && notice.is_none_or(|notice| notice.at > self.as_of)
-            && (registry.keys.find(&key).is_some() || (self.notices < MAX_NOTICES && has_attested()))
+            && (registry.keys.find(&key).is_some() || is_live_in_log())
     }
 
     /// Returns the payer of an operation. Anyone can add signatures to a logged operation or remove some, so a

@@ -25,8 +25,6 @@ const NO_FEDERATION: &str = "-";
 const TERMS: u64 = 0xa5a0 << 48;
 const WITH_SUCCESSORS: u64 = 1 << 48;
 const TIME_BITS: u64 = WITH_SUCCESSORS - 1;
-/// Number of notices from which keys without a federation can't revoke themselves. Such keys cost nothing.
-pub(crate) const MAX_NOTICES: u32 = 1 << 20;
 
 /// The terms of a revocation that takes effect at once.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -109,7 +107,7 @@ pub enum Revoker {
 
 /// The record of a revocation and its claim. A key has at most one from each revoker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Notice {
+pub struct Notice {
     pub(crate) key: KeyBytes,
     pub(crate) revoker: Revoker,
     pub(crate) at: OrderedTime,
@@ -135,7 +133,9 @@ impl Notice {
         })
     }
 
-    pub(crate) const fn revocation(&self) -> Revocation {
+    /// Returns the times of the revocation.
+    #[must_use]
+    pub const fn revocation(&self) -> Revocation {
         Revocation { revoked_at: self.at, grace_until: just_before(self.at) }
     }
 }
@@ -159,16 +159,14 @@ impl Registry {
         if let Some(known) = self.keys.notice(key, Revoker::Itself) {
             return Err(Rejection::RevokedKey { key, grace_until: known.revocation().grace_until });
         }
-        if self.keys.find(&key).is_none() && self.keys.notices.len() >= MAX_NOTICES {
-            return Err(Rejection::Full(
-                "revocations of keys without a federation; have a federation add the key",
-            ));
-        }
 
         Ok(Step::RevokeItself(Notice { key, revoker: Revoker::Itself, at, stolen_since: terms.stolen_since }))
     }
 
     pub(crate) fn revoke_itself(&mut self, notice: Notice, events: &mut Vec<Event>) {
+        if self.may_be_unlisted(&notice.key) {
+            return self.recall(notice);
+        }
         if let Some(index) = self.keys.find(&notice.key) {
             self.stop_key(index, notice.at, events);
         }

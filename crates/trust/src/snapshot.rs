@@ -89,7 +89,7 @@ impl Parts<'_> {
 
 impl Registry {
     /// Encodes the whole state. Snapshots are as large as the state, so take one occasionally, not with every
-    /// batch.
+    /// batch. After 1 024 revocations, those of keys without a federation are in the log alone, and not in a snapshot.
     #[must_use]
     pub fn snapshot(&self) -> Vec<u8> {
         let mut snapshot = Vec::new();

@@ -157,6 +157,12 @@ pub fn stamp_preimage(leaves: &[Digest], nonce: u64) -> Vec<u8> {
     [&Digest::of(&request).as_bytes()[..], &nonce.to_be_bytes()].concat()
 }
 
+/// Returns the digest by which a node's index finds an envelope with this signature, under any name.
+#[must_use]
+pub fn envelope_mark(signature: &[u8; 64]) -> Digest {
+    Digest::of_parts(&[b"envelope\n", signature])
+}
+
 /// The registry's record of the agreement.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub(crate) struct Writers {

@@ -3,9 +3,10 @@
 use std::fs;
 
 use data_encoding::BASE64;
-use jurat_crypto::{Digest, KeyName, KeyUse};
+use jurat_crypto::{Digest, KeyName, KeyUse, SigningKey};
 use jurat_log::{Attestation, Entry, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
 use jurat_tests::{Answer, Attestor, Council, Federation, Http, Node, Place, Ports, path, until_true};
+use jurat_trust::{KeyBytes, Operation, SignedOperation};
 use serde_json::json;
 
 use crate::Office;
@@ -217,4 +218,64 @@ fn a_key_whose_first_attestation_was_erased_can_revoke_itself() {
     office.erase_last_entry();
     office.decide("--writers known");
     office.ask("revoke --key ana.key");
+}
+
+#[test]
+fn copies_are_found_behind_any_number_of_entries_about_the_same_file() {
+    let office = Office::with_writers("--writers known");
+    let key = office.council.seed(0).signing_key(KeyUse::Link);
+    let status = |name, number: u32| {
+        let subjects = [Subject::unnamed(&Digest::of(b"file"))];
+        let predicate = format!(r#"{{"attestor":null,"scan":{number}}}"#);
+        let payload = Statement::compose(&subjects, "urn:x", Some(&predicate), &Attestor::named("x").vkey());
+        let signed =
+            Attestation::sign(&key, KeyName::new(name).unwrap(), STATEMENT_PAYLOAD_TYPE, payload.unwrap());
+        post(office.council.http(0), WAIT, &signed.unwrap()).status
+    };
+
+    (0..20).for_each(|number| assert_eq!(status("ana", number), 200));
+    assert_eq!([status("ben", 20), status("ben", 19), status("ana", 20)], [200, 403, 403]);
+    office.erase_last_entry();
+    assert_eq!(status("ana", 20), 403);
+    office.council.stop(0);
+    office.json(&format!("log fsck {}", path(&office.council.members()[0].dir)));
+}
+
+#[test]
+fn strangers_cannot_use_up_the_room_for_revocations() {
+    let office = Office::with_writers("--writers limited");
+    let council = &office.council;
+    let http = council.http(0);
+    let revocation = |key: &SigningKey| {
+        let mut signed =
+            SignedOperation::new(Operation::self_revocation(key.verifying_key(), None).unwrap()).unwrap();
+        signed.sign(key, council.network()).unwrap();
+        signed.encode()
+    };
+    let revoke = |key, query: &str| {
+        http.post(&format!("/api/v1/operations{query}"), "application/octet-stream", &revocation(key))
+            .unwrap()
+            .status
+    };
+    let junk: Vec<_> = (0..=1024).map(|number| Attestor::named(&number.to_string())).collect();
+    std::thread::scope(|scope| {
+        for part in junk[1..].chunks(16) {
+            scope.spawn(move || {
+                part.iter().for_each(|junk| assert_eq!(revoke(junk.key(), "?wait=receipt"), 200))
+            });
+        }
+    });
+    assert_eq!(revoke(junk[0].key(), "?wait=receipt"), 200);
+    office.ask(&office.attesting("photo", "ana"));
+    office.decide("--writers known");
+    office.ask("revoke --key ana.key");
+
+    council.stop(0);
+    council.run(0);
+    council.until_answers(0);
+    office.refuses("revoke --key ana.key --stolen-since 2020-01-01", "not a known writer");
+    office.decide("--writers open");
+    office.refuses(&office.attesting("forgery", "ana"), "not in use");
+    let key = KeyBytes::from(&junk[0].key().verifying_key());
+    assert_eq!(http.get(&format!("/api/v1/registry/keys/{key}")).unwrap().json()["revoked_by"], "itself");
 }

@@ -46,8 +46,8 @@ pub enum Denial {
     },
     /// The request lacks a stamp with this many zero bits.
     #[error(
-        "strangers have used half of today's allowance, so this request needs a stamp of {0} zero bits: a current \
-         'jurat attest' makes it by itself; nothing was taken"
+        "strangers have used half of today's allowance, so this request needs a stamp of {0} zero bits: current \
+         programs, pages and packages make it by themselves; nothing was taken"
     )]
     Unpaid(u32),
     /// The registry has no room for the operation's records.

@@ -8,7 +8,7 @@ use jurat_trust::{
     internal::{Payer, Payers},
 };
 
-use super::{Bill, Denial, Envelope, Records, Search, Terms, Writing};
+use super::{Denial, Envelope, Records, Search, Terms, Writing};
 use crate::EntryBytes;
 
 /// The terms for clients at one moment. A runtime keeps a copy, to refuse entries before it checks their signatures.
@@ -106,12 +106,6 @@ impl Door {
         };
 
         let bill = self.terms.bill(&writing, records);
-        if let (Writing::Attestation(envelope), Bill { original: Some(_), .. }) = (&writing, bill)
-            && !self.terms.is_open()
-            && envelope.may_be_hidden_copy(records.search)
-        {
-            return Err(Denial::Renamed);
-        }
         self.terms.permit(&writing, bill).map(|()| bill.payer)
     }
 }

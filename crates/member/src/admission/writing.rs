@@ -159,13 +159,6 @@ impl<'a> Envelope<'a> {
             && self.decode().is_some_and(|own| !erased.tombstone.has(SearchTerm::attestor(own.attestor())))
     }
 
-    /// Returns true if the name is new to the log, and the file has too many entries to rule out a copy.
-    pub(super) fn may_be_hidden_copy(&self, search: Search<'_>) -> bool {
-        let is_new =
-            |attestation: Attestation| search(SearchTerm::attestor(attestation.attestor()), 1).is_empty();
-        self.decode().is_some_and(is_new) && self.about_same_file(search).len() == MAX_COMPARED
-    }
-
     fn decode(&self) -> Option<Attestation> {
         if let Ok(Entry::Attestation(attestation)) = Entry::decode(self.entry) {
             Some(attestation)

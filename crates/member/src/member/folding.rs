@@ -4,7 +4,7 @@
 //! key was taken out of use or if it could not be found later. All of them are logged as refused, so that
 //! they can't be ordered again and anyone who replays the log can judge them too.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{StatementError, UnixMillis};
@@ -46,6 +46,17 @@ impl CheckedEntry {
             | Content::Erasure
             | Content::Erased(_) => Ok(()),
         }
+    }
+
+    /// Returns the keys that signed an attestation or an operation.
+    #[doc(hidden)]
+    pub fn signers(&self) -> impl Iterator<Item = KeyBytes> {
+        let (attestor, operation) = match self.content() {
+            Content::Attestation(key) => (Some(*key), None),
+            Content::Operation(operation) => (None, Some(operation.signers())),
+            _ => (None, None),
+        };
+        attestor.into_iter().chain(operation.into_iter().flatten())
     }
 
     /// Returns true if the entry is a registry operation, which earlier entries may make valid.
@@ -104,6 +115,19 @@ impl<L: Ledger> Core<L> {
         Ok(taken)
     }
 
+    /// Gives the registry those revocations of the entries' signers that only the log has.
+    fn recall_revocations(&mut self, entries: &[CheckedEntry]) {
+        let signers = entries.iter().flat_map(CheckedEntry::signers);
+        let unlisted: BTreeSet<_> = signers.filter(|key| self.registry.may_be_unlisted(key)).collect();
+        for key in unlisted {
+            match self.ledger.self_revocation(&key) {
+                Ok(Some(notice)) => self.registry.recall(notice),
+                Ok(None) => {}
+                Err(error) => return self.halt(error),
+            }
+        }
+    }
+
     /// Advances the registry to the time of a batch, then applies the batch's entries in order.
     pub(super) fn fold(
         &mut self,
@@ -114,6 +138,7 @@ impl<L: Ledger> Core<L> {
         let at = OrderedTime(time.0);
         // The replica's times never decrease.
         let _ = self.registry.advance(at);
+        self.recall_revocations(&entries);
         let mut folded = Folded { logged: Vec::with_capacity(entries.len()), ..Folded::default() };
         // Anyone who replays the log must judge these entries at the same time.
         let mut needs_time = false;
@@ -148,6 +173,7 @@ impl<L: Ledger> Core<L> {
             });
         }
         folded.logged.append(&mut decisions);
+        self.registry.forget_unlisted();
         self.registry.settle();
         self.counters.applied_operations += folded.operations.len() as u64;
         if needs_time {

@@ -6,7 +6,7 @@ use jurat_member::{CheckedEntry, EntryBytes, Limits, check_entries, internal::De
 use jurat_pbft::Config;
 use jurat_trust::{
     Act, ActionType, Description, Draft, FederationId, KeySet, MILLIS_PER_DAY, Name, NewTeam, Operation,
-    OrderedTime, Registration, RegistryRules, Settings, SignedOperation, TeamId,
+    OrderedTime, Registration, RegistryRules, RevocationTerms, Settings, SignedOperation, TeamId,
     internal::{WriterMode, WriterPolicy},
 };
 use rand::{SeedableRng as _, rngs::StdRng};
@@ -197,4 +197,34 @@ fn an_idle_log_renews_its_allowances_without_complaints_although_clocks_differ()
         assert!(renewal.is_some_and(|step| step > 3), "{renewal:?}");
         assert!(net.cores.values().all(|core| core.replica().complaints() == 0), "{}", net.describe());
     }
+}
+
+#[test]
+fn a_revocation_beyond_the_registrys_list_takes_no_room_and_binds_a_primary() {
+    let mut net = net(0, WriterMode::Open);
+    let revocation = |net: &Net, seed: &[u8; 32], since| {
+        let key = SigningKey::from_seed(seed);
+        let act = RevocationTerms::new(Some(OrderedTime(since)), false).revoke(key.verifying_key());
+        operation(net, "-", 0, act, &[key])
+    };
+    let junk: Vec<_> = (0..1024_u32)
+        .map(|number| revocation(&net, Digest::of(&number.to_be_bytes()).as_bytes(), 0))
+        .collect();
+    for (sequence, batch) in (1..).zip(junk.chunks(256)) {
+        net.propose(&BACKUPS, sequence, batch);
+        net.run(10);
+    }
+    let size = net.cores[&1].registry().snapshot().len();
+
+    for sequence in [5, 6] {
+        let batch = [revocation(&net, &[99; 32], sequence), attestation(sequence, 0)];
+        net.propose(&BACKUPS, sequence, &batch);
+        net.run(10);
+    }
+    let counted = net.cores[&1].counters();
+    assert_eq!(
+        [counted.applied_operations, counted.refused_operations, counted.refused_attestations],
+        [1025, 1, 2]
+    );
+    assert_eq!(net.cores[&1].registry().snapshot().len(), size);
 }

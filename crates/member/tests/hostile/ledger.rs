@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use jurat_crypto::Digest;
-use jurat_log::{Frontier, LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis};
+use jurat_log::{Entry, Frontier, LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis};
 use jurat_member::{Appended, CheckedEntry, EntryBytes, Ledger, LedgerError};
+use jurat_trust::{KeyBytes, OrderedTime, SignedOperation, internal::Notice};
 
 #[derive(Clone, Debug)]
 pub(crate) struct MemoryLedger {
@@ -44,6 +45,18 @@ impl Ledger for MemoryLedger {
     fn entries_with(&self, term: SearchTerm, limit: usize) -> Vec<EntryBytes> {
         let all = self.entries.values().map(|(_, bytes)| bytes);
         all.filter(|bytes| SearchTerm::of_entry(&bytes.0).contains(&term)).take(limit).cloned().collect()
+    }
+
+    fn self_revocation(&self, key: &KeyBytes) -> Result<Option<Notice>, LedgerError> {
+        let mut with_key =
+            self.entries.values().filter(|(_, bytes)| memchr::memmem::find(&bytes.0, &key.0).is_some());
+        Ok(with_key.find_map(|(_, bytes)| {
+            let Ok(Entry::RegistryOperation(operation)) = Entry::decode(&bytes.0) else { return None };
+            Notice::of(
+                SignedOperation::decode(operation.as_bytes()).ok()?.operation(),
+                OrderedTime(crate::net::START),
+            )
+        }))
     }
 
     fn append(

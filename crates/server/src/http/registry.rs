@@ -42,7 +42,13 @@ async fn ask(shared: &Arc<Shared>, uri: &Uri) -> Result<String, Problem> {
     let shared = shared.clone();
     let answered = tokio::task::spawn_blocking(move || {
         let _turn = turn;
-        let seen = shared.member.registry.read();
+        let member = &shared.member;
+        let seen = match KeyQuery::parse(&asked) {
+            Ok(KeyQuery::Key(key)) => {
+                member.registry.read_about(&key, &member.reader).map_err(|error| Problem::internal(&error))?
+            }
+            _ => member.registry.read(),
+        };
         let answer = answer_of(&shared, &seen.registry, &asked);
         answer.map(|answer| AsOf::new(seen.size.value(), &seen.root, &seen.registry, answer))
     });

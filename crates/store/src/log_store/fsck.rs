@@ -62,6 +62,7 @@ pub fn fsck(dir: &DataDir) -> Result<FsckReport, LogError> {
         index,
         edge: RightEdge::new(),
         attested: Some(0),
+        erased: 0,
         subjects: Some(Subjects { map: SubjectTrie::new(0), rows: ReadRows(BTreeSet::new()) }),
         tables: None,
         batch: Vec::new(),
@@ -107,6 +108,8 @@ struct Check {
     edge: RightEdge,
     /// Number of entries with an attestor among those read so far; `None` if some could not be read.
     attested: Option<u64>,
+    /// Number of erased entries among those read so far. Each may have left its [mark](super::marks) in the index.
+    erased: u64,
     /// Subject map of the batches read so far; `None` once it can't be computed any more.
     subjects: Option<Subjects>,
     /// The search tables; `None` if they are damaged.
@@ -221,6 +224,7 @@ impl Check {
                 self.end_batch(size)?;
             }
 
+            self.erased += u64::from(entry.tombstone().is_some());
             let entry = std::slice::from_ref(entry);
             let keys = keys_of(index.value(), entry);
             self.batch.extend(keys.keys());
@@ -278,7 +282,10 @@ impl Check {
             (Table::Attestors, "attestors", self.attested),
         ] {
             let found = tables.count(table);
-            if let Some(expected) = expected.filter(|expected| *expected != found) {
+            let spare = if table == Table::Attestors { self.erased } else { 0 };
+            if let Some(expected) =
+                expected.filter(|expected| !(*expected..=*expected + spare).contains(&found))
+            {
                 self.find(
                     tables.path(),
                     format!("{found} entries are recorded by their {what}, {expected} have one"),

@@ -8,6 +8,7 @@ use jurat_log::{
 
 use super::{
     LogEntry, LogError,
+    marks::mark_of,
     rebuild::indices,
     shared::Shared,
     tables::{Row, Table, Tables},
@@ -44,7 +45,8 @@ pub(super) fn subject(term: SearchTerm) -> Option<Digest> {
 /// Returns the rows for the search terms of entries, whose subjects have these [keys](keys_of).
 pub(super) fn term_rows(first: u64, entries: &[LogEntry], keys: &SubjectBatch) -> impl Iterator<Item = Row> {
     let attestors = indices(first).zip(entries).flat_map(|(index, entry)| {
-        entry.terms().iter().filter(|term| subject(**term).is_none()).map(move |term| row_of(*term, index))
+        let terms = entry.terms().iter().copied().filter(|term| subject(*term).is_none());
+        terms.chain(mark_of(entry.bytes()).map(SearchTerm::Attestor)).map(move |term| row_of(term, index))
     });
     keys.keys().iter().map(|(key, index)| Table::Subjects.row(key, *index)).chain(attestors)
 }

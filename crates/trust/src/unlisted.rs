@@ -1,0 +1,57 @@
+//! Revocations that only the log records.
+//!
+//! Keys cost nothing, so the state can't list the revocations of all of them, and a limit would let strangers block an
+//! honest one. Once the list is full, a key without a federation is revoked by its entry alone. A registry remembers
+//! such *unlisted* notices outside its digest and its snapshots. A node makes it forget them, and recalls from the log
+//! those that an entry needs.
+
+use jurat_crypto::Digest;
+
+use crate::{CheckedOperation, KeyBytes, Operation, OrderedTime, Registry, Revoker, revocation::Notice};
+
+/// Number of notices from which those of keys without a federation are unlisted.
+const MAX_LISTED: u32 = 1024;
+
+/// Returns the digest by which a node's index finds a key's revocation of itself.
+#[must_use]
+pub fn revocation_mark(key: &KeyBytes) -> Digest {
+    Digest::of_parts(&[b"revocation\n", &key.0])
+}
+
+impl Notice {
+    /// Returns the notice of an operation that took effect at this time, if it is a key's revocation of itself.
+    #[must_use]
+    pub fn of(operation: &Operation, at: OrderedTime) -> Option<Self> {
+        let (key, terms) = operation.as_self_revocation()?;
+        Some(Self { key: key.into(), revoker: Revoker::Itself, at, stolen_since: terms.stolen_since })
+    }
+}
+
+impl CheckedOperation {
+    /// Returns the keys that signed the operation.
+    #[doc(hidden)]
+    pub fn signers(&self) -> impl Iterator<Item = KeyBytes> {
+        self.signers.iter().copied().map(KeyBytes)
+    }
+}
+
+impl Registry {
+    /// Returns true if the log may have a revocation of this key that the state lacks.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn may_be_unlisted(&self, key: &KeyBytes) -> bool {
+        self.keys.notices.len() >= MAX_LISTED && !self.keys.is_listed(key)
+    }
+
+    /// Remembers an unlisted notice.
+    #[doc(hidden)]
+    pub fn recall(&mut self, notice: Notice) {
+        self.keys.unlisted.insert(notice.key, notice);
+    }
+
+    /// Forgets all unlisted notices. The caller has to [recall](Self::recall) those of each later entry's signers.
+    #[doc(hidden)]
+    pub fn forget_unlisted(&mut self) {
+        self.keys.unlisted.clear();
+    }
+}
