@@ -12,6 +12,7 @@ mod housekeeping;
 mod intake;
 mod metering;
 mod ordering;
+mod rations;
 mod refresh;
 pub(crate) mod rejoin;
 mod relay;

@@ -15,7 +15,7 @@ use jurat_crypto::Digest;
 use jurat_pbft::{ReplicaId, RequestDigest, Sequence};
 use jurat_trust::{RulesVersion, internal::Payer};
 
-use super::{Core, intake::Origin};
+use super::{Core, intake::Origin, rations::Rations};
 use crate::{
     CheckedEntry, Ledger, Limits,
     admission::{Bill, Denial, Records, Search, Terms, Writing},
@@ -26,7 +26,7 @@ use crate::{
 const MAX_VAIN_SEARCHES: usize = 256;
 
 /// The purpose of a judgement. Each allows whatever the ones before it allow at any honest member.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Purpose {
     /// A backup will hold the primary to the entry.
     Await,
@@ -67,8 +67,9 @@ pub(super) struct Admitting {
     judged_at: Option<Sequence>,
     /// Refused entries of this node's clients, until the runtime takes them. At most as many as the pool holds.
     denied: Vec<(Digest, Denial)>,
-    /// Number of refused entries of other members.
+    /// Number of refused entries of other members. It is public, so it leaves out private commitments.
     refused: u64,
+    pub(super) rations: Rations,
 }
 
 impl<L: Ledger> Core<L> {
@@ -106,14 +107,12 @@ impl<L: Ledger> Core<L> {
         }
 
         match origin {
-            Origin::Client => {
-                self.admit_for_client(entry).map_err(|denial| self.deny(*entry.leaf(), denial)).is_ok()
-            }
+            Origin::Client => self.admit_for_client(entry).map_err(|denial| self.deny(entry, denial)).is_ok(),
             Origin::Member(account) => {
                 let from = account.member();
                 let is_admitted = self.admit_for_member(from, entry);
                 if !is_admitted {
-                    self.admitting.refused += 1;
+                    self.admitting.refused += u64::from(!entry.is_commitment());
                     self.doubt(from, entry.clone(), self.now.elapsed);
                 }
                 is_admitted
@@ -126,8 +125,11 @@ impl<L: Ledger> Core<L> {
     }
 
     fn admit_for_client(&mut self, entry: &CheckedEntry) -> Result<(), Denial> {
-        let bill = self.judge(entry, Purpose::Await)?;
-        if let Some(payer) = bill.payer {
+        let bill = self.judge(entry, Purpose::Await).or_else(|denial| {
+            self.take_ration(self.replica.id(), entry, Purpose::Await).then_some(Bill::FREE).ok_or(denial)
+        })?;
+        // A commitment needs no margin, since its holders submit it until it is logged.
+        if let Some(payer) = bill.payer.filter(|payer| *payer != Payer::Commitments) {
             self.meter.door.require_room(payer, 0, entry.bytes().0.len() as u64, self.now.wall.0)?;
         }
         self.note_waiting(entry, bill);
@@ -170,7 +172,8 @@ impl<L: Ledger> Core<L> {
             || self.replica.is_wanted_by_quorum(request)
     }
 
-    /// Like [`judge`](Self::judge), but limits the searches of the log that a member causes in vain.
+    /// Like [`judge`](Self::judge), but limits the searches of the log that a member causes in vain, and draws on
+    /// its ration of commitments.
     fn judge_for(&mut self, from: ReplicaId, entry: &CheckedEntry, purpose: Purpose) -> Option<Bill> {
         let may_search = self
             .admitting
@@ -187,7 +190,7 @@ impl<L: Ledger> Core<L> {
         if bill.is_none() {
             self.admitting.doubts.entry(from).or_default().vain_searches[purpose as usize] += searches.get();
         }
-        bill
+        bill.or_else(|| self.take_ration(from, entry, purpose).then_some(Bill::FREE))
     }
 
     fn judge(&self, entry: &CheckedEntry, purpose: Purpose) -> Result<Bill, Denial> {
@@ -195,6 +198,10 @@ impl<L: Ledger> Core<L> {
     }
 
     fn judge_with(&self, entry: &CheckedEntry, purpose: Purpose, search: Search<'_>) -> Result<Bill, Denial> {
+        if self.admitting.rations.cover(entry.leaf(), purpose) {
+            return Ok(Bill::FREE);
+        }
+
         // The primary may have received the variants of an entry in another order, but proposes only one.
         let has_rival = |original: &Digest| {
             let rival = self.admitting.originals.get(original).filter(|rival| *rival != entry.leaf());
@@ -256,9 +263,9 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    fn deny(&mut self, leaf: Digest, denial: Denial) {
-        if self.admitting.denied.len() < self.limits.max_waiting_entries {
-            self.admitting.denied.push((leaf, denial));
+    fn deny(&mut self, entry: &CheckedEntry, denial: Denial) {
+        if !entry.is_commitment() && self.admitting.denied.len() < self.limits.max_waiting_entries {
+            self.admitting.denied.push((*entry.leaf(), denial));
         }
     }
 
@@ -267,7 +274,8 @@ impl<L: Ledger> Core<L> {
         let doubts = self.admitting.doubts.entry(from).or_default();
         let has_room =
             doubts.entries.len() < config.max_batch_requests && doubts.bytes < config.max_batch_bytes;
-        if has_room && !doubts.entries.contains_key(entry.leaf()) {
+        // Old commitments would use up their sender's ration, and a proposal's are fetched again.
+        if has_room && !entry.is_commitment() && !doubts.entries.contains_key(entry.leaf()) {
             doubts.bytes += entry.bytes().0.len();
             doubts.entries.insert(*entry.leaf(), (entry, since));
         }
@@ -337,6 +345,7 @@ impl<L: Ledger> Core<L> {
             !doubts.entries.is_empty()
         });
         self.admitting.originals.retain(|_, leaf| self.pool.get(leaf).is_some());
+        self.admitting.rations.paid.retain(|leaf, _| self.pool.get(leaf).is_some());
         self.admitting.suspended.retain(|leaf| self.pool.get(leaf).is_some());
         // Entries also leave the pool when their loans end.
         if self.meter.door.waiting.values().sum::<u64>() > self.pool.bytes() as u64 {
@@ -368,9 +377,9 @@ impl<L: Ledger> Core<L> {
         };
 
         if self.pool.account_of(&leaf) == Some(Account::Share(self.replica.id())) {
-            self.deny(leaf, denial);
+            self.deny(&entry, denial);
         } else {
-            self.admitting.refused += 1;
+            self.admitting.refused += u64::from(!entry.is_commitment());
         }
         self.pool.remove(&leaf);
         false

@@ -228,3 +228,25 @@ fn a_revocation_beyond_the_registrys_list_takes_no_room_and_binds_a_primary() {
     );
     assert_eq!(net.cores[&1].registry().snapshot().len(), size);
 }
+
+#[test]
+fn honest_commitments_are_ordered_after_a_member_has_spent_their_allowance() {
+    let mut net = net(0, WriterMode::Known);
+    let many = |first: u64, count: u64| (first..first + count).map(commitment).collect::<Vec<_>>();
+    propose_until_refused(&mut net, |_, number| many(number * 1_000, 1_000));
+    net.run(4_000);
+    let before = net.cores[&1].view().head.0.value();
+
+    for round in 0..6 {
+        for member in BACKUPS {
+            net.hand_in(&[member], &many((1 << 20) + 1_000 * round + 300 * u64::from(member), 300));
+        }
+        net.run(500);
+        let honest = commitment(round);
+        net.submit(BACKUPS[round as usize % 3], &honest);
+        net.run(500);
+        assert!(net.is_logged(&honest), "{round}{}", net.describe());
+    }
+    assert_eq!(net.view(), 1);
+    assert!(net.cores[&1].view().head.0.value() - before < 500, "{}", net.describe());
+}
