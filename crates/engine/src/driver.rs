@@ -10,7 +10,9 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::TreeSize;
-use jurat_member::{Core, CouncilHistory, Effects, Event, Halt, MemberName, Standing, internal::Absence};
+use jurat_member::{
+    Core, CouncilHistory, Effects, Event, Halt, MemberName, Sealed, Standing, internal::Absence,
+};
 use jurat_pbft::{Now, Sequence};
 use jurat_store::LogHead;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -310,6 +312,7 @@ impl Driver {
 
     /// Stores the rest of the log, so that the next start has nothing to replay.
     async fn wind_down(&mut self) -> Result<(), Stopped> {
+        self.shared.entrance.patience.set(false);
         let mut storing = self.state.is_flushing;
         loop {
             if !storing && !self.store()? {
@@ -362,7 +365,7 @@ impl Driver {
         let Effects {
             records,
             frames,
-            sealed,
+            mut sealed,
             check,
             executed,
             refused,
@@ -387,6 +390,10 @@ impl Driver {
             self.shared.registry.set_council(&history);
             self.history.send_replace(history);
             say_where_it_stands(&self.core);
+        }
+        if self.shared.entrance.patience.is_waiting() {
+            // Frames would pile up behind the journal. The others take their loss like a partition.
+            sealed.retain(|sealed| matches!(sealed, Sealed::Back(_)));
         }
         if !records.is_empty() || !sealed.is_empty() || !acks.is_empty() {
             // If the thread has ended, its last message is on the way.

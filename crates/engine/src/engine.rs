@@ -102,7 +102,7 @@ impl Engine {
             journal_stats: Arc::default(),
             evidence_stats: keeper.stats().clone(),
             link_counters: Arc::default(),
-            entrance: Entrance::new(&core, dir.path().into()),
+            entrance: Entrance::new(&core, dir),
             requests,
             back,
             checks,
@@ -161,11 +161,13 @@ impl Engine {
             // Links stop with the driver, whatever its reason.
             let (stop_links, stopped) = watch::channel(false);
             let links = tokio::spawn(links.run(listener, stopped));
+            handle.entrance.patience.set(true);
             let outcome = match driver_thread.runtime().spawn(driver.run(stop)).await {
                 Ok(outcome) => outcome,
                 // The task is never cancelled while its thread is held here.
                 Err(error) => std::panic::resume_unwind(error.into_panic()),
             };
+            handle.entrance.patience.set(false);
             let _ = stop_links.send(true);
             let _ = links.await;
             let _ =

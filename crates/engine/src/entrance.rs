@@ -1,7 +1,6 @@
 //! The state by which a node turns entries away: the core's terms for clients, and the room on its disk.
 
 use std::{
-    collections::HashMap,
     path::PathBuf,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
@@ -15,22 +14,20 @@ use jurat_member::{
     Core, Event, Frame,
     internal::{Denial, Door},
 };
+use jurat_store::{DataDir, internal::Patience};
 use tokio::time::Instant;
 use tracing::{info, warn};
 
-use crate::{StoredLedger, disk_space::DiskSpace};
+use crate::{StoredLedger, denials::Denials, disk_space::DiskSpace};
 
 /// Interval at which a busy node measures its disk.
 const MEASURE_INTERVAL: Duration = Duration::from_millis(20);
-/// Time for which a refusal by the core waits for its client.
-const DENIAL_LIFE: Duration = Duration::from_secs(30);
-/// Maximum number of refusals that wait for their clients.
-const MAX_DENIALS: usize = 1 << 17;
 
 /// The terms and the room for new entries. The driver writes them, and submissions read them.
 #[derive(Debug)]
 pub struct Entrance {
     data: PathBuf,
+    pub(crate) patience: Arc<Patience>,
     state: Mutex<State>,
     /// True while the node orders nothing, for lack of room.
     is_paused: AtomicBool,
@@ -50,20 +47,20 @@ struct State {
     /// The disk as it will be once all executed and waiting entries are stored.
     disk: Option<DiskSpace>,
     next_measure: Instant,
-    /// The core's refusals, with their times.
-    denials: HashMap<Digest, (Instant, Denial)>,
+    denials: Denials,
 }
 
 impl Entrance {
-    pub(crate) fn new(core: &Core<StoredLedger>, data: PathBuf) -> Self {
+    pub(crate) fn new(core: &Core<StoredLedger>, dir: &DataDir) -> Self {
         let state = State {
             door: Arc::new(core.door().clone()),
-            disk: DiskSpace::of(&data),
+            disk: DiskSpace::of(dir.path()),
             next_measure: Instant::now(),
-            denials: HashMap::new(),
+            denials: Denials::default(),
         };
         Self {
-            data,
+            data: dir.path().into(),
+            patience: dir.patience(),
             state: Mutex::new(state),
             is_paused: AtomicBool::new(false),
             under_way: AtomicU64::new(0),
@@ -88,9 +85,14 @@ impl Entrance {
         self.is_paused.load(Relaxed)
     }
 
-    /// Returns the core's refusal of an entry that was submitted at this time.
-    pub(crate) fn denial_of(&self, leaf: &Digest, submitted: Instant) -> Option<Denial> {
-        self.state().denials.get(leaf).filter(|(at, _)| *at >= submitted).map(|(_, denial)| denial.clone())
+    /// Returns the reason why the core refused or dropped an entry after its last submission.
+    pub fn denial_of(&self, leaf: &Digest) -> Option<Denial> {
+        self.state().denials.get(leaf)
+    }
+
+    /// Forgets the refusals of entries that are submitted again.
+    pub(crate) fn forget_denials<'a>(&self, leaves: impl Iterator<Item = &'a Digest>) {
+        self.state().denials.forget(leaves);
     }
 
     /// Returns true if an event must not reach the core. A node without room ignores whatever would make it write,
@@ -117,11 +119,11 @@ impl Entrance {
         if let Some(door) = door {
             state.door = door;
         }
-        let room = MAX_DENIALS - state.denials.len();
-        state.denials.extend(denials.into_iter().take(room).map(|(leaf, denial)| (leaf, (now, denial))));
+        for (leaf, denial) in denials {
+            state.denials.insert(leaf, denial, now);
+        }
         if now >= state.next_measure {
             state.next_measure = now + MEASURE_INTERVAL;
-            state.denials.retain(|_, (at, _)| now - *at < DENIAL_LIFE);
             drop(state);
             self.measure(core);
         }
@@ -135,7 +137,8 @@ impl Entrance {
         self.state().disk = disk.map(|disk| disk.after(waiting));
 
         let margin = |disk: DiskSpace| if self.is_paused() { disk.floor / 8 } else { 0 };
-        let is_paused = disk.is_some_and(|disk| disk.free < disk.floor + margin(disk));
+        let is_paused =
+            self.patience.is_waiting() || disk.is_some_and(|disk| disk.free < disk.floor + margin(disk));
         match (self.is_paused.swap(is_paused, Relaxed), is_paused) {
             (false, true) => {
                 warn!("the disk is almost full: this node only serves reads until there is room");

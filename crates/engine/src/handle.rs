@@ -101,6 +101,9 @@ impl Handle {
     /// [`Core::date_again`](jurat_member::Core::date_again). Blocks until the date is in the journal. Times are in
     /// seconds since the Unix epoch.
     pub fn date_again(&self, size: TreeSize, root: Digest, now: u64) -> Result<Option<u64>, Stopping> {
+        if self.entrance.patience.is_waiting() {
+            return Err(Stopping);
+        }
         let ((date, dated), (durable, stored)) = (oneshot::channel(), oneshot::channel());
         let asked = DateRequest { size, root, now, date, durable };
         self.requests.blocking_send(Request::Date(asked)).map_err(|_| Stopping)?;

@@ -140,7 +140,7 @@ fn next_job<J>(
         match receiver.recv_timeout(idle) {
             Err(mpsc::RecvTimeoutError::Timeout) => {
                 if let Err(error) = journal.make_room()? {
-                    warn!(%error, "the journal can't reserve more space: this node stops if its disk is full");
+                    warn!(%error, "the journal can't reserve more space");
                 }
             }
             received => return Ok(received.ok()),

@@ -5,6 +5,7 @@ mod attestors;
 mod checker;
 mod clock;
 mod commitments;
+mod denials;
 mod disk_space;
 mod disk_threads;
 mod driver;

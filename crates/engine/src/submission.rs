@@ -9,7 +9,7 @@ use jurat_trust::Rejection;
 use smallvec::SmallVec;
 use tokio::{
     sync::oneshot,
-    time::{Instant, sleep_until, timeout_at},
+    time::{Instant, sleep_until, timeout, timeout_at},
 };
 
 use crate::{
@@ -72,6 +72,12 @@ enum Taken {
     Denied(Denial),
     /// The receiver is notified once the entry is certified.
     Waiting(Digest, oneshot::Receiver<()>),
+}
+
+impl Taken {
+    const fn awaited(&self) -> Option<&Digest> {
+        if let Self::Waiting(leaf, _) = self { Some(leaf) } else { None }
+    }
 }
 
 /// The deadlines that all entries of a submission share.
@@ -159,6 +165,7 @@ impl Handle {
                 taken[places[position]] = Taken::Denied(denial);
             }
             places.retain(|place| !matches!(taken[*place], Taken::Denied(_)));
+            self.entrance.forget_denials(taken.iter().filter_map(Taken::awaited));
 
             let rationed = entries
                 .iter()
@@ -182,9 +189,7 @@ impl Handle {
                 (Taken::Done(outcome), _) => Ok(outcome),
                 (Taken::Denied(denial), _) => Err(denial),
                 (Taken::Waiting(leaf, _), None) => Ok(Outcome::Accepted(leaf)),
-                (Taken::Waiting(leaf, done), Some(deadlines)) => {
-                    self.receipt(leaf, done, began, deadlines).await?
-                }
+                (Taken::Waiting(leaf, done), Some(deadlines)) => self.receipt(leaf, done, deadlines).await?,
             });
         }
         if has_admitted && wait.is_some() {
@@ -197,19 +202,31 @@ impl Handle {
             .flatten()
             .any(|outcome| matches!(outcome, Outcome::Accepted(_) | Outcome::Late(..)))
         {
-            let (ack, durable) = oneshot::channel();
-            self.requests.send(Request::Submit(Vec::new(), Some(ack))).await.map_err(|_| Stopping)?;
-            durable.await.map_err(|_| Stopping)?;
-            self.note_denials(&mut outcomes, began);
+            let is_durable = self.sync().await?;
+            self.note_denials(&mut outcomes, is_durable);
         }
         Ok(outcomes)
     }
 
-    /// Corrects the outcomes of entries that passed the screening, and that the core then refused.
-    fn note_denials(&self, outcomes: &mut [Result<Outcome, Denial>], submitted: Instant) {
+    /// Waits until all submitted entries are durable. Returns false if the disk has no room for them.
+    async fn sync(&self) -> Result<bool, Stopping> {
+        let (ack, mut durable) = oneshot::channel();
+        self.requests.send(Request::Submit(Vec::new(), Some(ack))).await.map_err(|_| Stopping)?;
+        loop {
+            match timeout(LOOK_AGAIN, &mut durable).await {
+                Ok(result) => return result.map(|()| true).map_err(|_| Stopping),
+                Err(_) if self.entrance.patience.is_waiting() => return Ok(false),
+                Err(_) => {}
+            }
+        }
+    }
+
+    /// Corrects the outcomes of entries that passed the screening, and that the core or the disk then refused.
+    fn note_denials(&self, outcomes: &mut [Result<Outcome, Denial>], is_durable: bool) {
         for outcome in outcomes {
             if let Ok(Outcome::Accepted(leaf) | Outcome::Late(leaf, _)) = outcome
-                && let Some(denial) = self.entrance.denial_of(leaf, submitted)
+                && let Some(denial) =
+                    self.entrance.denial_of(leaf).or((!is_durable).then_some(Denial::DiskFull))
             {
                 *outcome = Err(denial);
             }
@@ -283,7 +300,6 @@ impl Handle {
         &self,
         leaf: Digest,
         mut done: oneshot::Receiver<()>,
-        submitted: Instant,
         deadlines: &mut Deadlines,
     ) -> Result<Result<Outcome, Denial>, SubmitError> {
         loop {
@@ -291,11 +307,14 @@ impl Handle {
             if let Some(receipt) = self.receipts.prove_leaf(&leaf)? {
                 return Ok(Ok(Outcome::Certified(leaf, receipt)));
             }
-            if let Some(denial) = self.entrance.denial_of(&leaf, submitted) {
+            if let Some(denial) = self.entrance.denial_of(&leaf) {
                 return Ok(Err(denial));
             }
             if self.requests.is_closed() {
                 return Err(Stopping.into());
+            }
+            if self.entrance.is_paused() {
+                return Ok(Ok(Outcome::Late(leaf, "this node's disk is almost full".into())));
             }
             let (now, detail) = (Instant::now(), self.detail());
             match detail.lacking_quorum() {

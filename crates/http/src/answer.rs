@@ -115,7 +115,8 @@ pub fn receipt_response(
     match certified(&leaf) {
         Ok(Some(Ok(receipt))) => Json(receipt).into_response(),
         Ok(None) => {
-            let detail = "no entry with this leaf hash is logged and certified here";
+            let detail = "no entry with this leaf hash is logged and certified here; if one was accepted, submit it again to get its \
+                          receipt or the reason against it";
             Problem::new(StatusCode::NOT_FOUND, "no such receipt", detail).into_response()
         }
         Ok(Some(Err(problem))) | Err(problem) => problem.into_response(),

@@ -30,6 +30,14 @@ pub(super) fn of_denial(denial: &Denial) -> Problem {
     }
 }
 
+/// Describes an entry that admission dropped while it waited to be ordered.
+#[must_use]
+pub fn of_dropped(denial: &Denial) -> Problem {
+    let mut problem = of_denial(denial);
+    problem.detail.insert_str(0, "the entry was dropped before it was ordered; ");
+    problem
+}
+
 /// Describes an entry that failed a check.
 pub(super) fn of_entry(refusal: &EntryRefusal) -> Problem {
     let unprocessable = |title, field: String| {

@@ -25,7 +25,9 @@ use jurat_http::internal::serve_with;
 use jurat_http::{Bodies, HttpStats};
 use jurat_log::{Origin, TreeSize};
 use jurat_member::Member;
-use jurat_store::{DataDir, DataDirError, LogError, LogStore, MirroredLog, ScratchFs, StdFs};
+use jurat_store::{
+    DataDir, DataDirError, LogError, LogStore, MirroredLog, ScratchFs, StdFs, internal::Patience,
+};
 use tokio::{sync::watch, task::JoinSet};
 use tracing::info;
 
@@ -53,6 +55,7 @@ pub(crate) struct Following {
     origin: Origin,
     started: Instant,
     data: PathBuf,
+    patience: Arc<Patience>,
     /// An alarm about the withheld entry at which the copy has stopped.
     waits_for: watch::Sender<Option<String>>,
     pub(crate) log: LogView,
@@ -114,6 +117,7 @@ pub async fn run_follower_with(
     });
     let following = Arc::new(Following {
         data: config.data.clone(),
+        patience: dir.patience(),
         name: config.name.to_string(),
         origin,
         started: Instant::now(),
@@ -163,11 +167,13 @@ pub async fn run_follower_with(
         stopped,
     ));
     info!(name = %following.name, log = %following.origin, http = %listening.http, "follower runs");
+    following.patience.set(true);
     ready(listening);
     let mut ended = tokio::select! {
         _ = stop.changed() => Vec::new(),
         Some(first) = tasks.join_next() => vec![first],
     };
+    following.patience.set(false);
     let _ = stop_tasks.send(true);
     let _ = tokio::join!(mirror_task.join_all(), outside_task, http_task);
     while let Some(next) = tasks.join_next().await {
@@ -289,7 +295,7 @@ impl Following {
 
     /// Returns true if the copy must not grow.
     fn lacks_room(&self) -> bool {
-        DiskSpace::of(&self.data).is_some_and(DiskSpace::is_full)
+        self.patience.is_waiting() || DiskSpace::of(&self.data).is_some_and(DiskSpace::is_full)
     }
 
     /// Returns the present sources of the followed log. Reads the disk.

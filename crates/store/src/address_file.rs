@@ -36,6 +36,6 @@ impl AddressFile {
 
     /// Replaces the content durably. A crash leaves either the old content or the new one.
     pub fn replace(&self, content: &[u8]) -> Result<(), DiskError> {
-        replace(&**self.0.vfs(), &self.0.join(ADDRESSES), content)
+        replace(self.0.impatient_vfs(), &self.0.join(ADDRESSES), content)
     }
 }

@@ -10,7 +10,10 @@ use jurat_crypto::{Digest, NetworkId, Vkey};
 
 use crate::{
     DiskError, Lock, Vfs,
-    vfs::{replace_file, sync_parent},
+    vfs::{
+        patient_fs::{Patience, Patient},
+        replace_file, sync_parent,
+    },
 };
 
 /// Version of the layout that this crate reads and writes.
@@ -44,6 +47,8 @@ pub struct DataDir(Arc<Inner>);
 
 struct Inner {
     vfs: Arc<dyn Vfs>,
+    /// The parts of `vfs`.
+    patient: Patient<Arc<dyn Vfs>>,
     root: PathBuf,
     /// Digest of the network and the node, if the directory was opened for one.
     owner: Option<Digest>,
@@ -111,7 +116,9 @@ impl DataDir {
         let lock = lock.ok_or_else(|| DataDirError::InUse { path: root.to_owned() })?;
         let state = check(&*vfs, root, network, owner)?;
         let digest = owner.map(|owner| Digest::of_parts(&[network.0.as_bytes(), owner.key().as_bytes()]));
-        let dir = Self(Arc::new(Inner { vfs, root: root.to_owned(), owner: digest, _lock: lock }));
+        let patient = Patient { inner: vfs, patience: Arc::default() };
+        let vfs = Arc::new(patient.clone());
+        let dir = Self(Arc::new(Inner { vfs, patient, root: root.to_owned(), owner: digest, _lock: lock }));
         dir.empty_staging()?;
         if state == Found::Nothing {
             dir.initialise(network, owner)?;
@@ -133,6 +140,17 @@ impl DataDir {
     /// Returns the digest of the network and the node, if the directory was opened for one.
     pub(crate) fn owner_digest(&self) -> Option<Digest> {
         self.0.owner
+    }
+
+    /// Returns the switch that makes writers wait for room on a full disk.
+    #[doc(hidden)]
+    pub fn patience(&self) -> Arc<Patience> {
+        self.0.patient.patience.clone()
+    }
+
+    /// Returns the file system for writers that must not wait for room.
+    pub(crate) fn impatient_vfs(&self) -> &dyn Vfs {
+        &*self.0.patient.inner
     }
 
     pub(crate) fn vfs(&self) -> &Arc<dyn Vfs> {

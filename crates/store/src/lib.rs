@@ -35,3 +35,9 @@ pub use mirror_dir::{MAX_SOURCE_BYTES, MAX_SOURCES, MirrorDir, MirrorDirError, M
 pub use vfs::{Fault, MemFs, Operation, Step, Survivors};
 pub use vfs::{Lock, ScratchFs, StdFs, Vfs, VfsFile};
 pub use witness_dir::{FollowedLog, LogRecord, MAX_LOG_KEYS, WitnessDir, WitnessDirError};
+
+/// Items that only this workspace uses.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::vfs::patient_fs::Patience;
+}

@@ -3,6 +3,7 @@
 #[cfg(feature = "mem-fs")]
 mod mem_fs;
 mod offsets;
+pub(crate) mod patient_fs;
 mod scratch_fs;
 mod std_fs;
 

@@ -6,7 +6,7 @@ use axum::{
     extract::{Path, Request, State},
     response::Response,
 };
-use jurat_http::{BoxFuture, certified_by, receipt_response, submit_attestations};
+use jurat_http::{BoxFuture, certified_by, internal::of_dropped, receipt_response, submit_attestations};
 
 use super::{intake::Intake, state::Shared};
 
@@ -20,6 +20,7 @@ pub(crate) async fn receipt(State(shared): State<Arc<Shared>>, Path(leaf_hash): 
     let member = &shared.member;
     receipt_response(&leaf_hash, |leaf| {
         shared.log.check_served(leaf)?;
-        certified_by(&member.receipts, leaf, || member.why_refused(leaf))
+        let certified = certified_by(&member.receipts, leaf, || member.why_refused(leaf))?;
+        Ok(certified.or_else(|| member.entrance.denial_of(leaf).map(|denial| Err(of_dropped(&denial)))))
     })
 }
