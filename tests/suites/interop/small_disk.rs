@@ -1,6 +1,6 @@
 //! A member on a small file system in memory, which `unshare` mounts for that process alone.
 
-use std::{fs, process::Command};
+use std::{fs, process::Command, thread, time::Duration};
 
 use jurat_crypto::{KeyName, KeyUse};
 use jurat_log::{Attestation, STATEMENT_PAYLOAD_TYPE};
@@ -77,4 +77,32 @@ fn a_filling_disk_stops_strangers_then_ordering_and_the_node_resumes_by_itself()
     fs::remove_file(&ballast).unwrap();
     council.until_same_log(size);
     assert_eq!(post(0, known("again")).status, 200);
+
+    // Another program takes the last byte before the node has stored an entry.
+    let mut fill_during_write = || {
+        let waits = || council.log(0).matches("a write waits for room").count();
+        let before = waits();
+        until_true("a write to the full disk", || {
+            let _ = fs::remove_file(&ballast);
+            let file = format!("more {:?}", files.next());
+            until_true("room", || post(0, known(&file)).status == 200);
+            council.pause(0);
+            fs::write(&ballast, vec![0; 64 << 20]).unwrap_err();
+            council.resume(0);
+            (0..50).any(|_| {
+                thread::sleep(Duration::from_millis(100));
+                waits() > before
+            })
+        });
+    };
+    fill_during_write();
+    for path in ["/checkpoint", "/records?start=0&count=1", "/api/v1/attestations", "/api/v1/registry"] {
+        assert_eq!(council.http(0).get(path).unwrap().status, 200);
+    }
+    let size = post(1, known("meanwhile")).json()["log_size"].as_u64().unwrap();
+    fs::remove_file(&ballast).unwrap();
+    council.until_same_log(size);
+
+    fill_during_write();
+    assert_eq!(council.stop(0).code(), Some(3), "a waiting node still obeys a signal");
 }

@@ -279,3 +279,33 @@ fn strangers_cannot_use_up_the_room_for_revocations() {
     let key = KeyBytes::from(&junk[0].key().verifying_key());
     assert_eq!(http.get(&format!("/api/v1/registry/keys/{key}")).unwrap().json()["revoked_by"], "itself");
 }
+
+#[test]
+fn a_client_learns_why_its_accepted_entry_was_dropped() {
+    let council = Council::found_with(vec![Place::default(); 4], &["--writers", "known"]);
+    let key = council.seed(0).signing_key(KeyUse::Link);
+    let subjects = [Subject::unnamed(&Digest::of(b"file"))];
+    let payload =
+        Statement::compose(&subjects, "urn:x", Some(r#"{"attestor":null}"#), &Attestor::named("x").vkey())
+            .unwrap();
+
+    // Two members that can't reach each other accept one envelope under two names.
+    let receipts = [(0, "ana"), (1, "ben")].map(|(member, name)| {
+        let signed =
+            Attestation::sign(&key, KeyName::new(name).unwrap(), STATEMENT_PAYLOAD_TYPE, payload.clone());
+        council.run(member);
+        council.until_answers(member);
+        let answer = post(council.http(member), "/api/v1/attestations", &signed.unwrap());
+        assert_eq!(answer.status, 202);
+        council.stop(member);
+        format!("/api/v1/receipts/{}", answer.json()["leaf_hash"].as_str().unwrap())
+    });
+    (0..4).for_each(|member| council.run(member));
+    council.until_connected();
+
+    let ask = || [0, 1].map(|member| council.http(member).get(&receipts[member]).unwrap());
+    until_true("a receipt and a refusal", || {
+        matches!(ask().map(|answer| answer.status), [200, 403] | [403, 200])
+    });
+    assert!(ask().iter().any(|answer| answer.text().contains("dropped before it was ordered")));
+}
