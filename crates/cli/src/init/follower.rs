@@ -13,7 +13,7 @@ use zeroize::Zeroizing;
 
 use super::Arguments;
 use crate::{
-    Failure, council, files, history,
+    Failure, council, files,
     mirror::{chosen_log, mirror_dir},
     names,
     output::Output,
