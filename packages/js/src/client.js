@@ -89,7 +89,7 @@ export async function find(file, node, anchor, options = {}) {
   try {
     const lookup = new Lookup(new Source(node, options.signal), readAnchor(anchor, options));
     const search = await lookup.open(sha256);
-    const { entries, complete: areAll } = await lookup.entries(search, options.limit ?? DEFAULT_LIMIT);
+    const { entries, redacted, complete: areAll } = await lookup.entries(search, options.limit ?? DEFAULT_LIMIT);
 
     const attestations = [];
     for (const entry of entries) {
@@ -97,9 +97,11 @@ export async function find(file, node, anchor, options = {}) {
       attestations.push({ receipt, verdict: await verify({ sha256 }, receipt, lookup.anchor, demands) });
     }
     const complete = areAll && attestations.every(({ verdict }) => GENUINE.includes(verdict.failed));
-    return { sha256, checked: true, failed: null, proof: search.proof, ...search.proven, complete, attestations };
+    const lists = { complete, attestations, redacted: redacted.map(({ shown }) => shown) };
+    return { sha256, checked: true, failed: null, proof: search.proof, ...search.proven, ...lists };
   } catch (error) {
     const { failed, reason } = reportOf(error);
-    return { sha256, checked: false, failed, reason, proof: null, ...UNPROVEN, complete: false, attestations: [] };
+    const lists = { complete: false, attestations: [], redacted: [] };
+    return { sha256, checked: false, failed, reason, proof: null, ...UNPROVEN, ...lists };
   }
 }

@@ -244,13 +244,26 @@ export interface ProofVerdict extends Proven {
   cosigners: string[];
 }
 
+/** A statement that can't be read. It may have confirmed the file, or disputed it. */
+export interface Redacted {
+  index: number;
+  /** Index of the council's proven decision to erase it; `null` if this source withholds it. */
+  decision: number | null;
+  /** "erased by decision N", or "withheld: " and the source's words. */
+  reason: string;
+  /** Its signer's fingerprint, if it is erased. */
+  fingerprint: string | null;
+}
+
 export interface Found extends Proven {
   /** The proof, for `verifyProof` or `jurat verify --proof`. A published log gives none. */
   proof: string | null;
-  /** Whether `attestations` is proven to have all of them. */
+  /** Whether `attestations` is proven to have all that the council has not erased. */
   complete: boolean;
   /** The oldest first. */
   attestations: { receipt: string; verdict: Verdict }[];
+  /** The erased and withheld statements. Show them beside the others. */
+  redacted: Redacted[];
 }
 
 export interface Key {

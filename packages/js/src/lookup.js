@@ -8,12 +8,14 @@ import { fieldsOf, itemsOf, textOf } from "./json.js";
 import { parseNote } from "./note.js";
 import { checkProof, UNPROVEN } from "./proof.js";
 import { readReceipt } from "./receipt.js";
+import { redactionAbout } from "./redaction.js";
 import { objectIn, unusable } from "./source.js";
 import { envelopeOf, leafHash, parseAttestation } from "./statement.js";
 import { chainOf } from "./subject-map.js";
 import { Tiles, WIDTH } from "./tiles.js";
 
 /** @import { Anchor } from "./anchor.js" */
+/** @import { Redaction } from "./redaction.js" */
 /** @import { Source } from "./source.js" */
 /** @import { Attestation } from "./statement.js" */
 /** @import { Vkey } from "./vkey.js" */
@@ -24,6 +26,8 @@ const PAGE_ENTRIES = 1000;
 const RUN_ENTRIES = 65536n;
 const RECORD_BYTES = 6;
 const MAX_SCANNED_BUNDLES = 1024;
+/** Erased entries may take only a part of these bundles, so that they never make a log too large to search. */
+const MAX_SCANNED_ERASED = 256;
 
 export class Lookup {
   /** @param {Source} source @param {Anchor} anchor */
@@ -56,23 +60,32 @@ export class Lookup {
   }
 
   /**
-   * Returns the oldest entries, and whether they are proven to be all.
+   * Returns the oldest entries and stand-ins, and whether they are proven to be all, with none withheld.
    * @param {Search} search
    * @param {number} limit
    * @param {Vkey} [attestor] narrows a node's list
    */
   async entries(search, limit, attestor) {
-    const { sha256, tiles, chain } = search;
+    const { sha256, tiles, chain, checkpoint } = search;
     /** @type {Entry[]} */
     const entries = [];
+    /** @type {Redaction[]} */
+    const redacted = [];
+    const indexes = [];
     for await (const index of chain ? this.listed(search, attestor) : this.scanned(search)) {
-      if (entries.length >= limit) break;
+      if (indexes.length >= limit) break;
       const bytes = await tiles.entry(index);
+      const missing = checkpoint.batch && (await redactionAbout(sha256, index, bytes, tiles));
       const found = attestationAbout(sha256, bytes);
-      if (found) entries.push({ ...found, index, hashes: await tiles.prove(index, bytes) });
+      if (missing) redacted.push(missing);
+      else if (found) entries.push({ ...found, index, hashes: await tiles.prove(index, bytes) });
       else if (chain) throw unusable(`the node lists entry ${index}, which is about something else`);
+      else continue;
+      indexes.push(index);
     }
-    return { entries, complete: chain !== null && equal(chainOf(entries.map(({ index }) => index)), chain) };
+
+    const withheld = redacted.find(({ shown }) => shown.decision === null)?.shown;
+    return { entries, redacted, withheld, complete: !withheld && chain !== null && equal(chainOf(indexes), chain) };
   }
 
   /** @param {Search} search @param {Vkey} [attestor] */
@@ -82,13 +95,14 @@ export class Lookup {
     let last = -1;
     let hasMore = proven.entries !== 0;
     while (hasMore) {
-      const { attestations, next } = await this.source.json(`api/v1/attestations?${query}`);
-      for (const { index } of itemsOf(attestations).map(fieldsOf)) {
-        if (typeof index !== "number" || !Number.isInteger(index) || index <= last || index >= checkpoint.size) return;
+      const { attestations, redacted, next } = await this.source.json(`api/v1/attestations?${query}`);
+      const indexes = indexesIn([...itemsOf(attestations), ...itemsOf(redacted)]);
+      for (const index of indexes) {
+        if (index <= last || index >= checkpoint.size) return;
         last = index;
         yield BigInt(index);
       }
-      hasMore = itemsOf(attestations).length > 0 && typeof next === "number";
+      hasMore = indexes.length > 0 && typeof next === "number";
       query.set("after", String(last));
     }
   }
@@ -96,10 +110,13 @@ export class Lookup {
   /** Yields the indexes that look-up files lead to, and all indexes of runs that have none. @param {Search} search */
   async *scanned({ sha256, checkpoint: { size } }) {
     const bundles = new Set();
+    const erased = size >= RUN_ENTRIES ? await this.erased() : [];
     for (let first = 0n; first < size; first += RUN_ENTRIES) {
       const isWhole = first + RUN_ENTRIES <= size;
       const file = isWhole && (await this.source.file(`find/${first / RUN_ENTRIES}/${sha256.slice(0, 2)}`));
-      for (const place of file ? placesIn(file, sha256) : Array(Number(isWhole ? RUN_ENTRIES : size - first)).keys()) {
+      const length = Number(isWhole ? RUN_ENTRIES : size - first);
+      const gaps = erased.map((index) => index - Number(first)).filter((place) => place >= 0 && place < length);
+      for (const place of file ? placesIn(file, sha256, gaps) : Array(length).keys()) {
         const index = first + BigInt(place);
         if (bundles.add(index / WIDTH).size > MAX_SCANNED_BUNDLES) {
           throw unusable("the log is too large to search; ask a node");
@@ -107,6 +124,13 @@ export class Lookup {
         yield index;
       }
     }
+  }
+
+  /** Returns the entries that a copy lists as erased. Look-up files that were made afterwards lack them. */
+  async erased() {
+    const file = await this.source.file("api/v1/redactions");
+    const rows = itemsOf(file && objectIn(file).redacted).filter((row) => fieldsOf(row).decision);
+    return indexesIn(rows).slice(0, MAX_SCANNED_ERASED);
   }
 
   /**
@@ -122,7 +146,7 @@ export class Lookup {
     return receiptIn(await this.source.json(`api/v1/receipts/${hex(leafHash(attestation))}`), envelope);
   }
 
-  /** Returns a node's word on a key, if it has this route. @param {Vkey} vkey */
+  /** Returns a node's word on a key, if it has this route. @param {{ key: Uint8Array }} vkey */
   async standing({ key }) {
     const file = await this.source.file(`api/v1/registry/keys/${hex(key)}`);
     return file ? { ...readStanding(objectIn(file)), ...dateOf(objectIn(file)) } : undefined;
@@ -136,11 +160,17 @@ export function receiptIn(answer, envelope) {
   return receipt;
 }
 
-/** @param {Uint8Array} file @param {string} sha256 */
-function placesIn(file, sha256) {
+/** Returns the indexes in a node's rows, ascending. @param {unknown[]} rows */
+function indexesIn(rows) {
+  const indexes = rows.map((row) => fieldsOf(row).index).filter(Number.isInteger);
+  return indexes.map(Number).sort((one, other) => one - other);
+}
+
+/** @param {Uint8Array} file @param {string} sha256 @param {number[]} gaps Places that the file may lack. */
+function placesIn(file, sha256, gaps) {
   const records = new DataView(file.buffer, file.byteOffset, file.length);
   const wanted = Number.parseInt(sha256.slice(2, 10), 16);
-  const places = new Set();
+  const places = new Set(gaps);
   for (let at = 0; at + RECORD_BYTES <= file.length; at += RECORD_BYTES) {
     if (records.getUint32(at) === wanted) places.add(records.getUint16(at + 4));
   }

@@ -27,7 +27,7 @@ export const withdrawalSubject = (attestation) =>
 /**
  * Decides whether a key may withdraw a signer's statements. Returns `null` if the log doesn't say.
  * @param {Lookup} lookup
- * @param {Vkey} key
+ * @param {{ key: Uint8Array }} key
  * @param {Vkey} signer
  * @param {api.Standing} [standing] of the signer
  */
@@ -98,26 +98,41 @@ async function checkHistory({ checkpoint, tiles }, { origin, size, root }) {
  */
 async function findWithdrawal(lookup, search, signer, standing) {
   const { as_of, log_size } = search.proven;
-  const { entries, complete } = await lookup.entries(search, MAX_CLAIMS);
+  const found = await lookup.entries(search, MAX_CLAIMS);
+  const { entries, redacted, withheld, complete } = found;
+  const claims = [...claimsIn(found)];
   // Strangers can fill the list, but that must not hide the signer's own withdrawal.
-  if (entries.length === MAX_CLAIMS) entries.push(...(await lookup.entries(search, MAX_CLAIMS, signer)).entries);
-  const claims = entries.filter(({ attestation }) => attestation.statement.predicateType === WITHDRAWAL_TYPE);
+  if (entries.length + redacted.length === MAX_CLAIMS) {
+    claims.push(...claimsIn(await lookup.entries(search, MAX_CLAIMS, signer)));
+  }
 
   let areRolesKnown = true;
-  for (const { index, attestation } of claims) {
-    const { attestor, signature, statement } = attestation;
-    const counts = await mayWithdraw(lookup, attestor, signer, standing);
+  for (const { key, attestation, ...claim } of claims.sort((one, other) => one.index - other.index)) {
+    const counts = await mayWithdraw(lookup, { key }, signer, standing);
     areRolesKnown &&= counts !== null;
-    if (!counts || !holds(signature, signedMessage(attestation), attestor.key)) continue;
+    if (!counts || (attestation && !holds(attestation.signature, signedMessage(attestation), key))) continue;
 
-    const { reason } = fieldsOf(valueOrText(statement.predicate ?? "{}"));
-    const federation = equal(attestor.key, signer.key) ? null : (standing?.federation?.id ?? null);
-    const claim = { index: Number(index), by: attestor.text, reason: typeof reason === "string" ? reason : null };
+    const federation = equal(key, signer.key) ? null : (standing?.federation?.id ?? null);
     return { ...BLANK, status: "withdrawn", as_of, log_size, federation, ...claim };
   }
 
+  if (withheld) throw unusable(`entry ${withheld.index} is ${withheld.reason}`);
   if (!areRolesKnown) throw unusable("the log doesn't say whose key signed a withdrawal");
   if (!search.proof) throw unusable(ONLY_A_COPY);
   if (!complete) throw unusable("the list of withdrawals is incomplete");
   return { ...BLANK, status: "not-withdrawn", as_of, log_size, ignored: claims.length };
+}
+
+/** Yields the withdrawals. An erased one counts as its entry did. @param {Awaited<ReturnType<Lookup["entries"]>>} found */
+function* claimsIn({ entries, redacted }) {
+  for (const { index, attestation } of entries) {
+    const { attestor, statement } = attestation;
+    if (statement.predicateType !== WITHDRAWAL_TYPE) continue;
+    const given = fieldsOf(valueOrText(statement.predicate ?? "{}")).reason;
+    const reason = typeof given === "string" ? given : null;
+    yield { key: attestor.key, attestation, index: Number(index), by: attestor.text, reason };
+  }
+  for (const { shown, withdrawer: key } of redacted) {
+    if (key) yield { key, attestation: null, index: shown.index, by: null, reason: `the reason was ${shown.reason}` };
+  }
 }

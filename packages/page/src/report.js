@@ -4,13 +4,13 @@ import { code, definitions, element, hint, isolated, longList, paragraph, saveLi
 import { asOf, card, details, explain, named, notice } from "./explain.js";
 import { baseName } from "./files.js";
 import { caveat, outcomeOf, ranked, signed, TONES, unchecked } from "./outcome.js";
-import { nameIn } from "./signer.js";
+import { isKnown, nameIn } from "./signer.js";
 import { gist, otherName, statementOf } from "./statement.js";
 import { count } from "./text.js";
 import { council } from "./trust.js";
 
-/** @import { Found } from "jurat" */
-/** @import { Outcome, Result, Tone } from "./outcome.js" */
+/** @import { Found, Redacted } from "jurat" */
+/** @import { Claim, Outcome, Result, Tone } from "./outcome.js" */
 /** @typedef {Result & { outcome: Outcome }} Judged */
 
 const ORDER = /** @type {Tone[]} */ (Object.keys(TONES));
@@ -40,14 +40,31 @@ export function conflict() {
 function judge(result) {
   const { found } = result;
   const isPartial = found && (!found.checked || (found.proof !== null && !found.complete));
-  const claims = ranked(result.claims.map((claim) => ({ isPartial, ...claim })));
+  const claims = ranked(result.claims.map((claim) => ({ isPartial: isPartial || mayBeCorrected(claim, found), ...claim })));
   return { ...result, claims, outcome: claims.length > 0 ? outcomeOf(claims[0]) : withoutClaim(result) };
 }
+
+/** A withheld statement can be anybody's, but a stranger's erased one corrects nothing. @param {Claim} claim @param {Found} [found] */
+const mayBeCorrected = ({ verdict }, found) =>
+  found?.redacted.some(({ index, decision, fingerprint }) => decision === null || (index > (verdict.index ?? 0) && isKnown(fingerprint)));
+
+/** @param {Redacted} redacted */
+const missing = ({ index, decision, reason, fingerprint }) =>
+  notice(
+    `A statement about this file${isKnown(fingerprint) ? ", by a key that this page knows," : ""} can't be read. `,
+    decision === null && "Another node may have it. ",
+    `Entry ${index} is `,
+    isolated(reason),
+  );
 
 /** @param {Result} result */
 function withoutClaim({ instead, found }) {
   if (instead) return instead;
   if (!found) return unchecked("No receipt for this file", "Add its receipt, whose name ends with .jurat.");
+  if (found.redacted.length > 0) {
+    const fate = found.redacted.some(({ decision }) => decision === null) ? "is withheld" : "was erased";
+    return unchecked(`Not confirmed: a statement ${fate}`, "It may have confirmed this file, or disputed it.");
+  }
   if (found.absent)
     return unchecked("This log has nothing about this file", "An edited or resized copy is another file.");
   return unchecked(
@@ -59,11 +76,13 @@ function withoutClaim({ instead, found }) {
 /** @param {Judged} judged */
 function inFull({ path, claims, outcome, found }) {
   const scope = found && coverage(found, path);
+  const gaps = found?.redacted.map(missing) ?? [];
   if (claims.length === 0) {
     const isArchive = /\.zip$/i.test(path);
     return card(
       outcome,
       paragraph(named(path)),
+      ...gaps,
       isArchive && hint("To check the files inside, unpack it first."),
       scope,
     );
@@ -72,6 +91,7 @@ function inFull({ path, claims, outcome, found }) {
     "div",
     {},
     claims.length > 1 && notice(`This file has ${claims.length} receipts. Read all of them.`),
+    ...gaps,
     ...claims.map((claim) => explain(claim, path)),
     scope,
   );
@@ -127,6 +147,7 @@ function warnings({ path, claims, found }) {
     formerName && span("Signed under another name: ", isolated(formerName)),
     claims.length > 1 && `It has ${claims.length} receipts${isWithdrawn ? ", and a withdrawal" : ""}`,
     verdict && caveat(verdict),
+    found?.redacted.length && `${count(found.redacted.length, "statement")} erased or withheld`,
     verdict && found && !found.complete && "The log may have more about it",
   ].filter(Boolean);
 }

@@ -1,5 +1,6 @@
 // What a page knows about the key behind a verdict.
 
+import { fingerprint } from "jurat";
 import { hex } from "../../js/src/bytes.js";
 import { parseVkey } from "../../js/src/vkey.js";
 import { isolated, localTime, span } from "./dom.js";
@@ -20,6 +21,10 @@ export const pins = () => ({
   federations: settings.federations,
   strangers: "accept",
 });
+
+/** Whether this page knows the key with this fingerprint. @param {string | null} wanted */
+export const isKnown = (wanted) =>
+  [...settings.attestors, ...settings.federations.flatMap(({ keys }) => keys)].some(({ key }) => fingerprint(key) === wanted);
 
 /** @param {Valid} verdict */
 export function signerOf(verdict) {

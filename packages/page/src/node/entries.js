@@ -16,14 +16,19 @@ export async function showEntries(size) {
     say(`The entries can't be shown: ${answer.message}`);
     throw answer;
   }
-  const added = answer.attestations.filter(({ index }) => !byId(`entry-${index}`));
+  for (const redacted of answer.redacted ?? []) byId(`entry-${redacted.index}`)?.replaceChildren(...gap(redacted).childNodes);
+  const rows = [...answer.attestations, ...(answer.redacted ?? [])].sort((one, other) => other.index - one.index);
+  const added = rows.filter(({ index }) => !byId(`entry-${index}`));
   place.querySelector(".none")?.remove();
-  place.prepend(...added.reverse().map((attestation) => Object.assign(entry(attestation), { id: `entry-${attestation.index}` })));
+  place.prepend(...added.map((row) => Object.assign(row.attestor ? entry(row) : gap(row), { id: `entry-${row.index}` })));
   while (place.childElementCount > SHOWN) place.lastElementChild.remove();
   const scope = size > SHOWN ? `Only the latest of ${size.toLocaleString()} entries are shown. ` : "";
   byId("latest-scope").textContent = `${scope}This list is the node's word, and each key chooses its own name.`;
   say("No attestations among the latest entries.");
 }
+
+/** An entry that the node does not serve. @param {{ index: number, decision: number | null, reason: string }} row */
+const gap = ({ index, decision, reason }) => element("li", {}, `Entry ${index} is ${decision === null ? "withheld: " : ""}`, isolated(reason));
 
 /** One attestation: who, what and when, with its receipt to save. */
 function entry(attestation) {

@@ -6,6 +6,7 @@ from ._identity import Federation, Standing, Voucher, fetch_federation, fingerpr
 from ._key import Key, generate_key, read_key
 from ._manifest import Manifest
 from ._proof import ProofVerdict, verify_proof
+from ._redaction import Redacted
 from ._text import Failure
 from ._verdict import Cosignature, Verdict, Withdrawal
 from ._verify import verify
@@ -20,6 +21,7 @@ __all__ = [
     "Key",
     "Manifest",
     "ProofVerdict",
+    "Redacted",
     "Standing",
     "Verdict",
     "Voucher",

@@ -10,9 +10,10 @@ from ._content import SECRET, Content, digest, name_of, read
 from ._identity import Federation
 from ._json import without_nulls
 from ._key import Key
-from ._lookup import Search, receipt_in
+from ._lookup import Entry, Search, receipt_in
 from ._proof import Proven
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
+from ._redaction import Redacted, Redaction
 from ._source import Source
 from ._statement import STATEMENT_TYPE, parse_attestation, signed_message, write_envelope
 from ._text import Failure
@@ -43,9 +44,11 @@ class Found(Proven):
     proof: bytes | None = None
     """The proof, for `verify_proof` or `jurat verify --proof`. A published log gives none."""
     complete: bool = False
-    """Whether `attestations` is proven to have all of them."""
+    """Whether `attestations` is proven to have all that the council has not erased."""
     attestations: tuple[Attested, ...] = ()
     """The oldest first."""
+    redacted: tuple[Redacted, ...] = ()
+    """The erased and withheld statements. Show them beside the others."""
 
     def __bool__(self) -> bool:
         return any(self.attestations)
@@ -84,8 +87,8 @@ def withdraw(receipt: Content, reason: str, key: Key, node: str, anchor: Content
     subject = withdrawal_subject(attestation)
     envelope = sign(subject, None, key, WITHDRAWAL_TYPE, {"reason": reason})
     source = Source(node)
-    signer = attestation.attestor
-    if not may_withdraw(source, parse_attestation(envelope).attestor, signer, standing_of(source, signer)):
+    signer = attestation.attestor.key
+    if not may_withdraw(source, parse_attestation(envelope).attestor.key, signer, standing_of(source, signer)):
         raise Failure("attestor", "only the signer, or an admin of the signer's federation, can withdraw a statement")
     return _submit(envelope, subject, source, Demands(trusted, [key.vkey]))
 
@@ -106,14 +109,15 @@ def find(
         demands = Demands(read_anchor(anchor), attestors, federations, type, log)
         search = Search(Source(log), demands.anchor, sha256)
         entries = search.entries(limit)
-        receipts = [search.receipt(entry) for entry in entries]
+        receipts = [search.receipt(entry) for entry in entries if isinstance(entry, Entry)]
     except Failure as failure:
         return Found(sha256=sha256, checked=False, failed=failure.check, reason=str(failure))
 
     found = tuple(Attested(receipt, demands.judge(lambda: sha256, name_of(file), receipt)) for receipt in receipts)
     proven = {field.name: getattr(search.proven, field.name) for field in fields(Proven)}
     complete = search.are_all(entries) and all(each.verdict.failed in GENUINE for each in found)
-    return Found(**proven, proof=search.proof, complete=complete, attestations=found)
+    redacted = tuple(entry.shown for entry in entries if isinstance(entry, Redaction))
+    return Found(**proven, proof=search.proof, complete=complete, attestations=found, redacted=redacted)
 
 
 def sign(sha256: str, name: str | None, key: Key, predicate_type: str, predicate: Mapping[str, object]) -> bytes:

@@ -2,7 +2,7 @@
 
 import struct
 import urllib.parse
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from ._anchor import Anchor, rule_for
@@ -11,6 +11,7 @@ from ._json import fields_of, items_of, object_in, text_of
 from ._note import parse_note
 from ._proof import Proven, check_proof
 from ._receipt import HEADER, read_receipt
+from ._redaction import Redacted, Redaction, redaction_about
 from ._source import Source, unusable
 from ._statement import Attestation, envelope_of, parse_attestation
 from ._subject_map import chain_of, read_proof
@@ -22,6 +23,8 @@ PAGE_ENTRIES = 1000
 RUN_ENTRIES = 65536
 RECORD = struct.Struct(">4sH")
 MAX_SCANNED_BUNDLES = 1024
+# Erased entries may take only a part of these bundles, so that they never make a log too large to search.
+MAX_SCANNED_ERASED = 256
 
 
 @dataclass(frozen=True)
@@ -64,21 +67,24 @@ class Search:
         endorsement = rule_for(anchor, self.checkpoint)(note)
         return Proven(sha256=self.sha256, log_size=self.checkpoint.size, as_of=endorsement.as_of)
 
-    def entries(self, limit: int, attestor: Vkey | None = None) -> list[Entry]:
-        """The oldest entries. An attestor narrows a node's list."""
-        entries: list[Entry] = []
+    def entries(self, limit: int, attestor: Vkey | None = None) -> list[Entry | Redaction]:
+        """The oldest entries and stand-ins. An attestor narrows a node's list."""
+        entries: list[Entry | Redaction] = []
+        is_of_council = self.checkpoint.batch_time is not None
         for index in self._listed(attestor) if self.proof else self._scanned():
             if len(entries) >= limit:
                 break
             data = self.tiles.entry(index)
             if found := _attestation_about(self.sha256, data):
                 entries.append(Entry(index, *found, self.tiles.prove(index, data)))
+            elif is_of_council and (gap := redaction_about(self.sha256, index, data, self.tiles, self.checkpoint.size)):
+                entries.append(gap)
             elif self.proof:
                 raise unusable(f"the node lists entry {index}, which is about something else")
         return entries
 
-    def are_all(self, entries: list[Entry]) -> bool:
-        return chain_of(entry.index for entry in entries) == self._chain
+    def are_all(self, entries: list[Entry | Redaction]) -> bool:
+        return not first_withheld(entries) and chain_of(entry.index for entry in entries) == self._chain
 
     def receipt(self, entry: Entry) -> bytes:
         """An entry's receipt: a node's, which has the earliest time, or one made from tiles."""
@@ -95,9 +101,9 @@ class Search:
         has_more = self.proven.entries != 0
         while has_more:
             page = self.source.json(f"api/v1/attestations?{urllib.parse.urlencode(query)}")
-            indexes = [fields_of(item).get("index") for item in items_of(page.get("attestations"))]
+            indexes = _indexes_in([*items_of(page.get("attestations")), *items_of(page.get("redacted"))])
             for index in indexes:
-                if type(index) is not int or not last < index < self.checkpoint.size:
+                if not last < index < self.checkpoint.size:
                     return
                 last = index
                 yield index
@@ -107,14 +113,29 @@ class Search:
     def _scanned(self) -> Iterator[int]:
         """Yields the indexes that look-up files lead to, and all indexes of runs that have none."""
         bundles = set()
+        erased = self._erased() if self.checkpoint.size >= RUN_ENTRIES else []
         for run, first in enumerate(range(0, self.checkpoint.size, RUN_ENTRIES)):
             length = min(RUN_ENTRIES, self.checkpoint.size - first)
             file = self.source.file(f"find/{run}/{self.sha256[:2]}") if length == RUN_ENTRIES else None
-            for place in range(length) if file is None else places_in(file, self.sha256):
+            gaps = {index - first for index in erased if 0 <= index - first < length}
+            for place in range(length) if file is None else sorted(gaps.union(places_in(file, self.sha256))):
                 bundles.add((first + place) // WIDTH)
                 if len(bundles) > MAX_SCANNED_BUNDLES:
                     raise unusable("the log is too large to search; ask a node")
                 yield first + place
+
+    def _erased(self) -> list[int]:
+        """The entries that a copy lists as erased. Look-up files that were made afterwards lack them."""
+        rows = items_of(object_in(self.source.file("api/v1/redactions") or b"{}").get("redacted"))
+        return _indexes_in(row for row in rows if fields_of(row).get("decision"))[:MAX_SCANNED_ERASED]
+
+
+def first_withheld(entries: list[Entry | Redaction]) -> Redacted | None:
+    return next((each.shown for each in entries if isinstance(each, Redaction) and each.shown.decision is None), None)
+
+
+def _indexes_in(rows: Iterable[object]) -> list[int]:
+    return sorted(index for row in rows if type(index := fields_of(row).get("index")) is int)
 
 
 def receipt_in(answer: dict[str, object], envelope: bytes) -> bytes:

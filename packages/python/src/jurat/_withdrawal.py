@@ -7,7 +7,8 @@ from ._checkpoint import Checkpoint
 from ._ed25519 import holds
 from ._identity import Standing, read_standing
 from ._json import fields_of, object_in, value_or_text
-from ._lookup import Entry, Search
+from ._lookup import Entry, Search, first_withheld
+from ._redaction import Redaction
 from ._source import Source, unusable
 from ._statement import Attestation
 from ._text import Failure, sha256
@@ -23,15 +24,15 @@ def withdrawal_subject(attestation: Attestation) -> str:
     return sha256(b"jurat/v1/withdrawal\n", attestation.attestor.key, sha256(attestation.signed_message())).hex()
 
 
-def standing_of(source: Source, vkey: Vkey) -> Standing | None:
+def standing_of(source: Source, key: bytes) -> Standing | None:
     """A node's word on a key, if it has this route."""
-    file = source.file(f"api/v1/registry/keys/{vkey.key.hex()}")
+    file = source.file(f"api/v1/registry/keys/{key.hex()}")
     return None if file is None else read_standing(object_in(file))
 
 
-def may_withdraw(source: Source, key: Vkey, signer: Vkey, standing: Standing | None) -> bool | None:
+def may_withdraw(source: Source, key: bytes, signer: bytes, standing: Standing | None) -> bool | None:
     """Whether a key may withdraw the statements of a signer with this standing; `None` if the log doesn't say."""
-    if key.key == signer.key:
+    if key == signer:
         return True
     if not standing or not standing.federation:
         return False if standing else None
@@ -45,7 +46,7 @@ def consult(source: Source, anchor: Anchor, verdict: Verdict, attestation: Attes
     try:
         search = Search(source, anchor, withdrawal_subject(attestation))
         _check_history(search, receipt)
-        standing = _credible(standing_of(source, attestation.attestor), verdict.attestor_key)
+        standing = _credible(standing_of(source, attestation.attestor.key), verdict.attestor_key)
         verdict = with_standing(verdict, standing)
         withdrawal = _find_withdrawal(search, attestation.attestor, standing)
     except Failure as failure:
@@ -86,16 +87,18 @@ def _find_withdrawal(search: Search, signer: Vkey, standing: Standing | None) ->
     entries = search.entries(MAX_CLAIMS)
     # Strangers can fill the list, but that must not hide the signer's own withdrawal.
     own = search.entries(MAX_CLAIMS, signer) if len(entries) == MAX_CLAIMS else []
-    claims = [entry for entry in entries + own if entry.attestation.statement.predicate_type == WITHDRAWAL_TYPE]
+    claims = [(entry, key) for entry in entries + own if (key := _withdrawer(entry))]
 
     are_roles_known = True
-    for entry in claims:
-        claim = entry.attestation
-        counts = may_withdraw(search.source, claim.attestor, signer, standing)
+    for entry, key in claims:
+        counts = may_withdraw(search.source, key, signer.key, standing)
         are_roles_known &= counts is not None
-        if counts and holds(claim.signature, claim.signed_message(), claim.attestor.key):
-            return _withdrawn(entry, None if claim.attestor.key == signer.key else standing)
+        if counts and (withdrawal := _withdrawn(entry)):
+            federation = standing.federation if standing and key != signer.key else None
+            return replace(withdrawal, federation=federation.id if federation else None)
 
+    if withheld := first_withheld(entries):
+        raise unusable(f"entry {withheld.index} is {withheld.reason}")
     if not are_roles_known:
         raise unusable("the log doesn't say whose key signed a withdrawal")
     if not search.proof:
@@ -105,12 +108,21 @@ def _find_withdrawal(search: Search, signer: Vkey, standing: Standing | None) ->
     return Withdrawal(status="not-withdrawn", ignored=len(claims))
 
 
-def _withdrawn(entry: Entry, overruled: Standing | None) -> Withdrawal:
-    reason = fields_of(value_or_text(entry.attestation.statement.predicate)).get("reason")
-    return Withdrawal(
-        status="withdrawn",
-        index=entry.index,
-        by=entry.attestation.attestor.text,
-        federation=overruled.federation.id if overruled and overruled.federation else None,
-        reason=reason if isinstance(reason, str) else None,
-    )
+def _withdrawer(entry: Entry | Redaction) -> bytes | None:
+    """The signer's public key, if the entry is a withdrawal. An erased one counts as its entry did."""
+    if isinstance(entry, Redaction):
+        return entry.withdrawer
+    return entry.attestation.attestor.key if entry.attestation.statement.predicate_type == WITHDRAWAL_TYPE else None
+
+
+def _withdrawn(entry: Entry | Redaction) -> Withdrawal | None:
+    """The effect of a rightful withdrawal, unless its signature is false."""
+    if isinstance(entry, Redaction):
+        return Withdrawal(status="withdrawn", index=entry.index, reason=f"the reason was {entry.shown.reason}")
+    claim = entry.attestation
+    if not holds(claim.signature, claim.signed_message(), claim.attestor.key):
+        return None
+
+    given = fields_of(value_or_text(claim.statement.predicate)).get("reason")
+    reason = given if isinstance(given, str) else None
+    return Withdrawal(status="withdrawn", index=entry.index, by=claim.attestor.text, reason=reason)

@@ -1,0 +1,79 @@
+"""Stand-ins for erased and withheld entries. A decision proves an erasure; a withholding is the source's word."""
+
+from dataclasses import dataclass
+
+from ._identity import fingerprint
+from ._reader import Reader
+from ._source import unusable
+from ._text import from_utf8, sha256
+from ._tiles import Tiles
+
+DECISION = b"\x01\x06"
+ERASED = b"\x01\x86"
+WITHHELD = b"\x01\x87"
+WITHDRAWAL_BIT = 0x8000
+MAX_REASON_CHARACTERS = 500
+
+
+@dataclass(frozen=True, kw_only=True)
+class Redacted:
+    """A statement that can't be read. It may have confirmed the file, or disputed it."""
+
+    index: int
+    reason: str
+    """Either "erased by decision N", or "withheld: " and the source's words."""
+    decision: int | None = None
+    """Index of the council's proven decision to erase it; `None` if this source withholds it."""
+    fingerprint: str | None = None
+    """Its signer's fingerprint, if it is erased."""
+
+
+@dataclass(frozen=True)
+class Redaction:
+    shown: Redacted
+    withdrawer: bytes | None = None
+    """The signer's public key, if the entry is an erased withdrawal."""
+
+    @property
+    def index(self) -> int:
+        return self.shown.index
+
+
+def redaction_about(digest: str, index: int, item: bytes, tiles: Tiles, size: int) -> Redaction | None:
+    """Reads an item of a council's bundle, if it stands in for an entry about this digest."""
+    if not item.startswith((ERASED, WITHHELD)):
+        return None
+    reader = Reader(item[2:], "registry")
+    signer, keys, is_withdrawal = _read_tombstone(reader, index)
+    tombstone = reader.since(0)
+    if sha256(b"\x13", bytes.fromhex(digest)) not in keys:
+        return None
+    if item.startswith(WITHHELD):
+        return _withheld(index, from_utf8(reader.rest()) or "")
+
+    decision = reader.number(8)
+    if decision >= size:
+        return _withheld(index, f"the source names decision {decision}, which its checkpoint does not prove")
+    tiles.prove(decision, DECISION + reader.take(32) + tombstone)
+
+    reason = f"erased by decision {decision}"
+    shown = Redacted(index=index, reason=reason, decision=decision, fingerprint=fingerprint(signer.hex()))
+    return Redaction(shown, signer if is_withdrawal else None)
+
+
+def _withheld(index: int, text: str) -> Redaction:
+    words = "".join(filter(str.isprintable, text[:MAX_REASON_CHARACTERS]))
+    return Redaction(Redacted(index=index, reason=f"withheld: {words}"))
+
+
+def _read_tombstone(reader: Reader, index: int) -> tuple[bytes, list[bytes], bool]:
+    """The entry's signer, its keys in the subject map, and whether it is a withdrawal."""
+    if reader.number(8) != index:
+        raise unusable(f"the stand-in for entry {index} describes another entry")
+    # A search needs neither the entry's kind, length and hashes, nor the digest of its vkey.
+    reader.take(2 + 2 + 32 + 32)
+    signer = reader.take(32)
+    reader.take(32)
+
+    count = reader.number(2)
+    return signer, [reader.take(32) for _ in range(count % WITHDRAWAL_BIT)], count >= WITHDRAWAL_BIT
