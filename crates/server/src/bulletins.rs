@@ -364,6 +364,20 @@ impl BulletinSink for Bulletins {
     }
 }
 
+/// Gives a recovered node an empty store if its messages and their keys are both gone, so that its next start doesn't
+/// ask for files that were lost with the disk.
+pub(crate) fn replace_lost(dir: &DataDir) -> Result<(), RunError> {
+    let private = owner::private_dir(dir.path());
+    if BulletinStore::exists(dir)? || private.exists() {
+        return Ok(());
+    }
+
+    BulletinStore::open(dir)?;
+    owner::make_private_file(&BulletinStore::path(dir))
+        .and_then(|()| owner::make_private_dir(&private))
+        .map_err(|error| RunError::Owner { path: private, error })
+}
+
 /// Checks that the stored bulletins, mail and gates in a data directory can be read. Creates nothing.
 pub(crate) fn check(dir: &DataDir) -> Result<(), RunError> {
     if BulletinStore::exists(dir)? {

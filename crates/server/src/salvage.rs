@@ -24,7 +24,7 @@ use jurat_store::{
     DataDir, DataDirError, DiskError, Journal, JournalError, LogError, LogStore, StdFs, catch_damage,
 };
 
-use crate::{Config, NodeFiles, RunError, examine};
+use crate::{Config, NodeFiles, RunError, bulletins, examine};
 
 const MARKER: &str = "recovering";
 const LOG: [&str; 3] = ["index.redb", "index", "log"];
@@ -100,7 +100,8 @@ impl Salvage {
         incarnation.lost = lost;
         incarnation.minimum = minimum.iter().map(tree).collect();
         records.push(incarnation.to_record());
-        self.write_journal(&records)
+        self.write_journal(&records)?;
+        bulletins::replace_lost(&self.dir)
     }
 
     /// Replaces the log by an empty one, unless it can be continued.
@@ -152,6 +153,7 @@ impl Salvage {
             ));
         }
         self.write_journal(&core.live_records())?;
+        bulletins::replace_lost(&self.dir)?;
         Ok(size)
     }
 

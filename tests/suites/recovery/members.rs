@@ -24,6 +24,7 @@ fn every_disk_is_lost_in_turn_under_load() {
         run(&council, &format!("council rejoin council/node-{}", member + 1)).success();
         start(&council, member);
         until_epoch(&council, member + 1);
+        assert!(!council.log(member).contains("put it back"));
     }
     load.stop().hold(&council);
 
