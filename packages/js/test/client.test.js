@@ -58,8 +58,43 @@ describe("with a node", { skip }, () => {
     await signed("neighbour");
     log.run(`log withhold log ${index} --reason order`);
     t.after(() => log.run(`log withhold log ${index} --undo`));
-    assertHas(await find("withheld", log.url, log.anchor), { complete: false, absent: false });
+    assertHas(await find("withheld", log.url, log.anchor), {
+      checked: true,
+      complete: false,
+      absent: false,
+      redacted: [{ index: Number(index), decision: null, reason: "withheld: order", fingerprint: null }],
+    });
     assertHas(await find("neighbour", log.url, log.anchor), { entries: 1, complete: true });
+  });
+
+  test("erased entries are proven, and an erased withdrawal still counts", async (t) => {
+    const receipt = await signed("libel");
+    const indexes = [receipt, (await withdraw(receipt, "more libel", desk, log.url, log.anchor)).receipt].map((one) =>
+      Number(readReceipt(Buffer.from(one)).index),
+    );
+    await signed("libel", namesake);
+    const copy = await log.proxy(t, /api/, () => 404);
+    log.run(`log withhold log ${indexes[1]} --reason order`);
+    assert.match((await online("libel", receipt, copy)).withdrawal.reason, /withheld: order/);
+
+    const [decision, second] = await log.erase(indexes);
+    for (const url of [log.url, copy]) {
+      const redacted = { length: 1, 0: { index: indexes[0], decision, reason: `erased by decision ${decision}` } };
+      assertHas(await find("libel", url, log.anchor), {
+        complete: url !== copy,
+        redacted,
+        attestations: { length: 1 },
+      });
+      const withdrawal = { reason: `the reason was erased by decision ${second}` };
+      assertHas(await online("libel", receipt, url), { failed: "withdrawn", withdrawal });
+    }
+
+    const { key } = parseAttestation(readReceipt(Buffer.from(receipt)).extra).attestor;
+    const hex = Buffer.from(key).toString("hex");
+    const liar = await log.proxy(t, /redacted/, (body) =>
+      Buffer.from(body.toString("hex").replaceAll(hex, "00".repeat(32)), "hex"),
+    );
+    assertHas(await online("libel", receipt, liar), { failed: "withdrawal", checked: false });
   });
 
   test("find tells a namesake from the pinned key, and says when its list is cut short", async (t) => {

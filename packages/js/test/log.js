@@ -40,6 +40,22 @@ export class Log {
     this.anchor = await (await fetch(`${this.url}/api/v1/council`)).text();
   }
 
+  /** Forms a team that erases entries in turn, and returns the decisions. */
+  async erase(indexes) {
+    const ask = (line) => this.run(`${line} --as fed:lab --key log --node ${this.url}`);
+    ask("federation configure --min-teams 1");
+    ask(`federation add-team board --member ${this.run("keygen --name board -o board.key").vkey} --key board.key`);
+    const decisions = [];
+    for (const index of indexes) {
+      decisions.push(
+        ask(`proposal create --erase ${index} --description order --team board --key board.key`).index + 1,
+      );
+      while (!(await (await fetch(`${this.url}/api/v1/redactions`)).text()).includes(`decision ${decisions.at(-1)}`))
+        await pause(50);
+    }
+    return decisions;
+  }
+
   async stop() {
     this.node.kill("SIGKILL");
     await this.ended;

@@ -40,13 +40,17 @@ export function conflict() {
 function judge(result) {
   const { found } = result;
   const isPartial = found && (!found.checked || (found.proof !== null && !found.complete));
-  const claims = ranked(result.claims.map((claim) => ({ isPartial: isPartial || mayBeCorrected(claim, found), ...claim })));
+  const claims = ranked(
+    result.claims.map((claim) => ({ isPartial: isPartial || mayBeCorrected(claim, found), ...claim })),
+  );
   return { ...result, claims, outcome: claims.length > 0 ? outcomeOf(claims[0]) : withoutClaim(result) };
 }
 
 /** A withheld statement can be anybody's, but a stranger's erased one corrects nothing. @param {Claim} claim @param {Found} [found] */
 const mayBeCorrected = ({ verdict }, found) =>
-  found?.redacted.some(({ index, decision, fingerprint }) => decision === null || (index > (verdict.index ?? 0) && isKnown(fingerprint)));
+  found?.redacted.some(
+    ({ index, decision, fingerprint }) => decision === null || (index > (verdict.index ?? 0) && isKnown(fingerprint)),
+  );
 
 /** @param {Redacted} redacted */
 const missing = ({ index, decision, reason, fingerprint }) =>

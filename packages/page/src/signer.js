@@ -24,7 +24,9 @@ export const pins = () => ({
 
 /** Whether this page knows the key with this fingerprint. @param {string | null} wanted */
 export const isKnown = (wanted) =>
-  [...settings.attestors, ...settings.federations.flatMap(({ keys }) => keys)].some(({ key }) => fingerprint(key) === wanted);
+  [...settings.attestors, ...settings.federations.flatMap(({ keys }) => keys)].some(
+    ({ key }) => fingerprint(key) === wanted,
+  );
 
 /** @param {Valid} verdict */
 export function signerOf(verdict) {

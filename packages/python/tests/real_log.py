@@ -59,6 +59,19 @@ class Log:
             time.sleep(0.05)
         self.anchor = self.write("council.json", self.ask("/api/v1/council")[1])
 
+    def erase(self, *indexes):
+        """Forms a team that erases entries in turn, and yields the decisions."""
+        admin = f"--as fed:lab --key log --node {self.url}"
+        vkey = self.run("keygen --name board -o board.key")["vkey"]
+        self.run(f"federation configure --min-teams 1 {admin}")
+        self.run(f"federation add-team board --member {vkey} --key board.key {admin}")
+        for index in indexes:
+            proposal = self.run(f"proposal create --erase {index} --description x --team board --key board.key {admin}")
+            decision = proposal["index"] + 1
+            while f"decision {decision}".encode() not in self.ask("/api/v1/redactions")[1]:
+                time.sleep(0.05)
+            yield decision
+
     def stop(self):
         self.node.kill()
         self.node.wait()

@@ -7,7 +7,7 @@ use std::{
     process::{Child, Command},
 };
 
-use jurat_tests::{Council, Http, Ports, finish, path, until_true};
+use jurat_tests::{Attestor, Council, Http, Ports, finish, jurat_in, path, until_true};
 
 use super::skipped;
 
@@ -21,11 +21,12 @@ struct Nginx(Child);
 
 impl Nginx {
     /// Starts nginx with the manual's configuration, without TLS. The rate is so low that any machine exceeds it.
-    fn start(dir: &Path, port: u16, node: &str) -> Self {
-        let block = MANUAL.split("```nginx").nth(1).unwrap().split("```").next().unwrap();
+    fn start(manual: &str, dir: &Path, port: u16, node: &str) -> Self {
+        let block = manual.split("```nginx").nth(1).unwrap().split("```").next().unwrap();
         let site = block
             .replace("443 ssl", &format!("127.0.0.1:{port}"))
             .replace("ssl_certificate", "#")
+            .replace("/srv/www/log", path(&dir.join("public")))
             .replace("20r/s", "1r/m")
             .replace("http://127.0.0.1:8100", node);
         let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"];
@@ -56,7 +57,7 @@ fn nginx_limits_every_submission_and_passes_events() {
     let council = Council::found();
     council.run(0);
     let ports = Ports::reserve();
-    let _nginx = Nginx::start(council.dir(), ports.base(), &council.url(0));
+    let _nginx = Nginx::start(MANUAL, council.dir(), ports.base(), &council.url(0));
     let front = Http::new(([127, 0, 0, 1], ports.base()).into());
     until_true("nginx and the node", || front.get("/healthz").is_ok_and(|answer| answer.status == 200));
 
@@ -71,6 +72,40 @@ fn nginx_limits_every_submission_and_passes_events() {
         assert!((0..100).any(|_| front.post(route, "text/plain", b"").unwrap().status == 429), "{route}");
     }
     assert_eq!(front.get("/checkpoint").unwrap().status, 200);
+}
+
+#[test]
+fn nginx_answers_451_with_the_reason_for_a_published_copy() {
+    if !is_installed("nginx") {
+        return;
+    }
+    let council = Council::found();
+    let dir = &council.members()[0].dir;
+    let mut config = fs::File::options().append(true).open(dir.join("node.toml")).unwrap();
+    writeln!(config, "\n[publish]\nto = '{}/public'\ninterval = 1", path(council.dir())).unwrap();
+    (0..4).for_each(|member| council.run(member));
+    council.until_connected();
+    let envelope = Attestor::named("eve").attest("libel").to_envelope();
+    council
+        .http(0)
+        .post("/api/v1/attestations?wait=receipt", "application/json", envelope.as_bytes())
+        .unwrap();
+
+    let ports = Ports::reserve();
+    let _nginx = Nginx::start(include_str!("../../../docs/withholding.md"), council.dir(), ports.base(), "");
+    let front = Http::new(([127, 0, 0, 1], ports.base()).into());
+    let answers = |status, words| {
+        front.get("/tile/entries/000.p/1").is_ok_and(|answer| {
+            answer.status == status && String::from_utf8_lossy(&answer.body).contains(words)
+        })
+    };
+    until_true("the entry", || answers(200, "libel"));
+
+    jurat_in(dir, "log withhold . 0 --reason injunction".split(' ')).success();
+    until_true("the reason", || answers(451, "injunction"));
+    assert_eq!(front.get("/tile/entries/001").unwrap().status, 404);
+    let read = jurat_in(dir, format!("log entry 0 --log http://127.0.0.1:{}", ports.base()).split(' '));
+    assert!(read.success().stdout.contains("injunction"));
 }
 
 #[test]

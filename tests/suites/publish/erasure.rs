@@ -1,11 +1,11 @@
 //! A quorum erases entries: no disk keeps them, and everybody who comes later gets past the gaps.
 
-use std::fs;
+use std::{fs, path::Path};
 
 use jurat_crypto::Digest;
 use jurat_log::{
     Attestation, Entry, LeafIndex, STATEMENT_PAYLOAD_TYPE, Statement, Subject,
-    internal::{Tombstone, WITHDRAWAL_TYPE},
+    internal::{Tombstone, WITHDRAWAL_TYPE, withdrawal_subject},
 };
 use jurat_tests::{Attestor, Council, Finished, Node, Ports, path, until, until_true};
 
@@ -93,8 +93,8 @@ impl Scene {
     }
 }
 
-fn withdrawal_by(attestor: &Attestor) -> Attestation {
-    let subjects = [Subject::unnamed(&Digest::of(b"a statement"))];
+fn withdrawal_by(attestor: &Attestor, statement: &Attestation) -> Attestation {
+    let subjects = [Subject::unnamed(&withdrawal_subject(statement))];
     attestor.sign(
         STATEMENT_PAYLOAD_TYPE,
         &Statement::compose(&subjects, WITHDRAWAL_TYPE, None, &attestor.vkey()).unwrap(),
@@ -111,18 +111,23 @@ fn erased_entries_are_on_no_disk_and_newcomers_catch_up() {
 
     // The marker is in a full bundle and in several partial ones, as the name of a file and of a key.
     let eve = Attestor::named(MARKER);
-    let (marked, withdrawal) = (eve.attest(MARKER), withdrawal_by(&Attestor::named("ana")));
+    let marked = eve.attest(MARKER);
+    let withdrawal = withdrawal_by(&Attestor::named("ana"), &Attestor::named("ana").attest("regretted"));
     fs::write(elsewhere.path().join("file"), MARKER).unwrap();
     fs::write(elsewhere.path().join("file.jurat"), submit(http, &marked)["receipt"].as_str().unwrap())
         .unwrap();
     submit(http, &withdrawal);
-    attest(http, 2..257);
+    submit(http, &Attestor::named("ana").attest("regretted"));
+    attest(http, 3..257);
     submit(http, &eve.attest("file 5"));
     scene.form_boards();
     let follower = follower_of(council, 1);
     let archive = path(elsewhere.path());
-    scene.run(&format!("mirror add {archive} {node} -c {node} --keep-erased")).success();
-    scene.run(&format!("mirror sync {archive}")).success();
+    let copies = ["kept", "crashed"].map(|name| elsewhere.path().join(name));
+    for copy in &copies {
+        scene.run(&format!("mirror add {} {node} -c {node} --keep-erased", path(copy))).success();
+        scene.run(&format!("mirror sync {}", path(copy))).success();
+    }
 
     assert!(scene.propose(1, "--erase 0 --description x").stderr.contains("needs 3 federations"));
     for index in [1, scene.size() - 1] {
@@ -130,7 +135,7 @@ fn erased_entries_are_on_no_disk_and_newcomers_catch_up() {
             scene.propose(2, &format!("--erase {index} --description x")).stderr.contains("can't be erased")
         );
     }
-    scene.propose_falsely(1, &withdrawal, "other than withdrawals");
+    scene.propose_falsely(scene.size() - 1, &withdrawal, "only attestations");
     let refused = scene.propose_falsely(0, &eve.attest("another"), "describes another entry");
     until_published(|| follower.status(), scene.size().try_into().unwrap());
     until_true("the bucket to have the entries", || is_in(&bucket));
@@ -164,12 +169,13 @@ fn erased_entries_are_on_no_disk_and_newcomers_catch_up() {
     let late = follower_of(council, 0);
     until_published(|| late.status(), scene.size().try_into().unwrap());
     until_published(|| council.status(0).unwrap(), scene.size().try_into().unwrap());
-    scene.run(&format!("mirror sync {archive}")).success();
-    assert!(!marked_files(&elsewhere.path().join("mirrors")).is_empty());
-    let kept = elsewhere.path().join("mirrors").join(Digest::of(council.origin().as_bytes()).to_string());
-    fs::remove_file(kept.join("keep-erased")).unwrap();
-    scene.run(&format!("mirror sync {archive}")).success();
-    assert!(marked_files(&kept).is_empty());
+    assert_erased_late(&scene, &copies[0], &[]);
+    // A mirror leaves these files if it crashes just after a withheld decision has arrived.
+    assert_erased_late(&scene, &copies[1], &[("all-erased", ""), ("incomplete", "1\n")]);
+    assert_eq!(
+        ["jurat_erased_entries", "jurat_withheld_entries"].map(|name| council.metric(0, name)),
+        [3, 1]
+    );
 
     let at_newcomer = format!("http://127.0.0.1:{}", ports.base());
     assert_read(&scene, [&at_newcomer, &bucket.url, path(&late.dir.path().join("public"))], decision);
@@ -197,6 +203,79 @@ fn erased_entries_are_on_no_disk_and_newcomers_catch_up() {
         "{shown}"
     );
     assert_eq!(scene.run(&format!("registry replay --log {node} -c {node}")).code, Some(3));
+}
+
+/// Lets a mirror pass the decisions while it keeps erased entries. With these files added, it must then erase them.
+fn assert_erased_late(scene: &Scene, mirror: &Path, files: &[(&str, &str)]) {
+    let copy = mirror.join("mirrors").join(Digest::of(scene.0.origin().as_bytes()).to_string());
+    scene.run(&format!("mirror sync {}", path(mirror))).success();
+    assert!(!marked_files(&copy).is_empty());
+
+    fs::remove_file(copy.join("keep-erased")).unwrap();
+    for (name, content) in files {
+        fs::write(copy.join(name), content).unwrap();
+    }
+    scene.run(&format!("mirror sync {}", path(mirror))).success();
+    assert!(marked_files(&copy).is_empty());
+}
+
+#[test]
+fn packs_and_verdicts_account_for_missing_entries() {
+    let scene = Scene(Council::start());
+    let node = scene.0.url(0);
+    let [ana, eve] = ["ana", "eve"].map(Attestor::named);
+    let [sound, regretted] = ["sound", "regretted"].map(|file| ana.attest(file));
+    let erased = [
+        eve.attest("sound"),
+        eve.attest("gone"),
+        withdrawal_by(&eve, &sound),
+        withdrawal_by(&ana, &regretted),
+    ];
+    for attestation in &erased {
+        submit(scene.0.http(0), attestation);
+    }
+    let keep = |file: &str, attestation| {
+        let answer = submit(scene.0.http(0), attestation);
+        fs::write(scene.0.dir().join(format!("{file}.jurat")), answer["receipt"].as_str().unwrap()).unwrap();
+    };
+    keep("sound", &sound);
+
+    scene.form_boards();
+    let proposed =
+        scene.propose(2, "--erase 0 --erase 1 --erase 2 --erase 3 --description order").success().json();
+    for member in [1, 2] {
+        let id = proposed["proposal"].as_str().unwrap();
+        scene.ask(member, &format!("proposal approve {id} --team board --key {member}.key")).success();
+    }
+    until_true("the erasure", || scene.0.metric(0, "jurat_erased_entries") == 4);
+    let decision = scene.size() - 4;
+    // The last withdrawal takes effect only after it is erased.
+    keep("regretted", &regretted);
+
+    let assert_says = |arguments: &str, code, words: &str| {
+        let said = scene.run(&format!("verify {arguments} -c {}/genesis.json", scene.dir(0)));
+        assert!(said.code == Some(code) && said.stdout.contains(words), "{said:?}");
+    };
+    let assert_packed = |file: &str, zip: &str, code, words: &str| {
+        fs::write(scene.0.dir().join(file), file).unwrap();
+        scene.run(&format!("pack {file} --node {node} -o {zip}.zip")).success();
+        assert_says(&format!("--pack {zip}.zip"), code, words);
+    };
+    let withdrawn = format!("the reason was erased by decision {}", decision + 3);
+    assert_packed("gone", "a", 3, &format!("can't be read: entry 1 is erased by decision {}", decision + 1));
+    assert_packed("regretted", "b", 1, &withdrawn);
+    assert_packed("sound", "c", 3, "another key withdraws it in entry 2");
+    for source in ["--node", "--registry"] {
+        assert_says(&format!("regretted {source} {node}"), 1, &withdrawn);
+    }
+    assert_says(
+        &format!("--pack c.zip --registry {node}"),
+        0,
+        &format!("entry 0 is erased by decision {decision}"),
+    );
+
+    scene.run(&format!("log withhold {} 4 --reason order", scene.dir(0))).success();
+    assert_packed("sound", "d", 3, "INCOMPLETE");
 }
 
 /// Searches and replays the log at a node and in two copies.

@@ -145,6 +145,7 @@ fn a_withheld_entry_is_served_nowhere_by_its_node_and_everywhere_else() {
 
     run(&format!("log withhold {} 1 --reason order", path(&follower.dir.path().join("node")))).success();
     assert_withheld(follower.http, &marked);
+    assert!(follower.http.get("/metrics").unwrap().text().contains("jurat_withheld_entries 1"));
     let mirrored = format!("/logs/{}/tile/entries/000.p/3", Digest::of(council.origin().as_bytes()));
     assert_eq!(follower.http.get(&mirrored).unwrap().status, 451);
     until_true("the directory to lose the entry", || {
@@ -168,6 +169,10 @@ fn a_withheld_entry_is_served_nowhere_by_its_node_and_everywhere_else() {
         assert_eq!(marked_files(&council.dir().join("copy")).len(), usize::from(has_entry));
     }
 
+    // A list that has not changed lately is not read for each request, but a change still holds at once.
+    let list = fs::File::options().write(true).open(Path::new(dir).join("withheld")).unwrap();
+    list.set_modified(std::time::UNIX_EPOCH).unwrap();
+    assert_eq!(council.metric(0, "jurat_withheld_entries"), 1);
     run(&format!("log withhold {dir} 1 --undo")).success();
     assert!(is_marked(&council.http(0).get("/tile/entries/000.p/4").unwrap().body));
     until_true("the bucket to have the entry again", || is_in(&bucket));

@@ -29,6 +29,7 @@ pub(crate) struct PackScope {
     origin: String,
     log_size: u64,
     as_of: Option<String>,
+    /// The erased and withheld entries, if there are any. A withheld one makes the pack incomplete.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     redacted: Vec<RedactedEntry>,
 }
