@@ -17,7 +17,7 @@ use jurat_store::{FlushPlan, Journal, JournalError};
 use tokio::sync::oneshot;
 use tracing::{debug, error, warn};
 
-use crate::histograms::Histograms;
+use crate::{checker::is_public, histograms::Histograms};
 
 /// A job for the journal. Jobs are done in order. An `A` notifies a client that its entries are durable.
 #[derive(Debug)]
@@ -60,8 +60,9 @@ const MAX_UNSYNCED: usize = 32 << 20;
 /// Maximum delay of records for which nothing waits. Entries from other members are such records: they share
 /// the sync of the vote that follows them.
 const MAX_DELAY: Duration = Duration::from_millis(20);
-/// Maximum delay of private commitments. Their author has them first, and a sync of their own would show in its metrics.
-const PRIVATE_DELAY: Duration = Duration::from_secs(2);
+/// Time after a private commitment in which the journal's work is not counted, unless a public entry comes. The author
+/// has the commitment first, so its syncs differ from those of the other members.
+const UNCOUNTED: Duration = Duration::from_secs(10);
 /// Time without jobs after which the journal makes room. The syncs of one batch follow each other more closely.
 const IDLE: Duration = Duration::from_millis(4);
 
@@ -109,11 +110,13 @@ pub(crate) fn spawn(
     let (sender, receiver) = mpsc::channel();
     let thread = thread::Builder::new().name("journal".into()).spawn(move || {
         let mut work = || {
+            let mut counted_from = Instant::now();
             while let Some(job) =
                 next_job(&mut journal, &receiver, IDLE).map_err(|error| error.to_string())?
             {
-                let delay = if is_private(&job) { PRIVATE_DELAY } else { MAX_DELAY };
-                for released in hooks.write(&mut journal, gather(job, &receiver, delay))? {
+                let jobs = gather(job, &receiver, MAX_DELAY);
+                counted_from = start_of_counting(&jobs).unwrap_or(counted_from);
+                for released in hooks.write(&mut journal, jobs, counted_from)? {
                     hooks.dispatch(released);
                 }
             }
@@ -149,10 +152,15 @@ fn next_job<J>(
     Ok(receiver.recv().ok())
 }
 
-/// Returns true if a job stores nothing but private commitments.
-fn is_private(job: &Job) -> bool {
-    let is_hidden = |record: &Record| matches!(record, Record::Entries(entries) if !entries.iter().any(crate::checker::is_public));
-    matches!(job, Job::Write { records, .. } if records.iter().all(is_hidden))
+/// Returns the time from which metrics may count the journal's work, if these jobs store any entries.
+fn start_of_counting(jobs: &[Job]) -> Option<Instant> {
+    let records =
+        jobs.iter().flat_map(|job| if let Job::Write { records, .. } = job { &records[..] } else { &[] });
+    let mut entries =
+        records.flat_map(|record| if let Record::Entries(entries) = record { &entries[..] } else { &[] });
+
+    let has_public = is_public(entries.next()?) || entries.any(is_public);
+    Some(Instant::now() + if has_public { Duration::ZERO } else { UNCOUNTED })
 }
 
 /// Returns the jobs that share the next sync: all that have arrived by the time that something waits for one of
@@ -171,8 +179,20 @@ fn gather<A>(first: Job<A>, receiver: &mpsc::Receiver<Job<A>>, delay: Duration) 
 
 impl JournalHooks {
     /// Like [`write_jobs`], and records the time if the jobs needed a sync.
-    fn write(&self, journal: &mut Journal, jobs: Vec<Job>) -> Result<Vec<Released>, String> {
+    fn write(
+        &self,
+        journal: &mut Journal,
+        jobs: Vec<Job>,
+        counted_from: Instant,
+    ) -> Result<Vec<Released>, String> {
         let began = Instant::now();
+        if began < counted_from && !jobs.iter().any(|job| matches!(job, Job::Rotate(_))) {
+            let hidden = JournalStats::default();
+            let released = write_jobs(journal, &hidden, jobs);
+            self.stats.bytes.fetch_add(hidden.bytes.into_inner(), Relaxed);
+            return released;
+        }
+
         let syncs = self.stats.syncs.load(Relaxed);
         let released = write_jobs(journal, &self.stats, jobs)?;
         if self.stats.syncs.load(Relaxed) > syncs {

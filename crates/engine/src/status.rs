@@ -20,6 +20,11 @@ pub const OTHER_NETWORK_ADVICE: &str = "their genesis files differ: compare the 
 /// Silence in milliseconds after which a member is considered down. Members compare clocks twice a second.
 const LONG_SILENCE: u64 = 2_000;
 
+/// Hides a silence of less than a second, which would show whose frame came first with a private commitment.
+const fn public_silence(millis: u64) -> u64 {
+    if millis < 1_000 { 0 } else { millis }
+}
+
 /// Data for metrics in addition to [`Status`].
 #[derive(Debug, Clone)]
 pub struct Detail {
@@ -71,7 +76,7 @@ impl Detail {
                 if *id == own {
                     return MemberStatus { lag, ..own_status(name(*id)) };
                 }
-                let (connected, silence) = (replica.is_connected(*id), core.silence(*id));
+                let (connected, silence) = (replica.is_connected(*id), core.silence(*id).map(public_silence));
                 MemberStatus { connected, lag, silence, ..peer_status(name(*id), peers.greeting(*id)) }
             })
             .collect();
@@ -79,7 +84,8 @@ impl Detail {
             Standing::Former => members.iter().filter(|member| member.connected).count() >= council.quorum(),
             _ => view.has_quorum,
         };
-        let waits = standing == Standing::Member && (!view.has_quorum || view.waiting_entries > 0);
+        let (waiting_entries, waiting_bytes) = core.waiting_in_public();
+        let waits = standing == Standing::Member && (!view.has_quorum || waiting_entries > 0);
         let absent = |member: &&MemberStatus| {
             !member.connected || member.silence.is_none_or(|silence| silence > LONG_SILENCE)
         };
@@ -108,7 +114,7 @@ impl Detail {
             primary: if standing == Standing::Former { String::new() } else { name(replica.primary()) },
             has_quorum,
             quorum: council.quorum(),
-            waiting_entries: view.waiting_entries,
+            waiting_entries,
             waiting_for: waiting_for.collect(),
             view_changes,
             last_view_change: reason.map(|reason| format!("{reason:?}")),
@@ -138,7 +144,7 @@ impl Detail {
             absence: core.absence(),
             clock,
             accepts_entries: view.accepts_entries,
-            waiting_bytes: view.waiting_bytes,
+            waiting_bytes,
             is_complaining: replica.is_complaining(),
             complaints: replica.complaints(),
             counters: *core.counters(),

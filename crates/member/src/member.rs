@@ -405,6 +405,13 @@ impl<L: Ledger> Core<L> {
         }
     }
 
+    /// Returns the number and the bytes of the waiting entries without private commitments, which their author has first.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn waiting_in_public(&self) -> (usize, usize) {
+        self.pool.public()
+    }
+
     /// Returns the time since a member was last heard, in milliseconds, or `None` if it has not been heard
     /// since the start.
     #[must_use]

@@ -93,6 +93,8 @@ pub(super) struct Pool {
     entries: HashTable<Waiting>,
     hasher: FixedState,
     bytes: usize,
+    /// Number and size of the private commitments among the entries.
+    private: Usage,
     accounts: Accounts,
 }
 
@@ -119,6 +121,7 @@ impl Pool {
             entries: HashTable::new(),
             hasher: FixedState::with_seed(seed),
             bytes: 0,
+            private: Usage::default(),
             accounts: Accounts::default(),
         }
     }
@@ -133,6 +136,10 @@ impl Pool {
         );
         let Entry::Vacant(vacant) = place else { return false };
         self.bytes += entry.bytes().0.len();
+        if entry.is_commitment() {
+            self.private.entries += 1;
+            self.private.bytes += entry.bytes().0.len();
+        }
         self.accounts.charge(account, &entry);
         vacant.insert(Waiting { entry, account, since: now, sent_to: Vec::new() });
         true
@@ -201,6 +208,10 @@ impl Pool {
         let found = self.entries.find_entry(self.hash(leaf), |waiting| waiting.is(leaf)).ok()?;
         let (Waiting { entry, account, .. }, _) = found.remove();
         self.bytes -= entry.bytes().0.len();
+        if entry.is_commitment() {
+            self.private.entries -= 1;
+            self.private.bytes -= entry.bytes().0.len();
+        }
         self.accounts.release(account, &entry);
         Some(entry)
     }
@@ -211,6 +222,11 @@ impl Pool {
 
     pub(super) fn bytes(&self) -> usize {
         self.bytes
+    }
+
+    /// Returns the number and the bytes of all entries but private commitments.
+    pub(super) fn public(&self) -> (usize, usize) {
+        (self.len() - self.private.entries, self.bytes - self.private.bytes)
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = (&Digest, &EntryBytes)> {

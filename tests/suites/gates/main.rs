@@ -7,6 +7,7 @@ mod guests;
 mod hostile;
 mod secrecy;
 mod using;
+mod watching;
 
 use data_encoding::BASE64;
 use jurat_tests::{Council, Finished, jurat, path, until};

@@ -30,6 +30,7 @@ const OPENMETRICS: HeaderValue =
 // order. Counters that show this rise in steps far above the effect of one commitment.
 const MESSAGE_STEP: u64 = 1 << 10;
 const BYTE_STEP: u64 = 16 << 10;
+const JOURNAL_STEP: u64 = 1 << 20;
 
 /// `GET /metrics`: the metrics of a member.
 pub(crate) async fn metrics(State(shared): State<Arc<Shared>>) -> Response {
@@ -106,7 +107,7 @@ impl Collector for NodeMetrics {
             (
                 "journal_bytes",
                 "Bytes added to the journal since it was shortened",
-                shared.member.journal_stats.bytes.load(Relaxed),
+                rounded_down(shared.member.journal_stats.bytes.load(Relaxed), JOURNAL_STEP),
             ),
             (
                 "evidence_files",
@@ -146,7 +147,7 @@ impl Collector for NodeMetrics {
             (
                 "overflowed_commitments",
                 "Private commitments not taken because a member handed in too many",
-                counters.overflowed_commitments,
+                rounded_down(counters.overflowed_commitments, MESSAGE_STEP),
             ),
             (
                 "refused_fetches",

@@ -70,8 +70,10 @@ pub(crate) fn disk_metrics(
     is_paused: bool,
 ) -> fmt::Result {
     let Some(disk) = disk else { return Ok(()) };
+    // The exact figure would show which member stores a message or a file, and its size.
+    let step = (disk.free / 32).next_power_of_two();
     let gauges = [
-        ("disk_free_bytes", "Free space once all accepted entries are stored", disk.free),
+        ("disk_free_bytes", "Free space once all accepted entries are stored", disk.free / step * step),
         ("disk_reserve_bytes", "Free space below which a member turns strangers away", disk.reserve),
         ("disk_full", "Whether the node only serves reads for lack of room", is_paused.into()),
     ];

@@ -1,0 +1,113 @@
+//! A stranger compares all public routes of all members, before and after one of them acts in private.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jurat_tests::{Council, jurat, path, until, until_true};
+
+use super::{NAME, gate, invite, post, until_epoch};
+
+/// Values that follow the clock or the watcher's own requests, or time what comes after a batch is decided.
+const RESTLESS: [&str; 6] =
+    ["uptime", "silence", "http_request_seconds", "flush_seconds", "cosigning_seconds", "disk_free_bytes"];
+/// Counters whose steps come at any time, each with the size of a step.
+const COARSE: [(&str, u64); 2] = [("jurat_received_bytes_total", 16 << 10), ("jurat_journal_bytes", 1 << 20)];
+
+/// All that a member shows: each metric, each field of its status, and each other route.
+type View = BTreeMap<String, String>;
+
+fn view(council: &Council, member: usize, routes: &[String]) -> View {
+    let get =
+        |route: &str| String::from_utf8_lossy(&council.http(member).get(route).unwrap().body).into_owned();
+    let mut view: View = routes.iter().map(|route| (route.clone(), get(route))).collect();
+
+    let metrics = view.remove("/metrics").unwrap();
+    let samples =
+        metrics.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.rsplit_once(' '));
+    view.extend(samples.map(|(name, value)| (name.into(), value.into())));
+    for (route, clock) in [("/status", "uptime"), ("/api/v1/messages", "time")] {
+        let mut fields: serde_json::Map<_, _> = serde_json::from_str(&view.remove(route).unwrap()).unwrap();
+        fields.remove(clock);
+        for other in fields.get_mut("members").into_iter().flat_map(|members| members.as_array_mut().unwrap())
+        {
+            assert!(!matches!(other["silence"].take().as_u64(), Some(1..1_000)));
+        }
+        view.extend(fields.iter().map(|(name, value)| (format!("{route} {name}"), value.to_string())));
+    }
+
+    let free: u64 = view["jurat_disk_free_bytes"].parse().unwrap();
+    assert!(free >> free.trailing_zeros() <= 32, "{free}");
+    for (name, step) in COARSE {
+        assert_eq!(view.remove(name).unwrap().parse::<u64>().unwrap() % step, 0, "{name}");
+    }
+    view.retain(|name, _| !RESTLESS.iter().any(|part| name.contains(part)));
+    view
+}
+
+/// Returns what has changed, and for a number by how much.
+fn changes(before: &View, after: &View) -> BTreeSet<(String, Option<i64>)> {
+    let number = |view: &View, name: &str| view.get(name)?.parse::<i64>().ok();
+    let changed = after.keys().filter(|name| before.get(*name) != after.get(*name));
+    changed
+        .map(|name| (name.clone(), number(after, name).zip(number(before, name)).map(|(new, old)| new - old)))
+        .collect()
+}
+
+#[test]
+fn no_public_route_shows_who_changed_a_gate_posted_or_sent_a_letter() {
+    let council = Council::start();
+    let description = council.http(0).get("/openapi.json").unwrap().json();
+    let routes = description["paths"].as_object().unwrap().keys();
+    let routes: Vec<_> =
+        routes.filter(|route| !route.contains('{') && *route != "/api/v1/events").cloned().collect();
+    let views = || [0, 1, 2, 3].map(|member| view(&council, member, &routes));
+    let send = |member: usize, flags: &[&str]| {
+        let dir = path(&council.members()[member].dir);
+        jurat([&["dm", "send", dir, "--to", "node-3", "--text", "x"], flags].concat()).success();
+    };
+    let settle = |size| {
+        council.until_same_log(size);
+        until_true("all members to know that", || {
+            (0..4).all(|member| {
+                let status = council.status(member).unwrap();
+                status["members"].as_array().unwrap().iter().all(|other| other["lag"] == 0)
+            })
+        });
+    };
+    gate(&council, 0, &["create", NAME]).success();
+    invite(&council, 0, &["node-2", "node-3"]);
+    until_epoch(&council, 1, &[0, 1, 2]);
+    settle(1);
+
+    let acts: [(u64, &dyn Fn()); 5] = [
+        (2, &|| assert_eq!(gate(&council, 1, &["rotate", NAME]).code, Some(0))),
+        (2, &|| post(&council, 1, "x")),
+        (2, &|| send(1, &[])),
+        (3, &|| send(3, &["--ordered"])),
+        (4, &|| assert_eq!(gate(&council, 0, &["remove", NAME, "node-3"]).code, Some(0))),
+    ];
+    for (size, act) in acts {
+        let before = views();
+        act();
+        settle(size);
+        until("the same changes at all members", || {
+            let seen: Vec<_> = before.iter().zip(&views()).map(|(old, new)| changes(old, new)).collect();
+            let odd: Vec<_> = seen.iter().flat_map(|other| other.symmetric_difference(&seen[0])).collect();
+            if odd.is_empty() { Ok(()) } else { Err(format!("{odd:?}")) }
+        });
+    }
+
+    // A member that is cut off is the only one that could have its commitment.
+    for member in [0, 2, 3] {
+        council.kill(member);
+    }
+    until_true("the links to end", || {
+        council.status(1).unwrap()["waiting_for"].as_array().unwrap().len() == 3
+    });
+    let before = view(&council, 1, &routes);
+    send(1, &["--ordered"]);
+    assert_eq!(changes(&before, &view(&council, 1, &routes)), BTreeSet::new());
+    for member in [0, 2] {
+        council.run(member);
+    }
+    council.until_same_log(5);
+}
