@@ -5,6 +5,7 @@ mod answer;
 mod download;
 mod erase;
 mod fetch;
+mod host;
 mod inbox;
 mod line;
 mod metrics;

@@ -186,3 +186,55 @@ fn two_editors_share_a_gate_with_three_members_until_one_is_revoked() {
         ran.stdout.contains("no member carries")
     });
 }
+
+#[test]
+fn an_editor_gets_a_file_that_one_member_drops_and_outlasts_the_replacement_of_that_member() {
+    let room = Newsroom::start();
+    let ana = room.init("ana", 0, "--follow URL4 --follow URL2");
+    room.vouch("ana", &ana);
+    let node = room.switch_on("ana");
+    room.until("gate create ana desk", "");
+    room.until("gate invite ana desk node-1 node-4", "");
+    room.until("gate post DIR4 desk --text here", "");
+    room.until("dm send DIR2 --to ana@fed:node-1 --text hello", "");
+    room.until("dm sent DIR2", "delivered");
+    node.kill();
+
+    // The last member has no links while it accepts the file, and never passes it on. The third one is down.
+    let nowhere = format!("127.0.0.1:{}", room.ports.base() + 3);
+    for member in [1, 2, 3] {
+        room.council.kill(member);
+    }
+    room.council.run_with(1, |command| {
+        command.args(["--mail-effort", "1"]);
+    });
+    room.council.run_with(3, |command| {
+        command.args(["--mail-effort", "1", "--peer-listen", "127.0.0.1:0"]);
+        command.args((1..4).map(|other| format!("--peer-address=node-{other}={nowhere}")));
+    });
+    room.until("dm address --node URL2", "");
+    room.until("dm address --node URL4", "");
+    room.make_file("leak.pdf");
+    let written =
+        room.run(&format!("dm write --node URL4 --node URL3 --node URL2 --to {ana} --file leak.pdf"));
+    assert_eq!(written.success().stderr.matches("going on without").count(), 1);
+    room.council.kill(3);
+    room.council.run(2);
+    let _node = room.switch_on("ana");
+    room.until_saved("dm inbox ana", "editor", "leak.pdf");
+
+    let [peer, http] = [4, 5].map(|place| format!("127.0.0.1:{}", room.ports.base() + place));
+    room.run(&format!(
+        "council replace new --member node-4 --name node-5 --council URL1 --peer {peer} --http {http}"
+    ))
+    .success();
+    for member in 1..4 {
+        room.run(&format!("council sign new/node-5.change DIR{member}")).success();
+    }
+    room.until("council submit new/node-5.change --node URL1", "");
+    let _newcomer = room.switch_on("new");
+    room.until_ends("gate list ana --json", |ran| ran.json()["members"].as_array().unwrap().len() == 2);
+    room.until("gate invite ana desk node-5", "");
+    room.until("gate post new desk --text arrived", "");
+    room.until("gate read ana desk", "arrived");
+}

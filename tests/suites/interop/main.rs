@@ -59,8 +59,9 @@ fn attest(council: &Council, member: usize, attestor: &Attestor, files: usize) {
     assert_eq!(answer.status, 200, "{}", answer.text());
 }
 
-/// Sets up a guest that reaches a member only through a proxy, and has it write to the last member.
-fn guest_writes(council: &Council, url: &str, proxy: &str) {
+/// Sets up a guest that reaches a member only through a proxy, and has it write to the last member. Returns the
+/// guest, whose directory is `desk`, and its address.
+fn guest_writes(council: &Council, url: &str, proxy: &str) -> (Node, String) {
     let run = |line: &str| jurat_in(council.dir(), line.split(' '));
     let [first, last] = [0, 3].map(|member| path(&council.members()[member].dir));
     let made = run(&format!(
@@ -75,8 +76,8 @@ fn guest_writes(council: &Council, url: &str, proxy: &str) {
     ))
     .success();
 
-    let _guest = Node::start(&[], &council.dir().join("desk"), &council.dir().join("desk.log"), |command| {
-        command.args(["--mirror-interval", "3", "--http-listen", "127.0.0.1:0"]);
+    let guest = Node::start(&[], &council.dir().join("desk"), &council.dir().join("desk.log"), |command| {
+        command.args(["--mirror-interval", "3", "--mail-effort", "1", "--http-listen", "127.0.0.1:0"]);
     });
     // The members' keys take minutes on a radio line.
     for (line, text) in [("dm send desk --to node-4 --text hello", "sent"), ("dm sent desk", "delivered")] {
@@ -87,6 +88,7 @@ fn guest_writes(council: &Council, url: &str, proxy: &str) {
         assert!(seen, "{line}: {:?}", run(line));
     }
     assert!(run(&format!("dm inbox {last}")).stdout.contains("ana@fed:node-1"));
+    (guest, address.into())
 }
 
 #[test]

@@ -17,8 +17,12 @@ use serde_json::Value;
 
 use super::{attest, python, skipped};
 
+pub(super) fn has_rns() -> bool {
+    Command::new("python3").args(["-c", "import RNS"]).output().is_ok_and(|ran| ran.status.success())
+}
+
 /// Starts a bridge. Returns it with the address that it prints.
-fn bridge(dir: &Path, interface: &str, arguments: [&str; 2]) -> (Process, String) {
+pub(super) fn bridge(dir: &Path, interface: &str, arguments: &[&str]) -> (Process, String) {
     fs::create_dir(dir).unwrap();
     let config =
         format!("[reticulum]\nshare_instance = no\n[interfaces]\n[[line]]\nenabled = yes\n{interface}\n");
@@ -61,19 +65,20 @@ fn line_to(port: u16) -> u16 {
 
 #[test]
 fn an_attestor_a_follower_a_source_and_a_mirror_work_over_reticulum() {
-    if !Command::new("python3").args(["-c", "import RNS"]).output().is_ok_and(|ran| ran.status.success()) {
+    if !has_rns() {
         return skipped("rns");
     }
     let council = Council::start();
     let dir = council.dir();
     let ports = Ports::reserve();
     let listen = format!("type = TCPServerInterface\nlisten_ip = 127.0.0.1\nlisten_port = {}", ports.base());
-    let (_far, node) = bridge(&dir.join("far"), &listen, ["--serve", &council.members()[0].http.to_string()]);
+    let (_far, node) =
+        bridge(&dir.join("far"), &listen, &["--serve", &council.members()[0].http.to_string()]);
     let dial = format!(
         "type = TCPClientInterface\ntarget_host = 127.0.0.1\ntarget_port = {}",
         line_to(ports.base())
     );
-    let (_near, proxy) = bridge(&dir.join("near"), &dial, ["--proxy", "127.0.0.1:0"]);
+    let (_near, proxy) = bridge(&dir.join("near"), &dial, &["--proxy", "127.0.0.1:0"]);
     // Only the program's own time limits apply.
     let run = |line: &str| -> Value {
         let ran = command()

@@ -11,10 +11,14 @@ use std::{
 };
 
 use data_encoding::BASE64;
-use jurat_tests::{Attestor, Council, Ports, Process, jurat, path, until, until_true};
+use jurat_tests::{Attestor, Council, Ports, Process, jurat, jurat_in, path, until, until_true};
 use tempfile::TempDir;
 
-use super::{attest, skipped};
+use super::{
+    attest,
+    reticulum::{bridge, has_rns},
+    skipped,
+};
 
 /// Authorities decide who belongs to the network. All of these are relays, too.
 const AUTHORITIES: usize = 3;
@@ -192,7 +196,7 @@ fn a_council_a_mirror_and_who_writes_meet_over_onion_services_of_a_real_tor() {
 
     for i in 0..4 {
         council.run_with(i, |command| {
-            command.args(["--outgoing-proxy", &proxy.to_string()]);
+            command.args(["--outgoing-proxy", &proxy.to_string(), "--mail-effort", "1"]);
             for (other, member) in council.members().iter().enumerate().filter(|(other, _)| *other != i) {
                 command.args(["--peer-address", &format!("{}={}", member.name, names[other])]);
             }
@@ -233,7 +237,31 @@ fn a_council_a_mirror_and_who_writes_meet_over_onion_services_of_a_real_tor() {
     let other = format!("http://{}", names[6].strip_suffix(":80").unwrap());
     let fetch = ["dm", "fetch", "--node", &other, "--from", to, "--words-file", words, "--proxy", &proxy];
     until_true("the answer", || jurat(fetch).success().stdout.ends_with("  stay there\n"));
-    super::guest_writes(&council, &other, proxy.as_str());
+    a_file_reaches_a_guest(&council, [&log, &other], &proxy);
     council.kill(1);
     assert!(jurat(fetch).success().stdout.ends_with("  stay there\n"));
+
+    // The bridge for Reticulum passes onion addresses on.
+    if !has_rns() {
+        return skipped("rns");
+    }
+    let listen = format!("type = TCPServerInterface\nlisten_ip = 127.0.0.1\nlisten_port = {}", tor.free());
+    let (_bridge, both) =
+        bridge(&dir.path().join("bridge"), &listen, &["--proxy", "127.0.0.1:0", "--tor", &proxy]);
+    jurat(["dm", "address", "--node", &other, "--proxy", &both]).success();
+}
+
+/// A source sends a file to one member, and a guest collects it from another.
+fn a_file_reaches_a_guest(council: &Council, [first, second]: [&str; 2], proxy: &str) {
+    let run = |line: &str| jurat_in(council.dir(), line.split(' '));
+    let (_guest, address) = super::guest_writes(council, second, proxy);
+    let content = "snow ".repeat(60_000);
+    fs::write(council.dir().join("leak.pdf"), &content).unwrap();
+
+    run(&format!("dm write --node {first} --to {address} --file leak.pdf --proxy {proxy}")).success();
+    until_true("the file", || {
+        thread::sleep(Duration::from_millis(500));
+        run("dm inbox desk --save saved").success();
+        fs::read_to_string(council.dir().join("saved/leak.pdf")).is_ok_and(|saved| saved == content)
+    });
 }

@@ -37,6 +37,8 @@ pub(super) struct Upload {
     to: VerifyingKey,
     file: File,
     store: Store,
+    /// The last payment. One for a guest is good at every member.
+    payment: Option<Vec<u8>>,
 }
 
 impl Upload {
@@ -67,7 +69,7 @@ impl Upload {
         }
         let sealer = FileSealer::of_source(key, &to, &tally);
         let attachment = sealer.attachment(tally).ok_or(io::ErrorKind::FileTooLarge)?;
-        Ok(Self { attachment, to, file, store: Store::Plain(sealer, digests) })
+        Ok(Self { attachment, to, file, store: Store::Plain(sealer, digests), payment: None })
     }
 
     fn of_stream(mut content: impl Read, to: VerifyingKey) -> io::Result<Self> {
@@ -85,7 +87,7 @@ impl Upload {
         for index in chunks..attachment.id.chunks() {
             file.write_all(&sealed(&sealer, index, &[])?)?;
         }
-        Ok(Self { attachment, to, file, store: Store::Sealed })
+        Ok(Self { attachment, to, file, store: Store::Sealed, payment: None })
     }
 
     /// Returns true if another run with the same key continues this upload.
@@ -94,17 +96,23 @@ impl Upload {
     }
 
     /// Pays for the file unless that was done before. Returns the number of chunks that the node has.
-    pub(super) fn pay(&self, line: &mut Line, rules: &Rules, work: &mut Work) -> Result<u32, Failure> {
+    pub(super) fn pay(&mut self, line: &mut Line, rules: &Rules, work: &mut Work) -> Result<u32, Failure> {
         let id = self.attachment.id;
         let path = format!("/api/v1/uploads/{}/{id}", HEXLOWER.encode(self.to.as_bytes()));
         let mut effort = match parsed(line.get(&path)?)? {
             UploadTermsJson::Have(have) => return Ok(have),
             UploadTermsJson::Effort(effort) => effort,
         };
+        if let Some(payment) = &self.payment
+            && let Ok(ProgressJson { have }) = parsed(line.post(&path, payment)?)
+        {
+            return Ok(have);
+        }
+
         for _ in 0..MOST_STAMPS {
             let payment = Payment::new(id, self.to, stamp_time(), Effort::new(effort));
             let stamps = work.stamp(&payment.subjects(rules).collect::<Vec<_>>(), rules)?;
-            let answer = line.post(&path, &payment.encode(&stamps))?;
+            let answer = line.post(&path, self.payment.insert(payment.encode(&stamps)))?;
             match answer.price().filter(|price| *price > effort) {
                 Some(price) => effort = price,
                 None => return parsed(answer).map(|ProgressJson { have }| have),

@@ -1,42 +1,32 @@
 //! `jurat dm write`
 
-use std::{io::Read as _, num::NonZeroUsize, path::PathBuf, time::Duration};
+use std::{io::Read as _, num::NonZeroUsize, path::PathBuf};
 
 use clap::Args;
 use data_encoding::HEXLOWER;
-use hyper::StatusCode;
-use jurat_bulletin::{Effort, Message, Rules};
 use jurat_client::{
-    key_file,
+    internal::without_passwords,
     message_json::{MessageTermsJson, ReceivedJson},
-    time::parse_rfc3339,
 };
-use jurat_crypto::{
-    Digest, Letter, LetterId, SealingPublicKey, SignedPrekey, SigningKey, VerifyingKey, seal,
-};
-use jurat_member::{INBOX_LIFE, MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, Outgoing, PREKEY_LIFE};
-use jurat_server::internal::SourceTermsJson;
+use jurat_crypto::{Digest, SigningKey, VerifyingKey};
+use jurat_member::{MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, Outgoing};
 use serde::Serialize;
 use zeroize::Zeroizing;
 
 use super::{
-    line::{Line, parsed},
+    host::Host,
     upload::{Upload, next},
     words::{self, WordsArguments},
 };
 use crate::{
-    Failure, client,
+    Failure,
     draft::{ContentArguments, too_long},
     operation::signing_key,
     operation_arguments::public_key,
     output::Output,
     passphrase::PassphraseArguments,
-    stamping::{MOST_STAMPS, Work, stamp_time, unknown},
+    stamping::{Work, unknown},
 };
-
-const TIMEOUT: Duration = Duration::from_secs(30);
-/// Time from the beginning of a prekey for which its owner can open letters, in seconds, less two hours for clocks.
-const PREKEY_USE: u32 = PREKEY_LIFE + INBOX_LIFE - 2 * 3600;
 
 /// Send a sealed message without being a member: pays with work, and waits until it is stored
 #[derive(Debug, Args)]
@@ -49,9 +39,9 @@ const PREKEY_USE: u32 = PREKEY_LIFE + INBOX_LIFE - 2 * 3600;
     cost as much as a message, up front. If an upload is cut off, the same command with --again goes on with it."
 )]
 pub(crate) struct Arguments {
-    /// The node, such as http://127.0.0.1:8100
-    #[arg(long, value_name = "URL")]
-    node: String,
+    /// The node, such as http://127.0.0.1:8100; for a guest, repeat it to name several members, in case one drops the message
+    #[arg(long, value_name = "URL", required = true)]
+    node: Vec<String>,
     /// Its address, 64 hex digits, from whoever runs it: what `jurat dm address` shows there
     #[arg(long, value_name = "ADDRESS", value_parser = public_key)]
     to: VerifyingKey,
@@ -99,7 +89,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let shown = Shown {
         received,
         from,
-        effort: source.terms.message.stamp.effort,
+        effort: source.hosts.iter().map(|host| host.terms.message.stamp.effort).max().unwrap_or_default(),
         attempts: source.work.attempts,
         words,
     };
@@ -118,49 +108,44 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
 }
 
-/// A source that knows a node's terms.
+/// A source that knows the terms of the named nodes.
 struct Source<'a> {
     arguments: &'a Arguments,
     key: SigningKey,
-    line: Line,
-    terms: SourceTermsJson,
-    rules: Rules,
-    prekey: SealingPublicKey,
+    /// The nodes that have taken everything so far.
+    hosts: Vec<Host<'a>>,
     work: Work,
 }
 
 impl<'a> Source<'a> {
-    /// Asks for the terms, and refuses whatever would waste the work.
     fn connect(arguments: &'a Arguments, key: SigningKey, output: Output) -> Result<Self, Failure> {
-        let mut line = Line::new(client::for_recipient(&arguments.node, TIMEOUT)?, output)?;
-        let asked = stamp_time().0;
-        let terms: SourceTermsJson =
-            parsed(line.get(&format!("/api/v1/messages?to={}", HEXLOWER.encode(arguments.to.as_bytes())))?)?;
-        let rules = terms.message.stamp.rules().ok_or_else(unknown)?;
-        check_clock(&terms, asked, &rules)?;
-        let prekey = prekey(arguments, &terms.message, &rules)?;
-
         let work = Work { threads: arguments.threads, max_effort: arguments.max_effort, attempts: 0, output };
-        work.check_price(terms.message.stamp.effort, &rules)?;
-        Ok(Self { arguments, key, line, terms, rules, prekey, work })
+        let hosts = arguments.node.iter().map(|url| (url.as_str(), Host::connect(url, arguments.to, &work)));
+        Ok(Self { arguments, key, hosts: successes(hosts.collect(), output)?, work })
     }
 
     /// Sends the content. Returns the id of the message.
     fn write(&mut self, mut content: impl std::io::Read, new_words: Option<&str>) -> Result<Digest, Failure> {
         let given = &self.arguments.content;
-        let most = if self.terms.max_file.is_some() { MAX_SHARED_BYTES } else { MAX_MESSAGE_BYTES };
+        let terms = self
+            .hosts
+            .iter()
+            .map(|host| &host.terms)
+            .max_by_key(|terms| terms.max_file)
+            .ok_or_else(unknown)?;
+        let most = if terms.max_file.is_some() { MAX_SHARED_BYTES } else { MAX_MESSAGE_BYTES };
         let start = Zeroizing::new(next(&mut content, most + 1).map_err(|error| given.unreadable(&error))?);
         if start.len() > most {
-            let limit = self.terms.max_file.ok_or_else(|| too_long(most as u64))?;
+            let limit = terms.max_file.ok_or_else(|| too_long(most as u64))?;
             given.check_length(limit)?;
             let upload =
                 Upload::new(given, start.as_slice().chain(content), limit, &self.key, self.arguments.to)?;
-            return self.upload(&upload, new_words);
+            return self.upload(upload, new_words);
         }
 
         let name = given.file_name();
         let message = acceptable(
-            &self.terms.message,
+            &terms.message,
             Outgoing { content: &start, file: name.as_deref(), ..Outgoing::default() },
         )?;
         let first = self.send_letter(&message.part(0, None))?;
@@ -171,55 +156,55 @@ impl<'a> Source<'a> {
     }
 
     /// Sends a file, and then the letter with its key. So the reader never sees an upload that was abandoned.
-    fn upload(&mut self, upload: &Upload, new_words: Option<&str>) -> Result<Digest, Failure> {
-        let output = self.work.output;
-        let have = upload.pay(&mut self.line, &self.rules, &mut self.work)?;
-        if let Some(words) = new_words.filter(|_| upload.can_resume()) {
-            output.complain(&format!("paid; if the upload is cut off, repeat this within a day with --again and these words:  {words}"));
-        }
-        upload.send(&mut self.line, have, output)?;
+    fn upload(&mut self, mut upload: Upload, mut new_words: Option<&str>) -> Result<Digest, Failure> {
+        self.at_each(|host, _, work| {
+            let have = upload.pay(&mut host.line, &host.rules, work)?;
+            if let Some(words) = new_words.take().filter(|_| upload.can_resume()) {
+                work.output.complain(&format!("paid; if the upload is cut off, repeat this within a day with --again and these words:  {words}"));
+            }
+            upload.send(&mut host.line, have, work.output)
+        })?;
         self.send_letter(&upload.attachment.encode())
     }
 
-    /// Sends a letter, and again if the price has risen by then. Returns its id.
+    /// Sends a letter, with the same stamp to all nodes that take it. Returns its id.
     fn send_letter(&mut self, content: &[u8]) -> Result<Digest, Failure> {
-        let to = &self.arguments.to;
-        let effort = &mut self.terms.message.stamp.effort;
-        for _ in 0..MOST_STAMPS {
-            let body = sealed(&self.key, to, &self.prekey, &self.rules, content.to_vec().into())?;
-            let message = Message::sign(&self.key, *to.as_bytes(), stamp_time(), body, &self.rules);
-            let subject = message.subject(Effort::new(*effort), &self.rules);
-            let stamp = self.work.stamp(&[subject], &self.rules)?.pop().ok_or_else(unknown)?;
+        let mut last = None;
+        self.at_each(|host, key, work| host.send_letter(content, &mut last, key, work))
+    }
 
-            let answer =
-                self.line.post("/api/v1/messages", &message.stamped(&stamp).encode(subject.effort))?;
-            match answer.price().filter(|price| price > effort) {
-                Some(price) => *effort = price,
-                // The letter has arrived before, and the line broke during the answer.
-                None if answer.status == StatusCode::CONFLICT => return Ok(subject.content),
-                None => return parsed::<ReceivedJson>(answer)?.id.parse().map_err(Failure::unreachable),
-            }
-        }
-        Err(Work::outbid(*effort))
+    /// Does a step at each node, and leaves out those at which it fails. Returns the last result.
+    fn at_each<T>(
+        &mut self,
+        mut step: impl FnMut(&mut Host<'a>, &SigningKey, &mut Work) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let mut results = Vec::new();
+        self.hosts.retain_mut(|host| {
+            let result = step(host, &self.key, &mut self.work);
+            let stays = result.is_ok();
+            results.push((host.url, result));
+            stays
+        });
+        successes(results, self.work.output)?.pop().ok_or_else(unknown)
     }
 }
 
-/// Refuses to work if the node would refuse the time of the stamp. The terms were asked for in the second `asked`.
-fn check_clock(terms: &SourceTermsJson, asked: u32, rules: &Rules) -> Result<(), Failure> {
-    let Some(node) = terms.time.as_deref().and_then(parse_rfc3339).map(|millis| millis / 1000) else {
-        return Ok(());
-    };
-    let ahead = u64::from(asked).saturating_sub(node);
-    let behind = node.saturating_sub(stamp_time().0.into());
-    // A clock that is behind must leave a minute for the stamp.
-    if ahead <= rules.ahead.into() && behind + 60 <= rules.message_life.into() {
-        return Ok(());
+/// Returns the results of the nodes that succeeded, and reports the others. Fails if all have failed.
+fn successes<T>(results: Vec<(&str, Result<T, Failure>)>, output: Output) -> Result<Vec<T>, Failure> {
+    let count = results.len();
+    let mut values = Vec::new();
+    for (place, (url, result)) in (1..).zip(results) {
+        match result {
+            Ok(value) => values.push(value),
+            Err(failure) if place == count && values.is_empty() => return Err(failure),
+            Err(failure) => output.complain(&format!(
+                "going on without {}: {}",
+                without_passwords(url),
+                failure.message()
+            )),
+        }
     }
-    let direction = if ahead > 0 { "ahead of" } else { "behind" };
-    Err(Failure::False(format!(
-        "this machine's clock is {} s {direction} the node's: set it, and try again; nothing was sent",
-        ahead.max(behind)
-    )))
+    Ok(values)
 }
 
 impl Arguments {
@@ -248,48 +233,4 @@ fn acceptable<'a>(terms: &MessageTermsJson, message: Outgoing<'a>) -> Result<Out
         )));
     }
     Ok(if terms.max_message.is_some() { message } else { Outgoing { file: None, ..message } })
-}
-
-/// Returns the key to seal to, if it belongs to the addressee: the node that answers at a URL could be somebody
-/// else's.
-fn prekey(
-    arguments: &Arguments,
-    terms: &MessageTermsJson,
-    rules: &Rules,
-) -> Result<SealingPublicKey, Failure> {
-    let bytes = HEXLOWER.decode(terms.prekey.as_bytes()).unwrap_or_default();
-    let signed = SignedPrekey::decode(&bytes, rules.network)
-        .map_err(|error| Failure::Unreachable(format!("the node's sealing key is not valid: {error}")))?;
-    if *signed.owner() != arguments.to {
-        return Err(Failure::False(format!(
-            "the node at {} has another address, {}; nothing was sent. None of its guests takes messages at the given address",
-            arguments.node,
-            HEXLOWER.encode(signed.owner().as_bytes())
-        )));
-    }
-    // A node that is away can open letters to its last prekey for a week more.
-    let is_usable = stamp_time().0.checked_sub(signed.begins()).is_some_and(|age| age < PREKEY_USE);
-    let key = signed.key_at(signed.begins()).filter(|_| is_usable).cloned();
-    key.ok_or_else(|| {
-        Failure::False(
-            "the node's sealing key is not valid at this time: is this machine's clock right?".into(),
-        )
-    })
-}
-
-fn sealed(
-    key: &SigningKey,
-    to: &VerifyingKey,
-    prekey: &SealingPublicKey,
-    rules: &Rules,
-    content: Zeroizing<Vec<u8>>,
-) -> Result<Vec<u8>, Failure> {
-    let mut id = LetterId([0; 16]);
-    key_file::fill(&mut id.0).map_err(Failure::unreachable)?;
-    let created = stamp_time().0;
-    let expires = created.saturating_add(INBOX_LIFE);
-    let letter = Letter { id, created, expires, content };
-    let context = Message::context(rules, to.as_bytes());
-    seal(&letter, key, std::slice::from_ref(prekey), &context, &mut rand::rng())
-        .map_err(|error| Failure::Usage(error.to_string()))
 }

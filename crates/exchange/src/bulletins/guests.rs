@@ -221,6 +221,7 @@ impl BulletinExchange {
             from_anybody: u32::try_from(from_anybody).unwrap_or(u32::MAX),
             effort: self.mail.least_price().amount(),
         };
+        self.guests.note_price(card.effort, now);
         self.guests.renew(Content::Card(card), u64::MAX, now);
     }
 

@@ -43,6 +43,8 @@ pub(super) enum Content {
         id: Digest,
         message: EntryBytes,
     },
+    /// A guest has raised its price, and still takes the messages that were paid for with this effort.
+    FormerPrice(u32),
 }
 
 /// Everything that others need to write to a node or to invite it.
@@ -64,6 +66,7 @@ pub(super) struct Card {
 pub(super) enum Kind {
     List,
     Card,
+    FormerPrice,
     Confirmation,
     Claim,
     Message,
@@ -78,7 +81,7 @@ pub(super) struct Slot {
 }
 
 impl Slot {
-    /// Returns the place of an author's card or list. For other kinds, it precedes all places of that author.
+    /// Returns the place of an author's card, list or former price. For other kinds, it precedes all places of that author.
     pub(super) const fn only(kind: Kind, author: Key) -> Self {
         Self { kind, author, subject: Digest::from_bytes([0; 32]) }
     }
@@ -89,6 +92,7 @@ impl Content {
         match *self {
             Self::List(_) => Slot::only(Kind::List, author),
             Self::Card(_) => Slot::only(Kind::Card, author),
+            Self::FormerPrice(_) => Slot::only(Kind::FormerPrice, author),
             Self::Confirmation { of: subject, .. } => Slot { kind: Kind::Confirmation, author, subject },
             Self::Claim(subject) => Slot { kind: Kind::Claim, author, subject },
             Self::Message { id: subject, .. } => Slot { kind: Kind::Message, author, subject },
@@ -140,7 +144,7 @@ impl Notice {
             Kind::List | Kind::Card => CARD_LIFE,
             Kind::Claim | Kind::Message => INBOX_LIFE,
             // A confirmation outlives its letter, which could otherwise be handed in again.
-            Kind::Confirmation => INBOX_LIFE + PREKEY_LIFE,
+            Kind::Confirmation | Kind::FormerPrice => INBOX_LIFE + PREKEY_LIFE,
         };
         self.time.saturating_add(u64::from(life) * 1_000)
     }

@@ -4,13 +4,27 @@ use jurat_bulletin::{Effort, Inbox, Load, Message, MessageRefusal, UnixSeconds, 
 use jurat_crypto::{Digest, SignedPrekey, VerifyingKey};
 use jurat_pbft::Now;
 
-use super::{BulletinExchange, Content, Guests, Key, Kind, Notice, intake::Refused, unix_seconds};
+use super::{BulletinExchange, Content, Guests, Key, Kind, Notice, Slot, intake::Refused, unix_seconds};
 use crate::{EntryBytes, MAX_UNREAD_MESSAGES, NotReceived};
 
-/// Number of waiting messages from which one below the guest's present price has to wait. So those can't fill the room.
-const MAX_BESIDE_CHEAP: usize = 32;
-
 impl Guests {
+    /// Returns the lowest price that a guest has asked within the life of a message.
+    fn lowest_price(&self, guest: &Key) -> Option<u32> {
+        let present = self.card_of(guest)?.effort;
+        Some(match self.notices.get(&Slot::only(Kind::FormerPrice, *guest)) {
+            Some(Notice { content: Content::FormerPrice(former), .. }) => present.min(*former),
+            _ => present,
+        })
+    }
+
+    /// Keeps the waiting messages good if this guest's next card has a higher price.
+    pub(super) fn note_price(&mut self, effort: u32, now: Now) {
+        let rises = self.is_visitor() && self.card_of(&self.own).is_some_and(|card| card.effort < effort);
+        if rises && let Some(lowest) = self.lowest_price(&self.own) {
+            self.publish(Content::FormerPrice(lowest), now);
+        }
+    }
+
     /// Returns the use of the room for one guest's messages. Each member has its own, so none can fill that of another.
     fn load(&self, member: Key, guest: &Key) -> Load {
         let is_theirs =
@@ -92,23 +106,13 @@ impl BulletinExchange {
         if self.guests.notices.is_confirmed(to, *id) {
             return Ok(());
         }
-        let card = self.guests.card_of(to).ok_or(Refused::Early)?;
-        let least = Effort::new(card.effort);
+        let least = Effort::new(self.guests.lowest_price(to).ok_or(Refused::Early)?);
         let accepted = UnixSeconds(u32::try_from(notice.time / 1_000).map_err(|_| Refused::Bad)?);
-        let pays = |price: Effort| self.guests.check_stamp(to, &message.0, price, accepted) == Ok(*id);
-        if !pays(least) {
-            if !pays(Effort::new(0)) {
-                return Err(Refused::Bad);
-            }
-            // Either the guest has raised its price since, or the member cheats.
-            let waiting = if self.guests.is_visitor() {
-                self.mail.unread()
-            } else {
-                self.guests.load(notice.author, to).used
-            };
-            if waiting >= MAX_BESIDE_CHEAP {
-                return Err(Refused::Full);
-            }
+        match self.guests.check_stamp(to, &message.0, least, accepted) {
+            Ok(checked) if checked == *id => {}
+            // The guest's notice of a lower price may still be on its way.
+            Err(MessageRefusal::Cheap { .. }) => return Err(Refused::Early),
+            _ => return Err(Refused::Bad),
         }
 
         if self.guests.is_visitor() && *to == self.guests.own {

@@ -178,10 +178,15 @@ impl Network {
 
     /// Returns a source's message to Ana, at a member's price.
     fn message(&mut self, member: usize, text: &str) -> Vec<u8> {
+        self.message_at(member, text, None)
+    }
+
+    fn message_at(&mut self, member: usize, text: &str, paid: Option<Effort>) -> Vec<u8> {
         self.now.wall.0 += 1_000;
         let time = unix_seconds(self.now);
         let to = *address(ANA).as_bytes();
         let (prekey, effort, _) = self.nodes[member].guest_terms(&to, self.now).unwrap();
+        let effort = paid.unwrap_or(effort);
         let letter = Letter {
             id: LetterId([0; 16]),
             created: time.0,
@@ -375,4 +380,26 @@ fn a_guest_without_room_holds_up_no_item_by_claiming_it() {
     }
     member.take_parcel(&address(CHEAT), Parcel::Item(EntryBytes(item(0).into())), now);
     assert!(member.gates.item(&id).is_some());
+}
+
+#[test]
+fn a_member_can_plant_no_message_below_a_price_that_the_guest_has_asked() {
+    let mut network = Network::new(7, &[(ANA, 0)]);
+    network.nodes[ANA].price_messages(Effort::new(2));
+    let to = *address(ANA).as_bytes();
+    for (days, effort, is_taken) in [(0, 0, false), (0, 1, true), (9, 1, false), (0, 2, true)] {
+        network.now.wall.0 += days * 86_400_000;
+        network.run();
+        let message = network.message_at(0, "tip", Some(Effort::new(effort)));
+        let mut inbox = jurat_bulletin::Inbox::new(rules(), &address(ANA), 1);
+        let id = inbox.check_unopened(unix_seconds(network.now), &message, Effort::new(0)).unwrap();
+        let content = Content::Message { to, id, message: EntryBytes(message.into()) };
+        let notice = Notice::sign(content, network.now.wall.0, &key(CHEAT), rules().network);
+
+        for node in [1, ANA] {
+            network.nodes[node].take_parcel(&address(CHEAT), Parcel::Notice(notice.clone()), network.now);
+        }
+        assert_eq!(network.nodes[1].guests.notices.get(&notice.slot()).is_some(), is_taken);
+        assert_eq!(network.nodes[ANA].mail().content(&id).is_some(), is_taken);
+    }
 }
