@@ -28,18 +28,24 @@ impl SecretSeal {
 
     /// Seals a secret. The nonce must be random.
     #[must_use]
-    pub fn seal(&self, secret: &[u8; 32], nonce: [u8; 24]) -> Option<Vec<u8>> {
-        let ciphertext = self.cipher().encrypt(&nonce.into(), &secret[..]).ok()?;
+    pub fn seal(&self, secret: &[u8], nonce: [u8; 24]) -> Option<Vec<u8>> {
+        let ciphertext = self.cipher().encrypt(&nonce.into(), secret).ok()?;
         let check = Digest::of_parts(&[&nonce, &ciphertext]);
         Some([&nonce[..], &ciphertext, &check.as_bytes()[..CHECK_BYTES]].concat())
     }
 
     /// Opens a secret, unless it is damaged or another node's.
     #[must_use]
-    pub fn open(&self, sealed: &[u8]) -> Option<Zeroizing<[u8; 32]>> {
+    pub fn open<const N: usize>(&self, sealed: &[u8]) -> Option<Zeroizing<[u8; N]>> {
         let (nonce, ciphertext) = sealed.split_last_chunk::<CHECK_BYTES>()?.0.split_first_chunk::<24>()?;
         let secret = Zeroizing::new(self.cipher().decrypt(nonce.into(), ciphertext).ok()?);
-        <[u8; 32]>::try_from(&secret[..]).ok().map(Zeroizing::new)
+        <[u8; N]>::try_from(&secret[..]).ok().map(Zeroizing::new)
+    }
+
+    /// Returns a name for something that tells nothing without the node's key.
+    #[must_use]
+    pub fn name(&self, of: &[u8]) -> Digest {
+        Digest::of_parts(&[of, &*self.0])
     }
 
     /// Returns true if these bytes are an undamaged secret of any node.

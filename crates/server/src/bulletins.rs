@@ -43,6 +43,7 @@ use jurat_client::{key_file, message_json::MessageTermsJson};
 use jurat_crypto::{Digest, SealingKey, SigningKey, VerifyingKey};
 use jurat_engine::{BulletinSink, Clock, Commitments};
 use jurat_exchange::internal::FileMessage;
+use jurat_log::PrivateCommitment;
 use jurat_member::{
     BulletinEffects, BulletinExchange, BulletinMessage, Frame, GateRow, INBOX_LIFE, MailRow, NotReceived,
     PersistedPosting, StorageKey,
@@ -80,6 +81,8 @@ use transfers::Transfers;
 /// Names of the directories of secrets.
 const PREKEYS: &str = "prekeys";
 const STORAGE_KEYS: &str = "storage-keys";
+/// Maximum number of commitments that wait for a quorum. Mail and gates repeat the others.
+const MAX_UNSUBMITTED: usize = 256;
 
 /// Access to the bulletins for the rest of the node.
 pub(crate) struct Bulletins {
@@ -171,7 +174,7 @@ impl Bulletins {
         let keys = storage_keys.read(now).map_err(unusable)?;
         restore_mail(&mut exchange, &store, keys, &clock)?;
         info!(bulletins = restored, "bulletins are back");
-        let files = Arc::new(Files::open(dir.path(), own, now).map_err(unusable)?);
+        let files = Arc::new(Files::open(dir.path(), &key, now).map_err(unusable)?);
         if standing.guest().is_some() {
             files.work_as_guest();
         }
@@ -201,6 +204,7 @@ impl Bulletins {
             clock,
             company,
             commitments: standing.commitments(),
+            unsubmitted: Vec::new(),
             standing: standing.clone(),
             transfers: Transfers::default(),
             council_price: standing.member().map(|member| CouncilPrice::new(member.registry.clone())),
@@ -470,6 +474,8 @@ struct Keeper {
     clock: Clock,
     company: Company,
     commitments: Commitments,
+    /// Commitments that wait for a quorum.
+    unsubmitted: Vec<PrivateCommitment>,
     standing: Standing,
     transfers: Transfers,
     council_price: Option<CouncilPrice>,
@@ -627,9 +633,19 @@ impl Keeper {
         })
     }
 
+    /// Submits commitments once there is a quorum. A member that alone waited for one would show that in its status.
+    fn submit(&mut self, mut order: Vec<PrivateCommitment>) {
+        order.retain(|commitment| !self.unsubmitted.contains(commitment));
+        self.unsubmitted.append(&mut order);
+        if self.standing.member().is_none_or(|member| member.detail().status.has_quorum) {
+            self.commitments.submit(self.unsubmitted.drain(..));
+        }
+        self.unsubmitted.truncate(MAX_UNSUBMITTED);
+    }
+
     fn tell(&mut self, effects: BulletinEffects) {
         let BulletinEffects { persist, order, deliver, send, .. } = effects;
-        self.commitments.submit(order);
+        self.submit(order);
         for (place, subscribers) in deliver {
             if let Some(posting) = persist.get(place) {
                 let missed = self.streams.deliver(posting, &subscribers);

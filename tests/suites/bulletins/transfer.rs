@@ -171,7 +171,8 @@ fn a_file_that_the_recipient_can_not_store_is_not_delivered_and_keeps_no_words_b
     until_true("the file", || states() == ["delivered"; 2]);
 
     // No route admits to a file that is kept only for the reader.
-    let stored = fs::read_dir(files).unwrap().next().unwrap().unwrap().path();
+    let mut paths = fs::read_dir(&files).unwrap().map(|entry| entry.unwrap().path());
+    let stored = paths.find(|path| path.extension().is_none()).unwrap();
     let id = stored.file_stem().unwrap().to_str().unwrap();
     let http = council.http(1);
     let route = format!("/api/v1/files/{id}");
@@ -179,6 +180,13 @@ fn a_file_that_the_recipient_can_not_store_is_not_delivered_and_keeps_no_words_b
     assert_eq!(http.post(&route, "application/octet-stream", &[]).unwrap().status, 404);
     let terms = http.get(&format!("/api/v1/uploads/{}/{id}", address(&council, 1))).unwrap();
     assert!(terms.text().contains("effort"));
+
+    // A copy of the directory shows neither its time nor its sender.
+    let sender = council.seed(0).signing_key(jurat_crypto::KeyUse::Link).verifying_key();
+    jurat_tests::wire::files(&files, &mut |file, bytes| {
+        assert_eq!(fs::metadata(file).unwrap().modified().unwrap(), std::time::UNIX_EPOCH);
+        assert!(bytes.windows(32).all(|window| window != sender.as_bytes()));
+    });
     assert!(saves_report(&council, &["dm", "inbox", dir(&council, 1)]));
 }
 
@@ -215,6 +223,28 @@ fn in_a_gate_an_unsaved_file_and_a_failed_post_stay_unread_and_own_posts_have_th
             "{metric} shows who invited"
         );
     }
+}
+
+#[test]
+fn members_that_missed_the_author_fetch_a_posts_file_whether_they_read_it_or_not() {
+    let council = Council::start();
+    let gate =
+        |member, verb, rest: &[&str]| jurat([&["gate", verb, dir(&council, member), "desk"], rest].concat());
+    gate(0, "create", &[]).success();
+    until_true("the invitation", || gate(0, "invite", &["node-2"]).code == Some(0));
+    until_true("node 2 to join", || gate(1, "members", &[]).code == Some(0));
+    council.kill(1);
+    council.kill(2);
+    gate(0, "post", &["--file", &report(&council, 60_000)]).success();
+    until_true("a copy", || stored(&council, 3) == 2 * 32_872);
+    council.kill(0);
+
+    for member in [1, 2] {
+        council.run(member);
+        council.until_answers(member);
+        until_true("the file", || stored(&council, member) == 2 * 32_872);
+    }
+    until_true("the post", || saves_report(&council, &["gate", "read", dir(&council, 1)]));
 }
 
 #[test]

@@ -45,6 +45,8 @@ pub enum FileMessage {
     Chunk(FileId, u32, EntryBytes),
     /// The sender can't give this file now.
     Lack(FileId),
+    /// All files of others' posts and answers that the sender keeps.
+    Copies(Vec<Offer>),
 }
 
 impl FileMessage {
@@ -81,6 +83,7 @@ struct Pause {
 struct Link {
     key: VerifyingKey,
     offers: BTreeMap<FileId, Offer>,
+    copies: Vec<Offer>,
     /// Time at which the member is told this node's offers.
     tell_at: u64,
     budget: Budget,
@@ -96,6 +99,7 @@ impl Link {
         Self {
             key,
             offers: BTreeMap::new(),
+            copies: Vec::new(),
             tell_at: now,
             budget,
             request: None,
@@ -142,14 +146,22 @@ impl Courier {
         self.links.remove(&member);
     }
 
-    /// Sets this node's offers, and tells the members that don't know them.
-    pub fn offer(&mut self, mut offers: Vec<Offer>, now: u64) {
+    /// Sets this node's offers, and tells the members that don't know them. Its copies go out only on a new link and at
+    /// intervals, since the members mostly have them.
+    pub fn offer(&mut self, mut offers: Vec<Offer>, mut copies: Vec<Offer>, now: u64) {
         offers.truncate(MAX_OFFERS);
+        copies.truncate(MAX_OFFERS);
         let has_changed = offers != self.offers;
         for (member, link) in &mut self.links {
-            if has_changed || (link.tell_at <= now && !offers.is_empty()) {
-                link.tell_at = now + LONGEST_PAUSE_MILLIS;
+            let is_due = link.tell_at <= now;
+            if has_changed || (is_due && !offers.is_empty()) {
                 self.outbox.push((*member, FileMessage::Offers(offers.clone())));
+            }
+            if is_due && !copies.is_empty() {
+                self.outbox.push((*member, FileMessage::Copies(copies.clone())));
+            }
+            if is_due && !(offers.is_empty() && copies.is_empty()) {
+                link.tell_at = now + LONGEST_PAUSE_MILLIS;
             }
         }
         self.offers = offers;
@@ -158,6 +170,17 @@ impl Courier {
     /// Returns the offers of the linked members.
     pub fn offered(&self) -> impl Iterator<Item = (&VerifyingKey, &Offer)> {
         self.links.values().flat_map(|link| link.offers.values().map(|offer| (&link.key, offer)))
+    }
+
+    /// Returns the copies of the linked members.
+    pub fn copied(&self) -> impl Iterator<Item = (&VerifyingKey, &Offer)> {
+        self.links.values().flat_map(|link| link.copies.iter().map(|offer| (&link.key, offer)))
+    }
+
+    /// Returns true if a linked member offers a file.
+    #[must_use]
+    pub fn is_offered_by(&self, member: &VerifyingKey, id: &FileId) -> bool {
+        self.links.values().any(|link| link.key == *member && link.offers.contains_key(id))
     }
 
     /// Handles a member's message. `read` returns a chunk to give, and `store` checks and keeps one that was asked for.
@@ -172,7 +195,10 @@ impl Courier {
     ) -> bool {
         let Some(link) = self.links.get_mut(&from) else { return false };
         match message {
-            FileMessage::Offers(offers) if offers.len() > MAX_OFFERS => return false,
+            FileMessage::Offers(offers) | FileMessage::Copies(offers) if offers.len() > MAX_OFFERS => {
+                return false;
+            }
+            FileMessage::Copies(copies) => link.copies = copies,
             FileMessage::Offers(offers) => {
                 link.offers = offers.into_iter().map(|offer| (offer.id, offer)).collect();
             }

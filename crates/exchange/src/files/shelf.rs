@@ -1,16 +1,23 @@
 //! The sealed files of a node: why each is kept, until when, and whose room it takes.
 //!
 //! A file takes all of its room from the moment it is admitted, so transfers in parallel gain nothing.
+//!
+//! A file that is kept only for this node's reader would show who is in a gate. So the node acts as if it lacked that
+//! file: whoever offers it or hands it in has to send every chunk again.
 
 mod guests;
+mod offers;
+mod sales;
 
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
-use jurat_bulletin::{Effort, EffortRule, Load, price};
 use jurat_crypto::{Digest, VerifyingKey};
 use serde::{Deserialize, Serialize};
 
-use super::{FileId, MAX_FILE_BYTES, NotPaid, Payment, payment::PAYMENT_LIFE};
+use super::{FileId, MAX_FILE_BYTES, payment::PAYMENT_LIFE};
 use crate::ITEM_LIFE;
 
 /// Room for the files that a node sends, in files of the largest size. Its guests together have as much, and so do
@@ -22,7 +29,7 @@ const ACCOUNT_ROOM: u64 = 2 * SENDING_ROOM;
 pub(super) const IDLE_LIFE: u32 = 24 * 3600;
 /// Maximum time for which a file is awaited, or kept for others, in seconds.
 pub(super) const LONGEST_LIFE: u32 = ITEM_LIFE + IDLE_LIFE;
-/// Time for which a reader's node waits for an offer, in seconds. Asking without one shows that it is a reader.
+/// Time for which the recipient of a letter waits for an offer of its file, in seconds.
 const OFFER_WAIT: u32 = 10;
 
 /// The party whose room a file takes.
@@ -32,6 +39,8 @@ pub enum Account {
     Node([u8; 32]),
     /// The nodes outside the council that hand their files to the member with this link key.
     Guests([u8; 32]),
+    /// The files of others that the member with this link key passes on.
+    Copies([u8; 32]),
     /// All who pay with work.
     Sources,
 }
@@ -58,6 +67,8 @@ pub struct Need {
     pub since: u32,
     /// True if the reader has saved the file, which may then make room for others.
     pub is_read: bool,
+    /// True if the members must not learn of it. The file is then asked for only after a day without any offer.
+    pub is_secret: bool,
 }
 
 /// The state of a file, as its reader sees it.
@@ -77,8 +88,11 @@ enum Origin {
     /// This node has sealed the file, and not sent it yet.
     Staged,
     Sent,
-    /// A guest hands the file in. This is the digest of its federation's id.
-    Guest([u8; 32]),
+    /// A guest hands the file in. Its federation is given by the digest of its id.
+    Guest {
+        key: [u8; 32],
+        federation: [u8; 32],
+    },
     /// The file is fetched from members.
     Fetched,
     /// A source hands the file in, with a payment of this second.
@@ -96,12 +110,28 @@ pub struct FileRecord {
     /// The last second in which the file is kept, unless this node's reader needs it.
     until: u32,
     letter: Option<Digest>,
+    /// Number of chunks that have come again, while that is less than the number that are here.
+    repeated: Option<u32>,
 }
 
 impl FileRecord {
     /// The record of a file whose own is lost: it stays only while the reader needs it.
-    pub const UNKNOWN: Self =
-        Self { origin: Origin::Fetched, account: Account::Sources, until: 0, letter: None };
+    pub const UNKNOWN: Self = Self::new(Origin::Fetched, Account::Sources, 0);
+
+    const fn new(origin: Origin, account: Account, until: u32) -> Self {
+        Self { origin, account, until, letter: None, repeated: None }
+    }
+
+    /// Returns true if a source has sent the file to this node's reader.
+    const fn is_own_upload(&self) -> bool {
+        matches!(self.origin, Origin::Upload { for_guest: false, .. })
+    }
+
+    /// Stops keeping the file for others.
+    const fn end(&mut self) {
+        self.until = 0;
+        self.repeated = None;
+    }
 }
 
 /// The files that have left the shelf.
@@ -121,6 +151,8 @@ pub struct Shelf {
     is_guest: bool,
     /// Each file with the number of its chunks that are here.
     files: BTreeMap<FileId, (FileRecord, u32)>,
+    /// The files that members are asked for: offered ones, and those that the reader has long waited for.
+    wanted: BTreeSet<FileId>,
     /// Units in use.
     used: BTreeMap<Account, u64>,
     /// The times of the payments for removed files, for as long as they could be handed in again.
@@ -136,6 +168,7 @@ impl Shelf {
             max_file: max_file.min(MAX_FILE_BYTES),
             is_guest: false,
             files: BTreeMap::new(),
+            wanted: BTreeSet::new(),
             used: BTreeMap::new(),
             spent: BTreeMap::new(),
         }
@@ -157,8 +190,9 @@ impl Shelf {
         match have {
             Some(have) => {
                 let until = if record.origin == Origin::Staged { 0 } else { record.until };
-                self.insert(id, FileRecord { until, ..record });
-                self.advance(&id, have, now);
+                self.used.insert(record.account, self.used_with(record.account, &id));
+                self.files.insert(id, (FileRecord { until, ..record }, have));
+                self.advance(&id, record.repeated.unwrap_or(have).min(have), now);
             }
             None => self.remove(id, &record),
         }
@@ -176,30 +210,34 @@ impl Shelf {
         self.files.get(id).map(|(_, have)| *have)
     }
 
-    /// Records the number of chunks that are here.
+    /// Returns the index of the chunk that has to come next, if the file is admitted.
+    #[must_use]
+    pub fn next_chunk(&self, id: &FileId) -> Option<u32> {
+        self.files.get(id).map(|(record, have)| record.repeated.unwrap_or(*have))
+    }
+
+    /// Records that the first so many chunks have come.
     pub fn advance(&mut self, id: &FileId, chunks: u32, now: u32) {
         let Some((record, have)) = self.files.get_mut(id) else { return };
-        *have = chunks;
+        record.repeated = (chunks < *have).then_some(chunks);
+        *have = chunks.max(*have);
         if let Origin::Upload { paid, for_guest } = record.origin {
             let life = if for_guest && chunks == id.chunks { ITEM_LIFE } else { IDLE_LIFE };
             record.until = now.saturating_add(life).min(paid.saturating_add(LONGEST_LIFE));
         }
     }
 
-    /// Returns true if a fetched file is here only for this node's reader. Admitting to it would show who is in a gate.
+    /// Returns true if a file is here only for this node's reader, and others could know its id.
     #[must_use]
     pub fn hides(&self, id: &FileId) -> bool {
-        self.record(id).is_some_and(|record| record.origin == Origin::Fetched && record.until == 0)
+        self.record(id).is_some_and(|record| record.until == 0 && !record.is_own_upload())
     }
 
     /// Returns true if others may fetch a file. What a source has sent to this node goes no further.
     #[must_use]
     pub fn serves(&self, id: &FileId) -> bool {
-        self.files.get(id).is_some_and(|(record, have)| {
-            *have == id.chunks
-                && !self.hides(id)
-                && !matches!(record.origin, Origin::Upload { for_guest: false, .. })
-        })
+        self.next_chunk(id) == Some(id.chunks)
+            && self.record(id).is_some_and(|record| record.until > 0 && !record.is_own_upload())
     }
 
     /// Returns the state of a file that the reader needs.
@@ -207,39 +245,12 @@ impl Shelf {
     pub fn state(&self, id: &FileId, need: &Need, now: u32) -> FileState {
         match self.files.get(id) {
             Some((_, have)) if *have == id.chunks => FileState::Whole,
-            Some((record, have)) if record.account != Account::Sources || self.is_guest => {
+            Some((_, have)) if need.account != Account::Sources || self.is_guest => {
                 FileState::Arriving(*have)
             }
             None if self.awaits(need, now) => FileState::Arriving(0),
             _ => FileState::Lost,
         }
-    }
-
-    /// Returns the files to fetch, with the number of chunks that are here. The one nearest to its end comes first.
-    #[must_use]
-    pub fn missing(&self) -> Vec<(FileId, u32)> {
-        let fetched = self
-            .files
-            .iter()
-            .filter(|(id, (record, have))| record.origin == Origin::Fetched && *have < id.chunks);
-        let has_room = self.has_room_for_unproven();
-        let fetched = fetched.filter(|(_, (record, _))| has_room || !self.is_unproven(record));
-        let mut missing: Vec<_> = fetched.map(|(id, (_, have))| (*id, *have)).collect();
-        missing.sort_by_key(|(id, have)| id.chunks - have);
-        missing
-    }
-
-    /// Returns the files that the members should fetch from this node.
-    #[must_use]
-    pub fn offers(&self) -> Vec<Offer> {
-        let whole = self.files.iter().filter(|(id, (record, have))| *have == id.chunks && record.until > 0);
-        let offer = |(id, (record, _)): (&FileId, &(FileRecord, u32))| {
-            let for_guest =
-                matches!(record.origin, Origin::Guest(_) | Origin::Upload { for_guest: true, .. });
-            let offer = Offer { id: *id, until: record.until, letter: record.letter, for_guest };
-            (for_guest || record.origin == Origin::Sent).then_some(offer)
-        };
-        whole.filter_map(offer).collect()
     }
 
     /// Returns the number of chunks of all files that are here.
@@ -251,11 +262,7 @@ impl Shelf {
     /// Admits a whole file that this node is about to send. Returns false if there is no room.
     pub fn stage(&mut self, id: FileId) -> bool {
         let account = Account::Node(self.own);
-        let is_admitted = self.admit(
-            id,
-            FileRecord { origin: Origin::Staged, account, until: u32::MAX, letter: None },
-            SENDING_ROOM,
-        );
+        let is_admitted = self.admit(id, FileRecord::new(Origin::Staged, account, u32::MAX), SENDING_ROOM);
         self.advance(&id, id.chunks, 0);
         is_admitted
     }
@@ -277,61 +284,6 @@ impl Shelf {
         }
     }
 
-    /// Admits a file that a member offers. Returns false if its account has no room.
-    pub fn accept(&mut self, member: &VerifyingKey, offer: &Offer, now: u32) -> bool {
-        let account = if offer.for_guest { Account::Guests } else { Account::Node }(*member.as_bytes());
-        let record = offered(Origin::Fetched, account, offer, now);
-
-        // A reader that asked before the offer came would otherwise be the one member that doesn't serve the file.
-        let used = self.used_with(account, &offer.id);
-        if self.hides(&offer.id) && offer.letter.is_none() && used <= self.units_of(ACCOUNT_ROOM) {
-            self.files.entry(offer.id).and_modify(|(kept, _)| *kept = record);
-            self.used.insert(account, used);
-        }
-        self.admit(offer.id, record, ACCOUNT_ROOM)
-    }
-
-    /// Returns the effort that each stamp for a source's file must show. It rises with the room that the files of
-    /// sources take, this one included.
-    pub fn price(&self, id: &FileId, least: Effort, rule: EffortRule) -> Result<Effort, NotPaid> {
-        if FileId::new(id.signer, self.max_file).is_none_or(|largest| id.chunks > largest.chunks) {
-            return Err(NotPaid::TooLong(self.max_file));
-        }
-        let used = usize::try_from(self.used_with(Account::Sources, id)).map_err(|_| NotPaid::Full)?;
-        let quota = usize::try_from(self.units_of(ACCOUNT_ROOM)).map_err(|_| NotPaid::Full)?;
-        if used > quota {
-            return Err(NotPaid::Full);
-        }
-        Ok(price(least, rule, &[Load { used, quota }], 0))
-    }
-
-    /// Admits a source's file whose payment was [checked](Payment::check), unless the price has risen since.
-    pub fn sell(
-        &mut self,
-        payment: &Payment,
-        least: Effort,
-        rule: EffortRule,
-        for_guest: bool,
-        now: u32,
-    ) -> Result<(), NotPaid> {
-        let id = payment.id;
-        if self.files.contains_key(&id) {
-            return Ok(());
-        }
-        if self.spent.get(&id).is_some_and(|spent| payment.time.0 <= *spent) {
-            return Err(NotPaid::NotNow);
-        }
-        let price = self.price(&id, least, rule)?;
-        if payment.effort < price {
-            return Err(NotPaid::Cheap(price.amount()));
-        }
-
-        let origin = Origin::Upload { paid: payment.time.0, for_guest };
-        let until = now.saturating_add(IDLE_LIFE);
-        self.insert(id, FileRecord { origin, account: Account::Sources, until, letter: None });
-        Ok(())
-    }
-
     /// Removes the files that nobody needs any more, and admits those that the reader waits for. `waits` tells whether
     /// a letter is still on its way.
     pub fn settle(
@@ -343,12 +295,18 @@ impl Shelf {
         let mut over = Vec::new();
         let mut saved = Vec::new();
         self.used.clear();
+        self.wanted.clear();
         for (id, (mut record, have)) in std::mem::take(&mut self.files) {
             let need = needs.get(&id).filter(|need| have == id.chunks || self.awaits(need, now));
-            let has_arrived =
-                need.is_some() && matches!(record.origin, Origin::Upload { for_guest: false, .. });
+            let author = need.map(|need| need.account);
+            let has_arrived = author == Some(Account::Sources) && record.is_own_upload();
             if has_arrived || record.until < now || record.letter.is_some_and(|letter| !waits(&letter)) {
-                record.until = 0;
+                record.end();
+                // Somebody has paid for the file of a node, which must not go on showing as an upload.
+                if let Some(author @ Account::Node(_)) = author.filter(|_| record.account == Account::Sources)
+                {
+                    record = FileRecord::new(Origin::Fetched, author, 0);
+                }
             }
             let units = if self.is_unproven(&record) { FileId { chunks: have, ..id } } else { id }.units();
             match need {
@@ -373,12 +331,12 @@ impl Shelf {
     /// Admits the files of the reader that no member has offered.
     fn expect(&mut self, needs: &BTreeMap<FileId, Need>, now: u32) {
         for (id, need) in needs {
-            if self.awaits(need, now) && (self.is_guest || need.since.saturating_add(OFFER_WAIT) <= now) {
-                self.admit(
-                    *id,
-                    FileRecord { origin: Origin::Fetched, account: need.account, until: 0, letter: None },
-                    ACCOUNT_ROOM,
-                );
+            let wait = if need.is_secret { IDLE_LIFE } else { OFFER_WAIT };
+            if self.awaits(need, now) && (self.is_guest || need.since.saturating_add(wait) <= now) {
+                if !self.files.contains_key(id) {
+                    self.admit(*id, FileRecord::new(Origin::Fetched, need.account, 0), ACCOUNT_ROOM);
+                }
+                self.wanted.insert(*id);
             }
         }
     }
@@ -399,21 +357,26 @@ impl Shelf {
         can_come && !need.is_read && now <= need.since.saturating_add(LONGEST_LIFE)
     }
 
-    /// Admits a file if it fits into a room of so many files of the largest size. Returns true if it is on the shelf.
+    /// Admits a file if it fits into a room of so many files of the largest size. Returns true if it is kept for others.
     fn admit(&mut self, id: FileId, record: FileRecord, room: u64) -> bool {
-        if !self.files.contains_key(&id)
-            && id.chunks > 0
-            && self.used_with(record.account, &id) <= self.units_of(room)
-        {
+        if !self.shows(&id) && id.chunks > 0 && self.used_with(record.account, &id) <= self.units_of(room) {
             self.insert(id, record);
         }
-        self.files.contains_key(&id)
+        self.shows(&id)
     }
 
+    fn shows(&self, id: &FileId) -> bool {
+        self.files.contains_key(id) && !self.hides(id)
+    }
+
+    /// Gives a file a new record. Its chunks stay.
     fn insert(&mut self, id: FileId, record: FileRecord) {
+        let have = self.have(&id).unwrap_or(0);
+        let next = self.next_chunk(&id).filter(|_| self.shows(&id)).unwrap_or(0);
+
         self.used.insert(record.account, self.used_with(record.account, &id));
         self.spent.remove(&id);
-        self.files.insert(id, (record, 0));
+        self.files.insert(id, (FileRecord { repeated: (next < have).then_some(next), ..record }, have));
     }
 
     fn remove(&mut self, id: FileId, record: &FileRecord) {
@@ -437,5 +400,6 @@ fn offered(origin: Origin, account: Account, offer: &Offer, now: u32) -> FileRec
         account,
         until: offer.until.min(now.saturating_add(LONGEST_LIFE)),
         letter: offer.letter,
+        repeated: None,
     }
 }

@@ -120,7 +120,7 @@ fn an_abandoned_upload_goes_after_a_day_and_an_unsaved_file_stays() {
         shelf.advance(&id, have, NOW);
         assert!(!shelf.serves(&id));
     }
-    let need = Need { account: Account::Sources, since: NOW, is_read: false };
+    let need = Need { account: Account::Sources, since: NOW, is_read: false, is_secret: false };
     let mut needs = BTreeMap::from([(unsaved, need), (erased, need)]);
     assert_eq!(shelf.settle(&needs, |_| false, NOW), Sweep::default());
 
@@ -145,7 +145,9 @@ fn a_member_that_offers_too_much_takes_only_its_own_room_and_not_for_ever() {
 fn a_reader_serves_the_file_of_a_post_exactly_as_long_as_any_other_member() {
     let file = id(1, 100_000);
     let offer = Offer { id: file, until: NOW + 100, letter: None, for_guest: false };
-    let need = |since| (file, Need { account: Account::Node(*key(2).as_bytes()), since, is_read: false });
+    let need = |since| {
+        (file, Need { account: Account::Node(*key(2).as_bytes()), since, is_read: false, is_secret: false })
+    };
     // No reader, a reader, and a reader that got tired of waiting for the offer.
     for needs in [BTreeMap::new(), [need(NOW)].into(), [need(NOW - 60)].into()] {
         let mut shelf = Shelf::new(&key(1), MAX_FILE);
@@ -164,7 +166,7 @@ fn a_reader_serves_the_file_of_a_post_exactly_as_long_as_any_other_member() {
 fn invented_files_keep_no_real_one_from_a_guest() {
     let mut shelf = Shelf::new(&key(1), MAX_FILE);
     shelf.work_as_guest();
-    let need = Need { account: Account::Sources, since: NOW, is_read: false };
+    let need = Need { account: Account::Sources, since: NOW, is_read: false, is_secret: false };
     let mut needs: BTreeMap<_, _> = (0..20).map(|number| (id(number, MAX_FILE), need)).collect();
     shelf.settle(&needs, |_| false, NOW);
     let real = id(20, MAX_FILE);
@@ -184,7 +186,7 @@ fn the_guests_of_one_federation_leave_room_for_others() {
     let mut shelf = Shelf::new(&key(1), MAX_FILE);
     let mut hand_in = |federation, number| {
         let offer = Offer { id: id(number, MAX_FILE), until: u32::MAX, letter: None, for_guest: false };
-        shelf.host(federation, &offer, NOW);
+        shelf.host(&key(5), federation, &offer, NOW);
         shelf.have(&offer.id).is_some()
     };
     assert_eq!((0..30).filter(|number| hand_in("fed:lab", *number)).count(), 10);
@@ -198,11 +200,81 @@ fn nobody_shortens_the_life_of_a_guests_file() {
         let mut shelf = Shelf::new(&key(1), MAX_FILE);
         shelf.accept(&key(2), &short, NOW);
         shelf.advance(&offer.id, 1, NOW);
-        assert!(shelf.host("fed:press", &offer, NOW));
-        assert!(!shelf.host("fed:lab", &short, NOW));
+        assert!(shelf.host(&key(5), "fed:press", &offer, NOW));
+        assert!(!shelf.host(&key(5), "fed:lab", &short, NOW));
         shelf.settle(&BTreeMap::new(), |_| false, NOW + 999);
         assert_eq!(shelf.offers(), [offer]);
     }
+}
+
+#[test]
+fn a_file_that_comes_again_is_treated_alike_by_its_reader_and_by_any_other_member() {
+    let file = id(1, 100_000);
+    let offer = Offer { id: file, until: NOW + 100, letter: None, for_guest: false };
+    let need = Need { account: Account::Node([2; 32]), since: NOW, is_read: false, is_secret: true };
+    let ways: [&dyn Fn(&mut Shelf) -> bool; 4] = [
+        &|shelf| shelf.accept(&key(3), &offer, NOW),
+        &|shelf| shelf.accept_copy(&key(3), &offer, NOW),
+        &|shelf| shelf.host(&key(5), "fed:lab", &offer, NOW),
+        &|shelf| buy(shelf, file, NOW).is_ok(),
+    ];
+    for way in ways {
+        let [other, reader] = [BTreeMap::new(), [(file, need)].into()].map(|needs| {
+            let mut shelf = Shelf::new(&key(1), MAX_FILE);
+            shelf.settle(&needs, |_| false, NOW + 60);
+            assert_eq!(shelf.missing(), [], "nobody asks without an offer");
+            shelf.accept(&key(2), &Offer { until: NOW - 1, ..offer }, NOW - 1);
+            shelf.advance(&file, file.chunks, NOW - 1);
+            shelf.settle(&needs, |_| false, NOW);
+
+            let answer = way(&mut shelf);
+            let steps = [(0, NOW), (1, NOW), (file.chunks - 1, NOW), (0, NOW + 2 * IDLE_LIFE)];
+            let seen = steps.map(|(chunks, now)| {
+                shelf.advance(&file, shelf.next_chunk(&file).unwrap() + chunks, NOW);
+                shelf.settle(&needs, |_| false, now);
+                assert!(needs.is_empty() || shelf.state(&file, &need, now) == FileState::Whole);
+                let next = shelf.next_chunk(&file).filter(|_| !shelf.hides(&file));
+                (next, shelf.serves(&file), shelf.missing(), shelf.offers(), shelf.copies())
+            });
+            (answer, seen)
+        });
+        assert_eq!(other, reader);
+    }
+}
+
+#[test]
+fn a_dismissed_guest_gives_its_room_back_at_all_members() {
+    let offer = |number| Offer { id: id(number, MAX_FILE), until: u32::MAX, letter: None, for_guest: true };
+    let [mut host, mut other] = [1, 2].map(|member| Shelf::new(&key(member), MAX_FILE));
+    for number in 0..20 {
+        host.host(&key(if number == 0 { 6 } else { 5 }), "fed:lab", &offer(number), NOW);
+        other.accept(&key(1), &offer(number), NOW);
+    }
+    for has_room in [false, true] {
+        host.host(&key(6), "fed:lab", &offer(20), NOW);
+        assert_eq!(
+            [host.have(&offer(20).id).is_some(), other.accept(&key(1), &offer(20), NOW)],
+            [has_room; 2]
+        );
+
+        host.dismiss(&[*key(5).as_bytes()].into());
+        host.settle(&BTreeMap::new(), |_| true, NOW);
+        other.withdraw(&key(1), |id| host.have(id).is_some());
+        other.settle(&BTreeMap::new(), |_| true, NOW);
+        assert!(other.have(&offer(0).id).is_some());
+    }
+}
+
+#[test]
+fn nobody_shortens_the_life_of_a_file_that_a_source_has_paid_for_here() {
+    let file = id(1, 1);
+    let mut shelf = Shelf::new(&key(1), MAX_FILE);
+    shelf.accept(&key(2), &Offer { id: file, until: NOW + 1, letter: None, for_guest: true }, NOW);
+    shelf.advance(&file, 1, NOW);
+    let payment = Payment::new(file, key(5), UnixSeconds(NOW), LEAST);
+    shelf.sell(&payment, LEAST, EffortRule::Linear, true, NOW).unwrap();
+    shelf.settle(&BTreeMap::new(), |_| false, NOW + 6 * IDLE_LIFE);
+    assert!(shelf.serves(&file));
 }
 
 proptest! {

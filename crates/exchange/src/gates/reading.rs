@@ -35,7 +35,7 @@ impl GateNote {
         let Said::Post(content) = &self.said else { return None };
         Some((
             Attachment::of(content)?,
-            Need { account: Account::Node(*self.by.as_bytes()), since: self.time, is_read },
+            Need { account: Account::Node(*self.by.as_bytes()), since: self.time, is_read, is_secret: true },
         ))
     }
 }
@@ -112,6 +112,10 @@ impl GateExchange {
         entropy: &mut StdRng,
     ) -> Result<Digest, NotDone> {
         let held = self.gates.get(id).filter(|_| self.takes_files(id, mail));
+        if held.is_none() && !self.has_room_at_any_version() {
+            return Err(NotDone::Full);
+        }
+
         let numbered = held.map(|held| held.numbering.numbered(content));
         let post =
             self.say(id, numbered.as_ref().map_or(content, |bytes| bytes), Cargo::of(content), now, entropy)?;

@@ -5,7 +5,10 @@
 
 use jurat_crypto::MAX_SEALED_BYTES;
 
-use super::{GateExchange, MAX_ITEM_BYTES_OF_ONE, MAX_ITEMS_OF_ONE, spool::Kind};
+use super::{
+    GateExchange, MAX_ITEM_BYTES_OF_ONE, MAX_ITEMS_OF_ONE,
+    spool::{Kind, SHARE},
+};
 use crate::mail::Cargo;
 
 /// The reason for making an item.
@@ -18,16 +21,17 @@ pub(super) enum Purpose {
 }
 
 impl Purpose {
-    /// Returns true if `more` fits beside the gates' messages and the sealed items that take a part of `room`.
+    /// Returns true if `more` fits beside the gates' messages and the sealed items of this node. `room` is the
+    /// limit that any one kind of item may reach.
     fn fits(self, messages: usize, sealed: usize, more: usize, room: usize) -> bool {
         let reserve = room / 8;
         let (used, sixteenths) = match self {
-            Self::Post(Cargo::File) | Self::Answer(Cargo::File) => (messages + sealed, 6),
-            Self::Post(Cargo::Attachment) | Self::Answer(Cargo::Attachment) => (messages + sealed, 9),
-            Self::Post(Cargo::Words) => (messages + sealed.max(reserve), 14),
-            Self::Answer(Cargo::Words) => (messages.clamp(reserve, room / 16 * 12) + sealed, 14),
-            Self::Change => (messages + sealed.max(reserve), 15),
-            Self::Removal => (messages + sealed, 16),
+            Self::Post(Cargo::File) | Self::Answer(Cargo::File) => (messages + sealed, 16),
+            Self::Post(Cargo::Attachment) | Self::Answer(Cargo::Attachment) => (messages + sealed, 18),
+            Self::Post(Cargo::Words) => (messages + sealed.max(reserve), 22),
+            Self::Answer(Cargo::Words) => (messages.clamp(reserve, room / 16 * 20) + sealed, 22),
+            Self::Change => (messages + sealed.max(reserve), 23),
+            Self::Removal => (messages + sealed, SHARE),
         };
         used + more <= room / 16 * sixteenths
     }
@@ -42,6 +46,11 @@ impl GateExchange {
         self.spool.has_room(&own).is_ok()
             && purpose.fits(messages.0, sealed.0, 1, MAX_ITEMS_OF_ONE)
             && purpose.fits(messages.1, sealed.1, MAX_SEALED_BYTES, MAX_ITEM_BYTES_OF_ONE)
+    }
+
+    /// Returns true if a reader's node of an earlier version, which keeps less, would take one more post.
+    pub(super) fn has_room_at_any_version(&self) -> bool {
+        self.spool.is_below(self.key.verifying_key().as_bytes(), 16)
     }
 
     /// Returns true if a short file can travel in its post or answer. Otherwise it has to be a sealed file.

@@ -22,10 +22,12 @@ use super::{GateRow, ItemRefusal, PlainRow};
 
 /// Time for which an item is kept, in seconds.
 pub const ITEM_LIFE: u32 = 7 * 24 * 3600;
-/// Maximum number of kept items that one member was the first to pass on.
+/// Number of posts that all versions keep for one member. This one keeps half as many items again.
 pub const MAX_ITEMS_OF_ONE: usize = 4_096;
-/// Maximum size of the kept items that one member was the first to pass on, in bytes.
+/// Size of the posts that all versions keep for one member, in bytes. This one keeps half as much again.
 pub const MAX_ITEM_BYTES_OF_ONE: usize = 8 << 20;
+/// Size of a share, in sixteenths of these two limits.
+pub(super) const SHARE: usize = 24;
 /// Maximum time by which another member's clock may be ahead, in seconds.
 const AHEAD: u32 = 120;
 
@@ -69,9 +71,14 @@ pub(super) struct Spool {
 impl Spool {
     /// Checks that a member has room for one more item of any size.
     pub(super) fn has_room(&self, introducer: &[u8; 32]) -> Result<(), ItemRefusal> {
+        if self.is_below(introducer, SHARE) { Ok(()) } else { Err(ItemRefusal::Full) }
+    }
+
+    /// Returns true if one more item of any size keeps a member within so many sixteenths of the limits.
+    pub(super) fn is_below(&self, introducer: &[u8; 32], sixteenths: usize) -> bool {
         let (items, bytes) = self.shares.get(introducer).copied().unwrap_or_default();
-        let fits = items < MAX_ITEMS_OF_ONE && bytes + HEADER + MAX_SEALED_BYTES <= MAX_ITEM_BYTES_OF_ONE;
-        if fits { Ok(()) } else { Err(ItemRefusal::Full) }
+        items < MAX_ITEMS_OF_ONE / 16 * sixteenths
+            && bytes + HEADER + MAX_SEALED_BYTES <= MAX_ITEM_BYTES_OF_ONE / 16 * sixteenths
     }
 
     /// Returns the number and the bytes of the items of some kinds that a member was the first to pass on.

@@ -16,6 +16,13 @@ impl MailExchange {
         attachment_of(self.inbox.get(id)?)
     }
 
+    /// Returns true if a letter waits here for another node, or is for this one and still lacks its file.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_under_way(&self, id: &Digest) -> bool {
+        self.waits(id) || self.unconfirmed.contains_key(id)
+    }
+
     pub(crate) fn needed_files(&self) -> impl Iterator<Item = (FileId, Need)> {
         self.inbox.values().filter_map(attachment_of).map(|(file, need)| (file.id, need))
     }
@@ -38,6 +45,6 @@ fn attachment_of(letter: &Filed) -> Option<(Attachment, Need)> {
     };
     Some((
         Attachment::of(&letter.content)?,
-        Need { account, since: letter.arrived, is_read: letter.read.is_some() },
+        Need { account, since: letter.arrived, is_read: letter.read.is_some(), is_secret: false },
     ))
 }

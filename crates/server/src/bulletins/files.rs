@@ -1,9 +1,10 @@
 //! Sealed files on a node's disk. All calls here may block.
 //!
-//! A file's chunks are in `ID.part` while they arrive, and in `ID` once all are durable. `ID.record` says why the file
+//! A file's chunks are in `ID.part` while they arrive, and in `ID` once all are durable. A [record](records) says why the file
 //! is kept. It is written first and removed last, so whatever has no record is left from a crash.
 
 mod content;
+mod records;
 mod uploads;
 
 use std::{
@@ -17,14 +18,11 @@ use std::{
     },
 };
 
-use jurat_crypto::{Digest, VerifyingKey};
-use jurat_exchange::internal::{FileId, FileRecord, Need, NotPaid, Offer, SEALED_CHUNK_BYTES, Shelf};
+use jurat_crypto::{Digest, SigningKey, VerifyingKey};
+use jurat_exchange::internal::{FileId, Need, NotPaid, Offer, SEALED_CHUNK_BYTES, SecretSeal, Shelf};
 use tracing::warn;
 
-use super::{
-    owner::{make_private_dir, private_dir},
-    secret_files::{read_start, replace},
-};
+use super::owner::{make_private_dir, private_dir};
 pub use content::FileContent;
 pub(super) use content::{Intake, Staged};
 
@@ -34,8 +32,6 @@ static MAX_FILE: AtomicU64 = AtomicU64::new(100 << 20);
 pub const MAX_CHUNKS_AT_ONCE: u32 = 32;
 /// Space that files leave free for the log and for words, in bytes. On a small disk it is a tenth.
 const DISK_RESERVE: u64 = 256 << 20;
-/// Maximum size of a stored record, in bytes.
-const MAX_RECORD_BYTES: usize = 256;
 
 /// The reason for refusing a file or its chunks.
 #[derive(Debug, thiserror::Error)]
@@ -77,6 +73,7 @@ impl FileError {
 pub struct Files {
     dir: PathBuf,
     own: VerifyingKey,
+    seal: SecretSeal,
     /// The lock also guards all changes in the directory, except those of temporary files.
     shelf: Mutex<Shelf>,
     refused: Mutex<BTreeMap<&'static str, u64>>,
@@ -95,41 +92,18 @@ pub fn files_dir(data: &Path) -> PathBuf {
 
 impl Files {
     /// Opens the files of a data directory, and removes what a crash has left.
-    pub(super) fn open(data: &Path, own: VerifyingKey, now: u32) -> io::Result<Self> {
+    pub(super) fn open(data: &Path, key: &SigningKey, now: u32) -> io::Result<Self> {
+        let own = key.verifying_key();
         let files = Self {
             dir: files_dir(data),
             own,
+            seal: SecretSeal::new(key),
             shelf: Shelf::new(&own, MAX_FILE.load(Relaxed)).into(),
             refused: Mutex::default(),
         };
         make_private_dir(&files.dir)?;
-
-        for entry in fs::read_dir(&files.dir)?.collect::<io::Result<Vec<_>>>()? {
-            let path = entry.path();
-            let id = path.file_stem().and_then(|stem| FileId::parse(stem.to_str()?));
-            match id.filter(|id| files.path(id, "record").exists() || files.path(id, "").exists()) {
-                Some(id) if files.have(&id).is_none() => files.restore(id, now)?,
-                Some(_) => {}
-                None => remove(&path),
-            }
-        }
+        files.restore_all(now)?;
         Ok(files)
-    }
-
-    fn restore(&self, id: FileId, now: u32) -> io::Result<()> {
-        // A damaged record must not cost the reader a file.
-        let record = read_start(&self.path(&id, "record"), MAX_RECORD_BYTES).ok();
-        let record = record.and_then(|bytes| jurat_codec::decode(&bytes).ok()).unwrap_or(FileRecord::UNKNOWN);
-        let have = if self.path(&id, "").exists() {
-            Some(id.chunks())
-        } else {
-            self.path(&id, "part")
-                .exists()
-                .then(|| intact_chunks(&self.path(&id, "part"), &id))
-                .transpose()?
-        };
-        self.shelf().restore(id, record, have, now);
-        Ok(())
     }
 
     /// Makes these the files of a node outside the council.
@@ -142,9 +116,10 @@ impl Files {
         self.shelf().offers()
     }
 
-    /// Like [`append`](Self::append), for a file that a guest of this federation hands in.
+    /// Like [`hand_in`](Self::hand_in), for a file that a guest of this federation hands in.
     pub fn host(
         &self,
+        guest: &VerifyingKey,
         federation: &str,
         offer: &Offer,
         from: u32,
@@ -153,10 +128,14 @@ impl Files {
     ) -> Result<u32, FileError> {
         let admit = || {
             let mut shelf = self.shelf();
-            if shelf.host(federation, offer, now) { self.store_record(&shelf, &offer.id) } else { Ok(()) }
+            if shelf.host(guest, federation, offer, now) {
+                self.store_record(&shelf, &offer.id)
+            } else {
+                Ok(())
+            }
         };
         admit()?;
-        let have = self.append(&offer.id, from, chunks, now)?;
+        let have = self.hand_in(&offer.id, from, chunks, now)?;
         // A file that another node has offered first is taken over once it is whole.
         admit()?;
         Ok(have)
@@ -180,13 +159,22 @@ impl Files {
         read_chunks(&self.path(id, ""), from, count.min(MAX_CHUNKS_AT_ONCE)).map(Some)
     }
 
-    /// Stores chunks if `from` is the next index. Returns the number of chunks that are here.
+    /// Like [`append`](Self::append), for chunks that this node has not asked for.
+    pub fn hand_in(&self, id: &FileId, from: u32, chunks: &[u8], now: u32) -> Result<u32, FileError> {
+        if self.shelf().hides(id) {
+            self.count_refusal(FileError::Unknown.reason());
+            return Err(FileError::Unknown);
+        }
+        self.append(id, from, chunks, now)
+    }
+
+    /// Stores chunks if `from` is the next index. Returns the next index after that.
     pub fn append(&self, id: &FileId, from: u32, chunks: &[u8], now: u32) -> Result<u32, FileError> {
         self.try_append(id, from, chunks, now).inspect_err(|error| self.count_refusal(error.reason()))
     }
 
     fn try_append(&self, id: &FileId, from: u32, chunks: &[u8], now: u32) -> Result<u32, FileError> {
-        let have = self.have(id).ok_or(FileError::Unknown)?;
+        let have = self.shelf().next_chunk(id).ok_or(FileError::Unknown)?;
         if have != from || chunks.is_empty() {
             return Ok(have);
         }
@@ -197,28 +185,39 @@ impl Files {
         }
 
         let mut shelf = self.shelf();
-        if shelf.have(id) == Some(from) {
+        if shelf.next_chunk(id) == Some(from) {
             self.check_space(length)?;
             if from == 0 {
                 self.store_record(&shelf, id)?;
             }
-            self.write(id, from, from + count, chunks)?;
-            shelf.advance(id, from + count, now);
+            let end = from + count;
+            let stored = shelf.have(id).unwrap_or(from);
+            if let Some(new @ [_, ..]) =
+                chunks.get(stored.saturating_sub(from) as usize * SEALED_CHUNK_BYTES..)
+            {
+                self.write(id, stored, end, new)?;
+            }
+            shelf.advance(id, end, now);
+            // Chunks that come again leave their trace in the record, with a sync where new ones would have one.
+            if from < stored && (stored <= end || needs_sync(id, from, end)) {
+                self.store_record(&shelf, id)?;
+            }
         }
-        shelf.have(id).ok_or(FileError::Unknown)
+        shelf.next_chunk(id).ok_or(FileError::Unknown)
     }
 
     /// Writes the chunks from one index up to another. What a failed write leaves is overwritten by the next.
     fn write(&self, id: &FileId, from: u32, end: u32, chunks: &[u8]) -> io::Result<()> {
         let part = self.path(id, "part");
         let file = write_chunks(&part, from, chunks)?;
-        if end == id.chunks() || end / MAX_CHUNKS_AT_ONCE > from / MAX_CHUNKS_AT_ONCE {
+        if needs_sync(id, from, end) {
             file.sync_all()?;
         }
         if end == id.chunks() {
             fs::rename(part, self.path(id, ""))?;
             File::open(&self.dir)?.sync_all()?;
         }
+        self.undate(id);
         Ok(())
     }
 
@@ -229,9 +228,11 @@ impl Files {
         for id in &sweep.chunks {
             remove(&self.path(id, ""));
             remove(&self.path(id, "part"));
+            self.undate(id);
         }
         for id in &sweep.records {
-            remove(&self.path(id, "record"));
+            remove(&self.record_path(id));
+            self.undate(id);
         }
     }
 
@@ -246,12 +247,6 @@ impl Files {
 
     pub(super) fn count_refusal(&self, reason: &'static str) {
         *self.refused.lock().unwrap_or_else(PoisonError::into_inner).entry(reason).or_default() += 1;
-    }
-
-    fn store_record(&self, shelf: &Shelf, id: &FileId) -> io::Result<()> {
-        shelf
-            .record(id)
-            .map_or(Ok(()), |record| replace(&self.path(id, "record"), &jurat_codec::encode(&record)))
     }
 
     /// Refuses bytes that would fill the disk, on which a member stops.
@@ -293,6 +288,10 @@ fn read_chunks(path: &Path, from: u32, count: u32) -> io::Result<Vec<u8>> {
     let mut chunks = Vec::new();
     file.take(offset(count)).read_to_end(&mut chunks)?;
     Ok(chunks)
+}
+
+const fn needs_sync(id: &FileId, from: u32, end: u32) -> bool {
+    end == id.chunks() || end / MAX_CHUNKS_AT_ONCE > from / MAX_CHUNKS_AT_ONCE
 }
 
 fn offset(chunks: u32) -> u64 {

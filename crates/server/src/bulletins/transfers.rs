@@ -1,5 +1,7 @@
 //! Moves sealed files between this node's disk and its links, as its letters and gates require.
 
+use std::collections::BTreeSet;
+
 use jurat_exchange::internal::{Courier, FileId, FileMessage};
 use jurat_member::{BulletinEffects, BulletinExchange};
 use jurat_pbft::{Now, ReplicaId};
@@ -24,7 +26,7 @@ impl Transfers {
         message: FileMessage,
         now: Now,
     ) {
-        if matches!(message, FileMessage::Offers(_)) {
+        if matches!(message, FileMessage::Offers(_) | FileMessage::Copies(_)) {
             self.settled = None;
         }
         let read = |id: &FileId, index| {
@@ -61,7 +63,8 @@ impl Transfers {
             || !effects.gates.is_empty()
         {
             self.settle(files, exchange, second);
-            self.courier.offer(files.offers(), now.elapsed);
+            let shelf = files.shelf();
+            self.courier.offer(shelf.offers(), shelf.copies(), now.elapsed);
         }
 
         let messages = self.courier.poll(&files.missing(), now.elapsed);
@@ -69,16 +72,26 @@ impl Transfers {
     }
 
     fn settle(&self, files: &Files, exchange: &BulletinExchange, now: u32) {
-        let needs = exchange.needed_files();
-        files.settle(&needs, |letter| exchange.mail().waits(letter), now);
+        let mail = exchange.mail();
+        files.shelf().dismiss(&exchange.dismissed_guests());
+        files.settle(&exchange.needed_files(), |letter| mail.is_under_way(letter), now);
 
         let mut shelf = files.shelf();
-        let mut all_fit = true;
+        let mut full = BTreeSet::new();
         for (member, offer) in self.courier.offered().filter(|(_, offer)| offer.until >= now) {
-            let is_needed = needs.get(&offer.id).is_some_and(|need| !need.is_read);
-            if is_needed || offer.letter.is_none_or(|letter| exchange.mail().waits(&letter)) {
-                all_fit &= shelf.accept(member, offer, now);
+            if offer.letter.is_none_or(|letter| mail.is_under_way(&letter))
+                && !shelf.accept(member, offer, now)
+            {
+                full.insert(member);
             }
+        }
+        for member in &full {
+            shelf.withdraw(member, |id| self.courier.is_offered_by(member, id));
+        }
+
+        let mut all_fit = full.is_empty();
+        for (member, copy) in self.courier.copied().filter(|(_, copy)| copy.until >= now) {
+            all_fit &= shelf.accept_copy(member, copy, now);
         }
         if !all_fit {
             files.count_refusal("full");

@@ -49,7 +49,7 @@ pub(super) async fn visit(
         }
         Errand::Upload { offer, from, chunks } => {
             let take = move |shared: &Shared| {
-                Ok(shared.bulletins.files.host(&federation, &offer, from, &chunks.0, now).ok())
+                Ok(shared.bulletins.files.host(&guest, &federation, &offer, from, &chunks.0, now).ok())
             };
             ticket.seal_reply(&blocking(&shared, take).await?, &mut fresh_entropy())
         }

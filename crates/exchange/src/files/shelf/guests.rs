@@ -1,17 +1,23 @@
 //! The room for the files of guests at a member, and for the files of sources at a guest.
 
-use jurat_crypto::Digest;
+use std::collections::BTreeSet;
+
+use jurat_crypto::{Digest, VerifyingKey};
 
 use super::{ACCOUNT_ROOM, Account, FileId, FileRecord, Offer, Origin, SENDING_ROOM, Shelf, offered};
 
 impl Shelf {
     /// Admits a file that a guest wants to hand in. A federation can make any number of keys, so its guests share half
     /// of the room of all guests. Returns true if the record of a whole file has changed.
-    pub fn host(&mut self, federation: &str, offer: &Offer, now: u32) -> bool {
-        let origin = Origin::Guest(*Digest::of(federation.as_bytes()).as_bytes());
-        let hosted = self.files.iter().filter(|(_, (record, _))| record.origin == origin);
+    pub fn host(&mut self, guest: &VerifyingKey, federation: &str, offer: &Offer, now: u32) -> bool {
+        let federation = *Digest::of(federation.as_bytes()).as_bytes();
+        let origin = Origin::Guest { key: *guest.as_bytes(), federation };
+        let hosted = self.files.iter().filter(|(_, (record, _))| {
+            record.until > 0
+                && matches!(record.origin, Origin::Guest { federation: other, .. } if other == federation)
+        });
         let used: u64 = hosted.map(|(id, _)| u64::from(id.units())).sum();
-        if used + u64::from(offer.id.units()) > self.units_of(SENDING_ROOM) {
+        if offer.until < now || used + u64::from(offer.id.units()) > self.units_of(SENDING_ROOM) {
             return false;
         }
 
@@ -19,22 +25,41 @@ impl Shelf {
         self.admit(offer.id, record, ACCOUNT_ROOM) && self.prolong(offer.id, record)
     }
 
-    /// Takes over a whole file that would go sooner than asked. Otherwise the first member to get a guest's file could
+    /// Takes over a whole file that could go sooner than asked. Otherwise the first member to get a guest's file could
     /// offer it to the others for a minute only, and the guest would believe that they keep it.
     fn prolong(&mut self, id: FileId, asked: FileRecord) -> bool {
-        let Some(&(kept, have)) = self.files.get(&id) else { return false };
-        let letter = if kept.until == 0 || kept.letter == asked.letter { asked.letter } else { None };
+        let Some(kept) = self.record(&id).filter(|_| self.serves(&id)) else { return false };
+        let letter = asked.letter.filter(|_| kept.letter == asked.letter);
         let is_longer = asked.until > kept.until || letter != kept.letter;
-        let is_of_others =
-            matches!(kept.origin, Origin::Fetched | Origin::Guest(_)) && kept.origin != asked.origin;
-        let used = self.used_with(asked.account, &id);
-        if !(is_longer && is_of_others) || have < id.chunks || used > self.units_of(ACCOUNT_ROOM) {
+        let could_go = match kept.origin {
+            Origin::Fetched => is_longer || matches!(kept.account, Account::Guests(_)),
+            Origin::Guest { .. } => is_longer && kept.origin != asked.origin,
+            Origin::Staged | Origin::Sent | Origin::Upload { .. } => false,
+        };
+        if !could_go || self.used_with(asked.account, &id) > self.units_of(ACCOUNT_ROOM) {
             return false;
         }
 
-        self.used.insert(asked.account, used);
-        self.files.insert(id, (FileRecord { until: asked.until.max(kept.until), letter, ..asked }, have));
+        self.insert(id, FileRecord { until: asked.until.max(kept.until), letter, ..asked });
         true
+    }
+
+    /// Frees the room of dismissed guests.
+    pub fn dismiss(&mut self, guests: &BTreeSet<[u8; 32]>) {
+        for (record, _) in self.files.values_mut() {
+            if matches!(record.origin, Origin::Guest { key, .. } if guests.contains(&key)) {
+                record.end();
+            }
+        }
+    }
+
+    /// Makes room for a member's guests, by ending the files that it has stopped offering for them.
+    pub fn withdraw(&mut self, member: &VerifyingKey, is_offered: impl Fn(&FileId) -> bool) {
+        for (id, (record, _)) in &mut self.files {
+            if record.account == Account::Guests(*member.as_bytes()) && !is_offered(id) {
+                record.end();
+            }
+        }
     }
 
     /// Returns true if only the chunks that are here take room. A guest never sees a source's payment, so a single

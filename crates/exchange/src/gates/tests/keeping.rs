@@ -62,8 +62,8 @@ fn who_passes_on_too_much_leaves_room_for_others() {
     while gates.arrive(&flood.next().unwrap(), &public(1), now).is_ok() {
         taken += 1;
     }
-    assert!(taken <= MAX_ITEMS_OF_ONE && taken * bytes.len() <= MAX_ITEM_BYTES_OF_ONE);
-    assert!(taken + 8 >= MAX_ITEMS_OF_ONE.min(MAX_ITEM_BYTES_OF_ONE / bytes.len()), "{taken}");
+    let most = MAX_ITEMS_OF_ONE.min(MAX_ITEM_BYTES_OF_ONE / bytes.len()) * 3 / 2;
+    assert!((most - 8..=most).contains(&taken), "{taken}");
     assert_eq!(gates.arrive(&flood.next().unwrap(), &public(1), now), Err(ItemRefusal::Full));
     assert_eq!(gates.counts().refused["spool_full"], 2);
     assert_eq!(gates.kept(), before + taken);
@@ -81,8 +81,9 @@ fn who_says_too_much_waits_and_is_told() {
     let mut council = Council::new(4);
     let id = council.gate_of(&[0, 1]);
     let text = "x".repeat(jurat_gates::MAX_POST_BYTES);
-    let posted = (0..MAX_ITEM_BYTES_OF_ONE / text.len()).take_while(|_| council.post(0, &id, &text).is_ok());
-    assert!(posted.count() > 100);
+    let posted =
+        (0..2 * MAX_ITEM_BYTES_OF_ONE / text.len()).take_while(|_| council.post(0, &id, &text).is_ok());
+    assert!(posted.count() * text.len() >= MAX_ITEM_BYTES_OF_ONE);
     assert_eq!(council.post(0, &id, "x"), Err(NotDone::Full));
     council.nodes[0].gates.answer(&public(9), b"do not come", council.now, &mut council.entropy).unwrap();
     council.remove(0, &id, &[1]).unwrap();

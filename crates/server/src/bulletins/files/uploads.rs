@@ -23,10 +23,11 @@ impl Bulletins {
     /// Returns the next step of an upload. A file that would find no room is refused here, before any work is done.
     pub(crate) fn upload_terms(&self, to: &VerifyingKey, id: &FileId) -> Result<UploadTermsJson, FileError> {
         let least = self.upload_price(to).ok_or(FileError::Unknown)?;
-        if let Some(have) = self.files.have(id).filter(|_| !self.files.shelf().hides(id)) {
+        let shelf = self.files.shelf();
+        if let Some(have) = shelf.next_chunk(id).filter(|_| shelf.is_paid(id, *to != self.files.own)) {
             return Ok(UploadTermsJson::Have(have));
         }
-        let price = self.files.shelf().price(id, least, self.rules.work.rule)?;
+        let price = shelf.price(id, least, self.rules.work.rule)?;
         self.files.check_space(offset(id.chunks()))?;
         Ok(UploadTermsJson::Effort(price.amount()))
     }
@@ -53,18 +54,16 @@ impl Bulletins {
         let mut shelf = self.files.shelf();
         shelf.sell(&payment, least, self.rules.work.rule, *to != self.files.own, now)?;
         // A record without any file would count as a payment that is spent.
-        write_chunks(&self.files.path(id, "part"), 0, &[])?;
+        if shelf.have(id) == Some(0) {
+            write_chunks(&self.files.path(id, "part"), 0, &[])?;
+        }
         self.files.store_record(&shelf, id)?;
-        Ok(0)
+        shelf.next_chunk(id).ok_or(FileError::Unknown)
     }
 
     /// Takes chunks from anybody. Returns the number of chunks that are here.
     pub(crate) fn take_chunks(&self, id: &FileId, from: u32, chunks: &[u8]) -> Result<u32, FileError> {
-        if self.files.shelf().hides(id) {
-            self.files.count_refusal(FileError::Unknown.reason());
-            return Err(FileError::Unknown);
-        }
-        self.files.append(id, from, chunks, self.second())
+        self.files.hand_in(id, from, chunks, self.second())
     }
 
     /// Returns the calendar time, in seconds since the Unix epoch.

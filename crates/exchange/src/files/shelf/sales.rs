@@ -1,0 +1,57 @@
+//! The room that sources buy for their files.
+
+use jurat_bulletin::{Effort, EffortRule, Load, price};
+
+use super::{ACCOUNT_ROOM, Account, FileId, FileRecord, IDLE_LIFE, Origin, Shelf};
+use crate::files::{NotPaid, Payment};
+
+impl Shelf {
+    /// Returns true if an upload needs no payment. A file for a guest needs one even if another member has offered it,
+    /// since that member may have asked to keep it for a minute only.
+    #[must_use]
+    pub fn is_paid(&self, id: &FileId, for_guest: bool) -> bool {
+        let is_kept = |record: FileRecord| matches!(record.origin, Origin::Upload { for_guest: true, .. });
+        self.shows(id) && (!for_guest || self.record(id).is_some_and(is_kept))
+    }
+
+    /// Returns the effort that each stamp for a source's file must show. It rises with the room that the files of
+    /// sources take, this one included.
+    pub fn price(&self, id: &FileId, least: Effort, rule: EffortRule) -> Result<Effort, NotPaid> {
+        if FileId::new(id.signer, self.max_file).is_none_or(|largest| id.chunks > largest.chunks) {
+            return Err(NotPaid::TooLong(self.max_file));
+        }
+        let used = usize::try_from(self.used_with(Account::Sources, id)).map_err(|_| NotPaid::Full)?;
+        let quota = usize::try_from(self.units_of(ACCOUNT_ROOM)).map_err(|_| NotPaid::Full)?;
+        if used > quota {
+            return Err(NotPaid::Full);
+        }
+        Ok(price(least, rule, &[Load { used, quota }], 0))
+    }
+
+    /// Admits a source's file whose payment was [checked](Payment::check), unless the price has risen since.
+    pub fn sell(
+        &mut self,
+        payment: &Payment,
+        least: Effort,
+        rule: EffortRule,
+        for_guest: bool,
+        now: u32,
+    ) -> Result<(), NotPaid> {
+        let id = payment.id;
+        if self.is_paid(&id, for_guest) {
+            return Ok(());
+        }
+        if self.spent.get(&id).is_some_and(|spent| payment.time.0 <= *spent) {
+            return Err(NotPaid::NotNow);
+        }
+        let price = self.price(&id, least, rule)?;
+        if payment.effort < price {
+            return Err(NotPaid::Cheap(price.amount()));
+        }
+
+        let origin = Origin::Upload { paid: payment.time.0, for_guest };
+        self.insert(id, FileRecord::new(origin, Account::Sources, now.saturating_add(IDLE_LIFE)));
+        self.advance(&id, self.next_chunk(&id).unwrap_or(0), now);
+        Ok(())
+    }
+}
