@@ -9,19 +9,19 @@ use crate::{stamp_json::StampTermsJson, time::rfc3339_seconds};
 /// A bulletin.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct BulletinJson {
-    /// The topic's id, in hexadecimal.
+    /// The topic's id, as 64 hex digits.
     pub topic: String,
-    /// SHA-256 of the content, in hexadecimal.
+    /// SHA-256 of the content, as 64 hex digits.
     pub content_id: String,
-    /// Time of posting, as claimed by the author.
+    /// Time of posting, as claimed by the author, in RFC 3339.
     pub time: String,
-    /// Time until which nodes keep the bulletin.
+    /// Time until which nodes keep the bulletin, in RFC 3339.
     pub expires: String,
     /// The effort that its stamp promises.
     pub effort: u32,
     /// The nonce that proves the effort.
     pub nonce: u32,
-    /// The solution that proves the effort together with the nonce, in hexadecimal; only for `equihash`.
+    /// The solution that proves the effort together with the nonce, as 34 hex digits; only for `equihash`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub solution: Option<String>,
     /// The content, in base64.
@@ -49,20 +49,20 @@ impl BulletinJson {
 /// Confirmation of an accepted bulletin.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct PostedJson {
-    /// The topic's id, in hexadecimal.
+    /// The topic's id, as 64 hex digits.
     pub topic: String,
-    /// SHA-256 of the content, in hexadecimal.
+    /// SHA-256 of the content, as 64 hex digits.
     pub content_id: String,
-    /// Time of posting, as claimed by the author.
+    /// Time of posting, as claimed by the author, in RFC 3339.
     pub time: String,
-    /// Time until which nodes keep the bulletin.
+    /// Time until which nodes keep the bulletin, in RFC 3339.
     pub expires: String,
 }
 
 /// A topic with bulletins.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct TopicJson {
-    /// The topic's id, in hexadecimal.
+    /// The topic's id, as 64 hex digits.
     pub topic: String,
     /// Number of bulletins on the topic.
     pub bulletins: usize,
@@ -80,7 +80,7 @@ pub struct TopicsJson {
 /// A page of a topic's bulletins, by time.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct TopicBulletinsJson {
-    /// The topic's id, in hexadecimal.
+    /// The topic's id, as 64 hex digits.
     pub topic: String,
     /// The matching bulletins.
     pub bulletins: Vec<BulletinJson>,
@@ -91,13 +91,13 @@ pub struct TopicBulletinsJson {
 /// The current price of a bulletin on a topic, with everything that its stamp has to say.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct PriceJson {
-    /// The topic's id, in hexadecimal.
+    /// The topic's id, as 64 hex digits.
     pub topic: String,
     /// Requirements for the stamp.
     #[serde(flatten)]
     pub stamp: StampTermsJson,
-    /// The trust of the node's federation in the requested sender, in basis points; absent if no sender was
-    /// given.
+    /// The trust of the node's federation in the sender, in basis points; absent if no sender was given, as with
+    /// `--as`. From 6 000 on, the price is an eighth.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<u16>,
     /// Number of seconds for which nodes keep a bulletin.

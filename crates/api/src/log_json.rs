@@ -10,15 +10,15 @@ pub struct ReceiptAnswer {
     pub is_refused: bool,
     /// Index of the entry in the log.
     pub index: u64,
-    /// The entry's leaf hash, in hex.
+    /// The entry's leaf hash, as 64 hex digits.
     pub leaf_hash: String,
     /// Size of the log in the checkpoint.
     pub log_size: u64,
-    /// Time at which the council ordered the entry's batch, in RFC 3339.
+    /// Time at which the council ordered the batch that the checkpoint names, in RFC 3339; null if it names none.
     pub batch_time: Option<String>,
     /// Names of the cosigners of the checkpoint.
     pub cosigners: Vec<String>,
-    /// The receipt itself, in the format of a receipt file.
+    /// The receipt itself, a C2SP tlog-proof, as `jurat verify` reads it from a file.
     pub receipt: String,
 }
 
@@ -27,11 +27,11 @@ pub struct ReceiptAnswer {
 pub struct Found {
     /// Size of the log that was searched.
     pub log_size: u64,
-    /// Root of the log, in hex.
+    /// Root of the log, as 64 hex digits.
     pub root: String,
     /// The matching attestations.
     pub attestations: Vec<FoundAttestation>,
-    /// Value of `after` for the next page; `None` if there are no more matches.
+    /// Value of `after` for the next page; null if there are no more matches.
     pub next: Option<u64>,
 }
 
@@ -40,7 +40,7 @@ pub struct Found {
 pub struct FoundAttestation {
     /// Index of the entry in the log.
     pub index: u64,
-    /// The entry's leaf hash in hex, which names its receipt.
+    /// The entry's leaf hash, as 64 hex digits, which names its receipt.
     pub leaf_hash: String,
     /// The attestor's vkey.
     pub attestor: String,
@@ -57,18 +57,19 @@ pub struct FoundAttestation {
 pub struct FoundSubject {
     /// The attestor's name for the file.
     pub name: Option<String>,
-    /// SHA-256 digest of the file's content, in hex.
+    /// SHA-256 digest of its content, or null if the statement has only other digests.
     pub sha256: Option<String>,
 }
 
 /// A proof with details for programs.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ProvenSubject {
-    /// SHA-256 digest of the file's content, in hex.
+    /// SHA-256 digest of the file's content, as 64 hex digits.
     pub sha256: String,
     /// Size of the log in the checkpoint.
     pub log_size: u64,
-    /// Time at which the council ordered the last batch covered by the proof, in RFC 3339.
+    /// Time at which the council ordered the last batch covered by the proof, in RFC 3339; null if the checkpoint
+    /// names none.
     pub batch_time: Option<String>,
     /// Index of the first entry about the file; null if there is none.
     pub first_index: Option<u64>,

@@ -10,9 +10,9 @@ use crate::stamp_json::StampTermsJson;
 /// Requirements for writing to a node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct MessageTermsJson {
-    /// The node's link key in hexadecimal, which is its address for messages.
+    /// The node's link key, as 64 hex digits, which is its address for messages.
     pub address: String,
-    /// The signed prekey to which messages are sealed, in hexadecimal.
+    /// The signed prekey to which messages are sealed, as 272 hex digits.
     pub prekey: String,
     /// Requirements for a message's stamp.
     #[serde(flatten)]
@@ -44,6 +44,6 @@ impl MessageTermsJson {
 /// Confirmation of an accepted message.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ReceivedJson {
-    /// The message's id, in hexadecimal.
+    /// The message's id, as 64 hex digits.
     pub id: String,
 }

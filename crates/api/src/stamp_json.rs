@@ -7,15 +7,15 @@ use serde::{Deserialize, Serialize};
 /// Requirements for a stamp: its network and the work that it has to show now.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct StampTermsJson {
-    /// The network's id, in hexadecimal.
+    /// The network's id, as 64 hex digits.
     pub network: String,
     /// The effort that a stamp has to promise now.
     pub effort: u32,
     /// The effort that a stamp has to promise without congestion.
     pub least_effort: u32,
-    /// The unit of effort: `zero_bits` or `linear`.
+    /// The unit of effort. One of `zero_bits`, or `linear`, which counts attempts, or solutions of Equihash.
     pub rule: String,
-    /// The proof-of-work function: `tapehash1`, `tapehash2`, `tapehash3` or `equihash`.
+    /// The proof-of-work function. One of `tapehash1`, `tapehash2`, `tapehash3` or `equihash`.
     pub algorithm: String,
     /// Size of the function's program in bytes, if it has this parameter.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -11,19 +11,19 @@ pub struct Status {
     pub name: String,
     /// Origin of the node's log.
     pub origin: String,
-    /// Id of its network, in hex. A follower that uses a policy has none.
+    /// Id of its network, as 64 hex digits. A follower that uses a policy has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<String>,
-    /// Role of the node: `member` of a council, `solo`, `newcomer` that is not a member yet, `former member`,
-    /// or `follower` of a log that others run.
+    /// One of `member` of a council, `solo`, `newcomer` that is not a member yet, `former member`, or `follower` of
+    /// a log that others run. For a follower, fields that only members have are 0 or empty.
     pub role: String,
     /// Number of entries in the log.
     pub log_size: u64,
-    /// The log's root, in hex.
+    /// The log's root, as 64 hex digits.
     pub root: String,
     /// Number of entries covered by a checkpoint that a quorum cosigned.
     pub certified_size: u64,
-    /// The present epoch of the council.
+    /// The epoch of the council, counted from 0.
     pub epoch: u64,
     /// The consensus view.
     pub view: u64,
@@ -32,28 +32,30 @@ pub struct Status {
     /// True if only this node waits for that view, and a quorum continues without its vote.
     #[serde(default)]
     pub left_out: bool,
-    /// The last executed sequence number.
+    /// The last executed sequence; batches are counted from 1.
     pub sequence: u64,
-    /// Sequence number of the last stable checkpoint, which is the low watermark of consensus.
+    /// The last stable checkpoint of consensus, which is its low watermark: a multiple of 32.
     pub stable_sequence: u64,
     /// The high watermark. Members don't vote on higher sequence numbers before the next stable checkpoint.
     pub high_watermark: u64,
-    /// The member that proposes batches in this view.
+    /// The member that proposes batches in this view; empty at a former member.
     pub primary: String,
-    /// True if enough members are connected to order entries.
+    /// True if enough members are connected to this node to order entries; false at a newcomer.
     pub has_quorum: bool,
-    /// Number of members that form a quorum, this one included.
+    /// Number of members that form a quorum, including this node if it is one.
     pub quorum: usize,
     /// Number of entries that wait to be ordered.
     pub waiting_entries: usize,
-    /// Members that delay the order: those not connected, or silent for long, while there is no quorum or
-    /// entries wait.
+    /// While there is no quorum or entries are waiting: the members that are not connected, or have been silent for
+    /// more than 2 s.
     pub waiting_for: Vec<String>,
     /// Number of view changes that this node started since its own start.
     pub view_changes: u64,
-    /// Reason for the last view change that this node started.
+    /// Reason for the last view change that this node started: `NoProgress`, `Starvation`, `Joined` or
+    /// `NewViewTimeout`.
     pub last_view_change: Option<String>,
-    /// Description of a problem with the machine's clock, if there is one.
+    /// Only while the machine's clock is far behind the last batch, or differs from those of other members: an
+    /// explanation in words.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clock: Option<String>,
     /// Alarms that need the operator's attention: evidence that a log has forked, or that a member
@@ -73,7 +75,7 @@ pub struct Status {
     pub learner: Option<MemberStatus>,
     /// Number of seconds since the node started.
     pub uptime: u64,
-    /// The program's version.
+    /// Version of the program, with its commit if that is known, as in `0.1.0+184cb84a12d3`.
     pub version: String,
     /// Versions of the protocol that the node speaks with other members; absent on a follower.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -125,12 +127,12 @@ pub struct FollowingStatus {
 pub struct SourceShown {
     /// The URL or path.
     pub source: String,
-    /// Size of the log at this source.
+    /// Size of the log at this source, when it was last asked.
     pub log_size: Option<u64>,
-    /// Time of the source's checkpoint, as stated by its signers.
+    /// The time of its checkpoint, according to the signers, in RFC 3339; a source may have stopped long ago.
     #[serde(default)]
     pub as_of: Option<String>,
-    /// Last time at which the source was in step with the copy.
+    /// Last time at which the source was in step with the copy, in RFC 3339.
     pub last_success: Option<String>,
     /// The last error since then.
     pub last_error: Option<String>,
@@ -162,7 +164,8 @@ pub struct MemberStatus {
     pub name: String,
     /// True if there is a link to the member, and for the node itself.
     pub connected: bool,
-    /// Number of sequence numbers by which it is behind this node or f + 1 members; null if it never reported.
+    /// The number of sequences by which it is behind this node or f + 1 members, according to its last report; null
+    /// if there was none.
     pub lag: Option<u64>,
     /// Milliseconds since its last frame; null if there was none since the start, 0 for the node itself.
     pub silence: Option<u64>,
@@ -172,10 +175,10 @@ pub struct MemberStatus {
     /// Version of the protocol on the present or last link; null if there was none.
     #[serde(default)]
     pub protocol: Option<u16>,
-    /// Reason for which the two nodes can't communicate.
+    /// Only if the two programs can't talk: why, and which one to upgrade.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub incompatible: Option<String>,
-    /// Id of the member's network, if it differs from this node's.
+    /// Id of the member's network, if it differs from this node's, as 64 hex digits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub other_network: Option<String>,
     /// The newest version of the registry's rules that its program knows; null if it did not say.

@@ -158,17 +158,26 @@ struct Prepared {
 /// A receipt, as `--json` prints it.
 #[derive(Debug, Serialize)]
 pub(super) struct Attested {
+    /// The attested file, or its manifest; with `--dsse` the envelope's file, or the subject of one of several
+    /// envelopes.
     #[serde(serialize_with = "names::serialize")]
     pub(super) file: PathBuf,
+    /// Path of the receipt.
     #[serde(serialize_with = "names::serialize")]
     pub(super) receipt: PathBuf,
-    /// The new place of the receipt for the file's earlier content.
+    /// Only if the file has changed: new path of the receipt for its earlier content.
     #[serde(skip_serializing_if = "Option::is_none", serialize_with = "names::serialize_optional")]
     earlier_receipt: Option<PathBuf>,
+    /// The entry's place in the log, from 0.
     pub(super) index: u64,
+    /// The entry's leaf hash.
     pub(super) leaf_hash: String,
+    /// The log size in the receipt's checkpoint.
     pub(super) log_size: u64,
+    /// Time at which the council ordered the batch that the checkpoint names; null if it names none.
     pub(super) batch_time: Option<String>,
+    /// The members that cosigned the checkpoint, according to the node. Without `--policy`, only `jurat verify`
+    /// checks them.
     pub(super) cosigners: Vec<String>,
 }
 

@@ -40,10 +40,17 @@ enum Verdict {
 /// A check with its result, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Finding {
+    /// `configuration`, `outgoing` (only if wrong), `data`, `clock`, `disk`, `process`, `council` if the node is
+    /// running, `HTTP port` and `link port` if it is not, `network` (only if a member has another genesis),
+    /// `member` for each other member, or instead `proxy`, `witnesses` (only if wrong), `alarm` for each other
+    /// alarm, `ready` if the node is not, `owner port`, `last stop` if it stopped by itself, `registry`, `mirror`
+    /// for each mirrored log, `evidence`.
     check: &'static str,
+    /// `ok`, `warning` (worth knowing; the node works) or `wrong`.
     verdict: Verdict,
+    /// The finding, in words.
     found: String,
-    /// Advice for the operator; `None` if all is well.
+    /// The recommended action; null if all is well.
     advice: Option<String>,
 }
 

@@ -150,22 +150,30 @@ struct WidthArguments {
 /// A digest, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Shown {
+    /// `tapehash1`, `tapehash2`, `tapehash3` or `equihash`.
     algorithm: &'static str,
+    /// Size of the function's program in bytes, if it has this parameter.
     #[serde(skip_serializing_if = "Option::is_none")]
     code_size: Option<u32>,
+    /// Length of its tape in units of 32 bytes, if it has this parameter.
     #[serde(skip_serializing_if = "Option::is_none")]
     tape_size_multiplier: Option<u32>,
+    /// Digest of the preimage.
     digest: String,
+    /// Number of leading zero bits of the digest.
     leading_zero_bits: u16,
-    /// The difficulty in decimal digits, as text, since it has up to 257 bits.
+    /// Linear difficulty of the digest; a string, because it has up to 257 bits.
     difficulty: String,
-    /// True if the digest has the wanted difficulty, if one was given.
+    /// With `--check`, `work` and `check`: true if the digest meets the difficulty.
     #[serde(skip_serializing_if = "Option::is_none")]
     met: Option<bool>,
+    /// With `work` and `check --nonce`: the appended nonce.
     #[serde(skip_serializing_if = "Option::is_none")]
     nonce: Option<u64>,
+    /// With `work` and `check` of `equihash`: the solution that proves the work, 17 bytes in hex.
     #[serde(skip_serializing_if = "Option::is_none")]
     solution: Option<String>,
+    /// With `work`: the number of attempts.
     #[serde(skip_serializing_if = "Option::is_none")]
     attempts: Option<u64>,
 }

@@ -62,7 +62,9 @@ fn not_for_guests() -> impl Iterator<Item = &'static str> {
 /// The new node, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Made {
+    /// The log's origin.
     origin: String,
+    /// The policy file.
     #[serde(serialize_with = "crate::names::serialize")]
     policy: PathBuf,
     #[serde(flatten)]

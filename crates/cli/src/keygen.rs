@@ -33,8 +33,11 @@ pub(super) struct Arguments {
 
 #[derive(Serialize)]
 struct Made {
+    /// Name of the attestor.
     name: String,
+    /// The public key.
     vkey: String,
+    /// The file with the secret key.
     #[serde(serialize_with = "crate::names::serialize")]
     key: PathBuf,
 }

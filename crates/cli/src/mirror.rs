@@ -175,28 +175,30 @@ pub(super) struct ServeArguments {
 /// A log, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Shown {
+    /// The log's origin.
     origin: String,
     /// The directory of its copy.
     #[serde(serialize_with = "names::serialize")]
     dir: PathBuf,
-    /// The path at which it is served.
+    /// The path at which a node or mirror serves it.
     path: String,
+    /// Its sources: URLs and directories.
     sources: Vec<String>,
     /// The size of the last verified checkpoint.
     log_size: Option<u64>,
     /// The root of the last verified checkpoint, in hex.
     root: Option<String>,
-    /// The first entry in the copy, if its beginning is missing.
+    /// Only if the copy lacks the beginning of the log: the first entry that it has.
     #[serde(skip_serializing_if = "Option::is_none")]
     first_entry: Option<u64>,
-    /// Time at which the copy last grew.
+    /// The time at which the copy last grew; absent while it is empty.
     #[serde(skip_serializing_if = "Option::is_none")]
     unchanged_since: Option<String>,
-    /// The network of the followed council, if there is one.
+    /// The network of the log's council; null if the log was added with a policy.
     network: Option<String>,
     /// The last known epoch of the followed council.
     epoch: Option<u64>,
-    /// Evidence that the log has forked.
+    /// The files with evidence that the log has forked.
     #[serde(serialize_with = "names::serialize_all")]
     forks: Vec<PathBuf>,
 }
@@ -379,10 +381,10 @@ fn absolute(sources: &[String], policy: &Policy) -> Result<Vec<String>, Failure>
 struct Synced<'a> {
     #[serde(flatten)]
     log: &'a LogShown,
-    /// The first entry in the copy, if its beginning is missing.
+    /// The first entry in a copy that lacks the log's beginning; absent otherwise, and in `GET /logs`.
     #[serde(skip_serializing_if = "Option::is_none")]
     first_entry: Option<u64>,
-    /// Time at which the copy last grew.
+    /// The time at which the copy last grew; absent while it is empty, and in `GET /logs`.
     #[serde(skip_serializing_if = "Option::is_none")]
     unchanged_since: Option<String>,
 }

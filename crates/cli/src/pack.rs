@@ -67,6 +67,7 @@ pub(super) struct Arguments {
 /// The pack that was written, as `--json` prints it.
 #[derive(Serialize)]
 struct Written<'a> {
+    /// The pack.
     #[serde(serialize_with = "names::serialize")]
     file: &'a Path,
     #[serde(flatten)]

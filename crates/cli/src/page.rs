@@ -67,8 +67,10 @@ pub(super) struct Arguments {
 /// The page that was written, as `--json` prints it.
 #[derive(Serialize)]
 struct Written<'a> {
+    /// The page.
     #[serde(serialize_with = "crate::names::serialize")]
     file: &'a PathBuf,
+    /// Its size in bytes.
     bytes: usize,
 }
 

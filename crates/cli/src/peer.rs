@@ -141,34 +141,48 @@ enum Way {
 /// A peer, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Shown {
+    /// The log's origin.
     log: String,
+    /// Its use: `sync`, `push` or `bootstrap`.
     bucket: Bucket,
+    /// Its address.
     address: String,
+    /// One of `loopback`, `onion`, `rns` or `clearnet`.
     transport: String,
+    /// The origin of the entry: `operator`, `bundle` for a manifest, `bootstrap_promoted` for a manifest's peer
+    /// from which the log is read, `runtime`.
     source: Source,
+    /// `participant`, `relay` or `seed`.
     role: Role,
+    /// True if it is used; false once it has shown a fork.
     enabled: bool,
     /// True if it has failed fewer than three times in a row.
     healthy: bool,
+    /// The number of consecutive failures.
     failures: u32,
+    /// The last time at which it answered.
     last_seen: Option<String>,
+    /// The last time at which it was in step.
     last_sync_ok: Option<String>,
+    /// The last time at which it accepted a submission.
     last_push_ok: Option<String>,
+    /// The last error since the last success; or null.
     last_error: Option<String>,
-    /// Earliest time of the next request.
+    /// The earliest time of the next request; null after a success.
     next_try: Option<String>,
-    /// Number of entries that the log has elsewhere and not there, if the node is running and reports it.
+    /// The number of entries that another source has and this one lacks; null unless the node is running and both
+    /// sizes are known.
     lag: Option<u64>,
 }
 
 /// The result of an import, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Imported {
-    /// Number of new peers.
+    /// The number of peers that were not known before.
     new: usize,
-    /// Peers from which the log is read from now on.
+    /// The manifest's peers from which the log is read now.
     used: Vec<String>,
-    /// Peers that are not used: they are on the open internet, or there are too many.
+    /// Its other peers: on the open internet without `--clearnet`, not over HTTP, or beyond 32 sources.
     unused: Vec<String>,
 }
 

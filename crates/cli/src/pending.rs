@@ -31,6 +31,7 @@ pub(super) struct Arguments {
 /// The pending proposals, as `--json` prints them.
 #[derive(Debug, Serialize)]
 struct Pending {
+    /// The federation that the answer is for.
     federation: FederationId,
     /// Proposals that the federation has not decided about.
     decide: Vec<Waiting>,
@@ -42,12 +43,17 @@ struct Pending {
 
 #[derive(Debug, Serialize)]
 struct Waiting {
+    /// The proposal's id.
     proposal: String,
+    /// The proposing federation.
     proposer: FederationId,
+    /// The kind of action.
     action: ActionType,
+    /// A description for people.
     description: Description,
+    /// The last time at which it can be decided.
     expires_at: String,
-    /// The missing decisions and witnesses, in words.
+    /// The parties whose decisions are missing, in words.
     waits_for: String,
 }
 

@@ -27,7 +27,9 @@ pub(super) struct Arguments {
 
 #[derive(Serialize)]
 struct Shown {
+    /// Name of the key's owner.
     name: String,
+    /// The public key under this name.
     vkey: String,
 }
 

@@ -61,9 +61,13 @@ pub(super) struct Arguments {
 /// The logged withdrawal, as `--json` prints it.
 #[derive(Serialize)]
 struct Logged {
+    /// The statement's place in the log.
     withdrawn_index: u64,
+    /// The withdrawal's place in the log.
     index: u64,
+    /// Its leaf hash.
     leaf_hash: String,
+    /// The [digest](formats.md#withdrawals) under which readers look it up.
     subject: String,
 }
 

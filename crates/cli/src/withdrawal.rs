@@ -148,12 +148,17 @@ pub(crate) enum Status {
 /// The result of looking for a statement's withdrawal, as `--json` prints it.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Withdrawal {
+    /// The result of the search.
     pub(crate) status: Status,
+    /// The time up to which this is known.
     pub(crate) as_of: Option<String>,
+    /// The size of the log at that time.
     pub(crate) log_size: Option<u64>,
     /// Number of withdrawals by keys that have no right to make one.
     pub(crate) ignored: u64,
+    /// The withdrawal's place in the log.
     pub(crate) index: Option<u64>,
+    /// Its signer.
     pub(crate) by: Option<String>,
     /// The signer's federation, if one of its admins withdrew the statement.
     pub(crate) federation: Option<FederationId>,

@@ -72,22 +72,24 @@ pub(super) struct KeysArguments {
 /// A witness's keys, as `--json` prints them.
 #[derive(Debug, Serialize)]
 struct Keys {
-    /// The key of type 0x04, Ed25519.
+    /// The Ed25519 key that verifies cosignatures of type 0x04.
     vkey: String,
-    /// The key of type 0x06, ML-DSA-44.
+    /// The ML-DSA-44 key that verifies cosignatures of type 0x06.
     ml_dsa_vkey: Option<String>,
 }
 
 /// A log, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Shown {
+    /// The log's origin, which is the name of its keys.
     origin: String,
+    /// Its keys; any of them may sign its checkpoints.
     keys: Vec<String>,
     /// The size of the last checkpoint that was cosigned.
     log_size: Option<u64>,
     /// The root of the last checkpoint that was cosigned, in hex.
     root: Option<String>,
-    /// Time of the last cosignature.
+    /// The time of that cosignature.
     time: Option<String>,
     /// Files with evidence that the log has forked.
     #[serde(serialize_with = "crate::names::serialize_all")]

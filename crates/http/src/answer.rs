@@ -24,7 +24,7 @@ pub enum Answer {
     Proven(ProvenEntry),
     /// The entry is durable on the node.
     Accepted {
-        /// Leaf hash of the entry. Its receipt is at `/api/v1/receipts/<leaf hash>`.
+        /// Leaf hash of the entry, as 64 hex digits. Its receipt is at `/api/v1/receipts/<leaf hash>`.
         leaf_hash: String,
     },
     /// The entry was refused, or has no receipt yet.

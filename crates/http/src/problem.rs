@@ -18,17 +18,18 @@ pub struct Problem {
     pub kind: Box<str>,
     /// Short description of the kind of problem.
     pub title: Cow<'static, str>,
-    /// The HTTP status.
+    /// The HTTP status, from 400 to 599. In a line of NDJSON, it is the status of this line alone.
     pub status: u16,
     /// Description of this occurrence, with advice.
     pub detail: String,
-    /// The invalid field of the request.
+    /// The invalid field of the request, such as `payload.subject[0].digest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub field: Option<Box<str>>,
     /// Receipt of the entry, if it is in the log as refused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logged: Option<Box<ReceiptAnswer>>,
-    /// The effort that a bulletin has to promise now.
+    /// The effort that a bulletin must promise now, if this one promises too little. With status 402, the zero bits
+    /// of the stamp that the request needs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub price: Option<u32>,
     /// Number of seconds after which to retry.

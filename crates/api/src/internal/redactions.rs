@@ -24,7 +24,7 @@ pub struct SearchAnswer {
 pub struct RedactedEntry {
     /// Index of the entry.
     pub index: u64,
-    /// Index of the decision that erased the entry; `None` if it is only withheld.
+    /// Index of the decision that erased the entry; null if it is only withheld.
     pub decision: Option<u64>,
     /// The operator's reason, or "erased by decision N".
     pub reason: String,

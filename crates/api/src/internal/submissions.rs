@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SubmittedRecords {
+    /// The entries, byte for byte, in base64.
     pub records: Vec<String>,
 }
 

@@ -11,17 +11,23 @@ pub struct MemberSummary {
     /// The part that follows from the log.
     #[serde(flatten)]
     pub summary: Summary,
+    /// Link keys, as vkeys, of the members that have no vote in the registry.
     pub members_without_vote: Vec<String>,
+    /// Number of votes that former members hold; 0 from version 4 of the rules on.
     pub votes_of_former_members: usize,
+    /// The terms for writers.
     pub writers: WriterPolicy,
+    /// Today's allowances; none in an open log.
     pub allowances: Vec<Allowance>,
 }
 
 /// One daily allowance.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Allowance {
-    /// The holder; `None` for the strangers.
+    /// The holder; null for the strangers.
     pub federation: Option<String>,
+    /// Size of the allowance, in bytes.
     pub bytes: u64,
+    /// Bytes logged today, or waiting.
     pub used: u64,
 }

@@ -34,9 +34,9 @@ pub struct ReciprocityReport {
 pub struct PartnerReport {
     /// The other federation.
     pub partner: FederationId,
-    /// Number of proposals by either federation that affect the other.
+    /// Number of mutual proposals, which affect only these two: twice the smaller of the two federations' numbers.
     pub mutual_proposals: u64,
-    /// Number of proposals by both federations.
+    /// Number of counted proposals by both federations.
     pub all_proposals: u64,
     /// Share of mutual proposals in all proposals, in basis points.
     pub mutual_share: Score,
@@ -59,7 +59,7 @@ pub struct RiskAnswer {
     pub proposal: String,
     /// The federation that would approve it.
     pub approver: FederationId,
-    /// `none`, `low-not-enough-history`, `low`, `medium` or `high`.
+    /// One of `none` for the proposer itself, `low-not-enough-history`, `low`, `medium` or `high`.
     pub risk: String,
     /// Ratio of approvals after this one, in basis points; null if there is too little to judge.
     pub ratio: Option<Score>,

@@ -59,7 +59,8 @@ pub struct FederationShown {
     pub id: FederationId,
     /// Display name.
     pub name: Name,
-    /// Time of its registration; the Unix epoch for founders.
+    /// Time of its registration. For a founder, this is the time of the first operation, or the Unix epoch under
+    /// the first version of the rules.
     pub created_at: String,
     /// State of the federation.
     pub status: Status,
@@ -81,7 +82,7 @@ pub struct FederationShown {
     pub reputation: Score,
     /// Number of proposals that it made.
     pub proposal_count: u32,
-    /// Share of its decided proposals that were approved, in basis points.
+    /// Share of its decided proposals that were approved, in basis points; 5000 if none was decided.
     pub success_rate: Score,
     /// Digests of the evidence for which it was quarantined, hex.
     pub evidence: Vec<String>,

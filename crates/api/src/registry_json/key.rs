@@ -82,7 +82,7 @@ impl KeyQuery {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct AttestorPage {
-    /// The federation.
+    /// The federation that vouches for the keys. Anyone can register one.
     pub federation: Voucher,
     /// The keys, oldest first, retired ones included.
     pub attestors: Vec<KeyShown>,
@@ -96,9 +96,9 @@ pub struct AttestorPage {
 pub struct KeyShown {
     /// The key, hex.
     pub key: String,
-    /// `unknown`, `in-use`, `in-grace` or `revoked`.
+    /// One of `unknown` if no federation vouches for it, `in-use`, `in-grace` or `revoked`.
     pub standing: String,
-    /// The federation that registered the key.
+    /// The federation that vouches for the key. Anyone can register one.
     pub federation: Option<Voucher>,
     /// The key's role in that federation.
     pub role: Option<KeyRole>,

@@ -64,7 +64,7 @@ pub struct ProposalShown {
     pub expires_at: String,
     /// State of the proposal.
     pub status: ProposalStatus,
-    /// Outcome of the proposed action.
+    /// The result of the action: `none`, `done`, or `void` if it could no longer be executed.
     pub outcome: Outcome,
     /// True if a witness from outside has to testify.
     pub requires_external_witness: bool,

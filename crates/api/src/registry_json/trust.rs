@@ -91,7 +91,7 @@ pub struct BootstrapShown {
     pub successes_needed: Option<u64>,
     /// Days missing from the target's age for the next cap.
     pub days_needed: Option<u64>,
-    /// Time of a forecast; absent from an answer about the present.
+    /// Only in a forecast, as with `--after` or `--on`: the time that the other fields are for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub forecast_for: Option<String>,
 }

@@ -44,12 +44,15 @@ pub(crate) struct Arguments {
 /// A member of the new council, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Accepted {
+    /// The completed directory.
     #[serde(serialize_with = "crate::names::serialize")]
     dir: PathBuf,
+    /// Name of the directory's member.
     name: String,
+    /// The policy file for verifiers.
     #[serde(serialize_with = "crate::names::serialize")]
     policy: PathBuf,
-    /// New location of the data that the node made with another genesis, if there was any.
+    /// Only if the node had run with another genesis: where that data was moved.
     #[serde(serialize_with = "crate::names::serialize_optional", skip_serializing_if = "Option::is_none")]
     put_aside: Option<PathBuf>,
     #[serde(flatten)]

@@ -11,25 +11,33 @@ use crate::history::spoken_id;
 /// The terms of a founding, as `--json` prints them.
 #[derive(Debug, Serialize)]
 pub(super) struct Agreement {
+    /// The log's origin.
     origin: String,
+    /// The network's id, which stands for the genesis.
     network: String,
-    /// The network's id as words, for comparing it on the phone.
+    /// The network's id as words, for reading aloud.
     words: Vec<&'static str>,
-    /// Number of members that make a decision.
+    /// The number of members that decide.
     quorum: usize,
-    /// The version of the registry's rules.
+    /// The registry's first [version of the rules](formats.md#versions-of-the-rules).
     registry_rules: u8,
-    /// The cost of bulletins and messages, as work.
+    /// The cost of [bulletins and messages](formats.md#genesis-and-network-id), as in the genesis.
     work: WorkJson,
+    /// The terms for [writers](going-public.md#who-may-write).
     writers: WriterPolicy,
+    /// The members, in alphabetical order.
     members: Vec<AgreedMember>,
 }
 
 #[derive(Debug, Serialize)]
 struct AgreedMember {
+    /// The member's name.
     name: String,
+    /// Its address for the other members.
     peer: String,
+    /// The URL at which it serves the log.
     http: String,
+    /// Its cosigning key.
     vkey: String,
 }
 

@@ -37,6 +37,7 @@ pub(crate) struct Arguments {
 /// The new genesis, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Founded {
+    /// The written file.
     #[serde(serialize_with = "crate::names::serialize")]
     genesis: PathBuf,
     #[serde(flatten)]

@@ -59,17 +59,22 @@ pub(super) struct NewcomerArguments {
 /// The request, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Requested {
+    /// The newcomer's directory, for `jurat run`.
     #[serde(serialize_with = "crate::names::serialize")]
     dir: PathBuf,
+    /// The request, for `jurat council sign`.
     #[serde(serialize_with = "crate::names::serialize")]
     change: PathBuf,
+    /// The newcomer's name.
     name: String,
-    /// The member that the new node replaces.
+    /// Only for `jurat council replace`: the name of the member that leaves.
     #[serde(skip_serializing_if = "Option::is_none")]
     replaces: Option<String>,
     /// The epoch that the change ends.
     epoch: u64,
+    /// Its address for the other members.
     peer: String,
+    /// The URL at which it serves the log.
     http: String,
 }
 

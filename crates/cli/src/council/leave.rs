@@ -31,10 +31,14 @@ pub(crate) struct Arguments {
 /// The request, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Requested {
+    /// The request, for `jurat council sign`.
     #[serde(serialize_with = "crate::names::serialize")]
     change: PathBuf,
+    /// The epoch that the change ends.
     epoch: u64,
+    /// The member's name.
     leaves: String,
+    /// Its replica id.
     id: u16,
 }
 

@@ -50,20 +50,28 @@ pub(crate) struct Arguments {
 /// The new council, as `--json` prints it.
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct Founded {
+    /// The log's origin.
     pub(crate) origin: String,
+    /// The policy file.
     #[serde(serialize_with = "crate::names::serialize")]
     pub(crate) policy: PathBuf,
+    /// The members, in the order of the genesis.
     pub(crate) members: Vec<FoundedMember>,
 }
 
 /// A member of the new council.
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct FoundedMember {
+    /// The node's name.
     pub(crate) name: String,
+    /// Its directory, for `jurat run`.
     #[serde(serialize_with = "crate::names::serialize")]
     pub(crate) dir: PathBuf,
+    /// The URL of its HTTP interface, as configured.
     pub(crate) http: String,
+    /// The address at which it listens for links, as configured.
     pub(crate) peer: String,
+    /// Its cosigning key.
     pub(crate) vkey: String,
 }
 

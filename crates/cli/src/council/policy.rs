@@ -27,8 +27,11 @@ pub(crate) struct Arguments {
 
 #[derive(Serialize)]
 struct Printed {
+    /// The log's origin.
     origin: String,
+    /// The epoch of the policy.
     epoch: u64,
+    /// The text of the policy file.
     policy: String,
 }
 

@@ -59,14 +59,21 @@ pub(crate) struct Arguments {
 /// The founder, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Prepared {
+    /// The node's directory, for `jurat run`.
     #[serde(serialize_with = "crate::names::serialize")]
     dir: PathBuf,
+    /// The member file, for the other founders.
     #[serde(serialize_with = "crate::names::serialize")]
     member: PathBuf,
+    /// The founder's name.
     name: String,
+    /// Origin of the log to be founded.
     origin: String,
+    /// Its address for the other members.
     peer: String,
+    /// The URL at which it serves the log.
     http: String,
+    /// End of the time in which a council can be founded with the file.
     expires: String,
 }
 

@@ -52,13 +52,15 @@ pub(crate) struct Arguments {
 /// The result, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Prepared {
+    /// The member's name.
     name: String,
+    /// True with `--lost`, and for a solo log.
     disaster: bool,
-    /// Size of the largest checkpoint that the log must reach.
+    /// The size of the largest checkpoint that the log must reach.
     minimum_size: u64,
-    /// Number of entries with which a solo log continues.
+    /// The number of entries with which a solo log continues; null in a council.
     restored_size: Option<u64>,
-    /// The place of the unusable files.
+    /// The folder with the unusable files; null if there were none.
     set_aside: Option<String>,
 }
 

@@ -36,44 +36,58 @@ pub(crate) struct Arguments {
 /// A council, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Shown {
+    /// The log's origin.
     origin: String,
+    /// The network's id, which stands for its genesis.
     network: String,
-    /// The network's id as words, for comparing it on the phone.
+    /// The network's id as words, for reading aloud.
     words: Vec<&'static str>,
+    /// The last epoch.
     epoch: u64,
-    /// Number of members that make a decision.
+    /// The number of its members that decide.
     quorum: usize,
+    /// Its members, in the order of their ids.
     members: Vec<ShownMember>,
+    /// All epochs, the oldest first.
     epochs: Vec<ShownEpoch>,
 }
 
 #[derive(Debug, Serialize)]
 struct ShownMember {
+    /// The replica id, which is never reused.
     id: u16,
+    /// The member's name.
     name: String,
-    /// The epoch in which the member joined.
+    /// The epoch in which its membership began.
     joined: u64,
+    /// Its cosigning key.
     vkey: String,
+    /// The URL at which it serves the log, from its request to join; null for founders.
     http: Option<String>,
 }
 
 #[derive(Debug, Serialize)]
 struct ShownEpoch {
+    /// The number of the epoch, from 0.
     epoch: u64,
-    /// The smallest size of the log that the members of this epoch sign.
+    /// The smallest log size that its members sign.
     from_size: u64,
+    /// The member that joined at its beginning, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     joined: Option<String>,
+    /// The member that left before it, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     left: Option<String>,
-    /// The member that got a new voting key, because it had lost its journal.
+    /// The member with whose [rejoin](recovery.md) it began, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     rejoined: Option<String>,
+    /// True; only if that rejoin followed a disaster.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     disaster: bool,
-    /// The approved proposal that the change is based on, if there is one.
+    /// The approved proposal that authorised the change, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     proposal: Option<ProposalId>,
+    /// Names of its members.
     members: Vec<String>,
 }
 

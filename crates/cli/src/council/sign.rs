@@ -30,11 +30,14 @@ pub(crate) struct Arguments {
 /// The progress of the change, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Progress {
+    /// The signed file.
     #[serde(serialize_with = "crate::names::serialize")]
     change: PathBuf,
+    /// Names of the members with valid signatures.
     signed_by: Vec<String>,
+    /// Names of the other members.
     missing: Vec<String>,
-    /// Number of members that must sign.
+    /// The number of members that must sign.
     quorum: usize,
 }
 

@@ -49,11 +49,16 @@ pub(crate) struct Arguments {
 /// An answer, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Shown {
+    /// Id of the answer, the same wherever it is fetched.
     id: String,
+    /// The address of the node that answered.
     from: String,
+    /// The time of writing.
     time: String,
+    /// Only for a file: its name.
     #[serde(skip_serializing_if = "Option::is_none")]
     file: Option<String>,
+    /// The content, in base64; for a [sealed file](messages.md#files) only with `--save`, and up to 4 MiB.
     #[serde(skip_serializing_if = "Option::is_none")]
     content: Option<String>,
 }

@@ -23,6 +23,7 @@ pub(crate) struct Arguments {
 
 #[derive(Debug, Serialize)]
 struct Shown {
+    /// The metrics as text, in the format of Prometheus.
     metrics: String,
 }
 

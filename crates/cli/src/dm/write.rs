@@ -71,10 +71,13 @@ pub(crate) struct Arguments {
 struct Shown {
     #[serde(flatten)]
     received: ReceivedJson,
+    /// The signing key, in hexadecimal.
     from: String,
+    /// The work that its stamp proves; of several letters, that of the last one.
     effort: u32,
+    /// The number of attempts for all letters.
     attempts: u64,
-    /// The new words that open the answers, if there are any.
+    /// The words that open the answers; only if the key is new.
     #[serde(skip_serializing_if = "Option::is_none")]
     words: Option<String>,
 }

@@ -10,21 +10,27 @@ use crate::names;
 /// The content of the evidence, as `--json` prints it.
 #[derive(Debug, Serialize)]
 pub(super) struct Fork {
+    /// The evidence file.
     #[serde(serialize_with = "crate::names::serialize")]
     file: PathBuf,
+    /// True if the signatures were verified.
     verified: bool,
+    /// Origin of the forked log.
     origin: String,
     /// The two checkpoints, the smaller first.
     checkpoints: [Side; 2],
-    /// Keys that signed both.
+    /// The keys that signed both; if there are none, the evidence does not show which side is at fault.
     #[serde(skip_serializing_if = "Option::is_none")]
     both: Option<Vec<String>>,
 }
 
 #[derive(Debug, Serialize)]
 struct Side {
+    /// Size of this history.
     log_size: u64,
+    /// Its root.
     root: String,
+    /// The policy's keys that signed this checkpoint.
     #[serde(skip_serializing_if = "Option::is_none")]
     signers: Option<Vec<String>>,
 }

@@ -12,14 +12,17 @@ use crate::{Failure, history::anchor::first_conflict, names};
 /// The content of the evidence, as `--json` prints it.
 #[derive(Debug, Serialize)]
 pub(super) struct Conflict {
+    /// The evidence file.
     #[serde(serialize_with = "crate::names::serialize")]
     file: PathBuf,
+    /// True if the signatures were verified.
     verified: bool,
+    /// The network's id.
     network: String,
     /// The epoch that has two ends.
     #[serde(skip_serializing_if = "Option::is_none")]
     epoch: Option<u64>,
-    /// The voting keys that signed both ends.
+    /// The members that signed both ends, by their first voting keys.
     #[serde(skip_serializing_if = "Option::is_none")]
     both: Option<Vec<String>>,
 }

@@ -12,10 +12,14 @@ use crate::names;
 /// The content of the evidence, as `--json` prints it.
 #[derive(Debug, Serialize)]
 pub(super) struct Lie {
+    /// The evidence file.
     #[serde(serialize_with = "crate::names::serialize")]
     file: PathBuf,
+    /// True if both signatures were verified under the given council.
     verified: bool,
+    /// The network's id.
     network: String,
+    /// The epoch of the accused member's council.
     epoch: u64,
     /// The digest of the council's voting keys.
     council: String,
@@ -23,30 +27,38 @@ pub(super) struct Lie {
     member: u16,
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
     known: Option<Known>,
-    /// The kind of statement that was signed twice.
+    /// The kind of statement that was signed twice: `pre-prepare`, `prepare`, `commit` or `checkpoint`.
     signed: &'static str,
-    /// The view; `None` for checkpoints.
+    /// The view; checkpoints have none.
     #[serde(skip_serializing_if = "Option::is_none")]
     view: Option<u64>,
+    /// The place in the order.
     sequence: u64,
+    /// The two statements that exclude each other.
     statements: [Said; 2],
 }
 
 /// The accused member, as the council's history describes it.
 #[derive(Debug, Serialize)]
 struct Known {
+    /// The member's name, according to the history.
     name: String,
+    /// Its voting key.
     vote_key: String,
+    /// Origin of its log.
     origin: String,
 }
 
 /// One of the two statements that exclude each other.
 #[derive(Debug, Serialize)]
 struct Said {
+    /// The batch of a vote.
     #[serde(skip_serializing_if = "Option::is_none")]
     batch: Option<String>,
+    /// The state in a checkpoint.
     #[serde(skip_serializing_if = "Option::is_none")]
     state: Option<String>,
+    /// The next council, at the end of an epoch.
     #[serde(skip_serializing_if = "Option::is_none")]
     next_council: Option<String>,
 }

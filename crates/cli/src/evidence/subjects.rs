@@ -26,15 +26,21 @@ use crate::{
 /// The content of the evidence, as `--json` prints it.
 #[derive(Debug, Serialize)]
 pub(super) struct FalseMap {
+    /// The evidence file.
     #[serde(serialize_with = "crate::names::serialize")]
     file: PathBuf,
+    /// True if the evidence was verified.
     verified: bool,
+    /// The log's origin.
     origin: String,
+    /// The log size in the checkpoint.
     log_size: u64,
-    /// The root in the checkpoint; `None` if its line is malformed.
+    /// The map's root in the checkpoint; null if its line is malformed.
     signed_subjects: Option<String>,
+    /// The root that follows from the entries.
     #[serde(skip_serializing_if = "Option::is_none")]
     true_subjects: Option<String>,
+    /// The log's vkeys that signed the checkpoint.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     signers: Vec<String>,
 }

@@ -30,9 +30,10 @@ pub(crate) struct Arguments {
 struct Details {
     #[serde(flatten)]
     shown: AsOf<FederationShown>,
-    /// True if it has a seat, or if the council admitted it.
+    /// True if it has a seat, or the council [admitted](registry.md#admitting-a-federation) it.
     admitted: bool,
-    /// Its attestors' keys; null if the node doesn't list them.
+    /// Its attestors' keys, oldest first, each as `/api/v1/registry/keys/HEX` shows it; null if the node's program
+    /// doesn't list them.
     attestors: Option<Vec<KeyShown>>,
 }
 

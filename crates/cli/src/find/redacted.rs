@@ -12,7 +12,9 @@ use crate::{log_source::redactions::withheld_warning, names::printable, output::
 struct Shown {
     #[serde(flatten)]
     entry: RedactedEntry,
+    /// The entry's leaf hash.
     leaf_hash: String,
+    /// One of `withheld` or `erased`.
     kind: &'static str,
 }
 

@@ -22,20 +22,30 @@ use crate::{
 /// An attestation, as `--json` prints it.
 #[derive(Serialize)]
 pub(super) struct Row {
+    /// The entry's place in the log.
     index: u64,
+    /// Its leaf hash, which names its receipt at `/api/v1/receipts/`.
     leaf_hash: String,
+    /// Always `attestation`.
     kind: &'static str,
+    /// The attestor's vkey.
     #[serde(serialize_with = "as_text")]
     attestor: Vkey,
+    /// The [fingerprint](formats.md#withdrawals) of the attestor's key.
     fingerprint: String,
-    /// Only nodes know the time of each batch.
+    /// Time at which the council ordered it; absent with `--log`, since only nodes know it.
     #[serde(skip_serializing_if = "Option::is_none")]
     batch_time: Option<String>,
+    /// URI of the kind of claim.
     predicate_type: Option<String>,
+    /// The claim itself; null if there is none.
     predicate: Option<Box<RawValue>>,
+    /// The files that it is about.
     subjects: Vec<FoundSubject>,
+    /// The standing of the attestor's key, if the source is a member; absent with `--follow`.
     #[serde(skip_serializing_if = "Option::is_none")]
     attestor_key: Option<AttestorKey>,
+    /// Whether the statement was withdrawn; absent with `--follow`.
     #[serde(skip_serializing_if = "Option::is_none")]
     withdrawal: Option<Withdrawal>,
     /// True if the entry could not be read from the log, so that the node may have invented it.

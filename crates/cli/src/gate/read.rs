@@ -76,6 +76,7 @@ struct Progress {
 struct Shown<'a> {
     #[serde(flatten)]
     placed: PlacedNoteJson<'a>,
+    /// Only after a gap: how many of the author's earlier posts are known not to have arrived.
     #[serde(skip_serializing_if = "Option::is_none")]
     missing_before: Option<u32>,
 }

@@ -22,20 +22,25 @@ use crate::{
 /// The new node, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Made {
+    /// The origin of the log that it follows.
     origin: String,
+    /// A copy of the policy file, or that of the council's last known epoch.
     #[serde(serialize_with = "crate::names::serialize")]
     policy: PathBuf,
+    /// The node's name.
     name: String,
+    /// Its directory, for `jurat run`.
     #[serde(serialize_with = "crate::names::serialize")]
     dir: PathBuf,
+    /// The URL of its HTTP interface, as configured.
     http: String,
-    /// The vkey of its cosignatures.
+    /// The key of its cosignatures.
     vkey: String,
-    /// The URLs from which the log is read, and to which submissions go.
+    /// The nodes from which the log is read and to which submissions go.
     sources: Vec<String>,
-    /// The id of the network, if the node follows a council.
+    /// Id of the network whose council it follows; null with `--policy`.
     network: Option<String>,
-    /// The address of a guest.
+    /// Only with `--guest`: the [guest's](guests.md) key, in hexadecimal.
     #[serde(skip_serializing_if = "Option::is_none")]
     address: Option<String>,
 }

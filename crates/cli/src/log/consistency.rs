@@ -29,11 +29,15 @@ pub(crate) struct Arguments {
 /// The proof, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Proof {
+    /// Size of the smaller tree.
     old_size: u64,
+    /// Its root.
     old_root: String,
+    /// Size of the larger tree, which is that of the checkpoint or a part of it.
     new_size: u64,
+    /// Its root.
     new_root: String,
-    /// The hashes of the proof, in hex.
+    /// The consistency proof (RFC 6962, section 2.1.2).
     hashes: Vec<String>,
 }
 

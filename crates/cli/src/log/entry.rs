@@ -24,7 +24,7 @@ pub(crate) struct Arguments {
 struct ShownEntry {
     #[serde(flatten)]
     shown: Shown,
-    /// The size of the checkpoint that the entry was checked against.
+    /// The log size in the checkpoint against which the entry was checked.
     log_size: u64,
     /// The attestation as a DSSE envelope; null for other entries, and for one that was refused.
     envelope: Option<Box<RawValue>>,

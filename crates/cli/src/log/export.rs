@@ -35,10 +35,14 @@ pub(crate) struct Arguments {
 /// The copy, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Exported {
+    /// The new directory.
     #[serde(serialize_with = "crate::names::serialize")]
     dir: PathBuf,
+    /// The log's origin.
     origin: String,
+    /// The log size in the checkpoint.
     log_size: u64,
+    /// The root in the checkpoint.
     root: String,
 }
 

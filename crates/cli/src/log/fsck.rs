@@ -40,25 +40,31 @@ pub(crate) struct Arguments {
 /// The findings, as `--json` prints them.
 #[derive(Debug, Serialize)]
 struct Report {
+    /// The data directory.
     #[serde(serialize_with = "crate::names::serialize")]
     data: PathBuf,
+    /// The log's size, according to its index.
     log_size: u64,
+    /// Its root.
     root: String,
-    /// Number of certified checkpoints that were checked.
+    /// The number of certified checkpoints whose signatures and roots were checked.
     checkpoints: u64,
+    /// The faults; if there are any, the exit code is 1.
     findings: Vec<Finding>,
-    /// Number of findings that are not listed.
+    /// The number of findings beyond the first 1000.
     more: u64,
-    /// Number of files that were replaced.
+    /// The number of files that `--repair` wrote; `findings` has the faults that remain.
     repaired: u64,
-    /// The first problem with each copy that had one.
+    /// A text for each `--from` that failed, lacked a file or had a wrong one.
     source_problems: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
 struct Finding {
+    /// The faulty file.
     #[serde(serialize_with = "crate::names::serialize")]
     path: PathBuf,
+    /// The fault, in words.
     problem: String,
 }
 

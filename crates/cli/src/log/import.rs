@@ -41,13 +41,13 @@ struct SourceArguments {
 /// The result, as `--json` prints it.
 #[derive(Debug, Default, Serialize)]
 struct Imported {
-    /// Number of attestations in the old log.
+    /// The number of attestations in the old log.
     attestations: u64,
-    /// Number of other entries, which have no meaning in another log.
+    /// The number of its other entries, which have no meaning in another log.
     skipped: u64,
-    /// Number of attestations that the node refused.
+    /// The number of attestations that the node refused; if there are any, the exit code is 1.
     refused: u64,
-    /// The size of the new log by the last receipt.
+    /// Size of the new log, according to the last receipt.
     log_size: u64,
 }
 

@@ -33,11 +33,15 @@ pub(crate) struct Arguments {
 /// The proof, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Proof {
+    /// The entry's place in the log.
     index: u64,
+    /// The entry's leaf hash.
     leaf_hash: String,
+    /// The log size in the checkpoint.
     log_size: u64,
+    /// The root in the checkpoint.
     root: String,
-    /// The hashes of the proof, in hex, beginning with the leaf's sibling.
+    /// The inclusion proof, the leaf's sibling first.
     hashes: Vec<String>,
 }
 

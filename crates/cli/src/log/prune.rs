@@ -28,11 +28,14 @@ pub(crate) struct Arguments {
 /// The result, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Pruned {
+    /// The directory of tiles.
     #[serde(serialize_with = "crate::names::serialize")]
     dir: PathBuf,
+    /// The log size in its checkpoint.
     log_size: u64,
+    /// The first entry that must stay readable.
     minimum_index: u64,
-    /// Number of removed files.
+    /// The number of removed files.
     removed: u64,
 }
 

@@ -48,24 +48,35 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// An entry, as `--json` prints it.
 #[derive(Debug, Serialize)]
 pub(crate) struct Shown {
+    /// The entry's place in the log.
     pub(super) index: u64,
+    /// Its leaf hash, computed here from the bytes.
     pub(super) leaf_hash: String,
+    /// `attestation`, `registry-operation`, `private-commitment`, `council-change`, `ordered-time` or `erasure`;
+    /// `erased` or `withheld` for a [missing entry](withholding.md); `opaque` in another program's log.
     kind: &'static str,
-    /// True if the entry was refused when it was its turn, and so has no effect.
+    /// `true`; only for an attestation or operation that was refused when it was executed, and has no effect.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     refused: bool,
+    /// The attestor's vkey; null for other entries.
     pub(super) attestor: Option<String>,
+    /// Predicate type of the statement; null if the log does not accept the statement.
     predicate_type: Option<String>,
+    /// The files that an attestation is about.
     subjects: Vec<ShownSubject>,
+    /// Only for a change of the council, whether or not it took effect.
     #[serde(skip_serializing_if = "Option::is_none")]
     change: Option<ShownChange>,
+    /// Only for a registry operation.
     #[serde(skip_serializing_if = "Option::is_none")]
     operation: Option<ShownOperation>,
+    /// Only for a private commitment.
     #[serde(skip_serializing_if = "Option::is_none")]
     private: Option<ShownPrivate>,
+    /// Only for the entry before the operations of a batch.
     #[serde(skip_serializing_if = "Option::is_none")]
     ordered: Option<ShownTime>,
-    /// The bytes of an entry in another program's log.
+    /// Only for `opaque`: the entry's bytes in base64.
     #[serde(skip_serializing_if = "Option::is_none")]
     data: Option<Opaque>,
     /// Index of the decision that erased the entry.
@@ -74,6 +85,7 @@ pub(crate) struct Shown {
     /// The reason why the entry is missing.
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
+    /// Only for a decision to erase an entry.
     #[serde(skip_serializing_if = "Option::is_none")]
     erases: Option<ShownErasure>,
 }
@@ -123,16 +135,20 @@ impl Shown {
 /// A decision to erase an entry.
 #[derive(Debug, Serialize)]
 struct ShownErasure {
+    /// Index of the erased entry.
     index: u64,
+    /// The approved proposal.
     proposal: ProposalId,
 }
 
 /// A registry operation.
 #[derive(Debug, Serialize)]
 struct ShownOperation {
+    /// The federation that submitted it.
     federation: String,
     /// The domain in which its sequence is counted.
     domain: SequenceDomain,
+    /// Its number in that domain.
     sequence: u64,
     /// Number of signatures.
     signatures: usize,
@@ -141,14 +157,18 @@ struct ShownOperation {
 /// The commitment to a private event, which is all that the public ever sees of it.
 #[derive(Debug, Serialize)]
 struct ShownPrivate {
+    /// The commitment, in hexadecimal.
     commitment: String,
+    /// Its tag, in hexadecimal.
     tag: String,
 }
 
 /// The time at which the following operations were ordered.
 #[derive(Debug, Serialize)]
 struct ShownTime {
+    /// The batch's sequence.
     sequence: u64,
+    /// Time at which it was ordered.
     time: String,
 }
 
@@ -157,6 +177,7 @@ struct ShownTime {
 struct ShownChange {
     /// The epoch that the change ends.
     epoch: u64,
+    /// The name of the member that joins.
     #[serde(skip_serializing_if = "Option::is_none")]
     joins: Option<String>,
     /// The id of the member that leaves.
@@ -172,7 +193,9 @@ struct ShownChange {
 
 #[derive(Debug, Serialize)]
 struct ShownSubject {
+    /// A subject's name, or null.
     name: Option<String>,
+    /// Its SHA-256 digest, or null.
     sha256: Option<String>,
 }
 

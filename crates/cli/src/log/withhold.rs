@@ -50,8 +50,11 @@ pub(crate) struct Arguments {
 /// The result, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Shown<'a> {
+    /// The entry's place in the log.
     index: u64,
+    /// True, or false with `--undo`.
     withheld: bool,
+    /// The public reason; null with `--undo`.
     reason: Option<&'a str>,
 }
 

@@ -49,9 +49,13 @@ pub(crate) enum Kind {
 /// The paths in which a folder differs from its manifest, and those that were not compared.
 #[derive(Debug, Clone, Default, Serialize)]
 pub(crate) struct Differences {
+    /// Listed paths that the folder lacks.
     pub(crate) missing: Vec<String>,
+    /// Paths that the manifest lacks.
     pub(crate) added: Vec<String>,
+    /// Paths with another content.
     pub(crate) changed: Vec<String>,
+    /// Paths that were not compared.
     pub(crate) excluded: Vec<String>,
 }
 

@@ -75,13 +75,18 @@ pub(crate) struct AskArguments {
 /// Identifies an operation.
 #[derive(Debug, Serialize)]
 struct Identity {
+    /// The operation's id: the digest of the signed message.
     operation: String,
-    /// The id of the proposal, if the operation makes one.
+    /// Only for an operation that makes a proposal: the proposal's id.
     #[serde(skip_serializing_if = "Option::is_none")]
     proposal: Option<String>,
+    /// The federation that submitted it; `-` with sequence 0 for `jurat revoke`.
     federation: FederationId,
+    /// The domain in which its sequence is counted.
     domain: SequenceDomain,
+    /// Its number in that domain.
     sequence: u64,
+    /// The operation's effect, in words.
     does: String,
 }
 
@@ -102,10 +107,12 @@ impl Identity {
 /// An operation in a file, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Written {
+    /// The file with the operation.
     #[serde(serialize_with = "crate::names::serialize")]
     file: PathBuf,
     #[serde(flatten)]
     identity: Identity,
+    /// The keys that signed; all signatures are valid.
     signed_by: Vec<String>,
 }
 
@@ -114,11 +121,17 @@ struct Written {
 struct Taken {
     #[serde(flatten)]
     identity: Identity,
+    /// The entry's place in the log.
     index: u64,
+    /// The entry's leaf hash.
     leaf_hash: String,
+    /// The log size in the checkpoint.
     log_size: u64,
+    /// Time at which the council ordered the batch that the checkpoint names.
     batch_time: Option<String>,
+    /// The members that cosigned the checkpoint, according to the node.
     cosigners: Vec<String>,
+    /// Path of the receipt, or null.
     #[serde(serialize_with = "crate::names::serialize_optional")]
     receipt: Option<PathBuf>,
 }

@@ -12,13 +12,14 @@ use crate::defaults::KeyNames;
 /// A group of keys, some of which must sign.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(super) struct Need {
-    /// The name of the group: `admin`, `team ID` or `new keys`.
+    /// The keys whose signatures are needed: `admin`, a team, or new keys; without `--node` or `--log`, only the
+    /// keys that the operation itself contains.
     who: String,
     /// Number of keys that must sign.
     needed: usize,
     /// Number of keys that have signed.
     signed: usize,
-    /// The keys that have not signed, in hex.
+    /// The keys that have not signed.
     missing: Vec<String>,
     /// The keys that have signed, in hex.
     #[serde(skip)]

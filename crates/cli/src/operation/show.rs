@@ -28,13 +28,19 @@ pub(crate) struct Arguments {
 /// An operation, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Shown {
+    /// The operation's id: the digest of the signed message.
     operation: String,
+    /// Id of the network that it is for.
     network: String,
+    /// The federation that submits it.
     federation: FederationId,
+    /// The domain in which its sequence is counted.
     domain: SequenceDomain,
+    /// Its number in that domain.
     sequence: u64,
+    /// The operation's effect, line by line.
     does: Vec<String>,
-    /// The keys that have signed. All of these signatures are valid.
+    /// The keys that signed; all signatures are valid.
     signed_by: Vec<String>,
     /// The signatures that it needs, as far as they are known.
     needs: Vec<Need>,

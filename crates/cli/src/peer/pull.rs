@@ -43,12 +43,13 @@ pub(crate) struct Arguments {
 struct Pulled {
     /// The verified size of the peer's log.
     log_size: u64,
+    /// Its root.
     root: String,
-    /// Number of records that were accepted now or before.
+    /// The number of records that were accepted, now or before.
     accepted: u64,
-    /// Number of records that the node refused.
+    /// The number of records that the node refused, each with a line on standard error.
     refused: u64,
-    /// Number of records that have a meaning in their own log only.
+    /// The number of records that have a meaning only in their own log.
     skipped: u64,
 }
 

@@ -37,15 +37,17 @@ pub(crate) struct Arguments {
 /// The rebuilt registry, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Rebuilt {
+    /// The log's origin.
     origin: String,
-    /// The epoch and sequence of the checkpoint's batch.
+    /// The epoch of the checkpoint's batch.
     epoch: u64,
+    /// The sequence of that batch.
     sequence: u64,
-    /// Number of operations that took effect.
+    /// The number of operations that took effect up to there.
     operations: u64,
-    /// Number of entries that were refused when it was their turn.
+    /// The number of entries that were refused when they were executed.
     refused: u64,
-    /// The first refused entries, with the reasons.
+    /// The first 100 of these.
     refusals: Vec<Refusal>,
     /// The digest of the registry in the checkpoint, in hex.
     certified_digest: String,
@@ -53,14 +55,18 @@ struct Rebuilt {
     matches: bool,
     #[serde(flatten)]
     summary: AsOf<Summary>,
+    /// The whole registry.
     state: State,
 }
 
 /// The whole content of the registry.
 #[derive(Debug, Serialize)]
 struct State {
+    /// All federations.
     federations: Vec<FederationShown>,
+    /// All trust relations.
     trust: Vec<TrustShown>,
+    /// All proposals.
     proposals: Vec<ProposalShown>,
 }
 

@@ -63,10 +63,15 @@ pub(crate) struct Arguments {
 struct Shown {
     #[serde(flatten)]
     posted: PostedJson,
+    /// The promised work, in the network's unit.
     effort: u32,
+    /// The nonce that proves the work.
     nonce: u32,
+    /// Only if the network's function is `equihash`: the solution that proves the work together with the nonce, 17
+    /// bytes in hex.
     #[serde(skip_serializing_if = "Option::is_none")]
     solution: Option<String>,
+    /// The number of attempts.
     attempts: u64,
 }
 

@@ -24,10 +24,15 @@ use crate::{
 /// The extent of a pack, as `--json` prints it.
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct PackScope {
+    /// The number of files in the pack.
     files: usize,
+    /// The number of statements about them.
     statements: usize,
+    /// The log's origin.
     origin: String,
+    /// The size of the log up to which the pack is complete.
     log_size: u64,
+    /// The time at which the log had this size.
     as_of: Option<String>,
     /// The erased and withheld entries, if there are any. A withheld one makes the pack incomplete.
     #[serde(skip_serializing_if = "Vec::is_empty")]

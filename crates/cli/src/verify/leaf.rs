@@ -16,18 +16,30 @@ use crate::{Failure, files, names, output::Output, signers};
 /// The verdict on the receipt of an entry, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct LeafVerdict {
+    /// The entry's leaf hash, as given.
     leaf_hash: String,
+    /// True if every check passed.
     valid: bool,
+    /// False if the receipt or the policy can't be read: exit code 3.
     checked: bool,
+    /// The first check that failed: `receipt`, `inclusion`, `log-signature`, `quorum`, `policy`, or with
+    /// `--council` also `epoch`.
     failed: Option<&'static str>,
+    /// The reason, for people.
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
+    /// The entry's place in the log.
     index: Option<u64>,
+    /// The log size in the checkpoint.
     log_size: Option<u64>,
+    /// The log's origin.
     #[serde(skip_serializing_if = "Option::is_none")]
     origin: Option<String>,
+    /// Time at which the council ordered the batch that the checkpoint names.
     batch_time: Option<String>,
+    /// The [time](formats.md#times) by which the entry was logged, or null.
     no_later_than: Option<String>,
+    /// The witnesses with valid cosignatures, by their names in the policy.
     cosigners: Vec<String>,
 }
 

@@ -56,15 +56,24 @@ pub(super) struct Loaded {
 /// The manifest behind a verdict, as `--json` prints it.
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct ManifestReport {
+    /// The manifest's path.
     #[serde(serialize_with = "names::serialize")]
     path: PathBuf,
+    /// Its digest.
     sha256: String,
+    /// True if it is private.
     private: bool,
+    /// True if it describes a folder.
     folder: bool,
+    /// The number of its subjects.
     subjects: usize,
+    /// URI of the kind of claim.
     predicate_type: String,
+    /// The claim itself; null above 64 KiB.
     predicate: Option<Box<RawValue>>,
+    /// The patterns that it excludes.
     exclude: Vec<String>,
+    /// The signed name of a single file.
     name: Option<String>,
     #[serde(flatten)]
     differences: Differences,

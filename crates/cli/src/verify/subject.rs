@@ -15,21 +15,35 @@ use crate::{Failure, files, manifest::NOT_DISCOVERED, names, output::Output, sig
 /// The verdict on a proof about a file, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct SubjectVerdict {
+    /// The digest of the file's content.
     sha256: String,
+    /// True if every check passed.
     valid: bool,
+    /// False if the proof or the policy can't be read: exit code 3.
     checked: bool,
+    /// The first check that failed: `receipt`, `subject`, `inclusion`, `log-signature`, `quorum` or `policy`, which
+    /// [formats](formats.md#subject-map) describes.
     failed: Option<&'static str>,
+    /// The reason, for people.
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
+    /// The first entry that names the file's SHA-256 digest, or null if none does.
     first_index: Option<u64>,
+    /// The number of such entries among the first `log_size`.
     entries: Option<u64>,
-    /// True if nobody attested the file; `None` if the proof can't show that.
+    /// True if nobody attested the file before then, and false if somebody did. Null if the proof does not show it,
+    /// because the log [may contain](formats.md#the-statement) attestations without SHA-256 digests.
     absent: Option<bool>,
+    /// The log size in the checkpoint.
     log_size: Option<u64>,
+    /// The log's origin.
     #[serde(skip_serializing_if = "Option::is_none")]
     origin: Option<String>,
+    /// Time at which the council ordered the batch that the checkpoint names.
     batch_time: Option<String>,
+    /// The [time](formats.md#times) up to which the proof holds, or null.
     as_of: Option<String>,
+    /// The witnesses with valid cosignatures, by their names in the policy.
     cosigners: Vec<String>,
 }
 

@@ -28,57 +28,78 @@ use crate::{
 #[derive(Debug, Serialize)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a field of the JSON")]
 pub(super) struct Verdict {
+    /// The file.
     #[serde(serialize_with = "names::serialize")]
     pub(super) file: PathBuf,
+    /// True if every check passed.
     pub(super) valid: bool,
-    /// True if file, receipt and policy could be read. If not, `valid` says nothing.
+    /// False if there is no verdict, because the file, its receipt or the policy can't be read, the history is too
+    /// old, or the log gives no answer; `valid` then says nothing about the file.
     pub(super) checked: bool,
-    /// The failed check.
+    /// The first check that failed: `receipt`, `attestation`, `attestor-signature`, `subject`, `inclusion`,
+    /// `log-signature`, `quorum` or `policy`, which [formats](formats.md#receipts) describes. Also `epoch`, with
+    /// `--council`; `attestor` or `type`, if it does not match `--attestor`, `--federation` or `--type`; `history`,
+    /// if the log contradicts the receipt; `withdrawn`, or `withdrawal` if that is unknown, with all other fields
+    /// filled; `registry`, if the log of `--registry` can't be read or ends before the receipt; and `file`, if the
+    /// file can't be read.
     pub(super) failed: Option<&'static str>,
-    /// The reason for the failure.
+    /// The reason, for people.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) reason: Option<String>,
+    /// The attestor's vkey.
     pub(super) attestor: Option<String>,
     /// True if the signature covers the attestor's name; it always covers the key.
     #[serde(skip_serializing_if = "Option::is_none")]
     name_signed: Option<bool>,
+    /// The [fingerprint](formats.md#withdrawals) of the attestor's key.
     fingerprint: Option<String>,
-    /// True if the reader named the key, or its federation.
+    /// True if `--attestor` or `--federation` names the key.
     pub(super) pinned: bool,
-    /// The name under which the file was attested.
+    /// The name under which the file was attested, or null.
     subject_name: Option<String>,
-    /// True if the file has another name than the signed one.
+    /// True if the file has another name; folders and Unicode normal forms don't count.
     pub(super) renamed: bool,
-    /// The type of the attestor's claim.
+    /// URI of the kind of claim.
     predicate_type: Option<String>,
-    /// The attestor's claim.
+    /// The claim itself, which may be that a check failed; null if there is none.
     predicate: Option<Box<RawValue>>,
+    /// The entry's place in the log.
     index: Option<u64>,
+    /// The log size in the checkpoint.
     log_size: Option<u64>,
+    /// The log's origin.
     #[serde(skip_serializing_if = "Option::is_none")]
     origin: Option<String>,
+    /// Time of the batch that the checkpoint names, by the primary's clock. Null if the checkpoint names none, or
+    /// if the policy [proves no time](formats.md#what-the-extension-lines-prove).
     batch_time: Option<String>,
+    /// The [time](formats.md#times) by which the entry was logged, or null.
     no_later_than: Option<String>,
+    /// The witnesses with valid cosignatures, by their names in the policy.
     cosigners: Vec<String>,
-    /// The epoch whose members had to sign, with --council.
+    /// Only with `--council`: the epoch whose members had to sign.
     #[serde(skip_serializing_if = "Option::is_none")]
     epoch: Option<u64>,
-    /// The network whose genesis all checks are based on, with --council.
+    /// Only with `--council`: the network whose genesis verification started from.
     #[serde(skip_serializing_if = "Option::is_none")]
     network: Option<String>,
-    /// The standing of the attestor's key, with --registry or --node.
+    /// Only with `--registry`, or a member as `--node`: the standing of the attestor's key. Fields without a value
+    /// are left out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) attestor_key: Option<AttestorKey>,
-    /// Whether the statement was withdrawn, with --registry or --node.
+    /// Only with `--registry` or `--node`: whether the statement was withdrawn. With `--node`, the status is only
+    /// the node's word if `ignored` is above 0 or `federation` is set.
     #[serde(skip_serializing_if = "Option::is_none")]
     withdrawal: Option<Withdrawal>,
-    /// The manifest that lists the file or folder.
+    /// Only if a [manifest](formats.md#manifests) lists the file or folder. It is absent if `failed` is `manifest`,
+    /// and present if that is `folder`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) manifest: Option<Box<ManifestReport>>,
-    /// The extent of a pack, if the verdict is on its completeness.
+    /// Only in the first line for a [pack](formats.md#packs), which judges its completeness. It is absent if
+    /// `failed` is `pack`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pack: Option<PackScope>,
-    /// The receipt, if the file has several or it has another name.
+    /// Only if the file has several receipts, or one under another name: the one that this line is about.
     #[serde(skip_serializing_if = "Option::is_none", serialize_with = "optional_path")]
     pub(super) receipt: Option<PathBuf>,
 }

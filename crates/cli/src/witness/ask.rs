@@ -54,10 +54,12 @@ pub(crate) struct Arguments {
 /// A receipt, as `--json` prints it.
 #[derive(Debug, Serialize)]
 struct Asked {
+    /// The receipt, to which the new lines were added.
     #[serde(serialize_with = "crate::names::serialize")]
     file: PathBuf,
+    /// The log size in its checkpoint.
     log_size: u64,
-    /// Names of all signers of its checkpoint.
+    /// Names of all keys that signed the checkpoint.
     signers: Vec<String>,
 }
 

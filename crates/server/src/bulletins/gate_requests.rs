@@ -177,14 +177,14 @@ pub struct GateJson {
     /// Reason for which the gate stopped.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// The current epoch.
+    /// The number of changes so far; only for an open gate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub epoch: Option<u64>,
     /// Names of the members, or their keys if they left the council.
     pub members: Vec<String>,
     /// Number of unread posts and changes.
     pub unread: usize,
-    /// Number up to which the reader has read.
+    /// The number of the last post or change that was read.
     #[serde(default)]
     pub read: u64,
     /// True if a change by this node waits for the log.
@@ -196,19 +196,19 @@ pub struct GateJson {
 /// A post or a change in a gate.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct NoteJson {
-    /// Number in this gate.
+    /// The item's number in this gate on this node, from 1; your own post has that of the item before it.
     pub number: u64,
     /// Id of the post in hexadecimal, which is the same for all members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
     /// Time at which this node received it.
     pub time: String,
-    /// Time at which a post was written, by its author's clock.
+    /// Only for a post whose author states it: the time of writing, by the author's clock.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub written: Option<String>,
     /// Epoch of a post, or the epoch that began with a change.
     pub epoch: u64,
-    /// `post`, `change` or `joined`.
+    /// `post`; `change` of the members, or of its author's keys; `joined`, when this node was admitted.
     pub kind: String,
     /// Name of the author, or the author's key if it left the council.
     pub from: String,

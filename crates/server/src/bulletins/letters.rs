@@ -60,7 +60,8 @@ pub struct SentJson {
 pub struct LetterJson {
     /// The letter's id, in hexadecimal.
     pub id: String,
-    /// Name of the sender, or its key if it is not a member or no longer one.
+    /// The member that wrote it, or its link key in hexadecimal if it has left; with `from_anybody` the signing
+    /// key.
     pub from: String,
     /// True if the letter came by the way that is open to strangers.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -70,7 +71,7 @@ pub struct LetterJson {
     /// Time of its arrival at this node.
     #[serde(default)]
     pub arrived: String,
-    /// Time at which it was read, if it was.
+    /// The time at which it was read; only with `--all`, if it was read before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub read: Option<String>,
     /// Size of the content in bytes.

@@ -11,10 +11,7 @@ use axum::{
 };
 use jurat_api::internal::SourceTermsJson;
 use jurat_bulletin::MessageRefusal;
-use jurat_client::{
-    message_json::{MessageTermsJson, ReceivedJson},
-    time::rfc3339_seconds,
-};
+use jurat_client::{message_json::ReceivedJson, time::rfc3339_seconds};
 use jurat_http::Problem;
 use jurat_member::NotReceived;
 

@@ -55,7 +55,7 @@ struct Payment {
 /// The answer to a submission.
 #[derive(Debug, Serialize)]
 struct Taken {
-    /// Number of records that are in the log or will be.
+    /// Number of records that are in the log, or durable on this node and still to be ordered.
     accepted: usize,
     /// An answer for each record, in the same order.
     records: Vec<Answer>,

@@ -22,11 +22,11 @@ pub struct LogShown {
     pub origin: String,
     /// Path at which this node serves the copy.
     pub path: String,
-    /// Size of the last verified checkpoint.
+    /// Entries that the last verified checkpoint covers; null before the first.
     pub log_size: Option<u64>,
-    /// Root of the last verified checkpoint, in hex.
+    /// Root of the last verified checkpoint, as 64 hex digits.
     pub root: Option<String>,
-    /// The latest known epoch of the log's council, if the mirror follows it.
+    /// The last known epoch of the log's council; null if the log was added with a policy.
     pub epoch: Option<u64>,
     /// Number of stored proofs of forks.
     pub forks: usize,
