@@ -1,28 +1,49 @@
-//! Checks that `docs/json.md` lists exactly the fields that the commands print.
-
-#![expect(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-#[path = "../../member/tests/support/mod.rs"]
-mod support;
+//! One run of all commands that have an example in `docs/json.md`.
 
 use std::{
-    collections::BTreeSet,
+    collections::BTreeMap,
     fs,
+    ops::Deref,
     path::Path,
     process::{Child, Command, Stdio},
     time::{Duration, Instant},
 };
 
+use jurat_crypto::{Digest, KeyName, NetworkId, SignatureType, SigningKey, Vkey};
+use jurat_gossip::{BootstrapManifest, Role};
+use jurat_log::{Checkpoint, Note, Origin, TreeSize, UnixSeconds};
 use serde_json::Value;
 
-const PAGE: &str = include_str!("../../../docs/json.md");
+use crate::support;
+
 const PATIENCE: Duration = Duration::from_mins(1);
 
-#[test]
-fn commands_print_what_the_page_shows() {
+/// A line of output, with its value.
+#[derive(Debug, PartialEq)]
+pub(crate) struct Printed {
+    pub(crate) line: String,
+    value: Value,
+}
+
+impl Printed {
+    fn new(line: &str) -> Self {
+        Self { line: line.trim_end().into(), value: serde_json::from_str(line).unwrap() }
+    }
+}
+
+impl Deref for Printed {
+    type Target = Value;
+
+    fn deref(&self) -> &Value {
+        &self.value
+    }
+}
+
+/// Returns the outputs for each section of the page, by its heading.
+pub(crate) fn all_commands() -> BTreeMap<&'static str, Vec<Printed>> {
     let dir = tempfile::tempdir().unwrap();
     let dir = dir.path();
-    let founded = jurat(dir, "council new council --members 1 --json");
+    let founded = jurat(dir, "council new council --members 1 --origin log.example/council --json");
     let node = founded["members"][0]["http"].as_str().unwrap().to_owned();
     let running = Running::start(dir, "council");
     let status = status_of_running(dir, &node);
@@ -49,7 +70,15 @@ fn commands_print_what_the_page_shows() {
     let lies = support::lies().map(|lie| lie.encode());
     fs::write(dir.join("vote.evidence"), &lies[0]).unwrap();
     fs::write(dir.join("state.evidence"), &lies[1]).unwrap();
-    let bulletins = bulletins(dir, &node);
+    let open =
+        jurat(dir, "council new open --members 1 --origin log.example/other --algorithm equihash --json");
+    let open = open["members"][0]["http"].as_str().unwrap();
+    let other = Running::start(dir, "open");
+    status_of_running(dir, open);
+    let bulletins = bulletins(dir, &node, open);
+    let witnessed = witnessed(dir, &node, open);
+    drop(other);
+
     let outputs = [
         ("jurat evidence show", vec![jurat(dir, "evidence show vote.evidence --json")]),
         (
@@ -76,6 +105,14 @@ fn commands_print_what_the_page_shows() {
         ("jurat init --follow", vec![follower]),
         ("jurat peer list` and `add", vec![peers]),
         ("jurat peer pull", vec![jurat(dir, &format!("peer pull {node} --to {node} --json"))]),
+        ("jurat peer import", vec![imported_peers(dir, &node, status["network"].as_str().unwrap())]),
+        ("jurat evidence verify", vec![fork(dir)]),
+        ("jurat init", vec![jurat(dir, "init mylog --name ana --origin log.example/ana --json")]),
+        (
+            "jurat doctor",
+            lines(dir, "doctor mylog --json").into_iter().filter(|line| line["check"] == "process").collect(),
+        ),
+        ("jurat hashcash", vec![jurat(dir, "hashcash digest --preimage hello --json")]),
         ("jurat keygen", vec![key]),
         ("jurat vkey", vec![jurat(dir, "vkey ana.key --json")]),
         ("jurat council new", vec![founded]),
@@ -114,29 +151,30 @@ fn commands_print_what_the_page_shows() {
     let source = source(dir, &node);
     let withdrawn =
         jurat(dir, &format!("withdraw report.txt --reason wrong --key ana.key --node {node} --json"));
+    let notes = gate_notes(dir);
+    let metrics = jurat(dir, "dm metrics council/node-1 --json");
     drop(running);
     let fsck = jurat(dir, "log fsck council/node-1 --json");
-    let outputs = outputs.into_iter().chain(bulletins).chain(registry).chain(letters).chain(source).chain([
-        leaf,
-        ("jurat withdraw", vec![withdrawn]),
-        ("jurat log fsck", vec![fsck]),
-        ("jurat log withhold", vec![jurat(dir, "log withhold council/node-1 0 --reason order --json")]),
-    ]);
-    for (command, printed) in outputs {
-        let section = section(command);
-        let examples = examples(section);
-        assert_eq!(examples.len(), printed.len(), "{command}");
-        for (example, printed) in examples.iter().zip(&printed) {
-            assert_eq!(fields(example), fields(printed), "{command}: {printed}");
-            for field in fields(example) {
-                assert!(section.contains(&format!("`{field}`")), "{command}: {field} is not described");
-            }
-        }
-    }
+    outputs
+        .into_iter()
+        .chain(bulletins)
+        .chain(registry)
+        .chain(letters)
+        .chain(source)
+        .chain([
+            leaf,
+            ("jurat witness ask", vec![witnessed]),
+            ("jurat gate read", notes),
+            ("jurat dm metrics", vec![metrics]),
+            ("jurat withdraw", vec![withdrawn]),
+            ("jurat log fsck", vec![fsck]),
+            ("jurat log withhold", vec![jurat(dir, "log withhold council/node-1 0 --reason order --json")]),
+        ])
+        .collect()
 }
 
 /// Output of the commands with which four organisations found a council.
-fn founding(dir: &Path) -> [Value; 3] {
+fn founding(dir: &Path) -> [Printed; 3] {
     let names = ["archive", "court", "lab", "press"];
     let prepared = names.map(|name| {
         let addresses = format!("--peer {name}.example:8101 --http https://log.{name}.example");
@@ -152,25 +190,77 @@ fn founding(dir: &Path) -> [Value; 3] {
     [prepare, found, accept]
 }
 
+/// Output of `jurat witness ask`, with the node of another log as the witness.
+fn witnessed(dir: &Path, node: &str, witness: &str) -> Printed {
+    let policy = fs::read_to_string(dir.join("council/policy")).unwrap();
+    let log_key = policy.lines().find_map(|line| line.strip_prefix("log ")?.split(' ').next()).unwrap();
+    jurat(dir, &format!("witness trust open/node-1 {log_key} --json"));
+
+    let keys = jurat(dir, "witness keys open/node-1 --json");
+    let policy =
+        format!("log {log_key}\nwitness other {} {witness}\nquorum other\n", keys["vkey"].as_str().unwrap());
+    fs::write(dir.join("witness.policy"), policy).unwrap();
+    fs::copy(dir.join("report.txt.jurat"), dir.join("copy.jurat")).unwrap();
+    jurat(
+        dir,
+        &format!("witness ask copy.jurat --log {node} --witness {witness} --policy witness.policy --json"),
+    )
+}
+
+/// Output of `jurat evidence verify` for two checkpoints of one size.
+fn fork(dir: &Path) -> Printed {
+    let origin = Origin::new("log.example/forked").unwrap();
+    let name = KeyName::new(origin.as_str()).unwrap();
+    let key = SigningKey::from_seed(&[1; 32]);
+    for side in ["left", "right"] {
+        let text =
+            Checkpoint::new(origin.clone(), TreeSize::new(5).unwrap(), Digest::of(side.as_bytes())).to_text();
+        let signature = text.sign(name.clone(), &key);
+        fs::write(dir.join(side), Note::new(text, signature).to_string()).unwrap();
+    }
+
+    let vkey = Vkey::new(name, SignatureType::Ed25519, key.verifying_key());
+    fs::write(dir.join("fork.policy"), format!("log {vkey}\nquorum none\n")).unwrap();
+    lines(dir, "evidence make left right -o fork.evidence --json");
+    jurat(dir, "evidence verify fork.evidence --policy fork.policy --json")
+}
+
+/// Output of `jurat peer import` for a manifest that names the node.
+fn imported_peers(dir: &Path, node: &str, network: &str) -> Printed {
+    let name = KeyName::new("seeds.example").unwrap();
+    let key = SigningKey::from_seed(&[2; 32]);
+    let now = jurat::runtime::unix_millis() / 1000;
+    let [from, until] = [now - 60, now + 3_600].map(|time| UnixSeconds::new(time).unwrap());
+    let peers = vec![(node.parse().unwrap(), Role::Seed)];
+    let manifest = BootstrapManifest::new(NetworkId(network.parse().unwrap()), from, until, peers).unwrap();
+    fs::write(dir.join("seeds"), manifest.sign(name.clone(), &key).unwrap().to_string()).unwrap();
+
+    let signer = Vkey::new(name, SignatureType::Ed25519, key.verifying_key());
+    jurat(dir, &format!("peer import reader seeds --signer {signer} --network {network} --json"))
+}
+
+/// Output of `jurat gate read` for a post and a change.
+fn gate_notes(dir: &Path) -> Vec<Printed> {
+    jurat(dir, "gate post council/node-1 snow --text closed --json");
+    jurat(dir, "gate rotate council/node-1 snow --json");
+    lines(dir, "gate read council/node-1 snow --own --json")
+}
+
 /// Output of the commands for bulletins, in this network and in one that uses Equihash.
-fn bulletins(dir: &Path, node: &str) -> [(&'static str, Vec<Value>); 3] {
-    let open = jurat(dir, "council new open --members 1 --algorithm equihash --json");
-    let open = open["members"][0]["http"].as_str().unwrap().to_owned();
-    let _running = Running::start(dir, "open");
-    status_of_running(dir, &open);
+fn bulletins(dir: &Path, node: &str, open: &str) -> [(&'static str, Vec<Printed>); 3] {
     let commands = [
         ("jurat topic post", "topic post weather --text snow"),
         ("jurat topic price", "topic price weather"),
         ("jurat topic query` and `tail", "topic query weather"),
     ];
     commands.map(|(section, command)| {
-        let printed = [node, &open].map(|node| jurat(dir, &format!("{command} --node {node} --json")));
+        let printed = [node, open].map(|node| jurat(dir, &format!("{command} --node {node} --json")));
         (section, printed.into())
     })
 }
 
 /// Output of the commands for messages, with and without a commitment in the log, and for gates.
-fn letters(dir: &Path) -> [(&'static str, Vec<Value>); 4] {
+fn letters(dir: &Path) -> [(&'static str, Vec<Printed>); 4] {
     let send = "dm send council/node-1 --to node-1 --json --text";
     let sent = [jurat(dir, &format!("{send} one")), jurat(dir, &format!("{send} two --ordered"))];
     fs::write(dir.join("note.txt"), "three").unwrap();
@@ -196,7 +286,7 @@ fn letters(dir: &Path) -> [(&'static str, Vec<Value>); 4] {
 }
 
 /// Output of the commands with which somebody without a node writes to one and is answered.
-fn source(dir: &Path, node: &str) -> [(&'static str, Vec<Value>); 4] {
+fn source(dir: &Path, node: &str) -> [(&'static str, Vec<Printed>); 4] {
     let terms = jurat(dir, &format!("dm address --node {node} --json"));
     let address = terms["address"].as_str().unwrap().to_owned();
     let written = jurat(dir, &format!("dm write --node {node} --to {address} --text hello --json"));
@@ -214,7 +304,7 @@ fn source(dir: &Path, node: &str) -> [(&'static str, Vec<Value>); 4] {
 
 /// Output of `jurat verify --leaf` for a received message's commitment, with the right leaf hash and with a
 /// wrong one.
-fn leaf(dir: &Path, node: &str, inbox: &[Value]) -> (&'static str, Vec<Value>) {
+fn leaf(dir: &Path, node: &str, inbox: &[Printed]) -> (&'static str, Vec<Printed>) {
     let ordered = inbox.iter().find_map(|letter| letter.get("ordered")).unwrap();
     let index = &ordered["index"];
     // A message is shown once its commitment is executed, but a proof needs a checkpoint.
@@ -232,7 +322,7 @@ fn leaf(dir: &Path, node: &str, inbox: &[Value]) -> (&'static str, Vec<Value>) {
 }
 
 /// Output of the commands about the registry, for a proposal that lacks one approval.
-fn registry(dir: &Path, node: &str) -> Vec<(&'static str, Vec<Value>)> {
+fn registry(dir: &Path, node: &str) -> Vec<(&'static str, Vec<Printed>)> {
     let ask = |arguments: &str| jurat(dir, &format!("{arguments} --node {node} --json"));
     for name in ["lab", "press", "court"] {
         for key in [name.to_owned(), format!("{name}-board")] {
@@ -282,48 +372,20 @@ fn registry(dir: &Path, node: &str) -> Vec<(&'static str, Vec<Value>)> {
     printed
 }
 
-/// Returns the section of the page about a command.
-fn section(command: &str) -> &'static str {
-    let from = PAGE.find(&format!("## `{command}`\n")).unwrap();
-    let rest = &PAGE[from + 3..];
-    &rest[..rest.find("\n## ").unwrap_or(rest.len())]
-}
-
-fn examples(section: &str) -> Vec<Value> {
-    let blocks = section.split("```json\n").skip(1);
-    blocks.map(|block| serde_json::from_str(block.split("```").next().unwrap()).unwrap()).collect()
-}
-
-/// Returns the names of all fields. Fields in an array of objects are named like `members[].name`.
-fn fields(value: &Value) -> BTreeSet<String> {
-    let mut names = BTreeSet::new();
-    for (name, value) in value.as_object().into_iter().flatten() {
-        match value.as_array().map_or(&[][..], |elements| elements) {
-            [element @ Value::Object(_), ..] => {
-                names.extend(fields(element).into_iter().map(|inner| format!("{name}[].{inner}")));
-            }
-            _ => {
-                names.insert(name.clone());
-            }
-        }
-    }
-    names
-}
-
 /// Runs a command that prints a single line, and returns that line.
-fn jurat(dir: &Path, arguments: &str) -> Value {
+fn jurat(dir: &Path, arguments: &str) -> Printed {
     let mut printed = lines(dir, arguments);
     assert_eq!(printed.len(), 1, "jurat {arguments}: {printed:?}");
     printed.remove(0)
 }
 
 /// Runs a command and returns the lines that it prints.
-fn lines(dir: &Path, arguments: &str) -> Vec<Value> {
+fn lines(dir: &Path, arguments: &str) -> Vec<Printed> {
     let output = command(dir, arguments).output().unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
     let complaint = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() || !text.is_empty(), "jurat {arguments}: {complaint}");
-    text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    text.lines().map(Printed::new).collect()
 }
 
 fn command(dir: &Path, arguments: &str) -> Command {
@@ -352,13 +414,13 @@ impl Drop for Running {
 }
 
 /// Waits until a node answers, and returns its status.
-fn status_of_running(dir: &Path, node: &str) -> Value {
+fn status_of_running(dir: &Path, node: &str) -> Printed {
     let deadline = Instant::now() + PATIENCE;
     let mut command = command(dir, &format!("status --node {node} --json"));
     loop {
         let output = command.output().unwrap();
         if output.status.success() {
-            return serde_json::from_slice(&output.stdout).unwrap();
+            return Printed::new(str::from_utf8(&output.stdout).unwrap());
         }
         assert!(Instant::now() < deadline, "{}", String::from_utf8_lossy(&output.stderr));
     }

@@ -1,0 +1,53 @@
+//! Generates the descriptions of JSON: schemas and tables from the Rust types and their comments, and examples from a
+//! run of the program. A test fails if its part is stale, unless `JURAT_WRITE_DOCS` is set: then it rewrites the part.
+
+#![expect(clippy::unwrap_used, reason = "tests fail by panicking")]
+
+mod examples;
+mod run;
+mod schemas;
+mod shape;
+mod source;
+#[path = "../../../member/tests/support/mod.rs"]
+mod support;
+mod tables;
+
+use std::{
+    fs,
+    sync::{Mutex, PoisonError},
+};
+
+const PAGE: &str = "docs/json.md";
+
+#[test]
+fn schemas_are_those_of_the_types() {
+    keep_current("crates/server/src/http/openapi.json", schemas::renew);
+}
+
+#[test]
+fn tables_are_those_of_the_types() {
+    keep_current(PAGE, tables::renew);
+}
+
+#[test]
+fn commands_print_what_the_page_shows() {
+    let printed = run::all_commands();
+    keep_current(PAGE, |page| examples::renew(page, &printed));
+}
+
+fn keep_current(path: &str, renew: impl FnOnce(&str) -> String) {
+    // Two tests write to one page.
+    static TURN: Mutex<()> = Mutex::new(());
+    let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+
+    let file = source::in_repository(path);
+    let old = fs::read_to_string(&file).unwrap().replace("\r\n", "\n");
+    let new = renew(&old);
+    if new != old {
+        assert!(
+            std::env::var_os("JURAT_WRITE_DOCS").is_some(),
+            "{path} is stale: run `JURAT_WRITE_DOCS=1 cargo test --test json`"
+        );
+        fs::write(file, new).unwrap();
+    }
+}

@@ -1,0 +1,98 @@
+//! The tables of fields in `docs/json.md`. Each follows a comment that names its type.
+
+use crate::shape::{Field, Shape};
+
+const MARKER: &str = "<!-- fields of ";
+
+/// Returns the type that the first table in a text describes.
+pub(crate) fn shape_in(text: &str) -> Option<Shape> {
+    Some(Shape::of(text.split_once(MARKER)?.1.split_once(" -->")?.0))
+}
+
+pub(crate) fn renew(page: &str) -> String {
+    let mut writer = Writer::default();
+    let mut lines = page.split_inclusive('\n').peekable();
+    while let Some(line) = lines.next() {
+        writer.page += line;
+        if let Some(heading) = line.strip_prefix("## ") {
+            writer.heading = heading.trim_end();
+        } else if let Some(shape) = shape_in(line) {
+            while lines.next_if(|line| line.starts_with('|')).is_some() {}
+            writer.page += "| field | type | |\n|---|---|---|\n";
+            writer.rows("", shape.fields());
+        }
+    }
+    writer.page
+}
+
+#[derive(Default)]
+struct Writer<'a> {
+    page: String,
+    heading: &'a str,
+    listed: Vec<Listed<'a>>,
+}
+
+/// An object whose fields are on the page.
+struct Listed<'a> {
+    heading: &'a str,
+    prefix: String,
+    fields: Vec<Field>,
+}
+
+impl Writer<'_> {
+    fn rows(&mut self, prefix: &str, fields: &[Field]) {
+        for Field { name, comment, shape, is_optional } in fields {
+            let kind = type_name(shape);
+            let brackets = if kind.starts_with("array") { "[]" } else { "" };
+            // The elements of a command's own lists are worth repeating.
+            let reference = self.reference(shape.fields(), prefix.is_empty() && !brackets.is_empty());
+
+            let optional = if *is_optional { ", optional" } else { "" };
+            let more = reference.clone().or_else(|| unnamed_words(shape, comment)).unwrap_or_default();
+            self.page += &format!("| `{prefix}{name}` | {kind}{optional} | {comment}{more} |\n");
+            if reference.is_none() && !shape.fields().is_empty() {
+                self.rows(&format!("{prefix}{name}{brackets}."), shape.fields());
+            }
+        }
+        self.listed.push(Listed { heading: self.heading, prefix: prefix.into(), fields: fields.into() });
+    }
+
+    /// Returns a sentence that points to an earlier list of these fields.
+    fn reference(&self, fields: &[Field], only_this_section: bool) -> Option<String> {
+        let mut earlier =
+            self.listed.iter().filter(|listed| !only_this_section || listed.heading == self.heading);
+        let has_all = |listed: &&Listed<'_>| fields.iter().all(|field| listed.fields.contains(field));
+        let Listed { heading, prefix, .. } = earlier.find(has_all).filter(|_| !fields.is_empty())?;
+
+        let link = format!("[{heading}](#{})", heading.replace(['`', ','], "").replace(' ', "-"));
+        let place = match prefix.trim_end_matches(['.', '[', ']']) {
+            "" => link,
+            field if *heading == self.heading => format!("`{field}`"),
+            field => format!("`{field}` of {link}"),
+        };
+        Some(format!(" For the fields, see {place}."))
+    }
+}
+
+fn type_name(shape: &Shape) -> String {
+    match shape {
+        Shape::Any => "any".into(),
+        Shape::Boolean => "boolean".into(),
+        Shape::Integer | Shape::BasisPoints => "integer".into(),
+        Shape::Text | Shape::Time | Shape::Base64 | Shape::Hex { .. } | Shape::Word(_) => "string".into(),
+        Shape::Nullable(inner) => format!("{} or null", type_name(inner)),
+        Shape::List(_) => "array".into(),
+        Shape::Map(_) | Shape::Object { .. } | Shape::OneOf { .. } => "object".into(),
+    }
+}
+
+/// Returns a sentence with a field's possible values, unless its comment has them all.
+fn unnamed_words(shape: &Shape, comment: &str) -> Option<String> {
+    match shape {
+        Shape::Nullable(inner) => unnamed_words(inner, comment),
+        Shape::Word(words) if !words.iter().all(|word| comment.contains(&format!("`{word}`"))) => {
+            Some(format!(" One of `{}`.", words.join("`, `")))
+        }
+        _ => None,
+    }
+}
