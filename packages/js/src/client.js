@@ -9,7 +9,8 @@ import { Lookup, receiptIn } from "./lookup.js";
 import { UNPROVEN } from "./proof.js";
 import { readReceipt } from "./receipt.js";
 import { Source } from "./source.js";
-import { parseAttestation, STATEMENT_TYPE, signedMessage, writeEnvelope } from "./statement.js";
+import { submitAndPay } from "./stamp.js";
+import { leafHash, parseAttestation, STATEMENT_TYPE, signedMessage, writeEnvelope } from "./statement.js";
 import { nameOf, verify } from "./verify.js";
 import { parseVkey } from "./vkey.js";
 import { mayWithdraw, WITHDRAWAL_TYPE, withdrawalSubject } from "./withdrawal.js";
@@ -34,8 +35,10 @@ export async function attest(file, key, node, anchor, options = {}) {
   const trusted = readAnchor(anchor, options);
   const sha256 = await digest(file, options);
   const envelope = sign({ name: nameOf(file, options) ?? undefined, digest: { sha256 } }, key, options);
+  // A statement that the log would refuse is not sent.
+  const leaf = leafHash(parseAttestation(utf8(envelope)));
 
-  const answer = await new Source(node, options.signal).json("api/v1/attestations?wait=receipt", envelope);
+  const answer = await submitAndPay(new Source(node, options.signal), envelope, leaf);
   const receipt = receiptIn(answer, utf8(envelope));
   const verdict = await verify({ sha256 }, receipt, trusted, { attestors: [key.vkey] });
   if (!verdict.valid) throw new Failure(verdict.failed, `the node's receipt can't be accepted: ${verdict.reason}`);
@@ -56,10 +59,7 @@ function sign(subject, key, { type = DEFAULT_TYPE, predicate = {} }) {
   }
 
   const unsigned = { payloadType: PAYLOAD_TYPE, payload: utf8(statement) };
-  const envelope = writeEnvelope(key.vkey, { ...unsigned, signature: key.sign(signedMessage(unsigned)) });
-  // A statement that the log would refuse is not sent.
-  parseAttestation(utf8(envelope));
-  return envelope;
+  return writeEnvelope(key.vkey, { ...unsigned, signature: key.sign(signedMessage(unsigned)) });
 }
 
 /** @type {typeof api.withdraw} */

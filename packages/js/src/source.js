@@ -31,9 +31,9 @@ export class Source {
     return MISSING.includes(answer.status) ? null : bodyOf(answer);
   }
 
-  /** Gets a JSON object, or posts a body for one. @param {string} path @param {string} [body] */
-  async json(path, body) {
-    return objectIn(bodyOf(await this.request(path, body)));
+  /** Gets a JSON object. @param {string} path */
+  async json(path) {
+    return objectIn(bodyOf(await this.request(path)));
   }
 
   /**
@@ -78,7 +78,7 @@ export class Source {
 export const objectIn = (body) => fieldsOf(parseJson(fromUtf8(body)));
 
 /** @param {{ status: number, body: Uint8Array }} answer */
-function bodyOf({ status, body }) {
+export function bodyOf({ status, body }) {
   if (status === 200) return body;
   const detail = textOf(objectIn(body).detail).slice(0, MAX_DETAIL_CHARACTERS).replace(/\p{C}/gu, " ");
   throw unusable(`the log answers ${status}${detail && `: ${detail}`}`);

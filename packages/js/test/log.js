@@ -14,9 +14,9 @@ const { JURAT_BIN, JURAT_NO_SKIPPING } = process.env;
 export const skip = !JURAT_BIN && !JURAT_NO_SKIPPING && "JURAT_BIN names no program";
 
 export class Log {
-  constructor() {
+  constructor(...options) {
     this.folder = mkdtempSync(join(tmpdir(), "jurat-"));
-    this.url = this.run("init log --name lab --origin log.example/lab").http;
+    this.url = this.run(["init log --name lab --origin log.example/lab", ...options].join(" ")).http;
   }
 
   path = (name) => join(this.folder, name);

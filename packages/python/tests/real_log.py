@@ -21,12 +21,12 @@ def project(found, expected):
 
 
 class Log:
-    def __init__(self, add_cleanup):
+    def __init__(self, add_cleanup, options=""):
         directory = tempfile.TemporaryDirectory()
         add_cleanup(directory.cleanup)
         self.add_cleanup = add_cleanup
         self.folder = pathlib.Path(directory.name)
-        self.url = self.run("init log --name lab --origin log.example/lab")["http"]
+        self.url = self.run(f"init log --name lab --origin log.example/lab {options}")["http"]
 
     def write(self, name, content):
         path = self.folder / name

@@ -15,6 +15,7 @@ from ._proof import Proven
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
 from ._redaction import Redacted, Redaction
 from ._source import Source
+from ._stamp import submit_and_pay
 from ._statement import STATEMENT_TYPE, parse_attestation, signed_message, write_envelope
 from ._text import Failure
 from ._verdict import Verdict
@@ -139,7 +140,7 @@ def sign(sha256: str, name: str | None, key: Key, predicate_type: str, predicate
 
 
 def _submit(envelope: bytes, sha256: str, source: Source, demands: Demands) -> Attested:
-    return _accept(receipt_in(source.json("api/v1/attestations?wait=receipt", envelope), envelope), sha256, demands)
+    return _accept(receipt_in(submit_and_pay(source, envelope), envelope), sha256, demands)
 
 
 def _accept(receipt: bytes, sha256: str, demands: Demands) -> Attested:

@@ -46,14 +46,13 @@ class Source:
         self._url = url.removesuffix("/")
 
     def file(self, path: str) -> bytes | None:
-        answer = self._request(path, None)
+        answer = self.request(path, None)
         return None if answer.status in MISSING else answer.success()
 
-    def json(self, path: str, body: bytes | None = None) -> dict[str, object]:
-        """Gets a JSON object, or posts a body for one."""
-        return object_in(self._request(path, body).success())
+    def json(self, path: str) -> dict[str, object]:
+        return object_in(self.request(path, None).success())
 
-    def _request(self, path: str, body: bytes | None) -> Answer:
+    def request(self, path: str, body: bytes | None) -> Answer:
         """Any request can be repeated, because a log has each entry only once."""
         for attempt in range(1, MAX_ATTEMPTS + 1):
             try:
