@@ -33,12 +33,16 @@ pub enum Payer {
     Federation(u32),
     /// A known federation's admins, for its keys, its teams and the council's decisions.
     Admins(u32),
-    /// Strangers' federations, when they revoke a key, take over a seat or decide a known federation's proposal.
+    /// Strangers' federations, when they revoke a key.
     Guests,
     /// Private commitments, which name no author.
     Commitments,
     /// Batches that name logged entries again. They add nothing to the log, but their records are stored.
     Repeats,
+    /// Strangers' federations, when they answer a proposal of this known federation.
+    Asked(u32),
+    /// Members without a federation, when they give their seats to one.
+    Seats,
 }
 
 /// The changing facts about a known federation.
@@ -104,7 +108,7 @@ impl Payers {
             (_, Payer::Federation(place)) => self.known.get(&place).map_or(0, |known| known.allowance),
             (_, Payer::Commitments) => self.policy.federations.max(SMALL_ALLOWANCE),
             (_, Payer::Repeats) => SMALL_ALLOWANCE,
-            (_, Payer::Admins(_) | Payer::Guests) => FIXED_ALLOWANCE,
+            (_, Payer::Admins(_) | Payer::Guests | Payer::Asked(_) | Payer::Seats) => FIXED_ALLOWANCE,
         }
     }
 
@@ -169,7 +173,7 @@ impl Payers {
             (Act::Register(_), Some(_)) | (_, None) => None,
             (_, Some(author)) => self.of_author(registry, author, &operation.operation, &signers),
         });
-        payer.unwrap_or(if seats_member { Payer::Guests } else { Payer::Strangers })
+        payer.unwrap_or(if seats_member { Payer::Seats } else { Payer::Strangers })
     }
 
     fn sponsor_among(&self, signers: &[&Key]) -> Option<Payer> {
@@ -191,7 +195,7 @@ impl Payers {
         }
         let admins = signers.iter().filter(|key| key.role == Role::Admin).count();
         let Some(known) = self.known.get(&author.value()) else {
-            return (admins > 0 && self.is_guest(registry, author, act)).then_some(Payer::Guests);
+            return self.of_guest(registry, author, act).filter(|_| admins > 0);
         };
 
         let is_business = match act {
@@ -208,36 +212,29 @@ impl Payers {
         (*sequence > known.sequences[act.domain() as usize]).then_some(payer)
     }
 
-    fn is_guest(&self, registry: &Registry, author: Index<Federation>, act: &Act) -> bool {
+    fn of_guest(&self, registry: &Registry, author: Index<Federation>, act: &Act) -> Option<Payer> {
         match act {
-            Act::RevokeKey { key, .. } => self.working(registry, &key.into()).is_some_and(|key| {
-                key.federation == author && key.revocation.is_none_or(|known| known.revoked_at > self.as_of)
-            }),
-            Act::Approve { proposal, .. } | Act::Reject { proposal } | Act::Witness { proposal, .. } => {
-                self.is_asked(registry, author, proposal)
+            Act::RevokeKey { key, .. } => {
+                let key = self.working(registry, &key.into()).filter(|key| key.federation == author)?;
+                key.revocation.is_none_or(|known| known.revoked_at > self.as_of).then_some(Payer::Guests)
             }
-            _ => false,
+            Act::Approve { proposal, .. } | Act::Reject { proposal } | Act::Witness { proposal, .. } => {
+                self.asker_of(registry, author, proposal).map(Payer::Asked)
+            }
+            _ => None,
         }
     }
 
-    /// Returns true if a known federation's proposal lacks this federation's approval or testimony.
-    fn is_asked(&self, registry: &Registry, author: Index<Federation>, id: &ProposalId) -> bool {
-        registry.indexes.proposals.get(id).map(|index| registry.proposals.at(*index)).is_some_and(
-            |proposal| {
-                self.known.contains_key(&proposal.proposer.value())
-                    && proposal.expires_at >= self.as_of
-                    && (proposal.affected.contains(&author)
-                        || registry.indexes.trusts.contains_key(&(proposal.proposer, author)))
-                    && proposal
-                        .witnesses
-                        .iter()
-                        .all(|given| given.federation != author || given.at > self.as_of)
-                    && proposal
-                        .approvals
-                        .iter()
-                        .all(|given| given.federation != author || given.at > self.as_of)
-            },
-        )
+    /// Returns the proposer, if it is known and its proposal lacks this federation's approval or testimony.
+    fn asker_of(&self, registry: &Registry, author: Index<Federation>, id: &ProposalId) -> Option<u32> {
+        let proposal = registry.proposals.at(*registry.indexes.proposals.get(id)?);
+        let is_asked = self.known.contains_key(&proposal.proposer.value())
+            && proposal.expires_at >= self.as_of
+            && (proposal.affected.contains(&author)
+                || registry.indexes.trusts.contains_key(&(proposal.proposer, author)))
+            && proposal.witnesses.iter().all(|given| given.federation != author || given.at > self.as_of)
+            && proposal.approvals.iter().all(|given| given.federation != author || given.at > self.as_of);
+        is_asked.then_some(proposal.proposer.value())
     }
 
     /// Holds an operation to the limits of growth, under the rules that don't do so when they execute it.
