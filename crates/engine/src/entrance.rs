@@ -18,7 +18,7 @@ use jurat_store::{DataDir, internal::Patience};
 use tokio::time::Instant;
 use tracing::{info, warn};
 
-use crate::{StoredLedger, denials::Denials, disk_space::DiskSpace};
+use crate::{StoredLedger, denials::Denials, disk_space::DiskSpace, refusal_pace::RefusalPace};
 
 /// Interval at which a busy node measures its disk.
 const MEASURE_INTERVAL: Duration = Duration::from_millis(20);
@@ -48,6 +48,7 @@ struct State {
     disk: Option<DiskSpace>,
     next_measure: Instant,
     denials: Denials,
+    refusals: RefusalPace,
 }
 
 impl Entrance {
@@ -57,6 +58,7 @@ impl Entrance {
             disk: DiskSpace::of(dir.path()),
             next_measure: Instant::now(),
             denials: Denials::default(),
+            refusals: RefusalPace(Instant::now()),
         };
         Self {
             data: dir.path().into(),
@@ -88,6 +90,11 @@ impl Entrance {
     /// Returns the reason why the core refused or dropped an entry after its last submission.
     pub fn denial_of(&self, leaf: &Digest) -> Option<Denial> {
         self.state().denials.get(leaf)
+    }
+
+    /// Returns the time at which to answer a request of this size, if nothing of it passes.
+    pub(crate) fn refusal_time(&self, bytes: u64) -> Instant {
+        self.state().refusals.take_turn(bytes, Instant::now())
     }
 
     /// Forgets the refusals of entries that are submitted again.

@@ -22,6 +22,7 @@ mod link;
 mod proven_entry;
 mod receipts;
 mod recovery;
+mod refusal_pace;
 mod registry_view;
 mod screening;
 mod status;

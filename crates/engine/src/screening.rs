@@ -1,11 +1,8 @@
 //! Screening of clients' entries before any signature is checked: by writer, allowance, stamp and free disk.
 
-use std::{
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering::Relaxed},
-    },
-    time::Duration,
+use std::sync::{
+    Arc,
+    atomic::{AtomicU64, Ordering::Relaxed},
 };
 
 use jurat_crypto::{Digest, Hashcash as _, TapeHash, leading_zero_bits};
@@ -16,12 +13,6 @@ use jurat_member::{
 use jurat_trust::internal::{Payer, WriterMode, stamp_preimage};
 
 use crate::{Handle, Stopping, disk_space::DiskSpace, ledger::entries_with, unix_millis};
-
-/// Delay of the answer to a request of which nothing passes. A flood of such requests then takes little processor time.
-const REFUSAL_DELAY: Duration = Duration::from_millis(50);
-/// Further delay for each KiB of such a request, up to [`MAX_REFUSAL_DELAY`].
-const REFUSAL_DELAY_PER_KIB: Duration = Duration::from_micros(500);
-const MAX_REFUSAL_DELAY: Duration = Duration::from_secs(1);
 
 /// The result of screening a request.
 pub(crate) struct Passage<'a> {
@@ -94,9 +85,7 @@ impl Handle {
         }
         self.entrance.denied.fetch_add(passage.denials.len() as u64, Relaxed);
         if passage.entries.is_empty() {
-            let delay =
-                REFUSAL_DELAY + REFUSAL_DELAY_PER_KIB * u32::try_from(bytes >> 10).unwrap_or(u32::MAX);
-            tokio::time::sleep(delay.min(MAX_REFUSAL_DELAY)).await;
+            tokio::time::sleep_until(self.entrance.refusal_time(bytes)).await;
         }
         Ok(passage)
     }

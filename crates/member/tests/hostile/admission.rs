@@ -72,10 +72,8 @@ fn a_primary_is_held_to_the_allowance_of_strangers_and_then_replaced() {
 }
 
 #[test]
-fn a_primary_fills_no_disk_with_commitments_or_with_the_names_of_logged_entries() {
+fn a_primary_fills_no_disk_with_the_names_of_logged_entries() {
     let thousand = |first: u64| (first..first + 1_000).map(commitment).collect();
-    let batches = propose_until_refused(&mut net(0, WriterMode::Known), |_, number| thousand(number * 1_000));
-    assert!((1 << 20..(1 << 20) + BOUND).contains(&(batches * 66_000)), "{batches}");
     let batches = propose_until_refused(&mut net(0, WriterMode::Known), |_, _| thousand(0));
     assert!((1 << 20..(1 << 20) + BOUND).contains(&(batches * 32_000)), "{batches}");
 }
@@ -233,7 +231,8 @@ fn a_revocation_beyond_the_registrys_list_takes_no_room_and_binds_a_primary() {
 fn honest_commitments_are_ordered_after_a_member_has_spent_their_allowance() {
     let mut net = net(0, WriterMode::Known);
     let many = |first: u64, count: u64| (first..first + count).map(commitment).collect::<Vec<_>>();
-    propose_until_refused(&mut net, |_, number| many(number * 1_000, 1_000));
+    let batches = propose_until_refused(&mut net, |_, number| many(number * 1_000, 1_000));
+    assert!((1 << 20..(1 << 20) + BOUND).contains(&(batches * 66_000)), "{batches}");
     net.run(4_000);
     let before = net.cores[&1].view().head.0.value();
 
