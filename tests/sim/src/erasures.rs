@@ -11,8 +11,8 @@ use jurat_pbft::RequestDigest;
 use jurat_store::Survivors;
 use jurat_tests::Attestor;
 use jurat_trust::{
-    Act, ActionType, Description, Draft, FederationId, KeySet, Name, NewTeam, Operation, OrderedTime, ProposalId,
-    Settings, SignedOperation, TeamId, internal::ERASE,
+    Act, ActionType, Description, Draft, FederationId, KeySet, Name, NewTeam, Operation, OrderedTime,
+    ProposalId, Settings, SignedOperation, TeamId, internal::ERASE,
 };
 use serde::{Deserialize, Serialize};
 
@@ -60,12 +60,14 @@ impl Plan {
         let submission = |entry| Submission { at: (entry + 1) * STEP, entry, via: 0, leaves: false };
         self.submissions = (0..ENTRIES).map(submission).collect();
         let joins = ENTRIES * STEP;
-        self.changes = vec![Wanted { at: joins, change: Membership::Joins(NEWCOMER), starts_after: 0, odd_name: None }];
+        self.changes =
+            vec![Wanted { at: joins, change: Membership::Joins(NEWCOMER), starts_after: 0, odd_name: None }];
         self.calm_from = joins + 3_000;
 
         // A founder loses power about when it erases, and the newcomer about when it catches up.
         for (member, from) in [(dice.below(TRAITOR), (PROPOSAL + 3) * STEP), (NEWCOMER, joins + 500)] {
-            let trouble = Trouble::Crash { member, crash: Crash::PowerCut(Survivors::Nothing), down_for: 100 };
+            let trouble =
+                Trouble::Crash { member, crash: Crash::PowerCut(Survivors::Nothing), down_for: 100 };
             self.troubles.push(Planned { at: from + dice.within(&(0..=STEP)), trouble });
         }
     }
@@ -104,7 +106,10 @@ fn operation(number: u64, setting: &Setting) -> Option<Operation> {
             let action = ActionType::new(ERASE).expect("a type");
             let why = Description::new("an order").expect("a description");
             let others = vec![federation(1), federation(2)];
-            Act::Propose(Draft::new(team, others, action, why, payload, OrderedTime(EPOCH).plus_days(7)).expect("a draft"))
+            Act::Propose(
+                Draft::new(team, others, action, why, payload, OrderedTime(EPOCH).plus_days(7))
+                    .expect("a draft"),
+            )
         }
         10 | 11 => {
             let proposal = ProposalId(operation(PROPOSAL, setting)?.id(setting.genesis.network()));
@@ -128,7 +133,8 @@ fn attestation(number: u64) -> Entry {
 }
 
 fn tombstone(index: u64) -> Tombstone {
-    Tombstone::of(LeafIndex::new(index).expect("a small log"), &attestation(index).encode()).expect("a short entry")
+    Tombstone::of(LeafIndex::new(index).expect("a small log"), &attestation(index).encode())
+        .expect("a short entry")
 }
 
 fn stand_in(core: &Core<Tampered>, index: u64) -> Option<Redaction> {
@@ -150,7 +156,8 @@ fn lies(core: &Core<Tampered>, dice: &mut Dice) -> Option<[Frame; 2]> {
         _ => lie = lie.unproven(),
     }
 
-    let [history, note, item] = [core.history().encode(), note.into_bytes(), lie.encode()].map(|bytes| EntryBytes(bytes.into()));
+    let [history, note, item] =
+        [core.history().encode(), note.into_bytes(), lie.encode()].map(|bytes| EntryBytes(bytes.into()));
     let proven = Proven(history, note, vec![(item.clone(), proof.hashes().to_vec())]);
     Some([Frame::Bulletins(proven.wrap()), Frame::Entries(vec![item])])
 }
@@ -160,7 +167,8 @@ impl World {
     pub(super) fn offer_false_tombstones(&mut self) {
         let Some(newcomer) = self.processes[NEWCOMER].core() else { return };
         let to = self.processes[NEWCOMER].member;
-        let is_wanted = |index| newcomer.replica().is_wanted_for_decision(&RequestDigest(tombstone(index).name));
+        let is_wanted =
+            |index| newcomer.replica().is_wanted_for_decision(&RequestDigest(tombstone(index).name));
         if newcomer.ledger().head().0.value() > ERASED[1] {
             return;
         }
@@ -181,9 +189,11 @@ impl World {
         }
         for process in self.processes.iter().filter(|process| self.setting.is_honest(process.member)) {
             for index in ERASED.into_iter().chain([KEPT]) {
-                let found = process.core().and_then(|core| stand_in(core, index)).map(|erased| erased.tombstone);
+                let found =
+                    process.core().and_then(|core| stand_in(core, index)).map(|erased| erased.tombstone);
                 if found != ERASED.contains(&index).then(|| tombstone(index)) {
-                    let what = format!("member {} has the tombstone {found:?} for entry {index}", process.member);
+                    let what =
+                        format!("member {} has the tombstone {found:?} for entry {index}", process.member);
                     return Err(Violation { invariant: "tombstones", what });
                 }
             }

@@ -12,6 +12,7 @@ mod clients;
 mod conspiracy;
 mod dice;
 mod effects;
+mod erasures;
 mod invariants;
 mod letters;
 mod links;

@@ -200,6 +200,9 @@ impl World {
             return;
         }
         let Some(traitor) = &mut self.traitors[p] else { return };
+        if traitor.treason == crate::plan::Treason::FalseTombstones {
+            return self.offer_false_tombstones();
+        }
         let frames = traitor.act(&self.setting);
         if traitor.council.epoch() > Epoch(0) && !frames.is_empty() {
             self.seen.note("lies in later epochs");

@@ -21,6 +21,9 @@ pub(super) fn other_entry(setting: &Setting, entry: u64) -> Option<Entry> {
     if setting.plan.writers().is_some() {
         return Some(crate::writers::entry(setting, entry));
     }
+    if setting.plan.scenario == crate::Scenario::Erasures {
+        return Some(crate::erasures::entry(setting, entry));
+    }
     if entry % PRIVATE_SHARE == 2 {
         // Several commitments share one tag.
         let [commitment, tag] = [entry, entry / 100].map(|n| Digest::of(&n.to_be_bytes()));

@@ -47,6 +47,8 @@ pub(super) enum Treason {
     Reordering,
     /// Claims that letters for others were delivered, and delivers none.
     FalseFiling,
+    /// Offers a newcomer tombstones that the council did not decide.
+    FalseTombstones,
 }
 
 impl Treason {

@@ -313,6 +313,14 @@ impl Ledger for Tampered {
         self.ledger.record(sequence)
     }
 
+    fn item(&self, index: LeafIndex) -> Result<EntryBytes, LedgerError> {
+        self.ledger.item(index)
+    }
+
+    fn inclusion_proof(&self, index: LeafIndex, size: TreeSize) -> Option<jurat_log::InclusionProof> {
+        self.ledger.inclusion_proof(index, size)
+    }
+
     fn certify(&mut self, size: TreeSize, note: &str) -> Result<(), LedgerError> {
         let lines = if self.plant == Some(Plant::StrippedCheckpoint) { 2 } else { usize::MAX };
         let (text, signatures) = note.split_once("\n\n").unwrap_or((note, ""));

@@ -27,6 +27,8 @@ pub enum Scenario {
     Letters,
     /// Disks that are lost or rolled back, alone or too many at once, while views and members change.
     Rejoins,
+    /// A newcomer that meets erased entries, and a traitor that offers it false tombstones.
+    Erasures,
     /// Conspirators that carry certificates from one epoch into the next, and withhold the ones that end the
     /// first.
     EpochEnds,
@@ -60,7 +62,7 @@ pub enum Scenario {
 
 impl Scenario {
     /// All scenarios.
-    pub const ALL: [Self; 25] = [
+    pub const ALL: [Self; 26] = [
         Self::Calm,
         Self::Links,
         Self::Crashes,
@@ -72,6 +74,7 @@ impl Scenario {
         Self::Everything,
         Self::Letters,
         Self::Rejoins,
+        Self::Erasures,
         Self::EpochEnds,
         Self::HiddenBatches,
         Self::SlowPrimaries,
@@ -103,6 +106,7 @@ impl Scenario {
             Self::Everything => "everything",
             Self::Letters => "letters",
             Self::Rejoins => "rejoins",
+            Self::Erasures => "erasures",
             Self::EpochEnds => "epoch-ends",
             Self::HiddenBatches => "hidden-batches",
             Self::SlowPrimaries => "slow-primaries",

@@ -8,7 +8,7 @@ pub struct Seen(BTreeMap<&'static str, u64>);
 
 impl Seen {
     /// The ingredients that must occur in a few hundred histories of all scenarios.
-    pub const ALL: [&'static str; 15] = [
+    pub const ALL: [&'static str; 16] = [
         "batches copied with entries",
         "copies with a lie",
         "cuts by links that flap",
@@ -17,6 +17,7 @@ impl Seen {
         "disks rolled back",
         "epochs after the first",
         "epochs after the first with a traitor",
+        "false tombstones for a gap",
         "letters read",
         "letters that expired",
         "lies in later epochs",

@@ -105,7 +105,7 @@ fn setting(plan: Plan) -> Setting {
     };
     let members = seeds.iter().take(plan.members).enumerate().map(member).collect();
     let mut genesis = plan.with_rules(Genesis::new(origin.clone(), members).expect("a genesis"));
-    if plan.scenario == super::Scenario::Rejoins {
+    if matches!(plan.scenario, super::Scenario::Rejoins | super::Scenario::Erasures) {
         genesis = genesis.with_rules_version(jurat_trust::RulesVersion::LATEST);
     }
     let council = genesis.council().expect("a council");
@@ -300,6 +300,7 @@ impl World {
 
     fn check_end(&mut self) {
         self.check_rejoins();
+        self.judge(self.check_erasures());
         self.judge(self.revival.look(self.now, true));
         if self.setting.plan.plant == Some(Plant::OtherHistory) {
             let other = CouncilHistory::new(other_genesis(&self.setting)).expect("a council");

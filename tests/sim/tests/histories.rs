@@ -67,9 +67,16 @@ fn some_hundred_histories_hold() {
         .map(|seed| Plan::draw(seed, Scenario::of_seed(seed)))
         .chain(letters)
         .chain(rejoins)
+        .chain((0..2).map(|seed| Plan::draw(seed, Scenario::Erasures)))
         .collect();
     let seen = assert_that_all_hold(&plans);
     assert_eq!(seen.missing(), Vec::<&str>::new(), "{seen}");
+}
+
+#[test]
+fn a_newcomer_takes_only_the_tombstones_that_the_council_decided() {
+    let plans: Vec<Plan> = (4..8).map(|seed| Plan::draw(seed, Scenario::Erasures)).collect();
+    assert!(!assert_that_all_hold(&plans).missing().contains(&"false tombstones for a gap"));
 }
 
 /// Each line of the file is a scenario and a seed that once failed, and why.

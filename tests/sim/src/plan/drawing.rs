@@ -72,6 +72,10 @@ impl Plan {
             plan.draw_admission(dice);
             return plan;
         }
+        if scenario == Scenario::Erasures {
+            plan.draw_erasures(dice);
+            return plan;
+        }
         if scenario == Scenario::Rejoins {
             plan.draw_losses(dice);
             return plan;
