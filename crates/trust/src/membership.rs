@@ -29,6 +29,11 @@ impl Roster {
         self.0.iter().filter(|(_, is_member)| **is_member).map(|(link, _)| link)
     }
 
+    /// Returns the link keys of the members that have left.
+    pub fn former_members(&self) -> impl Iterator<Item = &KeyBytes> {
+        self.0.keys().filter(|link| self.has_left(link))
+    }
+
     fn has_left(&self, link: &KeyBytes) -> bool {
         self.0.get(link) == Some(&false)
     }

@@ -151,7 +151,7 @@ function warnings({ path, claims, found }) {
     formerName && span("Signed under another name: ", isolated(formerName)),
     claims.length > 1 && `It has ${claims.length} receipts${isWithdrawn ? ", and a withdrawal" : ""}`,
     verdict && caveat(verdict),
-    found?.redacted.length && `${count(found.redacted.length, "statement")} erased or withheld`,
+    found && found.redacted.length > 0 && `${count(found.redacted.length, "statement")} erased or withheld`,
     verdict && found && !found.complete && "The log may have more about it",
   ].filter(Boolean);
 }

@@ -53,4 +53,11 @@ fn the_newcomer_votes_and_the_former_member_does_not() {
     let size = office.ask("registry show")["log_size"].clone();
     until_true("the whole log to be served", || replayed()["log_size"] == size);
     assert_eq!(replayed()["council"], json!([id(0), id(1), id(2), "fed:paper"]));
+
+    for source in [format!("--node {node}"), format!("--log {node} --council {node}")] {
+        let has_left = |member| {
+            office.run(&format!("federation show {} {source}", id(member))).stdout.contains("has left")
+        };
+        assert_eq!([0, 3].map(has_left), [false, true]);
+    }
 }

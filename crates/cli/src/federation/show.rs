@@ -35,6 +35,9 @@ struct Details {
     /// Its attestors' keys, oldest first, each as `/api/v1/registry/keys/HEX` shows it; null if the node's program
     /// doesn't list them.
     attestors: Option<Vec<KeyShown>>,
+    /// Its admin keys whose nodes have [left the council](registry.md#who-votes), if there are any.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    former_member_keys: Vec<String>,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
@@ -42,13 +45,19 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let shown: AsOf<FederationShown> = registry.ask(&Query::Federation(arguments.federation.clone()))?;
     let page = if_offered(registry.attestors(&arguments.federation))?;
 
+    let mut former_member_keys = registry.former_links();
+    former_member_keys.retain(|key| shown.answer.admin_keys.contains(key));
+
     let admitted = page.as_ref().map_or(shown.answer.on_council, |page| page.federation.admitted);
-    let details = Details { shown, admitted, attestors: page.map(|page| page.attestors) };
+    let details = Details { shown, admitted, attestors: page.map(|page| page.attestors), former_member_keys };
     output.result(&details, || describe(&details, &KeyNames::read()));
     Ok(())
 }
 
-fn describe(Details { shown, admitted, attestors }: &Details, names: &KeyNames) -> String {
+fn describe(
+    Details { shown, admitted, attestors, former_member_keys }: &Details,
+    names: &KeyNames,
+) -> String {
     let federation = &shown.answer;
     let operational = if federation.operational {
         String::new()
@@ -77,7 +86,12 @@ fn describe(Details { shown, admitted, attestors }: &Details, names: &KeyNames) 
         federation.threshold,
         federation.admin_keys.len()
     );
-    text += &keys(&federation.admin_keys, names);
+    for key in &federation.admin_keys {
+        text += &format!("\n    {}", names.beside(key));
+        if former_member_keys.contains(key) {
+            text += "\n      its node has left the council: revoke it once the other admin keys suffice";
+        }
+    }
     for team in &federation.teams {
         let off = if team.active { "" } else { ", switched off" };
         text += &format!(

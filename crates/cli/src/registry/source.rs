@@ -6,6 +6,7 @@ use clap::Args;
 use hyper::StatusCode;
 use jurat_client::registry_json::{AsOf, AttestorPage, KeyQuery, KeyShown, MAX_PAGE, Query, QueryError};
 use jurat_crypto::VerifyingKey;
+use jurat_member::CouncilHistory;
 use jurat_trust::{FederationId, Registry, TrustGraph};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -80,6 +81,15 @@ impl OpenRegistry {
         self.answer(&query.path(), |registry| query.answer(registry))
     }
 
+    /// Returns the link keys of former members in hex, or none if a node doesn't serve the council's history.
+    pub(crate) fn former_links(&self) -> Vec<String> {
+        let roster = match self {
+            Self::Node(client) => history(client).map(|history| history.roster(history.epoch())),
+            Self::Replayed(replayed) => replayed.registry.roster().cloned(),
+        };
+        roster.map_or_else(Vec::new, |roster| roster.former_members().map(ToString::to_string).collect())
+    }
+
     /// Returns all attestors' keys of a federation, retired ones included.
     pub(crate) fn attestors(&self, federation: &FederationId) -> Result<AsOf<AttestorPage>, Failure> {
         let mut attestors = Vec::new();
@@ -142,6 +152,11 @@ pub(crate) fn if_offered<T>(answer: Result<AsOf<T>, Failure>) -> Result<Option<T
 /// Asks a node.
 pub(crate) fn ask_node<T: DeserializeOwned>(client: &Client, query: &Query) -> Result<AsOf<T>, Failure> {
     get(client, &query.path())
+}
+
+fn history(client: &Client) -> Option<CouncilHistory> {
+    let answer = crate::runtime().ok()?.block_on(client.get("/api/v1/council")).ok()?;
+    CouncilHistory::from_json(&answer.success().ok()?).ok()
 }
 
 fn get<T: DeserializeOwned>(client: &Client, path: &str) -> Result<AsOf<T>, Failure> {

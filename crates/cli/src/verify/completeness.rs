@@ -239,3 +239,30 @@ fn under_anchor<T>(
 fn wrong(reason: impl std::fmt::Display) -> Failure {
     Failure::False(reason.to_string())
 }
+
+#[cfg(test)]
+mod tests {
+    use jurat_log::{InclusionProof, Origin, TreeSize, internal::Erasure, leaf_hash, node_hash};
+
+    use super::*;
+
+    #[test]
+    fn the_maker_of_a_pack_can_not_invent_or_alter_an_erasure() {
+        let tombstone = Tombstone::of(LeafIndex::default(), b"an entry").unwrap();
+        let proof = InclusionProof::new(vec![tombstone.leaf_hash]).unwrap();
+        let decision = Erasure { proposal: Digest::of(b"proposal"), tombstone };
+        let root = node_hash(&decision.tombstone.leaf_hash, &leaf_hash(&decision.encode()));
+        let checkpoint =
+            Checkpoint::new(Origin::new("log.example").unwrap(), TreeSize::new(2).unwrap(), root);
+        let holds = |index, stand_in: &Redaction| {
+            let mut text = String::new();
+            Receipt::write_head(&mut text, &stand_in.encode(), stand_in.decision().unwrap(), &proof, "\n");
+            proven_stand_in(index, (text + checkpoint.to_text().as_str()).as_bytes(), &checkpoint).is_some()
+        };
+
+        let mut erased = decision.logged_at(LeafIndex::new(1).unwrap());
+        assert!(holds(0, &erased) && !holds(1, &erased));
+        erased.tombstone.is_withdrawal = true;
+        assert!(!holds(0, &erased));
+    }
+}
