@@ -2,7 +2,7 @@
 //! one and in groups.
 
 use alloc::vec::Vec;
-use core::{array, hint::black_box, slice};
+use core::{array, slice};
 
 use jurat_crypto::Digest;
 #[cfg(feature = "lanes")]
@@ -76,10 +76,6 @@ pub fn leaf_hashes<E: AsRef<[u8]>>(entries: &[E]) -> Vec<Digest> {
 
 /// Hashes a group of entries. `blocks` is the buffer for their messages.
 fn hash_longer_leaves<E: AsRef<[u8]>>(group: &[E], blocks: &mut Vec<Block>, hashes: &mut Vec<Digest>) {
-    // Entries often come from another core. Touch each cache line first, so that the misses overlap.
-    black_box(
-        group.iter().flat_map(|entry| entry.as_ref().iter().step_by(64)).fold(0, |read, byte| read ^ byte),
-    );
     blocks.clear();
     blocks.resize(group.iter().map(|entry| leaf_blocks(entry.as_ref())).sum(), [0; 64]);
     let (mut rest, mut messages) = (blocks.as_mut_slice(), [&[][..]; GROUP]);

@@ -128,7 +128,6 @@ impl SubjectCache {
         allow(self.load(store, batch)?)?;
         let mut repeats = Vec::new();
         for keys in batch.0.chunks(KEYS_AT_ONCE) {
-            self.top.prefetch(keys);
             self.top.insert(SubjectRegion::WHOLE, keys, &mut repeats);
             let mut changes = Changes::new(&mut self.plan, keys.len());
             self.top.collect(SubjectRegion::WHOLE, Above::default(), &mut changes);

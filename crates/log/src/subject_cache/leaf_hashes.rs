@@ -89,11 +89,6 @@ impl QuarterHashes {
         }
     }
 
-    /// Returns a byte of each hash.
-    pub(super) fn lines(&self) -> impl Iterator<Item = &u8> {
-        self.0.iter().flat_map(|quarters| &quarters.hashes).map(|hash| &hash.as_bytes()[0])
-    }
-
     pub(super) fn bytes(&self) -> usize {
         self.0.as_deref().map_or(0, size_of_val)
     }

@@ -52,17 +52,6 @@ impl LinkHashes {
     fn at(&self, place: u8) -> &Digest {
         &self.hashes[usize::from(place - 2)]
     }
-
-    /// Returns a byte in each line of the processor's cache that a change at this digit needs, except the line that holds
-    /// `present` and `changed`.
-    pub(super) fn lines(&self, digit: u8) -> [&u8; LEVELS as usize] {
-        [0, 1, 2, 3].map(|up| &self.at((16 + digit) >> up).as_bytes()[0])
-    }
-
-    /// Returns true if the page has any link. This reads the cache line that [`lines`](Self::lines) leaves out.
-    pub(super) const fn has_links(&self) -> bool {
-        self.present != 0
-    }
 }
 
 /// A page of links that has changed.

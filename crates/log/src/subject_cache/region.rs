@@ -1,7 +1,7 @@
 //! A region of the subject map in memory, with the regions below it.
 
 use alloc::{boxed::Box, sync::Arc, vec::Vec};
-use core::{hint::black_box, mem};
+use core::mem;
 
 use jurat_crypto::Digest;
 
@@ -108,48 +108,17 @@ impl Region {
         }
     }
 
-    /// Passes each region on the paths of these keys to `visit`, with the key's next digit.
-    ///
-    /// In a long log, waiting for memory takes longer than hashing. The paths advance side by side, so that the processor
-    /// waits for many of them at once.
-    fn walk<'a>(&'a self, keys: &Keys, mut visit: impl FnMut(&'a Content, u8)) {
-        let mut paths: Vec<_> = keys.iter().map(|(key, _)| (self, key)).collect();
-        let mut level = SubjectRegion::WHOLE;
-        while !paths.is_empty() {
-            black_box(paths.iter().fold(0, |read, (region, _)| read ^ region.repeated));
-            paths.retain_mut(|(region, key)| {
-                let digit = level.digit_of(key);
-                visit(&region.content, digit);
-                let Content::Links(links) = &region.content else { return false };
-                *region = &links.below[usize::from(digit)];
-                true
-            });
-            level = level.below(0);
-        }
-    }
-
     /// Returns true if all pages on the paths of these keys are in memory.
     pub(super) fn is_loaded(&self, keys: &Keys) -> bool {
-        let mut is_loaded = true;
-        self.walk(keys, |content, _| is_loaded &= !matches!(content, Content::Stored));
-        is_loaded
-    }
-
-    /// Brings the pages on the paths of these keys into the processor's cache.
-    pub(super) fn prefetch(&self, keys: &Keys) {
-        let (mut lines, mut read) = (Vec::<&u8>::with_capacity(32 * keys.len()), false);
-        self.walk(keys, |content, digit| match content {
-            Content::Links(links) => {
-                lines.extend(links.hashes.lines(digit));
-                read ^= links.hashes.has_links();
+        keys.iter().all(|(key, _)| {
+            let mut region = self;
+            let mut level = SubjectRegion::WHOLE;
+            while let Content::Links(links) = &region.content {
+                region = &links.below[usize::from(level.digit_of(key))];
+                level = level.below(0);
             }
-            Content::Leaves(leaves, hashes) => {
-                lines.extend(leaves.iter().map(|leaf| &leaf.key.as_bytes()[0]));
-                lines.extend(hashes.lines());
-            }
-            Content::Empty | Content::Stored => {}
-        });
-        black_box(lines.into_iter().fold(u8::from(read), |read, byte| read ^ byte));
+            !matches!(region.content, Content::Stored)
+        })
     }
 
     /// Reads the missing pages on the paths of sorted keys, and returns their memory in bytes.
