@@ -65,14 +65,16 @@ impl Lookup {
 
     /// Opens the latest checkpoint of a node, which is asked for proofs.
     pub(crate) fn open(url: &str, trust: Option<&Trust>) -> Result<Self, Failure> {
-        let claims = Claims::Node(Box::new(Node::new(url)?));
-        let lookup = Self { claims, ..Self::of_log(url.as_ref(), trust)? };
+        let node = Node::new(url)?;
+        let lookup = Self::of_log(url.as_ref(), trust)?;
         if let Some(trust) = trust
             && !trust.endorse(&lookup.log.note)?.0.extensions_agreed
         {
             return Err(Failure::unreachable(jurat_log::Failed::NotAgreed));
         }
-        Ok(lookup)
+
+        node.announce(lookup.size());
+        Ok(Self { claims: Claims::Node(Box::new(node)), ..lookup })
     }
 
     /// Reads a whole log and rebuilds its registry, so that nothing rests on a node's word.

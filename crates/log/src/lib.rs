@@ -73,7 +73,9 @@ mod witness_client;
 pub mod internal {
     pub use crate::attribution::{WITHDRAWAL_TYPE, fingerprint, key_and_payload, withdrawal_subject};
     pub use crate::cosigned_times::CosignedTimes;
-    pub use crate::subject_trie::{SubjectRow, SubjectRows, SubjectTrie, TrieNode, prove_subject};
+    pub use crate::subject_trie::{
+        SubjectRow, SubjectRows, SubjectTop, SubjectTrie, TrieNode, prove_subject,
+    };
     pub use crate::{
         foreign_log::{all_log_urls, all_origins},
         log_key::LogKey,

@@ -13,7 +13,7 @@ use core::{fmt, hint::black_box, mem};
 
 use jurat_crypto::Digest;
 
-pub use self::proof::prove_subject;
+pub use self::proof::{SubjectTop, prove_subject};
 use crate::{
     EMPTY_ROOT, LeafIndex, SubjectBatch, SubjectRoot, TreeSize,
     subject_cache::{
@@ -25,13 +25,15 @@ use crate::{
     subject_page::PageLeaf,
 };
 
-/// Capacity of a bucket in a small map, in rows.
+/// Capacity of a bucket while all rows are in memory. Hashing is then most of a change's work.
+const CACHED_CAPACITY: u8 = 4;
+/// Least capacity of a bucket whose rows are on disk.
 const MIN_CAPACITY: u8 = 8;
 /// Capacity of a bucket in a large map, in rows. It bounds the work for one change.
 const MAX_CAPACITY: u8 = 64;
 /// Number of rows in the map for each row of capacity. Between the two limits, buckets grow instead of dividing, and
-/// the trie stays at about 128 MiB.
-const ROWS_PER_CAPACITY: u64 = if cfg!(test) { 20 } else { 700_000 };
+/// the trie stays at about 110 MiB.
+const ROWS_PER_CAPACITY: u64 = if cfg!(test) { 20 } else { 600_000 };
 /// Number of rows up to which buckets keep theirs in memory, at 40 bytes each.
 const MAX_CACHED_ROWS: u64 = if cfg!(test) { 100 } else { 1_500_000 };
 
@@ -160,6 +162,9 @@ impl SubjectTrie {
     }
 
     fn capacity(&self) -> u8 {
+        if self.is_cached() {
+            return CACHED_CAPACITY;
+        }
         let wanted = self.rows.max(self.expected_rows) / ROWS_PER_CAPACITY;
         u8::try_from(wanted).map_or(MAX_CAPACITY, |wanted| wanted.clamp(MIN_CAPACITY, MAX_CAPACITY))
     }

@@ -49,6 +49,7 @@ pub(crate) fn prove_within(
     size: Option<TreeSize>,
     rows: u64,
 ) -> Result<Option<ProvenSubject>, NoProof> {
+    let is_named = size.is_some();
     let (size, note) = certified(reader, size)?;
     let damaged = |error: &dyn std::fmt::Display| NoProof::Damaged(format!("checkpoint of {size}: {error}"));
     let note = Note::parse(note.as_bytes()).map_err(|error| damaged(&error))?;
@@ -58,6 +59,11 @@ pub(crate) fn prove_within(
         root => root.map_err(|error| damaged(&error))?,
     };
     let stamp = BatchStamp::of(&checkpoint).map_err(|error| damaged(&error))?;
+
+    // A client that names a size usually comes back with more files.
+    if is_named && !reader.prepare_subject_proofs(size, rows)? {
+        return Ok(None);
+    }
     let Some(proof) = reader.subject_proof_within(sha256, size, rows)? else { return Ok(None) };
     let entries = proof.verify(&root).map_err(|error| damaged(&error))?;
     Ok(Some(ProvenSubject {

@@ -281,12 +281,19 @@ fn growth(root: &Path, millions: u64) -> Result<()> {
     let start = processor_time();
     let reader = LogStore::open(&open(root)?)?.0.reader();
     println!("opening: {} ms", (processor_time() - start) / 1_000_000);
-    for (age, proofs) in [(0, 10_000_u64), (10_000, 10), (millions * TOTAL / 2, 1)] {
+    for age in [0, 10_000, millions * TOTAL / 2] {
+        let size = TreeSize::new(millions * TOTAL - age)?;
         let start = processor_time();
-        for i in 0..proofs {
-            reader.subject_proof(&Digest::of(&i.to_be_bytes()), TreeSize::new(millions * TOTAL - age)?)?;
+        reader.prepare_subject_proofs(size, u64::MAX)?;
+        let prepared = processor_time();
+        for i in 0..1_000_u64 {
+            reader.subject_proof(&Digest::of(&i.to_be_bytes()), size)?;
         }
-        println!("a subject's proof, {age} entries ago: {} µs", (processor_time() - start) / proofs / 1_000);
+        let each = (processor_time() - prepared) / 1_000_000;
+        println!(
+            "subjects' proofs, {age} entries ago: {} µs once, then {each} µs each",
+            (prepared - start) / 1_000
+        );
     }
     Ok(())
 }

@@ -206,3 +206,26 @@ fn a_proof_with_limited_work_is_right_or_missing() {
         assert!(first.verify(&old.subjects).is_ok());
     }
 }
+
+#[test]
+fn proofs_at_a_prepared_size_stay_cheap_while_the_log_grows() {
+    let subjects: Vec<_> = (0..=255).map(|s| vec![s]).collect();
+    let (mut store, _) = open(&MemFs::new()).unwrap();
+    let reader = store.reader();
+    let early = store.append(batch(1, 0, &subjects)).unwrap();
+    assert!(reader.prepare_subject_proofs(early.size, 1).unwrap());
+    let late = store.append(batch(2, 256, &subjects)).unwrap();
+    for sequence in 3..7 {
+        store.append(batch(sequence, 256 * (sequence - 1), &subjects)).unwrap();
+    }
+    let cheaply = |s, size| reader.subject_proof_within(&subject(s), size, 500).unwrap();
+
+    assert!(!reader.prepare_subject_proofs(late.size, 500).unwrap());
+    assert!(cheaply(1, late.size).is_none());
+    assert!(reader.prepare_subject_proofs(late.size, u64::MAX).unwrap());
+    for (head, count) in [(early, 1), (late, 2)] {
+        for s in 0..=255 {
+            assert_eq!(cheaply(s, head.size).unwrap().verify(&head.subjects).unwrap().unwrap().count, count);
+        }
+    }
+}

@@ -60,6 +60,12 @@ impl Node {
         serde_json::from_slice(&body).map_err(nonsense)
     }
 
+    /// Asks for any proof at a size, which makes the node keep that size's proofs cheap. The first real question may
+    /// come only after a large file is hashed, and will report any failure.
+    pub(super) fn announce(&self, size: u64) {
+        let _ = self.get::<ProvenSubject>(&format!("/api/v1/subjects/{}/proof?size={size}", Digest::of(b"")));
+    }
+
     /// Returns the first `limit` results of a query.
     pub(crate) fn search(&self, query: &str, limit: usize) -> Result<Vec<Hit>, Failure> {
         let mut results = Vec::new();

@@ -1,7 +1,7 @@
 //! Proofs from a trie, for any earlier size of the log.
 //!
 //! A region that has not changed since that size has its hash in the trie. The others are hashed again from their
-//! rows, without the later ones.
+//! rows, without the later ones. With a [`SubjectTop`], that is done once for all proofs of a size.
 
 use alloc::vec::Vec;
 
@@ -9,7 +9,7 @@ use jurat_crypto::Digest;
 
 use super::{Content, SubjectRows, TrieNode, bounds, extend_leaves};
 use crate::{
-    LeafIndex, SubjectProof, TreeSize,
+    EMPTY_ROOT, LeafIndex, SubjectProof, TreeSize,
     subject_cache::{leaf_hashes::hash_of, plan::Plan},
     subject_map::Search,
     subject_node::{Node, bit_of, common_bits, prefix_of, subject_key},
@@ -20,32 +20,59 @@ use crate::{
 const ROWS_AT_ONCE: usize = if cfg!(test) { 5 } else { 4096 };
 /// Approximate number of entries in a region that is read whole for an old size.
 const BULK_ENTRIES: u64 = 256;
+/// Number of bits that the keys share in the smallest regions of a [`SubjectTop`].
+const TOP_BITS: u16 = if cfg!(test) { 4 } else { 14 };
+
+/// The hashes of the map's largest regions at one size of the log, in at most 1 MiB. The default has none.
+#[derive(Debug, Default)]
+pub struct SubjectTop {
+    /// The known hashes by [slot](Region::slot). That of an empty region is [`EMPTY_ROOT`].
+    hashes: Vec<Option<Digest>>,
+}
+
+impl SubjectTop {
+    /// Maximum number of nodes that [`at`](Self::at) asks for if nothing has changed.
+    pub const NODES: u64 = 3 << TOP_BITS;
+
+    /// Hashes the regions, with about the work of one [proof](prove_subject) without a top.
+    pub fn at<T: SubjectRows>(
+        node: &dyn Fn(usize) -> TrieNode,
+        table: &T,
+        size: TreeSize,
+    ) -> Result<Self, T::Error> {
+        let mut top = Self::default();
+        Earlier::new(node, table, &Self::default(), size).record(Region::WHOLE, &mut top)?;
+        top.hashes.shrink_to_fit();
+        Ok(top)
+    }
+
+    fn hash(&self, region: Region) -> Option<Digest> {
+        *self.hashes.get(region.slot()?)?
+    }
+}
 
 /// Proves which entries a log of the given size has about a subject, or that it has none. The more entries were added
-/// since, the longer the proof takes.
+/// since, the longer the proof takes, unless `top` has hashes. They must be those of this size.
 ///
 /// `node` calls [`SubjectTrie::node`](super::SubjectTrie::node). Trie and table may grow between two calls.
 pub fn prove_subject<T: SubjectRows>(
     node: &dyn Fn(usize) -> TrieNode,
     table: &T,
+    top: &SubjectTop,
     subject: &Digest,
     size: TreeSize,
 ) -> Result<SubjectProof, T::Error> {
-    Ok(SubjectProof::of_search(subject, search(node, table, &subject_key(subject), size)?))
+    Ok(SubjectProof::of_search(subject, search(node, table, top, &subject_key(subject), size)?))
 }
 
 pub(super) fn search<T: SubjectRows>(
     node: &dyn Fn(usize) -> TrieNode,
     table: &T,
+    top: &SubjectTop,
     key: &Digest,
     size: TreeSize,
 ) -> Result<Search, T::Error> {
-    let whole = Region { place: 0, bits: 0, prefix: Digest::from_bytes([0; 32]) };
-    // After an eighth of the log, most buckets have changed, and one read serves many of them.
-    let latest = node(0).changed.value();
-    let is_old = size.value() < latest - latest / 8;
-    let bulk_bits = (latest / BULK_ENTRIES).checked_ilog2().filter(|_| is_old).unwrap_or(u32::MAX);
-    Earlier { node, table, size, bulk_bits, plan: Plan::default() }.search(whole, key)
+    Earlier::new(node, table, top, size).search(Region::WHOLE, key)
 }
 
 /// The keys that begin with the same bits, and the place of their node.
@@ -57,6 +84,23 @@ struct Region {
 }
 
 impl Region {
+    const WHOLE: Self = Self { place: 0, bits: 0, prefix: Digest::from_bytes([0; 32]) };
+
+    /// Returns the region's number in a [`SubjectTop`]: a one, followed by the bits that its keys share.
+    fn slot(self) -> Option<usize> {
+        let [first, second, ..] = *self.prefix.as_bytes();
+        let marked = 1 << 16 | usize::from(u16::from_be_bytes([first, second]));
+        (self.bits <= TOP_BITS).then(|| marked >> (16 - self.bits))
+    }
+
+    /// Returns the region's hash from those of its halves. The map has no node where one is empty.
+    fn join(self, bit: u8, halves: [Option<Digest>; 2]) -> Option<Digest> {
+        match halves {
+            [Some(left), Some(right)] => Some(Node::Inner { bit, prefix: self.prefix, left, right }.hash()),
+            [left, right] => left.or(right),
+        }
+    }
+
     fn halves(self, bit: u8, left: usize) -> [Self; 2] {
         [0, 1].map(|side: u8| {
             let mut prefix = *self.prefix.as_bytes();
@@ -70,15 +114,46 @@ impl Region {
 struct Earlier<'a, T> {
     node: &'a dyn Fn(usize) -> TrieNode,
     table: &'a T,
+    top: &'a SubjectTop,
     size: TreeSize,
     /// Changed regions with at least this many bits are read whole.
     bulk_bits: u32,
     plan: Plan,
 }
 
-impl<T: SubjectRows> Earlier<'_, T> {
+impl<'a, T: SubjectRows> Earlier<'a, T> {
+    fn new(node: &'a dyn Fn(usize) -> TrieNode, table: &'a T, top: &'a SubjectTop, size: TreeSize) -> Self {
+        // After an eighth of the log, most buckets have changed, and one read serves many of them.
+        let latest = node(0).changed.value();
+        let is_old = size.value() < latest - latest / 8;
+        let bulk_bits = (latest / BULK_ENTRIES).checked_ilog2().filter(|_| is_old).unwrap_or(u32::MAX);
+        Self { node, table, top, size, bulk_bits, plan: Plan::default() }
+    }
+
+    /// Like [`hash`](Self::hash), and notes the hashes of the region and its parts in `top`.
+    fn record(&mut self, region: Region, top: &mut SubjectTop) -> Result<Option<Digest>, T::Error> {
+        let node = (self.node)(region.place);
+        let hash = match node.content {
+            Content::Halves { bit, left } if region.bits < TOP_BITS => {
+                let [low, high] = region.halves(bit, left);
+                let halves = [self.record(low, top)?, self.record(high, top)?];
+                if node.changed <= self.size { Some(node.hash) } else { region.join(bit, halves) }
+            }
+            _ => self.hash(region)?,
+        };
+
+        if let Some(slot) = region.slot() {
+            top.hashes.resize(top.hashes.len().max(slot + 1), None);
+            top.hashes[slot] = Some(hash.unwrap_or(EMPTY_ROOT));
+        }
+        Ok(hash)
+    }
+
     /// Follows a key from a region's topmost node until it ends or diverges.
     fn search(&mut self, region: Region, key: &Digest) -> Result<Search, T::Error> {
+        if self.top.hash(region) == Some(EMPTY_ROOT) {
+            return Ok(Search { path: Vec::new(), end: None });
+        }
         let node = (self.node)(region.place);
         let Content::Halves { bit, left } = node.content else {
             let leaves = self.leaves(region, node)?;
@@ -121,6 +196,9 @@ impl<T: SubjectRows> Earlier<'_, T> {
 
     /// Returns the hash of a region's topmost node, or `None` if the region was empty.
     fn hash(&mut self, region: Region) -> Result<Option<Digest>, T::Error> {
+        if let Some(hash) = self.top.hash(region) {
+            return Ok((hash != EMPTY_ROOT).then_some(hash));
+        }
         let node = (self.node)(region.place);
         if node.changed <= self.size {
             return Ok((node.changed != TreeSize::EMPTY).then_some(node.hash));
@@ -132,10 +210,7 @@ impl<T: SubjectRows> Earlier<'_, T> {
         };
 
         let [low, high] = region.halves(bit, left);
-        Ok(match (self.hash(low)?, self.hash(high)?) {
-            (Some(left), Some(right)) => Some(Node::Inner { bit, prefix: region.prefix, left, right }.hash()),
-            (left, right) => left.or(right),
-        })
+        Ok(region.join(bit, [self.hash(low)?, self.hash(high)?]))
     }
 
     fn hash_leaves(&mut self, leaves: &[PageLeaf]) -> Option<Digest> {

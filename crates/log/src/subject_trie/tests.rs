@@ -100,8 +100,9 @@ proptest! {
             node
         };
         for (size, map) in history.into_iter().rev() {
-            for key in &asked {
-                let found = proof::search(&node, &table, key, size).unwrap();
+            let tops = [SubjectTop::default(), SubjectTop::at(&node, &table, size).unwrap()];
+            for (key, top) in asked.iter().flat_map(|key| tops.iter().map(move |top| (key, top))) {
+                let found = proof::search(&node, &table, top, key, size).unwrap();
                 let expected = map.search(&mut nodes, key).unwrap();
                 prop_assert_eq!((found.path, found.end), (expected.path, expected.end));
             }

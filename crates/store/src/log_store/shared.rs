@@ -10,6 +10,7 @@ use super::{
     files::LogFiles,
     index::Index,
     memory::Memory,
+    subject_proofs::KeptTops,
     tables::{Row, Tables},
     tile_cache::TileCache,
     upper_path::UpperPath,
@@ -26,6 +27,7 @@ pub(super) struct Shared {
     /// The tables of the last flush.
     tables: RwLock<Arc<Tables>>,
     pub(super) erasures: Erasures,
+    pub(super) tops: KeptTops,
     /// Locked before `memory` by whoever needs both.
     subjects: RwLock<SubjectTrie>,
     memory: RwLock<Memory>,
@@ -51,6 +53,7 @@ impl Shared {
             subjects: RwLock::new(subjects),
             memory: RwLock::new(memory),
             erasures: Erasures::default(),
+            tops: KeptTops::default(),
             cache: Mutex::default(),
             last_bundle: Mutex::default(),
             upper_paths: Default::default(),

@@ -1,13 +1,18 @@
 //! Proofs from the subject map, with a limit on their work.
 //!
-//! A proof hashes again all regions of the map that have changed since its size, which can be the whole map.
+//! A proof hashes again all regions of the map that have changed since its size, which can be the whole map. A client that
+//! checks many files names the same size again and again while the log grows, so the top of its map is kept.
 
-use std::{cell::Cell, collections::BTreeMap};
+use std::{
+    cell::Cell,
+    collections::BTreeMap,
+    sync::{Arc, Mutex, PoisonError},
+};
 
 use jurat_crypto::Digest;
 use jurat_log::{
     LeafIndex, SubjectProof, SubjectRoot, TreeSize,
-    internal::{SubjectRow, SubjectRows, TrieNode, prove_subject},
+    internal::{SubjectRow, SubjectRows, SubjectTop, TrieNode, prove_subject},
 };
 
 use super::{LogError, LogReader, shared::Shared};
@@ -16,8 +21,49 @@ use super::{LogError, LogReader, shared::Shared};
 const NODE_WORK: u64 = 3;
 /// Work for a look-up in the tables, besides the rows that it finds.
 const LOOK_UP_WORK: u64 = 32;
+/// Maximum number of sizes whose tops are kept.
+const MAX_TOPS: usize = 32;
+
+/// The tops of the map at some sizes, the most recently used last.
+#[derive(Default)]
+pub(super) struct KeptTops(Mutex<Vec<(TreeSize, Arc<SubjectTop>)>>);
+
+impl KeptTops {
+    fn find(&self, size: TreeSize) -> Option<Arc<SubjectTop>> {
+        let mut tops = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let place = tops.iter().position(|(kept, _)| *kept == size)?;
+        tops[place..].rotate_left(1);
+        tops.last().map(|(_, top)| Arc::clone(top))
+    }
+
+    fn keep(&self, size: TreeSize, top: SubjectTop) {
+        let mut tops = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        tops.retain(|(kept, _)| *kept != size);
+        if tops.len() == MAX_TOPS {
+            tops.remove(0);
+        }
+        tops.push((size, Arc::new(top)));
+    }
+}
 
 impl LogReader {
+    /// Keeps the proofs at this size cheap while the log grows. Returns false after about the work of hashing `rows` rows.
+    #[doc(hidden)]
+    pub fn prepare_subject_proofs(&self, size: TreeSize, rows: u64) -> Result<bool, LogError> {
+        self.check_size(size)?;
+        if self.0.tops.find(size).is_some() {
+            return Ok(true);
+        }
+
+        let map =
+            Metered { shared: &self.0, left: Cell::new(rows), free_nodes: Cell::new(SubjectTop::NODES) };
+        let top = SubjectTop::at(&|place| map.node(place), &map, size)?;
+        if !map.is_spent() {
+            self.0.tops.keep(size, top);
+        }
+        Ok(!map.is_spent())
+    }
+
     /// Returns the proof of the entries about a subject, or of their absence, from the subject map at this
     /// size of the log. `size` must be the end of a batch. The older it is, the longer the proof takes.
     pub fn subject_proof(&self, subject: &Digest, size: TreeSize) -> Result<SubjectProof, LogError> {
@@ -33,8 +79,9 @@ impl LogReader {
         rows: u64,
     ) -> Result<Option<SubjectProof>, LogError> {
         let root = self.subject_root_at(size)?;
-        let map = Metered { shared: &self.0, left: Cell::new(rows) };
-        let proof = prove_subject(&|place| map.node(place), &map, subject, size)?;
+        let map = Metered { shared: &self.0, left: Cell::new(rows), free_nodes: Cell::new(0) };
+        let top = self.0.tops.find(size).unwrap_or_default();
+        let proof = prove_subject(&|place| map.node(place), &map, &top, subject, size)?;
         if map.is_spent() {
             return Ok(None);
         }
@@ -66,6 +113,8 @@ impl LogReader {
 struct Metered<'a> {
     shared: &'a Shared,
     left: Cell<u64>,
+    /// Number of further nodes that count as no work.
+    free_nodes: Cell<u64>,
 }
 
 impl Metered<'_> {
@@ -79,7 +128,10 @@ impl Metered<'_> {
 
     /// Locks the trie for one node only, so that a long proof doesn't hold up the log.
     fn node(&self, place: usize) -> TrieNode {
-        self.spend(NODE_WORK);
+        match self.free_nodes.get() {
+            0 => self.spend(NODE_WORK),
+            free => self.free_nodes.set(free - 1),
+        }
         // A place outside the trie is an empty region.
         self.shared.subjects().node(if self.is_spent() { usize::MAX } else { place })
     }
