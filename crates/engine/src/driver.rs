@@ -23,7 +23,7 @@ use crate::{
     Handle,
     checker::{Checked, Checker, Demand},
     evidence::Accusation,
-    flush_pace::{self, FlushPace},
+    flush_pace::{self, Brake, FlushPace},
     journal_writer::Job,
     ledger::StoredLedger,
     link::Room,
@@ -101,6 +101,7 @@ pub(crate) struct LoopState {
     shares: TimeShares,
     stages: Stages,
     pace: FlushPace,
+    brake: Brake,
     is_flushing: bool,
     /// Number of erased entries that the journal is known not to hold.
     erased: usize,
@@ -151,6 +152,9 @@ impl Driver {
             self.apply_effects()?;
             self.flush_if_due(now)?;
             self.report_if_due(now);
+            if let Some(pause) = self.state.brake.pause(self.shared.reader.unflushed_bytes()) {
+                tokio::time::sleep(pause).await;
+            }
             if let Some(absence) = self.core.absence().filter(Absence::is_fatal) {
                 self.wind_down().await?;
                 return Err(Stopped::Disk(absence.to_string()));
@@ -266,7 +270,9 @@ impl Driver {
     }
 
     fn flush_if_due(&mut self, now: Now) -> Result<(), Stopped> {
-        if now.elapsed < self.state.next_flush {
+        let is_urgent =
+            !self.state.is_flushing && self.shared.reader.unflushed_bytes() >= flush_pace::URGENT_BYTES;
+        if now.elapsed < self.state.next_flush && !is_urgent {
             return Ok(());
         }
         self.state.next_flush = now.elapsed + flush_pace::MIN_INTERVAL;

@@ -1,7 +1,12 @@
-//! The interval between flushes of the log.
+//! The interval between flushes of the log, and the brake for a node whose flushes fall behind.
 //!
 //! Every flush creates and syncs a dozen files, however few entries it has. Under load, flushes therefore become rarer
 //! instead of taking up the processor. The journal covers what has not been flushed.
+//!
+//! A flush can take seconds. A node that ran into the limit for unflushed data would stall for as long, so it pauses
+//! after each batch well before that, and the longer the more is waiting.
+
+use std::time::Duration;
 
 /// Shortest interval, in milliseconds.
 pub(crate) const MIN_INTERVAL: u64 = 1_000;
@@ -11,6 +16,35 @@ const MAX_INTERVAL: u64 = 10_000;
 const FACTOR: u64 = 10;
 /// Size of unflushed data, in bytes, at which a flush is due at once.
 const MAX_UNFLUSHED: usize = 16 << 20;
+/// Size of unflushed data, in bytes, at which a flush doesn't wait for the shortest interval either.
+pub(crate) const URGENT_BYTES: usize = 24 << 20;
+/// Size of unflushed data, in bytes, above which the node pauses.
+const BRAKE_BYTES: usize = 36 << 20;
+/// Pause for each MiB appended and each MiB above [`BRAKE_BYTES`].
+const BRAKE: Duration = Duration::from_millis(2);
+/// Longest pause. Votes wait for it too.
+const MAX_PAUSE: Duration = Duration::from_millis(150);
+/// Shortest pause. The timer is too coarse for less, so small batches share one.
+const MIN_PAUSE: Duration = Duration::from_millis(4);
+
+/// Slows the log's growth down to the speed of its flushes.
+#[derive(Debug, Default)]
+pub(crate) struct Brake {
+    /// Size of unflushed data at the previous call, in bytes.
+    unflushed: usize,
+    owed: Duration,
+}
+
+impl Brake {
+    /// Returns the pause for the data that was appended since the previous call, if one is due.
+    pub(crate) fn pause(&mut self, unflushed: usize) -> Option<Duration> {
+        let appended = unflushed.saturating_sub(std::mem::replace(&mut self.unflushed, unflushed));
+        let excess = unflushed.saturating_sub(BRAKE_BYTES) >> 20;
+        self.owed +=
+            u32::try_from(appended.saturating_mul(excess)).map_or(MAX_PAUSE, |load| BRAKE * load / (1 << 20));
+        (self.owed >= MIN_PAUSE).then(|| std::mem::take(&mut self.owed).min(MAX_PAUSE))
+    }
+}
 
 /// Decides when to flush the log. Times are in milliseconds.
 #[derive(Debug, Default)]
@@ -44,6 +78,24 @@ impl FlushPace {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_long_flush_leaves_a_small_backlog_whatever_the_size_of_batches() {
+        for batch in [500, 600_000, 1 << 20] {
+            let mut brake = Brake::default();
+            assert_eq!(brake.pause(BRAKE_BYTES), None);
+
+            let mut unflushed = BRAKE_BYTES;
+            let mut paused = Duration::ZERO;
+            while paused < Duration::from_secs(2) {
+                unflushed += batch;
+                paused += brake.pause(unflushed).unwrap_or_default();
+                assert!(unflushed < 84 << 20, "{batch}");
+            }
+            assert_eq!(brake.pause(unflushed), None, "nothing was appended");
+            assert_eq!(brake.pause(usize::MAX), Some(MAX_PAUSE));
+        }
+    }
 
     #[test]
     fn long_flushes_become_rare_and_never_stop() {

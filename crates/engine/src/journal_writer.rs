@@ -250,8 +250,8 @@ pub fn write_jobs<A>(
             Job::Flush(plan) => released.push(Released::Flush(plan)),
             Job::Rotate(records) => {
                 // A rotation is durable by itself, and so are all records that it replaces.
-                let records: Vec<Vec<u8>> = records.iter().map(codec::encode).collect();
-                journal.rotate(records.iter().map(Vec::as_slice)).map_err(|error| error.to_string())?;
+                let encoded = records.into_iter().map(|record| codec::encode(&record));
+                journal.rotate_lazily(encoded).map_err(|error| error.to_string())?;
                 stats.bytes.store(0, Relaxed);
                 unsynced = 0;
             }

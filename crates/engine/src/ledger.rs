@@ -32,7 +32,7 @@ pub struct StoredLedger {
 /// Maximum size of the entries, and of the data derived from them, that wait to be stored, in bytes. A disk
 /// that can't keep up slows the node down, but does not fill the memory or the journal that covers the
 /// entries.
-const MAX_UNSTORED: usize = 256 << 20;
+const MAX_UNSTORED: usize = 128 << 20;
 
 impl StoredLedger {
     /// Creates a ledger over an open log.

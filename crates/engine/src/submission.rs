@@ -134,10 +134,12 @@ impl Handle {
         let mut taken = SmallVec::<[_; 1]>::with_capacity(entries.len());
         let mut places = SmallVec::<[_; 1]>::with_capacity(entries.len());
         let mut new = Vec::with_capacity(entries.len());
-        for (place, (leaf, entry)) in leaves.into_iter().zip(entries).enumerate() {
-            // Register before looking, since the entry may be executed or certified in between.
-            let executed = self.waiters.wait_for(leaf);
-            taken.push(match self.reader.index_of(&leaf).map_err(NoReceipt::from)? {
+        // Register before looking, since an entry may be executed or certified in between.
+        let waits: Vec<_> = leaves.iter().map(|leaf| self.waiters.wait_for(*leaf)).collect();
+        let may_be_logged = self.reader.may_have(&leaves);
+        for (place, ((leaf, entry), executed)) in leaves.into_iter().zip(entries).zip(waits).enumerate() {
+            let index = if may_be_logged[place] { self.reader.index_of(&leaf) } else { Ok(None) };
+            taken.push(match index.map_err(NoReceipt::from)? {
                 Some(index) => {
                     if (place - new.len()) % LOGGED_PER_TURN == LOGGED_PER_TURN - 1 {
                         tokio::task::yield_now().await;

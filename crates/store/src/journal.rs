@@ -126,7 +126,7 @@ impl FoundJournal {
             group: Vec::new(),
             appended: Position(0),
         };
-        journal.install(&Segment::new(next, records.iter().map(Vec::as_slice))?)?;
+        journal.install(next, &records)?;
         Ok(Recovered { journal, records, torn_tail })
     }
 }
@@ -317,34 +317,57 @@ impl Journal {
     /// `records` replace everything appended so far, whether synced or not. After a crash, either the old
     /// segment with its synced records is valid, or the new one.
     pub fn rotate<'a>(&mut self, records: impl IntoIterator<Item = &'a [u8]>) -> Result<(), JournalError> {
+        self.rotate_lazily(records)
+    }
+
+    /// Like [`rotate`](Self::rotate), for records that are encoded one at a time.
+    #[doc(hidden)]
+    pub fn rotate_lazily(
+        &mut self,
+        records: impl IntoIterator<Item: AsRef<[u8]>>,
+    ) -> Result<(), JournalError> {
         if self.file.is_none() {
             return Err(JournalError::Stopped);
         }
-        self.install(&Segment::new(self.id + 1, records)?)?;
+        self.install(self.id + 1, records)?;
         self.unsynced.clear();
         Ok(())
     }
 
-    fn install(&mut self, segment: &Segment) -> Result<(), JournalError> {
-        // The file is put back at the end, as in `sync`.
-        self.file = None;
+    fn install(
+        &mut self,
+        id: u64,
+        records: impl IntoIterator<Item: AsRef<[u8]>>,
+    ) -> Result<(), JournalError> {
+        // A file is put back at the end, as in `sync`.
+        let old = self.file.take();
         let vfs = &**self.dir.vfs();
-        let (staging, path) = (self.dir.staging("journal"), segment_path(&self.dir, segment.id));
+        let staging = self.dir.staging("journal");
         let file = vfs.create(&staging)?;
-        file.write_at(0, &segment.bytes)?;
+        let segment = match Segment::write(&*file, id, records) {
+            Err(limit @ (JournalError::RecordTooLong { .. } | JournalError::NotRotated)) => {
+                vfs.remove_file(&staging)?;
+                self.file = old;
+                return Err(limit);
+            }
+            written => written?,
+        };
+        drop(old);
+
+        let path = segment_path(&self.dir, id);
         file.sync()?;
         vfs.rename(&staging, &path)?;
         // A crash before this sync may leave only the old segment, and one after it may leave both. The newer
         // one is then valid, and the next start removes the other.
         sync_parent(vfs, &path)?;
-        self.mark.write(Mark { segment: segment.id, end: segment.bytes.len() as u64 })?;
+        self.mark.write(Mark { segment: segment.id, end: segment.len })?;
         for name in vfs.list(&self.dir.join(FOLDER))? {
             if parse_name(&name).is_some_and(|older| older < segment.id) {
                 vfs.remove_file(&self.dir.join(FOLDER).join(name))?;
             }
         }
         (self.id, self.number) = (segment.id, segment.groups);
-        self.end = segment.bytes.len() as u64;
+        self.end = segment.len;
         (self.least_len, self.allocated, self.is_cramped) = (self.end, self.end, false);
         // Opened again, so that errors name the segment and not its place in the staging directory.
         drop(file);
@@ -380,37 +403,50 @@ struct Segment {
     id: u64,
     /// Number of groups, including the header.
     groups: u64,
-    bytes: Vec<u8>,
+    /// Length in bytes.
+    len: u64,
 }
 
 impl Segment {
-    fn new<'a>(id: u64, records: impl IntoIterator<Item = &'a [u8]>) -> Result<Self, JournalError> {
+    /// Writes records to an empty file, a group at a time. They may be all that the log has not stored yet.
+    fn write(
+        file: &dyn VfsFile,
+        id: u64,
+        records: impl IntoIterator<Item: AsRef<[u8]>>,
+    ) -> Result<Self, JournalError> {
         // The header takes the first block, once the length is known.
-        let (mut groups, mut bytes) = (1, vec![0; BLOCK]);
+        let mut written = Self { id, groups: 1, len: BLOCK as u64 };
         let mut payload = Vec::new();
-        for record in records {
+        let mut blocks = Vec::new();
+        let mut records = records.into_iter().peekable();
+        while let Some(record) = records.next() {
+            let record = record.as_ref();
             if record.len() > MAX_RECORD_BYTES {
                 return Err(JournalError::RecordTooLong { len: record.len() });
             }
-            if payload.len() >= SEALED_GROUP {
-                segment::push_group(&mut bytes, id, groups, &payload);
-                groups += 1;
-                payload.clear();
-            }
             segment::push_record(&mut payload, record)?;
+            if payload.len() >= SEALED_GROUP || records.peek().is_none() {
+                segment::push_group(&mut blocks, id, written.groups, &payload);
+                written.add_group(file, &blocks)?;
+                payload.clear();
+                blocks.clear();
+            }
         }
-        if !payload.is_empty() {
-            segment::push_group(&mut bytes, id, groups, &payload);
-            groups += 1;
-        }
-        let sealed = bytes.len() as u64;
-        if sealed > MAX_SEGMENT_BYTES {
+
+        segment::push_header(&mut blocks, id, written.len);
+        file.write_at(0, &blocks)?;
+        Ok(written)
+    }
+
+    fn add_group(&mut self, file: &dyn VfsFile, blocks: &[u8]) -> Result<(), JournalError> {
+        let end = self.len + blocks.len() as u64;
+        if end > MAX_SEGMENT_BYTES {
             return Err(JournalError::NotRotated);
         }
-        let mut header = Vec::new();
-        segment::push_header(&mut header, id, sealed);
-        bytes.splice(..BLOCK, header);
-        Ok(Self { id, groups, bytes })
+        file.write_at(self.len, blocks)?;
+        self.groups += 1;
+        self.len = end;
+        Ok(())
     }
 }
 
