@@ -24,13 +24,13 @@ mod upper_path;
 
 pub(crate) use index::open_redb;
 
-use std::{fmt, path::Path, sync::Arc};
+use std::{cell::RefCell, fmt, path::Path, sync::Arc};
 
-use jurat_crypto::Digest;
+use jurat_crypto::{Digest, KeyCache};
 use jurat_log::{
-    Checkpoint, EMPTY_ROOT, EntryTooLong, LeafIndex, MAX_ENTRY_BYTES, Note, RightEdge, SearchTerm,
-    SubjectRoot, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize, UnixMillis, is_refused, leaf_hash,
-    split_bundle, submitted_form,
+    AttestationView, Checkpoint, EMPTY_ROOT, EntryTooLong, LeafIndex, MAX_ENTRY_BYTES, Note, RightEdge,
+    SearchTerm, SubjectRoot, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize, UnixMillis, is_refused,
+    leaf_hash, split_bundle, submitted_form,
 };
 
 use self::{
@@ -82,7 +82,7 @@ pub const MAX_UNFLUSHED_BYTES: usize = 1 << 30;
 /// Memory use: the entries, hashes and records that are not flushed yet, at most [`MAX_UNFLUSHED_BYTES`] plus
 /// a quarter and the hashes; up to 255 entries of the last bundle; a right edge of at most 64 KiB; at most 1024 tiles (17
 /// MB); the last bundle that was read; 8 MiB for the index's page cache; up to 200 MiB for the subject map, or 3 bytes for each
-/// subject if that is more; and 3 bytes for each entry to search the tables.
+/// subject if that is more; up to 33 MiB for its earlier sizes; and 3 bytes for each entry to search the tables.
 pub struct LogStore {
     shared: Arc<Shared>,
 }
@@ -114,7 +114,7 @@ impl LogEntry {
     /// can't decode as an entry can only be found by leaf hash and index.
     pub fn new(bytes: impl Into<Arc<[u8]>>) -> Result<Self, LogError> {
         let bytes = bytes.into();
-        let terms = SearchTerm::of_entry(&bytes).into();
+        let terms = terms_of(&bytes).into();
         Self::with_terms(bytes, terms)
     }
 
@@ -154,6 +154,15 @@ impl LogEntry {
     pub fn terms(&self) -> &[SearchTerm] {
         &self.terms
     }
+}
+
+/// Like [`SearchTerm::of_entry`], without parsing a recent attestor's key again, which is most of that function's work.
+fn terms_of(entry: &[u8]) -> Vec<SearchTerm> {
+    thread_local! {
+        static KEYS: RefCell<KeyCache> = const { RefCell::new(KeyCache::new()) };
+    }
+    KEYS.with_borrow_mut(|keys| AttestationView::of_entry(entry, keys)?.terms_if_composed())
+        .unwrap_or_else(|| SearchTerm::of_entry(entry))
 }
 
 impl fmt::Debug for LogEntry {

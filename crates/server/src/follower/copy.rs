@@ -3,7 +3,11 @@
 //!
 //! The whole store is derived from the mirror's copy, so it can continue after a crash at any point.
 
-use std::sync::Arc;
+use std::{
+    panic::resume_unwind,
+    sync::Arc,
+    thread::{self, JoinHandle},
+};
 
 use jurat_crypto::Digest;
 use jurat_engine::unix_millis;
@@ -20,7 +24,9 @@ use super::Following;
 use crate::witness::WitnessError;
 
 /// Number of bytes in memory at which the store is flushed.
-const FLUSH_AT: usize = 64 << 20;
+const FLUSH_AT: usize = 32 << 20;
+/// Approximate number of bytes in memory for the hashes and rows of an entry.
+const BYTES_BESIDE_ENTRY: usize = 200;
 
 /// An error updating the copy. The node stops, since it must not answer from a disk that it can't trust.
 #[derive(Debug, thiserror::Error)]
@@ -28,6 +34,8 @@ pub(super) enum CopyError {
     /// The disk is almost full. The copy waits for room.
     #[error("the disk is almost full")]
     NoRoom,
+    #[error("the node is stopping")]
+    Stopping,
     #[error(transparent)]
     Log(#[from] LogError),
     #[error("the copy of the log: {0}")]
@@ -47,6 +55,8 @@ pub(super) struct Copy {
     store: LogStore,
     /// Upper bound for the time of the last batch. Times never go back.
     last_time: UnixMillis,
+    /// The thread that stores earlier entries while more are taken.
+    flushing: Option<JoinHandle<Result<(), LogError>>>,
 }
 
 /// The latest state published by the mirror.
@@ -62,11 +72,11 @@ impl Copy {
         let last_time =
             last.map_or(Ok(UnixMillis(0)), |last| reader.batch_of(last).map(|batch| batch.time))?;
         let origin = Digest::of(following.origin.as_str().as_bytes());
-        Ok(Self { following, origin, store, last_time })
+        Ok(Self { following, origin, store, last_time, flushing: None })
     }
 
     /// Appends everything that the mirror has published.
-    fn catch_up(&mut self) -> Result<(), CopyError> {
+    fn catch_up(&mut self, stop: &watch::Receiver<bool>) -> Result<(), CopyError> {
         if let Err(reason) = self.following.rules.learn(&self.following.mirrors) {
             error!(reason, "the council's history can't be taken up");
         }
@@ -94,7 +104,9 @@ impl Copy {
                 }
                 return Ok(());
             }
-            match self.take_entries(&published)? {
+            let taken = self.take_entries(&published, stop);
+            self.end_flush()?;
+            match taken? {
                 None if self.following.waits_for.borrow().is_some() => return Ok(()),
                 None if self.certify(&published)? => {}
                 // Keep serving the last true checkpoint until there is a new one.
@@ -124,17 +136,25 @@ impl Copy {
     }
 
     /// Appends the entries up to a checkpoint, or up to a withheld one. Returns the first missing bundle, if there is one.
-    fn take_entries(&mut self, published: &Published) -> Result<Option<TileCoord>, CopyError> {
+    fn take_entries(
+        &mut self,
+        published: &Published,
+        stop: &watch::Receiver<bool>,
+    ) -> Result<Option<TileCoord>, CopyError> {
         let Published { note, checkpoint } = published;
         let size = checkpoint.size();
         let ordered = self.following.rules.cosigners().batch_time(note, checkpoint);
         let time = ordered.unwrap_or(UnixMillis(unix_millis())).max(self.last_time);
+        let mut unplanned = self.store.reader().unflushed_bytes();
         loop {
             let head = self.store.reader().head();
             let from = head.size.value();
             let bundle = from / TILE_WIDTH as u64;
             let coord = TileCoord::in_tree(TileKind::Entries, bundle, size).filter(|_| head.size < size);
             let Some(coord) = coord else { return Ok(None) };
+            if *stop.borrow() {
+                return Err(CopyError::Stopping);
+            }
             if self.following.lacks_room() {
                 return Err(CopyError::NoRoom);
             }
@@ -161,8 +181,11 @@ impl Copy {
             let sequence = head.sequence.map_or(0, |last| last + 1);
             self.store.append(Batch { sequence, time, record: Arc::from([]), entries })?;
             self.last_time = time;
-            if self.store.reader().unflushed_bytes() > FLUSH_AT {
-                self.flush()?;
+
+            unplanned += bytes.len() + TILE_WIDTH * BYTES_BESIDE_ENTRY;
+            if unplanned > FLUSH_AT {
+                unplanned = 0;
+                self.begin_flush()?;
             }
         }
     }
@@ -204,6 +227,20 @@ impl Copy {
         Ok(true)
     }
 
+    /// Starts a flush on another thread, once the previous one has ended.
+    fn begin_flush(&mut self) -> Result<(), LogError> {
+        self.end_flush()?;
+        let Some(plan) = self.store.plan_flush(Vec::new(), None)? else { return Ok(()) };
+        self.flushing = thread::Builder::new().name("store".into()).spawn(|| plan.write().map(drop)).ok();
+        if self.flushing.is_some() { Ok(()) } else { self.flush() }
+    }
+
+    fn end_flush(&mut self) -> Result<(), LogError> {
+        self.flushing
+            .take()
+            .map_or(Ok(()), |thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic)))
+    }
+
     fn flush(&mut self) -> Result<(), LogError> {
         match self.store.plan_flush(Vec::new(), None)? {
             Some(plan) => plan.write().map(drop),
@@ -219,7 +256,9 @@ pub(super) async fn keep_copying(
     mut stop: watch::Receiver<bool>,
 ) -> Result<(), String> {
     loop {
-        let caught_up = tokio::task::spawn_blocking(move || match copy.catch_up() {
+        let stopping = stop.clone();
+        let caught_up = tokio::task::spawn_blocking(move || match copy.catch_up(&stopping) {
+            Err(CopyError::Stopping) => Ok((copy, false)),
             Err(CopyError::NoRoom) => Ok((copy, true)),
             outcome => outcome.map(|()| (copy, false)),
         });

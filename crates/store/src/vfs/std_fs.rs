@@ -49,10 +49,13 @@ impl Vfs for StdFs {
 
     fn read(&self, path: &Path, max: u64) -> Result<Vec<u8>, DiskError> {
         let read = || {
-            let mut content = Vec::new();
+            let file = File::open(path)?;
+            // A buffer that grows from nothing takes a dozen reads for a bundle.
+            let expected = file.metadata()?.len().min(max).min(MAX_RESERVED_BYTES);
+            let mut content = Vec::with_capacity(usize::try_from(expected).unwrap_or(0));
             // Reading one byte more than allowed distinguishes a file that is too long from one that just
             // fits.
-            File::open(path)?.take(max.saturating_add(1)).read_to_end(&mut content)?;
+            file.take(max.saturating_add(1)).read_to_end(&mut content)?;
             if content.len() as u64 > max { Err(too_long(max)) } else { Ok(content) }
         };
         read().map_err(about("read", path))
@@ -192,6 +195,9 @@ impl VfsFile for StdFile {
         let _ = rustix::fs::fadvise(&self.file, 0, None, rustix::fs::Advice::DontNeed);
     }
 }
+
+/// Maximum number of bytes that are reserved for a file's content before it is read.
+const MAX_RESERVED_BYTES: u64 = 1 << 20;
 
 /// Maximum number of parallel syncs, each in its own thread. The system and the disk complete several at
 /// once; one after the other, they take ten times as long.
