@@ -120,36 +120,54 @@ impl Council {
 
     /// Stops the last member, replaces it as the manual says, and starts the newcomer with an empty log.
     pub fn replace_last(&mut self, name: &str) -> Result<(), String> {
-        self.stop(3)?;
+        let old = self.remove_last()?;
+        self.admit(name, &format!("replace --member {}", old.name))
+    }
+
+    /// Adds a member, and starts it with an empty log.
+    pub fn join(&mut self, name: &str) -> Result<(), String> {
+        self.admit(name, "join")
+    }
+
+    /// Stops the last node, and deletes its directory.
+    pub fn remove_last(&mut self) -> Result<Member, String> {
+        self.stop(self.nodes.len() - 1)?;
+        self.nodes.pop();
+        let member = self.members.pop().ok_or("no node")?;
+        std::fs::remove_dir_all(self.path().join(&member.dir)).map_err(|error| error.to_string())?;
+        Ok(member)
+    }
+
+    /// Has all members sign a newcomer's request, and starts it as the last node.
+    fn admit(&mut self, name: &str, request: &str) -> Result<(), String> {
         let ports = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0"));
         let [peer, http] =
             ports.map(|port| port.and_then(|port| port.local_addr()).map_err(|e| e.to_string()));
         let (peer, http) = (peer?, http?);
-        let (old, node) = (&self.members[3].name, &self.members[0].http);
+        let node = &self.members[0].http;
         let asked = self.command(&format!(
-            "council replace {name} --name {name} --member {old} --council {node} --peer {peer} --http {http} --json"
+            "council {request} {name} --name {name} --council {node} --peer {peer} --http {http} --json"
         ))?;
         let asked: serde_json::Value = serde_json::from_slice(&asked).map_err(|error| error.to_string())?;
         let change = asked["change"].as_str().ok_or("no change")?;
-        for member in &self.members[..3] {
+        for member in &self.members {
             self.command(&format!("council sign {change} council/{}", member.name))?;
         }
         self.command(&format!("council submit {change} --node {node}"))?;
-        self.members[3] = Member {
+
+        let dir = self.path().join(name);
+        self.nodes.push(run(&self.program, &dir)?);
+        self.members.push(Member {
             name: name.into(),
-            dir: self.path().join(name),
+            dir,
             http: format!("http://{http}"),
             peer: peer.to_string(),
-        };
-        self.nodes[3] = run(&self.program, &self.members[3].dir)?;
+        });
         Ok(())
     }
 
-    /// Starts a follower with an empty disk as the last node, and removes it after a measurement.
-    pub fn with_follower(
-        &mut self,
-        measure: impl FnOnce(&Self) -> Result<f64, String>,
-    ) -> Result<f64, String> {
+    /// Starts a follower with an empty disk as the last node.
+    pub fn follow(&mut self) -> Result<(), String> {
         let Member { name, http, .. } = &self.members[0];
         let made = self.command(&format!(
             "init follower --json --name follower --council council/{name}/genesis.json --follow {http}"
@@ -158,14 +176,7 @@ impl Council {
         let dir = self.path().join("follower");
         self.nodes.push(run(&self.program, &dir)?);
         self.members.push(follower);
-
-        let measured = measure(self)?;
-
-        self.stop(self.nodes.len() - 1)?;
-        self.nodes.pop();
-        self.members.pop();
-        std::fs::remove_dir_all(dir).map_err(|error| error.to_string())?;
-        Ok(measured)
+        Ok(())
     }
 
     /// Returns the number after a label in one of a node's files in `/proc`.

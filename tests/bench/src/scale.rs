@@ -2,7 +2,11 @@
 
 mod solo;
 
-use std::{fs, path::Path, time::Instant};
+use std::{
+    fs,
+    path::Path,
+    time::{Duration, Instant},
+};
 
 use tokio::runtime::Runtime;
 
@@ -21,6 +25,8 @@ const TURNS: u8 = 4;
 const CONNECTIONS: usize = 16;
 /// Number of members that are never replaced.
 const FOUNDERS: usize = 3;
+/// Time after which catching up reports its progress.
+const LONG_WAIT: Duration = Duration::from_secs(30);
 
 pub fn run(report: &mut Report) -> Result<(), String> {
     let runtime = Runtime::new().map_err(|error| error.to_string())?;
@@ -64,6 +70,7 @@ fn grow_council(report: &mut Report, runtime: &Runtime, entries: usize) -> Resul
         council.wait_until_ready()?;
         council.replace_last(&format!("new-{size}"))?;
         let copying = catch_up(&council, 3)?;
+        council.wait_until_ready()?;
         let entries = size as f64;
         let values = [cpu * 1e6 / added as f64, copying * 1e6 / entries, disk / entries, memory, restarted];
         for (line, value) in lines.iter_mut().zip(values) {
@@ -96,7 +103,8 @@ fn grow_council(report: &mut Report, runtime: &Runtime, entries: usize) -> Resul
     let load = runtime.block_on(saturate_all(&council.addresses()[..3], CONNECTIONS, LINES, load))?;
     let copied = council.metric(3, "jurat_log_size").ok_or("no metrics")? / start.elapsed().as_secs_f64();
     report.ratio("a newcomer under full load: entries copied", copied, "/s", "the log's growth", load.rate);
-    catch_up(&council, 3).map(drop)
+    catch_up(&council, 3)?;
+    council.wait_until_ready()
 }
 
 /// Logs and stores attestations, and returns the processor time of a node for each, in µs.
@@ -114,10 +122,11 @@ fn catch_up(council: &Council, newcomer: usize) -> Result<f64, String> {
     // Each tenth has its own time limit.
     for tenth in 1..=10 {
         wait("the newcomer", || size(newcomer) >= Some(whole * f64::from(tenth) / 10.0))?;
+        if start.elapsed() > LONG_WAIT {
+            eprintln!("{tenth}0 % copied after {:.0?}", start.elapsed());
+        }
     }
-    let took = start.elapsed().as_secs_f64();
-    council.wait_until_ready()?;
-    Ok(took)
+    Ok(start.elapsed().as_secs_f64())
 }
 
 /// Returns the length of a file, or the sum of the lengths below a directory.

@@ -52,8 +52,18 @@ pub fn run(report: &mut Report, runtime: &Runtime, entries: usize) -> Result<(),
         if size == step {
             base = Some(("the first entries", cost.micros_per_entry));
         }
-        if size == step || size + step > entries {
-            examine(report, runtime, &mut node, size)?;
+        let is_last = size + step > entries;
+        if size == step || is_last {
+            // Each chunk and each step ends with a checkpoint.
+            let old = (size / step / 2 * step).max(CHUNK.min(step));
+            examine(report, runtime, &mut node, size, old)?;
+            // A second member would have to vote on all further entries.
+            if is_last {
+                node.join("newcomer")?;
+                copy(report, &mut node, size, "newcomer")?;
+            }
+            node.follow()?;
+            copy(report, &mut node, size, "follower")?;
         }
     }
     Ok(())
@@ -86,16 +96,25 @@ fn fill(runtime: &Runtime, node: &Council, envelopes: &mut Envelopes, count: usi
     })
 }
 
-/// Measures the disk, reads, starts and a new follower.
-fn examine(report: &mut Report, runtime: &Runtime, node: &mut Council, size: usize) -> Result<(), String> {
+/// Measures the disk, reads and starts. `old` is the size of an earlier checkpoint.
+fn examine(
+    report: &mut Report,
+    runtime: &Runtime,
+    node: &mut Council,
+    size: usize,
+    old: usize,
+) -> Result<(), String> {
     let name = |what: &str| format!("solo, {size}: {what}");
     let data = node.members[0].dir().join("data");
     report.figure(name("whole data directory"), bytes_in(&data) / size as f64, "bytes an entry");
 
     let subject = |number: usize| Digest::of(&(number as u64).to_be_bytes());
-    let reads: [(&str, &dyn Fn(usize) -> String); 3] = [
+    let reads: [(&str, &dyn Fn(usize) -> String); 4] = [
         ("proof about a file", &|number| format!("/api/v1/subjects/{}/proof", subject(number))),
         ("proof of absence", &|number| format!("/api/v1/subjects/{}/proof", subject(size + number))),
+        ("further proof at an old checkpoint", &|number| {
+            format!("/api/v1/subjects/{}/proof?size={old}", subject(number))
+        }),
         ("search by file", &|number| format!("/api/v1/attestations?subject={}", subject(number))),
     ];
     for (what, path) in reads {
@@ -108,10 +127,15 @@ fn examine(report: &mut Report, runtime: &Runtime, node: &mut Council, size: usi
     report.figure(name("start that rebuilds the search tables"), node.restart(0)?, "s");
     report.figure(name("start"), node.restart(0)?, "s");
     report.figure(name("memory after a start"), node.memory()[0], "MiB");
-    node.wait_until_ready()?;
+    node.wait_until_ready()
+}
 
-    report.figure(name("catching up as a follower"), node.with_follower(|both| catch_up(both, 1))?, "s");
-    Ok(())
+/// Measures the second node, which has just started with an empty disk, and removes it.
+fn copy(report: &mut Report, nodes: &mut Council, size: usize, role: &str) -> Result<(), String> {
+    report.figure(format!("solo, {size}: catching up as a {role}"), catch_up(nodes, 1)?, "s");
+    let peak = nodes.counter(1, "status", "VmHWM:")? / 1024.0;
+    report.figure(format!("solo, {size}: peak memory of a {role}"), peak, "MiB");
+    nodes.remove_last().map(drop)
 }
 
 async fn median_millis(address: &str, paths: impl Iterator<Item = String>) -> Result<f64, String> {
