@@ -12,7 +12,7 @@ use jurat_log::{
 use jurat_server::internal::RedactedEntry;
 use serde::Serialize;
 
-use super::verdict::{as_of, line};
+use super::lines::{as_of, line};
 use crate::{
     Failure,
     manifest::NOT_DISCOVERED,

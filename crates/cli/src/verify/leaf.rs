@@ -8,8 +8,9 @@ use jurat_log::{MAX_RECEIPT_BYTES, Receipt, verify_leaf};
 use serde::Serialize;
 
 use super::{
-    Arguments, named_signers,
-    verdict::{complaint, cosigned_by, name, no_later_than, ordered},
+    Arguments,
+    lines::{complaint, cosigned_by, name, no_later_than, ordered},
+    named_signers,
 };
 use crate::{Failure, files, names, output::Output, signers};
 
@@ -25,7 +26,7 @@ struct LeafVerdict {
     /// The first check that failed: `receipt`, `inclusion`, `log-signature`, `quorum`, `policy`, or with
     /// `--council` also `epoch`.
     failed: Option<&'static str>,
-    /// The reason, for people.
+    /// The reason for a failure, for people.
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
     /// The entry's place in the log.

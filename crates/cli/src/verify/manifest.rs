@@ -7,14 +7,9 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use serde::Serialize;
 use serde_json::value::RawValue;
 
-use super::{
-    Demands, Judged,
-    finding::Finding,
-    verdict::{Verdict, line},
-};
+use super::{Demands, Judged, finding::Finding, manifest_report::ManifestReport, verdict::Verdict};
 use crate::{
     Failure,
     manifest::{
@@ -29,8 +24,6 @@ use crate::{
 
 /// Maximum size of a predicate that a verdict repeats, in bytes.
 const MAX_SHOWN_PREDICATE: usize = 65_536;
-/// Maximum number of paths of one kind that people are shown; `--json` has all.
-const MAX_SHOWN_PATHS: usize = 20;
 
 /// The thing that is compared with a manifest.
 #[derive(Clone, Copy)]
@@ -51,34 +44,6 @@ pub(super) struct Loaded {
     /// The manifest without its predicate, or the reason for refusing it. A folder's subjects are sorted.
     pub(super) parsed: Result<Manifest<'static>, String>,
     predicate: Option<Box<RawValue>>,
-}
-
-/// The manifest behind a verdict, as `--json` prints it.
-#[derive(Debug, Clone, Serialize)]
-pub(super) struct ManifestReport {
-    /// The manifest's path.
-    #[serde(serialize_with = "names::serialize")]
-    path: PathBuf,
-    /// Its digest.
-    sha256: String,
-    /// True if it is private.
-    private: bool,
-    /// True if it describes a folder.
-    folder: bool,
-    /// The number of its subjects.
-    subjects: usize,
-    /// URI of the kind of claim.
-    predicate_type: String,
-    /// The claim itself; null above 64 KiB.
-    predicate: Option<Box<RawValue>>,
-    /// The patterns that it excludes.
-    exclude: Vec<String>,
-    /// The signed name of a single file.
-    name: Option<String>,
-    #[serde(flatten)]
-    differences: Differences,
-    #[serde(skip)]
-    is_renamed: bool,
 }
 
 impl Loaded {
@@ -218,45 +183,4 @@ fn subject<'a>(
         Some(place) => manifest.subjects.get(place).filter(|item| item.content == Content::File(*digest)),
         None => manifest.subject(digest, file),
     }
-}
-
-impl ManifestReport {
-    /// Describes the manifest in lines of a verdict.
-    pub(super) fn describe(&self) -> String {
-        let Differences { missing, added, changed, excluded } = &self.differences;
-        let mut text = paths("missing", missing) + &paths("added", added) + &paths("changed", changed);
-
-        let scope = match (self.folder, &self.name) {
-            (true, _) if self.subjects == 1 => ", a folder of 1 file".to_owned(),
-            (true, None) => format!(", a folder of {} files", self.subjects),
-            (true, Some(_)) => {
-                format!(", a folder of {} files, of which only this one was checked", self.subjects)
-            }
-            (false, _) => String::new(),
-        };
-        let private = if self.private { " (private)" } else { "" };
-        text += &line("manifest", &format!("{}{private}{scope}", names::shown(&self.path)));
-        text += &match self.name.as_deref().map(shortened) {
-            Some(name) if self.is_renamed => {
-                line("WARNING", &format!("the file was attested under another name: {name}"))
-            }
-            Some(name) => line("signed name", &name),
-            None if self.exclude.is_empty() => String::new(),
-            None => line("excludes", &shortened(&self.exclude.join(" "))),
-        };
-        text += &paths("not checked", excluded);
-
-        text += &line("statement", &shortened(&self.predicate_type));
-        match self.predicate.as_deref().map(RawValue::get) {
-            Some("{}") => text,
-            Some(predicate) => text + &line("says", &shortened(predicate)),
-            None => text + &line("says", "see the manifest"),
-        }
-    }
-}
-
-fn paths(label: &str, paths: &[String]) -> String {
-    let named = paths.iter().take(MAX_SHOWN_PATHS).map(|path| line(label, &names::shown(path.as_ref())));
-    let more = paths.len().saturating_sub(MAX_SHOWN_PATHS);
-    named.chain((more > 0).then(|| line(label, &format!("and {more} more (all with --json)")))).collect()
 }

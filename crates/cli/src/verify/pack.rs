@@ -13,8 +13,9 @@ use super::{
     Arguments, Demands, Judged,
     completeness::{PackScope, Statements},
     finding::{Finding, sift},
+    lines::line,
     manifest::{Checked, Loaded},
-    verdict::{Verdict, line},
+    verdict::Verdict,
 };
 use crate::{
     Failure,

@@ -7,8 +7,9 @@ use jurat_log::{MAX_SUBJECT_PROOF_BYTES, Note, Policy, SubjectProof, VerifiedSub
 use serde::Serialize;
 
 use super::{
-    Arguments, absence, named_signers,
-    verdict::{as_of, complaint, cosigned_by, name},
+    Arguments, absence,
+    lines::{as_of, complaint, cosigned_by, name},
+    named_signers,
 };
 use crate::{Failure, files, manifest::NOT_DISCOVERED, names, output::Output, signers};
 
@@ -24,7 +25,7 @@ struct SubjectVerdict {
     /// The first check that failed: `receipt`, `subject`, `inclusion`, `log-signature`, `quorum` or `policy`, which
     /// [formats](formats.md#subject-map) describes.
     failed: Option<&'static str>,
-    /// The reason, for people.
+    /// The reason for a failure, for people.
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
     /// The first entry that names the file's SHA-256 digest, or null if none does.

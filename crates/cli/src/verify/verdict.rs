@@ -5,15 +5,16 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_client::time::{rfc3339, rfc3339_seconds};
-use jurat_log::{
-    Cosigner, Endorsement, Policy, Verified,
-    internal::{CosignedTimes, fingerprint},
-};
+use jurat_client::time::rfc3339;
+use jurat_log::{Verified, internal::fingerprint};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use super::{Holds, PackScope, manifest::ManifestReport};
+use super::{
+    Holds, PackScope,
+    lines::{complaint, cosigned_by, line, name, no_later_than, ordered},
+    manifest_report::ManifestReport,
+};
 use crate::{
     Failure,
     lookup::AttestorKey,
@@ -43,7 +44,7 @@ pub(super) struct Verdict {
     /// filled; `registry`, if the log of `--registry` can't be read or ends before the receipt; and `file`, if the
     /// file can't be read.
     pub(super) failed: Option<&'static str>,
-    /// The reason, for people.
+    /// The reason for a failure, for people.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) reason: Option<String>,
     /// The attestor's vkey.
@@ -247,22 +248,6 @@ impl Verdict {
     }
 }
 
-/// Formats a message that something is not valid, or that it could not be checked.
-pub(super) fn complaint(what: &str, checked: bool, check: &str, reason: &str) -> String {
-    let reason = names::printable(reason);
-    if checked {
-        format!("{what}: NOT VALID\n  {check} check failed: {reason}")
-    } else {
-        format!("{what}: can't check\n  {reason}")
-    }
-}
-
-/// Returns the policy's name for a cosigner.
-pub(super) fn name(cosigner: &Cosigner, policy: &Policy) -> String {
-    let witness = policy.witnesses().iter().find(|witness| witness.vkey == cosigner.vkey);
-    witness.map_or_else(|| cosigner.vkey.name().to_string(), |witness| witness.name.to_string())
-}
-
 /// Describes the verdict on a genuine receipt, for people.
 pub(super) fn describe(verdict: &Verdict, Holds { verified, rule, .. }: &Holds) -> String {
     let outcome = match verdict.withdrawal.as_ref().map(|withdrawal| withdrawal.status) {
@@ -296,11 +281,6 @@ fn valid_in_words(verdict: &Verdict) -> &'static str {
     } else {
         "valid"
     }
-}
-
-/// Formats a labelled line of a verdict. No value can start another line.
-pub(super) fn line(label: &str, value: &str) -> String {
-    format!("  {label:<13}{}\n", names::printable(value))
 }
 
 fn signer(verdict: &Verdict, verified: &Verified) -> String {
@@ -349,38 +329,4 @@ fn statement(verdict: &Verdict, verified: &Verified) -> String {
         text += &line("status", &withdrawal.describe());
     }
     text
-}
-
-/// Returns the time by which a checkpoint's entries existed, if enough members have dated it.
-pub(super) fn no_later_than(endorsement: &Endorsement, policy: &Policy) -> Option<String> {
-    CosignedTimes::of(endorsement, policy).map(|times| rfc3339_seconds(times.no_later_than.0 / 1000))
-}
-
-/// Returns the time up to which a checkpoint shows the whole log, if enough members have dated it.
-pub(super) fn as_of(endorsement: &Endorsement, policy: &Policy) -> Option<String> {
-    CosignedTimes::of(endorsement, policy).map(|times| rfc3339_seconds(times.as_of.0 / 1000))
-}
-
-/// Returns the line with the time by which the entry was ordered.
-pub(super) fn ordered(endorsement: &Endorsement, policy: &Policy) -> String {
-    match no_later_than(endorsement, policy) {
-        Some(time) => line("ordered", &format!("no later than {time}, by the members' clocks")),
-        None if endorsement.checkpoint.extension_lines().next().is_some() => {
-            line("ordered", "this policy proves no time: too few of the council's own cosignatures count")
-        }
-        None => String::new(),
-    }
-}
-
-pub(super) fn cosigned_by(endorsement: &Endorsement, policy: &Policy) -> String {
-    let cosigners = endorsement.cosigners.iter().map(|cosigner| {
-        let name = names::printable(&name(cosigner, policy));
-        match cosigner.time.value() {
-            // A cosigner that does not claim to have seen no larger tree gives no date.
-            0 => name,
-            time => format!("{name} at {}", rfc3339_seconds(time)),
-        }
-    });
-    let cosigners: Vec<String> = cosigners.collect();
-    format!("  cosigned by  {}", cosigners.join("\n               "))
 }
