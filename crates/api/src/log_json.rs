@@ -66,7 +66,7 @@ pub struct FoundSubject {
 pub struct ProvenSubject {
     /// SHA-256 digest of the file's content, as 64 hex digits.
     pub sha256: String,
-    /// Size of the log in the checkpoint.
+    /// Size of the log in the checkpoint, at least 1. The proof covers this many entries.
     pub log_size: u64,
     /// Time at which the council ordered the last batch covered by the proof, in RFC 3339; null if the checkpoint
     /// names none.

@@ -10,7 +10,7 @@ use crate::stamp_json::StampTermsJson;
 /// Requirements for writing to a node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct MessageTermsJson {
-    /// The node's link key, as 64 hex digits, which is its address for messages.
+    /// The node's link key, as 64 hex digits. Authors get this address from the node's operator.
     pub address: String,
     /// The signed prekey to which messages are sealed, as 272 hex digits.
     pub prekey: String,

@@ -61,7 +61,7 @@ pub struct Summary {
     pub network: String,
     /// Digest of the registry as certified by checkpoints, hex. Checkpoints write it in base64.
     pub registry_digest: String,
-    /// Version of the rules by which the registry judges.
+    /// Version of the rules by which the registry judges, at least 1.
     #[serde(default = "first_rules")]
     pub rules: u8,
     /// Number of federations, dissolved ones included.

@@ -44,7 +44,7 @@ pub struct Status {
     pub has_quorum: bool,
     /// Number of members that form a quorum, including this node if it is one.
     pub quorum: usize,
-    /// Number of entries that wait to be ordered.
+    /// Number of entries that wait here to be ordered, without private commitments.
     pub waiting_entries: usize,
     /// While there is no quorum or entries are waiting: the members that are not connected, or have been silent for
     /// more than 2 s.
@@ -80,7 +80,7 @@ pub struct Status {
     /// Versions of the protocol that the node speaks with other members; absent on a follower.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub protocol: Option<ProtocolStatus>,
-    /// The newest version of the registry's rules that it knows; a follower has no registry.
+    /// The newest version of the registry's rules that it knows, at least 1; a follower has no registry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub registry_rules: Option<u8>,
 }
@@ -167,7 +167,8 @@ pub struct MemberStatus {
     /// The number of sequences by which it is behind this node or f + 1 members, according to its last report; null
     /// if there was none.
     pub lag: Option<u64>,
-    /// Milliseconds since its last frame; null if there was none since the start, 0 for the node itself.
+    /// Milliseconds since its last complete message; 0 below one second and for the node itself, and null if there
+    /// was none since the start.
     pub silence: Option<u64>,
     /// Version of its program; null if there was no link since the start, or if it didn't report one.
     #[serde(default)]
@@ -181,7 +182,7 @@ pub struct MemberStatus {
     /// Id of the member's network, if it differs from this node's, as 64 hex digits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub other_network: Option<String>,
-    /// The newest version of the registry's rules that its program knows; null if it did not say.
+    /// The newest version of the registry's rules that its program knows, at least 1; null if it did not say.
     #[serde(default)]
     pub registry_rules: Option<u8>,
 }

@@ -18,7 +18,7 @@ pub struct Problem {
     pub kind: Box<str>,
     /// Short description of the kind of problem.
     pub title: Cow<'static, str>,
-    /// The HTTP status, from 400 to 599. In a line of NDJSON, it is the status of this line alone.
+    /// The HTTP status, at least 400 and at most 599. In a line of NDJSON, it is that of this line alone.
     pub status: u16,
     /// Description of this occurrence, with advice.
     pub detail: String,

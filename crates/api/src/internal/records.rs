@@ -9,7 +9,7 @@ pub struct Stretch {
     pub log_size: u64,
     /// Index of the first record.
     pub start: u64,
-    /// The entries, byte for byte, in base64.
+    /// The entries, byte for byte, in base64; at most 1024.
     pub records: Vec<String>,
 }
 
@@ -18,7 +18,7 @@ pub struct Stretch {
 pub struct Growth {
     /// The smaller size, at least 1.
     pub old_size: u64,
-    /// The larger size.
+    /// The larger size, at least 1.
     pub log_size: u64,
     /// The root at the larger size, as 64 hex digits.
     pub root: String,

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SubmittedRecords {
-    /// The entries, byte for byte, in base64.
+    /// The entries, byte for byte, in base64; at least 1 and at most 1024.
     pub records: Vec<String>,
 }
 

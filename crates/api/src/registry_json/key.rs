@@ -106,7 +106,7 @@ pub struct KeyShown {
     pub revoked_at: Option<String>,
     /// Last moment at which its signatures count.
     pub grace_until: Option<String>,
-    /// The author of its revocation; null if it is in use or was only rotated.
+    /// The author of its revocation, unless it is in use or was only rotated.
     pub revoked_by: Option<Revoker>,
     /// That author's claim of when the key was stolen. It invalidates no receipt.
     pub stolen_since: Option<String>,

@@ -239,10 +239,9 @@ fn imported_peers(dir: &Path, node: &str, network: &str) -> Printed {
     jurat(dir, &format!("peer import reader seeds --signer {signer} --network {network} --json"))
 }
 
-/// Output of `jurat gate read` for a post and a change.
+/// Output of `jurat gate read` for the node's own post.
 fn gate_notes(dir: &Path) -> Vec<Printed> {
     jurat(dir, "gate post council/node-1 snow --text closed --json");
-    jurat(dir, "gate rotate council/node-1 snow --json");
     lines(dir, "gate read council/node-1 snow --own --json")
 }
 

@@ -143,6 +143,19 @@ impl Named {
     fn property(&self, field: &Field) -> (String, Value) {
         let mut schema = self.schema(&field.shape);
         schema["description"] = field.comment.as_str().into();
+        if field.comment.starts_with("URI of ") {
+            schema["format"] = "uri".into();
+        }
+
+        let bounds =
+            if schema["type"] == "array" { ["minItems", "maxItems"] } else { ["minimum", "maximum"] };
+        for (phrase, bound) in ["at least ", "at most "].into_iter().zip(bounds) {
+            if let Some((_, rest)) = field.comment.split_once(phrase)
+                && let Some(Ok(number)) = rest.split([' ', ',', ';', '.']).next().map(str::parse::<u64>)
+            {
+                schema[bound] = number.into();
+            }
+        }
         (field.name.clone(), schema)
     }
 }

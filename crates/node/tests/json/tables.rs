@@ -80,6 +80,7 @@ fn type_name(shape: &Shape) -> String {
         Shape::Boolean => "boolean".into(),
         Shape::Integer | Shape::BasisPoints => "integer".into(),
         Shape::Text | Shape::Time | Shape::Base64 | Shape::Hex { .. } | Shape::Word(_) => "string".into(),
+        Shape::Nullable(inner) if **inner == Shape::Any => type_name(inner),
         Shape::Nullable(inner) => format!("{} or null", type_name(inner)),
         Shape::List(_) => "array".into(),
         Shape::Map(_) | Shape::Object { .. } | Shape::OneOf { .. } => "object".into(),
