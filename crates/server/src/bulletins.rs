@@ -251,7 +251,7 @@ impl Bulletins {
 
     /// Returns all answers to people outside the network. May wait for the disk, like [`read`](Self::read).
     pub(crate) fn answers(&self) -> Bytes {
-        self.answers.get(self.read().gates())
+        self.answers.get(self.read().gates(), self.second())
     }
 
     async fn hand_in<T, R>(
@@ -303,10 +303,16 @@ impl Bulletins {
     /// Answers a request of the owner whose content may be a sealed file. Returns `None` if the node is stopping.
     async fn owner_sends(&self, request: OwnerRequest, staged: Option<Staged>) -> Option<OwnerAnswer> {
         let (asker, answer) = oneshot::channel();
+        let is_to_source = matches!(request, OwnerRequest::Answer { .. });
         if !self.queue.push(Job::Owner(request, staged.map(Box::new), asker)) {
             return None;
         }
-        answer.await.ok()
+
+        let answer = answer.await.ok()?;
+        if is_to_source && !matches!(answer, OwnerAnswer::Refused(_)) {
+            answers::until_served(self.clock.now()).await;
+        }
+        Some(answer)
     }
 
     /// Returns a receiver that is notified when there may be news for the owner.

@@ -11,7 +11,11 @@ use std::{
     thread,
 };
 
-use jurat_tests::{Calendar, Council, Process, command, finish, jurat, path, until_true};
+use jurat::message_json::MessageTermsJson;
+use jurat_bulletin::{Effort, UnixSeconds};
+use jurat_crypto::KeyUse;
+use jurat_exchange::internal::{FileId, Payment, SEALED_CHUNK_BYTES};
+use jurat_tests::{Calendar, Council, Process, command, finish, jurat, path, unix_seconds, until_true};
 
 use super::{
     anybody::{address, write},
@@ -147,6 +151,36 @@ fn a_long_file_waits_at_the_members_while_neither_side_is_there() {
     assert!(jurat(["dm", "sent", dir(&council, 0)]).success().stdout.contains("delivered"));
 }
 
+/// Pays for a sealed file and hands it in, chunk by chunk. Returns the progress that the member reports.
+fn upload_again(council: &Council, member: usize, id: &str, chunks: &[u8]) -> Vec<u64> {
+    let http = council.http(member);
+    let terms: MessageTermsJson =
+        serde_json::from_value(http.get("/api/v1/messages").unwrap().json()).unwrap();
+    let rules = terms.stamp.rules().unwrap();
+    let to = council.seed(member).signing_key(KeyUse::Link).verifying_key();
+    let payment = Payment::new(
+        FileId::parse(id).unwrap(),
+        to,
+        UnixSeconds(unix_seconds()),
+        Effort::new(terms.stamp.effort),
+    );
+    let stamps = payment
+        .subjects(&rules)
+        .map(|subject| subject.search(&rules.work).unwrap().try_attempts(0..1 << 30).unwrap());
+
+    let post = |route: String, body: &[u8]| {
+        http.post(&route, "application/octet-stream", body).unwrap().json()["have"].as_u64().unwrap()
+    };
+    let mut progress = vec![post(
+        format!("/api/v1/uploads/{}/{id}", terms.address),
+        &payment.encode(&stamps.collect::<Vec<_>>()),
+    )];
+    for (from, chunk) in chunks.chunks(SEALED_CHUNK_BYTES).enumerate() {
+        progress.push(post(format!("/api/v1/files/{id}?from={from}"), chunk));
+    }
+    progress
+}
+
 #[test]
 fn a_file_that_the_recipient_can_not_store_is_not_delivered_and_keeps_no_words_back() {
     let council = Council::start();
@@ -180,9 +214,13 @@ fn a_file_that_the_recipient_can_not_store_is_not_delivered_and_keeps_no_words_b
     assert_eq!(http.post(&route, "application/octet-stream", &[]).unwrap().status, 404);
     let terms = http.get(&format!("/api/v1/uploads/{}/{id}", address(&council, 1))).unwrap();
     assert!(terms.text().contains("effort"));
+    for member in [1, 2] {
+        until_true("the others to drop it", || self::stored(&council, 2) == 0);
+        assert_eq!(upload_again(&council, member, id, &fs::read(&stored).unwrap()), [0, 1, 2, 3, 4]);
+    }
 
     // A copy of the directory shows neither its time nor its sender.
-    let sender = council.seed(0).signing_key(jurat_crypto::KeyUse::Link).verifying_key();
+    let sender = council.seed(0).signing_key(KeyUse::Link).verifying_key();
     jurat_tests::wire::files(&files, &mut |file, bytes| {
         assert_eq!(fs::metadata(file).unwrap().modified().unwrap(), std::time::UNIX_EPOCH);
         assert!(bytes.windows(32).all(|window| window != sender.as_bytes()));

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jurat_tests::{Council, jurat, path, until, until_true};
+use jurat_tests::{Council, jurat, path, unix_seconds, until, until_true};
 
 use super::{NAME, gate, invite, post, until_epoch};
 
@@ -74,8 +74,13 @@ fn no_public_route_shows_who_changed_a_gate_posted_or_sent_a_letter() {
         });
     };
     gate(&council, 0, &["create", NAME]).success();
-    invite(&council, 0, &["node-2", "node-3"]);
-    until_epoch(&council, 1, &[0, 1, 2]);
+    let began = unix_seconds();
+    invite(&council, 0, &["node-2"]);
+    for member in 0..4 {
+        until_true("the invitation", || council.http(member).get("/api/v1/answers").unwrap().body.len() > 32);
+        assert!(unix_seconds() >= began + 3, "its author serves it before the others can");
+    }
+    until_epoch(&council, 1, &[0, 1]);
     settle(1);
 
     let acts: [(u64, &dyn Fn()); 5] = [
@@ -83,7 +88,7 @@ fn no_public_route_shows_who_changed_a_gate_posted_or_sent_a_letter() {
         (2, &|| post(&council, 1, "x")),
         (2, &|| send(1, &[])),
         (3, &|| send(3, &["--ordered"])),
-        (4, &|| assert_eq!(gate(&council, 0, &["remove", NAME, "node-3"]).code, Some(0))),
+        (4, &|| assert_eq!(gate(&council, 0, &["remove", NAME, "node-2"]).code, Some(0))),
     ];
     for (size, act) in acts {
         let before = views();

@@ -144,8 +144,22 @@ impl GateExchange {
     /// (u32): answers, and invitations that look the same. Their order reveals nothing about their times.
     #[must_use]
     pub fn answers(&self) -> Vec<u8> {
+        self.answers_made_by(u32::MAX)
+    }
+
+    /// Returns the number of items in [`answers_made_by`](Self::answers_made_by).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn count_answers(&self, second: u32) -> usize {
+        self.spool.sealed_to_one(second).count()
+    }
+
+    /// Like [`answers`](Self::answers), without those that were made after a second.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn answers_made_by(&self, second: u32) -> Vec<u8> {
         let mut answers = self.network.0.as_bytes().to_vec();
-        for item in self.spool.sealed_to_one() {
+        for item in self.spool.sealed_to_one(second) {
             let sealed = spool::body(&item);
             // No item is longer than a sealed letter.
             answers.extend_from_slice(&u32::try_from(sealed.len()).unwrap_or_default().to_be_bytes());

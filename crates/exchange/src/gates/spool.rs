@@ -201,10 +201,12 @@ impl Spool {
         over
     }
 
-    /// Returns the items that are sealed to a single key, in the order of their digests.
-    pub(super) fn sealed_to_one(&self) -> impl Iterator<Item = Arc<[u8]>> {
-        let is_to_one = |item: &&Item| {
-            matches!(item.kind, Kind::Invitation) && recipients_of(body(&item.bytes)) == Some(1)
+    /// Returns the items that are sealed to a single key and were made by a second, in the order of their digests.
+    pub(super) fn sealed_to_one(&self, made_by: u32) -> impl Iterator<Item = Arc<[u8]>> {
+        let is_to_one = move |item: &&Item| {
+            matches!(item.kind, Kind::Invitation)
+                && recipients_of(body(&item.bytes)) == Some(1)
+                && item.until.0.saturating_sub(ITEM_LIFE) <= made_by
         };
         self.items.values().filter(is_to_one).map(|item| item.bytes.clone())
     }

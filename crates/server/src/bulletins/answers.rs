@@ -1,7 +1,10 @@
 //! Answers to people who wrote from outside the network. They are sealed, and everyone gets all of them at
 //! once.
 
-use std::sync::{Mutex, PoisonError};
+use std::{
+    sync::{Mutex, PoisonError},
+    time::Duration,
+};
 
 use data_encoding::HEXLOWER;
 use hyper::body::Bytes;
@@ -16,22 +19,44 @@ use super::{
     seconds,
 };
 
+/// Age at which an answer or invitation is served, in whole seconds of the clock. It reaches the other members
+/// meanwhile, so it doesn't appear at its author first.
+const SERVED_AT: u32 = 3;
+
 /// All answers as one response body, which is rebuilt only when they change.
 #[derive(Debug, Default)]
-pub(super) struct AnswerCache(Mutex<Option<(u64, Bytes)>>);
+pub(super) struct AnswerCache(Mutex<Cached>);
+
+#[derive(Debug, Default)]
+struct Cached {
+    /// The version of the kept items, and the second of the last look at them.
+    version: Option<u64>,
+    second: u32,
+    count: usize,
+    body: Bytes,
+}
 
 impl AnswerCache {
-    /// Returns the current value of [`GateExchange::answers`].
-    pub(super) fn get(&self, gates: &GateExchange) -> Bytes {
+    /// Returns the [answers](GateExchange::answers) that are served in a second.
+    pub(super) fn get(&self, gates: &GateExchange, second: u32) -> Bytes {
         let mut cached = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let version = gates.answers_version();
-        if let Some((_, body)) = cached.as_ref().filter(|(of, _)| *of == version) {
-            return body.clone();
+        let version = Some(gates.answers_version());
+        let made_by = second.saturating_sub(SERVED_AT);
+
+        if cached.version != version
+            || (cached.second != second && cached.count != gates.count_answers(made_by))
+        {
+            let body = gates.answers_made_by(made_by).into();
+            *cached = Cached { version, second, count: gates.count_answers(made_by), body };
         }
-        let body = Bytes::from(gates.answers());
-        *cached = Some((version, body.clone()));
-        body
+        cached.second = second;
+        cached.body.clone()
     }
+}
+
+/// Waits until an answer that has just been made can be fetched.
+pub(super) async fn until_served(now: Now) {
+    tokio::time::sleep(Duration::from_millis(u64::from(SERVED_AT) * 1_000 - now.wall.0 % 1_000)).await;
 }
 
 impl Keeper {
