@@ -7,9 +7,12 @@ use std::collections::BTreeMap;
 
 use jurat::core::{Core, Ledger as _};
 use jurat_crypto::Digest;
-use jurat_log::{BatchStamp, Checkpoint, Entry, LeafIndex, Note, OpaqueOperation, RefusedEntry};
+use jurat_log::{
+    BatchStamp, Checkpoint, Entry, LeafIndex, Note, OpaqueOperation, RefusedEntry,
+    internal::{Erasure, Redaction},
+};
 use jurat_pbft::{ReplicaId, Sequence};
-use jurat_trust::{KeyStanding, OrderedTime, Rejection, SignedOperation};
+use jurat_trust::{KeyStanding, OrderedTime, ProposalId, Rejection, SignedOperation};
 
 use super::{Facts, Invariant, Stepped, Tampered, Verdict};
 
@@ -56,6 +59,15 @@ fn follows_from_log(facts: &Facts<'_>, core: &Core<Tampered>) -> Verdict {
     for index in 0..size.value() {
         let index = LeafIndex::new(index).map_err(|error| text(&error))?;
         let bytes = reader.entry(index).map_err(|error| text(&error))?;
+        let is_approved =
+            |erasure: Erasure| registry.decided_erasure(&ProposalId(erasure.proposal)).is_some();
+        let proof = Redaction::decode(&bytes).and_then(|erased| erased.proving_leaf());
+        if Erasure::decode(&bytes).is_some_and(is_approved)
+            || proof.is_some_and(|(decision, hash)| reader.leaf_hash(decision).ok() == Some(hash))
+        {
+            continue;
+        }
+
         let applied = match Entry::decode(&bytes).map_err(|error| text(&error))? {
             Entry::OrderedTime(ordered) => registry.advance(OrderedTime(ordered.time.0)).map(drop),
             Entry::RegistryOperation(operation) => apply(&mut registry, &operation)?,
