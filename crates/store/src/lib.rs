@@ -10,6 +10,7 @@ mod integrity;
 mod journal;
 mod log_store;
 mod mirror_dir;
+mod partial_bundles;
 mod vfs;
 mod witness_dir;
 

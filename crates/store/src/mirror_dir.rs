@@ -35,6 +35,7 @@ use jurat_log::{
 use crate::{
     DiskError, Lock, Vfs,
     evidence_files::{self, forks, replace},
+    partial_bundles::thin_out,
     vfs::{replace_file, sync_parent},
 };
 
@@ -458,7 +459,7 @@ impl MirrorWriter {
                 self.remove_partial(&redacted_path(coord))?;
             }
         }
-        Ok(())
+        thin_out(&*self.vfs, &self.log, new)
     }
 
     fn sync_names(&mut self) -> Result<(), DiskError> {

@@ -12,7 +12,7 @@ use jurat_log::{
 };
 
 use super::{Damage, LogError, MAX_CHECKPOINT_BYTES, portions::Portions};
-use crate::{DataDir, DiskError, VfsFile, vfs::replace_file};
+use crate::{DataDir, DiskError, VfsFile, partial_bundles::thin_out, vfs::replace_file};
 
 /// Maximum size of a bundle, in bytes: 256 of the longest entries, each preceded by its length in two bytes.
 pub(super) const MAX_BUNDLE_BYTES: u64 = (TILE_WIDTH * (MAX_ENTRY_BYTES + 2)) as u64;
@@ -172,14 +172,15 @@ impl LogFiles {
     }
 
     /// Publishes the checkpoint for web servers, unless it is already published.
-    pub(super) fn publish_checkpoint(&self, note: &str) -> Result<(), DiskError> {
+    pub(super) fn publish_checkpoint(&self, size: TreeSize, note: &str) -> Result<(), DiskError> {
         let path = self.root().join("checkpoint");
         let published = self.dir.vfs().read(&path, MAX_CHECKPOINT_BYTES as u64);
         if published.is_ok_and(|published| published == note.as_bytes()) {
             return Ok(());
         }
         self.dir.vfs().create_dir_all(&self.root())?;
-        replace_file(&**self.dir.vfs(), &self.dir.staging("checkpoint"), &path, note.as_bytes())
+        replace_file(&**self.dir.vfs(), &self.dir.staging("checkpoint"), &path, note.as_bytes())?;
+        thin_out(&**self.dir.vfs(), &self.root(), size)
     }
 }
 

@@ -119,8 +119,8 @@ impl Shared {
     /// Completes a valid flush from one size to another. This is repeated when the log is opened, in case a
     /// crash prevented it.
     pub(super) fn tidy_up(&self, old: TreeSize, new: TreeSize) -> Result<(), LogError> {
-        if let Some((_, note)) = self.index.latest_checkpoint()? {
-            self.files.publish_checkpoint(&note)?;
+        if let Some((size, note)) = self.index.latest_checkpoint()? {
+            self.files.publish_checkpoint(size, &note)?;
         }
         Ok(self.files.remove_partials(old, new)?)
     }
