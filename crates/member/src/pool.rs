@@ -282,7 +282,7 @@ impl Pool {
         else {
             return false;
         };
-        let is_first = ![own, to].contains(&account.member()) && !sent_to.contains(&to);
+        let is_first = *account != Account::Share(own) && account.member() != to && !sent_to.contains(&to);
         if is_first {
             sent_to.push(to);
         }

@@ -9,7 +9,8 @@ use super::EntryBytes;
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[expect(clippy::large_enum_variant, reason = "most records are of the largest kind")]
 pub enum Record {
-    /// Checked entries that are stored here. Written before any vote for a batch that names them.
+    /// Checked entries that are stored here. Written before any vote for a batch that names them. An empty list
+    /// marks the entries of the previous record as received from other members.
     Entries(Vec<EntryBytes>),
     /// A record of the consensus replica.
     Consensus(jurat_pbft::Record),

@@ -346,11 +346,7 @@ impl<L: Ledger> Core<L> {
             return Err(halt.into());
         }
         core.resume_changes();
-        let waiting =
-            core.pool.iter().filter(|(leaf, _)| !core.is_held_back(leaf) && !core.is_suspended(leaf));
-        let waiting = waiting.map(|(leaf, entry)| (RequestDigest(*leaf), entry.0.len()));
-        let waiting = Input::Requests(waiting.collect());
-        core.replica.step(core.now, waiting);
+        core.resume_waiting();
         // A decision may have been executed for the first time, so the promises that follow from it are kept.
         core.effects.records.retain(|record| match record {
             Record::Consensus(record) => decided_sequence(record).is_none_or(|at| !journaled.contains(&at)),
@@ -359,6 +355,25 @@ impl<L: Ledger> Core<L> {
         // There is nobody to receive frames yet.
         core.effects.frames.clear();
         Ok(core)
+    }
+
+    /// Passes the pool's entries to the replica. Those of other members wait apart, since they may be a flood.
+    fn resume_waiting(&mut self) {
+        let mut own = Vec::new();
+        let mut foreign = Vec::new();
+        for (leaf, entry) in
+            self.pool.iter().filter(|(leaf, _)| !self.is_held_back(leaf) && !self.is_suspended(leaf))
+        {
+            match self.pool.account_of(leaf) {
+                Some(relay @ Account::Relay(_)) => {
+                    foreign.push((relay.source(), RequestDigest(*leaf), entry.0.len()))
+                }
+                _ => own.push((RequestDigest(*leaf), entry.0.len())),
+            }
+        }
+
+        self.replica.step(self.now, Input::Requests(own));
+        self.replica.submit(self.now, &foreign);
     }
 
     /// Continues a rejoin that the journal has begun, and begins the roll call.
@@ -378,17 +393,17 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Adds the journal's entries that are not in the log to the pool.
-    fn hold(&mut self, entries: BTreeMap<Digest, EntryBytes>) -> Result<(), RecoverError> {
+    fn hold(&mut self, entries: BTreeMap<Digest, (EntryBytes, bool)>) -> Result<(), RecoverError> {
         let network = self.genesis().network();
-        for (leaf, entry) in entries {
+        for (leaf, (entry, is_own)) in entries {
             let leaf =
                 jurat_log::internal::Redaction::decode(&entry.0).map_or(leaf, |erased| erased.tombstone.name);
             // Most entries are in the log, and decoding an entry takes much longer than finding it.
             if self.ledger.index_of(&leaf).map_err(Halt::from)?.is_none() {
-                let own = Account::Share(self.replica.id());
+                let account = if is_own { Account::Share } else { Account::Relay };
                 self.pool.insert(
                     CheckedEntry::assume_checked(leaf, entry, network, &mut self.attestors)?,
-                    own,
+                    account(self.replica.id()),
                     0,
                 );
             }
@@ -419,8 +434,13 @@ impl<L: Ledger> Core<L> {
             let decided = jurat_pbft::Record::Decided(executed.batch.clone(), executed.proof.clone());
             records.push(Record::Consensus(decided));
         }
-        let waiting: Vec<EntryBytes> = self.pool.iter().map(|(_, entry)| entry.clone()).collect();
-        records.extend(entry_records(&waiting));
+        let own = Some(Account::Share(self.replica.id()));
+        let mut waiting = [Vec::new(), Vec::new()];
+        for (leaf, entry) in self.pool.iter() {
+            waiting[usize::from(self.pool.account_of(leaf) != own)].push(entry.clone());
+        }
+        records.extend(entry_records(&waiting[0]));
+        records.extend(foreign_records(&waiting[1]));
         // The replica may have forgotten a decision that waits for its execution. Its entries are in the pool.
         for Decision { batch, proof, .. } in &self.decisions {
             records.push(Record::Consensus(jurat_pbft::Record::Decided(batch.clone(), proof.clone())));
@@ -448,6 +468,14 @@ const fn decided_sequence(record: &jurat_pbft::Record) -> Option<Sequence> {
 /// Approximate size of the entries in one record, in bytes. It is far below the codec's limit, whatever
 /// clients send.
 const RECORD_BYTES: usize = 1 << 20;
+
+/// The record that follows each one with entries of other members.
+const FOREIGN: Record = Record::Entries(Vec::new());
+
+/// Like [`entry_records`], for entries that no client of this node has submitted.
+pub(super) fn foreign_records(entries: &[EntryBytes]) -> Vec<Record> {
+    entry_records(entries).into_iter().flat_map(|record| [record, FOREIGN]).collect()
+}
 
 /// Creates the records that contain these entries.
 pub(super) fn entry_records(entries: &[EntryBytes]) -> Vec<Record> {

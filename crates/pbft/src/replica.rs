@@ -17,6 +17,7 @@ mod proven;
 mod recovery;
 mod rejoin;
 mod transferring;
+mod turns;
 mod view_changing;
 mod watch;
 
@@ -403,6 +404,7 @@ impl Replica {
         self.deliver();
         if !self.is_held {
             self.watch_progress();
+            self.skip_second_turn();
             self.follow_complaints();
         }
         self.tell_status();

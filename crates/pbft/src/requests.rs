@@ -119,11 +119,11 @@ impl Requests {
     }
 
     /// Returns the requests of the next batch, and marks them as proposed. All members get equal shares of both
-    /// limits. All relays together get one more share, since a single flooder can keep each of them busy.
+    /// limits. All relays together get about a quarter of a share, since a single flooder can keep each of them busy.
     pub(crate) fn take(&mut self, max_requests: usize, max_bytes: usize) -> Vec<RequestDigest> {
         let members = self.next_turn(false);
         let relays = self.next_turn(true);
-        let shares = members.len() + 1;
+        let shares = 4 * members.len() + 1;
         let for_relays = (max_requests / shares).max(1).min(max_requests / 2);
 
         let mut batch = Vec::new();
@@ -287,12 +287,12 @@ mod tests {
     fn all_relays_share_one_part_of_a_batch_and_the_room_that_members_leave() {
         let mut requests = Requests::new(0);
         for i in 0..90 {
-            let source = if i < 12 { Source::Member(ReplicaId(0)) } else { Source::Relay(ReplicaId(i % 3)) };
+            let source = if i < 18 { Source::Member(ReplicaId(0)) } else { Source::Relay(ReplicaId(i % 3)) };
             requests.insert(source, digest(i.into()), 1, 0, 0);
         }
-        for own in [10, 2, 0] {
+        for own in [16, 2, 0] {
             let batch = requests.take(20, 400);
-            assert_eq!((batch.len(), (0..12).filter(|i| batch.contains(&digest(*i))).count()), (20, own));
+            assert_eq!((batch.len(), (0..18).filter(|i| batch.contains(&digest(*i))).count()), (20, own));
         }
     }
 

@@ -47,7 +47,10 @@ impl World {
             }
             Recipient::One(to) => vec![to],
         };
-        if self.setting.plan.traitors.get(&usize::from(member.0)) == Some(&Treason::Conspiracy) {
+        // Conspirators without a plot send what their nodes do.
+        if self.conspiracy.is_some()
+            && self.setting.plan.traitors.get(&usize::from(member.0)) == Some(&Treason::Conspiracy)
+        {
             return self.conspire_about(p, &to, frame);
         }
         if let Some(traitor) = &mut self.traitors[p] {

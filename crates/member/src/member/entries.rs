@@ -134,7 +134,9 @@ impl<L: Ledger> Core<L> {
                 Err(_) => self.counters.refused_fetches += 1,
             }
         }
-        let (mut found, mut bytes) = (Vec::new(), 0);
+        let mut names = Vec::new();
+        let mut found = Vec::new();
+        let mut bytes = 0;
         for leaf in by_bundle.into_values().take(FETCH_BUNDLES).flatten() {
             let entry = match self.pool.get(leaf) {
                 Some(entry) => Some(entry.clone()),
@@ -151,11 +153,12 @@ impl<L: Ledger> Core<L> {
             if bytes > FETCH_ANSWER_BYTES {
                 break;
             }
+            names.extend(entry.is_some().then_some(*leaf));
             found.extend(entry);
         }
         self.allowance(from).answered(bytes as u64, now);
         self.send_erased(from, &found);
-        self.spread(Recipient::One(from), found);
+        self.answer_with(from, names.into_iter().zip(found).collect());
     }
 
     pub(super) fn fetch(&mut self, want: Wanted) {

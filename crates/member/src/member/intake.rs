@@ -7,7 +7,7 @@ use super::{Core, Standing};
 use crate::{
     CheckedEntry, EntryBytes, EntryRefusal, Ledger, LedgerError,
     pool::{Account, Extra},
-    recovery::entry_records,
+    recovery::{entry_records, foreign_records},
 };
 
 /// The origin of checked entries.
@@ -24,10 +24,8 @@ pub(super) enum Origin {
 /// Result of storing received entries.
 #[derive(Default)]
 pub(super) struct Held {
-    /// Entries that were new.
+    /// Entries that were new, or that a client submitted while they were waiting for another member.
     new: Vec<EntryBytes>,
-    /// Entries of this node's clients that were waiting for another member.
-    adopted: Vec<EntryBytes>,
     /// New entries that may be ordered, each with its lane and its size in bytes.
     pub(super) requests: Vec<(Source, RequestDigest, usize)>,
     /// Entries that were waiting already, each with the account of its latest sender.
@@ -50,7 +48,6 @@ impl<L: Ledger> Core<L> {
         let entries = self.within_budget(self.replica.id(), entries);
         let entries = self.keep_possible_changes(self.replica.id(), entries);
         let mut held = self.hold_new(Origin::Client, entries);
-        held.new.append(&mut held.adopted);
         self.spread(Recipient::All, std::mem::take(&mut held.new));
         held
     }
@@ -143,13 +140,32 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// Lets a waiting entry also wait in the lane of a further sender. A copy of a proposal's entry is probably a late
-    /// answer to a request, for which its sender must not pay.
+    /// Lets a waiting entry also wait in the lane of a further sender. A lent one moves to its submitter's share, or a
+    /// primary could take it out of that lane by a proposal that it abandons.
     pub(super) fn claim(&mut self, account: Account, leaf: Digest) {
-        if !matches!(self.pool.account_of(&leaf), Some(Account::Loan(_))) {
-            let max_len = account.reserved(self.limits.max_waiting_entries, self.replica.council().size());
-            self.replica.claim(account.source(), RequestDigest(leaf), max_len);
+        if matches!(self.pool.account_of(&leaf), Some(Account::Loan(_))) {
+            let now = self.now.elapsed;
+            let is_commitment = self.pool.find(&leaf).is_some_and(CheckedEntry::is_commitment);
+            if !self.may_take_over(account)
+                || (is_commitment && !self.allowance(account.member()).may_hand_in_commitment(now))
+            {
+                return;
+            }
+            self.pool.transfer(&leaf, account.member());
         }
+
+        let max_len = account.reserved(self.limits.max_waiting_entries, self.replica.council().size());
+        self.replica.claim(account.source(), RequestDigest(leaf), max_len);
+    }
+
+    /// Returns true if a proposal's entry may be charged to its sender. A member that only supplies it must not pay:
+    /// backups send it as relayed, but primaries and older programs don't.
+    fn may_take_over(&self, account: Account) -> bool {
+        let Account::Share(member) = account else { return false };
+        member != self.replica.primary()
+            && self.replica.council().contains(member)
+            && self.has_lanes(member)
+            && self.has_room_in(account)
     }
 
     /// Passes an entry of the pool to the replica. Returns false if the pool lacks it.
@@ -188,7 +204,8 @@ impl<L: Ledger> Core<L> {
             }
         }
 
-        self.effects.records.extend(entry_records(&held.new));
+        let records = if origin == Origin::Client { entry_records } else { foreign_records };
+        self.effects.records.extend(records(&held.new));
         held
     }
 
@@ -200,9 +217,11 @@ impl<L: Ledger> Core<L> {
             Origin::Decision => Some(loan),
             // Changes have their own limit.
             Origin::Member(account) if entry.is_council_change() => Some(account),
-            // An honest member that supplies a proposal's entries must not pay for them.
-            Origin::Member(_) if wants_bodies && self.replica.is_wanted(&RequestDigest(*entry.leaf())) => {
-                Some(loan)
+            // A commitment is claimed afterwards, since it must fit its sender's allowance.
+            Origin::Member(account)
+                if wants_bodies && self.replica.is_wanted(&RequestDigest(*entry.leaf())) =>
+            {
+                Some(if self.may_take_over(account) && !entry.is_commitment() { account } else { loan })
             }
             Origin::Member(account) => self.has_room_in(account).then_some(account),
         }
@@ -212,17 +231,19 @@ impl<L: Ledger> Core<L> {
         let leaf = *entry.leaf();
         let bytes = entry.bytes().clone();
         let member = account.member();
+        let sender = if let Origin::Member(sender) = origin { sender } else { account };
         if self.pool.insert(entry, account, self.now.elapsed) {
+            held.repeated.extend((sender != account).then_some((sender, leaf)));
             if !self.is_held_back(&leaf) {
                 held.requests.push((account.source(), RequestDigest(leaf), bytes.0.len()));
             }
             return held.new.push(bytes);
         }
 
-        held.repeated.push((account, leaf));
+        held.repeated.push((sender, leaf));
         // This node now answers for the entry: it must not drop it, nor rely on the first sender to spread it.
         if origin == Origin::Client && self.pool.transfer(&leaf, member) {
-            held.adopted.push(bytes);
+            held.new.push(bytes);
         }
     }
 

@@ -4,6 +4,7 @@
 //! lane and share of the pool at the primary.
 
 use jurat_crypto::Digest;
+use jurat_log::internal::Redaction;
 use jurat_pbft::{Recipient, ReplicaId};
 use serde::{Deserialize, Serialize};
 
@@ -47,7 +48,19 @@ impl<L: Ledger> Core<L> {
             .extend(in_frames(relayed).map(|part| (to, Frame::Bulletins(Relayed(part).wrap()))));
     }
 
-    fn has_lanes(&self, member: ReplicaId) -> bool {
+    /// Answers a request for entries. A backup relays the waiting ones, so that they don't count as its clients'.
+    pub(super) fn answer_with(&mut self, to: ReplicaId, mut entries: Vec<(Digest, EntryBytes)>) {
+        if self.replica.primary() != self.replica.id() && self.replica.council().contains(to) {
+            let waiting = entries.extract_if(.., |(leaf, entry)| {
+                self.pool.get(leaf).is_some() && Redaction::decode(&entry.0).is_none()
+            });
+            let waiting = waiting.collect();
+            self.pass_on(to, waiting);
+        }
+        self.spread(Recipient::One(to), entries.into_iter().map(|(_, entry)| entry).collect());
+    }
+
+    pub(super) fn has_lanes(&self, member: ReplicaId) -> bool {
         self.version_of(member) >= ProtocolVersion::EXTENSIONS
     }
 

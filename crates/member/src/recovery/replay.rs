@@ -10,8 +10,8 @@ use crate::{CouncilHistory, EntryBytes, Keys, Record, RecoverError, incarnation:
 /// The content of a journal.
 #[derive(Default)]
 pub(super) struct Replay {
-    /// Entries by leaf hash.
-    pub(super) entries: BTreeMap<Digest, EntryBytes>,
+    /// Entries by leaf hash, each with true if a client of this node submitted it.
+    pub(super) entries: BTreeMap<Digest, (EntryBytes, bool)>,
     /// Records of the replica, in order.
     pub(super) promises: Vec<Promise>,
     /// Size, root and date of each cosignature.
@@ -22,14 +22,18 @@ pub(super) struct Replay {
 impl FromIterator<Record> for Replay {
     fn from_iter<I: IntoIterator<Item = Record>>(records: I) -> Self {
         let mut replay = Self::default();
-        for record in records {
+        let mut records = records.into_iter().peekable();
+        while let Some(record) = records.next() {
             if let Some(incarnation) = Incarnation::of_record(&record) {
                 replay.incarnation = Some(incarnation);
                 continue;
             }
             match record {
                 Record::Entries(new) => {
-                    replay.entries.extend(jurat_log::leaf_hashes(&new).into_iter().zip(new));
+                    let is_own = records.next_if_eq(&super::FOREIGN).is_none();
+                    for (leaf, entry) in jurat_log::leaf_hashes(&new).into_iter().zip(new) {
+                        replay.entries.entry(leaf).or_insert((entry, false)).1 |= is_own;
+                    }
                 }
                 Record::Consensus(promise) => replay.promises.push(promise),
                 Record::Cosigned { size, root, time } => replay.marks.push((size, root, time)),

@@ -8,6 +8,7 @@
 )]
 #![expect(clippy::cast_possible_truncation, reason = "councils and logs are small")]
 
+mod adaptive;
 mod admission;
 mod cosignatures;
 mod ledger;

@@ -1,13 +1,13 @@
 //! Three honest members in virtual time. The test plays the fourth, with that member's key
-//! alone. No frame between honest members is lost.
+//! alone. No frame between honest members is lost, unless a test asks for that.
 
 use std::collections::BTreeMap;
 
 use jurat_crypto::{Digest, KeyName, NetworkId, SignatureType, SigningKey, Vkey};
 use jurat_log::{Attestation, Entry, PrivateCommitment, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
 use jurat_member::{
-    CheckedEntry, Core, EntryBytes, Event, Frame, Genesis, Halt, Keys, Ledger as _, Limits, Sealed,
-    check_entries,
+    CheckedEntry, Core, EntryBytes, Event, Frame, Genesis, Halt, Keys, Ledger as _, Limits, Record, Sealed,
+    check_entries, internal::entries_in,
 };
 use jurat_pbft::{
     Batch, BatchTime, CommitProof, Council, Message, NewView, Now, Phase, Recipient, ReplicaId,
@@ -31,6 +31,10 @@ pub(crate) struct Net {
     pub(crate) played_view: u64,
     /// The calls for new views that honest members have sent.
     calls: BTreeMap<(View, u16), Signed<ViewChange>>,
+    /// A member whose incoming entries are lost.
+    pub(crate) gets_no_entries: Option<u16>,
+    /// All records that member 1 has written.
+    pub(crate) journal: Vec<Record>,
     played: u16,
     latency: u64,
     council: Council,
@@ -85,6 +89,8 @@ impl Net {
             clock_sent: [0; 4],
             played_view: 0,
             calls: BTreeMap::new(),
+            gets_no_entries: None,
+            journal: Vec::new(),
             played,
             latency,
             council: genesis.council().unwrap(),
@@ -115,7 +121,9 @@ impl Net {
         for id in
             (0..4).filter(|id| *id != from && [Recipient::All, Recipient::One(ReplicaId(*id))].contains(&to))
         {
-            self.push(self.latency, id, Event::Frame(ReplicaId(from), frame.clone()));
+            if self.gets_no_entries != Some(id) || entries_in(frame).is_none() {
+                self.push(self.latency, id, Event::Frame(ReplicaId(from), frame.clone()));
+            }
         }
     }
 
@@ -128,6 +136,9 @@ impl Net {
             self.halted.push((id, halt));
             self.cores.remove(&id);
             return (0..4).for_each(|other| self.push(self.latency, other, Event::Down(ReplicaId(id))));
+        }
+        if id == 1 {
+            self.journal.extend(effects.records);
         }
         if !effects.executed.is_empty() {
             let executed = core.replica().executed();

@@ -12,31 +12,31 @@ use crate::{
 };
 
 /// Creates a council that orders about 106 entries a second.
-fn slow_net(played: u16) -> Net {
+pub(crate) fn slow_net(played: u16) -> Net {
     let mut limits = small_limits();
     limits.consensus.max_batch_requests = 8;
     Net::with_limits(played, 50, limits)
 }
 
-fn entries(numbers: Range<u64>) -> Vec<CheckedEntry> {
+pub(crate) fn entries(numbers: Range<u64>) -> Vec<CheckedEntry> {
     numbers.map(commitment).collect()
 }
 
-fn complain(net: &mut Net) {
+pub(crate) fn complain(net: &mut Net) {
     net.say(&[0, 1, 2, 3], &Frame::Consensus(Message::Complaint(Epoch(0), View(net.view()))));
 }
 
 /// Clients of one member, who note how long their accepted entries wait.
 #[derive(Default)]
-struct Clients {
+pub(crate) struct Clients {
     submitted: u64,
     waiting: Vec<(u64, CheckedEntry)>,
-    longest_wait: u64,
+    pub(crate) longest_wait: u64,
 }
 
 impl Clients {
     /// Submits some entries, and lets 100 ms pass.
-    fn beat(&mut self, net: &mut Net, member: u16, count: u64) {
+    pub(crate) fn beat(&mut self, net: &mut Net, member: u16, count: u64) {
         for entry in entries(1_000_000 + self.submitted..1_000_000 + self.submitted + count) {
             if net.submit(member, &entry) {
                 self.waiting.push((net.now, entry));
@@ -102,8 +102,9 @@ fn a_flood_costs_one_view_and_does_not_delay_the_clients_of_flooded_members() {
     }
 }
 
-/// Member 1 takes over from an honest primary that was late, and serves `served` entries every 100 ms.
-fn view_after_an_heir_that_serves(served: usize) -> u64 {
+/// Member 1 takes over from an honest primary that was late, and serves `served` entries every 100 ms, except for
+/// the `held` oldest.
+fn view_after_an_heir_that_serves(served: usize, held: usize) -> u64 {
     let mut net = slow_net(1);
     let burst = entries(0..1_000);
     assert!(burst.iter().all(|entry| net.submit(2, entry)));
@@ -117,7 +118,9 @@ fn view_after_an_heir_that_serves(served: usize) -> u64 {
     net.run(200);
 
     let waiting: Vec<_> = burst.into_iter().filter(|entry| !net.is_logged(entry)).collect();
-    for (sequence, batch) in (first..).zip(waiting.chunks(served)).take(80) {
+    for (sequence, batch) in
+        (first..).zip(waiting[held..].chunks(served)).take(if held > 0 { 30 } else { 80 })
+    {
         net.propose(&[0, 2, 3], sequence, batch);
         net.run(100);
     }
@@ -126,7 +129,12 @@ fn view_after_an_heir_that_serves(served: usize) -> u64 {
 
 #[test]
 fn an_overload_is_no_excuse_for_less_than_half_the_pace() {
-    assert_eq!([7, 3].map(view_after_an_heir_that_serves), [1, 2]);
+    assert_eq!([7, 3].map(|served| view_after_an_heir_that_serves(served, 0)), [1, 2]);
+}
+
+#[test]
+fn an_overload_is_no_excuse_for_holding_back_one_entry() {
+    assert_eq!(view_after_an_heir_that_serves(8, 1), 2);
 }
 
 /// The primary orders a burst of member 1 at full speed, while an entry of member 2 waits behind it.

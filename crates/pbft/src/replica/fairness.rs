@@ -76,7 +76,7 @@ impl Replica {
     /// Takes a step that starts the timers of overdue requests, and returns those that must be sent to the primary.
     ///
     /// The head of a lane is due after `overdue` milliseconds. A busy primary nearly always has the rest already, so
-    /// that follows only after one and a half timeouts, a part for each call.
+    /// that follows only after one and a quarter timeouts, a part for each call.
     #[doc(hidden)]
     pub fn forward(&mut self, now: Now, overdue: u64) -> Vec<RequestDigest> {
         self.begin_step(now);
@@ -94,7 +94,7 @@ impl Replica {
     fn take_overdue(&mut self, overdue: u64) -> Vec<RequestDigest> {
         let head = self.head();
         let rest = self.rest();
-        let long_overdue = self.config.view_change_timeout.saturating_mul(3) / 2;
+        let long_overdue = self.config.view_change_timeout.saturating_mul(5) / 4;
 
         let timed = self.requests.lanes.iter().map(|(source, lane)| self.times_rest_of(*source, lane));
         let timed: Vec<bool> = timed.collect();

@@ -2,18 +2,24 @@
 //!
 //! Both look alike to a backup, so it tries another primary. If f others were late with the same lane, then either one
 //! of them was honest and the lane is overloaded, or the present primary is honest. A new view helps in neither case.
-//! The present primary must still reach half of their pace, because it may have caused the overload by a flood.
+//! The present primary must still reach half of their pace, because it may have caused the overload by a flood. So
+//! the maximum wait holds for as many requests as they executed in a timeout, and the lane's member accepts no more.
 
-use alloc::collections::BTreeSet;
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    vec::Vec,
+};
 
 use super::{Replica, watch::MARK_INTERVAL};
 use crate::{
     ReplicaId,
-    requests::{Amount, Source},
+    requests::{Amount, Lane, Source},
 };
 
 /// Number of initial timeouts for which late primaries are remembered. Their trouble may have been a passing one.
 const MEMORY_TIMEOUTS: u64 = 600;
+/// Number of initial timeouts within which a primary has executed a request or is replaced.
+const TURN_TIMEOUTS: u64 = 4;
 
 /// The primaries that were late with a lane.
 #[derive(Clone, Hash, Debug, Default)]
@@ -22,18 +28,48 @@ pub(super) struct Lateness {
     primaries: BTreeSet<ReplicaId>,
     /// The most that one of them executed in an initial timeout.
     pace: Amount,
+    /// Number of times that each later primary has missed the pace.
+    misses: BTreeMap<ReplicaId, u32>,
     /// Time at which they are forgotten.
     until: u64,
 }
 
+impl Lateness {
+    /// Returns the pace for a primary, halved for each miss that can't be its own or an accomplice's.
+    fn pace_for(&self, primary: ReplicaId, max_faulty: usize) -> Amount {
+        let others = self.misses.iter().filter(|(member, _)| **member != primary);
+        let mut misses: Vec<_> = others.map(|(_, misses)| *misses).collect();
+        misses.sort_unstable();
+
+        let halvings = misses.iter().rev().skip(max_faulty.saturating_sub(1)).sum();
+        self.pace.scaled(1, 2_u64.saturating_pow(halvings))
+    }
+}
+
 impl Replica {
-    /// Returns the time within which the primary must execute each forwarded request of a
-    /// [strict](Self::is_strict) lane.
-    pub(super) fn max_wait(&self) -> u64 {
-        self.config.view_change_timeout.saturating_mul(2).max(self.timeout())
+    /// Returns the time within which the primary must execute each [timed](Self::timed_places) request of a lane.
+    fn max_wait(&self, lane: &Lane) -> u64 {
+        self.config.view_change_timeout.saturating_mul(2).max(self.timeout()) - self.wait_for_new_view(lane)
     }
 
-    /// Returns true if a late request in this lane is a reason to replace the primary.
+    /// Returns the time at which the primary will have failed a lane.
+    pub(super) fn lane_deadline(&self, source: Source) -> Option<u64> {
+        let lane = self.requests.lanes.get(&source)?;
+        let is_timed = self.primary() != self.voter.id && self.timed_places(source, lane) > 0;
+        let max_wait = if is_timed { self.max_wait(lane) } else { u64::MAX };
+        Some(self.progress.watches.get(&source)?.deadline(self.timeout(), max_wait))
+    }
+
+    /// Returns the number of places at the front of a lane whose requests have a maximum wait once they are forwarded.
+    pub(super) fn timed_places(&self, source: Source, lane: &Lane) -> u64 {
+        if self.is_strict(source) {
+            return u64::MAX;
+        }
+        let pace = self.overload_pace(source).filter(|_| !self.progress.primary_lacks_lanes);
+        pace.map_or(0, |pace| lane.places_in(pace))
+    }
+
+    /// Returns true if any late request in this lane is a reason to replace the primary.
     pub(super) fn is_strict(&self, source: Source) -> bool {
         matches!(source, Source::Member(_))
             && self.council.max_faulty() > 0
@@ -46,14 +82,14 @@ impl Replica {
         let lateness = self.progress.lateness.get(&source)?;
         let primary = self.primary();
         let others = lateness.primaries.iter().filter(|late| **late != primary);
-        (others.count() >= self.council.max_faulty()).then_some(lateness.pace)
+        let max_faulty = self.council.max_faulty();
+        (others.count() >= max_faulty).then(|| lateness.pace_for(primary, max_faulty))
     }
 
     /// Records the lanes with which the primary is late. A council that stands still shows nothing about its pace.
     pub(super) fn note_late_lanes(&mut self) {
         let now = self.now.elapsed;
         let timeout = self.config.view_change_timeout;
-        let late = self.max_wait().saturating_sub(MARK_INTERVAL);
         self.progress.lateness.retain(|_, lateness| now < lateness.until);
         self.requests.lanes.values_mut().for_each(|lane| lane.measure_after(timeout, now));
         if !self.is_active() || now.saturating_sub(self.progress.delivered_at) >= self.timeout() {
@@ -61,6 +97,7 @@ impl Replica {
         }
 
         for (source, lane) in &self.requests.lanes {
+            let late = self.max_wait(lane).saturating_sub(MARK_INTERVAL);
             if lane.wait(now) >= late && self.is_strict(*source) {
                 let primary = self.primary();
                 let lateness = self.progress.lateness.entry(*source).or_default();
@@ -71,29 +108,62 @@ impl Replica {
         }
     }
 
-    /// Asks half as much of the next primary if this one has missed a lane's pace. The council may have become slower.
-    pub(super) fn lower_missed_paces(&mut self) {
-        for (source, watch) in &self.progress.watches {
-            if watch.deadline(self.timeout(), u64::MAX) <= self.now.elapsed
+    /// Records the lanes whose pace the primary has missed. The council may have become slower.
+    pub(super) fn note_missed_paces(&mut self) {
+        let primary = self.primary();
+        for source in self.progress.watches.keys() {
+            if self.lane_deadline(*source).is_some_and(|deadline| deadline <= self.now.elapsed)
                 && self.overload_pace(*source).is_some()
                 && let Some(lateness) = self.progress.lateness.get_mut(source)
             {
-                lateness.pace = lateness.pace.scaled(1, 2);
+                *lateness.misses.entry(primary).or_default() += 1;
             }
         }
     }
 
-    /// Returns true if this replica's own lane is late and long, and a new view would not help. The application should
-    /// then refuse its clients' requests.
+    /// Records whether other lanes took a third or more of a full batch that had this replica's `own` requests.
+    pub(super) fn note_crowding(&mut self, own: Amount, total: Amount) {
+        let Amount { requests, bytes } = total.scaled(2, 3);
+        if own.requests > 0 {
+            self.progress.is_crowded = (total.requests >= self.config.max_batch_requests
+                && own.requests <= requests)
+                || (total.bytes >= self.config.max_batch_bytes / 2 && own.bytes <= bytes);
+        }
+    }
+
+    /// Returns true if a further request in this replica's own lane might not be executed in time. The application
+    /// should then refuse its clients' requests.
+    ///
+    /// Beside f flooders and their relays, a lane gets more than 1/(f + 2) of the council's rate. One timeout then
+    /// clears the requests that arrive in 2/(f + 2) timeouts at half of that rate.
     #[doc(hidden)]
     #[must_use]
     pub fn is_overloaded(&self) -> bool {
         let own = Source::Member(self.voter.id);
-        self.overload_pace(own).zip(self.requests.lanes.get(&own)).is_some_and(|(pace, lane)| {
-            lane.wait(self.now.elapsed) >= self.max_wait()
-                && lane.len() > pace.requests.max(self.config.max_batch_requests)
-                && self.is_active()
-                && self.has_quorum()
-        })
+        let Some(lane) = self.requests.lanes.get(&own) else { return false };
+        let timeout = self.config.view_change_timeout;
+
+        let is_untimed = self.overload_pace(own).is_some_and(|pace| lane.span() >= lane.places_in(pace));
+        let max_age = if self.progress.is_crowded || is_untimed {
+            timeout.saturating_mul(2) / (self.council.max_faulty() as u64 + 2)
+        } else {
+            timeout.saturating_mul(TURN_TIMEOUTS)
+        };
+        lane.span() > self.config.max_batch_requests as u64
+            && lane.age(self.now.elapsed) >= max_age
+            && self.has_quorum()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn faulty_primaries_cannot_lower_their_own_pace() {
+        let pace = Amount { requests: 64, bytes: 64 };
+        let misses = [(ReplicaId(0), 3), (ReplicaId(1), 2)].into();
+        let lateness = Lateness { pace, misses, ..Lateness::default() };
+        assert_eq!([0, 1, 2].map(|primary| lateness.pace_for(ReplicaId(primary), 2).requests), [64, 64, 16]);
     }
 }

@@ -7,14 +7,14 @@
 //! - within two timeouts all that were waiting at the beginning of that time, or a fair share of a full
 //!   batch,
 //! - the oldest one within eight timeouts of its becoming the oldest,
-//! - each one within [a maximum wait](Replica::max_wait) if the lane is a member's and not
-//!   [overloaded](super::overload), or before too many later ones if its source is unknown.
+//! - each one within [a maximum wait](super::overload) if the lane is a member's, or before too many later ones if its
+//!   source is unknown.
 //!
 //! These clocks stand still while this replica copies batches that were decided without it.
 
 use alloc::collections::BTreeMap;
 
-use super::{Mode, Replica, ViewChangeReason, overload::Lateness, watch::Watch};
+use super::{Mode, Replica, ViewChangeReason, overload::Lateness, turns::Turns, watch::Watch};
 use crate::{
     Epoch, RequestDigest, Sequence, View,
     requests::{Amount, Lane, Source},
@@ -35,6 +35,9 @@ pub(super) struct Progress {
     idle_since: Option<u64>,
     pub(super) watches: BTreeMap<Source, Watch>,
     pub(super) lateness: BTreeMap<Source, Lateness>,
+    pub(super) turns: Turns,
+    /// True if this replica's own lane has to share full batches with others.
+    pub(super) is_crowded: bool,
     /// True if the primary orders requests as they arrive, so that one lane may wait for another.
     pub(super) primary_lacks_lanes: bool,
     /// Time at which the application received the decision that it is executing. The primary is not
@@ -152,6 +155,9 @@ impl Replica {
             total += *amount;
         }
         for (source, amount) in removed {
+            if source == Source::Member(self.voter.id) {
+                self.note_crowding(amount, total);
+            }
             if let Some(watch) = self.progress.watches.get_mut(&source) {
                 watch.executed += if self.progress.primary_lacks_lanes { total } else { amount };
             }
@@ -214,10 +220,7 @@ impl Replica {
         let timeout = self.timeout();
         let overtaken = self.requests.lanes.get(&Source::Unknown).and_then(Lane::starved_since);
         let overtaken = overtaken.map(|since| since.saturating_add(timeout.saturating_mul(2)));
-        let max_wait = if self.primary() == self.voter.id { u64::MAX } else { self.max_wait() };
-        let deadlines = self.progress.watches.iter().map(|(source, watch)| {
-            watch.deadline(timeout, if self.is_strict(*source) { max_wait } else { u64::MAX })
-        });
+        let deadlines = self.progress.watches.keys().filter_map(|source| self.lane_deadline(*source));
         deadlines.chain(overtaken).min()
     }
 
@@ -252,7 +255,7 @@ impl Replica {
                 Mode::Active if is_starved => ViewChangeReason::Starvation,
                 Mode::Active | Mode::Following | Mode::Retired => ViewChangeReason::NoProgress,
             };
-            self.lower_missed_paces();
+            self.note_missed_paces();
             self.give_up_on_primary(reason);
         }
     }
@@ -269,8 +272,9 @@ impl Replica {
         for (source, lane) in &self.requests.lanes {
             if let Some(oldest) = lane.oldest_forwarded().filter(|_| self.progress.idle_since.is_some()) {
                 let share = share.at_least(self.overload_pace(*source).unwrap_or_default());
+                let timed = self.timed_places(*source, lane);
                 let watch = self.progress.watches.entry(*source).or_insert_with(|| Watch::new(now));
-                watch.update(lane, oldest, share, now);
+                watch.update(lane, oldest, share, timed, now);
             } else {
                 self.progress.watches.remove(source);
             }

@@ -49,9 +49,11 @@ impl Call {
 impl Replica {
     /// Leaves the current view and calls for `view`.
     pub(super) fn call_for(&mut self, view: View, reason: ViewChangeReason) {
+        if self.end_turn() {
+            self.lengthen_timeout();
+        }
         self.move_to(view);
         self.mode = Mode::Changing { deadline: None };
-        self.lengthen_timeout();
         self.progress.calls = (self.progress.calls.0 + 1, Some(reason));
         self.progress.stop();
         // Lost calls are sent again in answer to a status.
@@ -258,6 +260,7 @@ impl Replica {
     /// Begins a view with a verified NewView.
     fn begin(&mut self, new_view: Signed<NewView>, start: StartingPoint) {
         self.ready.records.push(Record::NewView(new_view.clone()));
+        self.begin_turn(new_view.statement.view);
         self.enter(new_view, start);
         let sequences: Vec<Sequence> = self.slots.keys().copied().collect();
         for sequence in sequences {

@@ -36,8 +36,9 @@ impl Watch {
         Self { oldest: start, goal: start, executed: Amount::default(), forwarded: VecDeque::new() }
     }
 
-    /// Stops the timers of executed requests, and starts those of the next ones.
-    pub(super) fn update(&mut self, lane: &Lane, oldest: u64, share: Amount, now: u64) {
+    /// Stops the timers of executed requests, and starts those of the next ones. Only the first `timed` places of
+    /// the lane have a maximum wait.
+    pub(super) fn update(&mut self, lane: &Lane, oldest: u64, share: Amount, timed: u64, now: u64) {
         if self.oldest.arrival != oldest {
             self.oldest = Mark { arrival: oldest, since: now };
         }
@@ -50,11 +51,13 @@ impl Watch {
             self.executed = Amount::default();
         }
 
+        let end = Mark { arrival: end.arrival.min(oldest.saturating_add(timed)), ..end };
         while self.forwarded.pop_front_if(|mark| mark.arrival <= oldest).is_some() {}
         match self.forwarded.back_mut() {
-            Some(last) if last.arrival == end.arrival || now < last.since + MARK_INTERVAL => {
-                last.arrival = end.arrival;
+            Some(last) if last.arrival >= end.arrival || now < last.since + MARK_INTERVAL => {
+                last.arrival = last.arrival.max(end.arrival);
             }
+            None if timed == 0 => {}
             _ => self.forwarded.push_back(end),
         }
     }

@@ -17,8 +17,8 @@ pub(crate) struct Lane {
     proposed_below: u64,
     /// Arrival number below which the primary was sent all requests, and so answers for them.
     forwarded_below: u64,
-    /// Time since which the lane is behind in this view, and the amount that was executed since.
-    behind: Option<(u64, Amount)>,
+    /// Time since which the lane is behind in this view, its front then, and the amount that was executed since.
+    behind: Option<(u64, u64, Amount)>,
 }
 
 /// A number of requests, with the total size of their bodies in bytes.
@@ -203,20 +203,39 @@ impl Lane {
         if !was_copied {
             self.executed += amount.requests as u64;
         }
-        if let Some((_, executed)) = &mut self.behind {
+        if let Some((.., executed)) = &mut self.behind {
             *executed += amount;
         }
     }
 
     /// Measures the [pace](Self::pace) as long as the oldest request has waited for at least `wait`.
     pub(crate) fn measure_after(&mut self, wait: u64, now: u64) {
-        self.behind = (self.wait(now) >= wait).then(|| self.behind.unwrap_or((now, Amount::default())));
+        self.behind =
+            (self.wait(now) >= wait).then(|| self.behind.unwrap_or((now, self.front(), Amount::default())));
     }
 
-    /// Returns the average amount that was executed in a `period` while the lane has been behind.
+    /// Returns the average amount that was executed in order in a `period` while the lane has been behind.
     pub(crate) fn pace(&self, period: u64, now: u64) -> Amount {
-        let (since, executed) = self.behind.unwrap_or_default();
-        executed.scaled(period, now.saturating_sub(since).max(period))
+        let (since, front, executed) = self.behind.unwrap_or_default();
+        let count = executed.requests as u64;
+        let in_order = executed.scaled(count.min(self.front() - front), count);
+        in_order.scaled(period, now.saturating_sub(since).max(period))
+    }
+
+    /// Arrival number below which no request waits.
+    fn front(&self) -> u64 {
+        self.queue.oldest().map_or(self.queue.next_arrival(), |(arrival, _)| arrival)
+    }
+
+    /// Number of places from the oldest request on, including those of requests that have overtaken it.
+    pub(crate) fn span(&self) -> u64 {
+        self.queue.next_arrival() - self.front()
+    }
+
+    /// Returns the number of this lane's average requests that fit an amount.
+    pub(crate) fn places_in(&self, amount: Amount) -> u64 {
+        let size = self.unproposed_bytes / self.unproposed.max(1);
+        amount.requests.min(amount.bytes / size.max(1)) as u64
     }
 
     /// Removes all requests, because it is unknown which of them still wait.

@@ -118,17 +118,18 @@ pub(crate) struct Feeding {
 
 impl Feeding {
     pub(super) fn act(&self, memory: &mut Memory, scene: &Scene<'_>, dice: &mut Dice) -> Vec<Whisper> {
-        let Some(((view, _), feeder)) = scene.view().zip(scene.conspirators().next()) else {
-            return Vec::new();
-        };
+        let Some((view, _)) = scene.view() else { return Vec::new() };
         if !(BEGIN..scene.setting.plan.calm_from).contains(&scene.now)
             || !memory.is_due(scene.now, self.every)
         {
             return Vec::new();
         }
 
-        let entries = (0..self.count).map(|_| Filler::Small.invent(dice)).collect();
-        let mut whispers = tell(scene, feeder, self.audience, &[Frame::Entries(entries)]);
+        let mut whispers = Vec::new();
+        for feeder in scene.conspirators() {
+            let entries = (0..self.count).map(|_| Filler::Small.invent(dice)).collect();
+            whispers.extend(tell(scene, feeder, self.audience, &[Frame::Entries(entries)]));
+        }
         if scene.setting.is_honest(scene.council().primary(view)) {
             let complaint = [Frame::Consensus(Message::Complaint(scene.council().epoch(), view))];
             whispers

@@ -66,6 +66,9 @@ impl Plan {
             self.draw_plots(dice)
         };
         self.plots = plots.into_iter().filter(|_| !dice.happens(LEFT_OUT)).collect();
+        if self.plots.is_empty() && Dice::new(self.seed, "silence", 0).happens(500) {
+            self.plots.push(super::fairness::tell(Topic::Everything, Audience::Nobody, Moment::AtOnce));
+        }
         self.troubles.sort_by_key(|planned| planned.at);
     }
 

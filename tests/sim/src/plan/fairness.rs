@@ -17,7 +17,7 @@ const LATENCY: u64 = 50;
 /// Time at which all links are up, in milliseconds from the start.
 const BEGIN: u64 = 300;
 
-const fn tell(topic: Topic, audience: Audience, moment: Moment) -> Plot {
+pub(super) const fn tell(topic: Topic, audience: Audience, moment: Moment) -> Plot {
     Plot::Tell(Telling { topic, audience, moment, epoch: Epoch(0), since: 0 })
 }
 
@@ -85,8 +85,9 @@ impl Plan {
             2 => Throttling { beat: 100, served: 1, filler: Filler::Changes, ..slow },
             _ => slow,
         };
-        // A new view begins just in time. With four members, its timeout is doubled already.
-        let delay = if self.members == 4 { 1_800 } else { 800 };
+        // A new view begins just within the plain or the doubled timeout. With four members, it is always doubled.
+        let is_doubled = self.members == 4 || Dice::new(self.seed, "late views", 0).happens(500);
+        let delay = if is_doubled { 1_800 } else { 800 };
         self.plots = vec![
             tell(Topic::Proposals, Audience::Nobody, Moment::AtOnce),
             tell(Topic::Calls, Audience::Nobody, Moment::AtOnce),

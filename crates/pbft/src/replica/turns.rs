@@ -1,0 +1,87 @@
+//! A primary's turn: it begins when a quorum calls for the view, and a rejoin doesn't grant a second one.
+//!
+//! Every view and epoch restarts the timers of waiting requests. A faulty member must not gain time by sending its
+//! NewView late, nor by rejoining, which returns the council to view 0.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+
+use super::{Mode, Replica, ViewChangeReason};
+use crate::{ReplicaId, View, requests::Lane};
+
+/// The time that primaries have had.
+#[derive(Clone, Hash, Debug, Default)]
+pub(super) struct Turns {
+    /// Time between a quorum's calls for this view and its NewView.
+    delay: u64,
+    /// The end of each member's last turn in which a request waited for a timeout.
+    slow: BTreeMap<ReplicaId, u64>,
+    /// Members that had such a turn with the requests that waited at the last rejoin.
+    skipped: BTreeSet<ReplicaId>,
+    /// Time of the last rejoin.
+    rejoined_at: u64,
+}
+
+impl Replica {
+    /// Records how long the primary took to begin a view.
+    pub(super) fn begin_turn(&mut self, view: View) {
+        self.progress.turns.delay = match self.mode {
+            Mode::Changing { deadline: Some(deadline) } if view == self.view => {
+                self.timeout().saturating_sub(deadline.saturating_sub(self.now.elapsed))
+            }
+            _ => 0,
+        };
+    }
+
+    /// Returns the time for which a lane's oldest request waited for the NewView. The limit leaves every primary half
+    /// a timeout to execute it.
+    pub(super) fn wait_for_new_view(&self, lane: &Lane) -> u64 {
+        let before_view = lane.age(self.now.elapsed).saturating_sub(lane.wait(self.now.elapsed));
+        before_view.min(self.progress.turns.delay).min(self.config.view_change_timeout.saturating_mul(3) / 2)
+    }
+
+    /// Ends the primary's turn. Returns false if it was skipped, which shows nothing about the network.
+    pub(super) fn end_turn(&mut self) -> bool {
+        let now = self.now.elapsed;
+        let primary = self.primary();
+        let longest = self.requests.busy().map(|lane| lane.wait(now) + self.wait_for_new_view(lane)).max();
+        if longest >= Some(self.config.view_change_timeout) {
+            self.progress.turns.slow.insert(primary, now);
+        }
+
+        self.progress.turns.delay = 0;
+        !self.progress.turns.skipped.remove(&primary)
+    }
+
+    /// Ends the last turn of an epoch.
+    pub(super) fn end_turns(&mut self, is_rejoin: bool) {
+        self.end_turn();
+
+        let oldest = self.oldest_arrival();
+        let turns = &mut self.progress.turns;
+        turns.slow.retain(|_, ended| is_rejoin && *ended > oldest);
+        turns.skipped = turns.slow.keys().copied().collect();
+        turns.rejoined_at = self.now.elapsed;
+    }
+
+    /// Complains at once about a primary that had its turn before a rejoin, while requests from then still wait.
+    pub(super) fn skip_second_turn(&mut self) {
+        if self.progress.turns.skipped.is_empty() {
+            return;
+        }
+        if self.oldest_arrival() >= self.progress.turns.rejoined_at {
+            return self.progress.turns.skipped.clear();
+        }
+
+        let votes = self.is_active() || self.is_changing_view();
+        let is_skipped = self.progress.turns.skipped.contains(&self.primary());
+        if votes && is_skipped && self.can_complain() && self.own_complaint().is_none() {
+            self.give_up_on_primary(ViewChangeReason::Starvation);
+        }
+    }
+
+    /// Returns the time at which the oldest waiting request arrived, or else the present time.
+    fn oldest_arrival(&self) -> u64 {
+        let now = self.now.elapsed;
+        now - self.requests.busy().map(|lane| lane.age(now)).max().unwrap_or(0)
+    }
+}
