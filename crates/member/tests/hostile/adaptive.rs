@@ -1,13 +1,13 @@
 //! A hostile member that knows the timers gains no time by floods, late views, rejoins or early proposals.
 
 use jurat_crypto::Digest;
-use jurat_member::{Core, CouncilChange, EntryBytes, Event, Frame, Keys, Limits};
-use jurat_pbft::{Now, ReplicaId};
+use jurat_member::{Core, CouncilChange, EntryBytes, Event, Frame, Keys, Limits, internal::entries_in};
+use jurat_pbft::{BatchTime, Now, ReplicaId};
 use jurat_trust::RulesVersion;
 
 use crate::{
     ledger::MemoryLedger,
-    net::{Net, attestation, commitment},
+    net::{Net, START, attestation, commitment},
     ordering::small_limits,
     overload::{Clients, complain, entries, slow_net},
     support,
@@ -125,6 +125,22 @@ fn an_early_proposal_takes_no_entry_out_of_its_submitters_lane() {
             assert!(net.is_logged(&entry), "{has_body}{}", net.describe());
         }
     }
+}
+
+#[test]
+fn supplied_entries_do_not_count_as_those_of_the_supplier() {
+    let mut net = slow_net(0);
+    let filler = entries(0..8);
+    net.propose(&[2], 1, &filler);
+    net.run(60);
+
+    let now = Now { elapsed: net.now, wall: BatchTime(START + net.now) };
+    let fetch = Frame::FetchEntries(filler.iter().map(|entry| *entry.leaf()).collect());
+    let core = net.cores.get_mut(&2).unwrap();
+    core.step(now, Event::Frame(ReplicaId(1), fetch));
+    let frames = core.take_effects().frames;
+    let relayed = frames.iter().filter(|(_, frame)| !matches!(frame, Frame::Entries(_)));
+    assert_eq!(relayed.filter_map(|(_, frame)| entries_in(frame)).flatten().count(), 8);
 }
 
 #[test]

@@ -66,7 +66,7 @@ fn repeated_bursts_cost_one_view_and_none_if_they_keep_up_with_forwarding() {
 }
 
 #[test]
-fn a_lasting_overload_costs_one_view_and_is_turned_away() {
+fn a_lasting_overload_costs_no_view_and_is_turned_away() {
     let mut net = slow_net(3);
     let mut clients = Clients::default();
     for beat in 0..250 {
@@ -78,8 +78,23 @@ fn a_lasting_overload_costs_one_view_and_is_turned_away() {
         }
         clients.beat(&mut net, 2, 6);
     }
-    assert_eq!(net.view(), 1);
+    assert_eq!(net.view(), 0);
     assert!(clients.longest_wait < 5_000, "{} ms", clients.longest_wait);
+}
+
+#[test]
+fn an_overloaded_lane_accepts_little_more_than_is_timed() {
+    let mut net = slow_net(3);
+    let mut clients = Clients::default();
+    for beat in 0..200 {
+        if beat == 160 {
+            clients.longest_wait = 0;
+        }
+        complain(&mut net);
+        clients.beat(&mut net, 2, 18);
+    }
+    let seen = (net.view(), clients.longest_wait);
+    assert!(seen.0 == 1 && seen.1 < 2_000, "{seen:?}");
 }
 
 /// The flooder leaves out the primary, or sends it the entries in the opposite order, or in the same.

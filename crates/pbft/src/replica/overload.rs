@@ -142,15 +142,18 @@ impl Replica {
         let own = Source::Member(self.voter.id);
         let Some(lane) = self.requests.lanes.get(&own) else { return false };
         let timeout = self.config.view_change_timeout;
+        let now = self.now.elapsed;
+        let turn = timeout.saturating_mul(TURN_TIMEOUTS);
+        let short = timeout.saturating_mul(2) / (self.council.max_faulty() as u64 + 2);
 
-        let is_untimed = self.overload_pace(own).is_some_and(|pace| lane.span() >= lane.places_in(pace));
-        let max_age = if self.progress.is_crowded || is_untimed {
-            timeout.saturating_mul(2) / (self.council.max_faulty() as u64 + 2)
-        } else {
-            timeout.saturating_mul(TURN_TIMEOUTS)
-        };
+        let max_age = if self.progress.is_crowded { short } else { turn };
+        // The pace may be that of a faulty primary, whose backlog this one is clearing.
+        let is_untimed = self.is_active()
+            && lane.wait(now) >= short
+            && !lane.is_recovering(turn, now)
+            && self.overload_pace(own).is_some_and(|pace| lane.span() >= lane.places_in(pace));
         lane.span() > self.config.max_batch_requests as u64
-            && lane.age(self.now.elapsed) >= max_age
+            && (lane.age(now) >= max_age || is_untimed)
             && self.has_quorum()
     }
 }

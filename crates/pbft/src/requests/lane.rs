@@ -19,6 +19,8 @@ pub(crate) struct Lane {
     forwarded_below: u64,
     /// Time since which the lane is behind in this view, its front then, and the amount that was executed since.
     behind: Option<(u64, u64, Amount)>,
+    /// Time at which the view began, and the lane's span then.
+    inherited: (u64, u64),
 }
 
 /// A number of requests, with the total size of their bodies in bytes.
@@ -74,6 +76,7 @@ impl Lane {
             proposed_below: 0,
             forwarded_below: 0,
             behind: None,
+            inherited: (0, 0),
         }
     }
 
@@ -191,6 +194,7 @@ impl Lane {
         (self.unproposed_bytes, self.proposed_below) = (0, 0);
         self.forwarded_below = 0;
         self.behind = None;
+        self.inherited = (now, self.span());
         for (.., waiting) in self.queue.since(0) {
             waiting.proposed = false;
             waiting.since = now;
@@ -230,6 +234,12 @@ impl Lane {
     /// Number of places from the oldest request on, including those of requests that have overtaken it.
     pub(crate) fn span(&self) -> u64 {
         self.queue.next_arrival() - self.front()
+    }
+
+    /// Returns true if the view began within a `period`, and the lane has become shorter since.
+    pub(crate) fn is_recovering(&self, period: u64, now: u64) -> bool {
+        let (began, span) = self.inherited;
+        now.saturating_sub(began) < period && self.span() < span
     }
 
     /// Returns the number of this lane's average requests that fit an amount.
