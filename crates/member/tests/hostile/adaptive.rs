@@ -34,7 +34,7 @@ fn a_flood_makes_no_honest_primary_late_with_a_busy_member() {
 /// The primary serves just enough to build the longest backlog, and floods its successor.
 #[test]
 fn a_backlog_is_cleared_in_time_under_a_flood() {
-    for served in [1, 2, 3] {
+    for served in [1, 2] {
         let mut net = slow_net(0);
         let mut clients = Clients::default();
         let mut next = 0;
@@ -63,6 +63,18 @@ fn a_member_refuses_clients_while_its_backlog_outlasts_a_turn() {
     assert!(net.submit(2, &commitment(20)));
     net.run(300);
     assert!(!net.submit(2, &commitment(21)));
+}
+
+#[test]
+fn serving_only_the_head_of_a_lane_keeps_a_primary_for_three_and_a_half_seconds() {
+    let mut net = slow_net(0);
+    assert!(entries(0..8).iter().all(|entry| net.submit(2, entry)));
+    for sequence in 1..=7 {
+        let batch = if sequence == 4 { 0..2 } else { 100 + sequence..101 + sequence };
+        net.propose(&[1, 2, 3], sequence, &entries(batch));
+        net.run(500);
+    }
+    assert_eq!(net.view(), 1);
 }
 
 #[test]
