@@ -12,7 +12,7 @@ use jurat_client::{
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{
     Attestation, Checkpoint, Entry, Note, ReadError, TILE_WIDTH, UnixMillis,
-    internal::{Redaction, Tombstone, withdrawal_subject},
+    internal::{Redaction, withdrawal_subject},
 };
 use jurat_trust::{FederationId, KeyRole};
 
@@ -235,46 +235,20 @@ impl Lookup {
         subject: &Digest,
         signer: &VerifyingKey,
     ) -> Result<Withdrawal, Failure> {
-        let erased = self.redaction(index)?.filter(|redaction| redaction.decision().is_some());
-        let attestation = erased.is_none().then(|| self.attestation(index)).transpose()?;
-        let claim =
-            erased.as_ref().and_then(Claim::of_erased).or_else(|| Claim::of(index, attestation.as_ref()?));
-        let Some(claim) = claim.filter(|claim| claim.is_about(subject)) else {
+        // A council never erases a withdrawal.
+        if self.redaction(index)?.is_some_and(|redaction| redaction.decision().is_some()) {
             return Ok(Withdrawal::default());
-        };
+        }
+        let attestation = self.attestation(index)?;
+        let claim = Claim::of(index, &attestation).filter(|claim| claim.subjects.contains(subject));
+        let Some(claim) = claim else { return Ok(Withdrawal::default()) };
 
-        let is_own = claim.signer == *signer;
-        let federation = if is_own { None } else { self.administers(&claim.signer, signer)? };
-        if !(is_own || federation.is_some())
-            || attestation.is_some_and(|signed| signed.verify_signature().is_err())
-        {
+        let is_own = claim.by.key() == signer;
+        let federation = if is_own { None } else { self.administers(claim.by.key(), signer)? };
+        if !(is_own || federation.is_some()) || attestation.verify_signature().is_err() {
             return Ok(Withdrawal { ignored: 1, ..Withdrawal::default() });
         }
         Ok(claim.upheld(federation))
-    }
-
-    /// Fails if one of these entries has withdrawn a statement. No index leads there, so the whole log is read.
-    pub(crate) fn check_ineffective(&self, withdrawals: &[Tombstone]) -> Result<(), Failure> {
-        for bundle in 0..self.log.bundles() {
-            for (index, item) in (bundle * TILE_WIDTH as u64..).zip(self.log.bundle(bundle)?) {
-                let Ok(Entry::Attestation(statement)) = Entry::decode(&item) else { continue };
-                let key = Tombstone::key_of(&withdrawal_subject(&statement));
-                let signer = statement.attestor().key();
-
-                for withdrawal in withdrawals.iter().filter(|withdrawal| withdrawal.keys().contains(&key)) {
-                    let by = VerifyingKey::from_bytes(withdrawal.signer).map_err(Failure::unreachable)?;
-                    let has_right = by == *signer || self.administers(&by, signer)?.is_some();
-                    if has_right && Claim::of(index, &statement).is_none() {
-                        return Err(Failure::False(format!(
-                            "entry {} can't be erased: it withdraws entry {index}; erase that one first, or use \
-                             'jurat log withhold'",
-                            withdrawal.index
-                        )));
-                    }
-                }
-            }
-        }
-        Ok(())
     }
 
     /// Returns the signer's federation if the other key is one of its admins. A retired admin counts: the log

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use jurat_crypto::{Digest, VerifyingKey, Vkey};
+use jurat_crypto::{Digest, Vkey};
 use jurat_log::{
     Attestation, Entry, Subject,
-    internal::{Redaction, Tombstone, WITHDRAWAL_TYPE, key_and_payload},
+    internal::{Redaction, WITHDRAWAL_TYPE, key_and_payload},
     validate_attestation,
 };
 use jurat_trust::FederationId;
@@ -24,11 +24,8 @@ pub(crate) const READ_ALL: &str = "'jurat verify --registry' reads the whole log
 #[derive(Debug)]
 pub(crate) struct Claim {
     pub(crate) index: u64,
-    pub(crate) signer: VerifyingKey,
-    /// The signer with its name; `None` if the entry is erased.
-    by: Option<Vkey>,
-    /// Its keys in the subject map.
-    keys: Vec<Digest>,
+    pub(crate) by: Vkey,
+    pub(crate) subjects: Vec<Digest>,
     reason: Option<String>,
 }
 
@@ -38,33 +35,10 @@ impl Claim {
         let statement = validate_attestation(attestation).ok()?;
         (statement.predicate_type() == WITHDRAWAL_TYPE).then(|| Self {
             index,
-            signer: *attestation.attestor().key(),
-            by: Some(attestation.attestor().clone()),
-            keys: statement
-                .subjects()
-                .iter()
-                .filter_map(Subject::sha256)
-                .map(|subject| Tombstone::key_of(&subject))
-                .collect(),
+            by: attestation.attestor().clone(),
+            subjects: statement.subjects().iter().filter_map(Subject::sha256).collect(),
             reason: statement.predicate().and_then(reason_in),
         })
-    }
-
-    /// Reads the stand-in of an erased withdrawal, which counts as its entry did.
-    pub(crate) fn of_erased(redaction: &Redaction) -> Option<Self> {
-        let tombstone = &redaction.tombstone;
-        let decision = redaction.decision().filter(|_| tombstone.is_withdrawal)?;
-        Some(Self {
-            index: tombstone.index.value(),
-            signer: VerifyingKey::from_bytes(tombstone.signer).ok()?,
-            by: None,
-            keys: tombstone.keys().to_vec(),
-            reason: Some(format!("the reason was erased by decision {decision}")),
-        })
-    }
-
-    pub(crate) fn is_about(&self, subject: &Digest) -> bool {
-        self.keys.contains(&Tombstone::key_of(subject))
     }
 
     /// Returns the result for a statement against which this claim counts.
@@ -72,7 +46,7 @@ impl Claim {
         Withdrawal {
             status: Status::Withdrawn,
             index: Some(self.index),
-            by: self.by.as_ref().map(Vkey::to_string),
+            by: Some(self.by.to_string()),
             federation,
             reason: self.reason,
             ..Withdrawal::default()
@@ -97,10 +71,10 @@ fn reason_in(predicate: &str) -> Option<String> {
     serde_json::from_str(members.get("reason")?.get()).ok()
 }
 
-/// The positions of the withdrawals that were seen while reading a log, by key in the subject map.
+/// The positions of the withdrawals that were seen while reading a log, by subject.
 #[derive(Debug, Default)]
 pub(crate) struct SeenClaims {
-    by_key: BTreeMap<Digest, Vec<u64>>,
+    by_subject: BTreeMap<Digest, Vec<u64>>,
     /// The first withheld entry. It may be a withdrawal of anything, unlike an erased one.
     withheld: Option<u64>,
 }
@@ -108,16 +82,11 @@ pub(crate) struct SeenClaims {
 impl SeenClaims {
     /// Remembers an entry if it is a withdrawal.
     pub(crate) fn note(&mut self, index: u64, entry: &[u8]) {
-        let claim = match Redaction::decode(entry) {
-            Some(withheld) if withheld.decision().is_none() => {
-                self.withheld.get_or_insert(index);
-                None
-            }
-            Some(erased) => Claim::of_erased(&erased),
-            None => Claim::of_entry(index, entry),
-        };
-        for key in claim.into_iter().flat_map(|claim| claim.keys) {
-            let indexes = self.by_key.entry(key).or_default();
+        if Redaction::decode(entry).is_some_and(|redaction| redaction.decision().is_none()) {
+            self.withheld.get_or_insert(index);
+        }
+        for subject in Claim::of_entry(index, entry).into_iter().flat_map(|claim| claim.subjects) {
+            let indexes = self.by_subject.entry(subject).or_default();
             if let Err(place) = indexes.binary_search(&index) {
                 indexes.insert(place, index);
             }
@@ -125,13 +94,7 @@ impl SeenClaims {
     }
 
     pub(crate) fn about(&self, subject: &Digest) -> Vec<u64> {
-        self.by_key
-            .get(&Tombstone::key_of(subject))
-            .into_iter()
-            .flatten()
-            .copied()
-            .chain(self.withheld)
-            .collect()
+        self.by_subject.get(subject).into_iter().flatten().copied().chain(self.withheld).collect()
     }
 }
 

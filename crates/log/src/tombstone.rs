@@ -14,8 +14,6 @@ pub const MAX_TOMBSTONES: usize = 64;
 
 /// Maximum number of keys in a tombstone. An entry spells each subject in 64 hex digits, so none has more.
 const MAX_KEYS: usize = 1024;
-/// The bit that marks a withdrawal, in the encoded number of keys.
-const WITHDRAWAL_BIT: u16 = 1 << 15;
 
 /// The facts that remain of an entry.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -35,9 +33,6 @@ pub struct Tombstone {
     pub signer: [u8; 32],
     /// Digest of the attestor's vkey; zeros for other kinds.
     attestor: [u8; 32],
-    /// True if the entry has the type of a withdrawal. Readers then judge it by its signer and keys, so no erasure
-    /// brings a withdrawn statement back.
-    pub is_withdrawal: bool,
     /// The entry's keys in the subject map, ascending. Subjects themselves are bytes that the writer chose.
     keys: Vec<Digest>,
 }
@@ -55,7 +50,6 @@ impl Tombstone {
             name: leaf_hash(&submitted),
             signer: [0; 32],
             attestor: [0; 32],
-            is_withdrawal: false,
             keys: Vec::new(),
         };
 
@@ -63,9 +57,6 @@ impl Tombstone {
             let [_kind, attestor @ ..] = SearchTerm::attestor(attestation.attestor()).to_bytes();
             tombstone.signer = *attestation.attestor().key().as_bytes();
             tombstone.attestor = attestor;
-            tombstone.is_withdrawal = is_attestation(entry)
-                && validate_attestation(&attestation)
-                    .is_ok_and(|statement| statement.predicate_type() == WITHDRAWAL_TYPE);
         }
         for term in SearchTerm::of_entry(entry) {
             if let SearchTerm::Subject(subject) = term {
@@ -119,7 +110,6 @@ impl Tombstone {
     #[must_use]
     #[expect(clippy::cast_possible_truncation, reason = "a tombstone has at most `MAX_KEYS` keys")]
     pub fn encode(&self) -> Vec<u8> {
-        let mark = if self.is_withdrawal { WITHDRAWAL_BIT } else { 0 };
         let fields: [&[u8]; 8] = [
             &self.index.value().to_be_bytes(),
             &self.header,
@@ -128,7 +118,7 @@ impl Tombstone {
             self.name.as_bytes(),
             &self.signer,
             &self.attestor,
-            &(self.keys.len() as u16 | mark).to_be_bytes(),
+            &(self.keys.len() as u16).to_be_bytes(),
         ];
         let mut bytes = fields.concat();
         bytes.extend(self.keys.iter().flat_map(Digest::as_bytes));
@@ -156,22 +146,24 @@ impl Tombstone {
             name: Digest::from_bytes(*reader.array()?),
             signer: *reader.array()?,
             attestor: *reader.array()?,
-            is_withdrawal: ByteReader(reader.0).u16()? & WITHDRAWAL_BIT != 0,
             keys: read_keys(reader)?,
         })
     }
 }
 
 fn read_keys(reader: &mut ByteReader<'_>) -> Option<Vec<Digest>> {
-    let count = reader
-        .u16()
-        .map(|number| usize::from(number & !WITHDRAWAL_BIT))
-        .filter(|count| *count <= MAX_KEYS)?;
+    let count = reader.u16().map(usize::from).filter(|count| *count <= MAX_KEYS)?;
     Some(reader.bytes(32 * count)?.as_chunks().0.iter().copied().map(Digest::from_bytes).collect())
 }
 
-/// Returns true if a council may erase this entry. Without an operation, the registry could not be rebuilt.
+/// Returns true if a council may erase this entry. Without a withdrawal or an operation, verdicts would change.
+///
+/// A withdrawal that counts for nothing stays too, since its statement may be logged later.
 #[must_use]
 pub fn is_erasable(entry: &[u8]) -> bool {
-    is_attestation(entry) || is_refused(entry)
+    match Entry::decode(entry) {
+        Ok(Entry::Attestation(attestation)) => validate_attestation(&attestation)
+            .is_ok_and(|statement| statement.predicate_type() != WITHDRAWAL_TYPE),
+        decoded => matches!(decoded, Ok(Entry::Refused(_))),
+    }
 }

@@ -97,7 +97,7 @@ export async function find(file, node, anchor, options = {}) {
       attestations.push({ receipt, verdict: await verify({ sha256 }, receipt, lookup.anchor, demands) });
     }
     const complete = areAll && attestations.every(({ verdict }) => GENUINE.includes(verdict.failed));
-    const lists = { complete, attestations, redacted: redacted.map(({ shown }) => shown) };
+    const lists = { complete, attestations, redacted };
     return { sha256, checked: true, failed: null, proof: search.proof, ...search.proven, ...lists };
   } catch (error) {
     const { failed, reason } = reportOf(error);

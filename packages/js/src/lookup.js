@@ -15,7 +15,7 @@ import { chainOf } from "./subject-map.js";
 import { Tiles, WIDTH } from "./tiles.js";
 
 /** @import { Anchor } from "./anchor.js" */
-/** @import { Redaction } from "./redaction.js" */
+/** @import { Redacted } from "./index.js" */
 /** @import { Source } from "./source.js" */
 /** @import { Attestation } from "./statement.js" */
 /** @import { Vkey } from "./vkey.js" */
@@ -69,7 +69,7 @@ export class Lookup {
     const { sha256, tiles, chain, checkpoint } = search;
     /** @type {Entry[]} */
     const entries = [];
-    /** @type {Redaction[]} */
+    /** @type {Redacted[]} */
     const redacted = [];
     const indexes = [];
     for await (const index of chain ? this.listed(search, attestor) : this.scanned(search)) {
@@ -84,7 +84,7 @@ export class Lookup {
       indexes.push(index);
     }
 
-    const withheld = redacted.find(({ shown }) => shown.decision === null)?.shown;
+    const withheld = redacted.find(({ decision }) => decision === null);
     return { entries, redacted, withheld, complete: !withheld && chain !== null && equal(chainOf(indexes), chain) };
   }
 

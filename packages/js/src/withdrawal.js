@@ -110,7 +110,7 @@ async function findWithdrawal(lookup, search, signer, standing) {
   for (const { key, attestation, ...claim } of claims.sort((one, other) => one.index - other.index)) {
     const counts = await mayWithdraw(lookup, { key }, signer, standing);
     areRolesKnown &&= counts !== null;
-    if (!counts || (attestation && !holds(attestation.signature, signedMessage(attestation), key))) continue;
+    if (!counts || !holds(attestation.signature, signedMessage(attestation), key)) continue;
 
     const federation = equal(key, signer.key) ? null : (standing?.federation?.id ?? null);
     return { ...BLANK, status: "withdrawn", as_of, log_size, federation, ...claim };
@@ -123,16 +123,13 @@ async function findWithdrawal(lookup, search, signer, standing) {
   return { ...BLANK, status: "not-withdrawn", as_of, log_size, ignored: claims.length };
 }
 
-/** Yields the withdrawals. An erased one counts as its entry did. @param {Awaited<ReturnType<Lookup["entries"]>>} found */
-function* claimsIn({ entries, redacted }) {
+/** Yields the withdrawals. A council never erases one. @param {Awaited<ReturnType<Lookup["entries"]>>} found */
+function* claimsIn({ entries }) {
   for (const { index, attestation } of entries) {
     const { attestor, statement } = attestation;
     if (statement.predicateType !== WITHDRAWAL_TYPE) continue;
     const given = fieldsOf(valueOrText(statement.predicate ?? "{}")).reason;
     const reason = typeof given === "string" ? given : null;
     yield { key: attestor.key, attestation, index: Number(index), by: attestor.text, reason };
-  }
-  for (const { shown, withdrawer: key } of redacted) {
-    if (key) yield { key, attestation: null, index: shown.index, by: null, reason: `the reason was ${shown.reason}` };
   }
 }

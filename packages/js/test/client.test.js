@@ -67,7 +67,7 @@ describe("with a node", { skip }, () => {
     assertHas(await find("neighbour", log.url, log.anchor), { entries: 1, complete: true });
   });
 
-  test("erased entries are proven, and an erased withdrawal still counts", async (t) => {
+  test("erased entries are proven, and a withdrawal outlasts its statement", async (t) => {
     const receipt = await signed("libel");
     const indexes = [receipt, (await withdraw(receipt, "more libel", desk, log.url, log.anchor)).receipt].map((one) =>
       Number(readReceipt(Buffer.from(one)).index),
@@ -77,7 +77,8 @@ describe("with a node", { skip }, () => {
     log.run(`log withhold log ${indexes[1]} --reason order`);
     assert.match((await online("libel", receipt, copy)).withdrawal.reason, /withheld: order/);
 
-    const [decision, second] = await log.erase(indexes);
+    log.run(`log withhold log ${indexes[1]} --undo`);
+    const [decision] = await log.erase([indexes[0]]);
     for (const url of [log.url, copy]) {
       const redacted = { length: 1, 0: { index: indexes[0], decision, reason: `erased by decision ${decision}` } };
       assertHas(await find("libel", url, log.anchor), {
@@ -85,7 +86,7 @@ describe("with a node", { skip }, () => {
         redacted,
         attestations: { length: 1 },
       });
-      const withdrawal = { reason: `the reason was erased by decision ${second}` };
+      const withdrawal = { reason: "more libel" };
       assertHas(await online("libel", receipt, url), { failed: "withdrawn", withdrawal });
     }
 
@@ -94,7 +95,7 @@ describe("with a node", { skip }, () => {
     const liar = await log.proxy(t, /redacted/, (body) =>
       Buffer.from(body.toString("hex").replaceAll(hex, "00".repeat(32)), "hex"),
     );
-    assertHas(await online("libel", receipt, liar), { failed: "withdrawal", checked: false });
+    assertHas(await find("libel", liar, log.anchor), { redacted: { length: 0 }, checked: false });
   });
 
   test("find tells a namesake from the pinned key, and says when its list is cut short", async (t) => {

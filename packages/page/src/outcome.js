@@ -13,7 +13,7 @@ import { statementOf } from "./statement.js";
  * @typedef {object} Claim A receipt with its verdict.
  * @property {Text} receipt A string if it came from the log.
  * @property {Verdict} verdict
- * @property {boolean} [isPartial] Whether a node was asked, and didn't show all statements about the file.
+ * @property {boolean} [isPartial] Whether a node or a pack didn't show all statements about the file.
  */
 /**
  * @typedef {object} Result Everything that is known about a file, or about a folder if the path ends with a slash.

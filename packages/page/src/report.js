@@ -41,7 +41,10 @@ function judge(result) {
   const { found } = result;
   const isPartial = found && (!found.checked || (found.proof !== null && !found.complete));
   const claims = ranked(
-    result.claims.map((claim) => ({ isPartial: isPartial || mayBeCorrected(claim, found), ...claim })),
+    result.claims.map((claim) => ({
+      ...claim,
+      isPartial: claim.isPartial || isPartial || mayBeCorrected(claim, found),
+    })),
   );
   return { ...result, claims, outcome: claims.length > 0 ? outcomeOf(claims[0]) : withoutClaim(result) };
 }

@@ -1,5 +1,7 @@
 // Files whose statements are erased or withheld.
 
+import { execFileSync } from "node:child_process";
+import { readdirSync } from "node:fs";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { Log } from "../../js/test/log.js";
@@ -40,6 +42,23 @@ test("a missing statement is named, and only a stranger's erased one leaves a fi
     await page.getByRole("button", { name: "Ask the log" }).click();
     await page.getByText(words).waitFor();
     await expectVerdict(page, tone, headline);
+  }
+
+  // The files of an unpacked pack must raise the same doubts without a node.
+  attest("regretted", "desk");
+  const { index } = log.run(`withdraw regretted --reason wrong --key desk.key --node ${log.url}`);
+  log.run(`log withhold log ${index} --reason order`);
+  for (const file of ["regretted", "disputed", "corrected", "sound"]) {
+    log.run(`pack ${file} --node ${log.url} -o ${file}.zip`);
+    execFileSync("python3", ["-m", "zipfile", "-e", `${file}.zip`, `${file}.d`], { cwd: log.folder });
+    const names = readdirSync(log.path(`${file}.d`), { recursive: true });
+    const packed = names.filter((name) => /(receipts|redacted).\d/.test(name)).map((name) => `${file}.d/${name}`);
+    await page.reload();
+    await page.getByLabel("Choose files").setInputFiles([file, ...packed].map(log.path));
+    await page
+      .getByText(file === "sound" ? "1 signed and unchanged" : "All 2 files not confirmed")
+      .first()
+      .waitFor();
   }
 
   await page.goto(log.url);

@@ -64,23 +64,23 @@ class Client(unittest.TestCase):
         self.assert_has(self.find(self.photo), checked=True, complete=False, absent=False, redacted=redacted)
         self.assert_has(self.find(neighbour), entries=1, complete=True)
 
-    def test_erased_entries_are_proven_and_an_erased_withdrawal_still_counts(self):
+    def test_erased_entries_are_proven_and_a_withdrawal_outlasts_its_statement(self):
         jurat.withdraw(self.receipt, "libel", DESK, self.log.url, self.log.anchor)
         self.log.run("log withhold log 1 --reason order")
         self.assert_has(self.online(), failed="withdrawal", withdrawal={"reason": "entry 1 is withheld: order"})
 
-        first, second = self.log.erase(0, 1)
+        self.log.run("log withhold log 1 --undo")
+        (first,) = self.log.erase(0)
         for url in (self.log.url, self.log.proxy("api", lambda _: 404)):
             found = self.find(self.photo, url)
             self.assertEqual((bool(found), found.complete), (False, url == self.log.url))
             self.assert_has(*found.redacted, index=0, decision=first, reason=f"erased by decision {first}")
-            reason = f"the reason was erased by decision {second}"
-            self.assert_has(self.online(url), failed="withdrawn", withdrawal={"reason": reason})
+            self.assert_has(self.online(url), failed="withdrawn", withdrawal={"reason": "libel"})
         self.assert_program_agrees(self.online(), "photo")
 
         key = parse_attestation(read_receipt(self.receipt.read_bytes()).extra).attestor.key
         liar = self.log.proxy("redacted", lambda body: body.replace(key, bytes(32)))
-        self.assert_has(self.online(liar), failed="withdrawal", checked=False)
+        self.assert_has(self.find(self.photo, liar), checked=False)
 
     def test_find_tells_a_namesake_apart_and_says_when_it_is_cut_short(self):
         self.attest(self.photo, NAMESAKE)

@@ -150,7 +150,7 @@ fn lies(core: &Core<Tampered>, dice: &mut Dice) -> Option<[Frame; 2]> {
 
     match dice.below(5) {
         0 => lie.tombstone.signer[0] ^= 1,
-        1 => lie.tombstone.is_withdrawal = true,
+        1 => lie.tombstone.length ^= 1,
         2 => lie.tombstone.leaf_hash = Digest::of(b"another entry"),
         3 => lie.tombstone = tombstone(KEPT),
         _ => lie = lie.unproven(),

@@ -225,32 +225,27 @@ fn packs_and_verdicts_account_for_missing_entries() {
     let node = scene.0.url(0);
     let [ana, eve] = ["ana", "eve"].map(Attestor::named);
     let [sound, regretted] = ["sound", "regretted"].map(|file| ana.attest(file));
-    let erased = [
-        eve.attest("sound"),
-        eve.attest("gone"),
-        withdrawal_by(&eve, &sound),
-        withdrawal_by(&ana, &regretted),
-    ];
-    for attestation in &erased {
-        submit(scene.0.http(0), attestation);
+    for file in ["sound", "gone"] {
+        submit(scene.0.http(0), &eve.attest(file));
     }
-    let keep = |file: &str, attestation| {
+    for (file, attestation) in [("sound", &sound), ("regretted", &regretted)] {
         let answer = submit(scene.0.http(0), attestation);
         fs::write(scene.0.dir().join(format!("{file}.jurat")), answer["receipt"].as_str().unwrap()).unwrap();
-    };
-    keep("sound", &sound);
+    }
+    scene.run(&format!("log export stale --log {node} --policy {}", path(scene.0.policy_path()))).success();
+    let withdrawal = withdrawal_by(&ana, &regretted);
+    submit(scene.0.http(0), &withdrawal_by(&eve, &sound));
+    submit(scene.0.http(0), &withdrawal);
 
     scene.form_boards();
-    let proposed =
-        scene.propose(2, "--erase 0 --erase 1 --erase 2 --erase 3 --description order").success().json();
+    scene.propose_falsely(5, &withdrawal, "other than withdrawals");
+    let proposed = scene.propose(2, "--erase 0 --erase 1 --description order").success().json();
     for member in [1, 2] {
         let id = proposed["proposal"].as_str().unwrap();
         scene.ask(member, &format!("proposal approve {id} --team board --key {member}.key")).success();
     }
-    until_true("the erasure", || scene.0.metric(0, "jurat_erased_entries") == 4);
-    let decision = scene.size() - 4;
-    // The last withdrawal takes effect only after it is erased.
-    keep("regretted", &regretted);
+    until_true("the erasure", || scene.0.metric(0, "jurat_erased_entries") == 2);
+    let decision = scene.size() - 2;
 
     let assert_says = |arguments: &str, code, words: &str| {
         let said = scene.run(&format!("verify {arguments} -c {}/genesis.json", scene.dir(0)));
@@ -261,21 +256,21 @@ fn packs_and_verdicts_account_for_missing_entries() {
         scene.run(&format!("pack {file} --node {node} -o {zip}.zip")).success();
         assert_says(&format!("--pack {zip}.zip"), code, words);
     };
-    let withdrawn = format!("the reason was erased by decision {}", decision + 3);
     assert_packed("gone", "a", 3, &format!("can't be read: entry 1 is erased by decision {}", decision + 1));
-    assert_packed("regretted", "b", 1, &withdrawn);
-    assert_packed("sound", "c", 3, "another key withdraws it in entry 2");
-    for source in ["--node", "--registry"] {
-        assert_says(&format!("regretted {source} {node}"), 1, &withdrawn);
-    }
+    assert_packed("regretted", "b", 1, "WITHDRAWN by its signer in entry 5");
+    assert_packed("sound", "c", 3, "another key withdraws it in entry 4");
+    assert_says("--pack c.zip --registry stale", 3, "another key withdraws it in entry 4");
     assert_says(
         &format!("--pack c.zip --registry {node}"),
         0,
         &format!("entry 0 is erased by decision {decision}"),
     );
 
-    scene.run(&format!("log withhold {} 4 --reason order", scene.dir(0))).success();
-    assert_packed("sound", "d", 3, "INCOMPLETE");
+    for (index, file) in [(2, "sound"), (5, "regretted")] {
+        scene.run(&format!("log withhold {} {index} --reason order", scene.dir(0))).success();
+        assert_packed(file, file, 3, "INCOMPLETE");
+    }
+    assert_says(&format!("regretted --node {node}"), 3, "entry 5 is withheld");
 }
 
 /// Searches and replays the log at a node and in two copies.

@@ -71,12 +71,8 @@ pub(crate) fn warn_of_tile_readers(index: LeafIndex, output: Output) {
     ));
 }
 
-/// Returns the tombstones of these entries of a node's log.
-pub(crate) fn tombstones_at(
-    node: &str,
-    indices: &[LeafIndex],
-    output: Output,
-) -> Result<Vec<Tombstone>, Failure> {
+/// Returns the payload of a proposal to erase these entries of a node's log.
+pub(crate) fn tombstones_at(node: &str, indices: &[LeafIndex], output: Output) -> Result<Vec<u8>, Failure> {
     let indices: BTreeSet<LeafIndex> = indices.iter().copied().collect();
     if indices.len() > MAX_TOMBSTONES {
         return Err(Failure::Usage(format!("a proposal erases at most {MAX_TOMBSTONES} entries")));
@@ -96,7 +92,7 @@ pub(crate) fn tombstones_at(
         };
         tombstones.push(tombstone.ok_or_else(|| {
             Failure::False(format!(
-                "entry {index} can't be erased: only attestations and refused entries can; \
+                "entry {index} can't be erased: only attestations other than withdrawals, and refused entries can; \
                  'jurat log withhold' stops a node from serving it"
             ))
         })?);
@@ -104,7 +100,7 @@ pub(crate) fn tombstones_at(
     if let Some(first) = indices.first() {
         warn_of_tile_readers(*first, output);
     }
-    Ok(tombstones)
+    Ok(tombstones.iter().flat_map(Tombstone::encode).collect())
 }
 
 /// Describes the effect of a proposal to erase entries.

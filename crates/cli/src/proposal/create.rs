@@ -339,7 +339,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         (ActionType::new(RECLAIM_VOTES).map_err(Failure::unreachable)?, Vec::new())
     } else if let Some(node) = arguments.ask.node.as_ref().filter(|_| !arguments.what.erase.is_empty()) {
         arguments.ask.require_fourth_rules("an erasure")?;
-        let tombstones = erasure_payload(node, &arguments.what.erase, output)?;
+        let tombstones = crate::log_source::redactions::tombstones_at(node, &arguments.what.erase, output)?;
         (ActionType::new(jurat_trust::internal::ERASE).map_err(Failure::unreachable)?, tombstones)
     } else {
         arguments.what.read()?
@@ -363,18 +363,6 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         }
         _ => Ok(()),
     }
-}
-
-/// Returns the payload of a proposal to erase these entries of a node's log.
-fn erasure_payload(node: &str, indices: &[jurat_log::LeafIndex], output: Output) -> Result<Vec<u8>, Failure> {
-    let mut tombstones = crate::log_source::redactions::tombstones_at(node, indices, output)?;
-    let payload = tombstones.iter().flat_map(jurat_log::internal::Tombstone::encode).collect();
-
-    tombstones.retain(|tombstone| tombstone.is_withdrawal);
-    if !tombstones.is_empty() {
-        crate::lookup::Lookup::of_log(node.as_ref(), None)?.check_ineffective(&tombstones)?;
-    }
-    Ok(payload)
 }
 
 /// Prints the missing decisions and witnesses of a new proposal, with a warning if nobody can witness it.

@@ -174,9 +174,8 @@ impl Statements {
     /// Returns whether a statement had been withdrawn. Only the registry knows whether another key had that right.
     pub(super) fn withdrawal(&self, attestation: &Attestation) -> Withdrawal {
         let subject = withdrawal_subject(attestation);
-        let is_own = |claim: &Claim| claim.signer == *attestation.attestor().key();
+        let is_own = |claim: &Claim| claim.by.key() == attestation.attestor().key();
         let claims = self.about(&subject).filter_map(|(index, attestation)| Claim::of(index, attestation));
-        let claims = claims.chain(self.missing(&subject).filter_map(Claim::of_erased));
         let withheld = self.missing(&subject).find(|redaction| redaction.decision().is_none());
 
         let found = match (claims.min_by_key(|claim| !is_own(claim)), withheld) {
@@ -262,7 +261,7 @@ mod tests {
 
         let mut erased = decision.logged_at(LeafIndex::new(1).unwrap());
         assert!(holds(0, &erased) && !holds(1, &erased));
-        erased.tombstone.is_withdrawal = true;
+        erased.tombstone.signer[0] ^= 1;
         assert!(!holds(0, &erased));
     }
 }

@@ -25,7 +25,7 @@ use crate::{
     sidecar::Sidecar,
     signers::{Trust, extend_history},
     statement::shortened,
-    withdrawal::Status,
+    withdrawal::{Status, Withdrawal},
 };
 
 /// Maximum number of missing entries that are named beside each statement. The pack's own verdict names all.
@@ -221,15 +221,22 @@ impl<'a> Pack<'a> {
         self.statements.about(digest).filter_map(judge).collect()
     }
 
+    /// Returns true if the pack's answer replaces that of the reader's log. An older log can't settle a doubt.
+    fn prevails(&self, packed: &Withdrawal, verdict: &Verdict) -> bool {
+        match (&self.demands.lookup, packed.status) {
+            (None, _) | (_, Status::Withdrawn) => true,
+            (Some(Ok(log)), Status::Unknown) => verdict.valid && Some(log.size()) < packed.log_size,
+            _ => false,
+        }
+    }
+
     /// Reports the findings that count, with their withdrawals. A log that the reader named may know later ones.
     fn conclude(&self, mut findings: Vec<Finding>, report: &mut dyn FnMut(&Verdict, String)) {
         sift(&mut findings);
         for mut finding in findings {
             let withdrawal =
                 finding.holds.as_ref().map(|holds| self.statements.withdrawal(&holds.attestation));
-            if let Some(withdrawal) =
-                withdrawal.filter(|it| it.status == Status::Withdrawn || self.demands.lookup.is_none())
-            {
+            if let Some(withdrawal) = withdrawal.filter(|packed| self.prevails(packed, &finding.verdict)) {
                 finding.verdict = finding.verdict.with_withdrawal(withdrawal);
             }
             finding.verdict.receipt = Some(finding.source.clone());

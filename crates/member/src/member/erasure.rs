@@ -60,7 +60,9 @@ impl<L: Ledger> Core<L> {
                 Some(erased) => Some(erased.tombstone),
                 None if is_erasable(&entry.0) => Tombstone::of(index, &entry.0),
                 None => {
-                    return Err(refusal("entry to erase: only attestations and refused entries are"));
+                    return Err(refusal(
+                        "entry to erase: only attestations other than withdrawals, and refused entries are",
+                    ));
                 }
             };
             if actual.as_ref() != Some(tombstone) {

@@ -8,17 +8,18 @@ import { parseAttestation } from "../../../js/src/statement.js";
 import { WITHDRAWAL_TYPE, withdrawalSubject } from "../../../js/src/withdrawal.js";
 import { NOT_LOOKED_UP, signed, UNREADABLE, unchecked } from "../outcome.js";
 import { privacyOf } from "../privacy.js";
-import { pins } from "../signer.js";
+import { isKnown, pins } from "../signer.js";
 import { anchor, underAnchor } from "../trust.js";
 import { match } from "./matching.js";
 
-/** @import { VerifyOptions, Withdrawal } from "jurat" */
+/** @import { Verdict, VerifyOptions, Withdrawal } from "jurat" */
 /** @import { Task } from "../files.js" */
 /** @import { Claim, Result } from "../outcome.js" */
 /** @import { Evidence, Match } from "./matching.js" */
-/** @import { Chosen, Receipt } from "./selection.js" */
+/** @import { Chosen, Receipt, StandIn } from "./selection.js" */
 
 const NO_FILE = unchecked("The file for this receipt is missing", "Choose the file together with its receipt.");
+const NO_ENTRY = unchecked("An entry was erased or is withheld", "To learn more, use jurat verify --pack.");
 const HAS_LINKS = unchecked(
   "Can't check this folder in a browser",
   "Its files match, but it also has symbolic links, which browsers can't read. Use jurat verify.",
@@ -34,8 +35,9 @@ export async function checkAll(chosen, task, options) {
   for (const [at, { sha256 }] of (await task.hash(unread, options.signal)).entries()) unread[at].sha256 = sha256;
 
   const { matches, orphans, skipped, manifests } = await match(chosen);
+  const standIns = chosen.flatMap(({ receipt }) => receipt?.standIn ?? []);
   // A single file and a single receipt are meant for each other, whatever their names.
-  if (matches.length === 1 && matches[0].evidence.length === 0 && orphans.length === 1) {
+  if (matches.length === 1 && matches[0].evidence.length === 0 && orphans.length === 1 && standIns.length === 0) {
     matches[0].evidence = orphans.splice(0);
   }
   const withdrawals = chosen.flatMap(({ receipt }) => (receipt?.type === WITHDRAWAL_TYPE ? [receipt] : []));
@@ -46,10 +48,15 @@ export async function checkAll(chosen, task, options) {
   for (const one of matches) {
     await task.step(options.signal, "Checking", results.length, matches.length);
     const result = await checkMatch(one, isPrivate(one), { ...pins(), ...options, name: one.path });
-    for (const claim of result.claims) await applyWithdrawals(claim, withdrawals);
+    for (const claim of result.claims) {
+      await applyWithdrawals(claim, withdrawals);
+      claim.isPartial ||= standIns.some((standIn) => mayUndo(standIn, claim, one, result));
+    }
     results.push(result);
   }
-  for (const { source } of orphans) results.push({ path: source.path, claims: [], instead: NO_FILE });
+  for (const { source } of orphans) {
+    results.push({ path: source.path, claims: [], instead: source.receipt?.standIn ? NO_ENTRY : NO_FILE });
+  }
   return { results: matches.length > 0 ? results : [], skipped };
 }
 
@@ -109,16 +116,40 @@ function differsOnlyInLinks({ verdict }, { subjects }) {
   return [...missing, ...added, ...changed].every(isLinked);
 }
 
+/** Whether a log that has this entry has shown that the statement stands. @param {Verdict} verdict @param {number} index */
+const isCleared = ({ withdrawal }, index) =>
+  withdrawal?.status === "not-withdrawn" && index < (withdrawal.log_size ?? 0);
+
+/**
+ * Whether an entry that a pack lacks may withdraw or correct a claim. It only raises a doubt, so it needs no proof.
+ * @param {StandIn} standIn
+ * @param {Claim} claim
+ * @param {Match} match
+ * @param {Result} result
+ */
+function mayUndo(standIn, { receipt, verdict }, { sha256 }, { found }) {
+  if (!signed(verdict)) return false;
+  const index = Number(standIn.index);
+  if (standIn.isAbout(withdrawalSubjectOf(receipt))) return standIn.isWithheld && !isCleared(verdict, index);
+
+  const isLookedUp = found?.complete && index < (found.log_size ?? 0);
+  if (isLookedUp || !sha256 || !standIn.isAbout(sha256)) return false;
+  return standIn.isWithheld || (index > (verdict.index ?? 0) && isKnown(standIn.fingerprint));
+}
+
+/** @param {Claim["receipt"]} receipt */
+const withdrawalSubjectOf = (receipt) => withdrawalSubject(parseAttestation(readReceipt(toBytes(receipt)).extra));
+
 /** Applies the withdrawals whose receipts the reader has. @param {Claim} claim @param {Receipt[]} withdrawals */
 async function applyWithdrawals(claim, withdrawals) {
   const { verdict } = claim;
   if (withdrawals.length === 0 || !signed(verdict) || verdict.failed === "withdrawn") return;
-  const sha256 = withdrawalSubject(parseAttestation(readReceipt(toBytes(claim.receipt)).extra));
+  const sha256 = withdrawalSubjectOf(claim.receipt);
 
   for (const { bytes } of withdrawals.filter(({ digests }) => digests.includes(sha256))) {
     const other = await underAnchor(bytes, (trusted) => verify({ sha256 }, bytes, trusted));
     const isOwn = other.fingerprint === verdict.fingerprint;
-    if (!other.valid || (!isOwn && verdict.withdrawal)) continue;
+    if (!other.valid || (!isOwn && isCleared(verdict, other.index))) continue;
 
     const doubt = "another key has signed a withdrawal, and only the log can tell whether it had the right";
     const reason = isOwn ? textOf(fieldsOf(other.predicate).reason) : doubt;

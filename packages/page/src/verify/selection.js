@@ -1,6 +1,7 @@
 // What a reader has chosen so far, sorted by what the files contain.
 
 import { readReceipt } from "../../../js/src/receipt.js";
+import { readStandIn } from "../../../js/src/redaction.js";
 import { decodeUtf16 } from "../../../js/src/saved.js";
 import { parseAttestation } from "../../../js/src/statement.js";
 
@@ -15,7 +16,14 @@ import { parseAttestation } from "../../../js/src/statement.js";
  * @property {boolean} [isLeftOver] Whether it was chosen for earlier documents.
  */
 /** @typedef {Picked & Sorting} Chosen */
-/** @typedef {{ bytes: Uint8Array, type: string | null, digests: string[] }} Receipt What a receipt claims, unchecked. */
+/** @typedef {NonNullable<ReturnType<typeof readStandIn>>} StandIn */
+/**
+ * @typedef {object} Receipt What a receipt claims, unchecked.
+ * @property {Uint8Array} bytes
+ * @property {string | null} type
+ * @property {string[]} digests
+ * @property {StandIn} [standIn] Set if a pack has this in place of an erased or withheld entry.
+ */
 
 export const MANIFEST_SUFFIX = /(\.[0-9a-f]{8})?\.jurat\.json$/i;
 export const RECEIPT_SUFFIX = /(\.[0-9a-f]{8})?\.jurat$/i;
@@ -54,7 +62,11 @@ function kindOf(path, text, expected) {
 /** @param {Uint8Array} bytes @returns {Receipt} */
 function describe(bytes) {
   try {
-    const { subjects, predicateType } = parseAttestation(readReceipt(bytes).extra).statement;
+    const { extra } = readReceipt(bytes);
+    const standIn = readStandIn(extra);
+    if (standIn) return { bytes, type: null, digests: [], standIn };
+
+    const { subjects, predicateType } = parseAttestation(extra).statement;
     return { bytes, type: predicateType, digests: subjects.flatMap(({ sha256 }) => sha256 ?? []) };
   } catch {
     // The verdict says what is wrong with it.

@@ -13,7 +13,7 @@ from ._key import Key
 from ._lookup import Entry, Search, receipt_in
 from ._proof import Proven
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
-from ._redaction import Redacted, Redaction
+from ._redaction import Redacted
 from ._source import Source
 from ._stamp import submit_and_pay
 from ._statement import STATEMENT_TYPE, parse_attestation, signed_message, write_envelope
@@ -117,7 +117,7 @@ def find(
     found = tuple(Attested(receipt, demands.judge(lambda: sha256, name_of(file), receipt)) for receipt in receipts)
     proven = {field.name: getattr(search.proven, field.name) for field in fields(Proven)}
     complete = search.are_all(entries) and all(each.verdict.failed in GENUINE for each in found)
-    redacted = tuple(entry.shown for entry in entries if isinstance(entry, Redaction))
+    redacted = tuple(entry for entry in entries if isinstance(entry, Redacted))
     return Found(**proven, proof=search.proof, complete=complete, attestations=found, redacted=redacted)
 
 

@@ -11,7 +11,7 @@ from ._json import fields_of, items_of, object_in, text_of
 from ._note import parse_note
 from ._proof import Proven, check_proof
 from ._receipt import HEADER, read_receipt
-from ._redaction import Redacted, Redaction, redaction_about
+from ._redaction import Redacted, redaction_about
 from ._source import Source, unusable
 from ._statement import Attestation, envelope_of, parse_attestation
 from ._subject_map import chain_of, read_proof
@@ -67,9 +67,9 @@ class Search:
         endorsement = rule_for(anchor, self.checkpoint)(note)
         return Proven(sha256=self.sha256, log_size=self.checkpoint.size, as_of=endorsement.as_of)
 
-    def entries(self, limit: int, attestor: Vkey | None = None) -> list[Entry | Redaction]:
+    def entries(self, limit: int, attestor: Vkey | None = None) -> list[Entry | Redacted]:
         """The oldest entries and stand-ins. An attestor narrows a node's list."""
-        entries: list[Entry | Redaction] = []
+        entries: list[Entry | Redacted] = []
         is_of_council = self.checkpoint.batch_time is not None
         for index in self._listed(attestor) if self.proof else self._scanned():
             if len(entries) >= limit:
@@ -83,7 +83,7 @@ class Search:
                 raise unusable(f"the node lists entry {index}, which is about something else")
         return entries
 
-    def are_all(self, entries: list[Entry | Redaction]) -> bool:
+    def are_all(self, entries: list[Entry | Redacted]) -> bool:
         return not first_withheld(entries) and chain_of(entry.index for entry in entries) == self._chain
 
     def receipt(self, entry: Entry) -> bytes:
@@ -130,8 +130,8 @@ class Search:
         return _indexes_in(row for row in rows if fields_of(row).get("decision"))[:MAX_SCANNED_ERASED]
 
 
-def first_withheld(entries: list[Entry | Redaction]) -> Redacted | None:
-    return next((each.shown for each in entries if isinstance(each, Redaction) and each.shown.decision is None), None)
+def first_withheld(entries: list[Entry | Redacted]) -> Redacted | None:
+    return next((each for each in entries if isinstance(each, Redacted) and each.decision is None), None)
 
 
 def _indexes_in(rows: Iterable[object]) -> list[int]:

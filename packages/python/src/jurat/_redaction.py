@@ -11,7 +11,6 @@ from ._tiles import Tiles
 DECISION = b"\x01\x06"
 ERASED = b"\x01\x86"
 WITHHELD = b"\x01\x87"
-WITHDRAWAL_BIT = 0x8000
 MAX_REASON_CHARACTERS = 500
 
 
@@ -28,23 +27,12 @@ class Redacted:
     """Its signer's fingerprint, if it is erased."""
 
 
-@dataclass(frozen=True)
-class Redaction:
-    shown: Redacted
-    withdrawer: bytes | None = None
-    """The signer's public key, if the entry is an erased withdrawal."""
-
-    @property
-    def index(self) -> int:
-        return self.shown.index
-
-
-def redaction_about(digest: str, index: int, item: bytes, tiles: Tiles, size: int) -> Redaction | None:
+def redaction_about(digest: str, index: int, item: bytes, tiles: Tiles, size: int) -> Redacted | None:
     """Reads an item of a council's bundle, if it stands in for an entry about this digest."""
     if not item.startswith((ERASED, WITHHELD)):
         return None
     reader = Reader(item[2:], "registry")
-    signer, keys, is_withdrawal = _read_tombstone(reader, index)
+    signer, keys = _read_tombstone(reader, index)
     tombstone = reader.since(0)
     if sha256(b"\x13", bytes.fromhex(digest)) not in keys:
         return None
@@ -57,17 +45,16 @@ def redaction_about(digest: str, index: int, item: bytes, tiles: Tiles, size: in
     tiles.prove(decision, DECISION + reader.take(32) + tombstone)
 
     reason = f"erased by decision {decision}"
-    shown = Redacted(index=index, reason=reason, decision=decision, fingerprint=fingerprint(signer.hex()))
-    return Redaction(shown, signer if is_withdrawal else None)
+    return Redacted(index=index, reason=reason, decision=decision, fingerprint=fingerprint(signer.hex()))
 
 
-def _withheld(index: int, text: str) -> Redaction:
+def _withheld(index: int, text: str) -> Redacted:
     words = "".join(filter(str.isprintable, text[:MAX_REASON_CHARACTERS]))
-    return Redaction(Redacted(index=index, reason=f"withheld: {words}"))
+    return Redacted(index=index, reason=f"withheld: {words}")
 
 
-def _read_tombstone(reader: Reader, index: int) -> tuple[bytes, list[bytes], bool]:
-    """The entry's signer, its keys in the subject map, and whether it is a withdrawal."""
+def _read_tombstone(reader: Reader, index: int) -> tuple[bytes, list[bytes]]:
+    """The entry's signer, and its keys in the subject map."""
     if reader.number(8) != index:
         raise unusable(f"the stand-in for entry {index} describes another entry")
     # A search needs neither the entry's kind, length and hashes, nor the digest of its vkey.
@@ -76,4 +63,4 @@ def _read_tombstone(reader: Reader, index: int) -> tuple[bytes, list[bytes], boo
     reader.take(32)
 
     count = reader.number(2)
-    return signer, [reader.take(32) for _ in range(count % WITHDRAWAL_BIT)], count >= WITHDRAWAL_BIT
+    return signer, [reader.take(32) for _ in range(count)]

@@ -8,7 +8,6 @@ from ._ed25519 import holds
 from ._identity import Standing, read_standing
 from ._json import fields_of, object_in, value_or_text
 from ._lookup import Entry, Search, first_withheld
-from ._redaction import Redaction
 from ._source import Source, unusable
 from ._statement import Attestation
 from ._text import Failure, sha256
@@ -87,10 +86,13 @@ def _find_withdrawal(search: Search, signer: Vkey, standing: Standing | None) ->
     entries = search.entries(MAX_CLAIMS)
     # Strangers can fill the list, but that must not hide the signer's own withdrawal.
     own = search.entries(MAX_CLAIMS, signer) if len(entries) == MAX_CLAIMS else []
-    claims = [(entry, key) for entry in entries + own if (key := _withdrawer(entry))]
+    # A council never erases a withdrawal.
+    readable = [entry for entry in entries + own if isinstance(entry, Entry)]
+    claims = [entry for entry in readable if entry.attestation.statement.predicate_type == WITHDRAWAL_TYPE]
 
     are_roles_known = True
-    for entry, key in claims:
+    for entry in claims:
+        key = entry.attestation.attestor.key
         counts = may_withdraw(search.source, key, signer.key, standing)
         are_roles_known &= counts is not None
         if counts and (withdrawal := _withdrawn(entry)):
@@ -108,17 +110,8 @@ def _find_withdrawal(search: Search, signer: Vkey, standing: Standing | None) ->
     return Withdrawal(status="not-withdrawn", ignored=len(claims))
 
 
-def _withdrawer(entry: Entry | Redaction) -> bytes | None:
-    """The signer's public key, if the entry is a withdrawal. An erased one counts as its entry did."""
-    if isinstance(entry, Redaction):
-        return entry.withdrawer
-    return entry.attestation.attestor.key if entry.attestation.statement.predicate_type == WITHDRAWAL_TYPE else None
-
-
-def _withdrawn(entry: Entry | Redaction) -> Withdrawal | None:
+def _withdrawn(entry: Entry) -> Withdrawal | None:
     """The effect of a rightful withdrawal, unless its signature is false."""
-    if isinstance(entry, Redaction):
-        return Withdrawal(status="withdrawn", index=entry.index, reason=f"the reason was {entry.shown.reason}")
     claim = entry.attestation
     if not holds(claim.signature, claim.signed_message(), claim.attestor.key):
         return None
