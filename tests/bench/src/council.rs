@@ -120,57 +120,60 @@ impl Council {
 
     /// Stops the last member, replaces it as the manual says, and starts the newcomer with an empty log.
     pub fn replace_last(&mut self, name: &str) -> Result<(), String> {
-        let old = self.remove_last()?;
-        self.admit(name, &format!("replace --member {}", old.name))
+        let old = self.remove(self.nodes.len() - 1)?;
+        let submit = self.prepare_successor(name, &old.name)?;
+        self.command(&submit)?;
+        self.start_successor()
     }
 
-    /// Adds a member, and starts it with an empty log.
-    pub fn join(&mut self, name: &str) -> Result<(), String> {
-        self.admit(name, "join")
+    /// Starts the [prepared](Self::prepare_successor) newcomer.
+    pub fn start_successor(&mut self) -> Result<(), String> {
+        self.nodes.push(run(&self.program, &self.members[self.nodes.len()].dir)?);
+        Ok(())
     }
 
-    /// Stops the last node, and deletes its directory.
-    pub fn remove_last(&mut self) -> Result<Member, String> {
-        self.stop(self.nodes.len() - 1)?;
-        self.nodes.pop();
-        let member = self.members.pop().ok_or("no node")?;
+    /// Stops a node, and deletes its directory.
+    pub fn remove(&mut self, member: usize) -> Result<Member, String> {
+        // Waiting closes the node's input, which stops it.
+        self.nodes.remove(member).wait().map_err(|error| error.to_string())?;
+        let member = self.members.remove(member);
         std::fs::remove_dir_all(self.path().join(&member.dir)).map_err(|error| error.to_string())?;
         Ok(member)
     }
 
-    /// Has all members sign a newcomer's request, and starts it as the last node.
-    fn admit(&mut self, name: &str, request: &str) -> Result<(), String> {
+    /// Prepares a newcomer as the last node, with a signed request for a member's place. Returns the
+    /// [command](Self::command) that submits the request.
+    pub fn prepare_successor(&mut self, name: &str, old: &str) -> Result<String, String> {
         let ports = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0"));
         let [peer, http] =
             ports.map(|port| port.and_then(|port| port.local_addr()).map_err(|e| e.to_string()));
         let (peer, http) = (peer?, http?);
         let node = &self.members[0].http;
         let asked = self.command(&format!(
-            "council {request} {name} --name {name} --council {node} --peer {peer} --http {http} --json"
+            "council replace {name} --name {name} --member {old} --council {node} --peer {peer} --http {http} --json"
         ))?;
         let asked: serde_json::Value = serde_json::from_slice(&asked).map_err(|error| error.to_string())?;
         let change = asked["change"].as_str().ok_or("no change")?;
         for member in &self.members {
             self.command(&format!("council sign {change} council/{}", member.name))?;
         }
-        self.command(&format!("council submit {change} --node {node}"))?;
+        let submit = format!("council submit {change} --node {node}");
 
         let dir = self.path().join(name);
-        self.nodes.push(run(&self.program, &dir)?);
         self.members.push(Member {
             name: name.into(),
             dir,
             http: format!("http://{http}"),
             peer: peer.to_string(),
         });
-        Ok(())
+        Ok(submit)
     }
 
     /// Starts a follower with an empty disk as the last node.
     pub fn follow(&mut self) -> Result<(), String> {
-        let Member { name, http, .. } = &self.members[0];
+        let http = &self.members[0].http;
         let made = self.command(&format!(
-            "init follower --json --name follower --council council/{name}/genesis.json --follow {http}"
+            "init follower --json --name follower --council council/genesis.json --follow {http}"
         ))?;
         let follower: Member = serde_json::from_slice(&made).map_err(|error| error.to_string())?;
         let dir = self.path().join("follower");

@@ -57,13 +57,13 @@ pub fn run(report: &mut Report, runtime: &Runtime, entries: usize) -> Result<(),
             // Each chunk and each step ends with a checkpoint.
             let old = (size / step / 2 * step).max(CHUNK.min(step));
             examine(report, runtime, &mut node, size, old)?;
-            // A second member would have to vote on all further entries.
+            // The founder has to stay for all steps. The council measures newcomers in shorter logs.
             if is_last {
-                node.join("newcomer")?;
-                copy(report, &mut node, size, "newcomer")?;
+                hand_over(report, &mut node, size)?;
             }
             node.follow()?;
-            copy(report, &mut node, size, "follower")?;
+            copy(report, &node, size, "follower")?;
+            node.remove(1)?;
         }
     }
     Ok(())
@@ -130,12 +130,27 @@ fn examine(
     node.wait_until_ready()
 }
 
-/// Measures the second node, which has just started with an empty disk, and removes it.
-fn copy(report: &mut Report, nodes: &mut Council, size: usize, role: &str) -> Result<(), String> {
+/// Replaces the only member by a newcomer, since a solo log can't have two.
+fn hand_over(report: &mut Report, nodes: &mut Council, size: usize) -> Result<(), String> {
+    let submit = nodes.prepare_successor("newcomer", "node-1")?;
+    nodes.start_successor()?;
+    thread::scope(|scope| {
+        // The command ends once the newcomer has caught up.
+        let submitted = scope.spawn(|| nodes.command(&submit).inspect_err(|error| eprintln!("{error}")));
+        copy(report, nodes, size, "newcomer")?;
+        submitted.join().map_err(|_| "submitting failed".to_owned())?
+    })?;
+    nodes.wait_until_stored(2)?;
+    nodes.remove(0)?;
+    nodes.wait_until_ready()
+}
+
+/// Measures the second node, which has just started with an empty disk.
+fn copy(report: &mut Report, nodes: &Council, size: usize, role: &str) -> Result<(), String> {
     report.figure(format!("solo, {size}: catching up as a {role}"), catch_up(nodes, 1)?, "s");
     let peak = nodes.counter(1, "status", "VmHWM:")? / 1024.0;
     report.figure(format!("solo, {size}: peak memory of a {role}"), peak, "MiB");
-    nodes.remove_last().map(drop)
+    Ok(())
 }
 
 async fn median_millis(address: &str, paths: impl Iterator<Item = String>) -> Result<f64, String> {
