@@ -8,7 +8,7 @@ use jurat_member::{Core, CouncilHistory, MemberName, PeerAddress};
 use jurat_store::{DataDir, Journal};
 use tokio::{
     net::TcpListener,
-    sync::{Semaphore, mpsc, watch},
+    sync::{mpsc, watch},
 };
 use tracing::{error, info};
 
@@ -22,13 +22,12 @@ use crate::{
     entrance::Entrance,
     evidence::EvidenceKeeper,
     link::{Addresses, Identity, Links},
+    turns::Turns,
 };
 
 /// Maximum number of events that wait for the driver. When the queue is full, links are not read and clients
 /// wait.
 const EVENT_QUEUE: usize = 4096;
-/// Maximum number of operations that are checked at once.
-const OPERATIONS_AT_ONCE: usize = 2;
 
 /// A member's identity, and its ways to reach the others.
 pub struct Setup {
@@ -107,7 +106,7 @@ impl Engine {
             back,
             checks,
             admission: Arc::new(admission),
-            operation_turns: Arc::new(Semaphore::new(OPERATIONS_AT_ONCE)),
+            turns: Turns::new(),
             histograms: Arc::default(),
             waiters: Arc::default(),
             detail,

@@ -9,7 +9,7 @@ use jurat_crypto::Digest;
 use jurat_log::TreeSize;
 use jurat_member::{CouncilHistory, OrderRefusal};
 use jurat_store::LogReader;
-use tokio::sync::{Semaphore, mpsc, oneshot, watch};
+use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::{
     CheckerStats, Clock, Commitments, Detail, EvidenceStats, JournalStats, LinkCounters, Peers, Receipts,
@@ -19,6 +19,7 @@ use crate::{
     driver::{DateRequest, DiskReport, Request},
     entrance::Entrance,
     histograms::Histograms,
+    turns::Turns,
     waiters::Waiters,
 };
 
@@ -57,7 +58,7 @@ pub struct Handle {
     pub(crate) checks: mpsc::Sender<Job>,
     pub(crate) admission: Arc<Admission>,
     /// Limits the number of threads that admit operations.
-    pub(crate) operation_turns: Arc<Semaphore>,
+    pub(crate) turns: Turns,
     pub(crate) histograms: Arc<Histograms>,
     pub(crate) waiters: Arc<Waiters>,
     pub(crate) detail: watch::Receiver<Arc<Detail>>,

@@ -28,6 +28,7 @@ mod screening;
 mod status;
 mod submission;
 mod time_shares;
+mod turns;
 mod version;
 mod waiters;
 

@@ -121,7 +121,7 @@ impl Handle {
             return Ok((entries, verdicts));
         }
 
-        let turn = self.operation_turns.clone().acquire_owned().await;
+        let turn = self.turns.take(&entries).await;
         let door = door.clone();
         let admission = self.admission.clone();
         let found = tokio::task::spawn_blocking(move || {

@@ -282,7 +282,7 @@ impl Handle {
 
     /// Checks operations outside any batch, which they would hold up while they wait for the registry's readers.
     async fn pass_on_operations(&self, entries: Vec<EntryBytes>) -> Result<Refusals, Stopping> {
-        let turn = self.operation_turns.clone().acquire_owned().await;
+        let turn = self.turns.take(&entries).await;
         let admission = self.admission.clone();
         self.checker_stats.count_batch(entries.len());
         let decided = tokio::task::spawn_blocking(move || {
