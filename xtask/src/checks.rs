@@ -87,5 +87,5 @@ pub(crate) fn full(arguments: &[String]) -> Result<Vec<Step>, String> {
     steps.push(step("histories", &format!("cargo test --workspace --test histories -- {long}")));
     steps.extend(sim(&[])?);
     steps.extend(chaos(&[])?);
-    Ok(steps.into_iter().map(Step::without_skipping).collect())
+    Ok(steps.into_iter().map(|step| step.without_skipping().long()).collect())
 }

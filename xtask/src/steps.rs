@@ -17,6 +17,8 @@ use crate::{
 
 /// Time limit for a step. Even on a slow machine, a step that takes longer hangs.
 const LIMIT: Duration = Duration::from_mins(30);
+/// Time limit for a [long](Step::long) step.
+const LONG_LIMIT: Duration = Duration::from_hours(3);
 
 /// A command line with a name.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -24,6 +26,7 @@ pub(crate) struct Step {
     pub(crate) name: String,
     pub(crate) line: CommandLine,
     turn: Turn,
+    limit: Duration,
 }
 
 /// The steps beside which a step may run.
@@ -39,7 +42,12 @@ enum Turn {
 
 impl Step {
     pub(crate) fn new(name: impl Into<String>, line: CommandLine) -> Self {
-        Self { name: name.into(), line, turn: Turn::Alone }
+        Self { name: name.into(), line, turn: Turn::Alone, limit: LIMIT }
+    }
+
+    /// Marks a step that may take hours on a small machine.
+    pub(crate) fn long(self) -> Self {
+        Self { limit: LONG_LIMIT, ..self }
     }
 
     /// Marks a step that uses only one core. Adjacent steps of this kind run in parallel, one on each core.
@@ -60,7 +68,7 @@ impl Step {
     fn run(&self) -> Outcome<'_> {
         eprintln!("\n> {}", self.line);
         let start = Instant::now();
-        let verdict = verdict(leash::run(&self.line, root(), LIMIT));
+        let verdict = verdict(leash::run(&self.line, root(), self.limit));
         Outcome { step: self, verdict, took: start.elapsed() }
     }
 }
@@ -132,7 +140,7 @@ fn verdict(ended: std::io::Result<Ended>) -> Verdict {
         Ok(Ended::Exited(Some(0))) => Verdict::Passed,
         Ok(Ended::Exited(Some(code))) => Verdict::Failed(format!("failed with exit code {code}")),
         Ok(Ended::Exited(None)) => Verdict::Failed("was killed".into()),
-        Ok(Ended::TimedOut) => Verdict::Failed(format!("killed after {} min", LIMIT.as_secs() / 60)),
+        Ok(Ended::TimedOut) => Verdict::Failed("killed at its time limit".into()),
         Err(error) => Verdict::Failed(format!("can't be run: {error}")),
     }
 }

@@ -291,7 +291,7 @@ pub(crate) fn package(arguments: &[String]) -> Result<Vec<Step>, String> {
 pub(crate) fn sim(arguments: &[String]) -> Result<Vec<Step>, String> {
     let optimized = "--config profile.dev.lto=false --config profile.dev.package.jurat-exchange.opt-level=2";
     let line = CommandLine::new(&format!("cargo run {optimized} --package jurat-sim --"));
-    Ok(vec![Step::new("simulation", line.args(arguments))])
+    Ok(vec![Step::new("simulation", line.args(arguments)).long()])
 }
 
 fn avx512(arguments: &[String]) -> Result<Vec<Step>, String> {
