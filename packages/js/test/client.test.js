@@ -153,7 +153,7 @@ describe("with a node", { skip }, () => {
       Buffer.from(bundle.toString("latin1").replaceAll("withdrawal:v1", "withdrawal:v2"), "latin1");
     for (const lie of [
       [/subject=/, emptyList],
-      [/entries/, otherType],
+      [/entries|redacted/, otherType],
       [/tile\/0/, (tile) => tile.reverse()],
     ]) {
       const verdict = await online("mistake", receipt, await log.proxy(t, ...lie));
