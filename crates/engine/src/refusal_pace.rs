@@ -1,15 +1,15 @@
 //! The pace at which a node answers requests of which admission lets nothing pass.
 //!
-//! Each takes a turn about ten times as long as the work that it caused. So clients that wait for their answers take
+//! Each takes a turn far longer than its work, even on a slow machine. So clients that wait for their answers take
 //! little processor time, and more connections only make them wait longer.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-const TURN: Duration = Duration::from_millis(1);
+const TURN: Duration = Duration::from_millis(5);
 /// Further length of a turn for each KiB of entries.
-const TURN_PER_KIB: Duration = Duration::from_micros(200);
+const TURN_PER_KIB: Duration = Duration::from_millis(1);
 const MAX_DELAY: Duration = Duration::from_secs(5);
 
 /// The end of the last turn.
@@ -35,7 +35,7 @@ mod tests {
         let mut pace = RefusalPace(now);
         let delays =
             [500, 500, 100 << 10, 1 << 30].map(|bytes| (pace.take_turn(bytes, now) - now).as_millis());
-        assert_eq!(delays, [1, 2, 23, 5_000]);
+        assert_eq!(delays, [5, 10, 115, 5_000]);
         assert_eq!(pace.take_turn(0, now + MAX_DELAY), now + MAX_DELAY + TURN);
     }
 }
