@@ -6,13 +6,20 @@ use jurat_tests::{Council, jurat, path, unix_seconds, until, until_true};
 
 use super::{NAME, gate, invite, post, until_epoch};
 
-/// Values that follow the clock or the watcher's own requests, or time what comes after a batch is decided.
-const RESTLESS: [&str; 6] =
-    ["uptime", "silence", "http_request_seconds", "flush_seconds", "cosigning_seconds", "disk_free_bytes"];
+/// Values that follow the clock, the watcher's own requests, or the speed of what comes after a batch is decided.
+const RESTLESS: [&str; 7] = [
+    "uptime",
+    "silence",
+    "http_request_seconds",
+    "flush_seconds",
+    "cosigning_seconds",
+    "bad_checkpoints",
+    "disk_free_bytes",
+];
 /// Counters whose steps come at any time, each with the size of a step.
 const COARSE: [(&str, u64); 2] = [("jurat_received_bytes_total", 16 << 10), ("jurat_journal_bytes", 1 << 20)];
 
-/// All that a member shows: each metric, each field of its status, and each other route.
+/// All that a member shows: each metric, each field of an answer in JSON, and each other route.
 type View = BTreeMap<String, String>;
 
 fn view(council: &Council, member: usize, routes: &[String]) -> View {
@@ -24,10 +31,15 @@ fn view(council: &Council, member: usize, routes: &[String]) -> View {
     let samples =
         metrics.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.rsplit_once(' '));
     view.extend(samples.map(|(name, value)| (name.into(), value.into())));
-    for (route, clock) in [("/status", "uptime"), ("/api/v1/messages", "time")] {
-        let mut fields: serde_json::Map<_, _> = serde_json::from_str(&view.remove(route).unwrap()).unwrap();
-        fields.remove(clock);
-        for other in fields.get_mut("members").into_iter().flat_map(|members| members.as_array_mut().unwrap())
+    for route in routes.iter().filter(|route| !["/metrics", "/openapi.json"].contains(&route.as_str())) {
+        let Ok(serde_json::Value::Object(mut fields)) = serde_json::from_str(&view[route]) else { continue };
+        view.remove(route);
+        fields.remove("time");
+        for other in fields
+            .get_mut("members")
+            .filter(|_| route == "/status")
+            .into_iter()
+            .flat_map(|members| members.as_array_mut().unwrap())
         {
             assert!(!matches!(other["silence"].take().as_u64(), Some(1..1_000)));
         }

@@ -1,6 +1,9 @@
 //! Metrics for Prometheus at `GET /metrics`.
 
-use std::sync::{Arc, atomic::Ordering::Relaxed};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, atomic::Ordering::Relaxed},
+};
 
 use axum::{
     extract::State,
@@ -229,6 +232,9 @@ impl Collector for NodeMetrics {
             .refused
             .iter()
             .map(|(refusal, count)| (format!("{refusal:?}"), public_count(*refusal, *count)));
+        // A series that appeared with the first such message would show what its steps hide.
+        let zeros = [Refusal::NotNeeded, Refusal::Unasked].map(|refusal| (format!("{refusal:?}"), 0));
+        let refused: BTreeMap<_, _> = zeros.into_iter().chain(refused).collect();
         labelled(&mut encoder, "consensus_refused", "Consensus messages not acted on", "reason", refused)?;
         let peers = shared.member.peers.all();
         let dropped = peers.iter().map(|(_, peer)| (peer.name.clone(), peer.dropped_frames()));
