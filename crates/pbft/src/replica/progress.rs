@@ -156,7 +156,9 @@ impl Replica {
         }
         for (source, amount) in removed {
             if source == Source::Member(self.voter.id) {
-                self.note_crowding(amount, total);
+                // A request that waited in several lanes takes only one place in the batch.
+                let places = total.requests.min(requests.len());
+                self.note_crowding(amount, total.scaled(places as u64, total.requests as u64));
             }
             if let Some(watch) = self.progress.watches.get_mut(&source) {
                 watch.executed += if self.progress.primary_lacks_lanes { total } else { amount };
