@@ -5,6 +5,40 @@
 //! forwarded it. All of this is local: it changes no message, and at most delays or withholds a Prepare.
 //!
 //! The public methods are for `jurat-member`, and are not a stable interface.
+//!
+//! # The rules
+//!
+//! Times are for the default timeout of 1 s. `docs/architecture.md`, "Fair ordering", derives the longest wait.
+//!
+//! - The primary divides each batch equally among the lanes, by number and by size. This prevents one member's flood
+//!   delaying the others.
+//! - An entry that several members send keeps its place in all their lanes, up to their reserved shares. This
+//!   prevents a flooder burying others' entries by sending or proposing them too.
+//! - Entries that a member passes on for others have a lane and room of their own. They stay apart after a restart.
+//!   All such lanes share a quarter of a member's part of a batch. This prevents a flood at a backup delaying that
+//!   backup's clients.
+//! - A backup forwards the first 512 entries of a lane after 400 ms, and the rest after 1.25 s, 2048 or 1 MiB every
+//!   100 ms. An entry's timer starts then, or at once for the backup's own clients. This prevents a member deposing a
+//!   primary with entries that it never saw.
+//! - A backup complains if a forwarded entry waits for 2 s, or for the current timeout if that is longer. This
+//!   prevents a primary staying in place on filler, or by serving a lane just enough.
+//! - A lane with which f other primaries were late in the last 10 minutes is *overloaded*: one of them was honest, or
+//!   the present one is. The 2 s then hold for as many of its oldest entries as they executed in a second. Misses by
+//!   f other primaries halve that number; the minimum is 256 entries or 512 KiB a second for all lanes. This prevents
+//!   endless view changes under a lasting load, and censorship under its cover.
+//! - Up to 1.5 s of the wait for a `NewView` count towards those 2 s. This prevents a primary doubling its turn by
+//!   beginning late.
+//! - After a rejoin, backups complain at once about primaries that had a second for the waiting entries. This
+//!   prevents a second turn from the return to view 0.
+//! - Only every fth view change doubles the timeout. This prevents hostile primaries in a row doubling each other's
+//!   time.
+//! - If a backup has to ask for a member's entries, the primary sends them with its proposals for 0.3 s, or for 3 s
+//!   if that recurs. This prevents a round trip for each batch.
+//! - While the primary and f others speak a protocol below 4, any lane's progress counts for all. This prevents view
+//!   changes during an upgrade; a hostile primary gains nothing by feigning age alone.
+//! - A node whose own lane is a second behind, although it has a quorum, answers 503 beyond its reserved share. It
+//!   answers 503 beyond one batch if the lane is 4 s behind, or 2/(f + 2) s while it shares full batches or has more
+//!   entries than are timed. This prevents promises that it can't keep in time.
 
 use alloc::{collections::BTreeSet, vec::Vec};
 
