@@ -11,6 +11,7 @@
 mod adaptive;
 mod admission;
 mod cosignatures;
+mod evasive;
 mod ledger;
 mod net;
 mod ordering;

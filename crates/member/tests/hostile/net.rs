@@ -242,9 +242,13 @@ impl Net {
     ) -> Batch {
         let requests = entries.iter().map(|entry| RequestDigest(*entry.leaf())).collect();
         let batch = Batch { time: BatchTime(START + self.now), requests };
-        let vote = self.vote(Phase::PrePrepare, sequence, &batch);
-        self.say(to, &Frame::Consensus(Message::PrePrepare(vote, batch.clone())));
+        self.propose_batch(to, sequence, &batch);
         batch
+    }
+
+    pub(crate) fn propose_batch(&mut self, to: &[u16], sequence: u64, batch: &Batch) {
+        let vote = self.vote(Phase::PrePrepare, sequence, batch);
+        self.say(to, &Frame::Consensus(Message::PrePrepare(vote, batch.clone())));
     }
 
     /// Begins the view that all honest members have called for. Returns its first free sequence.

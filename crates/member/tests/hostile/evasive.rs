@@ -1,0 +1,145 @@
+//! A hostile member gains no time by making the others doubt their own timers.
+
+use std::collections::VecDeque;
+
+use jurat_crypto::Digest;
+use jurat_member::{CouncilChange, EntryBytes, Event, Frame, Limits, ProtocolVersion};
+use jurat_pbft::{Message, ReplicaId};
+use jurat_trust::RulesVersion;
+
+use crate::{
+    net::{Net, check, commitment},
+    overload::{Clients, complain, entries, slow_net},
+    support,
+};
+
+/// Creates a council with batches of 8, whose primary is played.
+fn council() -> Net {
+    let mut limits = Limits::default();
+    limits.consensus.max_batch_requests = 8;
+    Net::with_genesis(&support::genesis(4).with_rules_version(RulesVersion::FOURTH), 0, 50, limits)
+}
+
+/// Returns the wait of an entry behind the head of its lane. The primary keeps member 3 a few batches behind, so that it
+/// copies all the time, and member 2 from the sequence `swap` on.
+fn wait_beside_lagging_backups(swap: u64) -> u64 {
+    let mut net = council();
+    let mut status = *net.cores[&1].replica().status_of(ReplicaId(2)).unwrap();
+
+    let mut withheld = VecDeque::new();
+    for sequence in 1..100 {
+        if sequence == 10 {
+            assert!(entries(0..3).iter().all(|entry| net.submit(1, entry)));
+        }
+        if net.is_logged(&commitment(2)) {
+            return (sequence - 10) * 100;
+        }
+
+        let (voter, laggard) = if sequence < swap { (2, 3) } else { (3, 2) };
+        status.executed.0 = sequence - 1;
+        net.say(&[laggard], &Frame::Consensus(Message::Status(status)));
+        while let Some((to, at, batch, bodies)) = withheld
+            .pop_front_if(|(to, at, ..): &mut (u16, u64, _, Vec<_>)| *to == voter || *at + 6 <= sequence)
+        {
+            net.propose_batch(&[to], at, &batch);
+            net.hand_in(&[to], &bodies);
+            net.commit(&[to], at, &batch);
+        }
+
+        let bodies = entries(if sequence == 25 { 0..2 } else { 100 + sequence..101 + sequence });
+        let batch = net.propose(&[1, voter], sequence, &bodies);
+        net.commit(&[1, voter], sequence, &batch);
+        withheld.push_back((laggard, sequence, batch, bodies));
+        net.run(100);
+    }
+    u64::MAX
+}
+
+/// Returns the wait of an entry behind the head of its lane. The primary orders its own rejoin as its time runs out.
+fn wait_across_a_rejoin(feigns_age: bool, rejoin_at: u64) -> u64 {
+    let mut net = council();
+    let history = net.cores[&1].history();
+    let seat = history.seat(ReplicaId(0)).unwrap();
+    let change = CouncilChange::to_rejoin(history, seat, &support::seed(1), Digest::of(&[0]), false);
+    let change = check(vec![EntryBytes(change.to_entry().unwrap().encode().into())]);
+
+    assert!(entries(0..3).iter().all(|entry| net.submit(2, entry)));
+    for sequence in 1..100 {
+        if net.is_logged(&commitment(2)) {
+            return (sequence - 1) * 100;
+        }
+        if sequence == rejoin_at + 1 && feigns_age {
+            for member in 1..4 {
+                net.step(member, Event::Down(ReplicaId(0)));
+                net.step(member, Event::Speaks(ReplicaId(0), ProtocolVersion::OLDEST));
+                net.step(member, Event::Up(ReplicaId(0)));
+            }
+        }
+
+        let bodies = entries(if sequence == 15 { 0..2 } else { 100 + sequence..101 + sequence });
+        if sequence <= rejoin_at {
+            net.propose(&[1, 2, 3], sequence, if sequence == rejoin_at { &change } else { &bodies });
+        }
+        net.run(100);
+    }
+    u64::MAX
+}
+
+#[test]
+#[ignore = "prints figures"]
+fn figures_of_waits() {
+    println!("lag {:?}", [30, 36, 38, 39, 40, 41, 99].map(wait_beside_lagging_backups));
+    println!("rejoin {:?}", [(false, 30), (true, 30)].map(|(old, at)| wait_across_a_rejoin(old, at)));
+}
+
+#[test]
+#[ignore = "prints figures"]
+fn figures_of_refusals() {
+    for (hold, members) in [(2_000, &[2_u16][..]), (2_000, &[1, 2, 3]), (0, &[2]), (0, &[0, 1, 2])] {
+        let mut net = slow_net(if hold == 0 { 3 } else { 0 });
+        let mut waiting = VecDeque::new();
+        let mut accepted = 0;
+        for beat in 0..200 {
+            for number in 4 * beat..4 * beat + 4 {
+                if net.submit(members[number as usize % members.len()], &commitment(number)) {
+                    waiting.push_back((net.now, commitment(number)));
+                    accepted += u64::from(beat >= 50);
+                }
+            }
+            let mut batch = entries(10_000 + 8 * beat..10_008 + 8 * beat);
+            if hold == 0 {
+                net.hand_in(&[0, 1, 2], &batch);
+                net.hand_in(&[1], &entries(50_000 + 4 * beat..50_004 + 4 * beat));
+            } else {
+                for place in &mut batch[..5] {
+                    if let Some((_, entry)) = waiting.pop_front_if(|(at, _)| *at + hold <= net.now) {
+                        *place = entry;
+                    }
+                }
+                net.propose(&[1, 2, 3], beat + 1, &batch);
+            }
+            net.run(75);
+        }
+        println!("hold {hold} at {members:?}: {accepted} of 600, view {}", net.view());
+    }
+}
+
+#[test]
+#[ignore = "prints figures"]
+fn figures_of_views() {
+    for from in [0, 70] {
+        let mut net = slow_net(3);
+        let mut clients = Clients::default();
+        let mut views = Vec::new();
+        net.hand_in(&[2], &entries(0..1_500));
+        for beat in 0..300 {
+            if beat == from {
+                net.hand_in(&[0, 1], &entries(10_000..11_500));
+            }
+            complain(&mut net);
+            clients.beat(&mut net, 1, 4);
+            views.extend((beat % 20 == 19).then(|| net.view()));
+        }
+        println!("views {views:?}, wait {}", clients.longest_wait);
+    }
+}
