@@ -56,7 +56,8 @@ fn wait_beside_lagging_backups(swap: u64) -> u64 {
 }
 
 /// Returns the wait of an entry behind the head of its lane. The primary orders its own rejoin as its time runs out.
-fn wait_across_a_rejoin(feigns_age: bool, rejoin_at: u64) -> u64 {
+fn wait_across_a_rejoin(feigns_age: bool) -> u64 {
+    let rejoin_at = 30;
     let mut net = council();
     let history = net.cores[&1].history();
     let seat = history.seat(ReplicaId(0)).unwrap();
@@ -86,60 +87,34 @@ fn wait_across_a_rejoin(feigns_age: bool, rejoin_at: u64) -> u64 {
 }
 
 #[test]
-#[ignore = "prints figures"]
-fn figures_of_waits() {
-    println!("lag {:?}", [30, 36, 38, 39, 40, 41, 99].map(wait_beside_lagging_backups));
-    println!("rejoin {:?}", [(false, 30), (true, 30)].map(|(old, at)| wait_across_a_rejoin(old, at)));
+fn keeping_the_backups_behind_in_turn_gains_no_time() {
+    let wait = wait_beside_lagging_backups(40);
+    assert!(wait <= 4_000, "{wait} ms");
 }
 
 #[test]
-#[ignore = "prints figures"]
-fn figures_of_refusals() {
-    for (hold, members) in [(2_000, &[2_u16][..]), (2_000, &[1, 2, 3]), (0, &[2]), (0, &[0, 1, 2])] {
-        let mut net = slow_net(if hold == 0 { 3 } else { 0 });
-        let mut waiting = VecDeque::new();
-        let mut accepted = 0;
-        for beat in 0..200 {
-            for number in 4 * beat..4 * beat + 4 {
-                if net.submit(members[number as usize % members.len()], &commitment(number)) {
-                    waiting.push_back((net.now, commitment(number)));
-                    accepted += u64::from(beat >= 50);
-                }
-            }
-            let mut batch = entries(10_000 + 8 * beat..10_008 + 8 * beat);
-            if hold == 0 {
-                net.hand_in(&[0, 1, 2], &batch);
-                net.hand_in(&[1], &entries(50_000 + 4 * beat..50_004 + 4 * beat));
-            } else {
-                for place in &mut batch[..5] {
-                    if let Some((_, entry)) = waiting.pop_front_if(|(at, _)| *at + hold <= net.now) {
-                        *place = entry;
-                    }
-                }
-                net.propose(&[1, 2, 3], beat + 1, &batch);
-            }
-            net.run(75);
-        }
-        println!("hold {hold} at {members:?}: {accepted} of 600, view {}", net.view());
-    }
+fn feigning_age_after_a_rejoin_gives_no_second_turn() {
+    let waits = [false, true].map(wait_across_a_rejoin);
+    assert!(waits.iter().all(|wait| *wait <= 4_000), "{waits:?} ms");
 }
 
 #[test]
 #[ignore = "prints figures"]
 fn figures_of_views() {
-    for from in [0, 70] {
-        let mut net = slow_net(3);
-        let mut clients = Clients::default();
-        let mut views = Vec::new();
-        net.hand_in(&[2], &entries(0..1_500));
-        for beat in 0..300 {
-            if beat == from {
-                net.hand_in(&[0, 1], &entries(10_000..11_500));
+    println!("lag {:?} {}", [38, 40].map(wait_beside_lagging_backups), wait_across_a_rejoin(true));
+    let mut net = slow_net(3);
+    let mut clients = Clients::default();
+    let mut views = Vec::new();
+    for beat in 0..900 {
+        if beat % 70 == 0 {
+            net.hand_in(&[2], &entries(100 * beat..100 * beat + 700));
+            if beat > 0 {
+                net.hand_in(&[0, 1], &entries(100 * beat + 1_000..100 * beat + 1_700));
             }
-            complain(&mut net);
-            clients.beat(&mut net, 1, 4);
-            views.extend((beat % 20 == 19).then(|| net.view()));
         }
-        println!("views {views:?}, wait {}", clients.longest_wait);
+        complain(&mut net);
+        clients.beat(&mut net, 1, 4);
+        views.extend((beat % 50 == 49).then(|| net.view()));
     }
+    println!("views {views:?}, wait {}", clients.longest_wait);
 }

@@ -55,7 +55,8 @@ impl Replica {
     /// Returns the time at which the primary will have failed a lane.
     pub(super) fn lane_deadline(&self, source: Source) -> Option<u64> {
         let lane = self.requests.lanes.get(&source)?;
-        let is_timed = self.primary() != self.voter.id && self.timed_places(source, lane) > 0;
+        let is_timed =
+            self.primary() != self.voter.id && self.timed_places(source, lane) > 0 && self.is_up_to_date();
         let max_wait = if is_timed { self.max_wait(lane) } else { u64::MAX };
         Some(self.progress.watches.get(&source)?.deadline(self.timeout(), max_wait))
     }

@@ -10,7 +10,8 @@
 //! - each one within [a maximum wait](super::overload) if the lane is a member's, or before too many later ones if its
 //!   source is unknown.
 //!
-//! These clocks stand still while this replica copies batches that were decided without it.
+//! These clocks stand still while this replica copies batches that were decided without it. Only the maximum wait
+//! runs on, and is judged once the replica is up to date: a primary could otherwise stop the backups' clocks in turn.
 
 use alloc::collections::BTreeMap;
 
@@ -76,12 +77,17 @@ impl Progress {
         self.tries = 0;
     }
 
-    /// Extends all deadlines by the time from `from` to `now`, which the primary could not use.
-    fn grant(&mut self, from: u64, now: u64) {
-        if from >= now {
-            return;
-        }
-        for since in self.watches.values_mut().flat_map(Watch::starts).chain(&mut self.idle_since) {
+    /// Extends the deadlines by the time since `from`, and the maximum waits by the time since `waits_from`.
+    fn grant(&mut self, from: u64, waits_from: u64, now: u64) {
+        postpone(self.watches.values_mut().flat_map(Watch::starts).chain(&mut self.idle_since), from, now);
+        postpone(self.watches.values_mut().flat_map(Watch::starts_of_waits), waits_from, now);
+    }
+}
+
+/// Takes the time from `from` to `now` off running timers.
+fn postpone<'a>(starts: impl Iterator<Item = &'a mut u64>, from: u64, now: u64) {
+    if from < now {
+        for since in starts {
             *since += now.saturating_sub(from.max(*since));
         }
     }
@@ -174,7 +180,7 @@ impl Replica {
     pub(super) fn note_execution(&mut self, sequence: Sequence) {
         self.shorten_timeout(sequence);
         self.decay_timeout();
-        self.progress.grant(self.progress.delivered_at, self.now.elapsed);
+        self.progress.grant(self.progress.delivered_at, self.progress.delivered_at, self.now.elapsed);
     }
 
     /// Returns true if an honest member has executed the next batch, and this replica has not voted for it.
@@ -185,6 +191,14 @@ impl Replica {
     pub(super) fn is_copying(&self) -> bool {
         self.slots.get(&self.delivered.next()).is_none_or(|slot| slot.accepted_batch().is_none())
             && self.members_ahead().count() > self.council.max_faulty()
+    }
+
+    /// Returns true unless f + 1 members have executed a batch that this replica has yet to vote for. Every decision
+    /// takes f + 1 honest members that are up to date.
+    pub(super) fn is_up_to_date(&self) -> bool {
+        let is_unseen =
+            |sequence| self.slots.get(&sequence).is_none_or(|slot| slot.accepted_batch().is_none());
+        self.members_ahead().filter(|(_, executed)| is_unseen(*executed)).count() <= self.council.max_faulty()
     }
 
     fn is_waiting_for_progress(&self) -> bool {
@@ -230,7 +244,7 @@ impl Replica {
     /// time. This delay is not the primary's fault.
     pub(super) fn forgive_lateness(&mut self, now: u64) {
         let due = self.next_deadline();
-        self.progress.grant(if self.is_copying() { self.now.elapsed } else { due }, now);
+        self.progress.grant(if self.is_copying() { self.now.elapsed } else { due }, due, now);
         if let Some(fetching) = &mut self.lag.fetching {
             fetching.grant(now.saturating_sub(due));
         }

@@ -74,7 +74,7 @@ impl Replica {
 
         let votes = self.is_active() || self.is_changing_view();
         let is_skipped = self.progress.turns.skipped.contains(&self.primary());
-        if votes && is_skipped && self.can_complain() && self.own_complaint().is_none() {
+        if votes && is_skipped && self.own_complaint().is_none() {
             self.give_up_on_primary(ViewChangeReason::Starvation);
         }
     }

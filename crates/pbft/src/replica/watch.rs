@@ -70,8 +70,13 @@ impl Watch {
         goal.min(oldest).min(late)
     }
 
-    /// The starting times of all timers.
+    /// The starting times of the timers for the lane's movement.
     pub(super) fn starts(&mut self) -> impl Iterator<Item = &mut u64> {
-        [&mut self.oldest, &mut self.goal].into_iter().chain(&mut self.forwarded).map(|mark| &mut mark.since)
+        [&mut self.oldest, &mut self.goal].into_iter().map(|mark| &mut mark.since)
+    }
+
+    /// The starting times of the maximum waits.
+    pub(super) fn starts_of_waits(&mut self) -> impl Iterator<Item = &mut u64> {
+        self.forwarded.iter_mut().map(|mark| &mut mark.since)
     }
 }
