@@ -122,14 +122,12 @@ impl Replica {
         }
     }
 
-    /// Records whether other lanes took a third or more of a full batch that had this replica's `own` requests.
+    /// Records whether other lanes took a third or more of a full batch while this replica's `own` lane was busy.
     pub(super) fn note_crowding(&mut self, own: Amount, total: Amount) {
         let Amount { requests, bytes } = total.scaled(2, 3);
-        if own.requests > 0 {
-            self.progress.is_crowded = (total.requests >= self.config.max_batch_requests
-                && own.requests <= requests)
-                || (total.bytes >= self.config.max_batch_bytes / 2 && own.bytes <= bytes);
-        }
+        self.progress.is_crowded = (total.requests >= self.config.max_batch_requests
+            && own.requests <= requests)
+            || (total.bytes >= self.config.max_batch_bytes / 2 && own.bytes <= bytes);
     }
 
     /// Returns true if a further request in this replica's own lane might not be executed in time. The application
