@@ -9,7 +9,7 @@ use jurat_trust::RulesVersion;
 
 use crate::{
     net::{Net, check, commitment},
-    overload::{Clients, complain, entries, slow_net},
+    overload::entries,
     support,
 };
 
@@ -96,25 +96,4 @@ fn keeping_the_backups_behind_in_turn_gains_no_time() {
 fn feigning_age_after_a_rejoin_gives_no_second_turn() {
     let waits = [false, true].map(wait_across_a_rejoin);
     assert!(waits.iter().all(|wait| *wait <= 4_000), "{waits:?} ms");
-}
-
-#[test]
-#[ignore = "prints figures"]
-fn figures_of_views() {
-    println!("lag {:?} {}", [38, 40].map(wait_beside_lagging_backups), wait_across_a_rejoin(true));
-    let mut net = slow_net(3);
-    let mut clients = Clients::default();
-    let mut views = Vec::new();
-    for beat in 0..900 {
-        if beat % 70 == 0 {
-            net.hand_in(&[2], &entries(100 * beat..100 * beat + 700));
-            if beat > 0 {
-                net.hand_in(&[0, 1], &entries(100 * beat + 1_000..100 * beat + 1_700));
-            }
-        }
-        complain(&mut net);
-        clients.beat(&mut net, 1, 4);
-        views.extend((beat % 50 == 49).then(|| net.view()));
-    }
-    println!("views {views:?}, wait {}", clients.longest_wait);
 }
