@@ -92,14 +92,19 @@ impl Entrance {
         self.state().denials.get(leaf)
     }
 
+    /// Returns the core's refusal of an entry that was submitted at this time.
+    pub(crate) fn denial_since(&self, leaf: &Digest, submitted: Instant) -> Option<Denial> {
+        self.state().denials.since(leaf, submitted)
+    }
+
     /// Returns the time at which to answer a request of this size, if nothing of it passes.
     pub(crate) fn refusal_time(&self, bytes: u64) -> Instant {
         self.state().refusals.take_turn(bytes, Instant::now())
     }
 
-    /// Forgets the refusals of entries that are submitted again.
-    pub(crate) fn forget_denials<'a>(&self, leaves: impl Iterator<Item = &'a Digest>) {
-        self.state().denials.forget(leaves);
+    /// Marks the refusals of entries that are submitted again as outdated.
+    pub(crate) fn outdate_denials<'a>(&self, leaves: impl Iterator<Item = &'a Digest>) {
+        self.state().denials.outdate(leaves);
     }
 
     /// Returns true if an event must not reach the core. A node without room ignores whatever would make it write,

@@ -167,7 +167,7 @@ impl Handle {
                 taken[places[position]] = Taken::Denied(denial);
             }
             places.retain(|place| !matches!(taken[*place], Taken::Denied(_)));
-            self.entrance.forget_denials(taken.iter().filter_map(Taken::awaited));
+            self.entrance.outdate_denials(taken.iter().filter_map(Taken::awaited));
 
             let rationed = entries
                 .iter()
@@ -191,7 +191,9 @@ impl Handle {
                 (Taken::Done(outcome), _) => Ok(outcome),
                 (Taken::Denied(denial), _) => Err(denial),
                 (Taken::Waiting(leaf, _), None) => Ok(Outcome::Accepted(leaf)),
-                (Taken::Waiting(leaf, done), Some(deadlines)) => self.receipt(leaf, done, deadlines).await?,
+                (Taken::Waiting(leaf, done), Some(deadlines)) => {
+                    self.receipt(leaf, done, began, deadlines).await?
+                }
             });
         }
         if has_admitted && wait.is_some() {
@@ -205,7 +207,7 @@ impl Handle {
             .any(|outcome| matches!(outcome, Outcome::Accepted(_) | Outcome::Late(..)))
         {
             let is_durable = self.sync().await?;
-            self.note_denials(&mut outcomes, is_durable);
+            self.note_denials(&mut outcomes, began, is_durable);
         }
         Ok(outcomes)
     }
@@ -224,11 +226,11 @@ impl Handle {
     }
 
     /// Corrects the outcomes of entries that passed the screening, and that the core or the disk then refused.
-    fn note_denials(&self, outcomes: &mut [Result<Outcome, Denial>], is_durable: bool) {
+    fn note_denials(&self, outcomes: &mut [Result<Outcome, Denial>], submitted: Instant, is_durable: bool) {
         for outcome in outcomes {
             if let Ok(Outcome::Accepted(leaf) | Outcome::Late(leaf, _)) = outcome
                 && let Some(denial) =
-                    self.entrance.denial_of(leaf).or((!is_durable).then_some(Denial::DiskFull))
+                    self.entrance.denial_since(leaf, submitted).or((!is_durable).then_some(Denial::DiskFull))
             {
                 *outcome = Err(denial);
             }
@@ -302,6 +304,7 @@ impl Handle {
         &self,
         leaf: Digest,
         mut done: oneshot::Receiver<()>,
+        submitted: Instant,
         deadlines: &mut Deadlines,
     ) -> Result<Result<Outcome, Denial>, SubmitError> {
         loop {
@@ -309,7 +312,7 @@ impl Handle {
             if let Some(receipt) = self.receipts.prove_leaf(&leaf)? {
                 return Ok(Ok(Outcome::Certified(leaf, receipt)));
             }
-            if let Some(denial) = self.entrance.denial_of(&leaf) {
+            if let Some(denial) = self.entrance.denial_since(&leaf, submitted) {
                 return Ok(Err(denial));
             }
             if self.requests.is_closed() {
