@@ -2,7 +2,7 @@
 
 use jurat_engine::StoredLedger;
 use jurat_log::{Checkpoint, Note};
-use jurat_member::{Core, Ledger as _, Position, Record, Standing, internal::Absence};
+use jurat_member::{Core, Position, Record, Standing, internal::Absence};
 use jurat_store::{MAX_CHECKPOINT_BYTES, StdFs, Vfs as _};
 
 use crate::{Config, NodeFiles, RunError};
@@ -40,11 +40,7 @@ pub(crate) fn check_recovered(
     {
         return Err(old_journal(config, published, "log/checkpoint"));
     }
-    // Without room, the replay has only paused.
-    if size < signed
-        && core.ledger().has_room()
-        && core.standing() == Standing::Member
-        && core.history().council().members().count() == 1
+    if size < signed && core.standing() == Standing::Member && core.history().council().members().count() == 1
     {
         return Err(RunError::Stopped(format!(
             "{} is an old one: with the journal it has {size} entries, this node has signed {signed}, and there is no \

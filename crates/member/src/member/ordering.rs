@@ -110,11 +110,15 @@ impl<L: Ledger> Core<L> {
     /// or while catching up there may be thousands. They are executed in a loop, without recursion, and no
     /// further batch is begun after `most` entries: the others would consider a member dead if it were silent
     /// for seconds.
+    ///
+    /// A start passes `usize::MAX`, which also ignores the room. A program with more room may have written the journal,
+    /// and a rotation would drop the decisions that the replica has not output yet.
     pub(crate) fn execute_decisions(&mut self, most: usize) {
+        let is_start = most == usize::MAX;
         let mut entries = 0;
         while entries < most
             && self.effects.halt.is_none()
-            && self.ledger.has_room()
+            && (is_start || self.ledger.has_room())
             && let Some(decision) = self.decisions.pop_front()
         {
             entries += 1 + decision.batch.requests.len();

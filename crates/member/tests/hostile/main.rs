@@ -16,6 +16,7 @@ mod ledger;
 mod net;
 mod ordering;
 mod overload;
+mod replay;
 mod storm;
 #[path = "../support/mod.rs"]
 mod support;
